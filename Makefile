@@ -5,14 +5,14 @@ GOFUMPT     := mvdan.cc/gofumpt@v0.12.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # Packages whose tests also run under the race detector: those that share state between goroutines.
-RACE ?= ./control ./node ./edge/... ./api ./internal/host ./internal/durable ./barrier ./barrier/slotfile ./barrier/memory ./barrier/remote \
+RACE ?= ./control ./node ./edge/... ./api ./cmd/gdn/internal/host ./internal/durable ./barrier ./barrier/slotfile ./barrier/memory ./barrier/remote \
 	./bridge/host ./bridge/lease ./bridge/mqtt ./bridge/nats ./bridge/route ./bridge/run ./bridge/session ./bridge/webhook
 
 # Half of the packages wait for a server, a lease or a deadline at any time: this many are tested at once. What go test vets, lint has.
 GOTEST := go test -p 4 -vet=off -timeout 15m
 
 # Runs a command with one of each server for all tests in it.
-WITH_SERVERS := go run ./internal/testpg/with-postgres go run ./internal/testdynamo/with-dynamo
+WITH_SERVERS := go run ./internal/testing/testpg/with-postgres go run ./internal/testing/testdynamo/with-dynamo
 
 SOAK ?= 10m
 SIM  ?= 1000000
@@ -50,7 +50,7 @@ test: ## run every test, those on a private PostgreSQL and DynamoDB Local too
 interop: ## ask a node, Knot and NSD the same 5,000 DNS queries and compare the answers
 	@hack/need.sh knot
 	@hack/need.sh nsd
-	go test -count=1 -run TestInterop -v ./internal/e2e
+	go test -count=1 -run TestInterop -v ./test/e2e
 
 check: fmt lint covered race vuln ## format, vet, staticcheck, race detector, known vulnerabilities
 
@@ -70,7 +70,7 @@ race:
 	@hack/need.sh gcc
 	@hack/need.sh postgresql
 	@hack/need.sh mosquitto
-	CGO_ENABLED=1 go run ./internal/testpg/with-postgres $(GOTEST) -race -short $(RACE)
+	CGO_ENABLED=1 go run ./internal/testing/testpg/with-postgres $(GOTEST) -race -short $(RACE)
 
 # The vulnerability database is on the network: without it this step says so and passes.
 vuln:
@@ -83,14 +83,14 @@ bench-peers: ## measure a node beside Knot, NSD, BIND, CoreDNS, nginx, HAProxy, 
 	@hack/bench-peers.sh
 
 soak: ## publish under load, to a cohort that is disturbed, and with processes killed, for SOAK=10m each; roll a bridge under traffic
-	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 -run 'AppliesUnderLoad|ProcessesDie|Coordinated$$|CoordinatorsDie|BridgeTraffic' -v ./internal/e2e
+	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 -run 'AppliesUnderLoad|ProcessesDie|Coordinated$$|CoordinatorsDie|BridgeTraffic' -v ./test/e2e
 
 sim: ## run SIM=1000000 schedules of the rollout barrier's simulator
 	go test -count=1 -timeout 0 -run TestSchedules -v ./barrier/sim -sim.count=$(SIM)
 
 docs: ## write the pages of docs/guide that are made from the commands and the language
-	go run ./internal/cli/commandref > docs/guide/commands.md
-	go run ./internal/expr/exprref > docs/guide/expressions.md
+	go run ./cmd/gdn/internal/cli/commandref > docs/guide/commands.md
+	go run ./tools/exprref > docs/guide/expressions.md
 
 clean: ## remove what the other targets made
 	rm -rf bin

@@ -20,4 +20,4 @@ build() { # build PROGRAM PACKAGE
 
 gdn=${GDN:-bin/gdn}
 [ -n "${GDN:-}" ] || go build -o bin/gdn ./cmd/gdn
-exec go run ./internal/peerbench -gdn "$gdn" -bin bin -rounds "${ROUNDS:-5}" -length "${LENGTH:-3s}" -only "${ONLY:-}"
+exec go run ./tools/peerbench -gdn "$gdn" -bin bin -rounds "${ROUNDS:-5}" -length "${LENGTH:-3s}" -only "${ONLY:-}"

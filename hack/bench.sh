@@ -29,7 +29,7 @@ for tool in 'dnsperf DNS' 'wrk Proxy' 'wrk Poll204'; do
 	fi
 done
 processes+="${processes:+|}Fleet|Coordinated"
-measure ./internal/e2e "$processes" 1x
+measure ./test/e2e "$processes" 1x
 
 awk '
 function time(ns) {

@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/testpg"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
 // What one process writes is hinted to another, also after the connection that listens was cut.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/dynamo"
-	"github.com/guardyn-edge/guardyn/internal/testdynamo"
+	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
 )
 
 func TestCreateTable(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/barriertest"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/testpg"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
 // databases are the two: how to name a fresh one, and how to reach it without the store.

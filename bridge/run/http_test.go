@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
 // TestHTTP: a POST is answered when the broker behind the route has its message; what a broker has goes to a hook in order, at least once, though the

@@ -11,7 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/memory"
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
 // stream runs a JetStream server with one stream, IN, of in.>, and returns its URL and a way to publish to it.

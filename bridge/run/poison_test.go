@@ -19,7 +19,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
 // TestConnectionEndsOverAMessage: a broker that ends the connection over what it does not like, without a word, is not sent that for ever; what was

@@ -19,7 +19,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
 // certificate writes a certificate of its own authority for 127.0.0.1, and its key.

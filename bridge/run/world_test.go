@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
 // quick is how long the bridge of a test waits between attempts.

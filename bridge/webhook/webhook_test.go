@@ -20,7 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 	"github.com/guardyn-edge/guardyn/bridge/webhook"
-	"github.com/guardyn-edge/guardyn/internal/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
 func open(t *testing.T, d document.Session, secrets string) session.Session {

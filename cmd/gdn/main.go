@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/guardyn-edge/guardyn/internal/cli"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 )
 
 func main() {

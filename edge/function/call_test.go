@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/wat"
+	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 )
 
 func answered(t testing.TB, f *Function, r *Request) *Response {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/internal/wat"
+	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

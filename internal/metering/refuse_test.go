@@ -10,7 +10,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/guardyn-edge/guardyn/internal/metering"
-	"github.com/guardyn-edge/guardyn/internal/wat"
+	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 )
 
 func TestRefused(t *testing.T) {

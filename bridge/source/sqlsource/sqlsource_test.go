@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source/sourcetest"
 	"github.com/guardyn-edge/guardyn/bridge/source/sqlsource"
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
-	"github.com/guardyn-edge/guardyn/internal/testpg"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
 func TestMain(m *testing.M) { testpg.Main(m) }
