@@ -47,16 +47,38 @@ type Process struct {
 }
 
 // Parse reads a document of YAML, or of JSON when it begins with a brace. The error is an *Error.
-func Parse(data []byte) (*Document, error) { return parse(data, nil) }
+func Parse(data []byte) (*Document, error) { return parse(data, nil, strictyaml.Read) }
 
 // ParseFor is Parse for a process that is to run the document.
-func ParseFor(data []byte, p Process) (*Document, error) { return parse(data, &p) }
+func ParseFor(data []byte, p Process) (*Document, error) { return parse(data, &p, strictyaml.Read) }
 
-func parse(data []byte, p *Process) (*Document, error) {
+// ParseStored is ParseFor for a document that an earlier release may have saved. YAML syntax that
+// silently alters a value, such as a leading "! ", keeps the meaning it had then and is returned as
+// warnings. Use Parse or ParseFor for new input.
+func ParseStored(data []byte, p Process) (d *Document, warnings []Problem, err error) {
+	d, err = parse(data, &p, func(data []byte) *strictyaml.Document {
+		text, found := strictyaml.ReadLenient(data)
+		for _, w := range found {
+			warnings = append(warnings, Problem(w))
+		}
+		return text
+	})
+	return d, warnings, err
+}
+
+type yamlReader func([]byte) *strictyaml.Document
+
+// lenient reads YAML of which only the version is needed.
+func lenient(data []byte) *strictyaml.Document {
+	text, _ := strictyaml.ReadLenient(data)
+	return text
+}
+
+func parse(data []byte, p *Process, readYAML yamlReader) (*Document, error) {
 	if len(data) > MaxBytes {
 		return nil, &Error{[]Problem{{0, fmt.Sprintf("the document has %d bytes, more than %d", len(data), MaxBytes)}}}
 	}
-	text := read(data)
+	text := read(data, readYAML)
 	version, wrong := versionIn(text)
 	v := &validator{}
 	if wrong != nil {
@@ -83,11 +105,11 @@ func parse(data []byte, p *Process) (*Document, error) {
 	return d, nil
 }
 
-func read(data []byte) *strictyaml.Document {
+func read(data []byte, readYAML yamlReader) *strictyaml.Document {
 	if bytes.HasPrefix(bytes.TrimLeft(data, " \t\r\n"), []byte("{")) {
 		return strictyaml.ReadJSON(data)
 	}
-	return strictyaml.Read(data)
+	return readYAML(data)
 }
 
 // validator turns what was written into a Document and notes all that is wrong.

@@ -127,7 +127,7 @@ routes:
 	want := []string{
 		`line 1: version: "seven" is none: write a whole number from 0 to 9007199254740991, in digits alone, or leave it out`,
 		"line 2: bridge.cluster.members: a coordinated rollout needs the roster: name every member's id",
-		"line 4: sessions.0.url: a number does not belong here",
+		"line 4: sessions.0.url: a number does not belong here; put text in quotes",
 		`line 5: sessions.a.id: "a" stands already on line 4`,
 		`line 5: sessions.a.kind: "smtp" is not mqtt, http or nats`,
 		"line 6: sessions.2.id: it is missing: 1 to 64 letters, digits, '.', '_' and '-'",

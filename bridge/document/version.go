@@ -12,7 +12,7 @@ import (
 // VersionOf returns the version that a document's text names, 0 when it names none. The error says why the text is no mapping with a
 // version; whether it is valid beyond that is not asked.
 func VersionOf(data []byte) (uint64, error) {
-	d := read(data)
+	d := read(data, lenient)
 	v, wrong := versionIn(d)
 	if wrong != nil {
 		return 0, &Error{[]Problem{*wrong}}
@@ -61,7 +61,7 @@ func withVersion(data []byte, v uint64) ([]byte, error) {
 	if _, err := VersionOf(data); err != nil {
 		return nil, err
 	}
-	d := read(data)
+	d := read(data, lenient)
 	number := strconv.FormatUint(v, 10)
 	if line, column, old, ok := d.Scalar("version"); ok {
 		at := offset(data, line, column)

@@ -174,7 +174,7 @@ func (h *Host) observe(ctx context.Context, o source.Observation) error {
 	s := sighting{Observation: o}
 	switch o.State {
 	case source.Present:
-		d, err := document.ParseFor(o.Stored.Body, h.cfg.Process)
+		d, err := h.parseStored(o.Stored)
 		if err != nil {
 			s.reason = err.Error()
 		} else {
@@ -193,6 +193,24 @@ func (h *Host) observe(ctx context.Context, o source.Observation) error {
 	}
 	h.mu.Unlock()
 	return h.act(ctx, s)
+}
+
+// parseStored parses the source's document. Ambiguous YAML is rejected as a change, but a saved
+// document that contains it still starts, so that an upgrade does not stop the bridge.
+func (h *Host) parseStored(stored source.Stored) (*document.Document, error) {
+	d, warnings, err := document.ParseStored(stored.Body, h.cfg.Process)
+	if len(warnings) == 0 {
+		return d, err
+	}
+	running := h.Running()
+	if err != nil || stored.Version == 0 || running != nil && !document.Same(running, d) {
+		return document.ParseFor(stored.Body, h.cfg.Process)
+	}
+	for _, w := range warnings {
+		h.cfg.Logger.Warn("the stored document contains ambiguous YAML; correct it and save it again",
+			"line", w.Line, "problem", w.Message)
+	}
+	return d, nil
 }
 
 // remembers tells whether this member's disk says what its cohort has confirmed. What cannot be read is told when it is needed.

@@ -76,7 +76,7 @@ func (s Secrets) Credentials(session document.Session) (Credentials, error) {
 	d := strictyaml.Read(data)
 	p := append(d.Problems(), d.Decode(&c)...)
 	if len(p) > 0 {
-		return Credentials{}, fmt.Errorf("credentials: %s, line %d: write username:, password: and token: there, those that are needed", path, p[0].Line)
+		return Credentials{}, fmt.Errorf("credentials: %s, line %d: write username:, password: and token: there, those that are needed, with each value in single quotes", path, p[0].Line)
 	}
 	switch {
 	case c.IsZero():

@@ -37,9 +37,9 @@ func (d *Document) value(n *yaml.Node, at jsontext.Pointer, depth int) {
 	case depth > MaxDepth:
 		d.problem(n, "nested deeper than %d levels", MaxDepth)
 	case n.Kind == yaml.AliasNode || n.Anchor != "":
-		d.problem(n, "anchors and aliases are not read; write the value out")
+		d.problem(n, "anchors and aliases are not read; write the value out, and quote it if it starts with & or *")
 	case n.Style&yaml.TaggedStyle != 0:
-		d.problem(n, "tags are not read (%s)", n.Tag)
+		d.problem(n, tagMessage)
 	case n.Kind == yaml.MappingNode:
 		d.mapping(n, at, depth)
 	case n.Kind == yaml.SequenceNode:
@@ -71,6 +71,10 @@ func (d *Document) mapping(n *yaml.Node, at jsontext.Pointer, depth int) {
 		child := at.AppendToken(key.Value)
 		d.lines[child] = key.Line
 		d.token(jsontext.String(key.Value))
+		if n.Style&yaml.FlowStyle != 0 && value.Tag == "!!null" && value.Value == "" {
+			d.problem(key, "there is no value here; write one, or quote text that contains braces or commas")
+			continue
+		}
 		d.value(value, child, depth+1)
 	}
 	d.token(jsontext.EndObject)
@@ -90,7 +94,7 @@ func (d *Document) scalar(n *yaml.Node) {
 	case "!!int":
 		var i int64
 		if err := n.Decode(&i); err != nil {
-			d.problem(n, "%s is not a whole number that fits", n.Value)
+			d.problem(n, "%s is not a whole number that fits; write text in quotes", n.Value)
 			return
 		}
 		d.token(jsontext.Int(i))

@@ -7,7 +7,6 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strconv"
@@ -50,40 +49,38 @@ type Document struct {
 
 // Read reads one document of YAML. What is wrong is in Problems; with any, nothing else of it is of use.
 func Read(data []byte) *Document {
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var document, second yaml.Node
-	switch err := decoder.Decode(&document); {
-	case errors.Is(err, io.EOF):
-		return only(Problem{0, "the file is empty"})
+	d, ambiguous := ReadLenient(data)
+	// An ambiguity explains the other problems on its line.
+	d.problems = slices.DeleteFunc(d.problems, func(p Problem) bool {
+		return slices.ContainsFunc(ambiguous, func(a Problem) bool { return a.Line == p.Line })
+	})
+	d.problems = append(d.problems, ambiguous...)
+	slices.SortStableFunc(d.problems, func(a, b Problem) int { return a.Line - b.Line })
+	return d
+}
+
+// ReadLenient is Read for documents that are already stored. It accepts syntax that silently alters
+// a value, such as a leading "! " or the number 010, and returns it as warnings.
+func ReadLenient(data []byte) (d *Document, warnings []Problem) {
+	source := toUTF8(data)
+	r := bytes.NewReader(source)
+	documents, err := parse(r)
+	switch {
 	case err != nil:
-		return only(syntaxProblem(err))
+		return only(syntaxProblem(source, r.Len(), err)), nil
+	case len(documents) == 0:
+		return only(Problem{0, "the file is empty"}), nil
+	case len(documents) > 1:
+		return only(Problem{documents[1].Line, "a second document; put one in each file"}), nil
 	}
-	switch err := decoder.Decode(&second); {
-	case err == nil:
-		return only(Problem{second.Line, "a second document; put one in each file"})
-	case !errors.Is(err, io.EOF):
-		return only(syntaxProblem(err))
-	}
-	return convert(document.Content[0])
+	root := documents[0].Content[0]
+	return convert(root), ambiguities(source, root)
 }
 
 func only(p Problem) *Document {
 	d := convert(nil)
 	d.problems = []Problem{p}
 	return d
-}
-
-// syntaxProblem takes the line out of the library's words ("yaml: line 3: …").
-func syntaxProblem(err error) Problem {
-	message := strings.TrimPrefix(err.Error(), "yaml: ")
-	if rest, ok := strings.CutPrefix(message, "line "); ok {
-		if number, words, ok := strings.Cut(rest, ": "); ok {
-			if line, err := strconv.Atoi(number); err == nil {
-				return Problem{line, words}
-			}
-		}
-	}
-	return Problem{0, message}
 }
 
 // Problems are all that is wrong with the document's form.
@@ -202,6 +199,8 @@ func Explain(err *json.SemanticError) string {
 		return member + ": " + err.Err.Error()
 	case member == "":
 		return "the file must hold members, as NAME: VALUE"
+	case err.GoType != nil && err.GoType.Kind() == reflect.String:
+		return fmt.Sprintf("%s: a %s does not belong here; put text in quotes", member, KindName(err.JSONKind))
 	default:
 		return fmt.Sprintf("%s: a %s does not belong here", member, KindName(err.JSONKind))
 	}

@@ -68,7 +68,7 @@ func TestDecodeYAMLTellsEveryProblem(t *testing.T) {
 		"unknown members": {"kind: ip\nitms: [a]\nfoo: 1\n", new(zone.List), []string{`f:2: unknown member "itms"`, `f:3: unknown member "foo"`}},
 		"at every depth": {
 			"rules:\n  - expresion: \"true\"\n    action: block\n    foo: 1\n  - {action: 3}\nbar: 2\n", new(api.Ruleset),
-			[]string{`f:2: unknown member "rules.0.expresion"`, `f:4: unknown member "rules.0.foo"`, "f:5: rules.1.action: a number does not belong here", `f:6: unknown member "bar"`},
+			[]string{`f:2: unknown member "rules.0.expresion"`, `f:4: unknown member "rules.0.foo"`, "f:5: rules.1.action: a number does not belong here; put text in quotes", `f:6: unknown member "bar"`},
 		},
 		"no value": {"rules:\n", new(api.Ruleset), []string{"f:1: there is no value here; write one, or leave the member out"}},
 		"null":     {"null\n", new(api.Ruleset), []string{"f:1: there is no value here; write one, or leave the member out"}},

@@ -1,0 +1,113 @@
+package strictyaml
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Messages never include the value, which may be a password.
+const (
+	tagMessage     = `tags are not read: YAML would drop the leading "!"; put the whole value in quotes`
+	numberMessage  = "ambiguous number: write decimal digits without leading zeros or underscores, or quote it if it is text"
+	commentMessage = `" #" starts a comment and cuts this value short; put the value in quotes`
+	commaMessage   = "a comma splits this value in two; put the whole value in quotes"
+	indentMessage  = "this item would be joined to the previous one; align the dashes, or quote the value"
+)
+
+// clearInteger matches integers whose base is evident. YAML 1.1 and 1.2 disagree on 010 and 1_0.
+var clearInteger = regexp.MustCompile(`^([-+]?(0|[1-9][0-9]*)|0x[0-9a-fA-F]+|0o[0-7]+)$`)
+
+// ambiguities finds valid YAML whose parsed value differs from what the text appears to say.
+// The parser keeps no trace of most such syntax, so each node is compared with the source.
+func ambiguities(source []byte, root *yaml.Node) []Problem {
+	c := checker{cursor: newCursor(source)}
+	c.walk(root, root, false)
+	return slices.Compact(c.problems) // a mapping starts at the same position as its first key
+}
+
+type checker struct {
+	cursor
+	problems []Problem
+}
+
+func (c *checker) report(line int, message string) {
+	if len(c.problems) < MaxProblems {
+		c.problems = append(c.problems, Problem{line, message})
+	}
+}
+
+func (c *checker) walk(n, parent *yaml.Node, isKey bool) {
+	c.seek(n.Line, n.Column)
+	switch {
+	case c.peek() == '!':
+		c.report(n.Line, tagMessage)
+	case isKey || n.Kind != yaml.ScalarNode || n.Style != 0 || n.Anchor != "":
+	case n.Tag == "!!int":
+		if !clearInteger.MatchString(n.Value) {
+			c.report(n.Line, numberMessage)
+		}
+	case n.Tag != "!!bool":
+		c.plainText(n, parent)
+	}
+	for i, child := range n.Content {
+		c.walk(child, n, n.Kind == yaml.MappingNode && i%2 == 0)
+	}
+}
+
+// plainText checks that the unquoted scalar at the cursor ends where its author meant it to.
+func (c *checker) plainText(n, parent *yaml.Node) {
+	end := c.cursor
+	for word := range strings.FieldsSeq(n.Value) {
+		line := end.line
+		for unicode.IsSpace(end.peek()) {
+			end.next()
+		}
+		if word == "-" && end.line > line && parent.Kind == yaml.SequenceNode {
+			c.report(end.line, indentMessage)
+		}
+		for range word {
+			end.next()
+		}
+	}
+	for end.peek() == ' ' || end.peek() == '\t' {
+		end.next()
+	}
+	switch end.peek() {
+	case ',':
+		if openQuote(n.Value) != 0 || strings.Count(n.Value, "(") > strings.Count(n.Value, ")") {
+			c.report(end.line, commaMessage)
+		}
+	case '#':
+		// "# note" is an ordinary comment, unless it closes a quote. "#12" may belong to the value.
+		comment := bytes.TrimLeft(end.restOfLine(), "#")
+		attached := len(comment) > 0 && comment[0] != ' ' && comment[0] != '\t'
+		if quote := openQuote(n.Value); attached || quote != 0 && bytes.ContainsRune(comment, quote) {
+			c.report(end.line, commentMessage)
+		}
+	}
+}
+
+// openQuote returns the quotation mark that text leaves open, or 0. It ignores apostrophes.
+func openQuote(text string) rune {
+	var open, previous rune
+	escaped := false
+	for _, r := range text {
+		switch {
+		case escaped:
+			escaped = false
+		case r == '\\':
+			escaped = true
+		case r == open:
+			open = 0
+		case open == 0 && (r == '"' || r == '\'' && !unicode.IsLetter(previous)):
+			open = r
+		}
+		previous = r
+	}
+	return open
+}

@@ -1,0 +1,78 @@
+package strictyaml_test
+
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/guardyn-edge/guardyn/internal/strictyaml"
+)
+
+// encodings returns text in the forms that editors save.
+func encodings(text string) map[string][]byte {
+	var little, big []byte
+	for _, unit := range utf16.Encode([]rune("\uFEFF" + text)) {
+		little = binary.LittleEndian.AppendUint16(little, unit)
+		big = binary.BigEndian.AppendUint16(big, unit)
+	}
+	return map[string][]byte{
+		"LF": []byte(text), "BOM": []byte("\uFEFF" + text), "UTF-16LE": little, "UTF-16BE": big,
+		"CRLF": []byte(strings.ReplaceAll(text, "\n", "\r\n")),
+		"CR":   []byte(strings.ReplaceAll(text, "\n", "\r")),
+	}
+}
+
+func TestAlteredValuesAreRejectedAtTheirLine(t *testing.T) {
+	for _, value := range []string{
+		`! has(a, "b")`, `!has(a, "b")`, `!(a > 1)`, `! (a > 1)`, `!ok`, `!!str a`, `! "a"`, `!<!> a`,
+		"!\tok", "!\n      ok", "! |\n      ok", `! [a]`, `[é, ! b]`, `{! k: v}`, `{!x k: v}`,
+		`&word rest`, `&& b`, `*.example.org`, `*word`, `@`, `%a`, `"a" == b`, `a ? b : c`, `{topic}`,
+		`010`, `-010`, `08`, `1_000`, `0b11`, `1.10`, `1e3`, `99999999999999999999`, `5`, `True`,
+		`ticket #12`, `path == "/a # b"`, `path == 'a # b'`, `#fff`, `[f(a, b)]`, `[say "a, b"]`,
+	} {
+		text := "# rules\nrules:\n  - a: é\n    b: x\n    c: " + value + "\n\n    d: y\n  - a: z\n"
+		for name, data := range encodings(text) {
+			var into map[string][]map[string]string
+			p := strictyaml.Read(data).Decode(&into)
+			if len(p) != 1 || p[0].Line != 5 || !strings.Contains(p[0].Message, "quote") {
+				t.Errorf("%s, %s: got %v, want advice to quote at line 5", value, name, p)
+			}
+		}
+	}
+}
+
+func TestAlteredValuesInOtherPositions(t *testing.T) {
+	for text, line := range map[string]int{
+		"! a: b":                  1,
+		"weight: 010":             1,
+		"weight: 1_0":             1,
+		"a: one\n  two #3\n":      2,
+		"a:\n  - one\n   - two\n": 3,
+		"a: 'x\u2028 y'\nb: ! c":  3,
+	} {
+		for name, data := range encodings(text) {
+			if p := strictyaml.Read(data).Problems(); len(p) != 1 || p[0].Line != line {
+				t.Errorf("%q, %s: got %v, want one problem at line %d", text, name, p, line)
+			}
+		}
+	}
+}
+
+func TestUnambiguousValuesAreAccepted(t *testing.T) {
+	for value, want := range map[string]string{
+		`'! a #b'`: `"! a #b"`, `a && !b`: `"a && !b"`, `in/#`: `"in/#"`, `"010" #c`: `"010"`,
+		`block # why`: `"block"`, `block ## why`: `"block"`, `it's ok # isn't it`: `"it's ok"`,
+		`a == 'b' # or 'c'`: `"a == 'b'"`, "|-\n  ! a #b": `"! a #b"`, "a\n  - b": `"a - b"`,
+		"a\n#b": `"a"`, `0`: `0`, `-10 #c`: `-10`, `0x10`: `16`, `no`: `"no"`, `1:30`: `"1:30"`,
+		`2026-01-02`: `"2026-01-02"`, `[f(a), b]`: `["f(a)","b"]`,
+	} {
+		for name, data := range encodings("k: " + value + "\n") {
+			d := strictyaml.Read(data)
+			got := strings.TrimSpace(string(d.Text()))
+			if len(d.Problems()) > 0 || got != `{"k":`+want+`}` {
+				t.Errorf("%s, %s: got %s, %v; want %s", value, name, got, d.Problems(), want)
+			}
+		}
+	}
+}
