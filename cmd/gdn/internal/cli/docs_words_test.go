@@ -78,9 +78,10 @@ func TestTheGuideHasEveryWord(t *testing.T) {
 	}
 }
 
-// TestRunningAFleetHasEveryVariable: what the two processes of a fleet read from the environment stands in the tables for operators too.
+// TestRunningAFleetHasEveryVariable checks that the environment reference lists every variable
+// in the help of gdn serve and gdn edge.
 func TestRunningAFleetHasEveryVariable(t *testing.T) {
-	page := prose(t, "../../../../docs/operations/running.md")
+	page := prose(t, "../../../../docs/reference/environment.md")
 	variable := regexp.MustCompile(`GUARDYN_[A-Z0-9_]*[A-Z0-9]`)
 	for _, command := range []string{"serve", "edge"} {
 		var help, errs bytes.Buffer
@@ -94,7 +95,7 @@ func TestRunningAFleetHasEveryVariable(t *testing.T) {
 		}
 		for _, name := range names {
 			if !strings.Contains(page, "| `"+name+"`") {
-				t.Errorf("running.md has no row of %s, which gdn %s reads", name, command)
+				t.Errorf("environment.md has no row for %s, which gdn %s reads", name, command)
 			}
 		}
 	}
