@@ -1,9 +1,9 @@
 rules:
-  - description: what is built is named by its content
+  - description: cache fingerprinted assets for a day
     expression: http.path.startsWith("/assets/")
     action: cache
     parameters: {ttl: 24h, stale_while_revalidate: 1h}
-  - description: who is logged in is served by the origin
+  - description: bypass the cache for logged-in users
     expression: http.cookies["session"] != ""
     action: cache
     parameters: {bypass: true}
