@@ -32,7 +32,7 @@ var auditClauses = []clause{
 		for i := range 12 {
 			e := f.entry("x")
 			e.Workspace = []string{f.ws, f.other, ""}[i%3]
-			e.At = at.Add([]time.Duration{0, 2 * time.Hour, -24 * time.Hour}[i/2%3]) // by processes whose clocks are wrong
+			e.At = at.Add([]time.Duration{0, 2 * time.Hour, -24 * time.Hour}[i/2%3]) // simulate clock skew
 			f.ok(f.store.Append(f.ctx, e))
 			all = slices.Insert(all, 0, e)
 		}

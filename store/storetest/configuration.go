@@ -19,7 +19,7 @@ func (f *fixture) configuration() []snapshot.ZoneInput {
 	return inputs
 }
 
-// body prints an object as control stores it.
+// body encodes an object as package control stores it.
 func body(v any) string {
 	b, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
@@ -107,7 +107,7 @@ var configurationClauses = []clause{
 		zones := []control.ZoneRow{f.zone("one.example"), f.zone("two.example")}
 		rows := []control.RecordRow{record("one.example", "0"), record("two.example", "0")}
 		edit := func(i, n int) error {
-			// A record and a setting that say the same, in one transaction.
+			// Write the same value to a record and a setting in one transaction.
 			percent := zone.Percent(n)
 			ch := control.RecordChange{Settings: []byte(body(zone.Settings{TraceSampling: &percent}))}
 			r := rows[i]

@@ -78,7 +78,7 @@ var workspaceClauses = []clause{
 			var got []string
 			for _, w := range pages(f, limit, func(w control.Workspace) string { return w.Name },
 				func(p control.Page) ([]control.Workspace, error) { return f.store.ListWorkspaces(f.ctx, p) }) {
-				if !strings.HasPrefix(w.Name, "workspace ") { // the fixture's own
+				if !strings.HasPrefix(w.Name, "workspace ") { // skip the fixture's workspaces
 					got = append(got, w.Name)
 				}
 			}
@@ -133,7 +133,7 @@ var workspaceClauses = []clause{
 		slices.SortFunc(want, func(a, b control.Membership) int { return strings.Compare(a.Workspace, b.Workspace) })
 		expect(want...)
 		f.ok(set(f.other, ""))
-		f.ok(set(f.other, "")) // gone already
+		f.ok(set(f.other, "")) // removal is idempotent
 		expect(control.Membership{UserID: u.ID, Workspace: f.ws, Role: control.RoleAdmin})
 		if err := set(f.ws, "owner"); err == nil {
 			f.Error("a role that does not exist was given")

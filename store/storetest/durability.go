@@ -8,8 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// RunDurability holds that all that was written stands after the store is closed and opened again. open
-// opens the same database each time and leaves closing to its caller.
+// RunDurability tests that data survives closing and reopening a store. open must open the same
+// database each time and must not close it.
 func RunDurability(t *testing.T, open func(t *testing.T) control.Store) {
 	first := open(t)
 	f := newFixture(t, first)

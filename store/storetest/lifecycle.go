@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// resealed is a rollback to a stored version under another seal.
+// resealed returns a rollback publication that replaces the version's seal.
 func (f *fixture) resealed(version uint64, hash string) control.Publication {
 	pub := f.activation(f.platform(), version, seal.KindRollback)
 	pub.Reseal = &seal.Sealed{
@@ -58,7 +58,7 @@ var resealClauses = []clause{
 			f.Errorf("the log holds %+v", got)
 		}
 		again := f.publication(f.platform(), 2)
-		again.Also = pub.Also // an id that stands already
+		again.Also = pub.Also // duplicate audit ID
 		f.publishFails(nil, again)
 	}},
 }
@@ -70,7 +70,7 @@ func (f *fixture) aheadNode(epoch, generation, version uint64) control.AheadNode
 	}
 }
 
-// ahead records n and holds that recorded is want.
+// ahead calls RecordAhead and asserts that it stores n and an audit entry only if want is true.
 func (f *fixture) ahead(n control.AheadNode, want bool) {
 	f.Helper()
 	before := len(f.auditOf(f.ws))
@@ -88,7 +88,7 @@ var recoveryClauses = []clause{
 	{name: "what a node proved is kept, the newest of it, and stops every publication", alone: true, run: func(f *fixture) {
 		f.apply()
 		pub := f.publication(f.platform(), 900)
-		f.ahead(f.aheadNode(1, 1, 1), false) // it is what is live
+		f.ahead(f.aheadNode(1, 1, 1), false) // equal to the live activation
 		if f.platform().Ahead != nil {
 			f.Fatal("what is live was kept as ahead")
 		}
@@ -113,7 +113,7 @@ var recoveryClauses = []clause{
 		if pub := f.apply(); pub.Activation.Version != 601 || pub.Activation.Epoch != 2 {
 			f.Errorf("published %+v", pub.Activation)
 		}
-		f.ahead(f.aheadNode(1, 9000, 9000), false) // of the epoch before
+		f.ahead(f.aheadNode(1, 9000, 9000), false) // from the previous epoch
 	}},
 	{name: "a sequence that is farther stays there", alone: true, run: func(f *fixture) {
 		for range 5 {
@@ -130,7 +130,7 @@ var recoveryClauses = []clause{
 		if err := f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 1, Audit: f.entry("config.recover")}); err == nil {
 			f.Error("the epoch followed itself")
 		}
-		// One that does not reach what was proved does not lift the refusal.
+		// An epoch below the proven one does not unblock publishing.
 		f.ok(f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 2, Audit: f.entry("config.recover")}))
 		if p := f.platform(); p.Epoch != 2 || p.Ahead == nil {
 			f.Errorf("platform %+v", p)
@@ -207,7 +207,7 @@ var replayClauses = []clause{
 	}},
 }
 
-// hinted waits for a hint.
+// hinted waits for a change notification.
 func (f *fixture) hinted(what string, c <-chan struct{}) {
 	f.Helper()
 	select {
@@ -304,7 +304,7 @@ var tellClauses = []clause{
 		f.same("what they were", was, []control.RecordRow{one, two})
 		a := f.auditOf(f.ws)[0]
 		f.same("entry", a.Target+" "+a.Detail, "told 1")
-		// A change that is refused tells nobody.
+		// Tell must not be called for a rejected change.
 		f.unchanged(z, control.ErrNotFound, func() error {
 			return f.store.ChangeRecords(f.ctx, f.ws, z.ID, control.RecordChange{Delete: []string{next.ID, id()}, Tell: func(*control.AuditEntry, []control.RecordRow) {
 				f.Error("told of a change that was refused")
@@ -332,13 +332,13 @@ var nodeKeyClauses = []clause{
 		}
 		const a, b = seal.KeyID("00000000000000aa"), seal.KeyID("00000000000000bb")
 		first := keys(a)
-		report(first, first, false) // there was nothing before
+		report(first, first, false) // the first report is not audited
 		same := keys(a)
 		report(same, same, false)
 		late := keys(b)
 		both := keys(a, b)
 		report(both, both, true)
-		report(late, both, false) // heard before, written after
+		report(late, both, false) // an older report written late
 		f.ok(f.store.RecordNodes(f.ctx, []control.NodeReport{{NodeID: n.ID, SeenAt: f.now(), FreshAt: both.SeenAt}}, nil))
 		got := f.nodeNamed(n.Name)
 		f.same("keys", got.TrustedKeys, both.TrustedKeys)

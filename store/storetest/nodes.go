@@ -102,7 +102,7 @@ var nodeClauses = []clause{
 		}
 		f.ok(f.store.RecordNodes(f.ctx, reports, nil))
 		f.same("nodes", f.nodes(), nodes)
-		// Two of them trust another key now; one says so twice.
+		// Two nodes change keys, and one reports the change twice.
 		at := f.now()
 		first, last := reports[0], reports[many-1]
 		for _, r := range []*control.NodeReport{&first, &last} {
@@ -132,7 +132,7 @@ var nodeClauses = []clause{
 		n.Address, n.LastSeen, n.Acked, n.AckedAt = "new", at, ack(2, nil), at
 		f.same("node", f.nodes(), []control.Node{n})
 		later := at.Add(time.Second)
-		record( // in whatever order one batch has them
+		record( // order within a batch is irrelevant
 			control.NodeReport{NodeID: n.ID, Address: "last", SeenAt: later.Add(time.Second)},
 			control.NodeReport{NodeID: n.ID, Address: "later", SeenAt: later, Ack: ack(3, nil)},
 		)
@@ -149,7 +149,7 @@ var nodeClauses = []clause{
 		}
 		for _, step := range []struct {
 			name      string
-			seen, now time.Duration // after at
+			seen, now time.Duration // offsets from at
 			ack       *nodeproto.Ack
 			want      uint64 // version
 		}{

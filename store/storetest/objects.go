@@ -68,7 +68,7 @@ var objectClauses = []clause{
 			f.Helper()
 			f.unchanged(z, want, func() error { _, err := put(ifRevision, `"refused"`); return err })
 		}
-		refused(control.ErrConflict, 7) // was there at 7 once, as the caller believes
+		refused(control.ErrConflict, 7) // the object does not exist
 		first, err := put(-1, `1`)
 		f.ok(err)
 		refused(control.ErrExists, -1)

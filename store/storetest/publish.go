@@ -22,7 +22,7 @@ func (f *fixture) platform() control.Platform {
 	return p
 }
 
-// publication of a new version, to follow what p says is live.
+// publication returns a Publication that inserts and activates version as the generation after p's.
 func (f *fixture) publication(p control.Platform, version uint64) control.Publication {
 	row := control.SnapshotRow{
 		Version: version, ParentVersion: version - 1, ContentHash: fmt.Sprintf("%064x", version), CreatedBy: "ada@example.net",
@@ -38,7 +38,7 @@ func (f *fixture) publication(p control.Platform, version uint64) control.Public
 	return pub
 }
 
-// activation of a stored version, to follow what p says is live.
+// activation returns a Publication that activates a stored version as the generation after p's.
 func (f *fixture) activation(p control.Platform, version uint64, kind seal.ActivationKind) control.Publication {
 	at := f.now()
 	return control.Publication{
@@ -70,7 +70,7 @@ func (f *fixture) rollback(version uint64) control.Publication {
 	return pub
 }
 
-// published is all that publishing moves, to compare before and after.
+// published captures the state that publishing changes, for before-and-after comparisons.
 type published struct {
 	Platform  control.Platform
 	Revisions control.Revisions
@@ -82,13 +82,14 @@ func (f *fixture) published() published {
 	f.Helper()
 	revisions, err := f.store.Revisions(f.ctx)
 	f.ok(err)
-	revisions.Now = time.Time{} // passes by itself
+	revisions.Now = time.Time{} // differs on every read
 	history, err := f.store.History(f.ctx, control.Page{Limit: 1000})
 	f.ok(err)
 	return published{f.platform(), revisions, history, len(f.auditOf(f.ws))}
 }
 
-// publishFails holds that pub is refused and moves nothing. want nil is any error that is none of the port's.
+// publishFails asserts that publishing pub fails with want and changes nothing. A nil want matches
+// any error except ErrConflict, ErrNotFound and ErrExists.
 func (f *fixture) publishFails(want error, pub control.Publication) {
 	f.Helper()
 	before := f.published()
@@ -210,7 +211,7 @@ var publishClauses = []clause{
 		f.same("live", live, want)
 		old, err := f.store.SnapshotByVersion(f.ctx, second.Activation.Version)
 		f.ok(err)
-		want = second.Insert.Row // not active, so without a time, but with its history
+		want = second.Insert.Row // inactive: has history but no ActivatedAt
 		want.Generations, want.Epoch, want.Activation, want.Kind = []uint64{2}, 1, second.Signed, seal.KindApply
 		f.same("the version before", old, want)
 		f.same("generation", f.platform().Generation, uint64(3))
@@ -277,7 +278,7 @@ var publishClauses = []clause{
 	}},
 }
 
-// activated holds what Activated says of an activation.
+// activated asserts that Activated returns want, or ErrNotFound if want is nil.
 func (f *fixture) activated(epoch, generation uint64, want *control.SnapshotRow) {
 	f.Helper()
 	version, hash, err := f.store.Activated(f.ctx, epoch, generation)
@@ -330,8 +331,8 @@ func racePublishers(f *fixture) {
 	f.ok(<-watched)
 }
 
-// watchLive reads until stop and returns an error when not exactly one row was active at some time, or
-// the generation went down.
+// watchLive polls until stop is closed. It returns an error if the generation decreases or the
+// number of live rows is not one.
 func watchLive(f *fixture, stop <-chan struct{}) error {
 	var last uint64
 	for {

@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// newPurge is a purge of a zone that no bound stands in the way of.
+// newPurge returns a purge whose limits are too high to affect a test.
 func (f *fixture) newPurge(z control.ZoneRow, kind zone.PurgeKind, values ...string) control.NewPurge {
 	at := f.now()
 	return control.NewPurge{
@@ -44,7 +44,7 @@ func (f *fixture) after(m seal.PurgeMark) control.PurgeBatch {
 	return b
 }
 
-// head is the end of the log.
+// head returns the end of the purge log.
 func (f *fixture) head() seal.PurgeMark {
 	f.Helper()
 	rev, err := f.store.Revisions(f.ctx)
@@ -52,7 +52,7 @@ func (f *fixture) head() seal.PurgeMark {
 	return rev.Purges
 }
 
-// noPurge holds that adding fails and leaves the log as it is.
+// noPurge asserts that adding n fails without changing the log, and returns the error.
 func (f *fixture) noPurge(n control.NewPurge) error {
 	f.Helper()
 	before, audit := f.head(), len(f.auditOf(f.ws))
@@ -203,7 +203,7 @@ var purgeClauses = []clause{
 		refused(limited(y), "workspace")
 		n := limited(z)
 		n.Row.At = first.At.Add(n.Window)
-		f.add(n) // the first is not within the minute any more
+		f.add(n) // the first purge has left the window
 	}},
 	{name: "a batch ends at its number and at its bytes, and has one at least", alone: true, run: func(f *fixture) {
 		z := f.zone("batch.example")

@@ -17,7 +17,7 @@ func sortRecords(records []control.RecordRow) []control.RecordRow {
 	})
 }
 
-// change edits a zone's records whatever its revision.
+// change edits a zone's records without a revision precondition.
 func (f *fixture) change(z control.ZoneRow, ch control.RecordChange) error {
 	return f.store.ChangeRecords(f.ctx, f.ws, z.ID, ch, 0, f.entry("record.change"))
 }
@@ -126,7 +126,7 @@ var recordClauses = []clause{
 		}
 		f.insert(z, record("EXISTS.example", "A")) // content is case-sensitive
 		second := f.zone("exists2.example")
-		f.insert(second, a) // another zone is another zone, its ids too
+		f.insert(second, a) // records and IDs are unique only within a zone
 	}},
 	{name: "an id that is not in the zone is ErrNotFound and nothing is done", run: func(f *fixture) {
 		z, second := f.zone("ids.example"), f.zone("ids2.example")
@@ -153,12 +153,12 @@ var recordClauses = []clause{
 		z := f.zone("anew.example")
 		a, b, c := record("anew.example", "a"), record("anew.example", "b"), record("anew.example", "c")
 		f.insert(z, a, b, c)
-		// b takes over what a was, a new record what b was; a is gone.
+		// Delete a, give its content to b, and give b's content to a new record.
 		b.Content = "a"
 		fresh := record("anew.example", "b")
 		f.ok(f.change(z, control.RecordChange{Delete: []string{a.ID}, Update: []control.RecordRow{b}, Insert: []control.RecordRow{fresh}}))
 		f.same("records", f.records(z), sortRecords([]control.RecordRow{b, fresh, c}))
-		// Two that exchange their contents.
+		// Swap the contents of two records.
 		b.Content, c.Content = c.Content, b.Content
 		f.ok(f.change(z, control.RecordChange{Update: []control.RecordRow{b, c}}))
 		f.same("records", f.records(z), sortRecords([]control.RecordRow{b, fresh, c}))

@@ -53,11 +53,11 @@ var clusterClauses = []clause{
 	}},
 }
 
-// Decide is what the store does with a step of a rollout.
+// Decide is the callback that a store invokes for each rollout transition.
 type Decide = func(context.Context, control.DecisionFacts) (control.Decision, error)
 
-// RunJoined holds an adapter that was joined to a cohort against the clauses of publishing and of rollouts. open returns an
-// empty store and its cohort, whose steps are decided by decide.
+// RunJoined runs the publishing and rollout tests against a store that is joined to a cohort. open
+// must return an empty store and its cohort, configured to call decide on each rollout transition.
 func RunJoined(t *testing.T, open func(t *testing.T, decide Decide) (control.Store, control.Cohort)) {
 	plain := func(t *testing.T) control.Store {
 		s, _ := open(t, func(context.Context, control.DecisionFacts) (control.Decision, error) {
@@ -87,7 +87,7 @@ func RunJoined(t *testing.T, open func(t *testing.T, decide Decide) (control.Sto
 	}
 }
 
-// joint is a store and its cohort of one node, with two versions published.
+// joint is a fixture with a one-node cohort and two published versions.
 type joint struct {
 	*fixture
 	cohort control.Cohort
@@ -95,7 +95,7 @@ type joint struct {
 	nodes  []barrier.MemberID
 
 	mu   sync.Mutex
-	says func(control.DecisionFacts) (control.Decision, error) // nil: an audit entry
+	says func(control.DecisionFacts) (control.Decision, error) // if nil, decide only writes an audit entry
 	seen []control.DecisionFacts
 }
 
@@ -109,7 +109,7 @@ func (j *joint) decide(f control.DecisionFacts) (control.Decision, error) {
 	return control.Decision{Rollout: f.Row.ID, Audit: []control.AuditEntry{j.entry("rollout." + string(f.After.Rollout.State))}}, nil
 }
 
-// member makes a node of the cohort, which has joined.
+// member creates a node and joins it to the cohort.
 func (j *joint) member(name string) barrier.MemberID {
 	j.Helper()
 	n := control.Node{ID: id(), Name: name, CreatedAt: j.now(), Cohort: true}
@@ -128,7 +128,7 @@ func (j *joint) row() barrier.Row {
 	return row
 }
 
-// candidate is a new version to propose, with a window unless that is 0.
+// candidate returns a proposal for a new version. A zero window means no trial.
 func (j *joint) candidate(window time.Duration) control.NewRollout {
 	j.Helper()
 	version, err := j.store.NextVersion(j.ctx)
@@ -164,7 +164,7 @@ func (j *joint) propose(window time.Duration) barrier.Rollout {
 	return ro
 }
 
-// joinedState is all that both hold, to compare before and after.
+// joinedState captures the store and cohort state for before-and-after comparisons.
 type joinedState struct {
 	Published published
 	Head      barrier.Head
@@ -180,7 +180,7 @@ func (j *joint) state() joinedState {
 	return joinedState{j.published(), row.Head, row.Roster, len(nodes)}
 }
 
-// nothing holds that deed fails and leaves both as they were.
+// nothing asserts that deed fails and changes neither the store nor the cohort.
 func (j *joint) nothing(what string, want error, deed func() error) {
 	j.Helper()
 	before := j.state()

@@ -1,5 +1,5 @@
-// Package storetest is the conformance suite of control.Store: what each port promises, one named test a
-// clause, for every adapter to run.
+// Package storetest provides conformance tests for implementations of control.Store. Each guarantee
+// of the store interfaces has a named subtest.
 package storetest
 
 import (
@@ -18,8 +18,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Run holds an adapter against every clause. open returns an empty store and closes it when its test ends;
-// tests that can share one by working in different workspaces do.
+// Run runs the conformance tests. open must return an empty store and arrange to close it when its
+// test ends. Where possible, subtests share a store and use separate workspaces.
 func Run(t *testing.T, open func(t *testing.T) control.Store) {
 	runGroups(t, open, []group{
 		{"Tenancy", tenancyClauses},
@@ -45,7 +45,7 @@ func Run(t *testing.T, open func(t *testing.T) control.Store) {
 	})
 }
 
-// group is clauses of one port.
+// group is a named set of related tests.
 type group struct {
 	name    string
 	clauses []clause
@@ -68,20 +68,20 @@ func runGroups(t *testing.T, open func(t *testing.T) control.Store, groups []gro
 	}
 }
 
-// clause is one promise of a port. One that is alone needs a store that nothing happened to.
+// clause is one conformance test. If alone is set, it gets a new store instead of a shared one.
 type clause struct {
 	name  string
 	alone bool
 	run   func(*fixture)
 }
 
-// fixture is a store with two workspaces of this test's own.
+// fixture holds a store and two workspaces created for one test.
 type fixture struct {
 	*testing.T
 	ctx   context.Context
 	store control.Store
-	ws    string // the workspace that the test works in
-	other string // and one that it must not reach
+	ws    string // the workspace under test
+	other string // a second workspace, for isolation checks
 	clock atomic.Int64
 }
 
@@ -95,10 +95,10 @@ func newFixture(t *testing.T, s control.Store) *fixture {
 // id returns a new UUIDv7.
 func id() string { return uuid.Must(uuid.NewV7()).String() }
 
-// now is a clock of microseconds that never gives the same time twice.
+// now returns a strictly increasing fake time with microsecond precision.
 func (f *fixture) now() time.Time { return time.UnixMicro(f.clock.Add(1_000_003)).UTC() }
 
-// entry returns an audit entry of this workspace.
+// entry returns an audit entry for the test's workspace.
 func (f *fixture) entry(action string) control.AuditEntry {
 	return control.AuditEntry{ID: id(), At: f.now(), Workspace: f.ws, Actor: "ada@example.net", Action: action, Outcome: "ok"}
 }
@@ -110,7 +110,7 @@ func (f *fixture) ok(err error) {
 	}
 }
 
-// fails holds that err is want, and nothing more exact that a caller could take it for.
+// fails asserts that err matches want and none of the other common store errors.
 func (f *fixture) fails(err, want error) {
 	f.Helper()
 	if !errors.Is(err, want) {
@@ -146,7 +146,7 @@ func (f *fixture) zone(name string) control.ZoneRow {
 	return z
 }
 
-// record is a TXT record unless the content of another type is asked for with rrtype.
+// record returns a TXT record with a new ID.
 func record(name, content string) control.RecordRow {
 	return control.RecordRow{ID: id(), Record: zone.Record{Name: zone.MustName(name), Type: rrtype("TXT"), Content: content}}
 }
@@ -172,7 +172,7 @@ func (f *fixture) records(z control.ZoneRow) []control.RecordRow {
 	return records
 }
 
-// put stores an object whatever its revision and returns the new one.
+// put stores an object unconditionally and returns its new revision.
 func (f *fixture) put(z control.ZoneRow, kind control.ObjectKind, name, body string) int64 {
 	f.Helper()
 	revision, err := f.store.PutObject(f.ctx, f.ws, z.ID, control.ObjectRow{Kind: kind, Name: name, Body: []byte(body)}, 0, f.entry("object.put"))
@@ -180,7 +180,7 @@ func (f *fixture) put(z control.ZoneRow, kind control.ObjectKind, name, body str
 	return revision
 }
 
-// zoneState is all that a zone holds, to compare before and after.
+// zoneState captures a zone's contents for before-and-after comparisons.
 type zoneState struct {
 	Zone    control.ZoneRow
 	Records []control.RecordRow
@@ -201,7 +201,7 @@ func (f *fixture) state(z control.ZoneRow) zoneState {
 	return s
 }
 
-// unchanged holds that deed fails with want and leaves the zone and the log as they were.
+// unchanged asserts that deed fails with want and changes neither the zone nor the audit log.
 func (f *fixture) unchanged(z control.ZoneRow, want error, deed func() error) {
 	f.Helper()
 	before := f.state(z)
@@ -221,7 +221,7 @@ var kinds = []control.ObjectKind{
 	control.KindCachePolicy, control.KindTLSHost, control.KindFunction, control.KindSettings,
 }
 
-// pages reads a listing in pages of limit rows and returns all of them; key tells a row's page key.
+// pages reads a whole listing, limit rows at a time. key returns a row's page key.
 func pages[T any](f *fixture, limit int, key func(T) string, list func(control.Page) ([]T, error)) []T {
 	f.Helper()
 	var all []T
@@ -244,7 +244,7 @@ func pages[T any](f *fixture, limit int, key func(T) string, list func(control.P
 	}
 }
 
-// refusesLimits holds that a page of no or too many rows is an error rather than a listing cut short.
+// refusesLimits asserts that list rejects out-of-range page limits.
 func refusesLimits[T any](f *fixture, list func(control.Page) ([]T, error)) {
 	f.Helper()
 	for _, limit := range []int{-1, 0, 1001} {
@@ -272,7 +272,8 @@ func atOnce(n int, f func(int) error) []error {
 	return errs
 }
 
-// winners holds that exactly one error is nil and every other is lost, and returns the winner.
+// winners asserts that exactly one error is nil and the rest match lost. It returns the index of
+// the nil error.
 func (f *fixture) winners(errs []error, lost error) int {
 	f.Helper()
 	winner := -1

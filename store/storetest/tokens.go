@@ -32,7 +32,7 @@ var tokenClauses = []clause{
 		w, err := f.store.WorkspaceByID(f.ctx, f.ws)
 		f.ok(err)
 		want := f.newToken(u, f.ws)
-		want.ExpiresAt = f.now().Add(-time.Hour) // whether it expired is the caller's to judge
+		want.ExpiresAt = f.now().Add(-time.Hour) // the store does not check expiry
 		f.ok(f.store.CreateToken(f.ctx, want, f.entry("token.create")))
 		got, p, err := f.store.TokenByHash(f.ctx, want.Hash)
 		f.ok(err)
@@ -64,7 +64,7 @@ var tokenClauses = []clause{
 		f.ok(f.store.RevokeToken(f.ctx, f.ws, t.ID, f.now(), f.entry("token.revoke")))
 		tokens, err := f.store.ListTokens(f.ctx, f.ws, control.Page{Limit: 1})
 		f.ok(err)
-		t.RevokedAt = at // of the first time
+		t.RevokedAt = at // the time of the first revocation
 		f.same("token", tokens[0], t)
 	}},
 	{name: "a token of another workspace cannot be revoked", run: func(f *fixture) {
@@ -73,7 +73,7 @@ var tokenClauses = []clause{
 		f.fails(f.store.RevokeToken(f.ctx, f.ws, id(), f.now(), f.entry("token.revoke")), control.ErrNotFound)
 		_, _, err := f.store.TokenByHash(f.ctx, t.Hash)
 		f.ok(err)
-		a := f.entry("token.revoke") // the operator's, who works in another workspace
+		a := f.entry("token.revoke") // by an operator in another workspace
 		a.Workspace = f.other
 		f.ok(f.store.RevokeToken(f.ctx, "", t.ID, f.now(), a))
 		if got := f.auditOf(f.ws)[0]; got.ID != a.ID {
@@ -105,7 +105,7 @@ var tokenClauses = []clause{
 		at := f.now()
 		for i := range 12 {
 			t := f.newToken(u, []string{f.ws, f.ws, f.other}[i%3])
-			t.CreatedAt = at.Add(time.Duration(i/5) * time.Second) // five at a time at the same one
+			t.CreatedAt = at.Add(time.Duration(i/5) * time.Second) // groups of five share a timestamp
 			f.ok(f.store.CreateToken(f.ctx, t, f.entry("token.create")))
 			all = append(all, t)
 			if t.Workspace == f.ws {

@@ -49,7 +49,8 @@ var tenancyClauses = []clause{
 	}},
 }
 
-// everyMethodNotFound calls each method of EditStore that takes a zone as workspace ws.
+// everyMethodNotFound asserts that each per-zone EditStore method returns ErrNotFound for z in
+// workspace ws.
 func (f *fixture) everyMethodNotFound(ws string, z control.ZoneRow) {
 	f.Helper()
 	var before zoneState
@@ -148,7 +149,7 @@ var zoneClauses = []clause{
 				f.fails(err, control.ErrNotFound)
 			}
 		}
-		f.ok(f.create(f.ws, "a.clash.example")) // of one's own nothing need be delegated
+		f.ok(f.create(f.ws, "a.clash.example")) // no delegation is needed within a workspace
 		f.ok(f.store.DeleteZone(f.ctx, f.ws, z.ID, f.entry("zone.delete")))
 		f.ok(f.create(f.other, "b.clash.example"))
 		if err := f.create(f.ws, "clash.example"); !errors.As(err, new(*control.ZoneClashError)) {
@@ -159,7 +160,7 @@ var zoneClauses = []clause{
 		z := f.zone("between.example")
 		f.insert(z, control.RecordRow{ID: id(), Record: zone.Record{Name: zone.MustName("x.between.example"), Type: zone.TypeNS, Content: "ns.example.net"}})
 		f.ok(f.create(f.other, "x.between.example"))
-		f.ok(f.create(f.ws, "example")) // above between.example alone
+		f.ok(f.create(f.ws, "example")) // its only direct child is between.example
 	}},
 	{name: "of two workspaces that create above, below or at one name at once, one does", alone: true, run: func(f *fixture) {
 		for round := range 10 {
@@ -168,7 +169,7 @@ var zoneClauses = []clause{
 				ws := []string{f.ws, f.other}[i%2]
 				return f.create(ws, names[i])
 			})
-			// Of the first workspace two names of its own may stand, one of them twice.
+			// Several creations may succeed, but all in the same workspace.
 			stand := map[bool]bool{}
 			for i, err := range errs {
 				if err == nil {
@@ -201,7 +202,7 @@ var zoneClauses = []clause{
 		f.fails(f.store.CreateZone(f.ctx, id(), z, f.entry("zone.create")), control.ErrNotFound)
 	}},
 	{name: "listing is ordered by the bytes of the name and pages without gap or overlap", run: func(f *fixture) {
-		// A collation that skips punctuation would order these otherwise.
+		// A collation that ignores punctuation would sort these differently.
 		names := []string{
 			"a-b.example", "a.b.example", "a0.example", "a_b.example", "ab.example", "b.example", "xn--4ca.example", "z.example",
 		}
