@@ -18,7 +18,7 @@ SOAK ?= 10m
 SIM  ?= 1000000
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo demo-bridge test interop check fmt lint covered race vuln bench bench-peers soak sim docs clean
+.PHONY: help build demo demo-bridge test compat compat-fixtures interop check fmt lint covered race vuln bench bench-peers soak sim docs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -46,6 +46,15 @@ test: ## run every test, those on a private PostgreSQL and DynamoDB Local too
 	@hack/need.sh clang
 	@hack/need.sh mosquitto
 	$(WITH_SERVERS) $(GOTEST) ./...
+
+compat: ## check interfaces, stored data and mixed fleets against the last release
+	@hack/need.sh postgresql
+	@hack/need.sh java
+	@hack/need.sh npm
+	$(WITH_SERVERS) $(GOTEST) -count=1 -parallel 4 -tags integration ./test/compat
+
+compat-fixtures: ## regenerate the compatibility fixtures with the released build
+	$(WITH_SERVERS) $(GOTEST) -count=1 -tags integration,fixtures -run TestGenerate ./test/compat
 
 interop: ## ask a node, Knot and NSD the same 5,000 DNS queries and compare the answers
 	@hack/need.sh knot

@@ -1,0 +1,76 @@
+//go:build integration
+
+package compat
+
+import (
+	"encoding/json"
+	"net/http"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+)
+
+// loadPostgres recreates the fixture's database without using gdn.
+func loadPostgres(g gdn) string {
+	url := testpg.URL(g.t)
+	_, err := tool(g.dir, "psql", "-X", "-1", "-v", "ON_ERROR_STOP=1", "-f", "dump.sql", url)
+	check(g.t, err)
+	return url
+}
+
+func TestIntegrationReleasedPostgres(t *testing.T) {
+	t.Parallel()
+	g := unpack(t, "fleet-postgres")
+	checkFleet(g, loadPostgres(g))
+}
+
+func TestIntegrationReleasedPostgresBackup(t *testing.T) {
+	t.Parallel()
+	g, url := unpack(t, "fleet-postgres"), testpg.URL(t)
+	g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
+	checkFleet(g, url)
+}
+
+func TestIntegrationReleasedBridgePostgres(t *testing.T) {
+	t.Parallel()
+	g := unpack(t, "bridge-postgres")
+	url := loadPostgres(g)
+	checkBridge(g, url, url)
+}
+
+func TestIntegrationReleasedBridgeDynamoDB(t *testing.T) {
+	t.Parallel()
+	g, table := unpack(t, "bridge-dynamodb"), testdynamo.Name()
+	schema := decode[struct{ Table object }](t, readFile(t, g.dir, "table.json")).Table
+	dynamo(t, "CreateTable", object{
+		"TableName": table, "BillingMode": "PAY_PER_REQUEST",
+		"KeySchema": schema["KeySchema"], "AttributeDefinitions": schema["AttributeDefinitions"],
+	})
+	for _, item := range decode[struct{ Items []any }](t, readFile(t, g.dir, "items.json")).Items {
+		dynamo(t, "PutItem", object{"TableName": table, "Item": item})
+	}
+	checkBridge(g, dynamoURL(t, table), dynamoURL(t, table))
+}
+
+func dynamoURL(t *testing.T, table string) string {
+	return "dynamodb:" + table + "?region=us-east-1&endpoint=" + testdynamo.URL(t)
+}
+
+// dynamo calls DynamoDB Local without the SDK, so that items stay in their JSON wire format.
+func dynamo(t *testing.T, operation string, input object) string {
+	out, err := request("POST", testdynamo.URL(t), encode(t, input), http.Header{
+		"Content-Type": {"application/x-amz-json-1.0"},
+		"X-Amz-Target": {"DynamoDB_20120810." + operation},
+		"Authorization": {"AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/dynamodb/aws4_request, " +
+			"SignedHeaders=host, Signature=0"},
+	})
+	check(t, err)
+	return out
+}
+
+func encode(t *testing.T, v any) string {
+	data, err := json.MarshalIndent(v, "", " ")
+	check(t, err)
+	return string(data)
+}

@@ -1,0 +1,149 @@
+package compat
+
+import (
+	"archive/zip"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/barrier/slotfile"
+)
+
+// volatile lists the JSON fields whose values depend on the clock.
+var volatile = []string{
+	"last_used", "last_used_at", "freshness_stale", "now",
+	"observed_at", "answered_at", "observation_age_ms",
+}
+
+// contains returns an error for each JSON value of want that got lacks. Extra fields are allowed.
+func contains(path string, got, want any) (err error) {
+	switch want := want.(type) {
+	case object:
+		got, _ := got.(object)
+		for _, key := range slices.Sorted(maps.Keys(want)) {
+			if !slices.Contains(volatile, key) {
+				err = errors.Join(err, contains(path+"."+key, got[key], want[key]))
+			}
+		}
+	case []any:
+		got, _ := got.([]any)
+		if len(got) != len(want) {
+			return fmt.Errorf("%s has %d items, want %d", path, len(got), len(want))
+		}
+		for i := range want {
+			err = errors.Join(err, contains(fmt.Sprintf("%s[%d]", path, i), got[i], want[i]))
+		}
+	default:
+		if got != want {
+			return fmt.Errorf("%s = %v, want %v", path, got, want)
+		}
+	}
+	return err
+}
+
+// unpack returns the current binary, working in a copy of the named fixture.
+func unpack(t *testing.T, name string) gdn {
+	archive, err := zip.OpenReader(filepath.Join(fixtures, name+".zip"))
+	check(t, err)
+	defer archive.Close()
+	g := newGDN(t, current(t))
+	check(t, os.CopyFS(g.dir, archive))
+	return g
+}
+
+// checkFleet upgrades a released database and its nodes, compares their data and publishes again.
+func checkFleet(g gdn, database string) {
+	t := g.t
+	g = g.with(strings.Fields(readFile(t, g.dir, "env"))...).at(freeAddr(t))
+	g.with("GUARDYN_DATABASE_URL=" + database).run("migrate")
+	stop := g.serve(database)
+	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
+		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
+	}
+	before := decode[object](t, g.run("plan --json"))
+	check(t, contains("plan", before, object{"changes": 0.0}))
+	g.run("export -o exported")
+	const file = "example.com.yaml"
+	got, want := readFile(t, g.dir, "exported/"+file), readFile(t, g.dir, "zones/"+file)
+	if got != want {
+		t.Errorf("export:\n%s\nwant:\n%s", got, want)
+	}
+	g.run("sync -f zones --prune")
+	check(t, contains("plan after sync", decode[any](t, g.run("plan --json")), before))
+	stop()
+
+	// With the control plane down, the nodes can only serve their stored state.
+	nodes := []node{g.startNode("format1"), g.startNode("format2")}
+	for _, n := range nodes {
+		n.expectDNS(t, "trial.example.com", dns.TypeTXT, `"confirmed"`)
+		n.stop()
+	}
+	g.serve(database)
+	nodes = []node{g.startNode("format1"), g.startNode("format2")}
+	g.run("record add example.com upgrade TXT done")
+	g.run(applyDirect)
+	for _, n := range nodes {
+		n.expectDNS(t, "upgrade.example.com", dns.TypeTXT, `"done"`)
+	}
+	g.run("rollback 1 --coordinated --accept-disruption --wait")
+}
+
+func TestReleasedSQLite(t *testing.T) {
+	t.Parallel()
+	checkFleet(unpack(t, "fleet-sqlite"), sqliteURL)
+}
+
+func TestReleasedSQLiteBackup(t *testing.T) {
+	t.Parallel()
+	g := unpack(t, "fleet-sqlite")
+	g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
+	checkFleet(g, "sqlite:restored.db")
+}
+
+// checkBridge resumes a released cohort and completes another rollout.
+func checkBridge(g gdn, source, store string) {
+	g, _ = g.startBridge(source, store, "")
+	g.expectBridge(decode[object](g.t, readFile(g.t, g.dir, "status.json")))
+	g.rollBridge(3)
+}
+
+func TestReleasedBridgeSQLite(t *testing.T) {
+	t.Parallel()
+	checkBridge(unpack(t, "bridge-sqlite"), "file:bridge.yaml", "sqlite:rollouts.db")
+}
+
+// A member can recover from its store, so a running bridge does not prove that slot files load.
+func TestReleasedSlotFiles(t *testing.T) {
+	g := unpack(t, "bridge-sqlite")
+	want := decode[struct {
+		Rollout struct{ Confirmed barrier.Pointer }
+	}](t, readFile(t, g.dir, "status.json")).Rollout.Confirmed
+	slots, err := slotfile.Open(filepath.Join(g.dir, "state", "bridge"))
+	check(t, err)
+	defer slots.Close()
+	memory, err := slots.Load(t.Context())
+	check(t, err)
+	if memory.Confirmed != want || want.Version != 2 {
+		t.Errorf("confirmed = %+v, want %+v at version 2", memory.Confirmed, want)
+	}
+}
+
+func (g gdn) bridgeDigest() string {
+	writeFile(g.t, g.dir, "full.yaml", readFile(g.t, "testdata/input", "bridge.yaml"))
+	return decode[object](g.t, g.run("bridge validate full.yaml --json"))["digest"].(string) + "\n"
+}
+
+func TestReleasedBridgeDocument(t *testing.T) {
+	got, want := newGDN(t, current(t)).bridgeDigest(), readFile(t, fixtures, "bridge-digest.txt")
+	if got != want {
+		t.Errorf("digest = %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,199 @@
+//go:build integration && fixtures
+
+package compat
+
+import (
+	"archive/zip"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+)
+
+// TestGenerate rewrites testdata/released with the released binary.
+func TestGenerate(t *testing.T) {
+	check(t, os.MkdirAll(fixtures, 0o755))
+	t.Run("names", func(t *testing.T) { generateNames(newGDN(t, released(t))) })
+	for name, generate := range map[string]func(gdn){
+		"openapi":       func(g gdn) { writeFile(g.t, g.dir, "openapi.json", g.openAPI()) },
+		"fleet-sqlite":  func(g gdn) { generateFleet(g, sqliteURL) },
+		"bridge-sqlite": func(g gdn) { generateBridge(g, "file:bridge.yaml", "sqlite:rollouts.db") },
+		"fleet-postgres": func(g gdn) {
+			dumpPostgres(g, func(url string) { generateFleet(g, url) })
+		},
+		"bridge-postgres": func(g gdn) {
+			dumpPostgres(g, func(url string) { generateBridge(g, url, url) })
+		},
+		"bridge-dynamodb": func(g gdn) {
+			table := testdynamo.Name()
+			generateBridge(g, dynamoURL(g.t, table), dynamoURL(g.t, table))
+			writeFile(g.t, g.dir, "table.json", dynamo(g.t, "DescribeTable", object{"TableName": table}))
+			writeFile(g.t, g.dir, "items.json", dynamo(g.t, "Scan", object{"TableName": table}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newGDN(t, released(t))
+			generate(g)
+			var data strings.Builder
+			archive := zip.NewWriter(&data)
+			check(t, archive.AddFS(os.DirFS(g.dir)))
+			check(t, archive.Close())
+			writeFile(t, fixtures, name+".zip", data.String())
+		})
+	}
+}
+
+func dumpPostgres(g gdn, fill func(url string)) {
+	url := testpg.URL(g.t)
+	fill(url)
+	_, err := tool(g.dir, "pg_dump", "--no-owner", "--no-privileges", "-f", "dump.sql", url)
+	check(g.t, err)
+}
+
+func generateNames(g gdn) {
+	write := func(name string, lines []string) {
+		slices.Sort(lines)
+		writeFile(g.t, fixtures, name, strings.Join(slices.Compact(lines), "\n")+"\n")
+	}
+	write("commands.txt", listCommands(g, ""))
+	// The error for an unknown variable lists the known ones.
+	_, err := g.with("GUARDYN_unknown=1").try("keys generate")
+	write("variables.txt", regexp.MustCompile(`GUARDYN_[A-Z]\w+`).FindAllString(fmt.Sprint(err), -1))
+	source, err := releasedSource()
+	check(g.t, err)
+	var lines []string
+	for _, names := range declarations(g.t, source) {
+		lines = append(lines, strings.Join(names, " "))
+	}
+	write("declarations.txt", lines)
+	writeFile(g.t, fixtures, "bridge-digest.txt", g.bridgeDigest())
+}
+
+var (
+	flagHelp    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S)?`)
+	commandHelp = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) +[A-Z]`)
+)
+
+// listCommands returns a command and its subcommands, each with all its flags.
+func listCommands(g gdn, command string) (lines []string) {
+	_, usage, _ := strings.Cut(g.run(command+" --help"), "Usage:")
+	line := "gdn" + command
+	for _, m := range flagHelp.FindAllStringSubmatch(usage, -1) {
+		for flag := range strings.FieldsSeq(m[1] + " " + m[2]) {
+			if line += " " + flag; m[3] != "" {
+				line += "=0"
+			}
+		}
+	}
+	for _, m := range commandHelp.FindAllStringSubmatch(usage, -1) {
+		if m[1] != "gdn" {
+			lines = append(lines, listCommands(g, command+" "+m[1])...)
+		}
+	}
+	return append(lines, line)
+}
+
+// generateFleet publishes the input zone directly and on trial. The nodes do not allow loopback
+// origins, so they never connect to the origins of that zone.
+func generateFleet(g gdn, database string) {
+	t := g.t
+	env := g.bootstrap(database)
+	writeFile(t, g.dir, "env", strings.Join(env, "\n"))
+	g = g.with(env...).at(freeAddr(t))
+	defer g.serve(database)()
+	nodes := []node{g.addNode("format1", ""), g.addNode("format2", "--cohort")}
+
+	setup := g
+	setup.dir = t.TempDir()
+	module, err := wat.Answer("hello", 200)
+	check(t, err)
+	writeFile(t, setup.dir, "hello.wasm", string(module))
+	writeFile(t, setup.dir, "example.com.yaml", readFile(t, "testdata/input", "example.com.yaml"))
+	writeCertificate(t, setup.dir)
+	for _, command := range []string{
+		"sync -f .", "tls add example.com www --cert cert.pem --key key.pem",
+		"workspace create other", "user create viewer@example.com",
+		"user grant viewer@example.com other viewer", "token create deploy --expires 876000h",
+		applyDirect + " -m first", "purge example.com --tag news --wait",
+		"record add example.com trial TXT confirmed", applyTrial + " -m second",
+		"cluster set rollout=coordinated confirm_window=60s soak=1s deadline=2m margin=2%",
+	} {
+		setup.run(command)
+	}
+	eventually(t, func() error {
+		served := object{"version": 2.0, "generations_behind": 0.0}
+		return contains("nodes", decode[any](t, g.run("node list --json")), []any{served, served})
+	})
+	for i, n := range nodes {
+		n.expectDNS(t, "trial.example.com", dns.TypeTXT, `"confirmed"`)
+		n.stop()
+		dir := filepath.Join(g.dir, fmt.Sprint("format", i+1))
+		if state := readFile(t, dir, "state.json"); !strings.Contains(state, fmt.Sprint(`"format":`, i+1)) {
+			t.Fatalf("node state does not have format %d: %s", i+1, state)
+		}
+		// Compiled functions are specific to the processor.
+		check(t, os.RemoveAll(filepath.Join(dir, "functions")))
+	}
+	outputs := object{}
+	for _, command := range []string{
+		"plan", "history", "audit --all", "zone list", "zone show example.com",
+		"record list example.com", "node list", "user list", "workspace list", "token list --all",
+		"cluster show", "rollout history",
+	} {
+		outputs[command] = decode[any](t, g.run(command+" --json"))
+	}
+	delete(outputs["plan"].(object), "warnings") // derived, and free to change
+	writeFile(t, g.dir, "outputs.json", encode(t, outputs))
+	g.run("export -o zones")
+	g.with("GUARDYN_DATABASE_URL=" + database).run("backup backup")
+}
+
+func writeCertificate(t *testing.T, dir string) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	check(t, err)
+	template := &x509.Certificate{
+		DNSNames:  []string{"www.example.com"},
+		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(200, 0, 0),
+	}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	check(t, err)
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	check(t, err)
+	writeFile(t, dir, "cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})))
+	writeFile(t, dir, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+}
+
+func generateBridge(g gdn, source, store string) {
+	writeFile(g.t, g.dir, "next.yaml", bridgeDocument(1))
+	g, stop := g.startBridge(source, store, "--initial next.yaml")
+	defer stop()
+	g.rollBridge(2)
+	status := decode[object](g.t, g.run("bridge status --json"))
+	pick := func(from any, keys ...string) object {
+		picked := object{}
+		for _, key := range keys {
+			picked[key] = from.(object)[key]
+		}
+		return picked
+	}
+	stored := pick(status, "version", "digest")
+	stored["source"] = pick(status["source"], "state", "version", "digest")
+	stored["rollout"] = pick(status["rollout"], "generation", "version", "state", "epoch", "confirmed")
+	writeFile(g.t, g.dir, "status.json", encode(g.t, stored))
+}

@@ -1,0 +1,106 @@
+//go:build integration
+
+package compat
+
+import (
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const (
+	module         = "github.com/guardyn-edge/guardyn"
+	apidiffVersion = "v0.0.0-20261211212107-2c960c75c82f"
+)
+
+func TestIntegrationGoAPI(t *testing.T) {
+	t.Parallel()
+	source, err := releasedSource()
+	check(t, err)
+	bin, err := cached("apidiff-"+apidiffVersion, func(path string) error {
+		cmd := exec.Command("go", "install", "golang.org/x/exp/cmd/apidiff@"+apidiffVersion)
+		cmd.Env = append(os.Environ(), "GOBIN="+path)
+		_, err := output(cmd)
+		return err
+	})
+	check(t, err)
+	apidiff := filepath.Join(bin, "apidiff")
+	api, err := cached("api-"+apidiffVersion, func(path string) error {
+		_, err := tool(source, apidiff, "-m", "-w", path, module)
+		return err
+	})
+	check(t, err)
+	// apidiff exits with 0 even if it finds incompatible changes.
+	report, err := tool(moduleRoot, apidiff, "-m", "-incompatible", api, module)
+	check(t, err)
+	if strings.TrimSpace(report) != "" {
+		t.Errorf("incompatible changes to the Go API:\n%s", report)
+	}
+
+	have := typeMembers(t, moduleRoot)
+	for member := range typeMembers(t, source) {
+		if !have[member] {
+			t.Errorf("removed or changed: %s", member)
+		}
+	}
+}
+
+// typeMembers lists the fields, methods and comparability of the exported types. It follows
+// aliases, because apidiff compares a type that moved to another package only by name.
+func typeMembers(t *testing.T, root string) map[string]bool {
+	list, err := tool(root, "go", "list", "-export", "-f",
+		`{{if ne .Name "main"}}{{.ImportPath}} {{.Export}}{{end}}`, "./...")
+	check(t, err)
+	members := map[string]bool{}
+	for line := range strings.Lines(list) {
+		path, export, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if export == "" || strings.Contains(path, "/internal/") {
+			continue
+		}
+		open := func(string) (io.ReadCloser, error) { return os.Open(export) }
+		pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", open).Import(path)
+		check(t, err)
+		for _, name := range pkg.Scope().Names() {
+			if o, ok := pkg.Scope().Lookup(name).(*types.TypeName); ok && o.Exported() {
+				for _, member := range membersOf(types.Unalias(o.Type())) {
+					members[path+"."+name+" "+member] = true
+				}
+			}
+		}
+	}
+	return members
+}
+
+func membersOf(typ types.Type) (members []string) {
+	if types.Comparable(typ) {
+		members = append(members, "is comparable")
+	}
+	for m := range types.NewMethodSet(types.NewPointer(typ)).Methods() {
+		if m.Obj().Exported() {
+			members = append(members, "method "+m.Obj().Name())
+		}
+	}
+	switch u := typ.Underlying().(type) {
+	case *types.Struct:
+		for f := range u.Fields() {
+			if f.Exported() {
+				members = append(members, "field "+f.Name())
+			}
+		}
+	case *types.Interface:
+		methods := "interface"
+		for m := range u.Methods() {
+			if m.Exported() {
+				methods += " " + m.Name()
+			}
+		}
+		members = append(members, methods)
+	}
+	return members
+}

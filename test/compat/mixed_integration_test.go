@@ -1,0 +1,126 @@
+//go:build integration
+
+package compat
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/miekg/dns"
+)
+
+func (g gdn) using(binary string) gdn {
+	g.binary = binary
+	return g
+}
+
+func (g gdn) addNode(name, flags string) node {
+	added := decode[object](g.t, g.run("node add --json "+name+" "+flags))
+	writeFile(g.t, g.dir, name+".token", added["token"].(string))
+	return g.startNode(name)
+}
+
+// mixedFleet starts a control plane and a cohort of one released and one current node. They proxy
+// www.example.com to an origin whose cacheable response is the value of page.
+func mixedFleet(t *testing.T, control, cli string) (g gdn, nodes []node, page *atomic.Int64) {
+	page = new(atomic.Int64)
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=3600")
+		fmt.Fprint(w, page.Load())
+	}))
+	t.Cleanup(origin.Close)
+	g = newGDN(t, control).with(allowOrigins).at(freeAddr(t))
+	g = g.with(g.bootstrap(sqliteURL)...)
+	g.serve(sqliteURL)
+	nodes = []node{
+		g.using(released(t)).addNode("old-node", "--cohort"),
+		g.using(current(t)).addNode("new-node", "--cohort"),
+	}
+	g = g.using(cli)
+	writeFile(t, g.dir, "zone", "@ 300 NS ns.example.net.\nwww 300 A 192.0.2.1 ; proxied\n")
+	writeFile(t, g.dir, "pool", fmt.Sprintf("origins: [{name: a, address: %q}]", origin.Listener.Addr()))
+	g.run("zone import example.com zone --create")
+	g.run("pool set example.com default pool")
+	g.run(applyDirect)
+	for _, n := range nodes {
+		n.expectDNS(t, "www.example.com", dns.TypeA, "192.0.2.53")
+		n.expectPage(t, "www.example.com", "0")
+	}
+	return g, nodes, page
+}
+
+func (n node) expectPage(t *testing.T, host, want string) {
+	t.Helper()
+	got, err := request("GET", "http://"+n.http, "", http.Header{"Host": {host}})
+	if err != nil || got != want {
+		t.Errorf("GET %s = %q, %v; want %q", host, got, err, want)
+	}
+}
+
+func TestIntegrationMixedVersions(t *testing.T) {
+	t.Parallel()
+	for name, binaries := range map[string][2]string{
+		"current control plane, released CLI": {current(t), released(t)},
+		"released control plane, current CLI": {released(t), current(t)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g, nodes, page := mixedFleet(t, binaries[0], binaries[1])
+			g.run("record add example.com @ TXT trial")
+			g.run(applyTrial)
+			page.Store(1)
+			g.run("purge example.com --all --wait")
+			for _, n := range nodes {
+				n.expectDNS(t, "example.com", dns.TypeTXT, `"trial"`)
+				n.expectPage(t, "www.example.com", "1")
+			}
+			for _, command := range []string{
+				"status", "plan", "history", "audit", "node list", "keys check", "rollout status",
+				"rollout history", "pool status example.com", "purge list example.com",
+				"zone export example.com", "export -o zones", "sync -f zones",
+				"rollback --accept-disruption --wait",
+			} {
+				g.run(command)
+			}
+			for _, n := range nodes {
+				n.expectDNS(t, "example.com", dns.TypeTXT, "")
+			}
+			compareAdmin(t, "http://"+nodes[0].admin, "http://"+nodes[1].admin)
+		})
+	}
+}
+
+func TestIntegrationMixedBridge(t *testing.T) {
+	t.Parallel()
+	var urls []string
+	for _, binaries := range [][2]string{{released(t), current(t)}, {current(t), released(t)}} {
+		g := unpack(t, "bridge-sqlite").using(binaries[0])
+		g, _ = g.startBridge("file:bridge.yaml", "sqlite:rollouts.db", "")
+		g = g.using(binaries[1])
+		g.rollBridge(3)
+		g.run("bridge plan next.yaml")
+		urls = append(urls, g.getenv("GUARDYN_BRIDGE_URL"))
+	}
+	compareAdmin(t, urls[0], urls[1])
+}
+
+// compareAdmin checks that a current process has the health routes and metrics of a released one.
+func compareAdmin(t *testing.T, releasedURL, currentURL string) {
+	metricType := regexp.MustCompile(`# TYPE guardyn_.*\n`)
+	for _, path := range []string{"/healthz", "/readyz", "/deephealth", "/metrics"} {
+		want, err := request("GET", releasedURL+path, "", nil)
+		check(t, err)
+		got, err := request("GET", currentURL+path, "", nil)
+		check(t, err)
+		for _, line := range metricType.FindAllString(want, -1) {
+			if !strings.Contains(got, line) {
+				t.Errorf("%s lacks %q", path, line)
+			}
+		}
+	}
+}

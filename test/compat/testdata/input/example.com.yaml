@@ -1,0 +1,80 @@
+# Every object kind and field of the release. The generator adds the TLS host.
+zone: example.com
+records:
+  '@':
+    NS: [ns.example.com.]
+    MX: [{content: 10 ns.example.com., ttl: 3600}]
+    TXT: ['v=spf1 -all', 'semicolon; ünïcode']
+    CAA: ['0 issue "ca.example.net"']
+    HTTPS: ['1 . alpn=h2']
+  ns: {A: [192.0.2.1], AAAA: ['2001:db8::1'], SSHFP: [1 1 0123456789abcdef0123456789abcdef01234567]}
+  www: {A: [{content: 127.0.0.1, proxied: true}]}
+  '*.wild': {CNAME: [www.example.com.]}
+  _sip._tcp: {SRV: [1 2 5060 ns.example.com.]}
+  child: {NS: [ns.example.net.], DS: [1 13 1 0123456789abcdef0123456789abcdef01234567]}
+  moved: {DNAME: [example.net.]}
+  other: {PTR: [ns.example.com.], TYPE65280: ['\# 2 abcd']}
+rulesets:
+  redirect:
+    - {description: moved, expression: 'http.path == "/old"', action: redirect, parameters: {location: /new, status: 308, preserve_query: true}}
+  transform_request:
+    - {expression: 'http.path == "/a"', action: rewrite, parameters: {path: /b, query: c=d}}
+    - {expression: 'true', action: set_header, parameters: {name: X-Tier, value: edge}}
+  custom:
+    - {expression: 'true', action: log, enabled: false}
+    - {expression: 'http.path == "/open"', action: allow}
+    - {expression: 'http.path == "/free"', action: skip, parameters: {phases: [ratelimit]}}
+    - {expression: 'http.path == "/"', action: block, parameters: {status: 451, body: '{}', content_type: application/json}}
+  ratelimit:
+    - {expression: 'true', action: rate_limit, parameters: {limit: 100, period: 1m, key: http.path}}
+  cache:
+    - {expression: 'true', action: cache, parameters: {ttl: 1m, stale_while_revalidate: 2m, stale_if_error: 3m}}
+    - {expression: 'http.path == "/me"', action: cache, parameters: {bypass: true}}
+  origin:
+    - {expression: 'http.path == "/spare"', action: route, parameters: {pool: spare}}
+  function:
+    - {expression: 'http.path == "/hello"', action: function, parameters: {function: hello}}
+  transform_response:
+    - {expression: 'true', action: remove_header, parameters: {name: X-Debug}}
+lists:
+  office: {kind: ip, items: [192.0.2.0/24, '2001:db8::/32']}
+  hosts: {kind: hostname, items: [a.example.net]}
+  words: {kind: string, items: [one, two]}
+pools:
+  web:
+    origins:
+      - {name: a, address: '127.0.0.1:1', scheme: https, weight: 3, host_header: a.example.net, sni: b.example.net}
+      - {name: b, address: '127.0.0.1:2', scheme: h2c, enabled: false}
+    health: {path: /up, interval: 1m, timeout: 7s, healthy_threshold: 4, unhealthy_threshold: 5, expected_status: [204]}
+    policy: least_connections
+    slow_start: 45s
+    outlier_detection: {consecutive_failures: 7, failure_status: [500], base_ejection_time: 11s, max_ejection_percent: 33}
+  spare:
+    origins: [{name: c, address: '127.0.0.1:3'}]
+    health: {type: tcp}
+    outlier_detection: {enabled: false}
+load_balancers:
+  www.example.com: {pools: [web], fallback: spare, sticky: {cookie: server, ttl: 2h}}
+cache_policy:
+  disabled: true
+  default_ttl: 5m
+  max_ttl: 1h
+  stale_while_revalidate: 10s
+  stale_if_error: 20s
+  query_mode: exclude
+  query_parameters: [utm_source]
+  store_set_cookie: true
+functions:
+  hello: {module_file: hello.wasm, memory: 16MiB, timeout: 200ms, output: 1MiB, environment: {MODE: test}}
+settings:
+  trace_sampling: 7%
+  log_sampling: 8%
+  version_header: true
+  always_https: true
+  hsts: 30d
+  hsts_include_subdomains: true
+  tls_min_version: '1.3'
+  tls_ciphers: [TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256]
+  trusted_proxies: [198.51.100.0/24]
+  error_pages: {'503': <p>Try later</p>}
+  soa: {mname: primary.example.net, rname: dns.example.net, refresh: 7001, retry: 701, expire: 700001, minimum: 71, ttl: 1701}
