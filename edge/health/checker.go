@@ -1,4 +1,4 @@
-// Package health checks the origins of pools for as long as the served view has them.
+// Package health runs active health checks against the origins in the live configuration.
 package health
 
 import (
@@ -18,62 +18,63 @@ import (
 )
 
 const (
-	// DefaultWorkers is how many checks are under way at once unless Config says otherwise. When more are due they
-	// are late, not dropped.
+	// DefaultWorkers is the default limit on concurrent checks. Checks beyond the limit are
+	// delayed, not dropped.
 	DefaultWorkers = 256
 
-	// firstWithin is how soon an origin that is new, or checked in another way, is checked, unless its interval is shorter.
+	// firstWithin is the maximum delay before a new or reconfigured origin is checked. A shorter
+	// check interval takes precedence.
 	firstWithin = time.Second
-	// jitter is how much an interval varies, so that the nodes of a fleet do not ask in one instant.
+	// jitter is the fraction by which intervals vary, so that nodes do not all probe at once.
 	jitter = 0.1
 )
 
-// Config of a Checker. Only Client must be set.
+// Config configures a Checker. Only Client is required.
 type Config struct {
 	Client *Client
-	// Monitor takes notice of swaps; nil: none does.
+	// Monitor, if not nil, is notified when a zone's pools are replaced.
 	Monitor *pool.Monitor
-	// Workers bounds the checks under way, default DefaultWorkers.
+	// Workers limits concurrent checks. The default is DefaultWorkers.
 	Workers int
-	// Logger takes each change of a verdict; nil: nothing is logged.
+	// Logger receives changes in origin health. If nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// Checker checks each origin of each pool with a health check, and tells the origin the verdict. What it knows
-// of an origin survives a swap that does not change it. It is safe for concurrent use.
+// Checker probes the origins of pools that have a health check and updates their health. Unchanged
+// origins keep their state across configuration changes. It is safe for concurrent use.
 type Checker struct {
 	config Config
-	// check makes one check.
+	// check runs a single probe.
 	check func(ctx context.Context, s *subject) error
-	wake  chan struct{} // what is due first may have changed; one value
+	wake  chan struct{} // signals a schedule change; capacity 1
 
 	made, failed atomic.Uint64
 	latency      pool.Histogram
 
 	mu      sync.Mutex
-	entries map[pool.Key]*entry // of the view that is served
+	entries map[pool.Key]*entry // checked origins in the live view
 	due     schedule
 }
 
-// subject is an origin and how it is checked.
+// subject is an origin and its health check settings.
 type subject struct {
 	origin *pool.Origin
-	check  zone.HealthCheck // with its defaults
+	check  zone.HealthCheck // defaults applied
 	zone   string           // apex
-	host   string           // asked for by HTTP
+	host   string           // Host header for HTTP checks
 }
 
-// entry is a subject with what its checks found out. Guarded by Checker.mu.
+// entry holds a subject's schedule and recent results. It is guarded by Checker.mu.
 type entry struct {
 	subject
-	at      time.Time // of the next check, while none is under way
-	place   int       // in the schedule, -1 while it is not there
-	passes  int       // in a row
-	fails   int       // in a row
-	changed uint64    // rises with the way in which it is checked
+	at      time.Time // time of the next check
+	place   int       // heap index, or -1 if not scheduled
+	passes  int       // consecutive passes
+	fails   int       // consecutive failures
+	changed uint64    // incremented when the check settings change
 }
 
-// New returns a Checker that has nothing to check yet.
+// New returns a Checker with no origins. Call Swapped to supply them.
 func New(c Config) *Checker {
 	if c.Workers <= 0 {
 		c.Workers = DefaultWorkers
@@ -89,15 +90,15 @@ func New(c Config) *Checker {
 	return h
 }
 
-// Counts are what a Checker did since it was made, and has to do now.
+// Counts holds a Checker's statistics.
 type Counts struct {
 	Made, Failed uint64
 	Latency      pool.HistogramValues
-	// Origins being checked.
+	// Origins is the number of origins currently monitored.
 	Origins int
 }
 
-// Counts returns what was counted.
+// Counts returns the current statistics.
 func (h *Checker) Counts() Counts {
 	h.mu.Lock()
 	n := len(h.entries)
@@ -105,7 +106,7 @@ func (h *Checker) Counts() Counts {
 	return Counts{Made: h.made.Load(), Failed: h.failed.Load(), Latency: h.latency.Values(), Origins: n}
 }
 
-// Run makes checks when they are due until ctx ends, and returns when none is under way.
+// Run performs scheduled checks until ctx is done, then waits for running checks to finish.
 func (h *Checker) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -140,8 +141,8 @@ func (h *Checker) Run(ctx context.Context) {
 	}
 }
 
-// next takes what is due from the schedule. Without any it returns how long it is until something will be,
-// negative when there is nothing.
+// next removes and returns an entry that is due. Otherwise it returns nil and the time until the
+// next check, which is negative if the schedule is empty.
 func (h *Checker) next() (*entry, time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -154,7 +155,7 @@ func (h *Checker) next() (*entry, time.Duration) {
 	return heap.Pop(&h.due).(*entry), 0
 }
 
-// run makes one check of e, which is not in the schedule, and puts it back.
+// run checks e and reschedules it. e must not be in the schedule.
 func (h *Checker) run(ctx context.Context, e *entry) {
 	h.mu.Lock()
 	if h.entries[e.origin.Key()] != e {
@@ -172,7 +173,7 @@ func (h *Checker) run(ctx context.Context, e *entry) {
 	}
 	cancel()
 	if ctx.Err() != nil {
-		return // what ended with the node says nothing
+		return // ignore checks interrupted by shutdown
 	}
 	h.made.Add(1)
 	if err != nil {
@@ -195,8 +196,8 @@ func (h *Checker) run(ctx context.Context, e *entry) {
 
 var errNoAnswer = errors.New("no answer in time")
 
-// judge takes the result of a check into account. The first one decides by itself: an origin that does not
-// work is to be out before it has failed three times, and one that was never checked takes traffic anyway.
+// judge updates an origin's health from a check result. The first result ignores the thresholds:
+// unchecked origins receive traffic, so a broken one must be excluded immediately.
 func (h *Checker) judge(e *entry, err error) {
 	verdict := e.origin.Health()
 	is := verdict
@@ -236,7 +237,8 @@ func (h *Checker) signal() {
 	}
 }
 
-// Swapped tells that after is served in the place of before, nil for nothing. It costs what differs.
+// Swapped updates the checked origins when view after replaces before, which may be nil. Its cost
+// is proportional to the change.
 func (h *Checker) Swapped(before, after *edge.View) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -257,14 +259,15 @@ func (h *Checker) Swapped(before, after *edge.View) {
 	h.signal()
 }
 
-// swapZone checks what z has from now on, nil for nothing, and no more what only from had.
+// swapZone starts checking z's origins and stops checking those found only in from. z is nil if the
+// zone was removed.
 func (h *Checker) swapZone(from *pool.Set, z *edge.Zone) {
 	kept := make(map[pool.Key]bool)
 	if z != nil {
 		for _, p := range z.Pools.Checked() {
 			host := hostOf(z.Config, p.Name)
 			for _, o := range p.Origins {
-				if !kept[o.Key()] { // two origins may be one server
+				if !kept[o.Key()] { // two origins may refer to the same server
 					kept[o.Key()] = true
 					h.enter(subject{origin: o, check: p.Check, zone: z.Config.Name.String(), host: cmp.Or(o.HostHeader, host)})
 				}
@@ -286,7 +289,7 @@ func (h *Checker) swapZone(from *pool.Set, z *edge.Zone) {
 	}
 }
 
-// enter checks s from now on. What was found out stands when s is checked as before.
+// enter schedules checks for s. It preserves earlier results if the settings are unchanged.
 func (h *Checker) enter(s subject) {
 	e := h.entries[s.origin.Key()]
 	if e == nil {

@@ -18,27 +18,28 @@ import (
 )
 
 const (
-	// maxHead bounds in bytes the head of an answer, maxBody what is read of its body.
+	// maxHead limits the response header size and maxBody the body bytes read.
 	maxHead = 64 << 10
 	maxBody = 64 << 10
 
 	userAgent = "guardyn-health-check"
 )
 
-// ClientConfig is how a Client reaches origins. It is that of the data plane: what serves no traffic is not
-// asked, and what serves it is asked in the same way.
+// ClientConfig configures how a Client connects to origins. It should match the proxy's settings,
+// so that checks reach the same origins in the same way as real traffic.
 type ClientConfig struct {
-	// AllowedOrigins are ranges that origins may be in although they are private, loopback or the like.
+	// AllowedOrigins permits origins in ranges that are otherwise blocked, such as private and
+	// loopback addresses.
 	AllowedOrigins []netip.Prefix
-	// Resolver of origin host names; nil: the system's.
+	// Resolver resolves origin host names. If nil, the system resolver is used.
 	Resolver *net.Resolver
-	// Roots are the authorities that origins' certificates are verified against; nil: the system's.
+	// Roots holds the CAs for verifying origin certificates. If nil, the system roots are used.
 	Roots *x509.CertPool
-	// UserAgent of checks by HTTP; empty: guardyn-health-check.
+	// UserAgent is sent with HTTP checks. The default is guardyn-health-check.
 	UserAgent string
 }
 
-// Client asks origins whether they work. It is safe for concurrent use and keeps no connection.
+// Client probes origins, using a new connection each time. It is safe for concurrent use.
 type Client struct {
 	dialer    net.Dialer
 	transport *http.Transport
@@ -78,12 +79,12 @@ func NewClient(c ClientConfig) *Client {
 	return client
 }
 
-// Target is an origin as a Client asks it.
+// Target identifies an origin to probe.
 type Target struct {
-	Scheme zone.Scheme // empty: http
+	Scheme zone.Scheme // defaults to http
 	// Address is host:port.
 	Address string
-	// Host is the Host header, SNI the TLS server name, by default Host without its port.
+	// Host is the Host header. SNI is the TLS server name and defaults to Host without its port.
 	Host, SNI string
 }
 
@@ -102,7 +103,7 @@ type targetKey struct{}
 
 func targetOf(ctx context.Context) *Target { return ctx.Value(targetKey{}).(*Target) }
 
-// dial opens a connection to an address that the guard lets pass.
+// dial connects to t if the origin guard allows its address.
 func (c *Client) dial(ctx context.Context, t *Target) (net.Conn, error) {
 	address, err := originguard.Absolute(t.Address)
 	if err != nil {
@@ -111,8 +112,8 @@ func (c *Client) dial(ctx context.Context, t *Target) (net.Conn, error) {
 	return c.dialer.DialContext(ctx, "tcp", address)
 }
 
-// Check makes one check of t until ctx ends: it connects and, unless h is nil or of type tcp, asks by HTTP for
-// h's path and judges the status. Redirects are answers like others. nil: the origin works.
+// Check probes t once and returns nil if it is healthy. If h is nil or of type tcp, Check only
+// connects. Otherwise it requests h's path and checks the status, without following redirects.
 func (c *Client) Check(ctx context.Context, h *zone.HealthCheck, t Target) error {
 	if h == nil || h.Type == "tcp" {
 		conn, err := c.dial(ctx, &t)

@@ -6,8 +6,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// hostOf is the host that origins of a pool are asked for which have no host header of their own: the first, by
-// name, whose load balancer has the pool; else the zone's name.
+// hostOf returns the default Host header for checking a pool's origins. It is the alphabetically
+// first non-wildcard host whose load balancer uses the pool, or else the zone name.
 func hostOf(z *zone.Zone, pool string) string {
 	first := ""
 	for host, b := range z.LoadBalancers {
@@ -30,7 +30,7 @@ func sameCheck(a, b zone.HealthCheck) bool {
 		slices.Equal(a.ExpectedStatus, b.ExpectedStatus)
 }
 
-// schedule is a heap of entries by when they are due.
+// schedule is a min-heap of entries ordered by next check time.
 type schedule []*entry
 
 func (s schedule) Len() int           { return len(s) }
