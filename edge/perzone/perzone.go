@@ -1,4 +1,4 @@
-// Package perzone keeps what is counted of single zones, for a bounded number of them.
+// Package perzone holds per-zone metrics for a limited number of zones.
 package perzone
 
 import (
@@ -8,31 +8,34 @@ import (
 	"sync/atomic"
 )
 
-// Max is how many zones have counts of their own, in one Set; Other names what is counted of all the rest.
+// Max is the maximum number of zones that a Set tracks individually. Other labels the combined
+// counts of all remaining zones.
 const (
 	Max   = 1000
 	Other = "other"
 )
 
-// Selection says which zones are counted one by one. The zero Selection: none.
+// Selection specifies the zones to track individually. The zero value selects none.
 type Selection struct {
-	// All takes each zone as it is first counted, up to Max.
+	// All tracks each zone from its first use, up to Max zones.
 	All bool
-	// Names are the apexes of zones, in normal form, at most Max; they are counted from the start, at 0.
+	// Names lists up to Max normalised zone names. Their counters exist from the start, with value
+	// zero.
 	Names []string
 }
 
 // None reports whether no zone is selected.
 func (s Selection) None() bool { return !s.All && len(s.Names) == 0 }
 
-// Set holds a T for each zone of a Selection, over every view that has the zone. T counts by atomic operations, its zero value
-// is ready. A Set is safe for concurrent use; Of takes no lock but for a zone that it has not seen before. A nil Set counts nothing.
+// Set holds a T for each selected zone, across configuration changes. T must use atomic counters
+// and have a usable zero value. A Set is safe for concurrent use, and Of locks only when adding a
+// zone. A nil Set counts nothing.
 type Set[T any] struct {
-	open  bool // takes zones on
+	open  bool // add zones on first use
 	other T
 
-	own atomic.Pointer[map[string]*T] // a map once stored does not change
-	mu  sync.Mutex                    // of those who store another
+	own atomic.Pointer[map[string]*T] // copy-on-write
+	mu  sync.Mutex                    // serialises updates to own
 }
 
 // New returns an empty Set, nil when nothing is selected.
@@ -51,7 +54,8 @@ func New[T any](s Selection) *Set[T] {
 	return set
 }
 
-// Of returns where to count what belongs to the zone of that apex, "" for what belongs to none. It is nil when s is.
+// Of returns the counters for the named zone, or those of Other if zone is empty or not tracked. It
+// returns nil if s is nil.
 func (s *Set[T]) Of(zone string) *T {
 	if s == nil {
 		return nil
@@ -78,13 +82,13 @@ func (s *Set[T]) take(zone string) *T {
 	}
 	more := maps.Clone(own)
 	t := new(T)
-	more[strings.Clone(zone)] = t // the zone's own text is a part of its snapshot, which is to go
+	more[strings.Clone(zone)] = t // clone so that the key does not pin the snapshot
 	s.own.Store(&more)
 	return t
 }
 
-// Forget gives up the counts of zones that are served no more, which makes room for others. Those that were selected by name
-// stay.
+// Forget removes the counters of deleted zones, freeing capacity for others. It does nothing unless
+// Selection.All was set.
 func (s *Set[T]) Forget(zones []string) {
 	if s == nil || !s.open || len(zones) == 0 {
 		return
@@ -98,7 +102,7 @@ func (s *Set[T]) Forget(zones []string) {
 	s.own.Store(&less)
 }
 
-// Each calls f for each zone with counts of its own, in no order, and last for Other.
+// Each calls f for each tracked zone in unspecified order, and finally for Other.
 func (s *Set[T]) Each(f func(zone string, t *T)) {
 	if s == nil {
 		return
