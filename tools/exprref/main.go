@@ -1,4 +1,4 @@
-// Command exprref prints the page of the language of rules, for make docs.
+// Command exprref prints the rule expression reference. It is run by make docs.
 package main
 
 import (
