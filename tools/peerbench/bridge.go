@@ -16,14 +16,15 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 )
 
-// Of the row bridge: senders each wait for an acknowledgement before the next message, as devices do.
+// Bridge benchmark parameters. Like a device, each sender waits for an acknowledgement before its
+// next message.
 const (
 	bridgeSenders = 64
 	bridgePayload = 1 << 10
 )
 
-// bridgeRow moves messages of 1 KiB and QoS 1 from one broker to another. Mosquitto's own bridge is a third Mosquitto between the two; the brokers are not
-// measured.
+// bridgeRow sets up the benchmark that forwards 1 KiB QoS 1 messages between two brokers. The peer
+// is a third Mosquitto acting as a bridge. The two brokers are not measured.
 func (b *bench) bridgeRow() (row, error) {
 	r := row{title: "Bridge, 1 KiB, QoS 1"}
 	program, err := b.find("mosquitto")
@@ -88,7 +89,8 @@ bridge_protocol_version mqttv50
 	return r, nil
 }
 
-// mosquitto starts one that listens, with lines of its configuration.
+// mosquitto starts a broker with extra configuration lines and returns its address once it is
+// listening.
 func (b *bench) mosquitto(program, name, config string) (string, error) {
 	addr, err := freeAddr()
 	if err != nil {
@@ -136,7 +138,7 @@ func dialMQTT(addr string, received func(*paho.Publish)) (*paho.Client, error) {
 	return c, err
 }
 
-// bridgeWatch counts what comes to the target's broker.
+// bridgeWatch records the number and latency of messages that reach the target broker.
 type bridgeWatch struct {
 	came atomic.Int64
 	mu   sync.Mutex
@@ -161,7 +163,7 @@ func (b *bench) watchBridge(target string) (*bridgeWatch, error) {
 	return w, err
 }
 
-// passes tells whether a message comes through the bridge.
+// passes checks that a test message crosses the bridge within a second.
 func (w *bridgeWatch) passes(in *paho.Client, prefix string) error {
 	before := w.came.Load()
 	if err := sendMQTT(in, prefix+"/ready"); err != nil {
@@ -184,7 +186,7 @@ func sendMQTT(c *paho.Client, topic string) error {
 	return err
 }
 
-// run sends for a while and waits until everything has come.
+// run publishes messages for the given duration and waits for all of them to arrive.
 func (w *bridgeWatch) run(source, prefix string, length time.Duration) (load, error) {
 	in, err := dialMQTT(source, nil)
 	if err != nil {

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// The zone whose answers its origin lets caches keep.
+// The zone and host whose origin responses are cacheable.
 const (
 	cachedZone = "cached.test"
 	cachedHost = "www." + cachedZone
 )
 
-// cacheRow fetches 1 KiB that is cached, keep-alive.
+// cacheRow sets up the benchmark for a cached 1 KiB response over keep-alive connections.
 func (b *bench) cacheRow() (row, error) {
 	r := row{title: "cached 1 KiB, HTTP/1.1", load: b.wrk}
 	r.servers = append(r.servers, server{name: "this node", addr: b.http, host: cachedHost, process: b.node})
@@ -30,8 +30,8 @@ func (b *bench) cacheRow() (row, error) {
 	return r, nil
 }
 
-// cached is an error unless a server answers from its cache: with the origin's time of an answer before, which nginx and HAProxy keep as
-// the others do.
+// cached checks that s serves from its cache. The origin sets a unique X-At header on every
+// response, so two requests must return the same value.
 func cached(s server) error {
 	first, _, err := fetch("http", s)
 	if err != nil {
@@ -47,7 +47,7 @@ func cached(s server) error {
 	return nil
 }
 
-// caches are the peers that cache what the origin answers.
+// caches returns the caching proxies to compare against.
 func (b *bench) caches() []peer {
 	return []peer{
 		{"nginx proxy_cache", "nginx", []string{"-e", "stderr", "-c"}, b.nginxCache},
@@ -56,7 +56,8 @@ func (b *bench) caches() []peer {
 	}
 }
 
-// cachedOrigin is the part of the origin that says how long its answers may be kept, and tells them apart.
+// cachedOrigin returns an nginx server block that sends cacheable responses with a unique X-At
+// header.
 func cachedOrigin(listen string) string {
 	return fmt.Sprintf(`    server {
         listen %s;

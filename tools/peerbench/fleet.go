@@ -16,7 +16,8 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// The zones that are served: plain is apex without its final dot, rules has the rules, and called is answered by a function.
+// Benchmark zones. plainZone has no rules, rulesZone has blocking rules and calledZone is served by
+// a function.
 const (
 	apex       = "bench.test."
 	plainZone  = "bench.test"
@@ -27,10 +28,10 @@ const (
 	calledHost = "www." + calledZone
 )
 
-// names is how many names are asked for over DNS.
+// names is the number of distinct names in the DNS benchmark.
 const names = 1000
 
-// bench is this node's fleet, an origin, and what else runs.
+// bench holds the processes and addresses of a benchmark run.
 type bench struct {
 	options
 	dir       string
@@ -39,21 +40,21 @@ type bench struct {
 	origin    string // host:port
 	api       string
 	token     string
-	dns, http string // of the node
-	https     string // of the node, empty when this build does not serve it
+	dns, http string // node listen addresses
+	https     string // empty if the gdn build has no HTTPS support
 	node      *process
 	nginx     *process   // the origin
-	processes []*process // in the order that they were started in
+	processes []*process // in start order
 }
 
-// stop ends everything, newest first.
+// stop stops all processes in reverse start order.
 func (b *bench) stop() {
 	for i := len(b.processes) - 1; i >= 0; i-- {
 		b.processes[i].stop()
 	}
 }
 
-// start runs the origin, a control plane and a node, and publishes what the rows ask for.
+// start runs the origin, a control plane and a node, then publishes the benchmark zones.
 func (b *bench) start() error {
 	if err := b.writeZone(); err != nil {
 		return err
@@ -67,7 +68,7 @@ func (b *bench) start() error {
 	return b.publish()
 }
 
-// writeZone writes the zone of the DNS row for the peers, and the queries.
+// writeZone writes the zone file for the DNS peers and the query file for dnsperf.
 func (b *bench) writeZone() error {
 	file := "$ORIGIN " + apex + "\n$TTL 300\n@ SOA ns1 hostmaster 1 3600 600 604800 300\n" + zoneRecords()
 	var queries strings.Builder
@@ -87,7 +88,7 @@ func zoneRecords() string {
 	return s.String()
 }
 
-// gdn runs a command as the operator and returns what it prints.
+// gdn runs a gdn command as the operator and returns its output.
 func (b *bench) gdn(args ...string) (string, error) {
 	return b.command([]string{"GUARDYN_API_URL=http://" + b.api, "GUARDYN_TOKEN=" + b.token}, args...)
 }
@@ -104,7 +105,7 @@ func (b *bench) command(env []string, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// given is the token that a command printed as JSON.
+// given extracts the token from a command's JSON output.
 func given(out string, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -179,7 +180,7 @@ func (b *bench) startFleet() (err error) {
 	return b.node.await(func() error { return statusOK("http://" + admin + "/healthz") })
 }
 
-// publish makes both zones live and waits until the node serves them.
+// publish creates and publishes the benchmark zones, then waits until the node serves them.
 func (b *bench) publish() error {
 	var items []string
 	for i := range 100_000 {
@@ -235,8 +236,8 @@ func (b *bench) publish() error {
 	return nil
 }
 
-// rulesYAML is 100 rules that do not match: a third each looks at the start of the path, its end, and the query; the last one
-// looks the client up in the list.
+// rulesYAML returns 100 rules that do not match the benchmark request. The first 99 test the path
+// prefix, path suffix and query in turn. The last looks up the client in a list.
 func rulesYAML() string {
 	var s strings.Builder
 	s.WriteString("rules:\n")

@@ -17,20 +17,20 @@ import (
 	"github.com/miekg/dns"
 )
 
-// load is what a generator saw.
+// load holds the results reported by a load generator.
 type load struct {
 	answered  float64
 	perSecond float64
 	p99       time.Duration
 }
 
-// sample is one round of one server.
+// sample is one server's result in one round.
 type sample struct {
 	load
-	cpu float64 // microseconds of processor per request
+	cpu float64 // CPU microseconds per request
 }
 
-// measure runs a load and what it costs the server.
+// measure runs a load generator and records the server's CPU time per request.
 func measure(s server, generate func(server) (load, error)) (sample, error) {
 	before, err := s.cpu()
 	if err != nil {
@@ -47,7 +47,7 @@ func measure(s server, generate func(server) (load, error)) (sample, error) {
 	return sample{load: l, cpu: float64((after - before).Microseconds()) / l.answered}, nil
 }
 
-// generate runs a generator and returns what it printed.
+// generate runs a load generator and returns its output.
 func generate(program string, args ...string) (string, error) {
 	out, err := exec.Command(program, args...).CombinedOutput()
 	if err != nil {
@@ -56,7 +56,7 @@ func generate(program string, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// wrk loads a server over HTTP/1.1 on 64 connections that stay open.
+// wrk sends HTTP/1.1 load over 64 keep-alive connections.
 func (b *bench) wrk(s server) (load, error) {
 	out, err := generate("wrk", "-t2", "-c64", "-d"+b.length.String(), "--latency", "-H", "Host: "+s.host, "http://"+s.addr+"/")
 	if err != nil {
@@ -91,7 +91,8 @@ func parseWrk(out string) (l load, err error) {
 	return l, err
 }
 
-// h2load loads a server over HTTP/1.1 in TLS on 64 connections that stay open. (wrk cannot ask one address for the name of another.)
+// h2load sends HTTP/1.1 load over 64 keep-alive TLS connections. Unlike wrk, it can connect to an
+// address other than the URL's host.
 func (b *bench) h2load(s server) (load, error) {
 	log := filepath.Join(b.dir, "h2load.log")
 	defer os.Remove(log)
@@ -132,7 +133,8 @@ func parseH2load(out string) (l load, err error) {
 	return l, nil
 }
 
-// parseH2loadLog takes the 99th percentile from a log: lines of start, status and microseconds.
+// parseH2loadLog returns the 99th percentile latency from a log whose columns are start time,
+// status and microseconds.
 func parseH2loadLog(log string) (time.Duration, error) {
 	var took []time.Duration
 	for line := range strings.Lines(log) {
@@ -149,8 +151,8 @@ func parseH2loadLog(log string) (time.Duration, error) {
 	return percentile(took, 99)
 }
 
-// dnsperf asks for 1,000 names over UDP, from 16 ports with up to 200 queries under way. It tells no percentiles, so
-// a client beside it that waits for each of its answers does.
+// dnsperf queries 1,000 names over UDP from 16 ports, with up to 200 queries in flight. The dnsperf
+// program reports no percentiles, so a separate sequential client measures latency.
 func (b *bench) dnsperf(s server) (load, error) {
 	host, port, err := net.SplitHostPort(s.addr)
 	if err != nil {
@@ -190,7 +192,8 @@ var (
 	dnsCode = regexp.MustCompile(`Response codes:\s+NOERROR \d+ \(100\.00%\)`)
 )
 
-// maxLost is the share of queries that may be lost: UDP sheds load that way, and a server that sheds more was not measured.
+// maxLost is the fraction of queries that may be lost. UDP drops some under load, but a higher loss
+// invalidates the measurement.
 const maxLost = 0.001
 
 func parseDNSPerf(out string) (l load, err error) {
@@ -208,7 +211,8 @@ func parseDNSPerf(out string) (l load, err error) {
 	return l, nil
 }
 
-// probeDNS asks one query at a time until ctx ends. A query that is lost counts as its timeout.
+// probeDNS sends one query at a time until ctx is done and returns the latencies. A lost query
+// counts as the full timeout.
 func probeDNS(ctx context.Context, addr string) ([]time.Duration, error) {
 	client := dns.Client{Timeout: time.Second}
 	conn, err := client.Dial(addr)
@@ -233,7 +237,8 @@ func probeDNS(ctx context.Context, addr string) ([]time.Duration, error) {
 	return took, nil
 }
 
-// counts takes two numbers from a generator's report; none answered is an error.
+// counts extracts the request count and rate from a generator's report. It fails if no request
+// completed.
 func counts(out string, done, rate *regexp.Regexp) (answered, perSecond float64, err error) {
 	for _, n := range []struct {
 		to *float64
@@ -253,7 +258,7 @@ func counts(out string, done, rate *regexp.Regexp) (answered, perSecond float64,
 	return answered, perSecond, nil
 }
 
-// percentile is the nearest-rank one of at least one value.
+// percentile returns the nearest-rank percentile of took, which it sorts in place.
 func percentile(took []time.Duration, percent int) (time.Duration, error) {
 	if len(took) == 0 {
 		return 0, errors.New("no latency was measured")

@@ -1,5 +1,6 @@
-// Command peerbench measures a node beside the servers that people run in its place, in turns on one machine, and prints one table.
-// hack/bench-peers.sh installs what it needs and runs it.
+// Command peerbench benchmarks Guardyn against comparable DNS servers, proxies, caches and MQTT
+// bridges. It loads them in turn on one machine and prints a table. Run it with
+// hack/bench-peers.sh, which installs the dependencies.
 package main
 
 import (
@@ -15,15 +16,16 @@ import (
 	"time"
 )
 
-// options are what the command line tells.
+// options holds the command-line flags.
 type options struct {
-	gdn, bin string // the node's program, and the directory of peers that are built here
+	gdn, bin string // gdn binary and directory of locally built peers
 	rounds   int
 	length   time.Duration
 	only     string
 }
 
-// row is one comparison: servers that answer the same, in the order of the table, this node first.
+// row is one benchmark. Its servers return equivalent responses and are listed in table order, with
+// Guardyn first.
 type row struct {
 	title   string
 	servers []server
@@ -31,16 +33,16 @@ type row struct {
 	load    func(server) (load, error)
 }
 
-// server is something that answers, and the processes whose time it takes.
+// server is a benchmark target and the processes whose CPU time is charged to it.
 type server struct {
 	name string
 	addr string // host:port
-	host string // that is asked for over HTTP
+	host string // HTTP Host header
 	*process
-	behind *process // what it cannot answer without, nil for nothing
+	behind *process // optional backend whose CPU time also counts
 }
 
-// cpu is the processor time of all of it.
+// cpu returns the combined CPU time of the server and its backend.
 func (s server) cpu() (time.Duration, error) {
 	own, err := s.process.cpu()
 	if err != nil || s.behind == nil {
@@ -84,7 +86,7 @@ func run(o options) (err error) {
 	defer os.RemoveAll(dir)
 	b := &bench{options: o, dir: dir}
 	defer b.stop()
-	if o.only != "bridge" { // which needs no node
+	if o.only != "bridge" { // the bridge benchmark needs no edge node
 		if err := b.start(); err != nil {
 			return err
 		}
@@ -107,7 +109,7 @@ func run(o options) (err error) {
 	return nil
 }
 
-// measure loads the servers of a row in turns and prints what came of it.
+// measure loads each server in turn for every round and prints the results.
 func (b *bench) measure(r row) error {
 	samples := make([][]sample, len(r.servers))
 	for range b.rounds {
@@ -123,7 +125,7 @@ func (b *bench) measure(r row) error {
 	return nil
 }
 
-// loadAverage is the machine's over one minute, "unknown" where there is none.
+// loadAverage returns the one-minute load average, or "unknown" if it is unavailable.
 func loadAverage() string {
 	raw, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
@@ -133,7 +135,7 @@ func loadAverage() string {
 	return first
 }
 
-// freeAddr is an address of loopback that nothing listens on, for UDP and TCP.
+// freeAddr returns a loopback address that is free for both UDP and TCP.
 func freeAddr() (string, error) {
 	for range 100 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

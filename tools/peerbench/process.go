@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// readyTimeout bounds how long a server may take until it answers.
+// readyTimeout limits the wait for a server to become ready.
 const readyTimeout = 30 * time.Second
 
 // clockTick is the unit of /proc/PID/stat: USER_HZ is 100 on every Linux that Go runs on.
 const clockTick = 10 * time.Millisecond
 
-// process is a server's, the leader of a group of its own that its children are in.
+// process is a running server. It leads a process group that includes its children.
 type process struct {
 	name   string
 	cmd    *exec.Cmd
@@ -27,7 +27,7 @@ type process struct {
 	ended  chan struct{}
 }
 
-// tail keeps the last of what a process printed, 16 KiB at most.
+// tail keeps the last 16 KiB of a process's output.
 type tail struct {
 	mu  sync.Mutex
 	buf []byte
@@ -49,7 +49,7 @@ func (t *tail) String() string {
 	return string(t.buf)
 }
 
-// launch starts a program in the bench's directory; stop ends it.
+// launch starts a program in the benchmark directory and registers it for bench.stop.
 func (b *bench) launch(name string, env []string, program string, args ...string) (*process, error) {
 	p := &process{name: name, output: &tail{}, ended: make(chan struct{})}
 	p.cmd = exec.Command(program, args...)
@@ -89,7 +89,7 @@ func (p *process) await(ready func() error) error {
 	}
 }
 
-// stop ends the group, the impatient way when it does not go by itself.
+// stop sends SIGTERM to the process group, waits up to five seconds, then sends SIGKILL.
 func (p *process) stop() {
 	group := -p.cmd.Process.Pid
 	_ = syscall.Kill(group, syscall.SIGTERM)
@@ -101,7 +101,7 @@ func (p *process) stop() {
 	<-p.ended
 }
 
-// cpu is what the processes of the group have used so far, user and system. It is an error when the leader has ended.
+// cpu returns the user and system CPU time of the process group. It fails if the leader has exited.
 func (p *process) cpu() (time.Duration, error) {
 	select {
 	case <-p.ended:
@@ -116,7 +116,7 @@ func (p *process) cpu() (time.Duration, error) {
 	for _, name := range stats {
 		raw, err := os.ReadFile(name)
 		if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
-			continue // it ended meanwhile
+			continue // the process has exited
 		} else if err != nil {
 			return 0, err
 		}
@@ -131,8 +131,9 @@ func (p *process) cpu() (time.Duration, error) {
 	return sum, nil
 }
 
-// parseStat takes the process group and the time used from a line of proc_pid_stat(5), fields 5, 14 and 15. The name in
-// field 2 may hold anything, so what counts is the last parenthesis.
+// parseStat extracts the process group and CPU time (fields 5, 14 and 15) from a proc_pid_stat(5)
+// line. The name in field 2 may contain any character, so parsing starts after the last
+// parenthesis.
 func parseStat(line string) (group int, used time.Duration, err error) {
 	end := strings.LastIndexByte(line, ')')
 	if end < 0 {
@@ -151,7 +152,7 @@ func parseStat(line string) (group int, used time.Duration, err error) {
 	return int(n[0]), time.Duration(n[1]+n[2]) * clockTick, nil
 }
 
-// cleanEnviron is this process's environment without Guardyn's own variables.
+// cleanEnviron returns the environment without GUARDYN_ variables.
 func cleanEnviron() []string {
 	var env []string
 	for _, kv := range os.Environ() {
@@ -162,7 +163,7 @@ func cleanEnviron() []string {
 	return env
 }
 
-// find is the path of a program: in the directory of those built here, in PATH, or where Debian puts servers.
+// find looks for a program in the -bin directory, PATH and the sbin directories.
 func (b *bench) find(program string) (string, error) {
 	dirs := append([]string{b.bin}, filepath.SplitList(os.Getenv("PATH"))...)
 	for _, dir := range append(dirs, "/usr/sbin", "/usr/local/sbin") {

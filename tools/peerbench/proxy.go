@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// body is what the origin answers with.
+// body is the origin's 1 KiB response body.
 var body = strings.Repeat("0123456789abcdef", 64)
 
-// startOrigin runs nginx, which takes less of the processors than what is measured.
+// startOrigin runs nginx as the origin, because it uses less CPU than the servers under test.
 func (b *bench) startOrigin() error {
 	program, err := b.find("nginx")
 	if err != nil {
@@ -44,7 +44,7 @@ func (b *bench) startOrigin() error {
 	return b.nginx.await(func() error { return statusOK("http://" + b.origin) })
 }
 
-// proxyRow fetches 1 KiB through a proxy, keep-alive on both sides.
+// proxyRow sets up the benchmark that proxies 1 KiB with keep-alive on both sides.
 func (b *bench) proxyRow() (row, error) {
 	r := row{title: "proxied 1 KiB, HTTP/1.1", load: b.wrk}
 	r.servers = append(r.servers, server{name: "this node", addr: b.http, host: plainHost, process: b.node})
@@ -54,7 +54,7 @@ func (b *bench) proxyRow() (row, error) {
 	return r, sameHTTP("http", r.servers)
 }
 
-// tlsRow does the same in TLS.
+// tlsRow is like proxyRow with TLS between the client and the proxy.
 func (b *bench) tlsRow() (row, error) {
 	r := row{title: "proxied 1 KiB, HTTP/1.1 in TLS", load: b.h2load}
 	if b.https == "" {
@@ -68,7 +68,7 @@ func (b *bench) tlsRow() (row, error) {
 	return r, sameHTTP("https", r.servers)
 }
 
-// rulesRow compares the node with itself: 100 rules and a list of 100,000 in the way, and neither.
+// rulesRow compares the node with and without 100 rules and a list of 100,000 addresses.
 func (b *bench) rulesRow() (row, error) {
 	r := row{title: "proxied 1 KiB, 100 rules and list", load: b.wrk, servers: []server{
 		{name: "with rules", addr: b.http, host: rulesHost, process: b.node},
@@ -77,8 +77,8 @@ func (b *bench) rulesRow() (row, error) {
 	return r, sameHTTP("http", r.servers)
 }
 
-// functionRow compares a function that answers with the page with the origin that does, which is nginx and so hard to beat: the
-// processor time of both is that of what it takes to answer.
+// functionRow compares generating a page in a function with proxying it from nginx. The proxied
+// result includes nginx's CPU time, so both measure the full cost of a response.
 func (b *bench) functionRow() (row, error) {
 	r := row{title: "1 KiB by a function", load: b.wrk, servers: []server{
 		{name: "function", addr: b.http, host: calledHost, process: b.node},
@@ -87,7 +87,7 @@ func (b *bench) functionRow() (row, error) {
 	return r, sameHTTP("http", r.servers)
 }
 
-// proxies are the peers that forward to the origin.
+// proxies returns the reverse proxies to compare against.
 func (b *bench) proxies(inTLS bool) []peer {
 	return []peer{
 		{"nginx", "nginx", []string{"-e", "stderr", "-c"}, func(host, port string) string { return b.nginxConfig(host, port, inTLS) }},
@@ -96,7 +96,8 @@ func (b *bench) proxies(inTLS bool) []peer {
 	}
 }
 
-// nginxMain is the part that the origin has too, with a name for its files. It ends inside the block of http.
+// nginxMain returns the start of an nginx configuration, leaving the http block open. name
+// distinguishes each instance's PID file.
 func (b *bench) nginxMain(name string) string {
 	user := ""
 	if os.Geteuid() == 0 {
@@ -179,10 +180,10 @@ func (b *bench) caddyConfig(host, port string, inTLS bool) string {
 func (b *bench) certFile() string { return b.dir + "/cert.pem" }
 func (b *bench) keyFile() string  { return b.dir + "/key.pem" }
 
-// pemFile is the certificate and its key in one.
+// pemFile returns the path of the combined certificate and key file.
 func (b *bench) pemFile() string { return b.dir + "/both.pem" }
 
-// fetch asks a server for the page as the generators do.
+// fetch sends the same request as the load generators.
 func fetch(scheme string, s server) (*http.Response, []byte, error) {
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, DisableCompression: true,
@@ -201,7 +202,7 @@ func fetch(scheme string, s server) (*http.Response, []byte, error) {
 	return resp, got, err
 }
 
-// answersHTTP is nil once a server answers with the origin's page.
+// answersHTTP checks that s returns the origin's page.
 func answersHTTP(scheme string, s server) error {
 	resp, got, err := fetch(scheme, s)
 	switch {
@@ -217,7 +218,7 @@ func answersHTTP(scheme string, s server) error {
 	return nil
 }
 
-// sameHTTP is an error unless all servers answer with the origin's page, its type and its length.
+// sameHTTP checks that every server returns the origin's body, content type and length.
 func sameHTTP(scheme string, servers []server) error {
 	for _, s := range servers {
 		if err := answersHTTP(scheme, s); err != nil {

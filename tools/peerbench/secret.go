@@ -20,13 +20,14 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
-// identity is what the private key of the TLS row is sealed to.
+// identity is the age key pair that protects the TLS benchmark's private key.
 type identity struct {
 	Recipient string `json:"recipient"`
 	Identity  string `json:"identity"`
 }
 
-// makeIdentity returns nil when the program under test knows nothing of sealed keys: it serves no TLS then.
+// makeIdentity generates an age identity. It returns nil if the gdn build lacks that command and
+// therefore TLS support.
 func (b *bench) makeIdentity() (*identity, error) {
 	help, err := b.command(nil, "keys", "--help")
 	if err != nil || !strings.Contains(help, "\n  identity ") {
@@ -43,7 +44,8 @@ func (b *bench) makeIdentity() (*identity, error) {
 	return id, nil
 }
 
-// writeCertificate makes a certificate for the host of the plain zone, P-256 as is usual, and signed by itself: nobody verifies it.
+// writeCertificate writes a self-signed P-256 certificate for plainHost. The benchmark clients do
+// not verify it.
 func (b *bench) writeCertificate() error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -71,8 +73,9 @@ func (b *bench) writeCertificate() error {
 	)
 }
 
-// liftCeiling lets a zone have more requests/s than any load here: the plan's 10,000 would be answered 429. Ceilings of plans
-// are rows that no command writes, so it is done before the control plane opens the database.
+// liftCeiling raises the workspace plan's rate quota, because the default of 10,000 requests/s
+// would cause 429 responses. No gdn command sets quotas, so it edits the database before the
+// control plane starts.
 func liftCeiling(path string) error {
 	ctx := context.Background()
 	writer, reader, err := sqlconn.SQLite(ctx, path, nil)

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// table prints a row's medians. The ratio is this node's processor time over the peer's, round by round, so that a machine whose
-// speed drifts spoils it least; the first server is this node.
+// table formats a benchmark's medians. The ratio is the first server's CPU time divided by each
+// peer's. It is computed per round to reduce the effect of drifting machine speed.
 func table(r row, samples [][]sample) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "%-34s %11s %11s %9s %12s\n", r.title, "CPU µs", "requests/s", "p99 ms", "node/peer")
