@@ -1,10 +1,11 @@
-// Command broker runs two MQTT brokers in memory, to try a message bridge with: plant, where messages begin, and cloud, where they should
-// arrive.
+// Command broker runs two in-memory MQTT brokers for trying out a bridge: a source called plant and
+// a destination called cloud.
 //
 //	broker [-plant ADDRESS] [-cloud ADDRESS] [-deny CLIENT=FILTER]
 //
-// Each line of standard input, a topic and a text with a space between, is published at plant; each message that comes to cloud is printed
-// in the same form. It ends with standard input. Nothing is kept, and everybody may do everything but what -deny says.
+// Each line of standard input has the form "TOPIC TEXT" and is published to plant. Messages that
+// arrive at cloud are printed in the same form. The command exits at the end of its input. Nothing
+// is persisted, and -deny is the only access control.
 package main
 
 import (
@@ -38,7 +39,7 @@ func main() {
 	}
 }
 
-// run serves both brokers until in ends.
+// run serves both brokers until the input reaches EOF.
 func run(plant, cloud string, r rights, in io.Reader, out io.Writer) error {
 	first, err := serve(plant, rights{})
 	if err != nil {
@@ -53,7 +54,7 @@ func run(plant, cloud string, r rights, in io.Reader, out io.Writer) error {
 	var printing sync.Mutex
 	show := func(_ *mqtt.Client, _ packets.Subscription, p packets.Packet) {
 		if strings.HasPrefix(p.TopicName, "$") {
-			return // what the broker tells of itself
+			return // skip the broker's system topics
 		}
 		printing.Lock()
 		defer printing.Unlock()
@@ -88,7 +89,7 @@ func serve(addr string, r rights) (*mqtt.Server, error) {
 	return s, nil
 }
 
-// rights are who may do what: everybody everything, but for one client and one filter.
+// rights is an ACL hook that allows everything except one client's subscription to one filter.
 type rights struct {
 	mqtt.HookBase
 	client, filter string
@@ -103,7 +104,8 @@ func (*rights) Provides(b byte) bool { return b == mqtt.OnConnectAuthenticate ||
 // OnConnectAuthenticate implements mqtt.Hook.
 func (*rights) OnConnectAuthenticate(*mqtt.Client, packets.Packet) bool { return true }
 
-// OnACLCheck implements mqtt.Hook: of a shared subscription the filter is behind its group.
+// OnACLCheck implements mqtt.Hook. It matches by suffix because shared subscriptions prefix the
+// filter with a group.
 func (r *rights) OnACLCheck(c *mqtt.Client, topic string, write bool) bool {
 	return write || c.ID != r.client || !strings.HasSuffix(topic, r.filter)
 }
