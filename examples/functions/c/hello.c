@@ -1,5 +1,5 @@
 /*
- * A function for the edge: it greets whom the query names.
+ * An example edge function that greets the name given in the query.
  *
  *   clang --target=wasm32-wasi --sysroot=/usr -O2 -s -o hello.wasm hello.c
  */

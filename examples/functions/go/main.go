@@ -1,6 +1,7 @@
 //go:build wasip1
 
-// Command go is a function for the edge: it greets whom the query names, and says how long the body was.
+// Command go is an example edge function. It greets the name given in the query and reports the
+// length of the request body.
 //
 //	GOOS=wasip1 GOARCH=wasm go build -ldflags=-s -o hello.wasm main.go
 package main
