@@ -1,8 +1,8 @@
-// Command websocket sends each line of standard input as a message and prints the answer to it.
+// Command websocket sends each line of standard input as a WebSocket message and prints the reply.
 //
 //	websocket [-host NAME] [-cacert FILE] ws://HOST:PORT/PATH
 //
-// It ends with standard input, or with an error when the connection does.
+// It exits at the end of its input, or with an error if the connection closes first.
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// answerTimeout bounds how long an answer is waited for.
+// answerTimeout is the timeout for connecting and for each reply.
 const answerTimeout = 10 * time.Second
 
 func main() {
@@ -42,7 +42,8 @@ func main() {
 	}
 }
 
-// httpClient asks for host by SNI and trusts whom the file authority holds, when they are not empty.
+// httpClient returns a client that uses host for SNI and trusts the CA file authority. Both are
+// optional.
 func httpClient(host, authority string) (*http.Client, error) {
 	config := &tls.Config{ServerName: host}
 	if authority != "" {
