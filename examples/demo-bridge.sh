@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# What make demo-bridge runs: two brokers and a message bridge of three members on this machine, a change that all of them take over, one
-# that one of them cannot run, so that all take it back, and one that must not roll. It stays until Ctrl-C; with CHECK set it asserts every
-# answer and ends. Usage: examples/demo-bridge.sh PATH-OF-GDN
+# Bridge demo, run by make demo-bridge. It starts two local brokers and a three-member bridge, then
+# shows a successful rollout, a reverted rollout and a change that cannot be rolled out. It runs
+# until Ctrl-C. With CHECK set, it verifies the output of each step and exits.
+# Usage: examples/demo-bridge.sh PATH-OF-GDN
 # shellcheck source=examples/walk.sh
 . "$(dirname "$0")/walk.sh"
 
 say 'Starting two brokers, plant and cloud, and three members of a bridge'
 go build -o "$data/broker" ./examples/broker
-# Ports that are free now: what is restarted must find its own again, so the kernel cannot choose them anew each time.
+# Choose free ports in advance, because a restarted process must reuse its port.
 ports=()
 while [ ${#ports[@]} -lt 5 ]; do
 	port=$((20000 + RANDOM % 10000))
@@ -18,7 +19,7 @@ mkfifo "$data/messages" "$data/arrivals"
 "$data/broker" -plant "$plant" -cloud "$cloud" -deny 'gdn-cloud-node-c=orders/#' <"$data/messages" >"$data/arrivals" 2>"$data/broker.log" &
 pids+=($!)
 exec 3>"$data/messages" 4<"$data/arrivals"
-message() { # message LINE: publishes it at plant, and prints what arrives at cloud
+message() { # message LINE: publishes LINE to plant and prints the message received by cloud
 	echo "plant> $1"
 	echo "$1" >&3
 	IFS= read -r -t 20 answer <&4 || answer='nothing'
@@ -44,7 +45,7 @@ TEXT
 document 1 gdn-plant 'payload.c > 0.0' >"$data/first.yaml"
 cat "$data/first.yaml"
 
-# The members agree through one store, and each keeps the document in a file of its own.
+# The members share a rollout store, but each has a separate configuration file.
 export GUARDYN_BRIDGE_ROLLOUT_STORE=sqlite:$data/rollouts.db GUARDYN_BRIDGE_LEASE_STORE=sqlite:$data/leases.db GUARDYN_BRIDGE_TOKEN=demo
 run gdn bridge migrate
 urls=()
@@ -52,13 +53,13 @@ for i in 0 1 2; do
 	member=node-$(printf '%b' "\\x$((61 + i))") listen=127.0.0.1:${ports[2 + i]}
 	urls+=("http://$listen")
 	mkdir "$data/$member"
-	# Not by the function: what is started must be gdn itself, so that it is what is told to stop.
+	# Run the binary directly, not through the shell function, so that signals reach gdn.
 	"$program" bridge --member-id "$member" --source "file:$data/$member/bridge.yaml" --initial "$data/first.yaml" \
 		--state-dir "$data/$member/state" --listen "$listen" >"$data/$member.log" 2>&1 &
 	pids+=($!)
 done
 export GUARDYN_BRIDGE_URL=${urls[0]}
-everywhere() { # everywhere PATTERN: every member's status comes to match it
+everywhere() { # everywhere PATTERN: waits until every member's status matches
 	local url
 	for url in "${urls[@]}"; do
 		until_seen "$1" gdn bridge status --url "$url"
@@ -85,7 +86,7 @@ for url in "${urls[@]}"; do
 	until_seen 'version 2, confirmed' gdn bridge status --url "$url"
 	want 'version 2, confirmed'
 done
-echo 'plant> plant/press/temp {"c": 40}' # which the filter keeps back
+echo 'plant> plant/press/temp {"c": 40}' # dropped by the filter
 echo 'plant/press/temp {"c": 40}' >&3
 message 'plant/press/temp {"c": 70}'
 want 't/press {"c": 70}'

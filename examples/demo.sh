@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# What make demo runs: gdn dev with a control plane, two nodes and two origins on this machine, the example zone published to them,
-# and a walk through what nodes do. It stays until Ctrl-C; with CHECK set it asserts every answer and ends. It needs curl and dig.
+# Edge demo, run by make demo. It starts gdn dev (a control plane, two nodes and two origins),
+# publishes the example zone and tours the features. It runs until Ctrl-C. With CHECK set, it
+# verifies the output of each step and exits. Requires curl and dig.
 # Usage: examples/demo.sh PATH-OF-GDN
 # shellcheck source=examples/walk.sh
 . "$(dirname "$0")/walk.sh"
 
 say 'Starting a control plane, two edge nodes and two demo origins'
 any=127.0.0.1:0
-# Not by the function: what is started must be gdn itself, so that it is what is told to stop.
+# Run the binary directly, not through the shell function, so that signals reach gdn.
 "$program" dev --data "$data/fleet" --api $any --demo-origin $any --demo-origin2 $any \
 	--node1-dns $any --node1-http $any --node1-https $any --node1-admin $any \
 	--node2-dns $any --node2-http $any --node2-https $any --node2-admin $any >"$data/dev.log" 2>&1 &
@@ -136,7 +137,7 @@ mkfifo "$data/messages" "$data/answers"
 echo "\$ go run ./examples/websocket -host $www -cacert \$GUARDYN_DEMO_CA wss://$GUARDYN_NODE1_HTTPS/websocket"
 "$data/websocket" -host $www -cacert "$GUARDYN_DEMO_CA" "wss://$GUARDYN_NODE1_HTTPS/websocket" <"$data/messages" >"$data/answers" 2>&1 &
 exec 3>"$data/messages" 4<"$data/answers"
-message() { # message TEXT: sends it and prints what comes back
+message() { # message TEXT: sends TEXT and prints the reply
 	echo "> $1"
 	echo "$1" >&3
 	IFS= read -r -t 10 answer <&4 || answer='nothing'
@@ -152,7 +153,7 @@ want 'was reverted'
 message 'after'
 want ': after'
 exec 3>&-
-until_seen 'Hello from demo origin' curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$GUARDYN_NODE2_HTTPS" "https://$www/" # it hears of it by itself
+until_seen 'Hello from demo origin' curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$GUARDYN_NODE2_HTTPS" "https://$www/" # node2 updates independently
 want 'Hello from demo origin'
 run gdn pool set $zone web "$data/fleet/pool.yaml"
 

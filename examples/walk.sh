@@ -1,12 +1,13 @@
 # shellcheck shell=bash
-# What a walk through a demo begins with and is told with. It is sourced, by a script whose first argument is the path of gdn: it goes to the
-# top of the tree, makes a directory, data, and ends with the processes of pids, which the script adds to, and with that directory. Then there
-# are say, run, try, until_seen and, with CHECK set, want and checked.
+# Shared helpers for the demo scripts. Source this file from a script whose first argument is the
+# path of gdn. It changes to the repository root and creates the directory $data. On exit it stops
+# the processes that the script added to $pids and removes $data. It defines say, run, try and
+# until_seen, as well as want and checked, which take effect when CHECK is set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 program=$(realpath "$1")
 check=${CHECK:-}
-# A variable left over from another fleet must not reach this one, and no proxy what is asked on this machine.
+# Ignore another fleet's variables, and keep local requests away from HTTP proxies.
 for name in $(compgen -e | grep '^GUARDYN_' || true); do unset "$name"; done
 export no_proxy='*'
 
@@ -29,12 +30,12 @@ say() { printf '\n\033[1m%s\033[0m\n' "$*"; }
 [ -t 1 ] || say() { printf '\n%s\n' "$*"; }
 
 gdn() { "$program" "$@"; }
-# Errors are shown, a progress meter is not, and nothing is waited for longer than ten seconds.
+# Show errors, hide the progress meter and time out after ten seconds.
 curl() { command curl -sS --max-time 10 "$@"; }
 dig() { command dig +short +timeout=5 "$@"; }
 
-# run COMMAND ARGUMENT... prints a command, runs it and keeps what it prints in answer, and in code how it ended. try does the same with a
-# command that may fail.
+# run COMMAND ARGUMENT... prints and runs a command. It stores the output in $answer and the exit
+# code in $code. try does the same for a command that is allowed to fail.
 run() {
 	try "$@"
 	if [ "$code" != 0 ]; then
@@ -63,25 +64,26 @@ command_line() {
 	printf '%s\n' "$line"
 }
 failed=0
-want() { # want TEXT: the last answer has it
+want() { # want TEXT: asserts that the last output contains TEXT
 	[ -n "$check" ] || return 0
 	case $answer in
 	*"$1"*) echo "  ok: $1" ;;
 	*) echo "  NOT OK: want $1"; failed=1 ;;
 	esac
 }
-want_not() { # want_not TEXT: it has not
+want_not() { # want_not TEXT: asserts that the last output does not contain TEXT
 	[ -n "$check" ] || return 0
 	case $answer in
 	*"$1"*) echo "  NOT OK: do not want $1"; failed=1 ;;
 	*) echo "  ok: no $1" ;;
 	esac
 }
-want_code() { # want_code N: the last command ended with it
+want_code() { # want_code N: asserts that the last command exited with N
 	[ -n "$check" ] || return 0
 	if [ "$code" = "$1" ]; then echo "  ok: it ended with $1"; else echo "  NOT OK: it ended with $code, want $1"; failed=1; fi
 }
-# until_seen PATTERN COMMAND... asks until the answer matches, for 40 s at most, and shows that answer alone.
+# until_seen PATTERN COMMAND... retries for up to 40 seconds until the output matches, and prints
+# only the final output.
 until_seen() {
 	local pattern=$1 left=200
 	shift
@@ -89,7 +91,7 @@ until_seen() {
 	until ask "$@" && [[ $answer =~ $pattern ]] || [ $((left -= 1)) = 0 ]; do sleep 0.2; done
 	printf '%s\n' "$answer"
 }
-checked() { # ends the walk, with check set, and says how it was
+checked() { # with CHECK set, reports the result and exits
 	[ -n "$check" ] || return 0
 	say "$([ $failed = 0 ] && echo 'Every answer is right' || echo 'Some answer is wrong')"
 	exit $failed
