@@ -1,4 +1,4 @@
-// Package wat assembles the part of WebAssembly's text format that the tests of this module write their modules in.
+// Package wat assembles a subset of the WebAssembly text format, for building test modules.
 package wat
 
 import (
@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// Assemble returns the binary of a module in text: types by their use alone, and instructions in a row, not in each other.
+// Assemble converts a module from text to binary. Function types must be written inline, and folded
+// (nested) instructions are not supported.
 //
 //	(module
 //	  (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
@@ -39,7 +40,7 @@ func Assemble(text string) (_ []byte, err error) {
 	return a.module(root.list[1:]), nil
 }
 
-// badText is what goes up the stack when the text is wrong.
+// badText is the panic value for syntax errors. Assemble recovers it.
 type badText struct{ error }
 
 func fail(format string, args ...any) { panic(badText{fmt.Errorf("assemble: "+format, args...)}) }
@@ -47,7 +48,7 @@ func fail(format string, args ...any) { panic(badText{fmt.Errorf("assemble: "+fo
 // node is an atom, a string or a list.
 type node struct {
 	atom string
-	text []byte // of a string, not nil
+	text []byte // non-nil for a string
 	list []node
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// code is a function's while it is assembled.
+// code holds the state for assembling one function body.
 type code struct {
 	*assembler
 	out    []byte
@@ -25,7 +25,7 @@ func (a *assembler) body(f function) []byte {
 	return append(leb(nil, uint64(len(c.out))), c.out...)
 }
 
-// instructions assembles a row of them.
+// instructions assembles a flat sequence of instructions.
 func (c *code) instructions(row []node) {
 	next := func() node {
 		if len(row) == 0 {
@@ -72,7 +72,7 @@ func (c *code) instructions(row []node) {
 			}
 		case "func":
 			c.out = leb(c.out, uint64(reference(next(), c.functions)))
-		case "type": // of call_indirect: its signature
+		case "type": // inline signature of call_indirect
 			var params, results []byte
 			for len(row) > 0 && row[0].list != nil {
 				for _, n := range row[0].list[1:] {
@@ -154,7 +154,7 @@ func (c *code) label(n node) uint64 {
 	return 0
 }
 
-// opcodes holds the code of each instruction, and what operands follow it.
+// opcodes maps each instruction to its hex encoding and operand kind.
 var opcodes = map[string]string{
 	"unreachable": "00", "nop": "01", "block": "02 block", "loop": "03 block", "if": "04 block", "else": "05", "end": "0b end",
 	"br": "0c label", "br_if": "0d label", "br_table": "0e labels", "return": "0f", "call": "10 func", "call_indirect": "11 type",

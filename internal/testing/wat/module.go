@@ -2,27 +2,27 @@ package wat
 
 import "slices"
 
-// assembler is what is known of a module.
+// assembler holds a module's types and symbol tables.
 type assembler struct {
-	types     []string // encoded
+	types     []string // in binary form
 	functions map[string]int
 	globals   map[string]int
-	count     int // functions
+	count     int // number of functions
 }
 
-// function is one that the module defines.
+// function is a parsed function definition.
 type function struct {
 	node   []node
-	params []string // names, empty for none
+	params []string // names; "" if unnamed
 	locals []string
-	kinds  []byte // of the locals
-	kind   int    // type
+	kinds  []byte // value types of the locals
+	kind   int    // type index
 }
 
 func (a *assembler) module(fields []node) []byte {
 	var imports, functions, tables, memories, globals, exports, start, elements, code, data [][]byte
 	var defined []function
-	// Names first: code may use what comes later.
+	// Collect names first to allow forward references.
 	for _, f := range fields {
 		switch f.head() {
 		case "import":
@@ -126,7 +126,7 @@ func (a *assembler) module(fields []node) []byte {
 		{10, code},
 		{11, data},
 	} {
-		if s.id == 12 && len(data) > 0 { // instructions may name segments
+		if s.id == 12 && len(data) > 0 { // data count section, needed by memory.init and data.drop
 			n := leb(nil, uint64(len(data)))
 			out = append(leb(append(out, 12), uint64(len(n))), n...)
 		}
@@ -145,7 +145,7 @@ func (a *assembler) module(fields []node) []byte {
 	return out
 }
 
-// named notes the name that a field may begin with, and returns the rest.
+// named records a field's optional leading $name and returns the remaining nodes.
 func (a *assembler) named(rest []node, names map[string]int, index int) []node {
 	if len(rest) > 0 && rest[0].atom != "" && rest[0].atom[0] == '$' {
 		names[rest[0].atom] = index
@@ -154,7 +154,7 @@ func (a *assembler) named(rest []node, names map[string]int, index int) []node {
 	return rest
 }
 
-// signature reads parameters, results and locals, and leaves the code.
+// signature parses parameters, results and locals. It stores the remaining instructions in f.node.
 func (a *assembler) signature(rest []node) (f function) {
 	var params, results []byte
 	for len(rest) > 0 && rest[0].list != nil {

@@ -16,7 +16,8 @@ const wagiImports = `
   (import "wasi_snapshot_preview1" "clock_time_get" (func $clock_time_get (param i32 i64 i32) (result i32)))
 `
 
-// $write sends length bytes at from to standard output. It uses the memory below 16.
+// wagiWrite defines $write, which sends a memory range to standard output. It uses the first 16
+// bytes of memory as scratch space.
 const wagiWrite = `
   (func $write (param $from i32) (param $length i32)
     i32.const 0 local.get $from i32.store
@@ -24,14 +25,14 @@ const wagiWrite = `
     i32.const 1 i32.const 0 i32.const 1 i32.const 8 call $fd_write drop)
 `
 
-// WAGI assembles a function that answers requests: the fields of a module that exports _start and may call the functions of WASI
-// $fd_write, $fd_read, $environ_get, $environ_sizes_get, $poll_oneoff, $proc_exit, $random_get and $clock_time_get, and
-// $write (param $from i32) (param $length i32).
+// WAGI assembles an edge function from module fields, which must export _start. They may call the
+// WASI imports $fd_write, $fd_read, $environ_get, $environ_sizes_get, $poll_oneoff, $proc_exit,
+// $random_get and $clock_time_get, and the helper $write (param $from i32) (param $length i32).
 func WAGI(fields string) ([]byte, error) {
 	return Assemble("(module " + wagiImports + fields + wagiWrite + ")")
 }
 
-// Answer is a function that writes a text and ends with a status.
+// Answer returns a module that writes text to standard output and exits with the given status.
 func Answer(text string, status int) ([]byte, error) {
 	var data strings.Builder
 	for i := range len(text) {
@@ -41,7 +42,8 @@ func Answer(text string, status int) ([]byte, error) {
 		(func (export "_start") i32.const 64 i32.const %d call $write i32.const %d call $proc_exit)`, 1+len(text)>>16+1, &data, len(text), status))
 }
 
-// Echo is a function that answers with its environment, each variable ended by a zero byte, another zero byte, and the request's body.
+// Echo returns a module that responds with its NUL-terminated environment variables, an extra NUL
+// and the request body.
 func Echo() ([]byte, error) {
 	return WAGI(`(memory 6) (data (i32.const 512) "Content-Type: text/plain\n\n") (data (i32.const 24) "\00\00\04\00\00\00\01\00")
 		(func (export "_start") (local $n i32)
