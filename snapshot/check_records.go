@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 
@@ -70,6 +71,9 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 		if len(rs) > cnames {
 			j.problem(j.label(r), "cname_conflict", "a CNAME cannot stand beside other records of its name (RFC 1034 §3.6.2); remove it or them")
 		}
+	}
+	if last := i + math.MaxUint16; last < len(rs) && rs[last].Type == r.Type {
+		j.problem(j.label(r), "rrset_too_large", "the name has more than %d records of this type; remove some", math.MaxUint16)
 	}
 	low, differ := r.EffectiveTTL(), false
 	for k := i + 1; k < len(rs) && rs[k].Type == r.Type; k++ {

@@ -29,7 +29,14 @@ func (e *expressions) check(text string, kind expr.Kind) (*expr.Checked, error) 
 	e.mu.Lock()
 	check, ok := e.known[exprKey{text, kind}]
 	if !ok {
-		check = sync.OnceValues(func() (*expr.Checked, error) { return expr.Check(text, kind) })
+		check = sync.OnceValues(func() (*expr.Checked, error) {
+			c, err := expr.Check(text, kind)
+			if err == nil {
+				// Building the program evaluates constants such as int("x"), and would fail on nodes.
+				_, err = c.Program()
+			}
+			return c, err
+		})
 		e.known[exprKey{text, kind}] = check
 	}
 	e.mu.Unlock()
