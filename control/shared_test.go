@@ -79,3 +79,21 @@ func TestSharedCallEndsWhenNobodyWaits(t *testing.T) {
 		}
 	})
 }
+
+func TestSharedCallDoesNotJoinAbandonedRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c sharedCall[int]
+		slow := func(ctx context.Context) (int, error) {
+			time.Sleep(time.Second)
+			return 1, ctx.Err()
+		}
+		go func() { _, _ = c.do(t.Context(), slow) }()
+		synctest.Wait()
+		impatient, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, _ = c.do(impatient, slow)
+		if _, err := c.do(t.Context(), slow); err != nil {
+			t.Errorf("got another caller's cancellation: %v", err)
+		}
+	})
+}
