@@ -101,9 +101,13 @@ func (db *DB) listenOnce(ctx context.Context, c chan struct{}) (listened bool) {
 	}
 	hint(c) // what happened before is unknown
 	for {
-		if _, err := conn.WaitForNotification(ctx); err != nil {
-			return true
+		waiting, cancel := context.WithTimeout(ctx, listenTimeout)
+		_, err := conn.WaitForNotification(waiting)
+		cancel()
+		if err == nil {
+			hint(c)
+		} else if _, err := conn.Exec(ctx, "SELECT 1"); err != nil {
+			return true // the connection is broken, not just quiet
 		}
-		hint(c)
 	}
 }

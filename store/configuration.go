@@ -30,7 +30,7 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 			return err
 		}
 		if len(c.fresh) > maxSingleReads {
-			return c.readParts(ctx, q, "")
+			return c.readParts(bulk(ctx), q, "")
 		}
 		for _, z := range c.fresh {
 			if err := c.readParts(ctx, q, " WHERE zone_id = $1", string(z.ID)); err != nil {

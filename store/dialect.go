@@ -66,7 +66,7 @@ func (postgresDialect) fault(err error) fault {
 		return faultUnique
 	case "23503":
 		return faultReference
-	case "40001", "40P01":
+	case "40001", "40P01", sqlconn.CodeReadOnly: // after the last, the pool reconnects
 		return faultTransient
 	}
 	return faultOther

@@ -92,7 +92,7 @@ func (db *DB) up(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = provider.Up(ctx)
+	_, err = provider.Up(sqlconn.WithStatementTimeout(ctx, sqlconn.MigrationTimeout))
 	return err
 }
 

@@ -42,7 +42,14 @@ var _ control.Store = (*DB)(nil)
 // Option changes how Open connects.
 type Option func(*options)
 
-type options struct{ maxConns int }
+type options struct {
+	maxConns       int
+	requirePrimary bool
+}
+
+// RequirePrimary makes Open fail if the PostgreSQL URL names no server that accepts writes. Without
+// it, Open falls back to a read-only server, which is enough for a backup.
+func RequirePrimary() Option { return func(o *options) { o.requirePrimary = true } }
 
 // MaxConns replaces DefaultMaxConns; n is at least 2.
 func MaxConns(n int) Option { return func(o *options) { o.maxConns = n } }
@@ -133,7 +140,7 @@ func connectSQLite(ctx context.Context, path string, create bool) (*DB, error) {
 
 func connectPostgres(ctx context.Context, rawURL string, o options) (*DB, error) {
 	pool, cfg, err := sqlconn.Postgres(ctx, rawURL, sqlconn.PostgresOptions{
-		MaxConns: o.maxConns, Name: "gdn", IdleInTransaction: idleTimeout,
+		MaxConns: o.maxConns, Name: "gdn", IdleInTransaction: idleTimeout, AllowReadOnly: !o.requirePrimary,
 	})
 	switch {
 	case errors.Is(err, sqlconn.ErrURL):

@@ -216,7 +216,7 @@ func (q querier) publishConflict(ctx context.Context, p control.Publication) err
 
 // reseal replaces the seal of a stored version, whose content must be the same.
 func (q querier) reseal(ctx context.Context, s *seal.Sealed) error {
-	n, err := q.exec(ctx, `
+	n, err := q.exec(bulk(ctx), `
 		UPDATE edge.snapshot SET payload = $1, payload_blake3 = $2, signature = $3, key_id = $4, bytes = $5
 		WHERE version = $6 AND content_hash = $7`,
 		s.Payload, s.PayloadBLAKE3, s.Signature, string(s.KeyID), len(s.Payload), int64(s.Version), s.ContentHash)
@@ -228,7 +228,7 @@ func (q querier) reseal(ctx context.Context, s *seal.Sealed) error {
 
 func (q querier) insertSnapshot(ctx context.Context, s *control.NewSnapshot) error {
 	row, sealed := s.Row, s.Sealed
-	_, err := q.exec(ctx, `
+	_, err := q.exec(bulk(ctx), `
 		INSERT INTO edge.snapshot (version, parent_version, content_hash, created_by, message, created_at,
 		                           zones, bytes, key_id, payload_blake3, signature, payload)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
@@ -240,7 +240,7 @@ func (q querier) insertSnapshot(ctx context.Context, s *control.NewSnapshot) err
 // Sealed implements control.PublishStore.
 func (db *DB) Sealed(ctx context.Context, version uint64) (seal.Sealed, error) {
 	var s seal.Sealed
-	err := db.single().row(ctx, `
+	err := db.single().row(bulk(ctx), `
 		SELECT version, content_hash, key_id, payload_blake3, signature, payload FROM edge.snapshot WHERE version = $1`, int64(version)).
 		Scan(&s.Version, &s.ContentHash, &s.KeyID, &s.PayloadBLAKE3, &s.Signature, &s.Payload)
 	if err != nil {

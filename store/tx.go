@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
 // maxAttempts bounds how often a transaction that lost against another one is run.
@@ -95,9 +96,23 @@ func missing(err error) error {
 // single is a querier whose statements each are their own read.
 func (db *DB) single() querier { return querier{dialect: db.dialect, conn: db.reader} }
 
+// bulk returns a context for statements whose duration grows with the size of the configuration.
+func bulk(ctx context.Context) context.Context {
+	return sqlconn.WithStatementTimeout(ctx, sqlconn.BulkTimeout)
+}
+
+// begin starts a transaction. If the connection does not respond, it tries one new connection.
+func begin(ctx context.Context, pool *sql.DB, o *sql.TxOptions) (*sql.Tx, error) {
+	tx, err := pool.BeginTx(ctx, o)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		return pool.BeginTx(ctx, o)
+	}
+	return tx, err
+}
+
 // read runs f in a transaction whose statements all see the same rows.
 func (db *DB) read(ctx context.Context, f func(querier) error) error {
-	tx, err := db.reader.BeginTx(ctx, db.dialect.snapshotRead())
+	tx, err := begin(ctx, db.reader, db.dialect.snapshotRead())
 	if err != nil {
 		return err
 	}
@@ -132,7 +147,7 @@ func (db *DB) write(ctx context.Context, f func(querier) error, entries ...contr
 }
 
 func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []control.AuditEntry) error {
-	tx, err := db.writer.BeginTx(ctx, nil)
+	tx, err := begin(ctx, db.writer, nil)
 	if err != nil {
 		return err
 	}

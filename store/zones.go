@@ -47,7 +47,7 @@ func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a co
 // DeleteZone implements control.EditStore. Everything in the zone goes with it.
 func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
-		n, err := q.exec(ctx, `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws)
+		n, err := q.exec(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws)
 		if err == nil && n == 0 {
 			err = control.ErrNotFound
 		}

@@ -93,7 +93,7 @@ func (d Dialect) up(ctx context.Context, db *sql.DB) (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = provider.Up(ctx)
+	_, err = provider.Up(sqlconn.WithStatementTimeout(ctx, sqlconn.MigrationTimeout))
 	return err
 }
 

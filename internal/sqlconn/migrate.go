@@ -23,7 +23,7 @@ func LockMigrations(ctx context.Context, db *sql.DB, key int64, schema string) (
 		_, err := conn.ExecContext(context.WithoutCancel(ctx), `SELECT pg_advisory_unlock($1)`, key)
 		return errors.Join(err, conn.Close())
 	}
-	if _, err := conn.ExecContext(ctx, `SELECT pg_advisory_lock($1)`, key); err != nil {
+	if _, err := conn.ExecContext(WithStatementTimeout(ctx, MigrationTimeout), `SELECT pg_advisory_lock($1)`, key); err != nil {
 		return nil, errors.Join(fmt.Errorf("take the migration lock: %w", err), conn.Close())
 	}
 	// Not "create if absent" alone: that needs a right on the database which the owner of a ready-made

@@ -13,15 +13,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
 	"modernc.org/sqlite" // registers the driver "sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
 const (
-	// maxIdleTime closes Postgres connections that were not needed for that long.
-	maxIdleTime = 5 * time.Minute
 	// busyTimeout is how long SQLite waits for another process that writes.
 	busyTimeout = 10 * time.Second
 	// busyEvery is how often it is tried where SQLite does not wait by itself.
@@ -103,39 +99,4 @@ func sqliteName(path, txlock string, more url.Values) string {
 	}
 	maps.Copy(q, more)
 	return "file:" + (&url.URL{Path: path}).EscapedPath() + "?" + q.Encode()
-}
-
-// PostgresOptions are what stores differ in.
-type PostgresOptions struct {
-	MaxConns int    // of the pool
-	Name     string // of the application, unless the URL gives one
-	// IdleInTransaction ends a transaction that was idle for so long; 0: the server's own limit.
-	IdleInTransaction time.Duration
-}
-
-// Postgres opens a pool to the database that rawURL names, and returns how it connects, too. Errors: ErrURL, and *ConnectError.
-func Postgres(ctx context.Context, rawURL string, o PostgresOptions) (*sql.DB, *pgx.ConnConfig, error) {
-	cfg, err := pgx.ParseConfig(rawURL)
-	if err != nil {
-		return nil, nil, ErrURL
-	}
-	if cfg.RuntimeParams["application_name"] == "" {
-		cfg.RuntimeParams["application_name"] = o.Name
-	}
-	var after []stdlib.OptionOpenDB
-	if o.IdleInTransaction > 0 {
-		// Not a parameter of the connection's start, which poolers refuse.
-		after = append(after, stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
-			_, err := c.Exec(ctx, fmt.Sprintf("SET idle_in_transaction_session_timeout = %d", o.IdleInTransaction.Milliseconds()))
-			return err
-		}))
-	}
-	pool := stdlib.OpenDB(*cfg, after...)
-	pool.SetMaxOpenConns(o.MaxConns)
-	pool.SetMaxIdleConns(o.MaxConns)
-	pool.SetConnMaxIdleTime(maxIdleTime)
-	if err := pool.PingContext(ctx); err != nil {
-		return nil, nil, &ConnectError{Host: cfg.Host, err: errors.Join(err, pool.Close())}
-	}
-	return pool, cfg, nil
 }

@@ -22,7 +22,7 @@ type room struct {
 }
 
 // leaves are small packages under internal that every room may use.
-var leaves = []string{"internal/expr", "internal/metering", "internal/originguard", "internal/durable", "internal/sqlconn", "internal/failpoint", "internal/strictyaml", "internal/fieldname"}
+var leaves = []string{"internal/dberr", "internal/expr", "internal/metering", "internal/originguard", "internal/durable", "internal/sqlconn", "internal/failpoint", "internal/strictyaml", "internal/fieldname"}
 
 var rooms = []room{
 	{"internal/expr", nil},
@@ -34,7 +34,9 @@ var rooms = []room{
 	{"internal/failpoint", nil},
 	{"test", nil},
 	{"tools/exprref", nil},
-	{"internal/sqlconn", nil},
+	{"internal/sqlconn", []string{"internal/dberr"}},
+	{"internal/dberr", nil},
+	{"internal/feature", []string{"zone"}},
 	{"internal/strictyaml", nil},
 	{"internal/testing/withserver", nil},
 	{"internal/testing/testport", nil},
@@ -57,7 +59,7 @@ var rooms = []room{
 	{"snapshot", []string{"zone"}},
 	{"seal", []string{"snapshot", "zone"}},
 	{"internal/nodeproto", []string{"seal"}},
-	{"control", []string{"snapshot", "seal", "barrier", "zone", "internal/nodeproto"}},
+	{"control", []string{"internal/feature", "snapshot", "seal", "barrier", "zone", "internal/nodeproto"}},
 	{"store", []string{"store", "control", "barrier", "snapshot", "seal", "zone", "internal/nodeproto", "internal/testing/testpg"}},
 	{"api", []string{"control", "barrier", "barrier/remote", "snapshot", "seal", "zone", "internal/nodeproto"}},
 	{"node", []string{"barrier", "seal", "snapshot", "zone", "internal/nodeproto"}},
@@ -100,7 +102,7 @@ var rooms = []room{
 		"bridge", "bridge/admin", "bridge/document", "bridge/host", "bridge/source", "bridge/source/filesource", "bridge/source/sqlsource",
 		"bridge/source/dynamosource", "barrier/dynamo", "barrier/memory", "barrier/slotfile", "internal/dynamoconn",
 		"api", "node", "edge", "store", "control", "barrier", "barrier/metrics", "barrier/sqlstore", "barrier/remote",
-		"snapshot", "seal", "zone", "internal/nodeproto", "internal/telemetry",
+		"snapshot", "seal", "zone", "internal/nodeproto", "internal/telemetry", "internal/feature",
 		"edge/dns", "edge/web", "edge/cache", "edge/function", "edge/perzone", "edge/rules", "edge/pool", "edge/probe", "edge/health",
 	}},
 	{"cmd/gdn/internal/cli", []string{

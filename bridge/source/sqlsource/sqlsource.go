@@ -85,7 +85,7 @@ func Migrate(ctx context.Context, rawURL string) (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = provider.Up(ctx)
+	_, err = provider.Up(sqlconn.WithStatementTimeout(ctx, sqlconn.MigrationTimeout))
 	return err
 }
 
