@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/dberr"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -43,6 +44,7 @@ var sentinels = []struct {
 	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match the public keys that nodes trust; nothing was published. Check GUARDYN_CONFIG_SIGNING_KEY."},
 	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was sent with another request; nothing was changed."},
 	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane has all that it can do; try again."},
+	{dberr.ErrReadOnly, http.StatusServiceUnavailable, "database_read_only", "The database is a standby or is read-only; try again when its primary is available."},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout", "The request took too long; try again."},
 }
 

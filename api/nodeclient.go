@@ -31,6 +31,22 @@ const (
 // headerTrustedKeys carries the ids of the keys that a node trusts, separated by commas, with each poll.
 const headerTrustedKeys = "x-guardyn-config-trusted-keys"
 
+// These poll fields are headers because older control planes reject unknown query parameters.
+const (
+	headerHaveHash  = "X-Guardyn-Config-Have-Hash"
+	headerAckFormat = "X-Guardyn-Ack-Format"
+)
+
+// ackFormat returns the value of headerAckFormat, or 0 if it is absent or malformed.
+func ackFormat(h http.Header) int {
+	if v := h[headerAckFormat]; len(v) == 1 {
+		if n, err := strconv.ParseUint(v[0], 10, 16); err == nil {
+			return int(n)
+		}
+	}
+	return 0
+}
+
 // ErrTooSlow is why a transfer was aborted that fell under 1 KiB/s over 30 s.
 var ErrTooSlow = errors.New("transfer slower than 1 KiB/s over 30 s")
 
@@ -95,6 +111,12 @@ func (n *NodeClient) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 		h.Set(headerTrustedKeys, strings.Join(ids, ","))
 	}
 
+	if p.ContentHash != "" {
+		h.Set(headerHaveHash, p.ContentHash)
+	}
+	if p.AckFormat != 0 {
+		h.Set(headerAckFormat, strconv.Itoa(p.AckFormat))
+	}
 	if p.Purged != "" {
 		h.Set(headerPurges, p.Purged)
 	}
@@ -123,7 +145,7 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 	if err != nil {
 		return nodeproto.Answer{}, err
 	}
-	ans := nodeproto.Answer{Freshness: freshness, Purges: resp.Header.Get(headerPurges)}
+	ans := nodeproto.Answer{Freshness: freshness, Purges: resp.Header.Get(headerPurges), AckFormat: ackFormat(resp.Header)}
 	switch resp.StatusCode {
 	case http.StatusNoContent:
 		v, err := oneHeader(resp.Header, seal.HeaderVersion)

@@ -63,10 +63,15 @@ func (h *Handler) configRoutes() []*route {
 
 // secretRecipient is the same for everybody who may see a workspace: whoever can seal learns nothing.
 func (h *Handler) secretRecipient(c *call) (SecretRecipient, error) {
-	if err := c.principal.MayView(); err != nil {
+	recipients, known, err := h.svc.FleetRecipients(c.r.Context(), c.principal)
+	if err != nil {
 		return SecretRecipient{}, err
 	}
-	return SecretRecipient{Recipient: h.recipient}, nil
+	out := SecretRecipient{Recipient: h.recipient}
+	if known {
+		out.Fleet = &FleetRecipients{Recipients: recipients}
+	}
+	return out, nil
 }
 
 func (h *Handler) whoami(c *call) (Whoami, error) {
@@ -82,10 +87,17 @@ func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
 	if err != nil {
 		return ConfigStatus{}, err
 	}
-	return ConfigStatus{
+	out := ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
 		Message: st.Message, Workspace: st.Workspace,
-	}, nil
+	}
+	if st.NotServed != nil {
+		out.NotServed = &NotServed{}
+		for _, p := range st.NotServed.Problems {
+			out.NotServed.Problems = append(out.NotServed.Problems, Problem(p))
+		}
+	}
+	return out, nil
 }
 
 func (h *Handler) plan(c *call) (*Plan, error) {
@@ -115,7 +127,7 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	// the publication or in none, and the request's repetition learns which.
 	ctx := context.WithoutCancel(c.r.Context())
 	res, err := h.svc.Apply(ctx, c.principal, control.ApplyRequest{
-		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal,
+		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly,
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
 	})

@@ -243,6 +243,10 @@ func nodeOf(n control.NodeStatus) Node {
 	}
 	if n.Acked != nil {
 		out.Version, out.Generation = n.Acked.Version, n.Acked.Generation
+		out.FailedHosts = n.Acked.FailedHosts
+		if b := n.Acked.Build; b != nil {
+			out.Build, out.Features = b.Version, b.Features
+		}
 	}
 	if !n.LastSeen.IsZero() {
 		out.LastSeen = n.LastSeen.UTC()

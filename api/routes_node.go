@@ -28,7 +28,7 @@ func (h *Handler) nodeRoutes() []*route {
 		{
 			method: http.MethodGet, pattern: pollPath, access: forNodes,
 			query:   []string{"have", "generation", "epoch", "nonce", "wait", "held", "trial"},
-			headers: []string{headerTrustedKeys, headerDictionary, headerPurges},
+			headers: []string{headerTrustedKeys, headerDictionary, headerPurges, headerHaveHash, headerAckFormat},
 			summary: "Ask for a newer configuration: 200 with it, 204 when there is none, 409 when the node is ahead",
 			outType: "application/octet-stream", status: http.StatusOK,
 			// Only an unusual spelling of the path comes by the router.
@@ -47,7 +47,7 @@ func (h *Handler) nodeRoutes() []*route {
 				if err := h.svc.Ack(c.r.Context(), c.principal, a); err != nil {
 					return err
 				}
-				if a.Error != nil {
+				if a.Error != nil && a.Error.Code != nodeproto.CodeHostFailed {
 					h.metrics.refusal(a.Error.Code)
 				}
 				return c.noContent()
@@ -80,6 +80,9 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	secure(hd)
 	if a.Freshness != "" {
 		hd.Set(seal.HeaderFreshness, a.Freshness)
+	}
+	if a.AckFormat != 0 {
+		hd[headerAckFormat] = []string{strconv.Itoa(a.AckFormat)}
 	}
 	if a.Purges != "" {
 		hd[canonicalPurges] = []string{a.Purges}
@@ -238,6 +241,7 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 		return q, badQuery(problems)
 	}
 	q.Dictionary = heldDictionary(r.Header)
+	q.ContentHash, q.AckFormat = r.Header.Get(headerHaveHash), ackFormat(r.Header)
 	return q, nil
 }
 

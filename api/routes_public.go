@@ -2,8 +2,12 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/dberr"
 )
 
 // readyTimeout bounds the checks behind /readyz.
@@ -67,7 +71,7 @@ func (h *Handler) serveReady(c *call) error {
 	if err := h.svc.Ready(ctx); err != nil {
 		// The text of a database's error is for the log: this route needs no token.
 		h.log.Warn("not ready", "error", err)
-		problems = append(problems, Problem{Object: "database", Code: "database_unavailable", Message: "the database does not answer"})
+		problems = append(problems, notReady(err))
 	} else if h.ready != nil {
 		problems = h.ready(ctx)
 	}
@@ -79,4 +83,18 @@ func (h *Handler) serveReady(c *call) error {
 	}
 	c.answer(http.StatusOK, "text/plain; charset=utf-8", []byte("ready\n"))
 	return nil
+}
+
+// notReady describes an error of Service.Ready without revealing the database's own message.
+func notReady(err error) Problem {
+	p := Problem{Object: "database", Code: "database_unavailable", Message: "the database is not responding"}
+	switch {
+	case errors.Is(err, control.ErrHistoryLost):
+		p.Code, p.Message = "history_lost", control.ErrHistoryLost.Error()+"; run gdn recover --bump-epoch"
+	case errors.Is(err, control.ErrRefreshOverdue):
+		p.Code, p.Message = "refresh_overdue", control.ErrRefreshOverdue.Error()+"; see the control plane's log"
+	case errors.Is(err, dberr.ErrReadOnly):
+		p.Code, p.Message = "database_read_only", dberr.ErrReadOnly.Error()
+	}
+	return p
 }

@@ -56,6 +56,13 @@ type LiveVersion struct {
 // SecretRecipient is whom private keys are sealed to (GET /v1/secrets/recipient).
 type SecretRecipient struct {
 	Recipient string `json:"recipient"` // an age recipient, age1…; empty: the control plane was given none
+	// Fleet is absent unless every active node has reported its recipients.
+	Fleet *FleetRecipients `json:"fleet,omitempty"`
+}
+
+// FleetRecipients lists the age recipients for which every active node has an identity.
+type FleetRecipients struct {
+	Recipients []string `json:"recipients"`
 }
 
 // ConfigStatus tells a customer whether everything they saved is served (GET /v1/config).
@@ -64,6 +71,13 @@ type ConfigStatus struct {
 	HasUnpublishedChanges bool         `json:"has_unpublished_changes"`
 	Message               string       `json:"message"`
 	Workspace             string       `json:"workspace"` // its name
+	// NotServed is absent unless nodes fail to serve the live configuration of the workspace.
+	NotServed *NotServed `json:"not_served,omitempty"`
+}
+
+// NotServed explains why nodes do not serve all of the live configuration.
+type NotServed struct {
+	Problems []Problem `json:"problems"`
 }
 
 // Plan is what an apply would publish now.
@@ -97,6 +111,9 @@ type ApplyRequest struct {
 	DryRun bool `json:"dry_run,omitzero"`
 	// Rollout is how it is to be published; absent: as the cluster's settings say.
 	Rollout *RolloutOptions `json:"rollout,omitempty"`
+	// LiveOnly publishes the live content instead of the saved rows. Together with Reseal it signs
+	// the live snapshot again and leaves pending edits unpublished.
+	LiveOnly bool `json:"live_only,omitzero"`
 }
 
 // ApplyResult tells what an apply did. When Applied is false, Reason is no_changes and Version the live one, or Reason is
@@ -162,7 +179,7 @@ type RecoverResult struct {
 
 // AheadNode is a node that proved to serve something newer than the database knows.
 type AheadNode struct {
-	Node       string    `json:"node"`
+	Node       string    `json:"node"` // empty if a control plane detected the loss itself
 	Epoch      uint64    `json:"epoch"`
 	Generation uint64    `json:"generation"`
 	Version    uint64    `json:"version"`

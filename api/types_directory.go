@@ -99,6 +99,11 @@ type Node struct {
 	// Ahead is what the node shows that is newer than all that the database knows, absent for any other node.
 	Ahead     *NodeAhead `json:"ahead,omitempty"`
 	CreatedAt time.Time  `json:"created_at"`
+	// Build and Features are absent for nodes of the first release, which do not report them.
+	Build    string   `json:"build,omitempty"`
+	Features []string `json:"features,omitempty"`
+	// FailedHosts lists the TLS hosts of the served version that the node could not load.
+	FailedHosts *nodeproto.FailedHosts `json:"failed_hosts,omitempty"`
 }
 
 // NodeAhead is an activation that the database does not know. Proven: the control plane's own key signed it, and

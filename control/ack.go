@@ -20,8 +20,9 @@ const (
 
 // actionRejected and actionAhead name what nodes do in the audit log.
 const (
-	actionRejected = "config.node_rejected"
-	actionAhead    = "config.node_ahead"
+	actionRejected   = "config.node_rejected"
+	actionHostFailed = "config.host_failed"
+	actionAhead      = "config.node_ahead"
 	// actionAheadProven is the one that stops all signing.
 	actionAheadProven = "config.signing_stopped"
 	actionNodeKeys    = "node.keys_change"
@@ -41,7 +42,11 @@ func (s *Service) Ack(ctx context.Context, p Principal, a nodeproto.Ack) error {
 	if err := s.wasIssued(ctx, &p, a); err != nil {
 		return err
 	}
-	if a.Error != nil {
+	switch {
+	case a.Error == nil:
+	case a.Error.Code == nodeproto.CodeHostFailed:
+		s.hostFailed(&p, a)
+	default:
 		s.rejected(&p, a)
 	}
 	a.Activation = "" // what it proves is known
@@ -154,6 +159,11 @@ func (s *Service) wasIssued(ctx context.Context, p *Principal, a nodeproto.Ack) 
 	case was == issued{a.Version, a.ContentHash}:
 		return nil
 	case was.version != 0:
+		if tried() || a.Epoch == l.epoch && a.Generation == l.generation {
+			if proven, err := s.recordEquivocation(ctx, p, a); proven || err != nil {
+				return err
+			}
+		}
 		return malformed("", "content_hash", "ack_mismatch",
 			"generation %d is version %d, content %s, not what was acknowledged", a.Generation, was.version, was.hash)
 	case a.Epoch == l.epochNow:
@@ -174,6 +184,15 @@ func (s *Service) rejected(p *Principal, a nodeproto.Ack) {
 		"message": a.Error.Message, "serves_version": a.Version, "serves_generation": a.Generation,
 	})
 	s.roster.complain(p, fmt.Sprintf("%s %s %s", actionRejected, e.Target, e.Outcome), s.stored.at(s.now()), e)
+}
+
+// hostFailed logs and audits that a node serves a version without some of its TLS hosts.
+func (s *Service) hostFailed(p *Principal, a nodeproto.Ack) {
+	e := s.entry(*p, "", actionHostFailed, fmt.Sprintf("version %d", a.Version))
+	e.Outcome, e.Detail = a.Error.Code, detail(map[string]any{"message": a.Error.Message})
+	if s.roster.complain(p, actionHostFailed+" "+a.Error.Message, s.stored.at(s.now()), e) {
+		s.log.Warn("node cannot load a TLS host", "node", p.NodeName, "version", a.Version, "message", a.Error.Message)
+	}
 }
 
 // foundAhead tells that a node has seen more than this control plane issued: the database was restored

@@ -37,6 +37,9 @@ type ApplyRequest struct {
 	IdempotencyKey string
 	// Rollout is how it is to be published; nil: as the platform's settings say.
 	Rollout *RolloutRequest
+	// LiveOnly publishes the live content instead of the saved rows. Together with Reseal it signs
+	// the live snapshot again and leaves pending edits unpublished.
+	LiveOnly bool
 }
 
 // Reasons of an ApplyResult.
@@ -136,7 +139,7 @@ func (s *Service) decide(ctx context.Context, r *ApplyRequest) (h *publishing, p
 	hash := pre.snap.ContentHash()
 	res = ApplyResult{ContentHash: hash, Zones: pre.snap.Len(), Plan: pre.plan}
 	switch {
-	case pre.live != nil && pre.live.ContentHash == hash && !r.Reseal && !pre.outdated():
+	case pre.live != nil && pre.live.ContentHash == hash && !r.Reseal && pre.plan.SigningKey == nil && !pre.outdated():
 		res.Reason, res.Version, res.Generation = ReasonNoChanges, pre.live.Version, pre.platform.Generation
 		return h, pre, res, nil
 	case r.ExpectedContentHash != "" && r.ExpectedContentHash != hash:
@@ -169,7 +172,7 @@ func (s *Service) apply(ctx context.Context, p Principal, r ApplyRequest, keep k
 		return ApplyResult{}, err
 	}
 	again := func() (*snapshot.Plan, error) {
-		again, err := s.preview(ctx, r.HoldBroken)
+		again, err := s.previewOf(ctx, &r)
 		return again.plan, err
 	}
 	if h.coordinated() {

@@ -181,7 +181,7 @@ func (s *Service) judge(ctx context.Context, r *ApplyRequest) (*publishing, prev
 	if err != nil && !errors.As(err, &how) {
 		return nil, preview{}, err
 	}
-	pre, err := s.preview(ctx, r.HoldBroken)
+	pre, err := s.previewOf(ctx, r)
 	if how == nil {
 		return h, pre, err
 	}

@@ -14,10 +14,11 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// The two messages of ConfigStatus.
+// The messages of ConfigStatus.
 const (
 	MessageUnpublished = "Your saved configuration differs from what is being served. It goes live on the next apply."
 	MessagePublished   = "Everything you have saved is being served."
+	MessageNotServed   = "Your saved configuration is published, but nodes do not serve all of it."
 )
 
 // ConfigStatus answers "why is my change not live yet". Live is nil when nothing was published yet.
@@ -26,6 +27,8 @@ type ConfigStatus struct {
 	HasUnpublishedChanges bool
 	Message               string
 	Workspace             string // its name
+	// NotServed is nil unless nodes fail to serve the live configuration of the workspace.
+	NotServed *NotServed
 }
 
 // ConfigStatus compares the rows of the caller's own zones with what is live (viewer). Concurrent calls
@@ -45,6 +48,9 @@ func (s *Service) ConfigStatus(ctx context.Context, p Principal) (ConfigStatus, 
 	st := ConfigStatus{
 		Live: saved.live, HasUnpublishedChanges: changed, Message: MessagePublished, Workspace: p.WorkspaceName,
 	}
+	if problems := saved.servingProblems(p); problems != nil {
+		st.NotServed, st.Message = &NotServed{problems}, MessageNotServed
+	}
 	if changed {
 		st.Message = MessageUnpublished
 	}
@@ -58,6 +64,10 @@ type savedRows struct {
 	old     *snapshot.Snapshot
 	zones   map[string][]snapshot.ZoneInput // by workspace
 	orphans map[zone.ID]bool                // live, and in nobody's rows
+	byID    map[string]snapshot.ZoneInput   // only zones with TLS hosts
+	epoch   uint64
+	ahead   *AheadNode
+	nodes   fleet
 
 	mu    sync.Mutex // held while comparing: one workspace at a time
 	asked map[string]bool
@@ -70,7 +80,7 @@ func (s *Service) readSaved(ctx context.Context) (*savedRows, error) {
 		return nil, err
 	}
 	defer done()
-	_, live, err := s.readLive(ctx)
+	platform, live, err := s.readLive(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -81,6 +91,10 @@ func (s *Service) readSaved(ctx context.Context) (*savedRows, error) {
 	r := &savedRows{
 		live: live, zones: make(map[string][]snapshot.ZoneInput),
 		orphans: make(map[zone.ID]bool), asked: make(map[string]bool),
+		byID: make(map[string]snapshot.ZoneInput), epoch: platform.Epoch, ahead: platform.Ahead,
+	}
+	if r.nodes, err = s.activeNodes(ctx); err != nil {
+		return nil, err
 	}
 	if r.old, err = s.openLive(ctx, live); err != nil {
 		return nil, err
@@ -93,6 +107,9 @@ func (s *Service) readSaved(ctx context.Context) (*savedRows, error) {
 	for _, in := range inputs {
 		r.zones[in.Workspace] = append(r.zones[in.Workspace], in)
 		delete(r.orphans, in.Zone.ID)
+		if len(in.Zone.TLSHosts) > 0 {
+			r.byID[string(in.Zone.ID)] = in
+		}
 	}
 	return r, nil
 }
@@ -124,7 +141,7 @@ func (r *savedRows) zonesDiffer(s *Service, ws string) (bool, error) {
 	if r.old == nil {
 		return true, nil
 	}
-	snap, _, _, err := s.build(own, r.old, false)
+	snap, _, _, err := s.build(own, r.old, false, nil)
 	var problems *ProblemsError
 	switch {
 	case errors.As(err, &problems):
@@ -168,7 +185,19 @@ const (
 // deletedBy tells whether the workspace deleted a zone that is live and for whose id which is true. A deleted zone's owner stands in
 // the workspace's own audit log, which is read back to the making of the live snapshot.
 func (s *Service) deletedBy(ctx context.Context, ws string, live *SnapshotRow, which func(zone.ID) bool) (bool, error) {
-	since := live.CreatedAt.Add(-deletedSkew)
+	// A resealed version repeats its parent's content, so the deletion may be older than the version.
+	built := *live
+	for built.ParentVersion != 0 {
+		parent, err := s.store.SnapshotByVersion(ctx, built.ParentVersion)
+		if err != nil {
+			return false, fmt.Errorf("reading version %d: %w", built.ParentVersion, err)
+		}
+		if parent.ContentHash != live.ContentHash {
+			break
+		}
+		built = parent
+	}
+	since := built.CreatedAt.Add(-deletedSkew)
 	page := Page{Limit: MaxPage}
 	for range deletedPages {
 		rows, err := s.store.ListAudit(ctx, ws, page)

@@ -102,8 +102,10 @@ func (s *Service) sign(f DecisionFacts, kind seal.ActivationKind, what StoredSea
 		Version: what.Version, ContentHash: what.ContentHash, PayloadBLAKE3: what.PayloadBLAKE3, PayloadBytes: what.Bytes,
 		ParentGeneration: f.Platform.Generation, Rollout: string(f.After.Rollout.ID), IssuedAt: at,
 	}
+	// The transaction holds the lock that publishers take, so memory is newer only after a loss.
+	l := s.live.load()
 	switch {
-	case f.Platform.Ahead != nil:
+	case f.Platform.Ahead != nil, l != nil && newer(l.epochNow, l.generation, f.Platform.Epoch, f.Platform.Generation):
 		return act, "", fmt.Errorf("%w: nothing is signed until the epoch is raised", ErrNodeAhead)
 	case f.Row.Epoch != f.Platform.Epoch:
 		return act, "", fmt.Errorf("%w: the rollout was proposed in epoch %d, and this is epoch %d", ErrConflict, f.Row.Epoch, f.Platform.Epoch)

@@ -123,7 +123,7 @@ const liveAttempts = 5
 // readLive returns the platform and the row that its generation made live (nil: none), as one consistent pair.
 func (s *Service) readLive(ctx context.Context) (Platform, *SnapshotRow, error) {
 	for range liveAttempts {
-		platform, err := s.store.Platform(ctx)
+		platform, err := s.checkedPlatform(ctx)
 		if err != nil {
 			return Platform{}, nil, fmt.Errorf("reading the platform: %w", err)
 		}
@@ -142,8 +142,7 @@ func (s *Service) readLive(ctx context.Context) (Platform, *SnapshotRow, error) 
 	return Platform{}, nil, fmt.Errorf("reading what is live: %w %d times", ErrConflict, liveAttempts)
 }
 
-// newestVersion is the greatest version that ever was live, 0 when there is none: candidates of rollouts that came to
-// nothing are behind nobody.
+// newestVersion returns the highest version that was ever live, or 0.
 func (s *Service) newestVersion(ctx context.Context) (uint64, error) {
 	for p := (Page{Limit: 10}); ; {
 		rows, err := s.store.History(ctx, p)

@@ -81,5 +81,7 @@ func (s *Service) NodeSelf(ctx context.Context, p Principal) (nodeproto.Self, er
 	if err != nil {
 		return nodeproto.Self{}, err
 	}
-	return nodeproto.Self{ID: p.NodeID, Name: p.NodeName, Cohort: roster.Contains(barrier.MemberID(p.NodeID))}, nil
+	return nodeproto.Self{
+		ID: p.NodeID, Name: p.NodeName, Cohort: roster.Contains(barrier.MemberID(p.NodeID)), SecretRecipient: s.secretRecipient,
+	}, nil
 }

@@ -67,12 +67,20 @@ func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, err
 	if err != nil {
 		return nil, err
 	}
+	var newest uint64
+	rows, err := s.store.History(ctx, Page{Limit: 1})
+	if err != nil {
+		return nil, fmt.Errorf("reading the newest version: %w", err)
+	}
+	if len(rows) > 0 {
+		newest = rows[0].Version
+	}
 	now := s.stored.at(s.now())
 	out := make([]NodeStatus, len(nodes))
 	for i, n := range nodes {
 		n.Cohort = roster.Contains(barrier.MemberID(n.ID))
 		st := NodeStatus{Node: n, TrustedKeys: n.TrustedKeys, Ahead: s.roster.shows(n.ID)}
-		if a := platform.Ahead; a != nil && a.Node == n.Name {
+		if a := platform.Ahead; a != nil && (a.Node == n.Name || s.roster.polled(n.ID) == issue{a.Epoch, a.Generation}) {
 			st.Ahead = &NodeAhead{Epoch: a.Epoch, Generation: a.Generation, Proven: true}
 		}
 		if a := st.Ahead; a != nil && !newer(a.Epoch, a.Generation, platform.Epoch, platform.Generation) {
@@ -80,7 +88,7 @@ func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, err
 		}
 		if a := n.Acked; a != nil {
 			if a.Version != 0 { // it serves something; who does not acknowledges purges all the same
-				st.VersionsBehind = behind(l.newest, a.Version)
+				st.VersionsBehind = behind(newest, a.Version)
 				st.GenerationsBehind = behind(l.generation, a.Generation)
 				if a.Epoch < l.epoch && *st.GenerationsBehind == 0 {
 					*st.GenerationsBehind = 1 // generations of an epoch that a recovery ended may be greater

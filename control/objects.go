@@ -222,6 +222,15 @@ func (o Objects[T]) put(ctx context.Context, p Principal, z ZoneRow, name string
 	if err != nil {
 		return Object[T]{}, malformedBy(z.Name, o.object(name), err)
 	}
+	if host, ok := any(v).(zone.TLSHost); ok {
+		stored, err := o.s.TLSHosts().stored(ctx, p.Workspace, z, name)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return Object[T]{}, err
+		}
+		if err := checkTLSUpload(stored.Value, host); err != nil {
+			return Object[T]{}, malformedBy(z.Name, o.object(name), err)
+		}
+	}
 	body, err := encode(v)
 	if err != nil {
 		return Object[T]{}, err

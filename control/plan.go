@@ -79,18 +79,51 @@ func (s *Service) preview(ctx context.Context, hold bool) (preview, error) {
 	if err != nil {
 		return preview{}, err
 	}
-	snap, warnings, held, err := s.build(zones, old, hold)
+	check, err := s.fleetCheck(ctx)
 	if err != nil {
 		return preview{}, err
 	}
-	plan := snapshot.Diff(old, snap)
+	snap, warnings, held, err := s.build(zones, old, hold, check)
+	if err != nil {
+		return preview{}, err
+	}
+	plan := s.diff(live, old, snap)
 	plan.Warnings = append(plan.Warnings, warnings...)
 	plan.Held = held
 	return preview{platform: platform, live: live, snap: snap, plan: plan}, nil
 }
 
+// previewOf returns the preview of the content that r publishes.
+func (s *Service) previewOf(ctx context.Context, r *ApplyRequest) (preview, error) {
+	if !r.LiveOnly {
+		return s.preview(ctx, r.HoldBroken)
+	}
+	platform, live, err := s.readLive(ctx)
+	if err != nil {
+		return preview{}, err
+	}
+	if live == nil {
+		return preview{}, malformed("", "", "nothing_live", "there is no live snapshot to sign; publish one with gdn apply")
+	}
+	snap, err := s.openLive(ctx, live)
+	if err != nil {
+		return preview{}, err
+	}
+	return preview{platform: platform, live: live, snap: snap, plan: s.diff(live, snap, snap)}, nil
+}
+
+// diff returns the plan from the live snapshot old to next. A new signing key counts as a change.
+func (s *Service) diff(live *SnapshotRow, old, next *snapshot.Snapshot) *snapshot.Plan {
+	plan := snapshot.Diff(old, next)
+	if live != nil && live.KeyID != s.key.ID() {
+		plan.SigningKey = &snapshot.KeyChange{From: string(live.KeyID), To: string(s.key.ID())}
+		plan.Changes++
+	}
+	return plan
+}
+
 // build judges zones against old under old's meta. With hold, zones that have problems are held.
-func (s *Service) build(zones []snapshot.ZoneInput, old *snapshot.Snapshot, hold bool) (
+func (s *Service) build(zones []snapshot.ZoneInput, old *snapshot.Snapshot, hold bool, check zoneCheck) (
 	snap *snapshot.Snapshot, warnings []snapshot.Problem, held []snapshot.HeldZone, err error,
 ) {
 	var meta snapshot.Meta
@@ -98,7 +131,7 @@ func (s *Service) build(zones []snapshot.ZoneInput, old *snapshot.Snapshot, hold
 		meta = old.Meta()
 	}
 	began := time.Now()
-	in := snapshot.Input{Zones: zones, Now: s.now(), AllowedOrigins: s.allowedOrigins, Live: old}
+	in := snapshot.Input{Zones: zones, Now: s.now(), AllowedOrigins: s.allowedOrigins, Live: old, Check: check}
 	if hold {
 		snap, warnings, held, err = snapshot.BuildHolding(in, meta)
 	} else {

@@ -43,7 +43,7 @@ func (s *Service) Poll(ctx context.Context, p Principal, q nodeproto.Poll) (Poll
 	if err != nil {
 		return PollAnswer{}, err
 	}
-	s.roster.saw(&p, q.TrustedKeys, s.stored.at(s.now()))
+	s.roster.saw(&p, &q, s.stored.at(s.now()))
 	place, o := l.place(t, &p, &q)
 	if place == nodeAhead && !s.roster.wasAhead(&p, q.Epoch, q.Generation) {
 		// Another process may have published what this one reads only within a second.
@@ -59,11 +59,20 @@ func (s *Service) Poll(ctx context.Context, p Principal, q nodeproto.Poll) (Poll
 		return PollAnswer{Answer: nodeproto.Answer{Version: l.version}, Generation: l.generation},
 			fmt.Errorf("node %s shows epoch %d, generation %d, version %d: %w", p.NodeName, q.Epoch, q.Generation, q.Have, ErrNodeAhead)
 	}
+	if s.historyLost(l.epochNow) && place == nodeCurrent {
+		s.count.ahead.Add(1) // the node agrees with this process, but is ahead of the database
+	}
+	if q.AckFormat != 0 && q.AckFormat < nodeproto.AckFormat {
+		q.Wait = 0
+	}
 	purges := s.purgesFor(ctx, &q)
 	if place == nodeCurrent && q.Wait > 0 {
 		place, o, purges = s.wait(ctx, l, t, purges, &p, &q)
 	}
 	a := PollAnswer{Answer: nodeproto.Answer{Version: o.version}, Generation: o.generation}
+	if q.AckFormat != 0 {
+		a.AckFormat = nodeproto.AckFormat
+	}
 	if purges != nil {
 		a.Purges = purges.text
 	}
@@ -118,6 +127,9 @@ func checkPoll(q *nodeproto.Poll) error {
 	if q.Held != "" && !isHex(q.Held, 64) {
 		return malformed("", "held", "poll_malformed", "held is the hash of a payload, 64 lower-case hex digits")
 	}
+	if q.ContentHash != "" && !isHex(q.ContentHash, 64) {
+		return malformed("", "content_hash", "poll_malformed", "the content hash must be 64 lower-case hex digits")
+	}
 	if len(q.Trial) > barrier.MaxIDBytes {
 		return malformed("", "trial", "poll_malformed", "trial is the id of a rollout, at most %d bytes", barrier.MaxIDBytes)
 	}
@@ -168,7 +180,7 @@ func (l *live) place(t *trial, p *Principal, q *nodeproto.Poll) (nodePlace, offe
 	if t.concerns(p.NodeID) && t.row.Epoch == l.epochNow && newer(t.row.Epoch, t.row.Generation, l.epoch, l.generation) {
 		tried := offer{t.row.Epoch, t.row.Generation, t.row.Version, t.row.ContentHash, (*payload)(t.artefact()), nil}
 		switch {
-		case t.issued(q.Epoch, q.Generation) && q.Have == t.row.Version:
+		case t.issued(q.Epoch, q.Generation) && pollHas(q, t.row.Version, t.row.ContentHash):
 			// On trial, or taken back and not yet back: nothing alarming either way.
 			return nodeCurrent, tried
 		case q.Trial == string(t.rollout.ID) && tried.artefact != nil && newer(tried.epoch, tried.generation, q.Epoch, q.Generation):
@@ -197,13 +209,19 @@ func (l *live) placeLive(q *nodeproto.Poll) nodePlace {
 		}
 	}
 	switch {
-	case q.Have == l.version:
+	case pollHas(q, l.version, l.hash):
 		return nodeCurrent
 	case l.artefact == nil:
 		return nodeAhead
 	}
-	// Of the same generation it may have kept the mark and lost the artefact.
+	// The node lost the artefact of this generation, or it has other content under the same number.
+	// In the second case it rejects the offer as an equivocation and sends the proof in its ack.
 	return nodeBehind
+}
+
+// pollHas reports whether the polling node serves the given snapshot. Older nodes send no hash.
+func pollHas(q *nodeproto.Poll, version uint64, hash string) bool {
+	return q.Have == version && (q.ContentHash == "" || q.ContentHash == hash)
 }
 
 // wait waits for something newer than what q has, purges included.

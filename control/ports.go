@@ -64,8 +64,8 @@ type PublishStore interface {
 	// each workspace's plan, from one consistent read, ordered by zone id.
 	ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, error)
 	Platform(ctx context.Context) (Platform, error)
-	// RecordAhead keeps what a node proved, unless it is not newer than the platform's epoch and generation or
-	// than what is kept already; recorded tells. The audit entry is written only then.
+	// RecordAhead stores n and writes the audit entry if n is newer than any stored AheadNode, and is
+	// either newer than the platform's epoch and generation or Missing from the current epoch.
 	RecordAhead(ctx context.Context, n AheadNode, a AuditEntry) (recorded bool, err error)
 	// BumpEpoch moves the epoch, forgets what RecordAhead kept of the epochs before the new one, and moves the
 	// version sequence to b.Version when it is behind. ErrConflict, and nothing done, when the epoch is not

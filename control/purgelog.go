@@ -124,13 +124,13 @@ func (s *Service) readPurges(ctx context.Context) (purgeReading, error) {
 	return purgeReading{platform.ID, platform.Epoch, h.mark}, nil
 }
 
-// purgeStatement is made once for all nodes at one place. What was made of a later reading is as good as what would be
-// made now.
+// purgeStatement returns the signed statement for nodes at the mark after. Statements are cached
+// for one reading only, because the log can become shorter in a failover.
 func (s *Service) purgeStatement(ctx context.Context, now purgeReading, after *seal.PurgeMark) (string, error) {
 	l := &s.purges
 	l.stMu.Lock()
 	defer l.stMu.Unlock()
-	if l.of != now && (now.epoch != l.of.epoch || now.head.Sequence >= l.of.head.Sequence) {
+	if l.of != now {
 		l.of, l.statements = now, nil
 	}
 	place := nodeproto.NoPurges

@@ -11,12 +11,15 @@ import (
 // AheadNode is what a node proved: an activation that was signed with the control plane's own key and is
 // newer than what this database knows. It is kept until the epoch is raised.
 type AheadNode struct {
-	Node       string // its name
+	Node       string // empty if a control plane detected the loss itself
 	Epoch      uint64
 	Generation uint64
 	Version    uint64
 	Activation seal.SignedActivation
 	SeenAt     time.Time
+	// Missing tells RecordAhead that the database is known to lack the activation, even if it has
+	// reached that generation with other content. It is not stored.
+	Missing bool
 }
 
 // AheadNodeError refuses to sign: a node has what a database restored from an old backup forgot, and would
@@ -24,8 +27,13 @@ type AheadNode struct {
 type AheadNodeError struct{ Ahead AheadNode }
 
 func (e *AheadNodeError) Error() string {
-	return fmt.Sprintf("node %s serves epoch %d, generation %d (version %d), signed with this control plane's key and newer than all that its database knows: the database was restored from an older backup; nothing is signed until the epoch is raised",
-		e.Ahead.Node, e.Ahead.Epoch, e.Ahead.Generation, e.Ahead.Version)
+	witness := "the control plane has published"
+	if e.Ahead.Node != "" {
+		witness = "node " + e.Ahead.Node + " serves"
+	}
+	return fmt.Sprintf("%s epoch %d, generation %d (version %d), which the database does not contain: "+
+		"the database failed over or was restored from an older backup; nothing is signed until the epoch is raised",
+		witness, e.Ahead.Epoch, e.Ahead.Generation, e.Ahead.Version)
 }
 
 func (e *AheadNodeError) Is(target error) bool { return target == ErrNodeAhead }
@@ -77,7 +85,7 @@ func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (R
 }
 
 func (s *Service) recoverEpoch(ctx context.Context, p Principal, r RecoverRequest) (RecoverResult, error) {
-	platform, err := s.store.Platform(ctx)
+	platform, err := s.checkedPlatform(ctx)
 	if err != nil {
 		return RecoverResult{}, fmt.Errorf("reading the platform: %w", err)
 	}

@@ -215,6 +215,9 @@ func (s *Service) aim(ctx context.Context, r RollbackRequest) (*publishing, *tar
 	default:
 		err = s.maySign(t.platform)
 	}
+	if err == nil {
+		err = s.checkFleetSupports(ctx, t.snap)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -40,6 +40,7 @@ type heard struct {
 	complaintAt time.Time
 	aheadEpoch  uint64 // what it showed when it was found ahead
 	aheadGen    uint64
+	polled      issue // the activation named in the last poll
 }
 
 // roster gathers what nodes say, so that many are written in one transaction. The zero value is ready but
@@ -83,7 +84,7 @@ func (r *roster) touch(h *heard, from string, at time.Time) {
 }
 
 // saw notes a poll.
-func (r *roster) saw(p *Principal, trusted []seal.KeyID, at time.Time) {
+func (r *roster) saw(p *Principal, q *nodeproto.Poll, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h := r.node(p.NodeID)
@@ -91,7 +92,18 @@ func (r *roster) saw(p *Principal, trusted []seal.KeyID, at time.Time) {
 		return
 	}
 	r.touch(h, p.From, at)
-	h.trusts(p, trusted, at)
+	h.trusts(p, q.TrustedKeys, at)
+	h.polled = issue{q.Epoch, q.Generation}
+}
+
+// polled returns the activation that a node named in its last poll of this process.
+func (r *roster) polled(id string) issue {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h := r.nodes[id]; h != nil {
+		return h.polled
+	}
+	return issue{}
 }
 
 // proved notes that a node got a proof of what is live.

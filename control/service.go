@@ -54,23 +54,29 @@ type Config struct {
 	Refresh        time.Duration    // DefaultRefresh when 0
 	MaxLongPolls   int              // DefaultMaxLongPolls when 0
 	MaxBuilds      int              // DefaultMaxBuilds when 0
+	// SecretRecipient is the age recipient of the fleet's TLS private keys, if one is configured.
+	SecretRecipient string
 }
 
 // Service is the control plane. It is safe for concurrent use. Every method that takes a Principal
 // authorises it: ErrNoRoute or ErrNotFound for what the caller must not know of, ErrForbidden for what it
 // may see but not do. Zone references are a zone's name or its id; one of another workspace is ErrNotFound.
 type Service struct {
-	store          Store
-	cohort         Cohort // nil: none
-	key            seal.SigningKey
-	trusted        seal.TrustedKeys
-	own            seal.TrustedKeys // the signing key's public half alone
-	allowedOrigins []netip.Prefix
-	now            func() time.Time
-	stored         databaseClock // what is stored of nodes is dated by it
-	log            *slog.Logger
-	refresh        time.Duration
-	maxLongPolls   int64
+	store           Store
+	cohort          Cohort // nil: none
+	key             seal.SigningKey
+	trusted         seal.TrustedKeys
+	own             seal.TrustedKeys // the signing key's public half alone
+	allowedOrigins  []netip.Prefix
+	now             func() time.Time
+	stored          databaseClock // what is stored of nodes is dated by it
+	log             *slog.Logger
+	refresh         time.Duration
+	maxLongPolls    int64
+	secretRecipient string
+
+	lostEpoch atomic.Uint64             // the last epoch in which this process saw the database lose history
+	refreshed atomic.Pointer[time.Time] // when Run last followed the database; nil before Run
 
 	builds      chan struct{} // one slot per build that runs
 	lookups     chan struct{} // one slot per token that is read
@@ -111,7 +117,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	s := &Service{
 		store: cfg.Store, cohort: cfg.Cohort, key: cfg.SigningKey, trusted: trusted, own: own, allowedOrigins: cfg.AllowedOrigins,
-		now: cfg.Now, log: cfg.Logger,
+		now: cfg.Now, log: cfg.Logger, secretRecipient: cfg.SecretRecipient,
 		refresh:      cmp.Or(cfg.Refresh, DefaultRefresh),
 		maxLongPolls: int64(cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls)),
 		builds:       make(chan struct{}, cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds)),
@@ -155,8 +161,12 @@ func (s *Service) Run(ctx context.Context) error {
 	tick := time.NewTicker(s.refresh)
 	defer tick.Stop()
 	failing := false
+	s.refreshed.Store(new(time.Now()))
 	for hinted := false; ; {
 		err := s.follow(ctx)
+		if err == nil {
+			s.refreshed.Store(new(time.Now()))
+		}
 		if !hinted {
 			err = errors.Join(err, s.flushNodes(ctx))
 		}
@@ -166,6 +176,7 @@ func (s *Service) Run(ctx context.Context) error {
 			failing = true
 		case err == nil && failing:
 			s.log.Info("the store answers again")
+			s.dropCounterCaches()
 			failing = false
 		}
 		select {
@@ -192,8 +203,12 @@ func (s *Service) Run(ctx context.Context) error {
 
 // follow makes memory agree with the store's Revisions.
 func (s *Service) follow(ctx context.Context) error {
+	known := s.live.load()
 	rev, err := s.revisions(ctx)
 	if err != nil {
+		return err
+	}
+	if _, err := s.checkLive(ctx, known, rev.Epoch, rev.Generation); err != nil {
 		return err
 	}
 	s.credentials.keep(rev.Directory)
@@ -220,12 +235,26 @@ func (s *Service) revisions(ctx context.Context) (Revisions, error) {
 	return rev, nil
 }
 
-// Ready tells whether the store answers and what is live is in memory.
+// maxRefreshDelay is how long a refresh may be overdue before the service is not ready.
+const maxRefreshDelay = 10 * time.Second
+
+// ErrRefreshOverdue is returned by Ready if Run has stopped following the database.
+var ErrRefreshOverdue = errors.New("the live configuration has not been refreshed from the database")
+
+// Ready returns nil if the database responds and the live configuration in memory is current. It
+// returns ErrHistoryLost, ErrRefreshOverdue or an error of the store otherwise.
 func (s *Service) Ready(ctx context.Context) error {
-	if _, err := s.revisions(ctx); err != nil {
+	rev, err := s.revisions(ctx)
+	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
-	_, err := s.currentLive(ctx)
+	if s.historyLost(rev.Epoch) {
+		return ErrHistoryLost
+	}
+	if at := s.refreshed.Load(); at != nil && time.Since(*at) > s.refresh+maxRefreshDelay {
+		return ErrRefreshOverdue
+	}
+	_, err = s.currentLive(ctx)
 	return err
 }
 

@@ -75,6 +75,9 @@ func (s *Service) refreshTrial(ctx context.Context) error {
 		}
 	}
 	if old == nil || old.rollout != next.rollout || old.row != next.row {
+		if _, err := s.checkTrial(ctx, old); err != nil {
+			return err
+		}
 		s.trial.p.Store(next)
 		if old != nil {
 			close(old.superseded)

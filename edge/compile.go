@@ -38,6 +38,9 @@ type Options struct {
 	Secrets Secrets
 	// Functions compiles and runs the functions of zones; nil takes the old view's, or a new engine with the defaults.
 	Functions *function.Engine
+	// IsolateTLSHosts lets Compile succeed when the key of a TLS host cannot be loaded. The host
+	// keeps its certificate from the old view, if it had one, and appears in View.TLSFailures.
+	IsolateTLSHosts bool
 }
 
 // MaxServiceAddresses bounds Options.ServiceAddresses of one family, so that they fit one UDP answer without EDNS.
@@ -70,7 +73,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 	v := &View{
 		snapshot: s, generation: generation, epoch: o.Epoch,
 		service: rrset.PackAddresses(o.ServiceAddresses), programs: o.Programs, monitor: o.Monitor, secrets: o.Secrets,
-		functions: o.Functions,
+		functions: o.Functions, isolateTLS: o.IsolateTLSHosts,
 	}
 	var prev *snapshot.Snapshot
 	var before index
@@ -100,6 +103,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 	}
 	if old != nil && prev.ContentHash() == s.ContentHash() {
 		v.index = before // the same content under another generation
+		v.tlsFailures = old.tlsFailures
 		return v, nil
 	}
 	delta := s.Delta(prev)
@@ -124,6 +128,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 		}
 	}
 	v.index = before.with(removed, added)
+	v.collectTLSFailures(old, added)
 	if v.index.n != s.Len() {
 		return nil, fmt.Errorf("compile: the snapshot has %d zones, the view would have %d", s.Len(), v.index.n)
 	}
@@ -213,7 +218,7 @@ func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, er
 	if out.TrustedProxies, err = CompilePrefixes(z.Settings.TrustedProxies); err != nil {
 		return nil, fmt.Errorf("trusted_proxies: %w", err)
 	}
-	if out.TLS, err = compileTLS(z, oldTLS, v.secrets); err != nil {
+	if out.TLS, err = compileTLS(z, oldTLS, v.secrets, v.isolateTLS); err != nil {
 		return nil, err
 	}
 	if out.Functions, err = compileFunctions(z, same, v.functions); err != nil {

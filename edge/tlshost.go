@@ -47,7 +47,8 @@ type TLS struct {
 	// HSTS is the value of Strict-Transport-Security (RFC 6797 §6.1), empty for none.
 	HSTS string
 
-	hosts map[string]*TLSHost // by name in lower case; wildcards as *.example.com
+	hosts    map[string]*TLSHost // by name in lower case; wildcards as *.example.com
+	failures []TLSFailure
 }
 
 // Certificate returns the host that serves serverName and the zone that it is of: by exact name, then by the wildcard one level
@@ -77,7 +78,7 @@ func (t *TLS) Host(name string) *TLSHost {
 
 // compileTLS makes what z has for TLS. old, nil for none, is the same of the zone before: hosts that did not change keep their
 // unsealed keys.
-func compileTLS(z *zone.Zone, old *TLS, secrets Secrets) (TLS, error) {
+func compileTLS(z *zone.Zone, old *TLS, secrets Secrets, isolate bool) (TLS, error) {
 	t := TLS{MinVersion: tls.VersionTLS12, HSTS: hsts(&z.Settings)}
 	if z.Settings.TLSMinVersion == "1.3" {
 		t.MinVersion = tls.VersionTLS13
@@ -103,18 +104,24 @@ func compileTLS(z *zone.Zone, old *TLS, secrets Secrets) (TLS, error) {
 			}
 		}
 		h, err := compileTLSHost(c, secrets)
-		if err != nil {
+		switch {
+		case err == nil:
+			t.hosts[key] = h
+		case !isolate || errors.Is(err, ErrNoIdentity):
 			problems = append(problems, fmt.Errorf("TLS host %s: %w", key, err))
-			continue
+		default:
+			t.failures = append(t.failures, TLSFailure{Zone: z, Host: key, Config: c, Err: err})
+			if old != nil && old.hosts[key] != nil {
+				t.hosts[key] = old.hosts[key]
+			}
 		}
-		t.hosts[key] = h
 	}
 	return t, errors.Join(problems...)
 }
 
 func compileTLSHost(c zone.TLSHost, secrets Secrets) (*TLSHost, error) {
 	if secrets == nil {
-		return nil, errors.New("the node has no identity to unseal its private key with; set GUARDYN_SECRET_IDENTITIES")
+		return nil, ErrNoIdentity
 	}
 	key, err := secrets.Unseal(c.SealedKey)
 	if err != nil {

@@ -30,6 +30,9 @@ type View struct {
 	secrets    Secrets
 	functions  *function.Engine
 	index      index
+
+	isolateTLS  bool
+	tlsFailures *[]TLSFailure
 }
 
 // Live holds the view that is served. The zero Live holds none. It is safe for concurrent use.

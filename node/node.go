@@ -42,6 +42,9 @@ type Config struct {
 	Jitter func() float64
 	// Now is the clock, default time.Now.
 	Now func() time.Time
+	// Build is sent with every acknowledgement. If it is nil, the control plane assumes that the
+	// node supports only the features of the first release.
+	Build *nodeproto.Build
 }
 
 // Agent is one node's agent. Its methods are safe for concurrent use, except that Boot comes before Run
@@ -69,6 +72,8 @@ type Agent struct {
 	acks         uint64 // that were sent, delivered or not
 	fresh        freshness
 	purges       purges
+	failedHosts  []nodeproto.FailedHost // of the served snapshot
+	ackFormat    int                    // last announced by the control plane
 	// toldStale: the last acknowledgement that was delivered said that nothing is fresh.
 	toldStale bool
 	interrupt context.CancelCauseFunc // of the poll that waits
@@ -235,7 +240,12 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 // swap makes i what is served; p is nil when the host serves it already, under another kind of activation.
 func (a *Agent) swap(i *installed, p Prepared) {
 	if p != nil {
+		a.failedHosts, _ = failedHosts(p)
 		p.Swap()
+	}
+	partial := hostsError(a.failedHosts)
+	if partial != nil {
+		a.log.Error("cannot load a TLS host; serving the rest of the configuration", "error", partial.Message)
 	}
 	a.served = i
 	if !i.provisional() {
@@ -244,7 +254,7 @@ func (a *Agent) swap(i *installed, p Prepared) {
 	act := i.Activation()
 	a.update(func(s *Status) {
 		s.Version, s.Generation, s.Epoch, s.ContentHash = act.Version, act.Generation, act.Epoch, act.ContentHash
-		s.LastError, s.Trial = nil, a.trialID()
+		s.LastError, s.Trial = partial, a.trialID()
 	})
 	a.log.Info("serving", "version", act.Version, "generation", act.Generation, "kind", act.Kind, "content_hash", act.ContentHash,
 		"zones", i.Snapshot().Len())

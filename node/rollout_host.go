@@ -191,6 +191,10 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 	if err != nil {
 		return nil, err
 	}
+	if _, introduced := failedHosts(prepared); introduced != nil {
+		// Saving the state records that this load did not crash the node.
+		return nil, errors.Join(&seal.Refusal{Code: "compile_failed", Message: hostsError(introduced).Message}, a.save(a.state))
+	}
 	h := &held{candidate: *o, pointer: p, epoch: epoch, prepared: prepared}
 	a.held, c.opened = h, nil
 	c.lookBefore(ctx, h)

@@ -26,6 +26,9 @@ var errNudged = errors.New("there is something else to ask")
 
 // Run polls until ctx ends and returns nil then. A failed poll is never fatal.
 func (a *Agent) Run(ctx context.Context) error {
+	if a.cfg.Build != nil {
+		a.Report()
+	}
 	failures := 0
 	for ctx.Err() == nil {
 		begun := a.cfg.Now()
@@ -105,9 +108,13 @@ func (a *Agent) question(ctx context.Context) (nodeproto.Poll, context.Context, 
 	if a.served != nil {
 		act := a.served.Activation()
 		ask.Have, ask.Generation, ask.Epoch = act.Version, act.Generation, act.Epoch
+		ask.ContentHash = act.ContentHash
 		if !a.whole {
 			ask.Dictionary = a.served.dictionary
 		}
+	}
+	if a.cfg.Build != nil {
+		ask.AckFormat = max(a.ackFormat, nodeproto.AckFormatBasic)
 	}
 	ask.Nonce = a.fresh.nonce(a)
 	select {
@@ -167,6 +174,12 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	}
 	a.update(func(s *Status) { s.LastPoll = a.cfg.Now() })
 	a.purges.end = answer.Purges
+	if answer.AckFormat > a.ackFormat {
+		// An older control plane may have dropped fields of the last acknowledgement.
+		a.reportAgain()
+		signal(a.wake)
+	}
+	a.ackFormat = answer.AckFormat
 	a.fresh.hear(a, ask.Nonce, answer.Freshness, answer.Artefact != nil)
 	if answer.Skipped {
 		return outcomeSkipped
@@ -215,7 +228,13 @@ func (a *Agent) take(ctx context.Context, o offer) outcome {
 
 // report makes an acknowledgement pending; the newest replaces one that was not sent.
 func (a *Agent) report(why *nodeproto.AckError) {
-	ack := &nodeproto.Ack{Boot: a.boot, TrustedKeys: a.cfg.Keys.IDs(), Error: why}
+	if why == nil {
+		why = hostsError(a.failedHosts)
+	}
+	ack := &nodeproto.Ack{
+		Boot: a.boot, TrustedKeys: a.cfg.Keys.IDs(), Error: why,
+		Build: a.cfg.Build, FailedHosts: nodeproto.LimitFailedHosts(a.failedHosts),
+	}
 	if a.served != nil {
 		act := a.served.Activation()
 		ack.Version, ack.Generation, ack.Epoch, ack.ContentHash = act.Version, act.Generation, act.Epoch, act.ContentHash

@@ -22,6 +22,9 @@ type Input struct {
 	// Live is the published snapshot, nil when there is none: certificates that it holds unchanged are not
 	// refused for their dates.
 	Live *Snapshot
+	// Check, if not nil, returns additional problems of a well-formed zone. It receives the served
+	// form of the zone and is called concurrently.
+	Check func(*zone.Zone) []Problem
 }
 
 // ZoneInput is one zone as its rows hold it, with the workspace that owns it.
@@ -131,6 +134,11 @@ func (b *builtZone) build(zi ZoneInput, in *Input, exprs *expressions, rules *ru
 	j.functions()
 	j.ceilings()
 	j.unused()
+	if in.Check != nil {
+		for _, p := range in.Check(z) {
+			b.problem(p.Object, p.Code, "%s", p.Message)
+		}
+	}
 }
 
 // owned gives z containers of its own, which zone.Normalize may write to.

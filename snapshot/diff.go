@@ -16,6 +16,14 @@ type Plan struct {
 	Zones       []ZoneChange `json:"zones,omitempty"`
 	Warnings    []Problem    `json:"warnings,omitempty"` // the caller adds Build's
 	Held        []HeldZone   `json:"held,omitempty"`     // the caller adds BuildHolding's
+	// SigningKey is set by the caller if the live snapshot was signed with another key.
+	SigningKey *KeyChange `json:"signing_key,omitempty"`
+}
+
+// KeyChange holds the IDs of the previous and the current signing key.
+type KeyChange struct {
+	From string `json:"from"`
+	To   string `json:"to"`
 }
 
 // What happens to a zone, in the order in which a plan lists zones.

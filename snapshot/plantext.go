@@ -21,13 +21,16 @@ const (
 // eleven. The line of a zone that is removed carries its mark before the record count.
 func (p *Plan) Text(hint bool) string {
 	var b strings.Builder
-	if len(p.Zones) == 0 {
+	if len(p.Zones) == 0 && p.SigningKey == nil {
 		if p.LiveVersion == 0 {
 			b.WriteString("No changes. Nothing is published yet.\n")
 		} else {
 			fmt.Fprintf(&b, "No changes. Version %d is live.\n", p.LiveVersion)
 		}
 	} else {
+		if k := p.SigningKey; k != nil {
+			fmt.Fprintf(&b, "  ~ signing key  %s → %s\n", inert(k.From), inert(k.To))
+		}
 		for i := range p.Zones {
 			p.Zones[i].text(&b)
 		}

@@ -20,7 +20,7 @@ func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.Au
 		if err != nil {
 			return err
 		}
-		if cmp.Or(cmp.Compare(n.Epoch, epoch), cmp.Compare(n.Generation, generation)) <= 0 {
+		if cmp.Or(cmp.Compare(n.Epoch, epoch), cmp.Compare(n.Generation, generation)) <= 0 && (!n.Missing || n.Epoch < epoch) {
 			return nil
 		}
 		changed, err := q.exec(ctx, `

@@ -44,6 +44,12 @@ type Poll struct {
 	// Rejected is the Fingerprint of an offer that was refused before: when the answer's headers have it,
 	// the source does not read the payload.
 	Rejected string
+	// ContentHash is the hash of the served snapshot, or empty. It lets the control plane detect a
+	// node that serves other content under the live generation.
+	ContentHash string
+	// AckFormat is the format that the control plane last announced to the node, or 0 if the node
+	// does not track it. A control plane with a newer format responds without waiting.
+	AckFormat int
 }
 
 // Answer is what a poll gets. Artefact is nil when the node is current (204).
@@ -61,6 +67,8 @@ type Answer struct {
 	// Purges is the end of the log of purges, to compare with Poll.Purged. It is a hint, and signed by nobody; empty: the
 	// control plane has no log.
 	Purges string
+	// AckFormat is the newest Ack format that the control plane stores, or 0 if it announced none.
+	AckFormat int
 }
 
 // NoPurges is Poll.Purged of a node that knows no place in the log of purges.
@@ -83,6 +91,10 @@ type Ack struct {
 	// Purged is the place in the log of purges up to which the node has done all of them; nil: it caches nothing.
 	Purged *seal.PurgeMark `json:"purged,omitempty"`
 	Pools  *Pools          `json:"pools,omitempty"` // nil: nothing is said of them
+	// Build is nil for nodes of the first release.
+	Build *Build `json:"build,omitempty"`
+	// FailedHosts is nil if every TLS host of the served snapshot is loaded.
+	FailedHosts *FailedHosts `json:"failed_hosts,omitempty"`
 }
 
 // Fingerprint tells offers apart by everything but the payload's bytes.
@@ -104,6 +116,8 @@ type Self struct {
 	ID     string `json:"id"` // UUID; the node's MemberID in rollouts
 	Name   string `json:"name"`
 	Cohort bool   `json:"cohort"` // whether it takes part in rollouts
+	// SecretRecipient is the age recipient of the fleet's TLS private keys, if one is configured.
+	SecretRecipient string `json:"secret_recipient,omitempty"`
 }
 
 // Candidate is what a rollout carries: a sealed snapshot that nothing makes live yet.

@@ -19,6 +19,7 @@ type gate struct {
 	backends []string
 	open     chan struct{} // closed while the way is open
 	conns    map[net.Conn]string
+	dropping sync.Map // backend connections whose data is discarded in both directions
 }
 
 // newGate listens on addr, a path when network is unix.
@@ -147,7 +148,9 @@ func (g *gate) copy(ctx context.Context, to, from net.Conn) {
 	buf := make([]byte, 16<<10)
 	for {
 		n, err := from.Read(buf)
-		if n > 0 {
+		_, dropTo := g.dropping.Load(to)
+		_, dropFrom := g.dropping.Load(from)
+		if n > 0 && !dropTo && !dropFrom {
 			if !g.through(ctx) {
 				return
 			}

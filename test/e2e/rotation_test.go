@@ -143,14 +143,14 @@ func TestRestoreAndRecover(t *testing.T) {
 		}
 		return nil
 	})
-	if warned := f.gdnBoth("plan"); !strings.Contains(warned, "newer than this database knows") {
+	if warned := f.gdnBoth("plan"); !strings.Contains(warned, "which the database does not contain") {
 		t.Errorf("plan:\n%s", warned)
 	}
 	if list := f.gdnBoth("node", "list"); !strings.Contains(list, " AHEAD ") || !strings.Contains(list, "nothing is signed until gdn recover --bump-epoch") {
 		t.Errorf("node list:\n%s", list)
 	}
 	refused := f.refused("apply", "--accept-disruption")
-	if !strings.Contains(refused, "newer than all that its database knows") || !strings.Contains(refused, "hint: if the database was restored from a backup, gdn recover --bump-epoch") {
+	if !strings.Contains(refused, "which the database does not contain") || !strings.Contains(refused, "hint: if the database was restored from a backup, gdn recover --bump-epoch") {
 		t.Errorf("apply:\n%s", refused)
 	}
 	f.serving(3)

@@ -27,6 +27,8 @@ var ErrNotInstalled = errors.New("PostgreSQL is not installed: apt-get install p
 type Options struct {
 	// Durable keeps fsync on, as in production. Without it a commit costs no disk write.
 	Durable bool
+	// StandbyOf makes the cluster an asynchronous streaming replica of another one.
+	StandbyOf *Cluster
 }
 
 // Cluster is a running PostgreSQL server of one's own. Only a Unix socket in a private directory leads to
@@ -71,9 +73,13 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	}
 	initdb := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", filepath.Join(dir, "data"), "-U", "postgres",
 		"-A", "trust", "--no-sync", "-E", "UTF8", "--locale=C")
+	if o.StandbyOf != nil {
+		initdb = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", filepath.Join(dir, "data"), "-U", "postgres",
+			"-h", o.StandbyOf.dir, "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+	}
 	c.prepare(initdb, as)
 	if out, err := initdb.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("initdb: %w\n%s", err, out)
+		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(initdb.Path), err, out)
 	}
 	return c, c.serve(ctx, filepath.Join(bin, "postgres"), as, o)
 }
@@ -111,7 +117,7 @@ func (c *Cluster) serve(ctx context.Context, postgres string, as *syscall.Creden
 		if err != nil {
 			return
 		}
-		c.log.follow(stderr, "database system is ready to accept connections", ready)
+		c.log.follow(stderr, "database system is ready to accept", ready)
 		_ = cmd.Wait() // how it ended is told by the log
 		close(c.exited)
 	}()
@@ -150,7 +156,7 @@ func (c *Cluster) URL(database string) string {
 // binaries finds the directory of the server's programs, the newest when there are several.
 func binaries() (string, error) {
 	if initdb, err := exec.LookPath("initdb"); err == nil {
-		if _, err := os.Stat(filepath.Join(filepath.Dir(initdb), "postgres")); err == nil {
+		if _, err := os.Stat(filepath.Join(filepath.Dir(initdb), "pg_basebackup")); err == nil {
 			return filepath.Dir(initdb), nil
 		}
 	}

@@ -94,6 +94,12 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 			"review the lines marked !, then run gdn apply --accept-disruption")
 	}
 	f.ExpectedContentHash = plan.ContentHash
+	return a.publish(ctx, c, f, plan.Changes > 0)
+}
+
+// publish sends the apply request, prints the result and waits for the nodes if f asks for that.
+// planned says whether the user was shown a plan with changes.
+func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned bool) error {
 	result, err := c.Apply(ctx, f.ApplyRequest)
 	if err != nil {
 		return a.applyError(err)
@@ -115,7 +121,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		a.printProposed(result.Rollout, false)
 	} else if result.Applied {
 		a.printf("\n✓ applied v%d — %d zone(s)\n  edge nodes pick it up on their next poll\n", result.Version, result.Zones)
-	} else if plan.Changes > 0 {
+	} else if planned {
 		a.printf("Nothing was published: version %d holds exactly this already.\n", result.Version)
 	}
 	if f.how.wait && result.Applied {

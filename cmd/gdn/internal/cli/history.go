@@ -75,6 +75,14 @@ func (a *app) statusCommand() *cobra.Command {
 				a.printf("live       nothing was published yet\n")
 			}
 			a.printf("%s\n", s.Message)
+			if s.NotServed != nil {
+				for _, p := range s.NotServed.Problems {
+					if p.Object != "" {
+						p.Message = p.Object + ": " + p.Message
+					}
+					a.printf("  ! %s\n", p.Message)
+				}
+			}
 			return nil
 		},
 	})

@@ -40,6 +40,9 @@ It exits 1 when a node does not trust the key, or never said.`,
 			}
 			if id != "" && id != r.KeyID {
 				askFor(r, id)
+			} else if r.LiveKeyID != "" && r.LiveKeyID != r.KeyID {
+				a.notef("warning: the live snapshot is signed with key %s; run gdn keys reseal before you remove that key from the nodes\n",
+					string(r.LiveKeyID))
 			}
 			return a.printKeys(r)
 		},

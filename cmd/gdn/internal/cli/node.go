@@ -55,7 +55,7 @@ what it serves is live. COHORT is whether it must agree to what is put to the co
 			if err != nil {
 				return err
 			}
-			t := &table{head: []string{"NAME", "VERSION", "BEHIND", "GENERATIONS BEHIND", "FRESHNESS", "COHORT", "LAST SEEN", "ADDRESS", "LAST ERROR"}}
+			t := &table{head: []string{"NAME", "VERSION", "BEHIND", "GENERATIONS BEHIND", "FRESHNESS", "COHORT", "LAST SEEN", "ADDRESS", "BUILD", "LAST ERROR"}}
 			for _, n := range nodes {
 				version, behind, generations, problem := "", "", "", ""
 				if n.VersionsBehind != nil {
@@ -74,7 +74,7 @@ what it serves is live. COHORT is whether it must agree to what is put to the co
 				if n.LastError != nil {
 					problem = n.LastError.Code + ": " + n.LastError.Message
 				}
-				t.row(n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, problem)
+				t.row(n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, n.Build, problem)
 			}
 			if err := a.printTable(t, nodes); err != nil {
 				return err

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -49,9 +50,18 @@ With --detailed-exitcode the exit code is 0 without changes, 2 with changes, 1 f
 // printPlan prints a plan as people read it. advice adds the line about --accept-disruption.
 func (a *app) printPlan(p *api.Plan, advice bool) error {
 	if n := p.Ahead; n != nil {
-		a.notef("warning: node %s serves version %d of epoch %d, generation %d, newer than this database knows; nothing is signed until gdn recover --bump-epoch\n",
-			n.Node, n.Version, n.Epoch, n.Generation)
+		a.notef("warning: %s; nothing is signed until gdn recover --bump-epoch\n", lostActivation(n))
 	}
 	_, err := io.WriteString(a.Stdout, a.paintPlan(inertLines(p.Plan.Text(advice))))
 	return err
+}
+
+// lostActivation describes an activation that is missing from the database.
+func lostActivation(n *api.AheadNode) string {
+	witness := "the control plane has published"
+	if n.Node != "" {
+		witness = "node " + n.Node + " serves"
+	}
+	return fmt.Sprintf("%s version %d of epoch %d, generation %d, which the database does not contain",
+		witness, n.Version, n.Epoch, n.Generation)
 }

@@ -139,7 +139,7 @@ is published by it: gdn apply does that next, also when nothing else changed.`,
 				return a.printJSON(res)
 			}
 			if n := res.Ahead; n != nil {
-				a.printf("node %s serves version %d of epoch %d, generation %d, which this database never knew\n", n.Node, n.Version, n.Epoch, n.Generation)
+				a.printf("%s\n", lostActivation(n))
 			}
 			a.printf("✓ epoch %d → %d\n  nodes follow with the next apply: run gdn plan, then gdn apply\n", res.EpochBefore, res.Epoch)
 			return nil

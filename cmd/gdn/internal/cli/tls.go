@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,17 +81,20 @@ nodes. Before anything is sent, key and certificate must match, the certificate 
 			if err != nil {
 				return err
 			}
+			fleet, err := c.SecretRecipient(cmd.Context())
+			if err != nil {
+				return err
+			}
 			if recipient == "" {
-				said, err := c.SecretRecipient(cmd.Context())
-				if err != nil {
-					return err
-				}
-				if recipient = said.Recipient; recipient == "" {
+				if recipient = fleet.Recipient; recipient == "" {
 					return hint(errors.New("the control plane has no recipient to seal private keys to"),
 						"set GUARDYN_SECRET_RECIPIENT there (gdn keys identity makes one), or give --recipient")
 				}
 			}
 			if host.SealedKey, err = sealKey(plain, recipient); err != nil {
+				return err
+			}
+			if err := checkRecipient(recipient, fleet); err != nil {
 				return err
 			}
 			now, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], host, api.WriteOptions{})
@@ -109,6 +113,19 @@ nodes. Before anything is sent, key and certificate must match, the certificate 
 	cmd.Flags().StringVar(&keyFile, "key", "", "private key in PEM from `FILE`")
 	cmd.Flags().StringVar(&recipient, "recipient", "", "seal to `AGE1…` instead of whom the control plane names")
 	return cmd
+}
+
+// checkRecipient rejects a recipient that is neither the control plane's nor held by all nodes. If
+// neither is known, it accepts any recipient.
+func checkRecipient(recipient string, known *api.SecretRecipient) error {
+	switch {
+	case recipient == known.Recipient,
+		known.Fleet != nil && slices.Contains(known.Fleet.Recipients, recipient),
+		known.Fleet == nil && known.Recipient == "":
+		return nil
+	}
+	return hint(fmt.Errorf("%s is not a recipient of this fleet, so nodes could not decrypt the private key", recipient),
+		"omit --recipient, or first add its identity to GUARDYN_SECRET_IDENTITIES on every node")
 }
 
 // readPair reads a certificate and its key and tells all that is wrong with them. plain is the key as it is to be sealed.

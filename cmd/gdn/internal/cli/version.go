@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -21,11 +22,8 @@ func (a *app) versionCommand() *cobra.Command {
 				Go             string `json:"go"`
 				Platform       string `json:"platform"`
 				SnapshotFormat int    `json:"snapshot_format"`
-			}{"(devel)", "", runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, snapshot.Format}
+			}{host.Version(), "", runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, snapshot.Format}
 			if info, ok := debug.ReadBuildInfo(); ok {
-				if info.Main.Version != "" {
-					v.Version = info.Main.Version
-				}
 				for _, s := range info.Settings {
 					if s.Key == "vcs.revision" {
 						v.Revision = s.Value

@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -92,6 +94,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 			if len(behind) == 0 {
 				a.waitProgress("")
 				a.notef("✓ %s on version %d\n", count(len(nodes)-len(others), "node"), p.version)
+				a.warnFailedHosts(nodes)
 				if len(others) > 0 {
 					a.notef("  not waited for, and not on it yet: %s\n", inert(strings.Join(others, ", ")))
 				}
@@ -114,6 +117,21 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 				hint:    "gdn node list shows when each was last seen", code: "nodes_behind", rollout: ro,
 			}
 		}
+	}
+}
+
+// warnFailedHosts prints each TLS host that nodes could not load, once per cause.
+func (a *app) warnFailedHosts(nodes []api.Node) {
+	affected := make(map[string]int)
+	for _, n := range nodes {
+		if n.FailedHosts != nil {
+			for _, h := range n.FailedHosts.Hosts {
+				affected[h.Host+": "+h.Message]++
+			}
+		}
+	}
+	for _, failure := range slices.Sorted(maps.Keys(affected)) {
+		a.notef("warning: %s cannot load TLS host %s\n", count(affected[failure], "node"), inert(failure))
 	}
 }
 

@@ -64,7 +64,7 @@ func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 			return nil, err
 		}
 	}
-	if c.db, err = store.Open(ctx, cfg.DatabaseURL); err != nil {
+	if c.db, err = store.Open(ctx, cfg.DatabaseURL, store.RequirePrimary()); err != nil {
 		return nil, err
 	}
 	// The service is made on what calls it. Nothing changes the cohort before start has both.
@@ -97,7 +97,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	c.svc, err = control.New(control.Config{
 		Store: st, Cohort: c.cohort, SigningKey: c.cfg.SigningKey, TrustedKeys: c.cfg.TrustedKeys, AllowedOrigins: c.cfg.AllowedOrigins,
-		Now: c.cfg.Now, Logger: c.cfg.Logger,
+		Now: c.cfg.Now, Logger: c.cfg.Logger, SecretRecipient: c.cfg.SecretRecipient,
 	})
 	if err != nil {
 		return err

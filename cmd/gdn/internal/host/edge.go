@@ -24,6 +24,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/probe"
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/feature"
+	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -101,6 +103,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	agent := node.Config{
 		Source: e.source, Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport,
+		Build: &nodeproto.Build{Version: Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients},
 	}
 	e.followPurges(&agent)
 	e.agent, err = node.New(agent)
@@ -184,12 +187,15 @@ func (e *Edge) failWith(err error) {
 }
 
 // Prepare implements node.Host: it compiles c, sharing with the view that is served.
-func (e *Edge) Prepare(_ context.Context, c *seal.Candidate, epoch, generation uint64) (node.Prepared, error) {
+func (e *Edge) Prepare(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (node.Prepared, error) {
 	begun := e.cfg.Now()
 	view, err := edge.Compile(e.live.Load(), c.Snapshot(), generation, edge.Options{
 		ServiceAddresses: e.cfg.ServiceAddresses, Epoch: epoch, Secrets: e.cfg.SecretIdentities, Monitor: e.pools,
-		Functions: e.functions,
+		Functions: e.functions, IsolateTLSHosts: true,
 	})
+	if err == nil {
+		err = e.checkIdentity(ctx, view)
+	}
 	if err != nil {
 		return nil, err
 	}

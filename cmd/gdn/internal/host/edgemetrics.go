@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/dns"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/web"
+	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
 // edgeCollector reads the node's counters when it is scraped; serving knows nothing of Prometheus.
@@ -30,6 +31,7 @@ var (
 	descCodingSaved = desc("config_coded_saved_bytes_total", "Bytes of payloads that did not come since a difference did.")
 	descCodingFails = desc("config_coded_failures_total", "Differences that could not be used, so that the payload was fetched whole.")
 	descRefused     = desc("config_refused", "1 while the last offer was refused, by its code.", "code")
+	descHostsFailed = desc("tls_hosts_failed", "Number of TLS hosts whose private key could not be loaded.")
 	descDNSQueries  = desc("dns_queries_total", "DNS messages received.", "transport")
 	descDNSAnswers  = desc("dns_answers_total", "DNS answers sent.", "rcode")
 	descDNSTrunc    = desc("dns_truncated_total", "DNS answers sent with TC.")
@@ -115,7 +117,8 @@ func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
 	count(descCodingFails, s.CodingFailures)
 	flag(descStale, h.Stale)
 	flag(descAhead, h.Ahead)
-	if h.LastError != nil {
+	gauge(descHostsFailed, float64(len(c.e.live.Load().TLSFailures())))
+	if h.LastError != nil && h.LastError.Code != nodeproto.CodeHostFailed {
 		gauge(descRefused, 1, h.LastError.Code)
 	}
 

@@ -23,8 +23,8 @@ type readiness struct {
 	mu sync.Mutex
 	// The last judgement, which stands until another version is live: opening a large artefact takes time,
 	// and /readyz needs no token.
-	version uint64
-	refused string
+	activation seal.SignedActivation
+	refused    string
 }
 
 // schemas are the versions of the control plane's tables and of its cohort's.
@@ -59,7 +59,7 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 	if refused != "" {
 		return []api.Problem{{
 			Object: "live artefact", Code: "signing_key_mismatch",
-			Message: refused + "; check GUARDYN_CONFIG_SIGNING_KEY, name the old key in GUARDYN_CONFIG_PUBLIC_KEYS, or apply with --reseal",
+			Message: refused + "; check GUARDYN_CONFIG_SIGNING_KEY, name the old key in GUARDYN_CONFIG_PUBLIC_KEYS, or run gdn keys reseal",
 		}}
 	}
 	return nil
@@ -76,8 +76,8 @@ func (r *readiness) artefact(ctx context.Context) (refused string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// A version can be sealed anew, but only by an apply, which gives it another number.
-	if live.Version == r.version {
+	// Version numbers can repeat after a failover, so the cache key is the signed activation.
+	if live.Activation == r.activation {
 		return r.refused, nil
 	}
 	sealed, err := r.db.Sealed(ctx, live.Version)
@@ -90,7 +90,7 @@ func (r *readiness) artefact(ctx context.Context) (refused string, err error) {
 			return "", err
 		}
 	}
-	r.version, r.refused = live.Version, ""
+	r.activation, r.refused = live.Activation, ""
 	if _, err := seal.OpenSealed(sealed, trust); err != nil {
 		r.refused = err.Error()
 	}

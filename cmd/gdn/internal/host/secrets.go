@@ -23,7 +23,12 @@ const (
 )
 
 // Identities open what was sealed to the fleet: the private keys of TLS hosts. The zero value opens nothing.
-type Identities struct{ list []age.Identity }
+type Identities struct {
+	list       []age.Identity
+	recipients []string // the public halves of list
+}
+
+var errOtherRecipient = errors.New("it was encrypted for none of the node's identities")
 
 var _ edge.Secrets = Identities{}
 
@@ -55,6 +60,7 @@ func ParseIdentities(setting string) (Identities, error) {
 			continue
 		}
 		out.list = append(out.list, id)
+		out.recipients = append(out.recipients, id.Recipient().String())
 	}
 	switch {
 	case len(bad) > 0:
@@ -91,13 +97,13 @@ func readIdentityFile(path string) (string, error) {
 // Unseal implements edge.Secrets.
 func (s Identities) Unseal(armoured string) ([]byte, error) {
 	if len(s.list) == 0 {
-		return nil, errors.New("the node has no identity; set GUARDYN_SECRET_IDENTITIES")
+		return nil, edge.ErrNoIdentity
 	}
 	r, err := age.Decrypt(armor.NewReader(strings.NewReader(armoured)), s.list...)
 	if err != nil {
 		var none *age.NoIdentityMatchError
 		if errors.As(err, &none) {
-			return nil, errors.New("it is sealed to none of the node's identities")
+			return nil, errOtherRecipient
 		}
 		return nil, errors.New("it is not a whole age file")
 	}

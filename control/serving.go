@@ -1,0 +1,82 @@
+package control
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// NotServed explains why nodes do not serve all of the live configuration.
+type NotServed struct{ Problems []Problem }
+
+// servingProblems returns the reasons why p's published zones are not fully served. Only operators
+// see node names and rejection messages, which can mention the zones of other workspaces.
+func (r *savedRows) servingProblems(p Principal) []Problem {
+	if r.ahead != nil {
+		return []Problem{{Code: "history_lost", Message: "the database has lost published changes, so nodes may serve " +
+			"another configuration; an operator must run gdn recover --bump-epoch and then gdn apply"}}
+	}
+	if r.live == nil {
+		return nil
+	}
+	if r.live.Epoch != r.epoch {
+		return []Problem{{Code: "recovery_incomplete", Message: "nothing has been published since the database was " +
+			"recovered, so nodes may serve another configuration; an operator must run gdn apply"}}
+	}
+	var problems []Problem
+	nodes := make(map[Problem][]string)
+	for _, n := range r.nodes {
+		for _, problem := range r.nodeProblems(p, &n) {
+			if nodes[problem] == nil {
+				problems = append(problems, problem)
+			}
+			nodes[problem] = append(nodes[problem], n.Name)
+		}
+	}
+	for i, problem := range problems {
+		where := fmt.Sprintf("%d of %d nodes", len(nodes[problem]), len(r.nodes))
+		if p.Operator {
+			where = nameNodes(nodes[problem])
+		}
+		problems[i].Message = where + " " + problem.Message
+	}
+	return problems
+}
+
+// nodeProblems returns the problems of one node. Each message lacks its subject, the node.
+func (r *savedRows) nodeProblems(p Principal, n *Node) []Problem {
+	ack := n.Acked
+	if ack == nil {
+		return nil
+	}
+	current := ack.Version == r.live.Version && ack.ContentHash == r.live.ContentHash
+	if e := n.LastError; e != nil && e.Code != nodeproto.CodeHostFailed && !current {
+		cause := "; contact an operator"
+		if p.Operator {
+			cause = ": " + e.Message
+		}
+		return []Problem{{Code: "version_rejected", Message: fmt.Sprintf("rejected the published configuration (%s)%s", e.Code, cause)}}
+	}
+	if ack.FailedHosts == nil {
+		return nil
+	}
+	var problems []Problem
+	own := r.zones[p.Workspace]
+	for _, h := range ack.FailedHosts.Hosts {
+		if in, ok := r.byID[h.Zone]; ok && in.Workspace == p.Workspace {
+			problems = append(problems, Problem{
+				Zone: in.Zone.Name.String(), Object: "TLS host " + h.Host, Code: nodeproto.CodeHostFailed,
+				Message: "cannot load the host: " + h.Message + "; upload it again with gdn tls add",
+			})
+		}
+	}
+	hasTLS := func(in snapshot.ZoneInput) bool { return len(in.Zone.TLSHosts) > 0 }
+	if ack.FailedHosts.OmittedZones > 0 && slices.ContainsFunc(own, hasTLS) {
+		problems = append(problems, Problem{
+			Code: "tls_hosts_unknown", Message: "could not report the state of every TLS host; contact an operator",
+		})
+	}
+	return problems
+}

@@ -1,0 +1,43 @@
+package control
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// checkTLSUpload rejects a private key that no node could load, as far as that is visible without
+// decrypting it. Both hosts are normalised; stored is the zero value for a new host.
+func checkTLSUpload(stored, next zone.TLSHost) error {
+	if stored.SealedKey == next.SealedKey {
+		before, after := publicKey(stored), publicKey(next)
+		if before != nil && after != nil && !bytes.Equal(before, after) {
+			return errors.New("the certificate has a new public key, but sealed_key is unchanged; " +
+				"upload the certificate and its private key with gdn tls add")
+		}
+		return nil
+	}
+	file, _ := pem.Decode([]byte(next.SealedKey))
+	header, _, _ := bytes.Cut(file.Bytes, []byte("\n--- "))
+	if bytes.Contains(header, []byte("\n-> ")) && !bytes.Contains(header, []byte("\n-> X25519 ")) {
+		return errors.New("sealed_key is not encrypted for an X25519 recipient, and nodes cannot use " +
+			"passphrases, SSH keys or plugins; upload the key with gdn tls add")
+	}
+	return nil
+}
+
+// publicKey returns the public key of the leaf certificate, or nil if it does not parse.
+func publicKey(h zone.TLSHost) []byte {
+	block, _ := pem.Decode([]byte(h.Certificate))
+	if block == nil {
+		return nil
+	}
+	leaf, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return nil
+	}
+	return leaf.RawSubjectPublicKeyInfo
+}

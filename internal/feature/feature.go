@@ -1,0 +1,28 @@
+// Package feature lists the zone configuration that older nodes cannot serve. Nodes report the
+// features of their build, and the control plane does not publish a zone that needs one that an
+// active node lacks.
+package feature
+
+import "github.com/guardyn-edge/guardyn/zone"
+
+// Feature is a snapshot field or record shape that was added after the first release.
+type Feature struct {
+	// Name identifies the feature in the node protocol. It is snake_case and never changes.
+	Name string
+	// UsedBy reports whether z, in its served form, needs the feature.
+	UsedBy func(z *zone.Zone) bool
+}
+
+// All returns the features that this build supports.
+func All() []Feature {
+	return []Feature{}
+}
+
+// Names returns the names of all features that this build supports.
+func Names() []string {
+	var names []string
+	for _, f := range All() {
+		names = append(names, f.Name)
+	}
+	return names
+}

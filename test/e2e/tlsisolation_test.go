@@ -1,0 +1,176 @@
+package e2e_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func newIdentity(t testing.TB) *age.X25519Identity {
+	t.Helper()
+	id, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+// putTLSHost uploads a new certificate through the API, without the checks of gdn tls add.
+func (f *fleet) putTLSHost(host string, to age.Recipient) zone.TLSHost {
+	f.t.Helper()
+	cert, key := selfSigned(f.t, host)
+	var sealed strings.Builder
+	armoured := armor.NewWriter(&sealed)
+	w, err := age.Encrypt(armoured, to)
+	if err == nil {
+		_, err = w.Write(key)
+	}
+	if err != nil || w.Close() != nil || armoured.Close() != nil {
+		f.t.Fatal("encrypt the key: ", err)
+	}
+	h := zone.TLSHost{Certificate: string(cert), SealedKey: sealed.String()}
+	_, apex, _ := strings.Cut(host, ".")
+	if _, _, err := newClient(f.t, f.apiAddr, f.token, false).PutTLSHost(f.t.Context(), apex, host, h, api.WriteOptions{}); err != nil {
+		f.t.Fatal(err)
+	}
+	return h
+}
+
+func (f *fleet) wantCertificate(host string, h zone.TLSHost) {
+	f.t.Helper()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(h.Certificate))
+	for _, n := range f.nodes {
+		c, err := tls.Dial("tcp", n.https, &tls.Config{ServerName: host, RootCAs: roots})
+		if err != nil {
+			f.t.Fatalf("%s on %s: %v", host, n.name, err)
+		}
+		_ = c.Close()
+	}
+}
+
+// tenant returns the fleet as seen by the admin of another workspace, which owns example.net.
+func (f *fleet) tenant() *fleet {
+	f.t.Helper()
+	f.gdn("workspace", "create", "Tenant")
+	f.gdn("user", "create", "tenant@example.net")
+	f.gdn("user", "grant", "tenant@example.net", "Tenant", "admin")
+	var created struct{ Token string }
+	if err := json.Unmarshal([]byte(f.gdn("token", "create", "test", "--user", "tenant@example.net", "--workspace", "Tenant", "--json")), &created); err != nil {
+		f.t.Fatal(err)
+	}
+	tenant := *f
+	tenant.token = created.Token
+	tenant.gdn("zone", "create", "example.net")
+	return &tenant
+}
+
+func newTLSFleet(t *testing.T, nodes int) (*fleet, *age.X25519Identity) {
+	id := newIdentity(t)
+	f := newFleet(t, "", nodes, func(f *fleet) { f.identity, f.recipient = id.String(), id.Recipient().String() })
+	f.gdn("zone", "create", "example.com")
+	f.publishTXT("first")
+	return f, id
+}
+
+func TestBadTLSKeyFailsAlone(t *testing.T) {
+	t.Parallel()
+	f, id := newTLSFleet(t, 2)
+	tenant, other := f.tenant(), newIdentity(t).Recipient()
+	good := tenant.putTLSHost("good.example.net", id.Recipient())
+	tenant.putTLSHost("bad.example.net", other)
+	f.publishTXT("second")
+	f.wantCertificate("good.example.net", good)
+	f.wantOutput(tenant.gdn("status"), "nodes do not serve all of it", "TLS host bad.example.net: 2 of 2 nodes cannot load")
+	f.wantOutput(f.gdn("status"), allServed)
+	f.wantOutput(f.gdn("node", "list"), "tls_host_failed: TLS host bad.example.net")
+
+	// A restarted node and a node with an empty disk serve the same configuration.
+	for _, n := range f.nodes {
+		f.gdn("node", "undrain", n.name)
+		n.kill()
+	}
+	if err := os.RemoveAll(f.nodes[1].dir); err != nil {
+		t.Fatal(err)
+	}
+	f.restartNodes()
+	f.wantTXT("second", true)
+
+	// A known failure does not block a coordinated rollout. A new one aborts it.
+	f.publishTXT("third", "--coordinated")
+	tenant.putTLSHost("good.example.net", other)
+	f.wantOutput(f.refused("apply", "--coordinated", "--accept-disruption", "--wait"), "aborted", "TLS host good.example.net")
+	f.wantOutput(f.gdn("node", "list", "--json"), `"versions_behind": 1`)
+
+	// After a direct apply, the host keeps its previous certificate.
+	f.wantOutput(f.gdnBoth("apply", "--accept-disruption", "--wait"), "warning: 2 nodes cannot load TLS host good.example.net")
+	f.wantCertificate("good.example.net", good)
+
+	good = tenant.putTLSHost("good.example.net", id.Recipient())
+	tenant.gdn("tls", "rm", "example.net", "bad")
+	f.publishTXT("fourth")
+	f.wantCertificate("good.example.net", good)
+	f.wantOutput(tenant.gdn("status"), allServed)
+	f.unrefused()
+}
+
+func TestBadTLSKeyIsRejectedAtUpload(t *testing.T) {
+	t.Parallel()
+	f, id := newTLSFleet(t, 1)
+	cert, key := selfSigned(t, "www.example.com")
+	next := newIdentity(t)
+	add := []string{
+		"tls", "add", "example.com", "www", "--cert", f.file("c.pem", string(cert)), "--key", f.file("k.pem", string(key)),
+		"--recipient", next.Recipient().String(),
+	}
+	f.wantOutput(f.refused(add...), "is not a recipient of this fleet")
+
+	h := f.putTLSHost("www.example.com", id.Recipient())
+	h.Certificate = string(cert)
+	body, err := json.Marshal(h)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.wantOutput(f.refused("tls", "set", "example.com", "www", f.file("host.json", string(body))), "sealed_key is unchanged")
+
+	// During a rotation, nodes hold the next identity before the control plane names it.
+	f.identity += "," + next.String()
+	f.restartNodes()
+	f.publishTXT("second")
+	f.gdn(add...)
+}
+
+func TestNodeWithoutFleetIdentityRejectsSnapshot(t *testing.T) {
+	t.Parallel()
+	f, id := newTLSFleet(t, 2)
+	f.identity, f.nodes[0].https = newIdentity(t).String(), "" // no identity, and a wrong one
+	f.restartNodes()
+	tenant := f.tenant()
+	f.putTLSHost("www.example.com", id.Recipient())
+	f.gdn("apply")
+	out := tenant.awaitOutput("2 of 2 nodes rejected the published configuration (compile_failed)", "status")
+	if strings.Contains(out, allServed) || strings.Contains(out, "www.example.com") || strings.Contains(out, "edge-1") {
+		t.Errorf("status reports success or reveals another workspace:\n%s", out)
+	}
+	f.wantOutput(f.gdn("status"), "node edge-1 rejected", "node edge-2 rejected", "GUARDYN_SECRET_IDENTITIES")
+	f.serving(1)
+}
+
+func TestTLSHostInFleetWithoutIdentitiesIsHeld(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, "", 1)
+	f.gdn("zone", "create", "example.com")
+	f.publishTXT("first")
+	f.tenant().putTLSHost("www.example.net", newIdentity(t).Recipient())
+	f.wantOutput(f.refused("plan"), "example.net", "no node can decrypt private keys")
+	f.publishTXT("second", "--hold-broken")
+}
