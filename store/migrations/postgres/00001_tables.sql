@@ -1,6 +1,6 @@
 -- +goose Up
 
--- Text that is compared or ordered collates by byte, as Go does.
+-- A text type that compares and sorts by byte, like Go strings.
 CREATE DOMAIN edge.bytewise AS text COLLATE "C";
 
 -- +goose StatementBegin
@@ -11,7 +11,7 @@ END
 $$;
 -- +goose StatementEnd
 
--- What this control plane is: one row, for ever.
+-- The control plane's identity and counters. The single row is never deleted.
 CREATE TABLE edge.platform (
     one        integer PRIMARY KEY CHECK (one = 1),
     id         edge.bytewise NOT NULL CHECK (length(id) = 36),
@@ -30,7 +30,7 @@ EXECUTE FUNCTION edge.refuse('epoch, generation and directory never go down, the
 CREATE TRIGGER platform_kept BEFORE DELETE OR TRUNCATE ON edge.platform FOR EACH STATEMENT
 EXECUTE FUNCTION edge.refuse('the row is never deleted');
 
--- A hint to whoever listens that something which processes hold in memory changed.
+-- Notifies listening processes that their cached state may be out of date.
 -- +goose StatementBegin
 CREATE FUNCTION edge.tell() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
@@ -42,7 +42,8 @@ $$;
 
 CREATE TRIGGER platform_tell AFTER UPDATE ON edge.platform FOR EACH STATEMENT EXECUTE FUNCTION edge.tell();
 
--- What a node proved to have and this database does not know: it stops all signing until the epoch is raised.
+-- Proof that a node holds a signed activation unknown to this database. It blocks all signing
+-- until the epoch is raised.
 CREATE TABLE edge.ahead (
     one        integer PRIMARY KEY CHECK (one = 1),
     epoch      bigint      NOT NULL CHECK (epoch >= 1),
@@ -53,7 +54,7 @@ CREATE TABLE edge.ahead (
     seen_at    timestamptz NOT NULL
 );
 
--- Snapshot versions. A version is given out once, used or not.
+-- Allocates snapshot versions. A number is never reused, even if it was not published.
 CREATE SEQUENCE edge.config_version_seq AS bigint MINVALUE 1 NO CYCLE;
 
 CREATE TABLE edge.plan (
@@ -97,7 +98,7 @@ CREATE TABLE edge.node (
     acked      text,
     acked_at   timestamptz,
     last_error text,
-    keys       text, -- ids of the keys that it trusts, with commas between
+    keys       text, -- comma-separated IDs of the keys that the node trusts
     keys_at    timestamptz,
     fresh_at   timestamptz,
     CHECK ((keys IS NULL) = (keys_at IS NULL)),
@@ -132,7 +133,8 @@ CREATE TABLE edge.zone (
     CONSTRAINT zone_name UNIQUE (workspace_id, name)
 );
 
--- content_key stands for content in the index: a TXT record may be larger than a btree entry.
+-- The index uses content_key instead of content, because a TXT record can exceed the maximum size
+-- of a B-tree entry.
 CREATE TABLE edge.record (
     zone_id     edge.bytewise NOT NULL REFERENCES edge.zone (id) ON DELETE CASCADE,
     id          edge.bytewise NOT NULL CHECK (id <> ''),
@@ -172,7 +174,7 @@ CREATE TABLE edge.snapshot (
     payload        bytea       NOT NULL
 );
 
--- The payload is compressed already.
+-- Disable TOAST compression, because the payload is already compressed.
 ALTER TABLE edge.snapshot ALTER COLUMN payload SET STORAGE EXTERNAL;
 
 CREATE UNIQUE INDEX snapshot_one_active ON edge.snapshot ((activated_at IS NOT NULL)) WHERE activated_at IS NOT NULL;
@@ -183,7 +185,7 @@ WHEN ((NEW.version, NEW.parent_version, NEW.content_hash, NEW.created_by, NEW.me
       (OLD.version, OLD.parent_version, OLD.content_hash, OLD.created_by, OLD.message, OLD.created_at, OLD.zones))
 EXECUTE FUNCTION edge.refuse('what a version is never changes');
 
--- Every move of the live pointer, append-only.
+-- The append-only history of changes to the live version.
 CREATE TABLE edge.activation (
     epoch      bigint      NOT NULL CHECK (epoch >= 1),
     generation bigint      NOT NULL CHECK (generation >= 1),
@@ -200,7 +202,7 @@ CREATE INDEX activation_version ON edge.activation (version, epoch, generation);
 CREATE TRIGGER activation_append_only BEFORE UPDATE OR DELETE OR TRUNCATE ON edge.activation FOR EACH STATEMENT
 EXECUTE FUNCTION edge.refuse('append-only');
 
--- First answers of requests that may be repeated.
+-- Stored responses by idempotency key, returned again when a client retries a request.
 CREATE TABLE edge.replay (
     user_id edge.bytewise NOT NULL,
     key     edge.bytewise NOT NULL CHECK (key <> ''),

@@ -1,6 +1,6 @@
 -- +goose Up
 
--- How the platform publishes, and a counter of steps of rollouts.
+-- The platform's rollout settings, and a counter that increases with each rollout step.
 ALTER TABLE edge.platform
     ADD COLUMN rollouts          bigint        NOT NULL DEFAULT 0 CHECK (rollouts >= 0),
     ADD COLUMN rollout_mode      edge.bytewise NOT NULL DEFAULT 'direct' CHECK (rollout_mode IN ('direct', 'coordinated')),
@@ -20,8 +20,8 @@ WHEN (NEW.generation < OLD.generation OR NEW.epoch < OLD.epoch OR NEW.directory 
       OR NEW.id <> OLD.id OR NEW.one <> OLD.one)
 EXECUTE FUNCTION edge.refuse('epoch, generation and counters never go down, the id never changes');
 
--- What each rollout carries; how far it has come the cohort's own tables say. Append-only, but that provisional is filled in
--- when its trial is decided.
+-- The snapshot and metadata of each rollout. Its progress is stored in the barrier's tables. Rows
+-- are append-only, except that provisional is set once, when the trial is committed.
 CREATE TABLE edge.rollout (
     id           edge.bytewise PRIMARY KEY CHECK (length(id) = 36),
     epoch        bigint      NOT NULL CHECK (epoch >= 1),

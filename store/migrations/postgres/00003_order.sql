@@ -1,6 +1,6 @@
 -- +goose Up
 
--- What was written first comes first, whatever the clock of the process that wrote it says.
+-- Order audit entries by insertion, because the writers' clocks may disagree.
 ALTER TABLE edge.audit ADD COLUMN position bigint GENERATED ALWAYS AS IDENTITY;
 
 DROP INDEX edge.audit_newest;
@@ -8,7 +8,8 @@ DROP INDEX edge.audit_workspace;
 CREATE UNIQUE INDEX audit_newest ON edge.audit (position);
 CREATE INDEX audit_workspace ON edge.audit (workspace, position);
 
--- Of one process of a node, the acknowledgement with the greater number is the newer one; 0: it has none.
+-- acked_sequence orders the acknowledgements of one node process (acked_boot). Higher numbers are
+-- newer, and 0 means that the acknowledgement has no sequence number.
 ALTER TABLE edge.node
     ADD COLUMN acked_boot     text   NOT NULL DEFAULT '',
     ADD COLUMN acked_sequence bigint NOT NULL DEFAULT 0 CHECK (acked_sequence >= 0);

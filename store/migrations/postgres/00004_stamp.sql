@@ -1,7 +1,7 @@
 -- +goose Up
 
--- What a zone's edits are told apart by, in this database and in one that is restored, promoted or made again from it:
--- a number may come twice then, a stamp never.
+-- A random value that changes with every edit of the zone. Unlike a revision number, it does not
+-- repeat after the database is restored or recreated, or a standby is promoted.
 ALTER TABLE edge.zone ADD COLUMN stamp uuid NOT NULL DEFAULT gen_random_uuid();
 
 -- +goose StatementBegin

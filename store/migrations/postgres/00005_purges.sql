@@ -1,12 +1,12 @@
 -- +goose Up
 
--- Where the log of purges ends and where it begins. The number is taken under the lock of this row, so that no reader
--- sees a number before all that are smaller.
+-- The bounds of the purge log. Sequence numbers are allocated while this row is locked, so
+-- readers always see them in order.
 CREATE TABLE edge.purge_log (
     one      integer       PRIMARY KEY CHECK (one = 1),
     head     bigint        NOT NULL CHECK (head >= 0),
     head_id  edge.bytewise NOT NULL CHECK ((head = 0) = (head_id = '')),
-    floor    bigint        NOT NULL CHECK (floor BETWEEN 0 AND head), -- up to here purges are kept no more
+    floor    bigint        NOT NULL CHECK (floor BETWEEN 0 AND head), -- last expired sequence number
     floor_id edge.bytewise NOT NULL CHECK ((floor = 0) = (floor_id = ''))
 );
 
@@ -21,7 +21,7 @@ EXECUTE FUNCTION edge.refuse('the row is never deleted');
 
 CREATE TRIGGER purge_log_tell AFTER UPDATE ON edge.purge_log FOR EACH STATEMENT EXECUTE FUNCTION edge.tell();
 
--- The purges from floor to head, without a gap. A zone's outlive it.
+-- All purges after floor up to head, without gaps. They remain after their zone is deleted.
 CREATE TABLE edge.purge (
     sequence     bigint        PRIMARY KEY CHECK (sequence >= 1),
     id           edge.bytewise NOT NULL UNIQUE CHECK (length(id) = 36),

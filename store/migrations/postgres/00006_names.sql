@@ -1,16 +1,17 @@
 -- +goose Up
 
--- Purges go by the name of their zone. The log begins anew: a node that has not done all of it drops everything that it cached.
+-- Identify the zone of a purge by name instead of ID. This empties the log, so a node that has
+-- not applied every purge clears its whole cache.
 UPDATE edge.purge_log SET floor = head, floor_id = head_id;
 
-DROP TABLE edge.purge; -- its indexes and triggers too
+DROP TABLE edge.purge; -- also drops its indexes and triggers
 
--- The purges from floor to head, without a gap. A zone's outlive it.
+-- All purges after floor up to head, without gaps. They remain after their zone is deleted.
 CREATE TABLE edge.purge (
     sequence     bigint        PRIMARY KEY CHECK (sequence >= 1),
     id           edge.bytewise NOT NULL UNIQUE CHECK (length(id) = 36),
     workspace_id edge.bytewise NOT NULL,
-    zone         edge.bytewise NOT NULL CHECK (zone <> ''), -- its name
+    zone         edge.bytewise NOT NULL CHECK (zone <> ''), -- zone name
     kind         text          NOT NULL CHECK (kind IN ('url', 'prefix', 'tag', 'all')),
     value_list   text          NOT NULL, -- JSON
     at           timestamptz   NOT NULL,
@@ -25,14 +26,14 @@ EXECUTE FUNCTION edge.refuse('what was purged never changes');
 
 CREATE TRIGGER purge_in_order BEFORE INSERT OR DELETE ON edge.purge FOR EACH ROW EXECUTE FUNCTION edge.purge_in_order();
 
--- The octets of a zone's name in reverse order, so that the zones below a name are one range of an index.
+-- The zone name with its bytes reversed, so that all subdomains of a name form one index range.
 ALTER TABLE edge.zone ADD COLUMN backwards edge.bytewise NOT NULL DEFAULT '';
 
 UPDATE edge.zone SET backwards = reverse(name);
 
 CREATE INDEX zone_backwards ON edge.zone (backwards);
 
--- Whether a zone may have its name follows from all other zones of the platform: this row is locked by who makes one.
+-- Creating a zone locks this row, because the new name must be checked against all other zones.
 CREATE TABLE edge.zone_names (
     one  integer PRIMARY KEY CHECK (one = 1),
     made bigint  NOT NULL CHECK (made >= 0)

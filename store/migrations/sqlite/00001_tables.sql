@@ -1,6 +1,6 @@
 -- +goose Up
 
--- What this control plane is: one row, for ever.
+-- The control plane's identity and counters. The single row is never deleted.
 CREATE TABLE platform (
     one        INTEGER PRIMARY KEY CHECK (one = 1),
     id         TEXT    NOT NULL CHECK (length(id) = 36),
@@ -31,7 +31,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger above; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER platform_single BEFORE INSERT ON platform WHEN EXISTS (SELECT 1 FROM platform)
 BEGIN
@@ -39,7 +39,8 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- What a node proved to have and this database does not know: it stops all signing until the epoch is raised.
+-- Proof that a node holds a signed activation unknown to this database. It blocks all signing
+-- until the epoch is raised.
 CREATE TABLE ahead (
     one        INTEGER PRIMARY KEY CHECK (one = 1),
     epoch      INTEGER NOT NULL CHECK (epoch >= 1),
@@ -50,7 +51,7 @@ CREATE TABLE ahead (
     seen_at    INTEGER NOT NULL
 ) STRICT;
 
--- The last snapshot version that was given out.
+-- The most recently allocated snapshot version.
 CREATE TABLE config_version_seq (
     one  INTEGER PRIMARY KEY CHECK (one = 1),
     last INTEGER NOT NULL CHECK (last >= 0)
@@ -122,7 +123,7 @@ CREATE TABLE node (
     acked      TEXT,
     acked_at   INTEGER,
     last_error TEXT,
-    keys       TEXT, -- ids of the keys that it trusts, with commas between
+    keys       TEXT, -- comma-separated IDs of the keys that the node trusts
     keys_at    INTEGER,
     fresh_at   INTEGER,
     CHECK ((keys IS NULL) = (keys_at IS NULL)),
@@ -157,7 +158,7 @@ CREATE TABLE zone (
     CONSTRAINT zone_name UNIQUE (workspace_id, name)
 ) STRICT;
 
--- Clustered by zone: reading a whole configuration is one sequential walk.
+-- Rows are clustered by zone, so reading the whole configuration is one sequential scan.
 CREATE TABLE record (
     zone_id     TEXT    NOT NULL REFERENCES zone (id) ON DELETE CASCADE,
     id          TEXT    NOT NULL CHECK (id <> ''),
@@ -207,7 +208,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- Every move of the live pointer, append-only.
+-- The append-only history of changes to the live version.
 CREATE TABLE activation (
     epoch      INTEGER NOT NULL CHECK (epoch >= 1),
     generation INTEGER NOT NULL CHECK (generation >= 1),
@@ -243,7 +244,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- First answers of requests that may be repeated.
+-- Stored responses by idempotency key, returned again when a client retries a request.
 CREATE TABLE replay (
     user_id TEXT    NOT NULL,
     key     TEXT    NOT NULL CHECK (key <> ''),

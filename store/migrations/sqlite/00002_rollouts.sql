@@ -1,6 +1,6 @@
 -- +goose Up
 
--- How the platform publishes, and a counter of steps of rollouts.
+-- The platform's rollout settings, and a counter that increases with each rollout step.
 ALTER TABLE platform ADD COLUMN rollouts INTEGER NOT NULL DEFAULT 0 CHECK (rollouts >= 0);
 ALTER TABLE platform ADD COLUMN rollout_mode TEXT NOT NULL DEFAULT 'direct' CHECK (rollout_mode IN ('direct', 'coordinated'));
 ALTER TABLE platform ADD COLUMN deadline_ms INTEGER NOT NULL DEFAULT 300000 CHECK (deadline_ms > 0);
@@ -22,8 +22,8 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- What each rollout carries; how far it has come the cohort's own tables say. Append-only, but that provisional is filled in
--- when its trial is decided.
+-- The snapshot and metadata of each rollout. Its progress is stored in the barrier's tables. Rows
+-- are append-only, except that provisional is set once, when the trial is committed.
 CREATE TABLE rollout (
     id           TEXT PRIMARY KEY CHECK (length(id) = 36),
     epoch        INTEGER NOT NULL CHECK (epoch >= 1),
@@ -59,7 +59,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER rollout_no_replace BEFORE INSERT ON rollout
 WHEN EXISTS (SELECT 1 FROM rollout WHERE id = NEW.id OR epoch = NEW.epoch AND generation = NEW.generation)

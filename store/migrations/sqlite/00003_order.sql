@@ -1,6 +1,6 @@
 -- +goose Up
 
--- What was written first comes first, whatever the clock of the process that wrote it says.
+-- Order audit entries by insertion, because the writers' clocks may disagree.
 CREATE TABLE audit_in_order (
     position  INTEGER PRIMARY KEY,
     id        TEXT    NOT NULL UNIQUE CHECK (id <> ''),
@@ -17,7 +17,7 @@ CREATE TABLE audit_in_order (
 INSERT INTO audit_in_order (id, at, workspace, actor, origin, action, target, outcome, detail)
 SELECT id, at, workspace, actor, origin, action, target, outcome, detail FROM audit ORDER BY rowid;
 
-DROP TABLE audit; -- its indexes and triggers too
+DROP TABLE audit; -- also drops its indexes and triggers
 ALTER TABLE audit_in_order RENAME TO audit;
 
 CREATE INDEX audit_workspace ON audit (workspace, position);
@@ -36,7 +36,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER audit_no_replace BEFORE INSERT ON audit
 WHEN EXISTS (SELECT 1 FROM audit WHERE id = NEW.id OR position = NEW.position)
@@ -45,6 +45,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- Of one process of a node, the acknowledgement with the greater number is the newer one; 0: it has none.
+-- acked_sequence orders the acknowledgements of one node process (acked_boot). Higher numbers are
+-- newer, and 0 means that the acknowledgement has no sequence number.
 ALTER TABLE node ADD COLUMN acked_boot TEXT NOT NULL DEFAULT '';
 ALTER TABLE node ADD COLUMN acked_sequence INTEGER NOT NULL DEFAULT 0 CHECK (acked_sequence >= 0);

@@ -1,7 +1,7 @@
 -- +goose Up
 
--- What a zone's edits are told apart by, in this database and in one that is restored or made again from it: a number
--- may come twice then, a stamp never.
+-- A random value that changes with every edit of the zone. Unlike a revision number, it does not
+-- repeat after the database is restored or recreated.
 ALTER TABLE zone ADD COLUMN stamp BLOB NOT NULL DEFAULT x'';
 
 UPDATE zone SET stamp = randomblob(16);

@@ -1,12 +1,12 @@
 -- +goose Up
 
--- Where the log of purges ends and where it begins. The number is taken under the lock of this row, so that no reader
--- sees a number before all that are smaller.
+-- The bounds of the purge log. Sequence numbers are allocated while this row is locked, so
+-- readers always see them in order.
 CREATE TABLE purge_log (
     one      INTEGER PRIMARY KEY CHECK (one = 1),
     head     INTEGER NOT NULL CHECK (head >= 0),
     head_id  TEXT    NOT NULL CHECK ((head = 0) = (head_id = '')),
-    floor    INTEGER NOT NULL CHECK (floor BETWEEN 0 AND head), -- up to here purges are kept no more
+    floor    INTEGER NOT NULL CHECK (floor BETWEEN 0 AND head), -- last expired sequence number
     floor_id TEXT    NOT NULL CHECK ((floor = 0) = (floor_id = ''))
 ) STRICT;
 
@@ -27,7 +27,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger above; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER purge_log_single BEFORE INSERT ON purge_log WHEN EXISTS (SELECT 1 FROM purge_log)
 BEGIN
@@ -35,7 +35,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- The purges from floor to head, without a gap. A zone's outlive it.
+-- All purges after floor up to head, without gaps. They remain after their zone is deleted.
 CREATE TABLE purge (
     sequence     INTEGER PRIMARY KEY CHECK (sequence >= 1),
     id           TEXT    NOT NULL UNIQUE CHECK (length(id) = 36),

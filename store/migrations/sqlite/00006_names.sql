@@ -1,16 +1,17 @@
 -- +goose Up
 
--- Purges go by the name of their zone. The log begins anew: a node that has not done all of it drops everything that it cached.
+-- Identify the zone of a purge by name instead of ID. This empties the log, so a node that has
+-- not applied every purge clears its whole cache.
 UPDATE purge_log SET floor = head, floor_id = head_id;
 
-DROP TABLE purge; -- its indexes and triggers too
+DROP TABLE purge; -- also drops its indexes and triggers
 
--- The purges from floor to head, without a gap. A zone's outlive it.
+-- All purges after floor up to head, without gaps. They remain after their zone is deleted.
 CREATE TABLE purge (
     sequence     INTEGER PRIMARY KEY CHECK (sequence >= 1),
     id           TEXT    NOT NULL UNIQUE CHECK (length(id) = 36),
     workspace_id TEXT    NOT NULL,
-    zone         TEXT    NOT NULL CHECK (zone <> ''), -- its name
+    zone         TEXT    NOT NULL CHECK (zone <> ''), -- zone name
     kind         TEXT    NOT NULL CHECK (kind IN ('url', 'prefix', 'tag', 'all')),
     value_list   TEXT    NOT NULL, -- JSON
     at           INTEGER NOT NULL,
@@ -43,7 +44,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- The octets of a zone's name in reverse order, so that the zones below a name are one range of an index.
+-- The zone name with its bytes reversed, so that all subdomains of a name form one index range.
 ALTER TABLE zone ADD COLUMN backwards TEXT NOT NULL DEFAULT '';
 
 UPDATE zone SET backwards = (
@@ -52,7 +53,7 @@ UPDATE zone SET backwards = (
 
 CREATE INDEX zone_backwards ON zone (backwards);
 
--- Whether a zone may have its name follows from all other zones of the platform: this row is locked by who makes one.
+-- Creating a zone locks this row, because the new name must be checked against all other zones.
 CREATE TABLE zone_names (
     one  INTEGER PRIMARY KEY CHECK (one = 1),
     made INTEGER NOT NULL CHECK (made >= 0)

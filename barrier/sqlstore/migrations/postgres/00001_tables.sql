@@ -8,8 +8,8 @@ END
 $$;
 -- +goose StatementEnd
 
--- What a cohort has decided: one row each, for ever. Its newest rollout is that of rollout_generation, the one before it
--- that of previous_generation.
+-- The current state of each cohort. Rows are never deleted. rollout_generation identifies the
+-- latest rollout, and previous_generation the one before it.
 CREATE TABLE barrier.head (
     cohort               text COLLATE "C" PRIMARY KEY CHECK (cohort <> ''),
     revision             bigint NOT NULL CHECK (revision >= 0),
@@ -36,14 +36,14 @@ EXECUTE FUNCTION barrier.refuse('nothing in it ever goes down');
 CREATE TRIGGER head_kept BEFORE DELETE OR TRUNCATE ON barrier.head FOR EACH STATEMENT
 EXECUTE FUNCTION barrier.refuse('the row is never deleted');
 
--- Who must agree to the next rollout.
+-- The members that must accept the next rollout.
 CREATE TABLE barrier.roster (
     cohort text COLLATE "C" NOT NULL,
     member text COLLATE "C" NOT NULL CHECK (member <> ''),
     PRIMARY KEY (cohort, member)
 );
 
--- The current process of each member that ever joined.
+-- The current process of every member that has ever joined.
 CREATE TABLE barrier.member (
     cohort      text COLLATE "C" NOT NULL,
     member      text COLLATE "C" NOT NULL CHECK (member <> ''),
@@ -60,7 +60,7 @@ EXECUTE FUNCTION barrier.refuse('each process that joins has a higher incarnatio
 CREATE TRIGGER member_kept BEFORE DELETE OR TRUNCATE ON barrier.member FOR EACH STATEMENT
 EXECUTE FUNCTION barrier.refuse('the row is never deleted: a delayed join of an old process would count');
 
--- Every rollout that ever was proposed.
+-- The history of all proposed rollouts.
 CREATE TABLE barrier.rollout (
     cohort           text COLLATE "C" NOT NULL,
     generation       bigint NOT NULL CHECK (generation >= 1),
@@ -104,8 +104,8 @@ EXECUTE FUNCTION barrier.refuse('a rollout goes from proposed by staging to comm
 CREATE TRIGGER rollout_kept BEFORE DELETE OR TRUNCATE ON barrier.rollout FOR EACH STATEMENT
 EXECUTE FUNCTION barrier.refuse('rollouts are kept');
 
--- A decision must be in time when it commits, not when its transaction looked at the clock: whoever sent it may have been
--- suspended since. This runs at COMMIT. The four seconds are maxDecision in tx.go.
+-- Checks a decision's deadline again at COMMIT, because the client may have been suspended since
+-- its transaction read the clock. The four seconds must match maxDecision in tx.go.
 -- +goose StatementBegin
 CREATE FUNCTION barrier.in_time() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
@@ -128,8 +128,8 @@ CREATE CONSTRAINT TRIGGER rollout_in_time AFTER UPDATE ON barrier.rollout DEFERR
 WHEN (NEW.state IN ('committed', 'confirmed') AND NEW.state <> OLD.state)
 EXECUTE FUNCTION barrier.in_time();
 
--- What each member of a rollout's epoch said of it. The rows are the epoch: all are made with the rollout. Renewed evidence
--- updates them often, so pages keep room for that.
+-- Each member's vote and health evidence for a rollout. All rows are created with the rollout and
+-- define its membership. The low fillfactor leaves space for frequent evidence updates.
 CREATE TABLE barrier.ballot (
     cohort          text COLLATE "C" NOT NULL,
     generation      bigint NOT NULL,
@@ -152,7 +152,7 @@ CREATE TABLE barrier.ballot (
 CREATE TRIGGER ballot_kept BEFORE DELETE OR TRUNCATE ON barrier.ballot FOR EACH STATEMENT
 EXECUTE FUNCTION barrier.refuse('ballots are kept');
 
--- Who coordinates a cohort. holder is empty when it was released.
+-- The coordinator lease of each cohort. holder is empty after the lease is released.
 CREATE TABLE barrier.lease (
     cohort text COLLATE "C" PRIMARY KEY CHECK (cohort <> ''),
     token  bigint NOT NULL CHECK (token >= 1),
@@ -167,7 +167,8 @@ EXECUTE FUNCTION barrier.refuse('the token never goes down, and grows with each 
 CREATE TRIGGER lease_kept BEFORE DELETE OR TRUNCATE ON barrier.lease FOR EACH STATEMENT
 EXECUTE FUNCTION barrier.refuse('the row is never deleted');
 
--- The bytes that rollouts carry. The adapter sees to it that those which the head names are there.
+-- Rollout payloads, by digest. The Go code ensures that every artefact referenced by the cohort's
+-- head row exists.
 CREATE TABLE barrier.artefact (
     cohort text COLLATE "C" NOT NULL,
     digest text COLLATE "C" NOT NULL CHECK (digest <> ''),

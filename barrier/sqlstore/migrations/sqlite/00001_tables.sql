@@ -1,10 +1,10 @@
 -- +goose Up
 
--- Times are microseconds since 1970, UTC.
+-- Timestamps are microseconds since the Unix epoch.
 
--- What a cohort has decided: one row each, for ever. Its newest rollout is that of rollout_generation, the one before it
--- that of previous_generation. votes counts what was written to barrier_member and barrier_ballot: here nothing else tells
--- another process.
+-- The current state of each cohort. Rows are never deleted. rollout_generation identifies the
+-- latest rollout, and previous_generation the one before it. votes counts writes to
+-- barrier_member and barrier_ballot, because SQLite cannot notify other processes of changes.
 CREATE TABLE barrier_head (
     cohort               TEXT    NOT NULL PRIMARY KEY CHECK (cohort <> ''),
     revision             INTEGER NOT NULL CHECK (revision >= 0),
@@ -39,7 +39,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER barrier_head_single BEFORE INSERT ON barrier_head WHEN EXISTS (SELECT 1 FROM barrier_head WHERE cohort = NEW.cohort)
 BEGIN
@@ -47,14 +47,14 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- Who must agree to the next rollout.
+-- The members that must accept the next rollout.
 CREATE TABLE barrier_roster (
     cohort TEXT NOT NULL,
     member TEXT NOT NULL CHECK (member <> ''),
     PRIMARY KEY (cohort, member)
 ) STRICT, WITHOUT ROWID;
 
--- The current process of each member that ever joined.
+-- The current process of every member that has ever joined.
 CREATE TABLE barrier_member (
     cohort      TEXT    NOT NULL,
     member      TEXT    NOT NULL CHECK (member <> ''),
@@ -78,7 +78,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER barrier_member_single BEFORE INSERT ON barrier_member WHEN EXISTS (SELECT 1 FROM barrier_member WHERE cohort = NEW.cohort AND member = NEW.member)
 BEGIN
@@ -86,7 +86,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- Every rollout that ever was proposed.
+-- The history of all proposed rollouts.
 CREATE TABLE barrier_rollout (
     cohort           TEXT    NOT NULL,
     generation       INTEGER NOT NULL CHECK (generation >= 1),
@@ -137,7 +137,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER barrier_rollout_single BEFORE INSERT ON barrier_rollout
 WHEN EXISTS (SELECT 1 FROM barrier_rollout WHERE cohort = NEW.cohort AND (generation = NEW.generation OR id = NEW.id))
@@ -148,7 +148,8 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- What each member of a rollout's epoch said of it. The rows are the epoch: all are made with the rollout.
+-- Each member's vote and health evidence for a rollout. All rows are created with the rollout and
+-- define its membership.
 CREATE TABLE barrier_ballot (
     cohort          TEXT    NOT NULL,
     generation      INTEGER NOT NULL,
@@ -175,7 +176,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER barrier_ballot_single BEFORE INSERT ON barrier_ballot WHEN EXISTS (SELECT 1 FROM barrier_ballot WHERE cohort = NEW.cohort AND generation = NEW.generation AND member = NEW.member)
 BEGIN
@@ -183,7 +184,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- Who coordinates a cohort. holder is empty when it was released.
+-- The coordinator lease of each cohort. holder is empty after the lease is released.
 CREATE TABLE barrier_lease (
     cohort TEXT    NOT NULL PRIMARY KEY CHECK (cohort <> ''),
     token  INTEGER NOT NULL CHECK (token >= 1),
@@ -205,7 +206,7 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- REPLACE deletes without firing the trigger on deletion; this one it does fire.
+-- REPLACE bypasses delete triggers, so block it with an insert trigger.
 -- +goose StatementBegin
 CREATE TRIGGER barrier_lease_single BEFORE INSERT ON barrier_lease WHEN EXISTS (SELECT 1 FROM barrier_lease WHERE cohort = NEW.cohort)
 BEGIN
@@ -213,7 +214,8 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- The bytes that rollouts carry. The adapter sees to it that those which the head names are there.
+-- Rollout payloads, by digest. The Go code ensures that every artefact referenced by the cohort's
+-- head row exists.
 CREATE TABLE barrier_artefact (
     cohort TEXT    NOT NULL,
     digest TEXT    NOT NULL CHECK (digest <> ''),
