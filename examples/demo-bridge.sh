@@ -6,7 +6,7 @@
 # shellcheck source=examples/walk.sh
 . "$(dirname "$0")/walk.sh"
 
-say 'Starting two brokers, plant and cloud, and three members of a bridge'
+say 'Starting two brokers (plant and cloud) and a bridge with three members'
 go build -o "$data/broker" ./examples/broker
 # Choose free ports in advance, because a restarted process must reuse its port.
 ports=()
@@ -75,7 +75,7 @@ want 'version 1 (window)'
 message 'plant/press/temp {"c": 61.5}'
 want 't/press {"c": 61.5}'
 
-say 'A change: put to all members, tried by all, and kept by all'
+say 'A coordinated rollout: every member tries the change and confirms it'
 document 1 gdn-plant 'payload.c > 50.0' >"$data/warmer.yaml"
 run gdn bridge plan "$data/warmer.yaml"
 want 'live-safe'
@@ -91,7 +91,7 @@ echo 'plant/press/temp {"c": 40}' >&3
 message 'plant/press/temp {"c": 70}'
 want 't/press {"c": 70}'
 
-say 'A change that the broker does not let one member run: taken back by all'
+say 'The broker denies one member a new subscription, so all members revert the change'
 document 2 gdn-plant 'payload.c > 50.0' '{id: orders, from: {session: cloud, topic: "orders/#", share: bridge}, to: {session: cloud, topic: "accepted/{1}"}}' >"$data/orders.yaml"
 run gdn bridge put "$data/orders.yaml"
 want 'saved version 3'
@@ -105,7 +105,7 @@ want 'orders/# is not granted'
 message 'plant/press/temp {"c": 71}'
 want 't/press {"c": 71}'
 
-say 'A change that must not roll, for it would leave behind what the broker keeps'
+say 'Changing a durable client ID is rejected, because it would strand queued messages'
 document 3 gdn-works 'payload.c > 50.0' >"$data/renamed.yaml"
 try gdn bridge put "$data/renamed.yaml"
 want_code 1

@@ -28,7 +28,7 @@ node1=$GUARDYN_NODE1_HTTP node2=$GUARDYN_NODE2_HTTP
 zone=amthalgroup.com
 www=www.$zone
 
-say 'Editing writes rows and changes nothing about what visitors get'
+say 'Edits are saved, but do not affect traffic until they are applied'
 run gdn zone create $zone
 run gdn zone import $zone examples/$zone.zone
 run cat "$data/fleet/pool.yaml"
@@ -36,13 +36,13 @@ run gdn pool set $zone web "$data/fleet/pool.yaml"
 run gdn balancer set $zone $www examples/balancer.yaml
 run gdn list set $zone office examples/office.yaml
 
-say 'A plan is a difference of meaning, and an apply publishes one signed snapshot'
+say 'gdn plan shows the pending changes, and gdn apply publishes them as one signed snapshot'
 run gdn plan
 run gdn apply -m 'first zone' --wait
 want '2 nodes on version 1'
 
 for dns in "$GUARDYN_NODE1_DNS" "$GUARDYN_NODE2_DNS"; do
-	say "What the node at $dns answers"
+	say "DNS answers from the node at $dns"
 	run dig "@${dns%:*}" -p "${dns##*:}" $zone A
 	want 192.0.2.10
 	run dig "@${dns%:*}" -p "${dns##*:}" $zone TXT
@@ -50,14 +50,14 @@ for dns in "$GUARDYN_NODE1_DNS" "$GUARDYN_NODE2_DNS"; do
 	run dig "@${dns%:*}" -p "${dns##*:}" $www A
 	want 127.0.0.1
 done
-say 'The balancer gives both origins requests, in turn'
+say 'The load balancer alternates between the two origins'
 for node in "$node1" "$node2"; do
 	run curl -H "Host: $www" "http://$node/" "http://$node/"
 	want 'Hello from demo origin 1.'
 	want 'Hello from demo origin 2.'
 done
 
-say 'An origin that fails its checks gets none, on either node'
+say 'Both nodes stop sending requests to an origin that fails its health checks'
 run curl -X POST "http://$GUARDYN_DEMO_ORIGIN2/demo/fail"
 until_seen ' unhealthy on 2 ' gdn pool status $zone web
 want 'unhealthy on 2 (node1, node2)'
@@ -70,13 +70,13 @@ run curl -X POST "http://$GUARDYN_DEMO_ORIGIN2/demo/mend"
 until_seen ' demo1 .* 2/2 .* demo2 .* 2/2 ' gdn pool status $zone web
 want_not 'unhealthy'
 
-say 'Rules: what they would do is asked before they are published'
+say 'Test rules before publishing them'
 run cat examples/rules.yaml
 run gdn rules set $zone custom examples/rules.yaml
 run gdn rules test $zone --request examples/request.yaml
 want 'answered 403'
 run gdn rules set $zone ratelimit examples/ratelimit.yaml
-say 'A change that can interrupt traffic needs consent'
+say 'A change that can interrupt traffic requires --accept-disruption'
 try gdn apply -m 'scanners, and guessing of passwords'
 want_code 1
 want 'Pass --accept-disruption to apply this.'
@@ -85,14 +85,14 @@ for node in "$node1" "$node2"; do
 	run curl -o /dev/null -w '%{http_code}\n' -H "Host: $www" "http://$node/wp-login.php"
 	want 403
 done
-say 'Five tries to sign in a minute'
+say 'The rate limit allows five login attempts per minute'
 run curl -o /dev/null -w '%{http_code} ' -X POST -H "Host: $www" "http://$node1/login?[1-5]"
 want '200 200 200 200 200'
 run curl -i -X POST -H "Host: $www" "http://$node1/login"
 want 'HTTP/1.1 429 Too Many Requests'
 want 'Retry-After: '
 
-say 'HTTPS: the key is sealed before it leaves this machine, and the nodes alone can open it'
+say 'HTTPS: the private key is encrypted before upload, and only the nodes can decrypt it'
 run gdn tls add $zone $www --cert "$data/fleet/demo.pem" --key "$data/fleet/demo.key"
 run gdn settings set $zone always_https=on hsts=30d
 run gdn apply -m 'https' --accept-disruption --wait
@@ -108,7 +108,7 @@ want "Location: https://$www/shop?item=1"
 try curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$GUARDYN_NODE1_HTTPS" "https://api.$zone/"
 want 'unrecognized name'
 
-say 'What an origin allows to be kept, a node keeps, until it is purged'
+say 'Nodes cache responses when the origin allows it, and a purge removes them'
 cached=(curl -i --cacert "$GUARDYN_DEMO_CA" --connect-to "::$GUARDYN_NODE1_HTTPS" "https://$www/cached")
 run "${cached[@]}"
 want 'cache-status: guardyn; fwd=uri-miss'
@@ -119,7 +119,7 @@ want 'done by 2 nodes'
 run "${cached[@]}"
 want 'cache-status: guardyn; fwd=uri-miss'
 
-say 'A function answers in place of an origin'
+say 'A WebAssembly function handles requests instead of an origin'
 run env GOOS=wasip1 GOARCH=wasm go build -ldflags=-s -o "$data/hello.wasm" ./examples/functions/go
 run gdn function test $zone hello --module "$data/hello.wasm" --request examples/functions/request.yaml
 want "$(printf 'Hello, edge!\nPOST /hello')"
@@ -131,7 +131,7 @@ for https in "$GUARDYN_NODE1_HTTPS" "$GUARDYN_NODE2_HTTPS"; do
 	want 'Hello, visitor!'
 done
 
-say 'A change on trial: the next pool has nobody in it, so every node goes back by itself. A WebSocket stays open over that'
+say 'The new pool is unreachable, so every node reverts the trial while a WebSocket stays open'
 [ -x "$data/websocket" ] || go build -o "$data/websocket" ./examples/websocket
 mkfifo "$data/messages" "$data/answers"
 echo "\$ go run ./examples/websocket -host $www -cacert \$GUARDYN_DEMO_CA wss://$GUARDYN_NODE1_HTTPS/websocket"
@@ -157,7 +157,7 @@ until_seen 'Hello from demo origin' curl --cacert "$GUARDYN_DEMO_CA" --connect-t
 want 'Hello from demo origin'
 run gdn pool set $zone web "$data/fleet/pool.yaml"
 
-say 'The fleet'
+say 'Nodes, history and status'
 run gdn node list
 run gdn history
 run gdn status
@@ -166,11 +166,11 @@ want 'Everything you have saved is being served.'
 checked
 say 'What to try next, in another terminal'
 cat <<TEXT
-  . $data/fleet/dev.env           # then bin/gdn speaks to this fleet
+  . $data/fleet/dev.env           # point bin/gdn at this demo
   bin/gdn pool status $zone --watch
   bin/gdn record add $zone hello A 192.0.2.99 && bin/gdn plan && bin/gdn apply -m hello
   bin/gdn zone export $zone
-  bin/gdn dev --help              # what the origins answer
+  bin/gdn dev --help              # list the demo origin endpoints
   bin/gdn --help
 
 Ctrl-C stops everything and removes $data.

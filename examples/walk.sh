@@ -39,7 +39,7 @@ dig() { command dig +short +timeout=5 "$@"; }
 run() {
 	try "$@"
 	if [ "$code" != 0 ]; then
-		echo "error: it ended with $code" >&2
+		echo "error: the command exited with status $code" >&2
 		exit 1
 	fi
 }
@@ -80,7 +80,7 @@ want_not() { # want_not TEXT: asserts that the last output does not contain TEXT
 }
 want_code() { # want_code N: asserts that the last command exited with N
 	[ -n "$check" ] || return 0
-	if [ "$code" = "$1" ]; then echo "  ok: it ended with $1"; else echo "  NOT OK: it ended with $code, want $1"; failed=1; fi
+	if [ "$code" = "$1" ]; then echo "  ok: exit status $1"; else echo "  NOT OK: exit status $code, want $1"; failed=1; fi
 }
 # until_seen PATTERN COMMAND... retries for up to 40 seconds until the output matches, and prints
 # only the final output.
@@ -93,6 +93,6 @@ until_seen() {
 }
 checked() { # with CHECK set, reports the result and exits
 	[ -n "$check" ] || return 0
-	say "$([ $failed = 0 ] && echo 'Every answer is right' || echo 'Some answer is wrong')"
+	say "$([ $failed = 0 ] && echo 'All checks passed' || echo 'Some checks failed')"
 	exit $failed
 }
