@@ -117,11 +117,29 @@ func TestEveryFieldHasItsRow(t *testing.T) {
 		"routes.health_margin", "routes.id", "routes.in_flight", "routes.to.qos", "routes.to.retain", "routes.to.session", "routes.to.topic",
 		"routes.transform.payload", "routes.transform.properties.remove", "routes.transform.properties.set",
 		"sessions.clean_start", "sessions.client_id", "sessions.credentials", "sessions.exclusive", "sessions.id", "sessions.keep_alive",
-		"sessions.kind", "sessions.listen", "sessions.protocol", "sessions.session_expiry", "sessions.tls.ca", "sessions.tls.certificate",
+		"sessions.kind", "sessions.listen", "sessions.protocol", "sessions.qos2_window", "sessions.session_expiry", "sessions.tls.ca", "sessions.tls.certificate",
 		"sessions.tls.key", "sessions.tls.server_name", "sessions.url",
 	}
 	if got := slices.Sorted(maps.Keys(document.FieldsOfEverything())); !slices.Equal(got, want) {
 		t.Errorf("a document has the fields\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestQoS2Window(t *testing.T) {
+	const text = `sessions: [{id: s, kind: mqtt, url: "mqtt://h", protocol: "3.1.1", clean_start: false}]`
+	with := func(n string) string { return edit(t, text, "id: s", "id: s, qos2_window: "+n) }
+	if d := parse(t, with("1")); strings.Contains(string(d.Canonical()), "qos2_window") {
+		t.Errorf("the default changes the digest: %s", d.Canonical())
+	}
+	wide := parse(t, string(parse(t, with("20")).Canonical()))
+	c := document.Compare(parse(t, text), wide)
+	if wide.Sessions[0].QoS2Window != 20 || c.Class != document.LiveSafe || len(c.Sessions.Restart) != 1 {
+		t.Errorf("got %+v and change %+v", wide.Sessions[0], c)
+	}
+	for _, bad := range []string{with("0"), with("65536"), edit(t, with("2"), "3.1.1", "5.0")} {
+		if _, err := document.Parse([]byte(bad)); err == nil || !strings.Contains(err.Error(), "qos2_window") {
+			t.Errorf("%s: got %v", bad, err)
+		}
 	}
 }
 

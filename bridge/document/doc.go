@@ -113,6 +113,8 @@ type Session struct {
 	CleanStart    bool
 	SessionExpiry time.Duration // whole seconds; NeverExpires
 	KeepAlive     time.Duration // whole seconds; 0: none
+	// QoS2Window is how many unfinished QoS 2 messages an MQTT 3.1.1 broker accepts. 0 means 1.
+	QoS2Window int
 
 	// Exclusive: only one member at a time, by lease, holds the session; the others stand by. Of mqtt and nats.
 	Exclusive bool

@@ -79,6 +79,9 @@ func (s Session) wire() wireSession {
 	}
 	if s.Kind == MQTT {
 		w.Protocol, w.CleanStart, w.KeepAlive = &s.Protocol, &s.CleanStart, ptr(duration(s.KeepAlive))
+		if s.QoS2Window > 1 { // omitting the default preserves the digests of older documents
+			w.QoS2Window = &s.QoS2Window
+		}
 		if s.Protocol == MQTT5 {
 			w.SessionExpiry = ptr(expiry(s.SessionExpiry))
 		}

@@ -32,6 +32,7 @@ func (v *validator) session(p place, w wireSession, mode Mode) Session {
 	} else {
 		for name, given := range map[string]bool{
 			"protocol": w.Protocol != nil, "clean_start": w.CleanStart != nil, "session_expiry": w.SessionExpiry != nil, "keep_alive": w.KeepAlive != nil,
+			"qos2_window": w.QoS2Window != nil,
 		} {
 			if given {
 				p.member(name).problem("it is of mqtt sessions, and this one is of kind %s", s.Kind)
@@ -158,6 +159,14 @@ func (v *validator) mqtt(p place, w wireSession, s *Session) {
 	s.KeepAlive = time.Duration(value(w.KeepAlive, duration(DefaultKeepAlive)))
 	s.SessionExpiry = time.Duration(value(w.SessionExpiry, 0))
 	within(p.member("keep_alive"), s.KeepAlive, 0, 65535*time.Second)
+	switch n := value(w.QoS2Window, 1); {
+	case w.QoS2Window != nil && s.Protocol != MQTT311:
+		p.member("qos2_window").problem("applies only to MQTT 3.1.1; remove it, because an MQTT 5 broker announces its own limit")
+	case n < 1 || n > MaxInFlight:
+		p.member("qos2_window").problem("must be between 1 and %d, got %d", MaxInFlight, n)
+	case n > 1:
+		s.QoS2Window = n
+	}
 	at := p.member("session_expiry")
 	within(at, s.SessionExpiry, 0, NeverExpires)
 	for name, d := range map[string]time.Duration{"keep_alive": s.KeepAlive, "session_expiry": s.SessionExpiry} {

@@ -44,6 +44,7 @@ type wireSession struct {
 	CleanStart    *bool     `json:"clean_start,omitzero"`
 	SessionExpiry *expiry   `json:"session_expiry,omitzero"`
 	KeepAlive     *duration `json:"keep_alive,omitzero"`
+	QoS2Window    *int      `json:"qos2_window,omitzero"`
 	Exclusive     *bool     `json:"exclusive,omitzero"`
 }
 

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
-
-	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // The kinds of packets that are spoken of outside the codecs.
@@ -90,14 +88,23 @@ func (l *link) close() {
 	})
 }
 
+func (l *link) closed() bool {
+	select {
+	case <-l.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // write writes what others put into the buffer, as much at once as there is, until the connection is lost or has been left.
-func (s *Session) write(l *link) {
+func (s *Session) write(l *link) error {
 	var spare bytes.Buffer
 	for {
 		select {
 		case <-l.wake:
 		case <-l.done:
-			return
+			return nil
 		}
 		s.mu.Lock()
 		spare, l.buf = l.buf, spare
@@ -110,8 +117,7 @@ func (s *Session) write(l *link) {
 				_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // Write tells when the connection is gone
 			}
 			if _, err := l.nc.Write(spare.Bytes()); err != nil {
-				s.lose(l, fmt.Errorf("write: %w", err))
-				return
+				return fmt.Errorf("write: %w", err)
 			}
 		}
 		if len(flushed) > 0 {
@@ -122,8 +128,7 @@ func (s *Session) write(l *link) {
 		}
 		spare.Reset()
 		if leaving {
-			l.close()
-			return
+			return nil
 		}
 	}
 }
@@ -172,7 +177,7 @@ func (s *Session) handle(l *link, p packet) error {
 	case publish:
 		s.take(l, p)
 	case puback, pubrec, pubcomp:
-		s.confirmed(p)
+		s.confirmed(l, p)
 	case pubrel:
 		s.mu.Lock()
 		delete(s.in.received, p.id)
@@ -187,13 +192,7 @@ func (s *Session) handle(l *link, p packet) error {
 		s.mu.Unlock()
 	case pingresp:
 	case disconnect:
-		s.mu.Lock()
-		blamed := s.out.suspect(p.reason)
-		s.mu.Unlock()
-		if blamed != nil {
-			blamed.Done(&session.Refusal{Reason: "the broker ended the connection over it: " + s.codec.why(p.kind, p.reason, p.text)})
-		}
-		return fmt.Errorf("the broker ended the connection: %s", s.codec.why(p.kind, p.reason, p.text))
+		return &disconnectError{p.reason, s.codec.why(p.kind, p.reason, p.text)}
 	default:
 		return fmt.Errorf("%w: one of type %d", errMalformed, p.kind)
 	}

@@ -2,20 +2,12 @@ package mqtt
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-)
-
-// attempts is how often a message is sent that the broker refuses without saying that it is the message's fault.
-const attempts = 10
-
-// A connection that ends while messages are on the wire may have ended over one of them: the one that was there at sharedEnds of them goes alone,
-// with those behind it, and at aloneEnds more it is refused. What brokers do not allow, many end the connection over without a word.
-const (
-	sharedEnds = 2
-	aloneEnds  = 5
 )
 
 // outbox is what is to be sent, and what was sent and is not confirmed, in the order of Send.
@@ -25,9 +17,17 @@ type outbox struct {
 	byID   map[uint16]*outgoing
 	flying int    // messages that are on the wire, with an identifier
 	last   uint16 // identifier that was given last
+	maxID  uint16 // highest identifier
 	// suspects is how many messages go one by one, since the broker ended the connection over one of them.
 	suspects int
 	paused   bool // the broker has no quota; a timer goes on
+
+	seq        uint64 // of the latest Send
+	flyingQoS2 int    // how many of flying use QoS 2
+	lastQoS2   uint16 // identifier of the latest QoS 2 message
+	orphans    orphans
+	evidence   retry.Evidence
+	held       retry.Held[*outgoing]
 }
 
 // outgoing is one message in the outbox.
@@ -38,13 +38,19 @@ type outgoing struct {
 	flying   bool   // it is on the wire, with an identifier
 	received bool   // of QoS 2: the broker has said PUBREC. It passes the message on at PUBREL, so that only PUBCOMP confirms it
 	tries    int
-	shared   int // connections that ended while it was on the wire with others
-	ends     int // that ended while it was there alone
+	ends     int // connections that ended while it was there alone
 	finished bool
+
+	seq           uint64
+	sentQoS       int    // of the latest attempt
+	interruptions int    // connections that failed while it was in flight
+	probe         bool   // it was moved ahead of a suspect to test the link
+	stalled       string // the latest error, once it keeps failing
+	history       retry.History
 }
 
 func newOutbox() outbox {
-	return outbox{byID: map[uint16]*outgoing{}}
+	return outbox{byID: map[uint16]*outgoing{}, maxID: math.MaxUint16, orphans: orphans{pending: map[uint16]bool{}}}
 }
 
 // Send implements session.Session.
@@ -57,7 +63,8 @@ func (s *Session) Send(o *session.Outgoing) {
 		done.add(func() { o.Done(session.ErrStopped) })
 		return
 	}
-	s.out.queue = append(s.out.queue, &outgoing{Outgoing: o})
+	s.out.seq++
+	s.out.queue = append(s.out.queue, &outgoing{Outgoing: o, seq: s.out.seq})
 	s.pump(&done)
 }
 
@@ -67,28 +74,30 @@ func (s *Session) pump(done *after) {
 	if l == nil || s.out.paused || l.leaving {
 		return
 	}
+	s.releaseOrphans(l, 0) // start before the first message arrives
 	wrote, now := 0, time.Time{}
 	for _, o := range s.out.queue {
-		if o.finished { // confirmed at the last moment of a connection
+		if o.id == 0 && s.out.held.Blocks(o.Topic) {
+			s.out.held.Add(o.Topic, o)
 			wrote++
 			continue
 		}
-		if o.QoS > 0 && s.out.flying >= l.quota(o.QoS) || s.out.suspects > 0 && s.out.flying > 0 {
+		qos := min(o.QoS, l.maximumQoS)
+		if qos > 0 && !s.hasRoom(l, o, qos) || s.out.suspects > 0 && s.out.flying > 0 {
 			break
 		}
 		wrote++
 		m := o.Message
-		m.QoS = min(m.QoS, l.maximumQoS)
+		m.QoS = qos
 		if m.QoS == 0 {
 			o.forget(&s.out)
 		} else if o.id == 0 {
-			o.id = s.newID()
+			o.id = s.messageID(qos)
 			s.out.byID[o.id] = o
 		}
 		if reason := l.refuses(&m); reason != "" {
-			o.forget(&s.out)
-			o.finished = true
-			done.add(func() { o.Done(&session.Refusal{Reason: reason}) })
+			s.abandonID(o)
+			o.finish(&session.Refusal{Reason: reason}, done)
 			continue
 		}
 		if now.IsZero() {
@@ -97,7 +106,12 @@ func (s *Session) pump(done *after) {
 		if o.received {
 			putAck(&l.buf, pubrel, o.id)
 		} else {
+			s.out.evidence.Begin(&o.history, o.Topic)
 			s.codec.publish(&l.buf, o.id, o.dup, &m, now)
+		}
+		if o.sentQoS = qos; qos == 2 {
+			s.out.flyingQoS2++
+			s.out.lastQoS2 = o.id
 		}
 		if m.QoS > 0 {
 			o.dup, o.flying = true, true
@@ -119,17 +133,33 @@ func (s *Session) pump(done *after) {
 	l.signal()
 }
 
-// quota is how many messages may be on the wire. MQTT 3.1.1 has no receive maximum, and brokers have one all the same for QoS 2, where they
-// keep what is not released: Mosquitto ends the connection over the 21st.
-func (l *link) quota(qos int) int {
-	if qos == 2 && l.old {
-		return exactly311
+// hasRoom reports whether the broker can accept o at the given QoS, which is 1 or 2. mu is held.
+func (s *Session) hasRoom(l *link, o *outgoing, qos int) bool {
+	out := &s.out
+	switch {
+	case s.releaseOrphans(l, qos), out.flying >= l.receiveMaximum:
+		return false
+	case o.id == 0 && len(out.byID) >= int(out.maxID/2):
+		return false // leave identifiers for subscriptions
+	case l.old && out.flyingQoS2 >= max(s.cfg.Session.QoS2Window, 1):
+		// An MQTT 3.1.1 broker cannot announce its limit or reject a message. Once the limit is
+		// reached, it may acknowledge and discard messages of either QoS.
+		return false
 	}
-	return l.receiveMaximum
+	// The session's next owner releases identifiers in ascending order. To preserve the message
+	// order, finish open exchanges before the identifiers wrap.
+	wrapped := out.last == out.maxID || out.last < out.lastQoS2
+	if l.old {
+		wrapped = out.lastQoS2 == out.maxID
+	}
+	return o.id != 0 || out.flyingQoS2 == 0 || !wrapped
 }
 
-// exactly311 bounds messages of QoS 2 on the wire with MQTT 3.1.1.
-const exactly311 = 20
+// finish ends the message with a result.
+func (o *outgoing) finish(result error, done *after) {
+	o.finished = true
+	done.add(func() { o.Done(result) })
+}
 
 // forget frees the message's identifier.
 func (o *outgoing) forget(out *outbox) {
@@ -187,9 +217,9 @@ func (l *link) unspeakable(m *session.Message) string {
 // newID returns an identifier that is not in use. There are more of them than can be, by the receive maximum.
 func (s *Session) newID() uint16 {
 	for {
-		s.out.last++
+		s.out.last = s.out.last%(s.out.maxID-s.reservedIDs()) + 1
 		id := s.out.last
-		if id != 0 && s.out.byID[id] == nil && !s.subs.uses(id) {
+		if s.out.byID[id] == nil && !s.subs.uses(id) {
 			return id
 		}
 	}
@@ -201,8 +231,7 @@ func (s *Session) wrote(flushed []*outgoing) {
 	var done after
 	for _, o := range flushed {
 		if !o.finished {
-			o.finished = true
-			done.add(func() { o.Done(nil) })
+			o.finish(nil, &done)
 		}
 	}
 	s.out.tidy()
@@ -211,7 +240,7 @@ func (s *Session) wrote(flushed []*outgoing) {
 }
 
 // confirmed takes a PUBACK, PUBREC or PUBCOMP.
-func (s *Session) confirmed(p packet) {
+func (s *Session) confirmed(l *link, p packet) {
 	var done after
 	defer done.run()
 	s.mu.Lock()
@@ -219,68 +248,47 @@ func (s *Session) confirmed(p packet) {
 	o := s.out.byID[p.id]
 	refused, final := s.codec.refused(p.reason)
 	switch {
-	case p.kind == pubcomp:
-		refused = false // a broker that knows nothing of the message any more has passed it on
-	case p.kind == pubrec && !refused && s.link != nil:
+	case p.kind == pubcomp && s.out.orphans.pending[p.id]:
+		delete(s.out.orphans.pending, p.id)
+	case p.kind == pubrec && !refused:
 		if o != nil {
 			o.received = true
+			s.out.evidence.Accepted(&o.history)
 		}
-		putAck(&s.link.buf, pubrel, p.id)
-		s.link.signal()
+		putAck(&l.buf, pubrel, p.id)
+		l.signal()
 		return
-	}
-	if o == nil {
+	case o == nil || !o.flying || p.kind == pubcomp && !o.received:
 		return
-	}
-	delete(s.out.byID, p.id)
-	o.tries++
-	if o.flying {
-		o.flying = false
-		s.out.flying--
-	}
-	if s.out.suspects > 0 {
-		s.out.suspects--
-	}
-	switch {
-	case !refused:
-		o.finished = true
-		done.add(func() { o.Done(nil) })
-	case final || p.reason != quotaExceeded && o.tries >= attempts:
-		o.finished = true
-		reason := s.codec.why(p.kind, p.reason, p.text)
-		done.add(func() { o.Done(&session.Refusal{Reason: reason}) })
+	case refused && p.kind != pubcomp: // PUBCOMP for an unknown identifier answers a repeated PUBREL
+		s.out.land(o)
+		s.rejected(o, p, final, &done)
 	default:
-		o.Retried()
-		s.err = "the broker does not take messages: " + s.codec.why(p.kind, p.reason, p.text)
-		s.retry(o)
+		if p.kind == puback {
+			s.out.evidence.Accepted(&o.history)
+		}
+		s.out.land(o)
+		o.forget(&s.out)
+		o.finish(nil, &done)
 	}
 	s.out.tidy()
 	s.pump(&done)
 }
 
-// quotaExceeded is the reason that says nothing of the message (MQTT 5.0 §3.4.2.1).
-const quotaExceeded = 0x97
-
-// retry puts o back, before everything that is not on the wire, and holds all of it for a while.
-func (s *Session) retry(o *outgoing) {
-	again := &outgoing{Outgoing: o.Outgoing, tries: o.tries}
-	o.finished = true // on the wire
-	s.out.queue = append([]*outgoing{again}, s.out.queue...)
-	s.out.paused = true
-	time.AfterFunc(s.cfg.Backoff.Delay(o.tries), func() {
-		var done after
-		defer done.run()
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.out.paused = false
-		s.pump(&done)
-	})
+// land frees the window slot of a message that the broker has answered.
+func (out *outbox) land(o *outgoing) {
+	o.flying = false
+	out.flying--
+	if o.sentQoS == 2 {
+		out.flyingQoS2--
+	}
+	out.suspects = max(out.suspects-1, 0)
 }
 
 // lost puts what was on the wire back, in its order.
 func (out *outbox) lost() {
 	queue := make([]*outgoing, 0, len(out.sent)+len(out.queue))
-	out.flying = 0
+	out.flying, out.flyingQoS2 = 0, 0
 	for _, o := range out.sent {
 		if o.flying = false; !o.finished {
 			o.Retried()
@@ -299,67 +307,7 @@ func (out *outbox) resume(present bool) {
 		o.forget(out)
 	}
 	clear(out.byID)
-}
-
-// suspect notes that the broker ended the connection over a message: those that were on the wire go one by one, and one that it happens to
-// alone is returned, to be refused.
-func (out *outbox) suspect(reason byte) *outgoing {
-	if !blames(reason) {
-		return nil
-	}
-	var open []*outgoing
-	for _, o := range out.sent {
-		if !o.finished {
-			open = append(open, o)
-		}
-	}
-	if out.suspects = len(open); len(open) != 1 {
-		return nil
-	}
-	return out.giveUp(open[0])
-}
-
-// giveUp takes a message out, to be refused; what is behind it waits no longer. It returns the message.
-func (out *outbox) giveUp(o *outgoing) *outgoing {
-	out.suspects, o.finished = 0, true
-	o.forget(out)
-	return o
-}
-
-// ended notes that the connection ended of itself. A message that it happens to over and over, alone on the wire, is returned, to be refused.
-func (out *outbox) ended() *outgoing {
-	var open []*outgoing
-	for _, o := range out.sent {
-		if !o.finished && o.id != 0 {
-			open = append(open, o)
-		}
-	}
-	switch {
-	case len(open) == 0:
-	case len(open) > 1:
-		for _, o := range open {
-			o.shared++
-		}
-		if open[0].shared >= sharedEnds {
-			out.suspects = max(out.suspects, len(open))
-		}
-	default:
-		o := open[0]
-		out.suspects = max(out.suspects, 1) // what is behind it waits
-		if o.ends++; o.ends >= aloneEnds {
-			return out.giveUp(o)
-		}
-	}
-	return nil
-}
-
-// blames tells whether the reason of a DISCONNECT is about what a client sent (MQTT 5.0 §3.14.2.1).
-func blames(reason byte) bool {
-	switch reason {
-	case 0x81, 0x82, 0x90, 0x94, 0x95, 0x99, 0x9A, 0x9B:
-		return true
-	}
-	return false
+	clear(out.orphans.pending)
 }
 
 // tidy takes finished messages off.
@@ -377,7 +325,7 @@ func (out *outbox) tidy() {
 // drop empties the outbox and returns what was in it.
 func (out *outbox) drop() []*outgoing {
 	out.lost()
-	left := out.queue
+	left := append(out.held.Release(), out.queue...)
 	out.queue = nil
 	clear(out.byID)
 	return left

@@ -1,12 +1,15 @@
 package mqtt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"net"
 	"net/url"
-	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,7 +24,7 @@ type Session struct {
 	cfg         session.Config
 	clientID    string
 	codec       codec
-	dialer      dialer
+	dial        func(context.Context) (net.Conn, error)
 	credentials session.Credentials
 
 	// delivering is held while a sink is called, so that Unsubscribe can wait for it. It is taken before mu.
@@ -54,7 +57,7 @@ func New(cfg session.Config) (*Session, error) {
 		return nil, fmt.Errorf("session %s: %w", d.ID, err)
 	}
 	s := &Session{
-		cfg: cfg, clientID: strings.ReplaceAll(d.ClientID, document.Member, cfg.Member), codec: codec5{}, dialer: dialer{u, config},
+		cfg: cfg, clientID: strings.ReplaceAll(d.ClientID, document.Member, cfg.Member), codec: codec5{}, dial: dialer{u, config}.dial,
 		credentials: credentials, state: bridge.Connecting, since: cfg.Now(), out: newOutbox(), in: newInbox(), subs: newSubscriptions(),
 	}
 	if d.Protocol == document.MQTT311 {
@@ -65,6 +68,7 @@ func New(cfg session.Config) (*Session, error) {
 
 // Run implements session.Session.
 func (s *Session) Run(ctx context.Context) {
+	s.forgetBrokerState()
 	s.cfg.Keep(ctx, s.connection, s.note)
 }
 
@@ -82,7 +86,7 @@ func (s *Session) note(state bridge.SessionState, err error) {
 
 // connection connects once, and serves until the connection is lost or ctx ends. It tells how long that was.
 func (s *Session) connection(ctx context.Context) (held time.Duration, err error) {
-	l, ack, err := s.handshake(ctx)
+	l, ack, err := s.open(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -90,22 +94,32 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	s.resume(l, ack)
 	s.cfg.Log.Info("session is connected", "session", s.cfg.Session.ID, "client_id", s.clientID, "session_present", ack.present)
 	var work sync.WaitGroup
-	work.Go(func() { s.write(l) })
+	var writeErr error
+	work.Go(func() {
+		writeErr = s.write(l)
+		l.close()
+	})
 	work.Go(func() { s.ping(l) })
 	leave := context.AfterFunc(ctx, func() { s.leave(l) })
+	// Only this goroutine gives up the link, once the reader and the writer have both stopped.
+	// Packets that are buffered when a write fails are therefore handled like any others.
 	err = s.read(l)
-	s.lose(l, err)
+	if writerStopped := l.closed(); writerStopped && !errors.As(err, new(*disconnectError)) {
+		work.Wait()
+		err = cmp.Or(writeErr, err)
+	}
+	l.close()
 	leave()
 	work.Wait()
-	_ = l.nc.Close() // it is lost, or was closed already
+	s.lose(l, err)
 	return s.cfg.Now().Sub(began), err
 }
 
 // handshake dials, says CONNECT and hears CONNACK.
-func (s *Session) handshake(ctx context.Context) (*link, packet, error) {
+func (s *Session) handshake(ctx context.Context, clean bool) (*link, packet, error) {
 	limited, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	nc, err := s.dialer.dial(limited)
+	nc, err := s.dial(limited)
 	if err != nil {
 		return nil, packet{}, fmt.Errorf("connect: %w", err)
 	}
@@ -116,7 +130,7 @@ func (s *Session) handshake(ctx context.Context) (*link, packet, error) {
 	stop := context.AfterFunc(limited, func() { _ = nc.Close() })
 	defer stop()
 	s.codec.connect(&l.buf, connect{
-		clientID: s.clientID, clean: d.CleanStart, expiry: uint32(d.SessionExpiry / time.Second), keepAlive: uint16(d.KeepAlive / time.Second),
+		clientID: s.clientID, clean: clean, expiry: uint32(d.SessionExpiry / time.Second), keepAlive: uint16(d.KeepAlive / time.Second),
 		receiveMaximum: uint16(window), credentials: s.credentials,
 	})
 	ack, err := s.introduce(l)
@@ -162,6 +176,12 @@ func (s *Session) resume(l *link, ack packet) {
 	l.receiveMaximum, l.maximumQoS, l.noRetain, l.maximumPacket = int(ack.receiveMaximum), int(ack.maximumQoS), ack.noRetain, ack.maximumPacket
 	s.in.resume(present)
 	s.out.resume(present)
+	if !present {
+		s.out.orphans.inherited = int(s.reservedIDs())
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.out.orphans.pending)) {
+		s.release(id)
+	}
 	for _, sub := range s.subs.all {
 		// A broker that has no retain handling would send its retained messages at each connection anew.
 		if present && sub.granted >= 0 && s.cfg.Session.Protocol == document.MQTT311 {
@@ -179,18 +199,12 @@ func (s *Session) lose(l *link, err error) {
 	defer done.run()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l.close()
-	if s.link != l {
-		return
-	}
 	s.link = nil
-	if !l.leaving && !errors.Is(err, os.ErrDeadlineExceeded) {
-		if o := s.out.ended(); o != nil {
-			reason := fmt.Sprintf("the connection ended %d times in a row when it was sent alone: %v", o.ends, err)
-			done.add(func() { o.Done(&session.Refusal{Reason: reason}) })
-		}
+	if l.leaving {
+		s.out.lost()
+	} else {
+		s.interrupted(err, &done)
 	}
-	s.out.lost()
 	s.subs.lost()
 	if s.state == bridge.Connected {
 		s.state, s.since = bridge.Connecting, s.cfg.Now()
@@ -246,6 +260,9 @@ func (s *Session) Status() bridge.SessionStatus {
 				st.Detail = fmt.Sprintf("the subscription %s is not granted: %s", sub.Filter, sub.Error)
 			}
 		}
+	}
+	if stall := s.out.stall(); st.Converged && stall != "" {
+		st.Converged, st.Detail = false, stall
 	}
 	return st
 }

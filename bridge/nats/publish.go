@@ -5,12 +5,14 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
@@ -22,6 +24,9 @@ type outbox struct {
 	wake  chan struct{}
 	id    string // that message ids begin with: streams take each one once
 	last  uint64
+
+	evidence retry.Evidence
+	held     retry.Held[*outgoing]
 }
 
 // outgoing is one message in the outbox.
@@ -31,6 +36,11 @@ type outgoing struct {
 	future jetstream.PubAckFuture
 	err    error // what was heard of this attempt: a future says it once
 	denied bool  // the server does not allow its subject
+
+	seq        uint64
+	rejections int
+	stalled    string // why it was last held
+	history    retry.History
 }
 
 func newOutbox() outbox { return outbox{wake: make(chan struct{}, 1), id: rand.Text()} }
@@ -44,7 +54,7 @@ func (s *Session) Send(o *session.Outgoing) {
 		return
 	}
 	s.out.last++
-	s.out.queue = append(s.out.queue, &outgoing{Outgoing: o, id: s.out.id + "-" + strconv.FormatUint(s.out.last, 10)})
+	s.out.queue = append(s.out.queue, &outgoing{Outgoing: o, seq: s.out.last, id: s.out.id + "-" + strconv.FormatUint(s.out.last, 10)})
 	s.mu.Unlock()
 	s.out.signal()
 }
@@ -58,7 +68,7 @@ func (b *outbox) signal() {
 
 // drop empties the outbox and returns what was in it.
 func (b *outbox) drop() []*outgoing {
-	left := append(b.sent, b.queue...)
+	left := slices.Concat(b.held.Release(), b.sent, b.queue)
 	b.sent, b.queue = nil, nil
 	return left
 }
@@ -107,6 +117,12 @@ func (s *Session) put(ctx context.Context, js jetstream.JetStream) (stuck bool) 
 		}
 		o := s.out.queue[0]
 		s.out.queue = s.out.queue[1:]
+		if s.out.held.Blocks(o.Topic) {
+			s.out.held.Add(o.Topic, o)
+			s.mu.Unlock()
+			continue
+		}
+		s.out.evidence.Begin(&o.history, o.Topic)
 		s.out.sent = append(s.out.sent, o) // before it is: what the server says of it may come at once
 		o.future, o.err, o.denied = nil, nil, false
 		s.mu.Unlock()
@@ -142,6 +158,7 @@ func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing)
 	s.mu.Lock()
 	denied := o.denied
 	s.mu.Unlock()
+	ambiguous := denied // the cause may be the account or the server
 	if denied {
 		err = &session.Refusal{Reason: "the server does not allow the subject " + o.Topic + ": it is not allowed to this user"}
 	} else {
@@ -160,7 +177,7 @@ func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing)
 				o.err = err
 				return false
 			}
-			err = &session.Refusal{Reason: reason}
+			ambiguous, err = noResponse(err), &session.Refusal{Reason: reason}
 		}
 	}
 	s.mu.Lock()
@@ -168,8 +185,15 @@ func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing)
 		s.out.sent[0] = nil
 		s.out.sent = s.out.sent[1:]
 	}
+	if err == nil {
+		s.out.evidence.Accepted(&o.history)
+	}
+	var refusal *session.Refusal
+	held := ambiguous && errors.As(err, &refusal) && s.retryLater(o, refusal)
 	s.mu.Unlock()
-	o.Done(err)
+	if !held {
+		o.Done(err)
+	}
 	return true
 }
 
@@ -227,7 +251,7 @@ func (s *Session) final(ctx context.Context, js jetstream.JetStream, o *outgoing
 		return "the subject cannot be sent: " + err.Error()
 	case errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamMessageExceedsMaximum || api.ErrorCode == headersTooLarge):
 		return api.Description
-	case errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, nats.ErrNoResponders):
+	case noResponse(err):
 		// No stream has the subject, or the one that has it is away at this moment: the server knows which.
 		ask, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
@@ -236,6 +260,10 @@ func (s *Session) final(ctx context.Context, js jetstream.JetStream, o *outgoing
 		}
 	}
 	return ""
+}
+
+func noResponse(err error) bool {
+	return errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, nats.ErrNoResponders)
 }
 
 // message is o as NATS has it. Properties whose names cannot be those of headers stay behind.

@@ -274,5 +274,8 @@ func (s *Session) Status() bridge.SessionStatus {
 		}
 		st.Subscriptions = append(st.Subscriptions, sub)
 	}
+	if stall := s.out.stall(); st.Converged && stall != "" {
+		st.Converged, st.Detail = false, stall
+	}
 	return st
 }

@@ -86,7 +86,7 @@ func (r *Route) bury(w *work, why error) {
 		l.done = func() { r.settle(w); r.pump() }
 		r.letter.add(l)
 	case r.cfg.Dead != nil:
-		out := &session.Outgoing{Message: d.Message, Retries: &r.retry}
+		out := &session.Outgoing{Message: d.Message, Retries: &r.retry, NoDeadLetter: true, Withdrawn: &r.withdrawn}
 		var err error
 		if out.Topic, err = dead.Topic.Topic(r.style.from, r.style.dead, d.Topic, w.captures); err != nil {
 			r.lost(w, reason, err)
@@ -100,7 +100,7 @@ func (r *Route) bury(w *work, why error) {
 			switch {
 			case err == nil:
 				r.settle(w)
-			case isRefusal(err):
+			case isRefusal(err) && !r.withdrawn.Load():
 				r.lost(w, reason, err)
 			}
 			r.pump()

@@ -40,6 +40,9 @@ type Route struct {
 	retry  atomic.Uint64
 	letter *letterFile
 
+	discards  bool        // a refused message would be lost
+	withdrawn atomic.Bool // set by Stop: unsettled messages belong to the successor or the source
+
 	mu       sync.Mutex
 	waiting  []*session.Delivery
 	open     map[*work]bool   // in flight
@@ -56,6 +59,8 @@ type Route struct {
 	share    float64
 	err      string
 	stuck    string // why dead letters wait; "": they do not
+
+	loopLogged time.Time
 }
 
 // counts are since the route started.
@@ -76,8 +81,11 @@ type lane struct{ waiting []*work }
 func New(cfg Config) *Route {
 	r := &Route{
 		cfg: cfg, since: cfg.Now(), open: map[*work]bool{}, quiet: make(chan struct{}), share: cfg.Share, active: !cfg.Inactive,
-		style: stylesOf(cfg.Document, cfg.Route), path: pathOf(cfg.Document, cfg.Route, cfg.Origin),
+		style: stylesOf(cfg.Document, cfg.Route), path: pathOf(cfg.Document, cfg.Route, cfg.Origin, thisMachine()),
 	}
+	// An HTTP source reports a refusal to its client, which still has the message.
+	from, _ := cfg.Document.Session(cfg.Route.From.Session)
+	r.discards = cfg.Route.DeadLetter.IsZero() && from.Kind != document.HTTP
 	if !cfg.Target.Ordered() {
 		r.lanes = map[string]*lane{}
 	}
@@ -241,13 +249,12 @@ func (r *Route) work(w *work) {
 		r.counts.failed++
 		r.mu.Unlock()
 		r.bury(w, err)
-	case drop, loop:
+	case loop:
+		r.countLoop(w.d)
+		r.settle(w)
+	case drop:
 		r.mu.Lock()
-		if verdict == loop {
-			r.counts.looped++
-		} else {
-			r.counts.filtered++
-		}
+		r.counts.filtered++
 		r.mu.Unlock()
 		r.settle(w)
 	}
@@ -299,7 +306,7 @@ func (r *Route) answered(w *work, err error) {
 		r.counts.delivered++
 		r.mu.Unlock()
 		r.settle(w)
-	case errors.As(err, &refusal):
+	case errors.As(err, &refusal) && !r.withdrawn.Load():
 		r.refuse(w, err)
 	default:
 		return // it stays open: Stop hands it on, or its source delivers it again
@@ -360,6 +367,7 @@ func (r *Route) Unsubscribe(ctx context.Context) { r.cfg.Source.Unsubscribe(ctx,
 func (r *Route) Stop() []*session.Delivery {
 	r.mu.Lock()
 	r.stopped = true
+	r.withdrawn.Store(true)
 	open := make([]*work, 0, len(r.open))
 	for w := range r.open {
 		open = append(open, w)

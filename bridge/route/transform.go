@@ -54,7 +54,7 @@ func (r *Route) prepare(w *work) (verdict, error) {
 			return drop, nil
 		}
 	}
-	out := &session.Outgoing{Message: d.Message, Retries: &r.retry}
+	out := &session.Outgoing{Message: d.Message, Retries: &r.retry, NoDeadLetter: r.discards, Withdrawn: &r.withdrawn}
 	if p := route.Transform.Payload; p != nil {
 		payload, err := p.Make(&m)
 		if err != nil {

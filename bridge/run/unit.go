@@ -24,6 +24,7 @@ type unit struct {
 	keeper *lease.Keeper // nil: it is held without
 	window atomic.Int64  // the in_flight of all routes from it
 	target atomic.Bool   // routes send by it
+	qos2   atomic.Bool   // a route publishes through it at QoS 2
 	since  time.Time
 
 	stop context.CancelFunc // nil: not started
@@ -36,7 +37,7 @@ func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 	cfg := session.Config{
 		Session: d, Member: r.o.Member, Secrets: r.o.Secrets, Backoff: r.o.Backoff, Log: r.o.Logger, Now: r.o.Now,
 		Shared: mode == document.Clustered && !d.Exclusive,
-		Window: func() int { return int(max(u.window.Load(), 1)) }, IsTarget: u.target.Load,
+		Window: func() int { return int(max(u.window.Load(), 1)) }, IsTarget: u.target.Load, SendsQoS2: u.qos2.Load,
 	}
 	var err error
 	switch d.Kind {
@@ -94,14 +95,16 @@ func (u *unit) end(ctx context.Context) error {
 
 // fit sets what depends on the document's routes.
 func (u *unit) fit(d *document.Document) {
-	window, target := 0, false
+	window, target, qos2 := 0, false, false
 	for _, r := range d.Routes {
 		if r.From.Session == u.doc.ID {
 			window += r.InFlight
 		}
+		qos2 = qos2 || r.To.Session == u.doc.ID && r.To.QoS == 2
 		target = target || r.To.Session == u.doc.ID || r.DeadLetter.Session == u.doc.ID
 	}
 	u.window.Store(int64(min(window, math.MaxUint16)))
+	u.qos2.Store(qos2)
 	u.target.Store(target)
 }
 

@@ -102,7 +102,16 @@ type Outgoing struct {
 	Done func(error)
 	// Retries counts attempts that were not confirmed. It may be nil.
 	Retries *atomic.Uint64
+	// NoDeadLetter means that a refusal would discard the message. The session then keeps retrying
+	// after failures that may be caused by the connection or the account.
+	NoDeadLetter bool
+	// Withdrawn is set once the sender no longer needs the message delivered. The session may then
+	// end it with ErrStopped instead of retrying. It may be nil.
+	Withdrawn *atomic.Bool
 }
+
+// IsWithdrawn reports whether Withdrawn is set.
+func (o *Outgoing) IsWithdrawn() bool { return o.Withdrawn != nil && o.Withdrawn.Load() }
 
 // Retried counts an attempt that was not confirmed.
 func (o *Outgoing) Retried() {
@@ -158,9 +167,11 @@ type Config struct {
 	Shared bool
 	// IsTarget tells whether routes send by the session too.
 	IsTarget func() bool
-	Backoff  Backoff
-	Log      Logger
-	Now      func() time.Time
+	// SendsQoS2 reports whether any route publishes through the session at QoS 2. It may be nil.
+	SendsQoS2 func() bool
+	Backoff   Backoff
+	Log       Logger
+	Now       func() time.Time
 }
 
 // Keep is a session's Run: it connects by connection, which tells how long it held and why it ended, and again after each loss, until ctx ends.

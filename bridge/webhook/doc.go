@@ -4,7 +4,9 @@
 // # Sending
 //
 // A message is POSTed to the session's URL with the topic as the path below it. 2xx confirms it. 408, 425, 429 and 5xx, and a connection
-// that fails, are tried again, after Retry-After if it is given; every other answer, redirections too, refuses it for good.
+// that fails, are tried again, after Retry-After if it is given. So are responses that concern the
+// account, such as 401. Responses that concern the content, such as 400 and 422, refuse the message.
+// Any other status refuses it if it has a dead-letter destination or other messages are accepted.
 // Idempotency-Key is the same at each attempt.
 //
 // # Taking

@@ -19,6 +19,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -40,6 +41,7 @@ func New(cfg session.Config) (session.Session, error) {
 	transport.TLSClientConfig, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = config, maxRequests, maxRequests
 	return &poster{
 		cfg: cfg, url: u, credentials: credentials, since: cfg.Now(), wake: make(chan struct{}, 1), transport: transport,
+		evidence: retry.Evidence{Unordered: true},
 		client: &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse
 		}},
@@ -61,12 +63,15 @@ type poster struct {
 	closed  bool
 	since   time.Time
 	err     string // of the last attempt; "": it was answered
+
+	evidence retry.Evidence
 }
 
 // posting is one message, with the key by which a server knows it again.
 type posting struct {
 	*session.Outgoing
-	key string
+	key     string
+	history retry.History
 }
 
 // Run implements session.Session.
@@ -125,7 +130,7 @@ func (p *poster) Send(o *session.Outgoing) {
 		o.Done(session.ErrStopped)
 		return
 	}
-	p.queue = append(p.queue, &posting{o, rand.Text()})
+	p.queue = append(p.queue, &posting{Outgoing: o, key: rand.Text()})
 	p.mu.Unlock()
 	select {
 	case p.wake <- struct{}{}:
@@ -136,16 +141,12 @@ func (p *poster) Send(o *session.Outgoing) {
 // deliver POSTs one message until there is a last word on it.
 func (p *poster) deliver(ctx context.Context, o *posting) {
 	for attempt := 1; ; attempt++ {
-		wait, err := p.post(ctx, o)
 		p.mu.Lock()
-		p.err = ""
-		var refusal *session.Refusal
-		if err != nil && !errors.As(err, &refusal) {
-			p.err = err.Error()
-		}
+		p.evidence.Begin(&o.history, o.Topic)
 		p.mu.Unlock()
-		if err == nil || refusal != nil {
-			o.Done(err)
+		wait, err := p.post(ctx, o)
+		if finished, result := p.conclude(o, err); finished {
+			o.Done(result)
 			return
 		}
 		o.Retried()
@@ -167,7 +168,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// post makes one attempt. The error is a *session.Refusal when another would be no use; wait is what the server asks for.
+// post makes one attempt. The error is a *session.Refusal if the message cannot be sent; wait is what the server asks for.
 func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err error) {
 	if fault := unspeakable(&o.Message); fault != "" {
 		return 0, &session.Refusal{Reason: fault}
@@ -211,7 +212,7 @@ func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err 
 	if line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n"); line != "" && utf8.ValidString(line) {
 		reason += ": " + line[:min(len(line), 200)]
 	}
-	return 0, &session.Refusal{Reason: strings.ToValidUTF8(reason, "")}
+	return 0, &rejection{response.StatusCode, strings.ToValidUTF8(reason, "")}
 }
 
 // carried tells whether a property may be a header: by its name, and because it is not one that HTTP or the session uses itself.

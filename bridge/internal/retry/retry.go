@@ -1,0 +1,91 @@
+// Package retry helps sessions tell a bad message from a failing link or account.
+//
+// A response such as "not authorized" can concern one topic or every message. The message is at
+// fault only if it fails, another message then succeeds, and it fails again.
+//
+// The types are not safe for concurrent use; the session's mutex guards them.
+package retry
+
+// Evidence orders the delivery attempts of one session. The zero value is ready to use.
+type Evidence struct {
+	// Unordered means that the target may handle concurrent attempts in any order.
+	Unordered bool
+
+	attempts uint64
+	accepted uint64          // the latest attempt that succeeded
+	denied   map[string]bool // topics that were rejected while others passed
+}
+
+// maxDenied limits how many denied topics are remembered.
+const maxDenied = 1024
+
+// History records the attempts of one message.
+type History struct {
+	topic        string
+	attempt      uint64
+	firstFailure uint64 // later attempts reached the target after the failure; 0 if there was none
+	othersPassed bool
+}
+
+// Begin records the start of an attempt.
+func (e *Evidence) Begin(h *History, topic string) {
+	h.topic = topic
+	e.attempts++
+	h.attempt, h.othersPassed = e.attempts, h.firstFailure > 0 && e.accepted > h.firstFailure
+}
+
+// Accepted records that the current attempt succeeded.
+func (e *Evidence) Accepted(h *History) {
+	e.accepted = max(e.accepted, h.attempt)
+	delete(e.denied, h.topic)
+}
+
+// Denied is Failed for a rejection that concerns either the topic or the account. A topic found at
+// fault stays so until a message on it is accepted. Otherwise a busy denied topic would fill the
+// route's window while each of its messages waited for evidence.
+func (e *Evidence) Denied(h *History) (atFault bool) {
+	if e.Failed(h) {
+		if e.denied == nil || len(e.denied) >= maxDenied {
+			e.denied = map[string]bool{}
+		}
+		e.denied[h.topic] = true
+	}
+	return e.denied[h.topic]
+}
+
+// Failed records that the current attempt failed, and reports whether the message is at fault.
+func (e *Evidence) Failed(h *History) (atFault bool) {
+	if h.firstFailure == 0 {
+		h.firstFailure = h.attempt
+		if e.Unordered {
+			h.firstFailure = e.attempts
+		}
+	}
+	return h.othersPassed
+}
+
+// Held stores rejected messages until their next attempt, so that other topics can proceed. The
+// zero value is empty.
+type Held[T any] struct {
+	Messages []T
+	topics   map[string]bool
+}
+
+// Add holds a message and reports whether it is the first. If so, the caller schedules Release.
+func (h *Held[T]) Add(topic string, message T) (first bool) {
+	if h.topics == nil {
+		h.topics = map[string]bool{}
+	}
+	h.topics[topic], h.Messages = true, append(h.Messages, message)
+	return len(h.Messages) == 1
+}
+
+// Blocks reports whether a message on topic would overtake a held one.
+func (h *Held[T]) Blocks(topic string) bool { return h.topics[topic] }
+
+// Release removes and returns all messages.
+func (h *Held[T]) Release() []T {
+	messages := h.Messages
+	*h = Held[T]{}
+	return messages
+}

@@ -1,0 +1,207 @@
+package mqtt
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+
+	"github.com/guardyn-edge/guardyn/bridge/session"
+)
+
+// attempts is how many rejections without a specific reason make a message a suspect.
+const attempts = 10
+
+// Many brokers close the connection, without a reason, on a message that they do not allow. After
+// sharedEnds lost connections, the messages in flight are sent one at a time. One that is alone in
+// flight for aloneEnds more becomes a suspect. A suspect is refused only if it has a dead-letter
+// destination and fails again after another message has passed.
+const (
+	sharedEnds = 2
+	aloneEnds  = 4
+)
+
+// disconnectError is a DISCONNECT packet from the broker.
+type disconnectError struct {
+	reason byte
+	text   string
+}
+
+func (e *disconnectError) Error() string { return "the broker ended the connection: " + e.text }
+
+// rejected handles a PUBACK or PUBREC with an error code. mu is held.
+func (s *Session) rejected(o *outgoing, p packet, final bool, done *after) {
+	if p.reason == packets.PubackPacketIdentifierInUse {
+		s.abandonID(o)
+	}
+	o.forget(&s.out)
+	o.tries++
+	reason := s.codec.why(p.kind, p.reason, p.text)
+	denied, overQuota := p.reason == packets.PubackNotAuthorized, p.reason == packets.PubackQuotaExceeded
+	atFault := !overQuota && s.out.evidence.Failed(&o.history)
+	suspect := denied || !overQuota && o.tries >= attempts
+	if denied { // may concern the topic or the whole account
+		final = s.out.evidence.Denied(&o.history) || !o.NoDeadLetter
+	}
+	switch {
+	case final, suspect && atFault && !o.NoDeadLetter:
+		o.finish(&session.Refusal{Reason: reason}, done)
+		return
+	case suspect && o.IsWithdrawn():
+		o.finish(session.ErrStopped, done)
+		return
+	}
+	o.Retried()
+	s.err = "the broker does not take messages: " + reason
+	if suspect || o.tries >= attempts {
+		o.stalled = reason
+	}
+	again := *o
+	o.finished = true // its entry in sent
+	if suspect {
+		if s.out.held.Add(o.Topic, &again) {
+			s.afterBackoff(o.tries, func() { s.out.requeue(s.out.held.Release()...) })
+		}
+		return
+	}
+	s.out.requeue(&again)
+	if !s.out.paused {
+		s.out.paused = true
+		s.afterBackoff(o.tries, func() { s.out.paused = false })
+	}
+}
+
+// afterBackoff calls f with mu held and then resumes sending.
+func (s *Session) afterBackoff(attempt int, f func()) {
+	time.AfterFunc(s.cfg.Backoff.Delay(attempt), func() {
+		var done after
+		defer done.run()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		f()
+		s.pump(&done)
+	})
+}
+
+// requeue adds messages to the queue and restores the order of Send. Unfinished exchanges stay in
+// front, because they already occupy the broker's window.
+func (out *outbox) requeue(messages ...*outgoing) {
+	out.queue = append(out.queue, messages...)
+	slices.SortStableFunc(out.queue, func(a, b *outgoing) int {
+		return cmp.Or(cmp.Compare(min(b.id, 1), min(a.id, 1)), cmp.Compare(a.seq, b.seq))
+	})
+}
+
+// interrupted requeues the messages that were in flight when the connection failed, and looks for
+// one that caused the failure. mu is held.
+func (s *Session) interrupted(err error, done *after) {
+	out := &s.out
+	open := slices.DeleteFunc(slices.Clone(out.sent), func(o *outgoing) bool { return o.finished })
+	out.lost()
+	for _, o := range open {
+		if o.interruptions++; o.interruptions >= aloneEnds {
+			o.stalled = err.Error()
+		}
+	}
+	switch {
+	case len(open) == 0 || !mayConcernMessage(err):
+	case len(open) > 1:
+		if open[0].interruptions >= sharedEnds {
+			out.suspects = max(out.suspects, len(open))
+		}
+	case !open[0].received:
+		s.failedAlone(open[0], err, done)
+	}
+}
+
+// failedAlone handles the only message that was in flight on a failed connection. It is at the
+// front of the queue. mu is held.
+func (s *Session) failedAlone(o *outgoing, err error, done *after) {
+	out := &s.out
+	out.suspects = max(out.suspects, 1)
+	o.ends++
+	atFault := out.evidence.Failed(&o.history)
+	giveUp := func(result error) {
+		s.abandonID(o)
+		out.suspects, out.queue = 0, out.queue[1:]
+		o.finish(result, done)
+	}
+	switch {
+	case o.ends > 1 && blamesMessage(err, &o.Message): // the first may be due to an earlier QoS 0 message
+		giveUp(&session.Refusal{Reason: err.Error()})
+	case o.probe:
+		o.probe = false
+		s.abandonID(o)
+		out.requeue()
+	case o.ends < aloneEnds:
+	case o.IsWithdrawn():
+		giveUp(session.ErrStopped)
+	case o.NoDeadLetter:
+	case atFault:
+		giveUp(&session.Refusal{Reason: fmt.Sprintf("the connection ended %d times in a row when it was sent alone: %v", o.ends, err)})
+	case o.ends%aloneEnds == 0 && len(out.queue) > 1:
+		// Send a later message first to test the link. It may be bad too, so pick another each time.
+		i := 1 + (o.ends/aloneEnds-1)%(len(out.queue)-1)
+		probe := out.queue[i]
+		s.abandonID(o)
+		copy(out.queue[1:], out.queue[:i])
+		out.queue[0], probe.probe, out.suspects = probe, true, max(out.suspects, 2)
+	}
+}
+
+// mayConcernMessage reports whether a message could have caused a connection error. Timeouts and
+// reasons that describe the server or the session are excluded (MQTT 5.0 §3.14.2.1).
+func mayConcernMessage(err error) bool {
+	var d *disconnectError
+	if !errors.As(err, &d) {
+		return !errors.Is(err, os.ErrDeadlineExceeded)
+	}
+	switch d.reason {
+	case packets.DisconnectUnspecifiedError, packets.DisconnectMalformedPacket,
+		packets.DisconnectProtocolError, packets.DisconnectImplementationSpecificError,
+		packets.DisconnectNotAuthorized, packets.DisconnectTopicNameInvalid,
+		packets.DisconnectPacketTooLarge, packets.DisconnectPayloadFormatInvalid,
+		packets.DisconnectRetainNotSupported, packets.DisconnectQoSNotSupported:
+		return true
+	}
+	return false
+}
+
+// blamesMessage reports whether the broker disconnected with a reason that describes m.
+func blamesMessage(err error, m *session.Message) bool {
+	var d *disconnectError
+	if !errors.As(err, &d) {
+		return false
+	}
+	switch d.reason {
+	case packets.DisconnectTopicNameInvalid, packets.DisconnectPacketTooLarge,
+		packets.DisconnectPayloadFormatInvalid:
+		return true
+	case packets.DisconnectRetainNotSupported:
+		return m.Retain
+	}
+	// A broker may treat control characters as a malformed packet (MQTT 5.0 §1.5.4).
+	texts := []string{m.Topic, m.ContentType, m.ResponseTopic}
+	for _, p := range m.Properties {
+		texts = append(texts, p.Name, p.Value)
+	}
+	return d.reason != packets.DisconnectNotAuthorized &&
+		slices.ContainsFunc(texts, func(text string) bool { return session.StrictTextFault(text) != "" })
+}
+
+// stall describes why messages are not getting through, or returns "".
+func (out *outbox) stall() string {
+	if len(out.orphans.pending) > 0 {
+		return "waiting for the broker to complete unfinished QoS 2 exchanges"
+	}
+	for _, o := range slices.Concat(out.held.Messages, out.sent, out.queue) {
+		if !o.finished && o.stalled != "" {
+			return fmt.Sprintf("retrying a message to %.100q: %s", o.Topic, o.stalled)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,109 @@
+package mqtt
+
+import (
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge/document"
+)
+
+// A durable session at the broker can hold unfinished QoS 2 exchanges from another process. The
+// broker acknowledges and discards a new message that reuses one of their identifiers, and they
+// occupy its window (MQTT 5.0 §4.3.3). A session that only publishes discards that state. One that
+// also subscribes would lose its queued messages that way, so it releases every identifier instead.
+
+// releaseWindow limits unanswered PUBRELs, so that the broker's output queue does not overflow.
+const releaseWindow = 256
+
+// orphans are packet identifiers that the broker may hold although no queued message owns them.
+type orphans struct {
+	inherited int             // how many of the highest identifiers have had no PUBREL yet
+	pending   map[uint16]bool // identifiers awaiting PUBCOMP
+}
+
+// reservedIDs is how many of the highest identifiers are set aside for QoS 2 in MQTT 3.1.1.
+// nats-server retains unreleased messages even across a clean session, so QoS 2 uses a range that
+// is small enough to release whenever a session starts.
+func (s *Session) reservedIDs() uint16 {
+	if s.cfg.Session.Protocol != document.MQTT311 {
+		return 0
+	}
+	return uint16(min(4*max(s.cfg.Session.QoS2Window, 1), int(s.out.maxID/4)))
+}
+
+// messageID returns a free identifier for a message that hasRoom has admitted. mu is held.
+func (s *Session) messageID(qos int) uint16 {
+	if reserved := s.reservedIDs(); qos == 2 && reserved > 0 {
+		return max(s.out.lastQoS2%s.out.maxID, s.out.maxID-reserved) + 1
+	}
+	return s.newID()
+}
+
+// forgetBrokerState drops all packet identifiers. Another member may have used the session since
+// this one last ran, so they may now name other messages.
+func (s *Session) forgetBrokerState() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.in.resume(false)
+	s.out.resume(false)
+	s.out.orphans.inherited = int(s.out.maxID)
+}
+
+// open connects, first discarding an inherited session that is used only to publish.
+func (s *Session) open(ctx context.Context) (*link, packet, error) {
+	clean := s.cfg.Session.CleanStart
+	l, ack, err := s.handshake(ctx, clean)
+	s.mu.Lock()
+	discard := s.out.orphans.inherited == int(s.out.maxID) && len(s.subs.all) == 0 && len(s.out.byID) == 0
+	s.mu.Unlock()
+	if err != nil || clean || !ack.present || !discard || !s.cfg.IsTarget() {
+		return l, ack, err
+	}
+	s.hangUp(l)
+	if l, ack, err = s.handshake(ctx, true); err != nil || !l.old {
+		return l, ack, err
+	}
+	s.hangUp(l) // in MQTT 3.1.1 a clean session cannot be durable
+	return s.handshake(ctx, false)
+}
+
+// hangUp ends a connection that has only completed its handshake. It waits briefly for the broker
+// to close it, so that the next connection does not race with this one.
+func (s *Session) hangUp(l *link) {
+	defer l.close()
+	defer time.AfterFunc(disconnectTimeout, l.close).Stop()
+	s.codec.disconnect(&l.buf)
+	if _, err := l.nc.Write(l.buf.Bytes()); err == nil {
+		_, _ = l.r.ReadByte()
+	}
+}
+
+// releaseOrphans continues releasing identifiers and reports whether a message of the given QoS
+// must wait for that. Sessions that never use QoS 2 send no PUBREL, because brokers without QoS 2
+// disconnect on it. mu is held.
+func (s *Session) releaseOrphans(l *link, qos int) (wait bool) {
+	o := &s.out.orphans
+	if o.inherited > 0 && l.maximumQoS == 2 && (qos == 2 || s.cfg.SendsQoS2 != nil && s.cfg.SendsQoS2()) {
+		for ; o.inherited > 0 && len(o.pending) < releaseWindow; o.inherited-- {
+			s.release(s.out.maxID - uint16(o.inherited-1))
+		}
+	}
+	return len(o.pending) > 0
+}
+
+// release sends PUBREL for an orphaned identifier, now or on the next connection. mu is held.
+func (s *Session) release(id uint16) {
+	s.out.orphans.pending[id] = true
+	if l := s.link; l != nil {
+		putAck(&l.buf, pubrel, id)
+		l.signal()
+	}
+}
+
+// abandonID takes the identifier from a message whose exchange is unfinished. mu is held.
+func (s *Session) abandonID(o *outgoing) {
+	if o.id != 0 && o.sentQoS == 2 {
+		s.release(o.id)
+	}
+	o.forget(&s.out)
+}
