@@ -2,6 +2,7 @@ package host_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -75,7 +76,11 @@ func (b *bridges) Committed(before, after barrier.Digest) {
 // every promise of the protocol is kept.
 func TestSimulated(t *testing.T) {
 	b := &bridges{t: t, docs: map[barrier.Digest]*document.Document{}}
-	for seed := range uint64(400) {
+	schedules := uint64(100)
+	if os.Getenv("GUARDYN_TEST_SOAK") != "" {
+		schedules = 400
+	}
+	for seed := range schedules {
 		if r := sim.Run(sim.Options{Seed: seed, Classes: b}); r.Violation != nil {
 			t.Fatalf("seed %d: %v", seed, r.Violation)
 		}

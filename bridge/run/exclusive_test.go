@@ -61,9 +61,9 @@ func (l *leases) Release(ctx context.Context, x barrier.Lease) error {
 	return l.store.Release(ctx, x)
 }
 
-// TestExclusive: a durable session is one member's at a time, by its broker's log; the other takes over, and what was not confirmed comes to it.
-func TestExclusive(t *testing.T) {
-	a, b := two(t)
+// testExclusive: a durable session is one member's at a time, by its broker's log; the other takes over, and what was not confirmed comes to it.
+func testExclusive(t *testing.T, broker startBroker) {
+	a, b := broker(t), broker(t)
 	text := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m1, m2]}}
 sessions:
   - {id: a, kind: mqtt, url: %q, client_id: one, clean_start: false, session_expiry: 1h, exclusive: true}
@@ -136,9 +136,9 @@ routes:
 	}
 }
 
-// TestExclusiveTarget: a member whose target is another's takes nothing of a group: the other does.
-func TestExclusiveTarget(t *testing.T) {
-	a, b := two(t)
+// testExclusiveTarget: a member whose target is another's takes nothing of a group: the other does.
+func testExclusiveTarget(t *testing.T, broker startBroker) {
+	a, b := broker(t), broker(t)
 	text := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m1, m2]}}
 sessions:
   - {id: a, kind: mqtt, url: %q, client_id: "in-{member}"}

@@ -14,10 +14,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
-// TestHTTP: a POST is answered when the broker behind the route has its message; what a broker has goes to a hook in order, at least once, though the
+// testHTTP: a POST is answered when the broker behind the route has its message; what a broker has goes to a hook in order, at least once, though the
 // hook fails now and then.
-func TestHTTP(t *testing.T) {
-	a := testmosquitto.Start(t)
+func testHTTP(t *testing.T, broker startBroker) {
+	a := broker(t)
 	var mu sync.Mutex
 	var got []string
 	fails := 0

@@ -17,7 +17,15 @@ import (
 // stream runs a JetStream server with one stream, IN, of in.>, and returns its URL and a way to publish to it.
 func stream(t *testing.T) (url string, js jetstream.JetStream) {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoLog: true, NoSigs: true})
+	s, js := streamWith(t, &server.Options{})
+	return s.ClientURL(), js
+}
+
+// streamWith is stream with additional server options.
+func streamWith(t *testing.T, o *server.Options) (s *server.Server, js jetstream.JetStream) {
+	t.Helper()
+	o.Host, o.Port, o.JetStream, o.StoreDir, o.NoLog, o.NoSigs = "127.0.0.1", -1, true, t.TempDir(), true, true
+	s, err := server.NewServer(o.Clone())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,14 +45,14 @@ func stream(t *testing.T) (url string, js jetstream.JetStream) {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "IN", Subjects: []string{"in.>"}}); err != nil {
 		t.Fatal(err)
 	}
-	return s.ClientURL(), js
+	return s, js
 }
 
-// TestStreamToExclusiveTarget: members share a stream's messages, and those that may not send by the target hold none of them; one that loses the lease
+// testStreamToExclusiveTarget: members share a stream's messages, and those that may not send by the target hold none of them; one that loses the lease
 // gives back what it has under way.
-func TestStreamToExclusiveTarget(t *testing.T) {
+func testStreamToExclusiveTarget(t *testing.T, broker startBroker) {
 	url, js := stream(t)
-	b := testmosquitto.Start(t)
+	b := broker(t)
 	pb := testmosquitto.NewProxy(t, b.Addr)
 	text := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m1, m2]}}
 sessions:

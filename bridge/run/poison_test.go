@@ -22,12 +22,12 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
-// TestConnectionEndsOverAMessage: a broker that ends the connection over what it does not like, without a word, is not sent that for ever; what was
+// testConnectionEndsOverAMessage: a broker that ends the connection over what it does not like, without a word, is not sent that for ever; what was
 // sent with it goes on, in order.
-func TestConnectionEndsOverAMessage(t *testing.T) {
+func testConnectionEndsOverAMessage(t *testing.T, broker startBroker) {
 	for _, protocol := range []string{"5.0", "3.1.1"} {
 		t.Run(protocol, func(t *testing.T) {
-			a := testmosquitto.Start(t)
+			a := broker(t)
 			b := newTouchy(t, protocol == "5.0")
 			dir := t.TempDir()
 			m := start(t, run.Options{Secrets: session.Secrets(dir)}, strings.Replace(doc(a.URL(), b.url(),
@@ -52,9 +52,9 @@ func TestConnectionEndsOverAMessage(t *testing.T) {
 	}
 }
 
-// TestUnspeakable: what MQTT cannot say never reaches the wire.
-func TestUnspeakable(t *testing.T) {
-	b := testmosquitto.Start(t)
+// testUnspeakable: what MQTT cannot say never reaches the wire.
+func testUnspeakable(t *testing.T, broker startBroker) {
+	b := broker(t)
 	dir := t.TempDir()
 	door := testmosquitto.FreeAddr(t)
 	out := testmosquitto.Dial(t, b.Addr, "#")

@@ -13,10 +13,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
-// TestReloadTouchesOnlyWhatChanges: a session that both documents share stays connected, keeps its subscriptions, and loses nothing of
+// testReloadTouchesOnlyWhatChanges: a session that both documents share stays connected, keeps its subscriptions, and loses nothing of
 // what comes while routes change over it.
-func TestReloadTouchesOnlyWhatChanges(t *testing.T) {
-	a, b := two(t)
+func testReloadTouchesOnlyWhatChanges(t *testing.T, broker startBroker) {
+	a, b := broker(t), broker(t)
 	text := func(filter, extra string) string {
 		return doc(a.URL(), b.URL(), `{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}, filter: "`+filter+`"}`) + extra
 	}
@@ -82,9 +82,9 @@ func TestReloadTouchesOnlyWhatChanges(t *testing.T) {
 	}
 }
 
-// TestRouteIsFreedFromDeadTarget: a change takes a route off a target that does not answer; what was taken goes to the new one.
-func TestRouteIsFreedFromDeadTarget(t *testing.T) {
-	a, b := two(t)
+// testRouteIsFreedFromDeadTarget: a change takes a route off a target that does not answer; what was taken goes to the new one.
+func testRouteIsFreedFromDeadTarget(t *testing.T, broker startBroker) {
+	a, b := broker(t), broker(t)
 	dead := testmosquitto.FreeAddr(t)
 	text := func(target string) string {
 		return strings.Replace(doc(a.URL(), b.URL(), `{id: r, from: {session: a, topic: in}, to: {session: `+target+`, topic: out}}`), "drain_timeout: 5s", "drain_timeout: 0s", 1)
@@ -107,9 +107,9 @@ func TestRouteIsFreedFromDeadTarget(t *testing.T) {
 	m.converge()
 }
 
-// TestPrepareOpensNothing: what is wrong is told together, and no broker hears of it.
-func TestPrepareOpensNothing(t *testing.T) {
-	a, b := two(t)
+// testPrepareOpensNothing: what is wrong is told together, and no broker hears of it.
+func testPrepareOpensNothing(t *testing.T, broker startBroker) {
+	a, b := broker(t), broker(t)
 	m := &member{run.New(run.Options{}), t}
 	text := doc(a.URL(), b.URL(), `{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}`)
 	p, err := m.Prepare(t.Context(), parse(t, text))
@@ -129,9 +129,9 @@ func TestPrepareOpensNothing(t *testing.T) {
 	}
 }
 
-// TestDrainThenSwap: after Drain nothing is taken until a Swap, sessions stay connected, and then it goes on.
-func TestDrainThenSwap(t *testing.T) {
-	a, b := two(t)
+// testDrainThenSwap: after Drain nothing is taken until a Swap, sessions stay connected, and then it goes on.
+func testDrainThenSwap(t *testing.T, broker startBroker) {
+	a, b := broker(t), broker(t)
 	text := doc(a.URL(), b.URL(), `{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}`)
 	m := start(t, run.Options{}, text).converge()
 	in, out := testmosquitto.Dial(t, a.Addr), testmosquitto.Dial(t, b.Addr, "#")

@@ -107,9 +107,21 @@ func natsTLS(t *testing.T, dir, name string, mutual bool) string {
 	return port
 }
 
-// TestTLS: over each way of TLS a session connects to a broker that proves itself, and to no other, and says why; and it proves itself where it is
+func TestNATSTLS(t *testing.T) {
+	testTLS(t, []string{"tls"}, func(dir string) map[string]string {
+		ports := map[string]string{}
+		for _, name := range []string{"good", "expired", "named"} {
+			ports["tls "+name] = natsTLS(t, dir, name, false)
+		}
+		ports["tls mutual"] = natsTLS(t, dir, "good", true)
+		return ports
+	})
+}
+
+// testTLS: over each way of TLS a session connects to a broker that proves itself, and to no other, and says why; and it proves itself where it is
 // asked to.
-func TestTLS(t *testing.T) {
+// serve starts brokers with the certificates in dir and returns their ports by "SCHEME NAME".
+func testTLS(t *testing.T, schemes []string, serve func(dir string) map[string]string) {
 	dir := t.TempDir()
 	ca := newAuthority(t, dir, "ca")
 	other := newAuthority(t, dir, "other")
@@ -120,29 +132,7 @@ func TestTLS(t *testing.T) {
 	ca.issue("client", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	other.issue("stranger", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 
-	ports := map[string]string{}
-	var lines []string
-	for _, scheme := range []string{"mqtts", "wss"} {
-		for _, name := range []string{"good", "expired", "named", "mutual"} {
-			_, port, _ := net.SplitHostPort(testmosquitto.FreeAddr(t))
-			ports[scheme+" "+name] = port
-			lines = append(lines, "listener "+port+" 127.0.0.1")
-			if scheme == "wss" {
-				lines = append(lines, "protocol websockets")
-			}
-			certificate := name
-			if name == "mutual" {
-				certificate = "good"
-				lines = append(lines, "cafile "+filepath.Join(dir, "ca.pem"), "require_certificate true")
-			}
-			lines = append(lines, "certfile "+filepath.Join(dir, certificate+".pem"), "keyfile "+filepath.Join(dir, certificate+".key"))
-		}
-	}
-	testmosquitto.Start(t, lines...)
-	for _, name := range []string{"good", "expired", "named"} {
-		ports["tls "+name] = natsTLS(t, dir, name, false)
-	}
-	ports["tls mutual"] = natsTLS(t, dir, "good", true)
+	ports := serve(dir)
 
 	const proves = `, certificate: "file:NAME.pem", key: "file:NAME.key"`
 	for _, row := range []struct{ name, broker, tls, why string }{
@@ -156,7 +146,7 @@ func TestTLS(t *testing.T) {
 		{"does not prove itself", "mutual", `ca: "file:ca.pem"`, "certificate required"},
 		{"proves itself by another authority", "mutual", `ca: "file:ca.pem"` + strings.ReplaceAll(proves, "NAME", "stranger"), "unknown certificate authority"},
 	} {
-		for _, scheme := range []string{"mqtts", "wss", "tls"} {
+		for _, scheme := range schemes {
 			t.Run(row.name+" "+scheme, func(t *testing.T) {
 				kind := "mqtt"
 				if scheme == "tls" {

@@ -108,12 +108,6 @@ func (m *member) session(id string) bridge.SessionStatus {
 	return bridge.SessionStatus{}
 }
 
-// two are brokers with a bridge's sessions a and b on them.
-func two(t testing.TB, config ...string) (a, b *testmosquitto.Broker) {
-	t.Helper()
-	return testmosquitto.Start(t, config...), testmosquitto.Start(t, config...)
-}
-
 // doc is a document with durable sessions a and b, and routes.
 func doc(a, b string, routes ...string) string {
 	return fmt.Sprintf(`bridge: {drain_timeout: 5s}

@@ -91,15 +91,19 @@ func (b *Broker) start(t testing.TB, program string) {
 	go func() {
 		defer close(ended)
 		for s := bufio.NewScanner(out); s.Scan(); {
-			b.mu.Lock()
-			b.lines = append(b.lines, s.Text())
-			close(b.more)
-			b.more = make(chan struct{})
-			b.mu.Unlock()
+			b.log(s.Text())
 		}
 		_ = cmd.Wait()
 	}()
 	b.await(t, from, "running")
+}
+
+func (b *Broker) log(line string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.lines = append(b.lines, line)
+	close(b.more)
+	b.more = make(chan struct{})
 }
 
 func (b *Broker) stop(s syscall.Signal) {

@@ -3,6 +3,7 @@ package testmosquitto
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -87,7 +88,7 @@ func (c *Client) Await(what string, enough func([]*paho.Publish) bool) []*paho.P
 	defer timeout.Stop()
 	for {
 		c.mu.Lock()
-		got, more := append([]*paho.Publish(nil), c.got...), c.more
+		got, more := slices.Clip(c.got), c.more
 		c.mu.Unlock()
 		if enough(got) {
 			return got

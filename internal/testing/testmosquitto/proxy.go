@@ -13,6 +13,7 @@ type Proxy struct {
 	to   string
 	l    net.Listener
 	work sync.WaitGroup
+	gate sync.RWMutex // locked while paused
 
 	mu     sync.Mutex
 	conns  map[net.Conn]bool
@@ -82,13 +83,31 @@ func (p *Proxy) pass(from, to net.Conn, limit int) {
 	if limit > 0 {
 		source = io.LimitReader(from, int64(limit))
 	}
-	_, _ = io.Copy(to, source)
+	_, _ = io.Copy(gatedWriter{to, &p.gate}, source)
 	_ = from.Close()
 	_ = to.Close()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.conns, from)
 	delete(p.conns, to)
+}
+
+type gatedWriter struct {
+	to   io.Writer
+	gate *sync.RWMutex
+}
+
+func (w gatedWriter) Write(b []byte) (int, error) {
+	w.gate.RLock()
+	defer w.gate.RUnlock()
+	return w.to.Write(b)
+}
+
+// Pause delays all traffic while f runs.
+func (p *Proxy) Pause(f func()) {
+	p.gate.Lock()
+	defer p.gate.Unlock()
+	f()
 }
 
 // Cut ends every connection.
@@ -98,6 +117,20 @@ func (p *Proxy) Cut() {
 	for c := range p.conns {
 		_ = c.Close()
 	}
+}
+
+// Reset aborts every connection with a TCP reset and reports whether there was one.
+func (p *Proxy) Reset() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.conns {
+		_ = c.(*net.TCPConn).SetLinger(0)
+	}
+	open := false
+	for c := range p.conns {
+		open = c.Close() == nil || open
+	}
+	return open
 }
 
 // Refuse says whether connections are taken.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package run_test
 
 import (
@@ -50,9 +52,9 @@ func certificate(t *testing.T, dir string) (cert, key string) {
 	return cert, key
 }
 
-// TestTransports: TLS, WebSocket and WebSocket over TLS, with a password, in both versions of the protocol; what is not trusted or not known is
+// TestIntegrationTransports: TLS, WebSocket and WebSocket over TLS, with a password, in both versions of the protocol; what is not trusted or not known is
 // not connected, and says why.
-func TestTransports(t *testing.T) {
+func TestIntegrationTransports(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := certificate(t, dir)
 	passwords := filepath.Join(dir, "passwords")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package dynamosource_test
 
 import (
@@ -51,7 +53,7 @@ func key(name string) map[string]types.AttributeValue {
 	}
 }
 
-func TestSuite(t *testing.T) {
+func TestIntegrationSuite(t *testing.T) {
 	sourcetest.Run(t, func(t testing.TB) sourcetest.Home {
 		name := table(t)
 		client := testdynamo.Client(t)
@@ -95,8 +97,8 @@ func TestSuite(t *testing.T) {
 	})
 }
 
-// TestLostAnswers: a write whose answer is lost is sent again by the client, and is not taken for another's.
-func TestLostAnswers(t *testing.T) {
+// TestIntegrationLostAnswers: a write whose answer is lost is sent again by the client, and is not taken for another's.
+func TestIntegrationLostAnswers(t *testing.T) {
 	name := table(t)
 	var lose atomic.Bool
 	s, err := dynamosource.Open(t.Context(), testdynamo.Client(t, through(func(r *http.Request) (*http.Response, error) {
@@ -119,8 +121,8 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// TestWhatIsNoDocument is an error and never missing.
-func TestWhatIsNoDocument(t *testing.T) {
+// TestIntegrationWhatIsNoDocument is an error and never missing.
+func TestIntegrationWhatIsNoDocument(t *testing.T) {
 	name := table(t)
 	client := testdynamo.Client(t)
 	s, err := dynamosource.Open(t.Context(), client, name, "ours")

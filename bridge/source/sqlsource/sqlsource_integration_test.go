@@ -1,3 +1,5 @@
+//go:build integration
+
 package sqlsource_test
 
 import (
@@ -22,7 +24,7 @@ func ok(t testing.TB, err error) {
 	}
 }
 
-func TestSuite(t *testing.T) {
+func TestIntegrationSuite(t *testing.T) {
 	sourcetest.Run(t, func(t testing.TB) sourcetest.Home {
 		url := testpg.URL(t)
 		ok(t, sqlsource.Migrate(t.Context(), url))
@@ -55,7 +57,7 @@ func TestSuite(t *testing.T) {
 	})
 }
 
-func TestMigrateTogether(t *testing.T) {
+func TestIntegrationMigrateTogether(t *testing.T) {
 	url := testpg.URL(t)
 	if _, err := sqlsource.Open(t.Context(), url, "ours"); err == nil || !strings.Contains(err.Error(), "gdn bridge migrate") {
 		t.Errorf("before: %v", err)
@@ -74,8 +76,8 @@ func TestMigrateTogether(t *testing.T) {
 	ok(t, s.Close())
 }
 
-// TestSecretsAreNotTold: what names the source is printed in logs and on health pages.
-func TestSecretsAreNotTold(t *testing.T) {
+// TestIntegrationSecretsAreNotTold: what names the source is printed in logs and on health pages.
+func TestIntegrationSecretsAreNotTold(t *testing.T) {
 	url := testpg.URL(t)
 	ok(t, sqlsource.Migrate(t.Context(), url))
 	s, err := sqlsource.Open(t.Context(), strings.Replace(url, "user=postgres", "user=postgres&password=hunter2", 1), "ours")
