@@ -93,6 +93,8 @@ bench-peers: ## measure a node beside Knot, NSD, BIND, CoreDNS, nginx, HAProxy, 
 
 soak: ## publish under load, to a cohort that is disturbed, and with processes killed, for SOAK=10m each; roll a bridge under traffic
 	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 -run 'AppliesUnderLoad|ProcessesDie|Coordinated$$|CoordinatorsDie|BridgeTraffic' -v ./test/e2e
+	GUARDYN_TEST_SOAK=$(SOAK) go test -tags integration -count=1 -timeout 0 -run BridgeLosesNothing -v ./test/e2e
+	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 -run 'TestSchedules|TestSimulated' ./bridge/mqtt ./bridge/host
 
 sim: ## run SIM=1000000 schedules of the rollout barrier's simulator
 	go test -count=1 -timeout 0 -run TestSchedules -v ./barrier/sim -sim.count=$(SIM)
