@@ -46,17 +46,26 @@ func (s Situation) Observe(v View, at time.Duration) Situation {
 			due = min(due, s.Local.Revert)
 		}
 		s.Local.Revert = due
-	case v.Committed == t.Pointer, v.Previous != nil && v.Previous.Ref == t.Ref && v.Previous.State == Confirmed:
+	case v.confirmed(*t):
 		// Nothing is left to guess, even if the disk does not take it yet and the store goes out of reach. What was to be left
 		// and still runs is not left any more.
 		s.Local.Revert = 0
-		if t.TakenBack != "" && s.Local.Running == t.Pointer {
-			kept := *t
-			kept.TakenBack = ""
-			s.Memory.Trial = &kept
+		s.resumeTrial(*t)
+	case t.TakenBack == ByGuess && s.fate(*t) == overtaken:
+		// The trial may have been confirmed. The deadman stays armed, but needs a new outage to fire.
+		if _, known := v.outcome(t.Ref); !known {
+			s.resumeTrial(*t)
 		}
 	}
 	return s
+}
+
+// resumeTrial cancels the decision to leave t, if the host still runs it.
+func (s *Situation) resumeTrial(t Trial) {
+	if s.Local.Running == t.Pointer {
+		t.TakenBack = ""
+		s.Memory.Trial = &t
+	}
 }
 
 // Missed notes that the store did not answer.

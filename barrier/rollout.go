@@ -122,6 +122,10 @@ type Outcome struct {
 	Reason  string `json:"reason,omitzero"`
 }
 
+func (r Rollout) outcome() Outcome {
+	return Outcome{Ref: r.Ref, Digest: r.Digest, Version: r.Version, State: r.State, Reason: r.Reason}
+}
+
 // Head is what decides, in one row: every transition reads it, and one that succeeds with an effect returns
 // it with a higher Revision. It is never deleted.
 type Head struct {
@@ -139,6 +143,23 @@ func (h Head) open() *Rollout {
 		return h.Rollout
 	}
 	return nil
+}
+
+// outcome reports how r ended. It returns false if r is still open or the head no longer records it.
+func (h Head) outcome(r Ref) (Outcome, bool) {
+	switch {
+	case h.Rollout != nil && h.Rollout.Ref == r && !h.Rollout.Open():
+		return h.Rollout.outcome(), true
+	case h.Previous != nil && h.Previous.Ref == r:
+		return *h.Previous, true
+	}
+	return Outcome{}, false
+}
+
+// confirmed reports whether the head shows that t was confirmed.
+func (h Head) confirmed(t Trial) bool {
+	o, _ := h.outcome(t.Ref)
+	return o.State == Confirmed || h.Committed == t.Pointer
 }
 
 // Roster is the cohort: who must agree to a rollout that is proposed from now on.

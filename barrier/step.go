@@ -111,6 +111,11 @@ func (s Situation) superseded() Action {
 			if a, ok := s.follow(); ok {
 				return a
 			}
+			// Memory.Confirmed is older than the trial, so returning to it could undo a confirmation.
+			o, known := s.View.outcome(t.Ref)
+			if s.Local.Running == t.Pointer && (!known || o.State == Confirmed) {
+				return s.wait("cannot apply the committed generation: " + s.Local.Failure.Reason)
+			}
 		default:
 			if t.TakenBack == "" {
 				return s.takeBack(BySupplant)

@@ -77,7 +77,7 @@ func TestSupersededStaysOnWhatWasConfirmed(t *testing.T) {
 
 // A member that has learned of Confirm and could not save it has nothing to guess when the store goes away.
 func TestNoGuessAfterConfirmIsKnown(t *testing.T) {
-	for name, change := range map[string]func(*Head){"confirmed": confirm, "overtaken": overtake} {
+	for name, change := range map[string]func(*Head){"confirmed": confirm, "overtaken": overtake, "overtaken directly": overtakeDirectly} {
 		t.Run(name, func(t *testing.T) {
 			s, v := trialOf()
 			s = s.Observe(v, 0)
@@ -93,5 +93,62 @@ func TestNoGuessAfterConfirmIsKnown(t *testing.T) {
 				t.Errorf("step = %+v, want wait", a)
 			}
 		})
+	}
+}
+
+// overtakeTwice leaves no record in the head of how the trial ended.
+func overtakeTwice(h *Head) {
+	overtake(h)
+	h.Previous = &Outcome{Ref: h.Rollout.Ref, Digest: h.Rollout.Digest, State: Committed}
+	h.Rollout.Ref, h.Rollout.State, h.Generation = Ref{ID: "r4", Generation: 4}, Aborted, 4
+}
+
+// overtakeDirectly confirms the trial and then commits a generation without a rollout.
+func overtakeDirectly(h *Head) {
+	confirm(h)
+	h.Generation, h.Committed = 3, Pointer{Generation: 3, Digest: "t:3"}
+}
+
+func TestSupersededProcessThatCannotFollowLeavesOnlyARevertedTrial(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*Head)
+		want   Act
+	}{
+		"confirmed, then a rollout":       {overtake, ActWait},
+		"confirmed, then a direct change": {overtakeDirectly, ActWait},
+		"outcome unknown":                 {overtakeTwice, ActWait},
+		"reverted":                        {func(h *Head) { overtake(h); h.Previous.State = Reverted }, ActBuild},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, v := trialOf()
+			v = v.with(tt.change)
+			v.Registration = Registration{Boot: "b", Incarnation: 2, Joined: 2}
+			s = s.Observe(v, 0)
+			s = s.After(Step(s), Result{Err: errors.New("timeout"), Unavailable: true})
+			if a := Step(s); a.Act != tt.want {
+				t.Errorf("after the failed fetch: %s %v, want %s", a.Act, a.Pointer, tt.want)
+			}
+			s.Clock += s.Timing.Poll
+			if a := Step(s); a.Act != ActBuild || a.Pointer != v.Committed {
+				t.Errorf("after the backoff: %s %v, want build %v", a.Act, a.Pointer, v.Committed)
+			}
+		})
+	}
+}
+
+func TestOneLostResponseDoesNotResumeAGuess(t *testing.T) {
+	s, v := trialOf()
+	s = s.Observe(v, 0).Missed().Missed()
+	s.Clock = 2 * time.Minute
+	if s = s.After(Step(s), Result{}); !s.Leaving() {
+		t.Fatal("the member did not start to leave the overdue trial")
+	}
+	s = s.Observe(v.with(overtakeTwice), s.Clock).Missed()
+	if a := Step(s); a.Act != ActWait {
+		t.Errorf("after one lost response: %s %v, want wait", a.Act, a.Pointer)
+	}
+	s = s.Missed()
+	if !s.After(Step(s), Result{}).Leaving() {
+		t.Error("the member stays on the trial after two lost responses")
 	}
 }

@@ -33,7 +33,7 @@ func (h Head) Propose(roster Roster, p Proposal, now time.Time) (Head, error) {
 		return h, fmt.Errorf("%w: a confirm window needs a committed artefact: adopt a baseline, or roll out once without a window", ErrNoBaseline)
 	}
 	if last := h.Rollout; last != nil {
-		h.Previous = &Outcome{Ref: last.Ref, Digest: last.Digest, Version: last.Version, State: last.State, Reason: last.Reason}
+		h.Previous = new(last.outcome())
 	}
 	h.Generation = max(h.Generation, p.After) + 1
 	h.Rollout = &Rollout{
