@@ -24,6 +24,7 @@ type checker struct {
 	highestClaim barrier.Token
 	highestToken barrier.Token
 	restores     int
+	restoredAt   time.Duration
 }
 
 // record is one rollout.
@@ -303,6 +304,7 @@ func (c *checker) bytesMissing(d barrier.Digest) {
 // come again, and what was decided after the backup was not.
 func (c *checker) restored(h barrier.Head) {
 	c.restores++
+	c.restoredAt = c.w.now
 	c.w.trace.add(c.w.now, "store", "RESTORED to generation %d, committed %v", h.Generation, h.Committed)
 	for ref, r := range c.records {
 		r.older = true

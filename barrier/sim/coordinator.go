@@ -126,7 +126,7 @@ func (c *coordinator) do(d barrier.Decision, row *barrier.Row) {
 		barrier.Confirm: func() error { return s.confirm(d.Ref, t, clock) },
 		barrier.Revert:  func() error { return s.revert(d.Ref, t, d.Reason) },
 	}[d.Verb]
-	call(c.process, string(d.Verb), func() (struct{}, error) { return struct{}{}, apply() }, func(_ struct{}, err error) {
+	arrival := call(c.process, string(d.Verb), func() (struct{}, error) { return struct{}{}, apply() }, func(_ struct{}, err error) {
 		switch {
 		case err != nil:
 			c.rest(c.w.cfg.poll)
@@ -136,6 +136,10 @@ func (c *coordinator) do(d barrier.Decision, row *barrier.Row) {
 			c.hold()
 		}
 	})
+	if d.Verb == barrier.Claim {
+		// Only a restore can put a claim ahead of the lease.
+		c.w.trackTakeover(arrival, func() bool { return t > s.token })
+	}
 }
 
 func (c *coordinator) movePointer(p barrier.Pointer) {

@@ -32,10 +32,34 @@ func (w *world) heal() {
 		w.check.broken(Progress, "%v is %s", w.store.head.Rollout.Ref, w.store.head.Rollout.State)
 		return
 	}
+	w.awaitTakeovers()
 	w.follow()
 	// Whoever is ahead of a restored store takes part in what is above it and has no window.
 	w.propose("heal-1", 0)
 	w.propose("heal-2", 6*time.Second)
+}
+
+// takeover is a join or claim that was sent before healing. The store cannot know whether its sender
+// is still alive, so a delayed one displaces a healthy process just as a restart would.
+type takeover struct {
+	arrival   time.Duration
+	effective func() bool // whether it could still displace a process
+}
+
+func (w *world) trackTakeover(arrival time.Duration, effective func() bool) {
+	if !w.healed {
+		w.takeovers = append(w.takeovers, takeover{arrival, effective})
+	}
+}
+
+// awaitTakeovers runs until no effective takeover is in flight: only then have the faults ended.
+// All other delayed requests stay in flight, and must not disturb later rollouts.
+func (w *world) awaitTakeovers() {
+	for _, t := range w.takeovers {
+		if t.arrival >= w.now {
+			w.until(t.arrival, func() bool { return !t.effective() })
+		}
+	}
 }
 
 // bound is how long the open rollout may take: its own time, an election with its lock delay, a few polls, and what processes
@@ -90,6 +114,9 @@ func (w *world) followed() bool {
 func (w *world) follows(p *member) bool {
 	if p.machine.living() != 1 || !p.alive || w.store.registrations[p.machine.id].Boot != p.boot {
 		return false
+	}
+	if p.sit.Local.Superseded || p.seen < w.check.restoredAt {
+		return false // it is still acting on what it read before the restore
 	}
 	c := w.store.head.Committed
 	if w.check.restores > 0 && (c.Generation < p.sit.Memory.Highest || c.Generation <= p.sit.Memory.Confirmed.Generation && c != p.sit.Memory.Confirmed) {

@@ -268,10 +268,11 @@ func (p *member) do(a barrier.Action) {
 		return
 	case barrier.ActJoin:
 		s, id, boot := p.w.store, p.machine.id, p.boot
-		call(p.process, "join", func() (barrier.Registration, error) { return s.join(id, boot, a.Incarnation) },
+		arrival := call(p.process, "join", func() (barrier.Registration, error) { return s.join(id, boot, a.Incarnation) },
 			func(reg barrier.Registration, err error) {
 				p.did(a, barrier.Result{Err: err, Incarnation: reg.Incarnation})
 			})
+		p.w.trackTakeover(arrival, func() bool { return a.Incarnation >= s.registrations[id].Incarnation })
 		return
 	}
 	if p.w.trace.on {

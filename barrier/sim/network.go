@@ -28,7 +28,8 @@ type hold struct {
 }
 
 // call sends a request to the store: apply is what it does there, done what the caller does with the answer.
-func call[T any](p *process, what string, apply func() (T, error), done func(T, error)) {
+// It returns when the last copy of the request reaches the store, or 0 if none does.
+func call[T any](p *process, what string, apply func() (T, error), done func(T, error)) (arrival time.Duration) {
 	w, life, open := p.w, p.life, true
 	due := p.mono() + w.cfg.timeout
 	finish := func(v T, err error) {
@@ -55,11 +56,11 @@ func call[T any](p *process, what string, apply func() (T, error), done func(T, 
 	if p.cutOut {
 		w.trace.add(w.now, p.name, "→ %s, cut off", what)
 		giveUp()
-		return
+		return 0
 	}
 	if w.store.down && w.chance(0.5) {
 		p.after(time.Millisecond, func() { finish(none, errRefused) })
-		return
+		return 0
 	}
 	chaotic := !w.healed
 	arrive := func() {
@@ -102,13 +103,16 @@ func call[T any](p *process, what string, apply func() (T, error), done func(T, 
 		giveUp()
 	}
 	if ok {
-		w.at(w.now+there, arrive)
+		arrival = w.now + there
+		w.at(arrival, arrive)
 	}
 	if !w.healed && w.chance(w.cfg.twice) {
 		if there, ok := w.transit(p, what, "again ", 0); ok {
+			arrival = max(arrival, w.now+there)
 			w.at(w.now+there, arrive)
 		}
 	}
+	return arrival
 }
 
 // heldUp is for how long the network holds up this call.

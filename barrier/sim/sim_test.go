@@ -14,7 +14,7 @@ var (
 	ablate = flag.Int("sim.ablation", 0, "which repair is switched off in TestSchedules, by number")
 )
 
-// TestSchedules runs schedules until one breaks a promise, and asserts that every case was reached.
+// TestSchedules reports each schedule that breaks a property, and asserts that every case was reached.
 func TestSchedules(t *testing.T) {
 	if *seed >= 0 {
 		o := Options{Seed: uint64(*seed), Ablation: Ablation(*ablate), Trace: true}
@@ -29,9 +29,25 @@ func TestSchedules(t *testing.T) {
 	if testing.Short() {
 		n = min(n, 2000)
 	}
-	f, cov := Search(Options{Seed: *from, Ablation: Ablation(*ablate)}, n)
-	if f != nil {
-		t.Fatal(Shrink(f))
+	const batch, maxFailures = 20_000, 50
+	var cov Coverage
+	for done, failures := 0, 0; done < n; {
+		first, size := *from+uint64(done), min(batch, n-done)
+		f, reached := Search(Options{Seed: first, Ablation: Ablation(*ablate)}, size)
+		cov.Add(reached)
+		if f != nil {
+			size = int(f.Options.Seed-first) + 1
+			if failures++; failures == 1 {
+				t.Error(Shrink(f))
+			} else {
+				t.Errorf("seed %d: %v", f.Options.Seed, f.Result.Violation)
+			}
+		}
+		done += size
+		t.Logf("ran %d of %d schedules, %d failed", done, n, failures)
+		if failures == maxFailures {
+			t.Fatal("too many failures")
+		}
 	}
 	t.Logf("reached in %d schedules:\n%v", n, cov)
 	for c := range lastCase {

@@ -78,6 +78,8 @@ type world struct {
 	healed bool
 	late   int // proposals of heal that a late change of the roster has aborted
 
+	takeovers []takeover
+
 	check *checker
 	cov   Coverage
 	trace *trace
