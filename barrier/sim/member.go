@@ -210,7 +210,8 @@ func (p *member) judge() {
 			p.w.at(p.w.now+time.Second, p.machine.revive)
 		}
 	default:
-		p.think(func() { p.do(a) })
+		act := a // keeps the far more common waits off the heap
+		p.think(func() { p.do(act) })
 	}
 }
 

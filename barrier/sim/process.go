@@ -53,15 +53,20 @@ func (p *process) mono() time.Duration {
 // after does do when d has passed on the process's monotonic clock, if it still lives.
 func (p *process) after(d time.Duration, do func()) {
 	life, due := p.life, p.mono()+d
-	var fire func()
-	fire = func() {
-		if left := due - p.mono(); left > time.Microsecond {
-			p.w.at(p.w.now+left, func() { p.deliver(life, fire) })
-			return
-		}
+	p.w.at(p.w.now+time.Duration(float64(d)/p.rate), func() { p.fire(life, due, do) })
+}
+
+// fire runs a timer, or postpones it while the process is paused or its clock has not reached due.
+func (p *process) fire(life int, due time.Duration, do func()) {
+	switch left := due - p.mono(); {
+	case p.life != life:
+	case p.paused:
+		p.deferred = append(p.deferred, func() { p.fire(life, due, do) })
+	case left > time.Microsecond:
+		p.w.at(p.w.now+left, func() { p.fire(life, due, do) })
+	default:
 		do()
 	}
-	p.w.at(p.w.now+time.Duration(float64(d)/p.rate), func() { p.deliver(life, fire) })
 }
 
 // deliver does do now, or when the process goes on; never in another life.
