@@ -345,6 +345,9 @@ func TestTrial(t *testing.T) {
 	if m := member(seen, "node"); m.Detail != "soa 1/1" || m.ConvergedSince.IsZero() {
 		t.Errorf("evidence %+v", m)
 	}
+	for v := one.look(); !v.Ballot.Soaked(v.Rollout.Soak); v = one.look() {
+		p.must(one.Converge(ctx, v.Rollout.Ref, one.id, one.boot, "soa 1/1"))
+	}
 	p.await(ro.ID, "the confirmation", in("confirmed"))
 	if st, err := op.Config(ctx); err != nil || st.Live.Version != ro.Version || st.Live.Generation != ro.Generation {
 		t.Errorf("live after the confirmation: %+v, %v", st, err)

@@ -130,8 +130,12 @@ func (p Proposal) WithDefaults() Proposal {
 		p.Grace = DefaultGrace
 	}
 	if p.EvidenceTTL == 0 {
-		// Evidence that outlived the soak would prove it by having been given once.
+		// A TTL below the soak forces renewals during the soak.
 		p.EvidenceTTL = max(min(DefaultEvidenceTTL, (p.Soak/2).Truncate(time.Millisecond)), leastDefaultTTL)
+		// Older members renew only every TTL/3. Two such intervals must fit in the rest of the window.
+		if rest := p.Window - p.Soak; rest < p.EvidenceTTL {
+			p.EvidenceTTL = max(min(p.EvidenceTTL, (rest*3/2).Truncate(time.Millisecond)), MinEvidenceTTL)
+		}
 	}
 	return p
 }

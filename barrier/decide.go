@@ -82,6 +82,9 @@ func (t tally) lateReason() string {
 	return "all votes were there, and no coordinator in time"
 }
 
+// minRecheck is the coordinator's first wait for a renewal that is due.
+const minRecheck = 10 * time.Millisecond
+
 func decideTrial(row Row, ro Rollout) Decision {
 	revert := func(reason string) Decision { return Decision{Verb: Revert, Ref: ro.Ref, Reason: reason} }
 	e := weigh(ro, row.Seats, row.Now, row.Margin)
@@ -96,6 +99,10 @@ func decideTrial(row Row, ro Rollout) Decision {
 	}
 	again := ro.ConfirmDeadline.Add(-row.Margin)
 	if len(e.missing) == 0 && !e.until.IsZero() && e.until.Before(again) {
+		if overdue := row.Now.Sub(e.until); overdue >= 0 {
+			// The last renewals are due, and not every store sends hints. Poll with backoff.
+			e.until = row.Now.Add(min(max(overdue, minRecheck), again.Sub(row.Now)/2))
+		}
 		again = e.until
 	}
 	return Decision{Verb: Wait, Reason: e.String(), Waiting: append(e.missing, e.soaking...), Again: again}

@@ -211,6 +211,12 @@ type Ballot struct {
 	WithdrawnAt time.Time `json:"withdrawn_at,omitzero"`
 }
 
+// Soaked reports whether the member was observed healthy for at least soak. Time since the last
+// renewal does not count, because the member may have died.
+func (b Ballot) Soaked(soak time.Duration) bool {
+	return !b.ConvergedSince.IsZero() && b.RenewedAt.Sub(b.ConvergedSince) >= soak
+}
+
 // Seat is a member of a rollout's epoch as the store knows it.
 type Seat struct {
 	Member       MemberID     `json:"member"`

@@ -235,6 +235,11 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 	}
 	b := s.View.Ballot
 	age := s.View.Now.Sub(b.RenewedAt) // below zero when the store's clock stepped back
+	renewIn := ro.EvidenceTTL/3 - age
+	if !b.Soaked(ro.Soak) {
+		// Confirm needs a renewal from the end of the soak or later.
+		renewIn = min(renewIn, b.ConvergedSince.Add(ro.Soak).Sub(s.View.Now))
+	}
 	switch h := s.Local.Health; {
 	case b.Withdrawn != "":
 		return s.wait("withdrawn: " + b.Withdrawn)
@@ -245,9 +250,9 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 		return s.withdraw(ro, fmt.Sprintf("not converged, and less than the soak of %s remains: %s", ro.Soak, h.Detail))
 	case !h.Converged:
 		return s.wait("not converged: " + h.Detail)
-	case age < ro.EvidenceTTL/3 && age >= -ro.EvidenceTTL:
+	case renewIn > 0 && age >= -ro.EvidenceTTL:
 		a := s.wait("converged")
-		a.Until = min(a.Until, s.Clock+ro.EvidenceTTL/3-age)
+		a.Until = min(a.Until, s.Clock+renewIn)
 		return a
 	default:
 		return Action{Act: ActConverge, Ref: ro.Ref, Reason: h.Detail}

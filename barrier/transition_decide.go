@@ -245,7 +245,7 @@ func weigh(ro Rollout, seats []Seat, now time.Time, margin time.Duration) eviden
 			e.failed = append(e.failed, fmt.Sprintf("%s: its evidence is dated in the future: the store's clock stepped back", s.Member))
 		case b.RenewedAt.IsZero() || now.Sub(b.RenewedAt) > ro.EvidenceTTL-margin:
 			e.missing = append(e.missing, s.Member)
-		case now.Sub(b.ConvergedSince) < ro.Soak+margin:
+		case !b.Soaked(ro.Soak), now.Sub(b.ConvergedSince) < ro.Soak+margin:
 			e.soaking = append(e.soaking, s.Member)
 			if done := b.ConvergedSince.Add(ro.Soak + margin); done.After(e.until) {
 				e.until = done

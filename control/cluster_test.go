@@ -306,11 +306,14 @@ func TestCoordinator(t *testing.T) {
 				}
 			}
 			if r.OnTrial() {
-				for _, p := range f.members {
-					if err := f.cohort.Converge(ctx, ro.Ref, barrier.MemberID(p.NodeID), f.boots[p.NodeID], "works"); err != nil && !errors.Is(err, barrier.ErrDecided) && !errors.Is(err, barrier.ErrNoWindow) {
-						f.t.Fatal(err)
+				f.until("the end of the trial", func() bool {
+					for _, p := range f.members {
+						if err := f.cohort.Converge(ctx, ro.Ref, barrier.MemberID(p.NodeID), f.boots[p.NodeID], "works"); err != nil && !errors.Is(err, barrier.ErrDecided) && !errors.Is(err, barrier.ErrNoWindow) {
+							f.t.Fatal(err)
+						}
 					}
-				}
+					return !f.row().Rollout.Open()
+				})
 			}
 			seen := r.Seen
 			if r, err = f.svc.AwaitRollout(ctx, f.operator, string(ro.ID), seen, 30*time.Second); err != nil || r.Seen == seen {

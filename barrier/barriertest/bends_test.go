@@ -109,6 +109,7 @@ var bends = []struct{ clause, rule string }{
 	{"Confirm/moves the committed pointer", "confirm does not move the pointer"},
 	{"Confirm/without evidence from all is ErrNotConverged", "confirm by most evidence"},
 	{"Confirm/of evidence that has not held for soak is ErrNotConverged", "confirm before soak"},
+	{"Confirm/of evidence that was not renewed after the soak is ErrNotConverged", "silence counts towards the soak"},
 	{"Confirm/of evidence that has expired is ErrNotConverged", "confirm with expired evidence"},
 	{"Confirm/of evidence that broke and has not held for soak since is ErrNotConverged", "broken evidence holds on"},
 	{"Confirm/after D is ErrLate", "confirm after D"},

@@ -161,6 +161,10 @@ func (b *bent) Confirm(_ context.Context, r barrier.Ref, t barrier.Token) error 
 			h, undo = with(h, func(ro *barrier.Rollout) { ro.Soak = 0 })
 		case "confirm with expired evidence":
 			h, undo = with(h, func(ro *barrier.Rollout) { ro.EvidenceTTL = 1000 * time.Hour })
+		case "silence counts towards the soak":
+			for i := range seats {
+				seats[i].Ballot.RenewedAt = now
+			}
 		case "confirm counts restarted members":
 			for i := range seats {
 				if seats[i].Ballot.Boot != "" {

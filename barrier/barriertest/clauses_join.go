@@ -78,8 +78,7 @@ var joinClauses = []clause{
 	{name: "voids the evidence of the earlier process", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, t := c.commit(ms, window)
-		c.converge(ro, ms...)
-		c.past(c.row().Now.Add(ro.Soak))
+		c.soak(ro, ms...)
 		c.join(ms[1])
 		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},

@@ -153,11 +153,13 @@ var rosterClauses = []clause{
 		c.ok(c.Store.Ack(c.ctx, ro.Ref, ids[last], boot(last), built))
 		c.ok(c.Store.Commit(c.ctx, ro.Ref, t))
 		detail := strings.Repeat("d", barrier.MaxReasonBytes)
-		c.each(last, func(s barrier.Store, i int) error { return s.Converge(c.ctx, ro.Ref, ids[i], boot(i), detail) })
-		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
-		c.ok(c.Store.Converge(c.ctx, ro.Ref, ids[last], boot(last), detail))
+		converge := func(s barrier.Store, i int) error { return s.Converge(c.ctx, ro.Ref, ids[i], boot(i), detail) }
+		c.each(len(ids), converge)
 		row := c.row()
 		c.past(row.Now.Add(ro.Soak + row.Margin))
+		c.each(last, converge)
+		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
+		c.ok(converge(c.Store, last))
 		c.ok(c.Store.Confirm(c.ctx, ro.Ref, t))
 		row = c.row()
 		if row.Rollout.State != barrier.Confirmed || len(row.Seats) != barrier.MaxMembers || len(row.Roster.Members) != barrier.MaxMembers {

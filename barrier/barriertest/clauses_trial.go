@@ -82,9 +82,7 @@ func withdrawCall(c *cohort, r barrier.Ref, m *member) error {
 func (c *cohort) confirmed(ms []*member) barrier.Rollout {
 	c.Helper()
 	ro, t := c.commit(ms, window)
-	c.converge(ro, ms...)
-	row := c.row()
-	c.past(row.Now.Add(ro.Soak + row.Margin))
+	c.soak(ro, ms...)
 	c.ok(c.Store.Confirm(c.ctx, ro.Ref, t))
 	return *c.row().Rollout
 }
@@ -160,9 +158,8 @@ var withdrawClauses = append(trialErrors("Withdraw", withdrawCall),
 	clause{name: "takes evidence back", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, t := c.commit(ms, window)
-		c.converge(ro, ms...)
+		c.soak(ro, ms...)
 		before := c.row()
-		c.past(before.Now.Add(ro.Soak + before.Margin))
 		c.ok(c.Store.Withdraw(c.ctx, ro.Ref, ms[0].id, ms[0].boot, "no healthy origin"))
 		after := c.row()
 		b := after.Seats[0].Ballot

@@ -10,9 +10,7 @@ var confirmClauses = []clause{
 	{name: "moves the committed pointer", run: func(c *cohort) {
 		ms := c.members(3)
 		ro, t := c.commit(ms, window)
-		c.converge(ro, ms...)
-		row := c.row()
-		c.past(row.Now.Add(ro.Soak + row.Margin))
+		c.soak(ro, ms...)
 		before := c.row()
 		c.ok(c.Store.Confirm(c.ctx, ro.Ref, t))
 		after := c.row()
@@ -27,9 +25,7 @@ var confirmClauses = []clause{
 		ro, t := c.commit(ms, window)
 		for _, m := range ms {
 			c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
-			c.converge(ro, m)
-			row := c.row()
-			c.past(row.Now.Add(ro.Soak + row.Margin))
+			c.soak(ro, m)
 		}
 		c.ok(c.Store.Confirm(c.ctx, ro.Ref, t))
 	}},
@@ -40,12 +36,34 @@ var confirmClauses = []clause{
 		c.converge(ro, ms...)
 		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},
+	{name: "of evidence that was not renewed after the soak is ErrNotConverged", waits: true, run: func(c *cohort) {
+		ms := c.members(2)
+		c.growing(func(d time.Duration) bool {
+			ro, t := c.commit(ms, window, func(p *barrier.Proposal) { p.Soak = (d / 10).Truncate(time.Millisecond) })
+			c.converge(ro, ms[0])
+			c.soak(ro, ms[1])
+			if c.ballot(ms[0]).Soaked(ro.Soak) {
+				// A repeated request renewed the evidence. Try again with a longer soak.
+				c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "next"))
+				return false
+			}
+			c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
+			c.converge(ro, ms[0])
+			c.ok(c.Store.Confirm(c.ctx, ro.Ref, t))
+			return true
+		})
+	}},
 	{name: "of evidence that has expired is ErrNotConverged", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
-		ro, t := c.commit(ms, window, func(p *barrier.Proposal) { p.EvidenceTTL = barrier.MinEvidenceTTL })
-		c.converge(ro, ms...)
-		c.past(c.row().Now.Add(ro.EvidenceTTL))
-		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
+		c.growing(func(d time.Duration) bool {
+			ro, t := c.commit(ms, window, func(p *barrier.Proposal) { p.EvidenceTTL = (d * 3 / 4).Truncate(time.Millisecond) })
+			c.soak(ro, ms...)
+			c.past(c.row().Now.Add(ro.EvidenceTTL))
+			c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
+			c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "next"))
+			// Expiry was the only obstacle if both members had completed the soak.
+			return c.ballot(ms[0]).Soaked(ro.Soak) && c.ballot(ms[1]).Soaked(ro.Soak)
+		})
 	}},
 	{name: "of evidence that broke and has not held for soak since is ErrNotConverged", waits: true, run: func(c *cohort) {
 		ms := c.members(1)
@@ -73,9 +91,7 @@ var confirmClauses = []clause{
 	{name: "without the claim is ErrFenced", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
-		c.converge(ro, ms...)
-		row := c.row()
-		c.past(row.Now.Add(ro.Soak + row.Margin))
+		c.soak(ro, ms...)
 		delayed := c.late("Confirm", func(c *cohort) error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 		now := c.claim()
 		for _, other := range []barrier.Token{0, t, now + 1} {

@@ -322,3 +322,12 @@ func (c *cohort) converge(ro barrier.Rollout, ms ...*member) {
 		c.ok(c.Store.Converge(c.ctx, ro.Ref, m.id, m.boot, "works"))
 	}
 }
+
+// soak has all of ms give evidence on ro and renew it after the soak.
+func (c *cohort) soak(ro barrier.Rollout, ms ...*member) {
+	c.Helper()
+	c.converge(ro, ms...)
+	row := c.row()
+	c.past(row.Now.Add(ro.Soak + row.Margin))
+	c.converge(ro, ms...)
+}

@@ -67,6 +67,7 @@ func invariants(row barrier.Row) []string {
 		must(b.Withdrawn == "", "confirmed, and %s has withdrawn (I7)", s.Member)
 		must(!b.RenewedAt.IsZero() && ro.DecidedAt.Sub(b.RenewedAt) <= ro.EvidenceTTL, "confirmed, and %s's evidence had expired (I7)", s.Member)
 		must(!b.ConvergedSince.IsZero() && ro.DecidedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed, and %s had not soaked (I7)", s.Member)
+		must(b.RenewedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed, but %s did not renew its evidence after the soak (I7)", s.Member)
 	}
 	switch {
 	case ro.State == barrier.Confirmed:

@@ -98,9 +98,7 @@ func (c *cohort) staged(ms []*member, changes ...func(*barrier.Proposal)) (barri
 func (c *cohort) soaked(ms []*member, changes ...func(*barrier.Proposal)) (barrier.Rollout, barrier.Token) {
 	c.Helper()
 	ro, t := c.commit(ms, append([]func(*barrier.Proposal){window}, changes...)...)
-	c.converge(ro, ms...)
-	row := c.row()
-	c.past(row.Now.Add(ro.Soak + row.Margin))
+	c.soak(ro, ms...)
 	return ro, t
 }
 

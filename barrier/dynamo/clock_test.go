@@ -27,8 +27,11 @@ func TestAClockMinutesOff(t *testing.T) {
 			ack(t, right, ro.Ref, roster.Members[0])
 			ack(t, wrong, ro.Ref, roster.Members[1])
 			ok(t, right.Commit(t.Context(), ro.Ref, 1))
-			ok(t, right.Converge(t.Context(), ro.Ref, roster.Members[0], bootOf(roster.Members[0]), "works"))
-			ok(t, wrong.Converge(t.Context(), ro.Ref, roster.Members[1], bootOf(roster.Members[1]), "works"))
+			for range 2 {
+				awaitSoak(t, right)
+				ok(t, right.Converge(t.Context(), ro.Ref, roster.Members[0], bootOf(roster.Members[0]), "works"))
+				ok(t, wrong.Converge(t.Context(), ro.Ref, roster.Members[1], bootOf(roster.Members[1]), "works"))
+			}
 			if err := right.Confirm(t.Context(), ro.Ref, 1); !errors.Is(err, barrier.ErrNotConverged) {
 				t.Errorf("confirmed by the right clock: %v", err)
 			}

@@ -92,6 +92,8 @@ func TestManyMembersVoteAtOnce(t *testing.T) {
 	w.set(nil)
 	atOnce(t, ids, func(m barrier.MemberID) error { return s.Converge(t.Context(), ro.Ref, m, bootOf("x"), "works") })
 	alone(len(ids))
+	awaitSoak(t, s)
+	atOnce(t, ids, func(m barrier.MemberID) error { return s.Converge(t.Context(), ro.Ref, m, bootOf("x"), "works") })
 	until(t, s, func(row barrier.Row) bool { return barrier.Decide(row, barrier.Term{Token: 1}).Verb == barrier.Confirm })
 	ok(t, s.Confirm(t.Context(), ro.Ref, 1))
 	must(s.Propose(t.Context(), after(t, s, proposal(roster))))(t)
@@ -151,9 +153,11 @@ func TestMarginIsKept(t *testing.T) {
 			t.Errorf("%s: %v, %d requests to write", what, err, w.writes())
 		}
 	}
+	set(evidence.Add(p.Soak))
+	converge()
 	set(evidence.Add(p.Soak + margin - 1))
 	early("soaked by this clock alone")
-	set(evidence.Add(p.EvidenceTTL - margin + 1))
+	set(evidence.Add(p.Soak + p.EvidenceTTL - margin + 1))
 	early("unexpired by this clock alone")
 	for step := evidence; step.Before(ro.ConfirmDeadline.Add(-margin)); step = step.Add(10 * time.Second) {
 		set(step)
@@ -220,6 +224,8 @@ func TestWhatUndoesADecisionMovesTheHead(t *testing.T) {
 			if tt.confirm {
 				ok(t, s.Commit(t.Context(), ro.Ref, 1))
 				for _, m := range roster.Members {
+					ok(t, s.Converge(t.Context(), ro.Ref, m, bootOf(m), "works"))
+					awaitSoak(t, s)
 					ok(t, s.Converge(t.Context(), ro.Ref, m, bootOf(m), "works"))
 				}
 				until(t, s, func(row barrier.Row) bool { return barrier.Decide(row, barrier.Term{Token: 1}).Verb == barrier.Confirm })

@@ -95,6 +95,10 @@ func steps() []step {
 		{"converge", func(t *testing.T, s *dynamo.Store) error {
 			return s.Converge(t.Context(), ro.Ref, "a", "boot", "works")
 		}},
+		{"renew", func(t *testing.T, s *dynamo.Store) error {
+			awaitSoak(t, s)
+			return s.Converge(t.Context(), ro.Ref, "a", "boot", "works")
+		}},
 		{"confirm", func(t *testing.T, s *dynamo.Store) error {
 			until(t, s, func(row barrier.Row) bool {
 				return row.Now.After(row.Seats[0].Ballot.ConvergedSince.Add(ro.Soak + row.Margin))
@@ -118,6 +122,13 @@ func until(t testing.TB, s *dynamo.Store, is func(barrier.Row) bool) {
 	t.Helper()
 	for !is(must(s.Current(t.Context()))(t)) {
 	}
+}
+
+// awaitSoak waits for the length of the current rollout's soak.
+func awaitSoak(t testing.TB, s *dynamo.Store) {
+	t.Helper()
+	from := must(s.Current(t.Context()))(t).Now
+	until(t, s, func(row barrier.Row) bool { return row.Now.Sub(from) > row.Rollout.Soak })
 }
 
 func TestOneFaultIsOvercome(t *testing.T) {

@@ -206,7 +206,8 @@ func (c *checker) confirm(ro barrier.Rollout, now time.Time) {
 		case now.Sub(b.RenewedAt) > ro.EvidenceTTL:
 			c.broken(I7, "%v is confirmed with evidence of %s that expired", ro.Ref, s.Member)
 		// A clock that steps back makes a window longer by as much.
-		case b.RenewedAt.Sub(b.ConvergedSince) > ro.ConfirmDeadline.Sub(ro.CommittedAt)+c.w.store.stepped, now.Sub(b.ConvergedSince) < ro.Soak:
+		case b.RenewedAt.Sub(b.ConvergedSince) > ro.ConfirmDeadline.Sub(ro.CommittedAt)+c.w.store.stepped,
+			now.Sub(b.ConvergedSince) < ro.Soak, b.RenewedAt.Sub(b.ConvergedSince) < ro.Soak:
 			c.broken(I7, "%v is confirmed with evidence of %s that has not held for soak", ro.Ref, s.Member)
 		}
 	}

@@ -48,7 +48,7 @@ var Sentences = map[Property]string{
 	I3:       "a coordinator decides only with the token that is the claim, and the claim never falls",
 	I4:       "the same decision again by the claim's holder is a success without effect",
 	I5:       "a process votes once, and only a member's current process writes its ballot",
-	I7:       "a confirm takes effect at D at the latest, on unexpired evidence of current processes that has held for soak",
+	I7:       "a confirm takes effect at D at the latest, on unexpired evidence of current processes whose renewals span the soak",
 	I8:       "a deadman reverts only after D + grace",
 	I9:       "nobody runs a lower generation than the highest final one it has applied, nor than its highest but what it goes back to",
 	Pointers: "the committed pointer moves in the write that decides, to what was decided",

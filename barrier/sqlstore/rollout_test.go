@@ -102,8 +102,9 @@ func (c *cohort) converge(ro barrier.Rollout) {
 	c.t.Helper()
 	for _, m := range c.members {
 		c.ok(c.s.Converge(c.ctx, ro.Ref, m, boot(m), "works"))
+		c.past(c.row().Now.Add(ro.Soak))
+		c.ok(c.s.Converge(c.ctx, ro.Ref, m, boot(m), "works"))
 	}
-	c.past(c.row().Now.Add(ro.Soak))
 }
 
 // past returns when the store's time is after t.

@@ -66,6 +66,7 @@ func TestThousandMembers(t *testing.T) {
 		all(func(m barrier.MemberID) error { _, err := members.Look(c.ctx, m); return err })
 		lap("looked, at once")
 		c.past(c.row().Now.Add(ro.Soak))
+		all(func(m barrier.MemberID) error { return members.Converge(c.ctx, ro.Ref, m, boot(m), "works") })
 		began = time.Now()
 		row := c.row()
 		lap("read the whole row")

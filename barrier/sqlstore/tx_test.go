@@ -96,6 +96,7 @@ func TestInTheCallersTransaction(t *testing.T) {
 			case "Confirm":
 				c.ok(c.s.Converge(c.ctx, c.row().Rollout.Ref, "m0000", boot("m0000"), ""))
 				c.past(c.row().Now.Add(time.Millisecond))
+				c.ok(c.s.Converge(c.ctx, c.row().Rollout.Ref, "m0000", boot("m0000"), ""))
 			}
 			before, at := c.row(), pointer()
 			for _, ending := range []string{"rollback", "commit"} {

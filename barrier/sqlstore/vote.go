@@ -70,12 +70,16 @@ func (s *Store) Nack(ctx context.Context, r barrier.Ref, m barrier.MemberID, boo
 	})
 }
 
-// Converge implements barrier.Voter. Evidence that is only renewed is no news to those who Watch: a coordinator knows when it
-// will have held for long enough.
+// Converge implements barrier.Voter. It notifies watchers only when evidence begins or completes
+// the soak: no other renewal can lead to a decision.
 func (s *Store) Converge(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, detail string) error {
 	return s.vote(ctx, "converge", m, func(st *state) (barrier.Ballot, bool, error) {
 		b, err := st.Converge(r, st.seat(), boot, detail, st.now)
-		return b, !b.ConvergedSince.Equal(st.own.Ballot.ConvergedSince), err
+		if err != nil {
+			return b, false, err
+		}
+		old, soak := st.own.Ballot, st.Rollout.Soak
+		return b, !b.ConvergedSince.Equal(old.ConvergedSince) || b.Soaked(soak) != old.Soaked(soak), nil
 	})
 }
 

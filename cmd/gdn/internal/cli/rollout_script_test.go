@@ -32,6 +32,7 @@ import (
 //	nack NAME REASON       it cannot
 //	serve NAME             it acknowledges the newest rollout's generation
 //	converge NAME DETAIL   the trial works there
+//	soak NAME DETAIL       converge, and renew the evidence until it spans the soak
 //	withdraw NAME REASON   it does not
 //	restart NAME           another process of it joins
 //
@@ -50,6 +51,7 @@ func TestRollouts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"member": playing(1, (*played).member), "ack": playing(1, (*played).ack), "nack": playing(2, (*played).nack),
 			"serve": playing(1, (*played).serve), "converge": playing(2, (*played).converge), "withdraw": playing(2, (*played).withdraw),
+			"soak":    playing(2, (*played).soak),
 			"restart": playing(1, (*played).restart),
 		},
 	})
@@ -211,6 +213,19 @@ func (p *played) nack(ctx context.Context, args []string) error {
 func (p *played) converge(ctx context.Context, args []string) error {
 	return p.when(ctx, args[0], onTrial, func(m *playedNode, r barrier.Rollout) error {
 		return m.voter.Converge(ctx, r.Ref, m.id, m.boot, args[1])
+	})
+}
+
+func (p *played) soak(ctx context.Context, args []string) error {
+	return p.when(ctx, args[0], onTrial, func(m *playedNode, r barrier.Rollout) error {
+		for {
+			if err := m.voter.Converge(ctx, r.Ref, m.id, m.boot, args[1]); err != nil {
+				return err
+			}
+			if v, err := m.voter.Look(ctx, m.id); err != nil || v.Ballot.Soaked(r.Soak) {
+				return err
+			}
+		}
 	})
 }
 
