@@ -9,6 +9,23 @@ type Authority struct {
 	Operator string   `json:"operator,omitzero"`
 	Member   MemberID `json:"member,omitzero"`
 	Boot     BootID   `json:"boot,omitzero"`
+
+	// Cause is stored with a coordinator's decision. It is not encoded as JSON, because older
+	// servers reject unknown fields.
+	Cause Cause `json:"-"`
+}
+
+// These identify the kind of authority in Rollout.DecidedBy. They are a stored format, not messages.
+const (
+	operatorPrefix = "operator "
+	deadmanPrefix  = "deadman of "
+	byRosterChange = "roster change"
+)
+
+// WithCause returns a coordinator's authority together with the cause of its decision.
+func (a Authority) WithCause(c Cause) Authority {
+	a.Cause = c
+	return a
 }
 
 // ByClaim is the coordinator whose claim is t.
@@ -23,9 +40,9 @@ func ByDeadman(m MemberID, boot BootID) Authority { return Authority{Member: m, 
 func (a Authority) String() string {
 	switch {
 	case a.Member != "":
-		return "deadman of " + string(a.Member)
+		return deadmanPrefix + string(a.Member)
 	case a.Operator != "":
-		return "operator " + a.Operator
+		return operatorPrefix + a.Operator
 	default:
 		return fmt.Sprintf("coordinator %d", a.Token)
 	}
@@ -45,6 +62,8 @@ func (a Authority) check() error {
 		return fmt.Errorf("%w: authority is one of a claim, an operator and a deadman", ErrInvalid)
 	case deadman && (checkID(string(a.Member)) != "" || checkID(string(a.Boot)) != ""):
 		return fmt.Errorf("%w: a deadman has a member and a boot", ErrInvalid)
+	case a.Cause != "" && (!claim || !a.Cause.valid()):
+		return fmt.Errorf("%w: cause %.40q must be a reason code given by a coordinator", ErrInvalid, a.Cause)
 	case len(a.Operator) > MaxNameBytes:
 		return fmt.Errorf("%w: operator's name has more than %d bytes", ErrInvalid, MaxNameBytes)
 	case textProblem("", a.Operator) != "":

@@ -24,6 +24,7 @@ type Decision struct {
 	Verb    Verb
 	Ref     Ref        // of Commit, Abort, Confirm, Revert
 	Reason  string     // of Abort and Revert; of Wait: what for
+	Cause   Cause      // for Abort and Revert: pass it to Authority.WithCause
 	Waiting []MemberID // of Wait: whose vote or evidence is missing
 	Again   time.Time  // of Wait: when, by the store's time, waiting is over even if nothing happens; zero: never
 }
@@ -58,15 +59,17 @@ func Decide(row Row, term Term) Decision {
 }
 
 func decideVotes(row Row, ro Rollout) Decision {
-	abort := func(reason string) Decision { return Decision{Verb: Abort, Ref: ro.Ref, Reason: reason} }
+	abort := func(cause Cause, reason string) Decision {
+		return Decision{Verb: Abort, Ref: ro.Ref, Cause: cause, Reason: reason}
+	}
 	t := count(ro, row.Seats)
 	switch {
 	case row.Roster.Revision != ro.RosterRevision:
-		return abort(fmt.Sprintf("the roster changed from revision %d to %d", ro.RosterRevision, row.Roster.Revision))
+		return abort(ReasonRoster, fmt.Sprintf("the roster changed from revision %d to %d", ro.RosterRevision, row.Roster.Revision))
 	case len(t.nacks)+len(t.late) > 0 || t.differ != "":
-		return abort(t.String())
+		return abort(t.cause(), t.String())
 	case row.Now.Add(row.Margin).After(ro.Deadline):
-		return abort("the deadline passed: " + t.lateReason())
+		return abort(ReasonDeadline, "the deadline passed: "+t.lateReason())
 	case len(t.missing) == 0:
 		return Decision{Verb: Commit, Ref: ro.Ref}
 	default:
@@ -86,14 +89,16 @@ func (t tally) lateReason() string {
 const minRecheck = 10 * time.Millisecond
 
 func decideTrial(row Row, ro Rollout) Decision {
-	revert := func(reason string) Decision { return Decision{Verb: Revert, Ref: ro.Ref, Reason: reason} }
+	revert := func(cause Cause, reason string) Decision {
+		return Decision{Verb: Revert, Ref: ro.Ref, Cause: cause, Reason: reason}
+	}
 	e := weigh(ro, row.Seats, row.Now, row.Margin)
 	switch {
 	case len(e.failed) > 0:
-		return revert(e.String())
+		return revert(e.cause(), e.String())
 	// Before the evidence: a coordinator that comes late must not confirm what members take back already.
 	case row.Now.Add(row.Margin).After(ro.ConfirmDeadline):
-		return revert("not confirmed in time: " + e.lateReason())
+		return revert(ReasonDeadline, "not confirmed in time: "+e.lateReason())
 	case e.confirmed():
 		return Decision{Verb: Confirm, Ref: ro.Ref}
 	}

@@ -1,37 +1,106 @@
 package barrier
 
-import "strings"
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
 
 // Resolution is how a rollout ended, in few enough words for a metric's labels.
 type Resolution struct {
 	Outcome State
-	Reason  string // of aborted and reverted: "nack", "deadline", "restarted", "roster", "build", "operator", "deadman", "failed" or "other"
+	Reason  string // a reason code such as ReasonNack; empty unless aborted or reverted
 }
 
 // Resolution of a rollout that is over.
 func (r Rollout) Resolution() Resolution {
 	out := Resolution{Outcome: r.State}
-	if r.State != Aborted && r.State != Reverted {
-		return out
-	}
-	for _, c := range []struct {
-		reason string
-		is     bool
-	}{
-		{"operator", strings.HasPrefix(r.DecidedBy, "operator ")},
-		{"deadman", strings.HasPrefix(r.DecidedBy, "deadman of ")},
-		{"roster", r.DecidedBy == "roster change" || strings.HasPrefix(r.Reason, "the roster changed")},
-		{"deadline", strings.HasPrefix(r.Reason, "the deadline passed") || strings.HasPrefix(r.Reason, "not confirmed in time")},
-		{"nack", strings.Contains(r.Reason, "refused by ")},
-		{"restarted", strings.Contains(r.Reason, "started after the proposal") || strings.Contains(r.Reason, ": restarted in the window")},
-		{"failed", strings.Contains(r.Reason, "failed on ")},
-		{"build", strings.Contains(r.Reason, " built ")},
-		{"other", true},
-	} {
-		if c.is {
-			out.Reason = c.reason
-			break
-		}
+	_, operator := r.DecidedByOperator()
+	_, member := r.DecidedByMember()
+	switch {
+	case r.State != Aborted && r.State != Reverted:
+	case operator:
+		out.Reason = ReasonOperator
+	case member:
+		out.Reason = ReasonDeadman
+	case r.DecidedBy == byRosterChange:
+		out.Reason = ReasonRoster
+	case r.Cause != "":
+		out.Reason = r.Cause.code()
+	default:
+		out.Reason = legacyReasonCode(r)
 	}
 	return out
+}
+
+// DecidedByOperator returns the operator who aborted or reverted the rollout, if one did.
+func (r Rollout) DecidedByOperator() (string, bool) {
+	if name, ok := strings.CutPrefix(r.DecidedBy, operatorPrefix); ok {
+		return name, true
+	}
+	return "", false
+}
+
+// DecidedByMember returns the member whose deadman reverted the rollout, if one did.
+func (r Rollout) DecidedByMember() (MemberID, bool) {
+	if id, ok := strings.CutPrefix(r.DecidedBy, deadmanPrefix); ok {
+		return MemberID(id), true
+	}
+	return "", false
+}
+
+// Restarted returns the members whose process was replaced after voting. Once the rollout has
+// ended, it returns only those whose restart reverted the trial. seats must be all of the
+// rollout's seats, sorted by member, as a store returns them.
+func (r Rollout) Restarted(seats []Seat) []MemberID {
+	if !r.Open() && r.Resolution() != (Resolution{Reverted, ReasonRestarted}) {
+		return nil
+	}
+	var members, legacy []MemberID
+	if r.Cause == "" {
+		legacy = legacyRestarts(r.Reason)
+	}
+	for i, s := range seats {
+		replaced := s.Ballot.Boot != "" && !s.Counts()
+		if replaced && (r.Open() || r.Cause.hasSeat(i) || slices.Contains(legacy, s.Member)) {
+			members = append(members, s.Member)
+		}
+	}
+	return members
+}
+
+// The rest of this file reads rows that older versions wrote without a Cause. Its strings are
+// their wording and must not change when messages are reworded.
+
+var legacyBuild = regexp.MustCompile(`^[\w.-]+ built `)
+
+// legacyReasonCode matches prefixes, because the rest of a reason quotes text from hosts.
+func legacyReasonCode(r Rollout) string {
+	starts := func(prefix string) bool { return strings.HasPrefix(r.Reason, prefix) }
+	switch {
+	case starts("the roster changed"):
+		return ReasonRoster
+	case starts("the deadline passed"), starts("not confirmed in time"):
+		return ReasonDeadline
+	case starts("refused by "):
+		return ReasonNack
+	case starts("started after the proposal"), r.State == Reverted && len(legacyRestarts(r.Reason)) > 0:
+		return ReasonRestarted
+	case starts("failed on "):
+		return ReasonFailed
+	case legacyBuild.MatchString(r.Reason):
+		return ReasonBuild
+	}
+	return ReasonOther
+}
+
+// legacyRestarts returns the members that the reason of a revert lists as restarted.
+func legacyRestarts(reason string) []MemberID {
+	var members []MemberID
+	for entry := range strings.SplitSeq(strings.TrimPrefix(reason, "failed on "), "; ") {
+		if id, ok := strings.CutSuffix(entry, RestartedInWindow); ok && checkID(id) == "" {
+			members = append(members, MemberID(id))
+		}
+	}
+	return members
 }

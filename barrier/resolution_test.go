@@ -27,6 +27,11 @@ func TestResolution(t *testing.T) {
 		{"restarted on trial", barrier.Reverted, claim, "m2: restarted in the window", "restarted"},
 		{"failed", barrier.Reverted, claim, "failed on m2: 502", "failed"},
 		{"builds", barrier.Aborted, claim, "m1 built a, m2 b", "build"},
+		{"health detail that resembles a nack", barrier.Reverted, claim, "failed on m2: connection refused by peer", "failed"},
+		{"health detail that resembles a late join", barrier.Reverted, claim, "failed on m2: origin started after the proposal", "failed"},
+		{"health detail that resembles a restart", barrier.Reverted, claim, "failed on m2: origin: restarted in the window", "failed"},
+		{"restart after a failure", barrier.Reverted, claim, "failed on m1: refused by peer; m2: restarted in the window", "restarted"},
+		{"build digest that resembles a nack", barrier.Aborted, claim, `m1 built "refused by x" and m2 built "failed on y"`, "build"},
 		{"other", barrier.Aborted, claim, "", "other"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -86,6 +86,7 @@ type Rollout struct {
 	DecidedAt       time.Time `json:"decided_at,omitzero"`       // of the last decision
 	DecidedBy       string    `json:"decided_by,omitzero"`       // see Authority.String
 	Reason          string    `json:"reason,omitzero"`           // of Abort or Revert
+	Cause           Cause     `json:"cause,omitzero"`            // set by a coordinator's Abort or Revert
 }
 
 // Pointer returns what the rollout carries.

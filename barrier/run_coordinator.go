@@ -186,11 +186,11 @@ func (c *Coordinator) do(ctx context.Context, d Decision, row Row) error {
 	case Commit:
 		err = c.o.Store.Commit(call, d.Ref, t)
 	case Abort:
-		err = c.o.Store.Abort(call, d.Ref, ByClaim(t), d.Reason)
+		err = c.o.Store.Abort(call, d.Ref, ByClaim(t).WithCause(d.Cause), d.Reason)
 	case Confirm:
 		err = c.o.Store.Confirm(call, d.Ref, t)
 	case Revert:
-		err = c.o.Store.Revert(call, d.Ref, ByClaim(t), d.Reason)
+		err = c.o.Store.Revert(call, d.Ref, ByClaim(t).WithCause(d.Cause), d.Reason)
 	}
 	if err != nil {
 		return fmt.Errorf("%s %v: %w", d.Verb, d.Ref, err)

@@ -49,6 +49,7 @@ func (h Head) claimed(r Ref, t Token) (Rollout, error) {
 // decide returns h with ro in its final or next state.
 func (h Head) decide(ro Rollout, s State, by Authority, reason string, now time.Time) Head {
 	ro.State, ro.DecidedAt, ro.DecidedBy, ro.Reason = s, now, by.String(), cut(reason)
+	ro.Cause = by.Cause
 	h.Rollout = &ro
 	return h.touch()
 }
@@ -173,6 +174,8 @@ type tally struct {
 	late    []MemberID // its current process joined after the proposal: it cannot vote any more
 	nacks   []string   // "member: reason"
 	differ  string     // which members built different things
+
+	incomplete bool // the store returned the wrong number of seats
 }
 
 func count(ro Rollout, seats []Seat) tally {
@@ -196,6 +199,7 @@ func count(ro Rollout, seats []Seat) tally {
 		}
 	}
 	if len(seats) != ro.EpochSize {
+		t.incomplete = true
 		t.differ = fmt.Sprintf("the epoch has %d members and the store shows %d", ro.EpochSize, len(seats))
 	}
 	return t
@@ -225,6 +229,8 @@ type evidence struct {
 	soaking []MemberID // unexpired evidence that has not held for long enough
 	until   time.Time  // when the last of soaking has, if nothing breaks
 	size    bool       // whether all seats of the epoch are there
+
+	restarted []int // indexes of the seats that failed by restarting
 }
 
 // RestartedInWindow follows a member's id in the reason of a revert for which it restarted.
@@ -233,11 +239,12 @@ const RestartedInWindow = ": restarted in the window"
 // weigh judges at an instant that is margin before now or margin after it, whichever is worse.
 func weigh(ro Rollout, seats []Seat, now time.Time, margin time.Duration) evidence {
 	e := evidence{size: len(seats) == ro.EpochSize}
-	for _, s := range seats {
+	for i, s := range seats {
 		b := s.Ballot
 		switch {
 		case !s.Counts() || b.Vote != Acked:
 			e.failed = append(e.failed, string(s.Member)+RestartedInWindow)
+			e.restarted = append(e.restarted, i)
 		case b.Withdrawn != "":
 			e.failed = append(e.failed, fmt.Sprintf("%s: %s", s.Member, b.Withdrawn))
 		case b.RenewedAt.Sub(now) > ro.EvidenceTTL+margin:

@@ -73,7 +73,7 @@ func (h Head) ChangeRoster(roster Roster, revision uint64, members []MemberID, n
 	default:
 		reason := fmt.Sprintf("the roster changed from revision %d to %d", roster.Revision, next.Revision)
 		ro := *open
-		ro.State, ro.DecidedAt, ro.DecidedBy, ro.Reason = Aborted, now, "roster change", reason
+		ro.State, ro.DecidedAt, ro.DecidedBy, ro.Reason = Aborted, now, byRosterChange, reason
 		h.Rollout = &ro
 		return h.touch(), next, nil
 	}

@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -125,7 +124,7 @@ func (s *Service) decisionEntry(ctx context.Context, f DecisionFacts) AuditEntry
 	ro := f.After.Rollout
 	p, _ := ctx.Value(deciderKey{}).(Principal)
 	a := s.entry(p, "", "", fmt.Sprintf("rollout %s", ro.ID))
-	if operator, ok := strings.CutPrefix(ro.DecidedBy, "operator "); ok {
+	if operator, ok := ro.DecidedByOperator(); ok {
 		a.Actor = operator
 	}
 	if f.Node != "" {

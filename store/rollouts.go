@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -262,10 +261,10 @@ func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) 
 	case !errors.Is(err, control.ErrNotFound):
 		return f, fmt.Errorf("live snapshot: %w", err)
 	}
-	if member, ok := strings.CutPrefix(after.Rollout.DecidedBy, "deadman of "); ok {
-		switch err := missing(q.row(ctx, `SELECT name FROM edge.node WHERE id = $1`, member).Scan(&f.Node)); {
+	if member, ok := after.Rollout.DecidedByMember(); ok {
+		switch err := missing(q.row(ctx, `SELECT name FROM edge.node WHERE id = $1`, string(member)).Scan(&f.Node)); {
 		case errors.Is(err, control.ErrNotFound):
-			f.Node = member // it was deleted meanwhile
+			f.Node = string(member) // it was deleted meanwhile
 		case err != nil:
 			return f, fmt.Errorf("node %s: %w", member, err)
 		}

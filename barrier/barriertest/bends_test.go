@@ -118,6 +118,7 @@ var bends = []struct{ clause, rule string }{
 	{"Confirm/of another rollout than the newest is ErrUnknown", "the rollout is not compared"},
 	{"Confirm/after another decision is a DecidedError that tells it", "a final state is overwritten"},
 	{"Confirm/again is a success without effect", "a decision again has an effect"},
+	{"Revert/stores the cause, as Abort does", "causes are dropped"},
 	{"Revert/by the claim or an operator ends the window at any time", "anybody decides"},
 	{"Revert/by a deadman before D is ErrEarly", "a deadman reverts early"},
 	{"Revert/by a deadman within the grace is ErrEarly", "a deadman knows no grace"},

@@ -201,6 +201,8 @@ func (b *bent) Revert(_ context.Context, r barrier.Ref, by barrier.Authority, re
 		switch {
 		case b.is("anybody decides"):
 			by = barrier.ByOperator("anybody")
+		case b.is("causes are dropped"):
+			by.Cause = ""
 		case b.is("deadmen never revert") && by.Member != "":
 			return h, barrier.ErrEarly
 		case b.is("processes are not compared") && by.Member != "":

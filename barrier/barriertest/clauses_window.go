@@ -168,6 +168,26 @@ var revertClauses = []clause{
 			c.between(before, after.Rollout.DecidedAt, after)
 		}
 	}},
+	{name: "stores the cause, as Abort does", run: func(c *cohort) {
+		stored := func(by barrier.Authority) {
+			c.Helper()
+			c.claim() // a later write must preserve it
+			if got := c.row().Rollout; got.Cause != by.Cause || got.DecidedBy != by.String() {
+				c.Errorf("cause %q by %q, want %q by %q", got.Cause, got.DecidedBy, by.Cause, by)
+			}
+		}
+		ro, t := c.commit(c.members(1), window)
+		by := barrier.ByClaim(t).WithCause(barrier.ReasonRestarted + ":01")
+		c.refused(barrier.ErrInvalid, func() error { return c.Store.Revert(c.ctx, ro.Ref, by.WithCause("no\ncode"), "") })
+		c.ok(c.Store.Revert(c.ctx, ro.Ref, by, "any text"))
+		stored(by)
+		for _, by := range []barrier.Authority{
+			barrier.ByClaim(c.claim()).WithCause(barrier.ReasonBuild), barrier.ByOperator("admin cause=nack"),
+		} {
+			c.ok(c.Store.Abort(c.ctx, c.propose().Ref, by, "any text"))
+			stored(by)
+		}
+	}},
 	{name: "by a deadman before D is ErrEarly", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, window)

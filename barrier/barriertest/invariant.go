@@ -72,7 +72,7 @@ func invariants(row barrier.Row) []string {
 	switch {
 	case ro.State == barrier.Confirmed:
 		must(!ro.DecidedAt.After(ro.ConfirmDeadline), "confirmed after D (I7)")
-	case ro.State == barrier.Reverted && len(ro.DecidedBy) > 7 && ro.DecidedBy[:7] == "deadman":
+	case ro.Resolution().Reason == barrier.ReasonDeadman:
 		must(ro.DecidedAt.After(ro.RevertDue()), "a deadman has reverted before D + grace (I8)")
 	}
 	return broken

@@ -125,11 +125,17 @@ func (h storedHead) unchanged() condition {
 }
 
 func (s *Store) headItem(h barrier.Head, nonce string) (item, error) {
+	it := s.key(sortHead)
+	if h.Rollout != nil && h.Rollout.Cause != "" {
+		// Older processes reject unknown fields in the document, but ignore unknown attributes.
+		ro := *h.Rollout
+		it[attrCause] = text(string(ro.Cause))
+		ro.Cause, h.Rollout = "", &ro
+	}
 	doc, err := document(h)
 	if err != nil {
 		return nil, err
 	}
-	it := s.key(sortHead)
 	it[attrFormat], it[attrRevision], it[attrNonce], it[attrDocument] = number(format), number(h.Revision), text(nonce), doc
 	return it, nil
 }
@@ -144,6 +150,9 @@ func decodeHead(it item) (h storedHead, err error) {
 	}
 	h.nonce = f.text(attrNonce)
 	f.document(&h.Head)
+	if it[attrCause] != nil && h.Rollout != nil {
+		h.Rollout.Cause = barrier.Cause(f.text(attrCause))
+	}
 	if revision := f.number(attrRevision); f.err == nil && revision != h.Revision {
 		f.err = fmt.Errorf("attribute %s is %d, and the document's %d", attrRevision, revision, h.Revision)
 	}

@@ -6,7 +6,8 @@
 // "COHORT#cohort":
 //
 //	sk                                   attributes
-//	HEAD                                 format 1, rev, doc: barrier.Head as JSON, durations as "1m30s"
+//	HEAD                                 format 1, rev, doc: barrier.Head as JSON, durations as "1m30s";
+//	                                     cause: the rollout's barrier.Cause, if it has one
 //	ROSTER                               rev, members: sorted list
 //	REGISTRATION#member                  boot, incarnation, joined
 //	EPOCH#generation#rollout             members: sorted list; the generation has 20 digits

@@ -15,6 +15,7 @@ const (
 	attrSort        = "sk"
 	attrFormat      = "format"
 	attrRevision    = "rev"
+	attrCause       = "cause"
 	attrNonce       = "nonce"
 	attrDocument    = "doc"
 	attrMembers     = "members"

@@ -121,6 +121,7 @@ type call struct {
 	query        url.Values
 	contentType  string // of body
 	body         []byte
+	cause        barrier.Cause
 	timeout      time.Duration
 	want         string // the content type of a success
 	limit        int    // its body's, in bytes
@@ -152,6 +153,9 @@ func (c *Client) do(ctx context.Context, q call) (int, []byte, error) {
 	req.Header.Set("Accept", q.want+", application/problem+json")
 	req.Header.Set("Accept-Encoding", "identity")
 	req.Header.Set("Cache-Control", "no-store")
+	if q.cause != "" {
+		req.Header.Set(headerCause, url.PathEscape(string(q.cause)))
+	}
 	word := c.word + "-" + strconv.FormatUint(c.sent.Add(1), 36)
 	req.Header.Set(headerRequest, word)
 	if c.authorize != nil {
@@ -249,6 +253,9 @@ func (c *Client) post(ctx context.Context, path string, b any, limit int, out an
 		return invalid("the call has %d bytes, more than %d", len(raw), limit)
 	}
 	q := call{method: http.MethodPost, path: path, contentType: "application/json", body: raw, limit: max(limit, maxAnswer)}
+	if end, ok := b.(endBody); ok {
+		q.cause = end.By.Cause
+	}
 	return c.ask(ctx, q, out)
 }
 

@@ -35,6 +35,8 @@
 // its proposer. A member gets only artefacts that the row names: the committed one, the newest rollout's and
 // the one's before it; others are no_artefact to it.
 //
+// A coordinator sends the barrier.Cause of an abort or revert in the optional header Barrier-Cause.
+//
 // A body is application/json, or application/octet-stream for an artefact; it says each thing once and nothing
 // that is not listed. It has at most 64 KiB; a roster 71,096 bytes, which is 1,000 ids of 64 bytes; an artefact
 // 4 MiB. Anything else, and a query with other parameters, is the error invalid. Answers may gain members.

@@ -138,8 +138,14 @@ func (x *exchange) confirm(b decideBody) (any, error) {
 	return doneAnswer{}, x.b.Store.Confirm(x.ctx, b.Ref, b.Token)
 }
 
-func (x *exchange) abort(b endBody) (any, error) {
+// authority returns the authority of an abort or revert, with its cause. The store validates both.
+func (x *exchange) authority(b endBody) (barrier.Authority, error) {
 	by, err := x.p.authority(b.By)
+	return by.WithCause(barrier.Cause(x.r.Header.Get(headerCause))), err
+}
+
+func (x *exchange) abort(b endBody) (any, error) {
+	by, err := x.authority(b)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +153,7 @@ func (x *exchange) abort(b endBody) (any, error) {
 }
 
 func (x *exchange) revert(b endBody) (any, error) {
-	by, err := x.p.authority(b.By)
+	by, err := x.authority(b)
 	if err != nil {
 		return nil, err
 	}

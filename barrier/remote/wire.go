@@ -37,6 +37,10 @@ const (
 	maxSeen       = 256 // bytes of what a watch has seen
 )
 
+// headerCause carries the barrier.Cause of an abort or revert. It is a header because older
+// handlers reject unknown fields in the body.
+const headerCause = "Barrier-Cause"
+
 // The bodies of requests, as they travel.
 type (
 	refBody struct {

@@ -134,7 +134,7 @@ func (c *checker) moved(old, next barrier.Head, token barrier.Token) {
 		c.broken(I3, "%v is %s by the coordinator with token %d, and the claim is %d", ro.Ref, ro.State, token, c.highestClaim)
 	}
 	now := c.w.store.now()
-	if strings.HasPrefix(ro.DecidedBy, "deadman") && !now.After(ro.ConfirmDeadline.Add(ro.Grace)) {
+	if _, deadman := ro.DecidedByMember(); deadman && !now.After(ro.ConfirmDeadline.Add(ro.Grace)) {
 		c.broken(I8, "%v is reverted by %s before D + grace", ro.Ref, ro.DecidedBy)
 	}
 	r.state = ro.State
@@ -288,7 +288,8 @@ func (c *checker) ballot(h barrier.Head, m barrier.MemberID, boot barrier.BootID
 	if !b.ConvergedSince.IsZero() && old.ConvergedSince.IsZero() {
 		c.w.event("evidence")
 	}
-	if strings.HasPrefix(b.Withdrawn, "only ") && old.Withdrawn == "" {
+	if ro := h.Rollout; b.Withdrawn != "" && old.Withdrawn == "" &&
+		ro.ConfirmDeadline.Sub(b.WithdrawnAt) < ro.Soak && c.w.boots[boot].sit.Memory.Highest < ro.Generation {
 		c.w.cov.add(LateSwapRefused)
 	}
 }
@@ -339,12 +340,12 @@ func (c *checker) covered(ro barrier.Rollout) {
 		cov.add(RevertedCase)
 	case barrier.Aborted:
 		cov.add(AbortedCase)
-		switch {
-		case strings.HasPrefix(ro.Reason, "refused by"):
+		switch ro.Cause {
+		case barrier.ReasonNack:
 			cov.add(AbortedByNack)
-		case strings.HasPrefix(ro.Reason, "the deadline passed"):
+		case barrier.ReasonDeadline:
 			cov.add(AbortedByDeadline)
-		case strings.Contains(ro.Reason, " built "):
+		case barrier.ReasonBuild:
 			cov.add(AbortedByBuild)
 		}
 	}

@@ -122,9 +122,9 @@ func (c *coordinator) do(d barrier.Decision, row *barrier.Row) {
 	apply := map[barrier.Verb]func() error{
 		barrier.Claim:   func() error { return s.claim(t) },
 		barrier.Commit:  func() error { return s.commit(d.Ref, t) },
-		barrier.Abort:   func() error { return s.abort(d.Ref, t, d.Reason) },
+		barrier.Abort:   func() error { return s.abort(d.Ref, t, d.Cause, d.Reason) },
 		barrier.Confirm: func() error { return s.confirm(d.Ref, t, clock) },
-		barrier.Revert:  func() error { return s.revert(d.Ref, t, d.Reason) },
+		barrier.Revert:  func() error { return s.revert(d.Ref, t, d.Cause, d.Reason) },
 	}[d.Verb]
 	arrival := call(c.process, string(d.Verb), func() (struct{}, error) { return struct{}{}, apply() }, func(_ struct{}, err error) {
 		switch {

@@ -165,7 +165,7 @@ func (w *world) propose(id string, window time.Duration) {
 		return
 	}
 	ro := w.store.head.Rollout
-	if ro.State == barrier.Aborted && ro.DecidedBy == "roster change" && w.late < maxLate {
+	if ro.Resolution().Reason == barrier.ReasonRoster && w.late < maxLate {
 		w.late++ // an operator who thought about it for long: it was his right
 		w.propose(id+"-again", window)
 		return

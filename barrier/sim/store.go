@@ -249,13 +249,13 @@ func (s *store) confirm(r barrier.Ref, t barrier.Token, clock time.Time) error {
 	return s.decision(r, t, barrier.Confirmed, next, err)
 }
 
-func (s *store) abort(r barrier.Ref, t barrier.Token, reason string) error {
-	next, err := s.head.Abort(r, barrier.ByClaim(s.fence(t)), reason, s.now())
+func (s *store) abort(r barrier.Ref, t barrier.Token, cause barrier.Cause, reason string) error {
+	next, err := s.head.Abort(r, barrier.ByClaim(s.fence(t)).WithCause(cause), reason, s.now())
 	return s.decision(r, t, barrier.Aborted, next, err)
 }
 
-func (s *store) revert(r barrier.Ref, t barrier.Token, reason string) error {
-	next, err := s.head.Revert(r, barrier.ByClaim(s.fence(t)), nil, reason, s.now())
+func (s *store) revert(r barrier.Ref, t barrier.Token, cause barrier.Cause, reason string) error {
+	next, err := s.head.Revert(r, barrier.ByClaim(s.fence(t)).WithCause(cause), nil, reason, s.now())
 	return s.decision(r, t, barrier.Reverted, next, err)
 }
 

@@ -96,7 +96,7 @@ func rolloutInto(r *barrier.Rollout) []any {
 		instantColumn{&r.CommittedAt},
 		instantColumn{&r.ConfirmDeadline},
 		instantColumn{&r.DecidedAt},
-		column[string]{&r.DecidedBy},
+		decidedByColumn{r},
 		column[string]{&r.Reason},
 	}
 }

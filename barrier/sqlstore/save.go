@@ -84,7 +84,7 @@ func (t *Tx) saveRollout(ctx context.Context, st *state, next barrier.Head) erro
 		return t.one(ctx, `UPDATE barrier.rollout SET state = $3, committed_at = $4, confirm_deadline = $5, decided_at = $6, decided_by = $7, reason = $8
 			WHERE cohort = $1 AND generation = $2 AND state = $9`,
 			t.s.cohort, number(ro.Generation), string(ro.State), instant(ro.CommittedAt), instant(ro.ConfirmDeadline), instant(ro.DecidedAt),
-			ro.DecidedBy, ro.Reason, string(old.State))
+			decidedBy(ro), ro.Reason, string(old.State))
 	}
 }
 
