@@ -1,6 +1,45 @@
-// Package barrier rolls a change out to all members of a cohort together or not at all.
+// Package barrier applies a configuration change to every process in a group, or to none.
 //
-// Every member builds the change without serving it and votes; a fenced coordinator commits when all have acknowledged, or
-// aborts. With a confirm window the commit is on trial: members serve it and take it back by themselves
-// unless the whole cohort proves in time that it works. The protocol is docs/spec/rollout.md.
+// The group is a cohort, its processes are members, and the configuration is an artefact: up to
+// [MaxArtefactBytes] of opaque bytes. Each member validates a proposed artefact and votes. A
+// coordinator commits the rollout if all members accept it, and aborts it otherwise. Members then
+// apply the change independently, usually within one poll.
+//
+// With a confirm window, the commit starts a trial. The coordinator confirms the trial once every
+// member has reported good health for the whole soak. If a member fails, restarts or stays
+// unresponsive, all members revert to the previous artefact.
+//
+// # Embedding the barrier
+//
+// The package example shows these steps.
+//
+//  1. Open a store that all processes share. The subpackages sqlstore (PostgreSQL, SQLite), dynamo,
+//     remote (HTTP) and memory each implement [Store], [Leases] and [Artefacts].
+//  2. List the members with the store's SetRoster.
+//  3. Implement [Host]. With [HostDefaults] and [SwapFunc], only Prepare is required.
+//  4. In each process, call [NewMember] and [Member.Run]. Give each member its own directory
+//     through the subpackage slotfile, so that it can restart while the store is unreachable.
+//  5. Call [NewCoordinator] and [Coordinator.Run] in at least one process. A lease elects one.
+//  6. Start a rollout with [Proposer.Propose] and wait for its outcome with [Await].
+//
+// [Member.Status] and the subpackage metrics report a member's state. [Rollout.Resolution] gives
+// the reason code of an aborted or reverted rollout.
+//
+// # The first rollout
+//
+// A newly elected coordinator decides nothing for one lease period, 10 seconds by default. The
+// first rollout after a start or a failover can take that long; see [CoordinatorOptions].
+//
+// Members must join before the proposal, or the rollout aborts. A member joins on its first
+// successful poll.
+//
+// A trial needs an artefact to revert to. Run the first rollout without a window, or call the
+// store's Put and AdoptBaseline.
+//
+// # Writing a store or a driver
+//
+// Hosts do not need the rest of the package. A store persists the results of the pure transitions
+// on [Head], and checks itself with the subpackage barriertest. [Step], [Situation], [Local],
+// [Action] and [Decide] are the state machines behind Member and Coordinator, exported for
+// simulation. The protocol is specified in docs/spec/rollout.md.
 package barrier

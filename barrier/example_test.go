@@ -3,8 +3,12 @@ package barrier_test
 import (
 	"context"
 	"fmt"
+	"log"
 	"os"
+	"path/filepath"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -12,48 +16,106 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/slotfile"
 )
 
-// greeter is a daemon whose whole configuration is what it says. It is a Host, and so simple that it is its own Prepared too.
-type greeter struct{ says func(text string) }
-
-func (g greeter) Prepare(_ context.Context, _ barrier.Pointer, b []byte) (barrier.Prepared, error) {
-	return greeter{func(string) { g.says(string(b)) }}, nil // an error here, on one member, and nobody says it
+// server is a host whose configuration is its number of workers.
+type server struct {
+	barrier.HostDefaults
+	workers atomic.Int64
 }
 
-func (g greeter) Swap(context.Context) error { g.says(""); return nil }
-func (greeter) Discard()                     {}
-func (greeter) BuildDigest() string          { return "" }
+// Prepare validates a configuration without applying it. An error aborts the rollout.
+func (s *server) Prepare(_ context.Context, _ barrier.Pointer, config []byte) (barrier.Prepared, error) {
+	n, err := strconv.ParseInt(string(config), 10, 64)
+	if err != nil {
+		return nil, err
+	}
+	return barrier.SwapFunc(func(context.Context) error {
+		s.workers.Store(n)
+		return nil
+	}), nil
+}
 
-func (greeter) Digest(b []byte) (barrier.Digest, error) { return "text:" + barrier.Digest(b), nil } // in life a hash
+// Converged is the health check during a trial.
+func (s *server) Converged(context.Context) (barrier.Health, error) {
+	n := s.workers.Load()
+	return barrier.Health{Converged: n > 0, Detail: fmt.Sprintf("%d workers", n)}, nil
+}
 
-func (greeter) Classify(context.Context, barrier.Pointer, []byte) (c barrier.Class, _ error) { return }
-
-func (greeter) Converged(context.Context) (h barrier.Health, _ error) { h.Converged = true; return }
-
-// Three members say hello when all three have agreed to.
+// Three servers receive an initial configuration, then a good, an invalid and a harmful change.
 func Example() {
-	ctx, stop := context.WithCancel(context.Background())
-	store, says := memory.New(memory.Options{}), make(chan string) // in life the store is sqlstore, dynamo or remote
-	dir, _ := os.MkdirTemp("", "members-*")
+	if err := runServers(); err != nil {
+		log.Fatal(err)
+	}
+	// Output:
+	// 4 workers: committed
+	// 8 workers: confirmed
+	// many workers: aborted
+	// 0 workers: reverted
+}
+
+func runServers() error {
+	dir, err := os.MkdirTemp("", "barrier-example")
+	if err != nil {
+		return err
+	}
 	defer os.RemoveAll(dir)
-	cities := []barrier.MemberID{"Athens", "Bergen", "Cairo"}
-	store.SetRoster(ctx, 0, cities)
 	var running sync.WaitGroup
-	for _, city := range cities {
-		slots, _ := slotfile.Open(dir + "/" + string(city))
-		m, _ := barrier.NewMember(ctx, barrier.MemberOptions{ID: city, Store: store, Artefacts: store, Slots: slots, Host: greeter{func(text string) { says <- string(city) + " says " + text }}})
-		m.Poll(ctx)                       // joins: who joins after a proposal does not vote on it
-		running.Go(func() { m.Run(ctx) }) // takes part until ctx ends
+	defer running.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	store := memory.New(memory.Options{}) // separate processes need sqlstore, dynamo or remote
+	ids := []barrier.MemberID{"a", "b", "c"}
+	if _, err := store.SetRoster(ctx, 0, ids); err != nil {
+		return err
 	}
-	coordinator := barrier.CoordinatorOptions{Store: store, Leases: store, Lease: 100 * time.Millisecond}
-	running.Go(func() { barrier.NewCoordinator(coordinator).Run(ctx) })
-	barrier.Proposer{Store: store, Artefacts: store, Host: greeter{}}.Propose(ctx, []byte("hello"), barrier.Proposal{Proposer: "somebody"})
-	for range cities {
-		fmt.Println(<-says)
+	for _, id := range ids {
+		slots, err := slotfile.Open(filepath.Join(dir, string(id)))
+		if err != nil {
+			return err
+		}
+		member, err := barrier.NewMember(ctx, barrier.MemberOptions{
+			ID: id, Store: store, Artefacts: store, Slots: slots, Host: &server{},
+		})
+		if err != nil {
+			return err
+		}
+		if _, err := member.Poll(ctx); err != nil { // join before the first proposal
+			return err
+		}
+		running.Go(func() {
+			defer slots.Close()
+			if err := member.Run(ctx); err != nil {
+				log.Printf("member %s: %v", id, err)
+			}
+		})
 	}
-	stop()
-	running.Wait()
-	// Unordered output:
-	// Athens says hello
-	// Bergen says hello
-	// Cairo says hello
+	// The first decision takes one lease period, so this example shortens it.
+	coordinator := barrier.NewCoordinator(barrier.CoordinatorOptions{
+		Store: store, Leases: store, Lease: 100 * time.Millisecond,
+	})
+	running.Go(func() { coordinator.Run(ctx) })
+
+	proposer := barrier.Proposer{Store: store, Artefacts: store, Host: barrier.HostDefaults{}}
+	for _, change := range []struct {
+		config       string
+		window, soak time.Duration
+	}{
+		{config: "4"}, // no window: there is nothing to revert to yet
+		{"8", 30 * time.Second, 100 * time.Millisecond},
+		{"many", 30 * time.Second, 100 * time.Millisecond},
+		{"0", 500 * time.Millisecond, 100 * time.Millisecond},
+	} {
+		rollout, err := proposer.Propose(ctx, []byte(change.config), barrier.Proposal{
+			Proposer: "example", Window: change.window, Soak: change.soak,
+		})
+		if err != nil {
+			return err
+		}
+		outcome, err := barrier.Await(ctx, store, rollout.Ref)
+		if err != nil {
+			return err
+		}
+		fmt.Printf("%s workers: %s\n", change.config, outcome.State)
+	}
+	return nil
 }

@@ -11,6 +11,10 @@ import (
 )
 
 // CoordinatorOptions are what a Coordinator runs on.
+//
+// A newly elected coordinator waits for one Lease before it decides anything, so that its
+// predecessor's requests can arrive. The first rollout after a start or a failover therefore takes
+// up to 10 seconds longer by default. A shorter Lease reduces the delay but tolerates shorter pauses.
 type CoordinatorOptions struct {
 	Store  Decider
 	Leases Leases
