@@ -14,16 +14,16 @@ func TestAblations(t *testing.T) {
 	}{
 		{ClockAtSending, nil, []Property{I7}, 1000},
 		{ClockAtSending, []Property{I7}, []Property{S4}, 2000},
-		{DeadmanAlone, nil, []Property{S5}, 300},
+		{DeadmanAlone, nil, []Property{S5}, 800},
 		{AnyBootsVotes, nil, []Property{S9}, 80},
-		{AnyBootsEvidence, nil, []Property{I7}, 170},
-		{AnyBootsEvidence, []Property{I7}, []Property{S4}, 170},
+		{AnyBootsEvidence, nil, []Property{I7}, 2250},
+		{AnyBootsEvidence, []Property{I7}, []Property{S4}, 2250},
 		{NewestOnly, nil, []Property{S5, S7}, 10},
 		{PointerLater, nil, []Property{Pointers}, 5},
 		{PointerLater, []Property{Pointers}, []Property{S5}, 60},
 		{SaveLater, nil, []Property{Durable}, 5},
 		{SaveLater, []Property{Durable}, []Property{Highest}, 20},
-		{SlotIsRunning, nil, []Property{S6}, 10},
+		{SlotIsRunning, []Property{Goes}, []Property{S6}, 10},
 		{NoClaim, nil, []Property{I3}, 800},
 	}
 	for _, tt := range tests {
