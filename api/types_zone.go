@@ -61,6 +61,8 @@ type ImportResult struct {
 	Updated   int  `json:"updated"`
 	Unchanged int  `json:"unchanged"`
 	Settings  bool `json:"settings,omitzero"`
+	// Translated reports the provider conventions that were applied to the file.
+	Translated zone.Translations `json:"translated,omitzero"`
 }
 
 // Object is a named object of a zone in a listing; Value is what GET of its path answers.

@@ -31,6 +31,8 @@ type ImportResult struct {
 	Updated   int // same name, type and content, other TTL or proxied flag
 	Unchanged int
 	Settings  bool
+	// Translated reports the provider conventions that were applied to the file.
+	Translated zone.Translations
 }
 
 // editAttempts bounds how often an edit that reads, decides and writes meets another edit of the zone.
@@ -90,6 +92,7 @@ func (s *Service) importOnce(ctx context.Context, p Principal, z ZoneRow, file *
 		return ImportResult{}, fmt.Errorf("importing into %s: the zone %w", z.Name, ErrConflict)
 	}
 	ch, res := compareRecords(have, file.Records, o.Replace)
+	res.Translated = file.Translated
 	if file.SOA != nil {
 		settings, err := s.Settings().stored(ctx, p.Workspace, z, singletonName)
 		if err != nil {

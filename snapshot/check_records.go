@@ -63,12 +63,14 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 	r := &rs[i]
 	if r.Type == zone.TypeCNAME {
 		switch {
-		case r.Name == j.z.Name:
-			j.problem(j.label(r), "cname_apex", "a CNAME cannot stand at the apex, beside the zone's SOA and NS records (RFC 1034 §3.6.2); use A and AAAA records, proxied or not")
+		case r.Name == j.z.Name && !r.Proxied:
+			j.problem(j.label(r), "cname_apex", "a CNAME cannot stand at the apex, beside the zone's SOA and NS records (RFC 1034 §3.6.2); make it proxied, or use A and AAAA records")
 		case cnames > 1:
 			j.problem(j.label(r), "cname_multiple", "the name has %d CNAME records and may have one (RFC 2181 §10.1); remove the others", cnames)
 		}
-		if len(rs) > cnames {
+		if r.Proxied {
+			j.checkBesideProxiedCNAME(r, rs)
+		} else if len(rs) > cnames {
 			j.problem(j.label(r), "cname_conflict", "a CNAME cannot stand beside other records of its name (RFC 1034 §3.6.2); remove it or them")
 		}
 	}
@@ -82,6 +84,18 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 	}
 	if differ {
 		j.warn(j.label(r), "ttl_differs", "the records of this name and type have several TTLs; the lowest, %d, is served for all of them (RFC 2181 §5.2)", low)
+	}
+}
+
+// checkBesideProxiedCNAME checks the other records of the name. A proxied CNAME never appears in
+// DNS, so it conflicts only with another origin or with a delegation.
+func (j *judge) checkBesideProxiedCNAME(cname *zone.Record, rs []zone.Record) {
+	for _, r := range rs {
+		if r.Type == zone.TypeA || r.Type == zone.TypeAAAA || r.Type == zone.TypeNS && r.Name != j.z.Name {
+			j.problem(j.label(cname), "cname_conflict",
+				"a proxied CNAME is not allowed beside an %s record of the same name; remove one of them", r.Type)
+			return
+		}
 	}
 }
 
@@ -221,7 +235,7 @@ func (j *judge) isAlias(n zone.Name) bool {
 	if n.IsZero() || !n.Under(j.z.Name) || j.delegated(n) {
 		return false
 	}
-	return slices.ContainsFunc(j.lookup(n), func(r zone.Record) bool { return r.Type == zone.TypeCNAME })
+	return slices.ContainsFunc(j.lookup(n), func(r zone.Record) bool { return r.Type == zone.TypeCNAME && !r.Proxied })
 }
 
 // balancerFor returns the load balancer of a host: its own or, without one, that of the wildcard above it.

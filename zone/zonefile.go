@@ -53,4 +53,6 @@ func (e LineErrors) Error() string {
 type ZoneFile struct {
 	Records []Record
 	SOA     *SOA
+	// Translated reports the provider conventions that were applied.
+	Translated Translations
 }

@@ -31,9 +31,10 @@ type entry struct {
 
 // entryReader splits a zone file into entries.
 type entryReader struct {
-	in     *bufio.Reader
-	line   int
-	report func(line, column int, format string, args ...any)
+	in      *bufio.Reader
+	line    int
+	report  func(line, column int, format string, args ...any)
+	comment func(text string) // called for every comment
 }
 
 // next returns the next entry that has words, or io.EOF.
@@ -141,6 +142,7 @@ func (r *entryReader) split(e *entry, line string, open []word) []word {
 		case c == ';':
 			end(i)
 			e.comment = strings.TrimSpace(line[i+1:])
+			r.comment(e.comment)
 			return open
 		case c == '(':
 			end(i)

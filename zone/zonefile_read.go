@@ -18,9 +18,11 @@ import (
 // may have BIND's units. Names are read against $ORIGIN, which is the zone at first. Exact duplicates are
 // one record. A record whose line ends in the comment "; proxied" is proxied, when its type can be. The
 // serial of the SOA is not kept.
+//
+// Cloudflare exports are recognized and translated; see [Translations].
 func ReadZoneFile(r io.Reader, zone Name) (*ZoneFile, error) {
 	f := &fileReader{zone: zone, origin: zone.s, seen: make(map[recordKey]seenRecord)}
-	entries := entryReader{in: bufio.NewReaderSize(r, 64<<10), report: f.report}
+	entries := entryReader{in: bufio.NewReaderSize(r, 64<<10), report: f.report, comment: f.inspectComment}
 	for !f.full {
 		e, err := entries.next()
 		if errors.Is(err, io.EOF) {
@@ -43,6 +45,7 @@ func ReadZoneFile(r io.Reader, zone Name) (*ZoneFile, error) {
 		}
 		return nil, f.errs
 	}
+	f.translateTTLs()
 	return f.file(), nil
 }
 
@@ -67,6 +70,8 @@ type fileReader struct {
 	full         bool
 	errs         LineErrors
 	more         int
+	translated   Translations
+	afterDomain  bool // the previous comment was a ";; Domain:" heading
 }
 
 type recordKey struct {
@@ -259,6 +264,7 @@ func (f *fileReader) record(e entry) {
 		}
 	}
 	if t == TypeSOA {
+		f.inspectSOA(e, words[1:])
 		f.takeSOA(e, words, ttl)
 		return
 	}
@@ -267,7 +273,7 @@ func (f *fileReader) record(e entry) {
 		return
 	}
 	rec := Record{Name: f.owner, Type: t, Content: content, TTL: ttl}
-	rec.Proxied = e.comment == proxiedComment && (t == TypeA || t == TypeAAAA || t == TypeCNAME)
+	rec.Proxied = (t == TypeA || t == TypeAAAA || t == TypeCNAME) && f.proxied(e)
 	f.add(e, rec)
 }
 

@@ -65,7 +65,7 @@ func (f *fileReader) takeSOA(e entry, words []word, ttl uint32) {
 
 // file returns what was read, the SOA in normal form.
 func (f *fileReader) file() *ZoneFile {
-	out := &ZoneFile{Records: f.records}
+	out := &ZoneFile{Records: f.records, Translated: f.translated}
 	if f.soa == nil {
 		return out
 	}

@@ -54,7 +54,7 @@ them are printed as FILE:LINE: message.`,
 						return err
 					}
 					if o.DryRun {
-						return a.printImport(args[0], &api.ImportResult{Added: len(parsed.Records)}, true)
+						return a.printImport(args[0], &api.ImportResult{Added: len(parsed.Records), Translated: parsed.Translated}, true)
 					}
 					if _, err := c.CreateZone(cmd.Context(), api.NewZone{Name: args[0]}); err != nil {
 						return err
@@ -83,6 +83,7 @@ func (a *app) printImport(name string, r *api.ImportResult, dryRun bool) error {
 		return a.printJSON(r)
 	}
 	a.printf("%s: %d added, %d updated, %d removed, %d unchanged\n", name, r.Added, r.Updated, r.Removed, r.Unchanged)
+	a.printTranslations(name, r.Translated)
 	if r.Settings {
 		a.printf("%s: the SOA's fields change settings; gdn settings show %s\n", name, name)
 	}
@@ -90,6 +91,23 @@ func (a *app) printImport(name string, r *api.ImportResult, dryRun bool) error {
 		a.notef("dry run: nothing was changed\n")
 	}
 	return nil
+}
+
+func (a *app) printTranslations(name string, t zone.Translations) {
+	if t.SOAOwner {
+		a.printf("%s: read the SOA owner, which has no final dot, as the zone apex\n", name)
+	}
+	if t.Proxied > 0 {
+		a.printf("%s: read Cloudflare's tag cf-proxied:true as proxied on %s\n", name, count(t.Proxied, "record"))
+	}
+	if t.AutomaticTTLs > 0 {
+		a.printf("%s: read Cloudflare's TTL 1 as automatic (%d seconds) on %s\n",
+			name, zone.DefaultTTL, count(t.AutomaticTTLs, "record"))
+	}
+	if t.IgnoredComments > 0 {
+		a.notef("warning: left %s unproxied although the comment mentions \"proxied\"; "+
+			"to proxy a record, end its line with \"; proxied\"\n", count(t.IgnoredComments, "record"))
+	}
 }
 
 func isMissing(cmd *cobra.Command, c *api.Client, name string) (bool, error) {

@@ -1,0 +1,98 @@
+package zone
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Translations reports where [ReadZoneFile] departed from a literal reading of a provider's export.
+type Translations struct {
+	// Provider is "cloudflare" for a Cloudflare export, and otherwise empty.
+	Provider string `json:"provider,omitempty"`
+	// SOAOwner is set if the SOA's owner was the zone's name without the final dot.
+	SOAOwner bool `json:"soa_owner,omitzero"`
+	// Proxied counts the records that a provider's tag marked as proxied.
+	Proxied int `json:"proxied,omitzero"`
+	// AutomaticTTLs counts the records whose TTL of 1 was read as automatic.
+	AutomaticTTLs int `json:"automatic_ttls,omitzero"`
+	// IgnoredComments counts the unproxied records whose comment mentions "proxied" in a form that
+	// is not a marker.
+	IgnoredComments int `json:"ignored_comments,omitzero"`
+}
+
+const (
+	cloudflare     = "cloudflare"
+	cloudflareTags = "cf_tags="
+)
+
+var (
+	// cloudflareTag matches a name with an optional value, which is bare or a JSON string.
+	cloudflareTag = regexp.MustCompile(`([\w-]+)(?:: *("(?:[^"\\]|\\.)*"|[^,;\s]*))?`)
+	// proxiedMarker matches "proxied" as an item of a list, but not as a word of a sentence.
+	proxiedMarker = regexp.MustCompile(`(^|[,;])\s*proxied(\s*[:=]\s*(true|yes|on))?(\s*($|[,;.(#])|\s+-)`)
+)
+
+// proxied reports whether the comment of an A, AAAA or CNAME record marks it as proxied.
+func (f *fileReader) proxied(e entry) bool {
+	comment := strings.ToLower(e.comment)
+	if !strings.Contains(comment, proxiedComment) {
+		return false
+	}
+	text, tags, tagged := strings.Cut(comment, cloudflareTags)
+	if !tagged {
+		tags = comment
+	}
+	for _, tag := range cloudflareTag.FindAllStringSubmatch(tags, -1) {
+		if tag[1] != "cf-proxied" || !tagged && tag[2] == "" {
+			continue
+		}
+		value := strings.Trim(tag[2], `"`)
+		if value == "true" {
+			f.translated.Proxied++
+		} else if value != "false" {
+			f.report(e.line, 0, "the cf-proxied tag must be true or false, got %s", quote(value))
+		}
+		return value == "true"
+	}
+	if proxiedMarker.MatchString(text) {
+		return true
+	}
+	f.translated.IgnoredComments++
+	return false
+}
+
+// inspectComment recognizes a Cloudflare export by its tags or by its heading.
+func (f *fileReader) inspectComment(comment string) {
+	if strings.Contains(comment, cloudflareTags) || f.afterDomain && strings.HasPrefix(comment, "; Exported:") {
+		f.translated.Provider = cloudflare
+	}
+	f.afterDomain = strings.HasPrefix(comment, "; Domain:")
+}
+
+// inspectSOA accepts the zone's name without its final dot as the owner of the SOA, and recognizes
+// a Cloudflare export by its name server. It ignores the owner "@", which [WriteZoneFile] uses:
+// an imported zone still has the provider's SOA, but its TTLs are literal.
+func (f *fileReader) inspectSOA(e entry, rdata []word) {
+	if e.indented || !strings.EqualFold(strings.TrimSuffix(e.words[0].text, "."), f.zone.s) {
+		return
+	}
+	if !f.owner.IsZero() && f.owner != f.zone {
+		f.owner, f.translated.SOAOwner = f.zone, true
+	}
+	if len(rdata) > 0 && strings.HasSuffix(strings.ToLower(rdata[0].text), ".ns.cloudflare.com.") {
+		f.translated.Provider = cloudflare
+	}
+}
+
+// translateTTLs runs after the whole file is read, because any line can reveal the provider.
+func (f *fileReader) translateTTLs() {
+	if f.translated.Provider != cloudflare {
+		return
+	}
+	for i := range f.records {
+		if r := &f.records[i]; r.TTL == 1 {
+			r.TTL = 0
+			f.translated.AutomaticTTLs++
+		}
+	}
+}
