@@ -51,6 +51,7 @@ compat: ## check interfaces, stored data and mixed fleets against the last relea
 	@hack/need.sh postgresql
 	@hack/need.sh java
 	@hack/need.sh npm
+	@hack/need.sh ip
 	$(WITH_SERVERS) $(GOTEST) -count=1 -parallel 4 -tags integration ./test/compat
 
 compat-fixtures: ## regenerate the compatibility fixtures with the released build

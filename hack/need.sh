@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# hack/need.sh curl|dig|postgresql|gcc|clang|java|npm|knot|nsd|named|nginx|haproxy|varnishd|dnsperf|wrk|mosquitto|h2load: installs the Debian package that has what is needed, when it is missing.
+# hack/need.sh curl|dig|ip|postgresql|gcc|clang|java|npm|knot|nsd|named|nginx|haproxy|varnishd|dnsperf|wrk|mosquitto|h2load: installs the Debian package that has what is needed, when it is missing.
 set -euo pipefail
 
 installed() {
@@ -10,7 +10,7 @@ installed() {
 	knot) compgen -G '/usr/*bin/knotd' >/dev/null || command -v knotd >/dev/null ;;
 	nsd) compgen -G '/usr/*bin/nsd' >/dev/null || command -v nsd >/dev/null ;;
 	named | nginx | haproxy | varnishd | mosquitto) compgen -G "/usr/*bin/$1" >/dev/null || command -v "$1" >/dev/null ;;
-	curl | dig | dnsperf | wrk | h2load) command -v "$1" >/dev/null ;;
+	curl | dig | ip | dnsperf | wrk | h2load) command -v "$1" >/dev/null ;;
 	gcc) command -v gcc >/dev/null && [ -e /usr/include/stdlib.h ] ;;
 	clang) command -v clang >/dev/null && command -v wasm-ld >/dev/null && compgen -G '/usr/lib/wasm32-wasi/libc.a' >/dev/null ;;
 	*) echo "error: $1 is not known here" >&2; exit 2 ;;
@@ -30,6 +30,7 @@ haproxy) why="the node is measured beside HAProxy" ;;
 varnishd) why="the node is measured beside Varnish"; packages=(varnish) ;;
 curl) why="the demo and the documents' commands ask nodes with it" ;;
 dig) why="the demo and the documents' commands ask nodes with it"; packages=(bind9-dnsutils) ;;
+ip) why="the tests configure network namespaces with it"; packages=(iproute2) ;;
 dnsperf | wrk) why="it is what loads the servers" ;;
 h2load) why="it loads the servers, in tests too"; packages=(nghttp2-client) ;;
 npm) why="the tests fetch DynamoDB Local from an npm package" ;;

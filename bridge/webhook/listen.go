@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // listener takes what is POSTed, and serves events.
@@ -86,7 +87,7 @@ func (l *listener) note(state bridge.SessionState, err error) {
 // serve listens until ctx ends; requests that are under way are told to come again.
 func (l *listener) serve(ctx context.Context) error {
 	var config net.ListenConfig
-	on, err := config.Listen(ctx, "tcp", l.cfg.Session.Listen)
+	on, err := config.Listen(ctx, localhost.Network(l.cfg.Session.Listen), l.cfg.Session.Listen)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // listenTries is how many ports of the system's choice are tried until one is free for UDP and TCP.
@@ -39,6 +41,8 @@ func (s *Server) listen(host, port string) error {
 	family := ""
 	if a, err := netip.ParseAddr(host); err == nil && a.Is4() {
 		family = "4"
+	} else if localhost.Network(s.config.Addr) == "tcp6" {
+		family = "6"
 	}
 	listener, err := net.Listen("tcp"+family, net.JoinHostPort(host, port))
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 
 	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // reachable is address as this process reaches it: an unspecified host is its own loopback.
@@ -22,12 +24,13 @@ func reachable(address string) string {
 		return address
 	}
 	if host == "" {
-		host = "0.0.0.0"
+		host = "::"
 	}
 	if a, err := netip.ParseAddr(host); err == nil && a.IsUnspecified() {
 		host = "127.0.0.1"
 		if a.Is6() {
-			host = "::1"
+			// A socket on [::] accepts both families, but the host may have only one.
+			host = localhost.Addr().String()
 		}
 	}
 	return net.JoinHostPort(host, port)

@@ -316,7 +316,7 @@ func TestOutOfOrder(t *testing.T) {
 
 func TestReachable(t *testing.T) {
 	for in, want := range map[string]string{
-		"0.0.0.0:53": "127.0.0.1:53", "[::]:53": "[::1]:53", ":53": "127.0.0.1:53", "192.0.2.1:53": "192.0.2.1:53",
+		"0.0.0.0:53": "127.0.0.1:53", "[::]:53": "127.0.0.1:53", ":53": "127.0.0.1:53", "192.0.2.1:53": "192.0.2.1:53",
 		"[2001:db8::1]:80": "[2001:db8::1]:80", "localhost:80": "localhost:80", "what": "what",
 	} {
 		if got := reachable(in); got != want {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -80,12 +81,12 @@ func NewServer(c Config) *Server {
 
 // Listen binds the addresses. The error names the one that cannot be bound; none is bound then.
 func (s *Server) Listen() error {
-	l, err := net.Listen("tcp", s.config.Addr)
+	l, err := net.Listen(localhost.Network(s.config.Addr), s.config.Addr)
 	if err != nil {
 		return fmt.Errorf("listen for HTTP on %s: %w", s.config.Addr, err)
 	}
 	if s.config.TLSAddr != "" {
-		secure, err := net.Listen("tcp", s.config.TLSAddr)
+		secure, err := net.Listen(localhost.Network(s.config.TLSAddr), s.config.TLSAddr)
 		if err != nil {
 			return errors.Join(fmt.Errorf("listen for HTTPS on %s: %w", s.config.TLSAddr, err), l.Close())
 		}

@@ -22,12 +22,14 @@ type room struct {
 }
 
 // leaves are small packages under internal that every room may use.
-var leaves = []string{"internal/dberr", "internal/expr", "internal/metering", "internal/originguard", "internal/durable", "internal/sqlconn", "internal/failpoint", "internal/strictyaml", "internal/fieldname"}
+var leaves = []string{"internal/dberr", "internal/expr", "internal/metering", "internal/originguard", "internal/durable", "internal/sqlconn", "internal/failpoint", "internal/strictyaml", "internal/fieldname", "internal/credential", "internal/localhost"}
 
 var rooms = []room{
 	{"internal/expr", nil},
 	{"internal/metering", nil},
 	{"internal/fieldname", nil},
+	{"internal/credential", nil},
+	{"internal/localhost", nil},
 	{"internal/testing/wat", nil},
 	{"internal/originguard", nil},
 	{"internal/durable", nil},

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // defaultBridgeURL is where a bridge's control surface listens by default.
@@ -96,7 +97,7 @@ func (a *app) bridgeClient(url string) (*admin.Client, error) {
 			return nil, err
 		}
 	}
-	return admin.NewClient(a.setting(url, envBridgeURL, defaultBridgeURL), token, nil)
+	return admin.NewClient(a.setting(url, envBridgeURL, localhost.Default(defaultBridgeURL)), token, nil)
 }
 
 // bridgeURLFlag gives cmd the flag --url.

@@ -14,6 +14,7 @@ import (
 	datapath "github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // bridgeCloseTimeout is beyond what the document's own shutdown_timeout allows.
@@ -73,7 +74,7 @@ anything by it. docs/guide/bridge.md tells which rung of the ladder to choose.`,
 	f.StringVar(&cfg.LeaseStore, "lease-store", "", "`URL` of the store of leases (default $"+envBridgeLeases+")")
 	f.StringVar(&cfg.Name, "name", "bridge", "the bridge's `NAME`: of its document in a source for several, and of its leases")
 	f.StringVar(&cfg.Cohort, "cohort", "", "the cohort's `NAME` in the rollout store; another one is a new cohort (default: --name)")
-	f.StringVar(&cfg.Listen, "listen", "127.0.0.1:9190", "`ADDRESS` of the control surface: configuration, health and metrics")
+	f.StringVar(&cfg.Listen, "listen", localhost.Default("127.0.0.1:9190"), "`ADDRESS` of the control surface: configuration, health and metrics")
 	f.StringVar(&cfg.StateDir, "state-dir", "./guardyn-bridge", "`DIRECTORY` in which a member of a cohort remembers what it has confirmed")
 	f.StringVar(&cfg.SecretsDir, "secrets-dir", ".", "`DIRECTORY` that the document's files are relative to")
 	f.StringVar(&initial, "initial", "", "create the document from `FILE`, at version 1, when the source has none")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // maxToken bounds a token file in bytes.
@@ -22,7 +23,7 @@ func (a *app) client() (*api.Client, error) {
 			return nil, err
 		}
 	}
-	return api.NewClient(a.setting(a.apiURL, envAPIURL, defaultAPIURL), token, nil)
+	return api.NewClient(a.setting(a.apiURL, envAPIURL, localhost.Default(defaultAPIURL)), token, nil)
 }
 
 // fileToken reads the token that --token-file names.

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // devFlags are the flags of gdn dev.
@@ -62,7 +63,7 @@ on loopback are allowed here, and in gdn dev alone.`,
 	}
 	cmd.Flags().StringVar(&f.data, "data", "./guardyn-dev", "keep everything in `DIR`")
 	for _, l := range f.addresses() {
-		cmd.Flags().StringVar(l.value, l.flag, l.fallback, "`HOST:PORT` of "+l.what)
+		cmd.Flags().StringVar(l.value, l.flag, localhost.Default(l.fallback), "`HOST:PORT` of "+l.what)
 	}
 	return cmd
 }

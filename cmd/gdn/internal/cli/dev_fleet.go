@@ -16,6 +16,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -151,7 +152,7 @@ func (fl *fleet) startNode(ctx context.Context, dir *durable.Dir, name string, a
 		HTTPSAddr:        addresses.https,
 		SecretIdentities: fl.identities,
 		AdminAddr:        addresses.admin,
-		ServiceAddresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
+		ServiceAddresses: []netip.Addr{localhost.Addr()},
 		AllowedOrigins:   devLoopback(),
 		RateLimitExempt:  devLoopback(),
 		NSID:             name,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -65,12 +66,12 @@ func (a *app) edgeCommand() *cobra.Command {
 
 func (a *app) edgeConfig() (host.EdgeConfig, error) {
 	cfg := host.EdgeConfig{
-		APIURL:    a.setting(a.apiURL, envAPIURL, defaultAPIURL),
+		APIURL:    a.setting(a.apiURL, envAPIURL, localhost.Default(defaultAPIURL)),
 		StateDir:  a.setting("", envStateDir, "./guardyn-node"),
 		DNSAddr:   a.setting("", envDNSListen, ":53"),
 		HTTPAddr:  a.setting("", envHTTPListen, ":80"),
 		HTTPSAddr: a.Getenv(envHTTPSListen),
-		AdminAddr: a.setting("", envAdminListen, "127.0.0.1:9090"),
+		AdminAddr: a.setting("", envAdminListen, localhost.Default("127.0.0.1:9090")),
 		NSID:      a.Getenv(envNSID),
 		Logger:    a.logger(),
 		AccessLog: a.Getenv(envAccessLog),

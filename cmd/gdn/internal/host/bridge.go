@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	bridgehost "github.com/guardyn-edge/guardyn/bridge/host"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // BridgeConfig are one bridge member's own settings: what is in no document.
@@ -135,7 +136,7 @@ func StartBridge(ctx context.Context, cfg BridgeConfig) (_ *Bridge, err error) {
 	if b.server, err = admin.NewServer(b.host, o); err != nil {
 		return nil, err
 	}
-	if b.listener, err = (&net.ListenConfig{}).Listen(ctx, "tcp", cfg.Listen); err != nil {
+	if b.listener, err = (&net.ListenConfig{}).Listen(ctx, localhost.Network(cfg.Listen), cfg.Listen); err != nil {
 		return nil, err
 	}
 	b.run(ctx)

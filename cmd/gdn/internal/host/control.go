@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/metrics"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -126,7 +127,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		}
 		c.server.TLSConfig = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	}
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", c.cfg.Listen)
+	listener, err := (&net.ListenConfig{}).Listen(ctx, localhost.Network(c.cfg.Listen), c.cfg.Listen)
 	if err != nil {
 		drain()
 		return fmt.Errorf("listen for the API: %w", err)

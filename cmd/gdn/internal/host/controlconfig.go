@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -63,7 +64,7 @@ func (c ControlConfig) withDefaults() (ControlConfig, error) {
 		c.DatabaseURL = DefaultDatabaseURL
 	}
 	if c.Listen == "" {
-		c.Listen = DefaultListen
+		c.Listen = localhost.Default(DefaultListen)
 	}
 	if c.MaxConns == 0 {
 		c.MaxConns = DefaultMaxConns

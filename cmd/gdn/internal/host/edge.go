@@ -25,6 +25,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/durable"
 	"github.com/guardyn-edge/guardyn/internal/feature"
+	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
@@ -137,7 +138,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	if err := e.web.Listen(); err != nil {
 		return err
 	}
-	if e.adminListener, err = (&net.ListenConfig{}).Listen(ctx, "tcp", e.cfg.AdminAddr); err != nil {
+	if e.adminListener, err = (&net.ListenConfig{}).Listen(ctx, localhost.Network(e.cfg.AdminAddr), e.cfg.AdminAddr); err != nil {
 		return fmt.Errorf("listen for the admin address: %w", err)
 	}
 	e.adminListener = netutil.LimitListener(e.adminListener, maxAdminConns)
