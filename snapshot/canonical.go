@@ -254,6 +254,7 @@ func (c *canonical) cachePolicy(p *zone.CachePolicy) {
 	o := c.open()
 	o.duration(c, "default_ttl", p.DefaultTTL)
 	o.flag(c, "disabled", p.Disabled)
+	o.flag(c, "heuristic_freshness", p.HeuristicFreshness)
 	o.duration(c, "max_ttl", p.MaxTTL)
 	o.text(c, "query_mode", p.QueryMode)
 	if len(p.QueryParameters) > 0 {

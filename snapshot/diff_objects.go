@@ -206,6 +206,7 @@ func (d *zoneDiff) cache(o, n zone.CachePolicy) {
 	var what changeList
 	what.value("disabled", fmt.Sprint(o.Disabled), fmt.Sprint(n.Disabled))
 	what.value("default ttl", durationOrNone(o.DefaultTTL), durationOrNone(n.DefaultTTL))
+	what.value("heuristic freshness", fmt.Sprint(o.HeuristicFreshness), fmt.Sprint(n.HeuristicFreshness))
 	what.value("max ttl", durationOrNone(o.MaxTTL), durationOrNone(n.MaxTTL))
 	what.value("stale while revalidate", durationOrNone(o.StaleWhileRevalidate), durationOrNone(n.StaleWhileRevalidate))
 	what.value("stale if error", durationOrNone(o.StaleIfError), durationOrNone(n.StaleIfError))

@@ -21,6 +21,9 @@ type CachePolicy struct {
 	QueryParameters []string `json:"query_parameters,omitempty"`
 	// StoreSetCookie stores answers that carry Set-Cookie, without that header.
 	StoreSetCookie bool `json:"store_set_cookie,omitzero"`
+	// HeuristicFreshness derives a lifetime from Last-Modified for responses that state none
+	// (RFC 9111 §4.2.2). Like DefaultTTL, it never applies to credentials or event streams.
+	HeuristicFreshness bool `json:"heuristic_freshness,omitzero"`
 }
 
 // Normalize returns c in normal form, or all that is wrong with it, joined. Times are whole seconds, at

@@ -90,7 +90,7 @@ const (
 	Missing Outcome = iota
 	// Unselected: there is something, but for other values of the fields in Vary.
 	Unselected
-	// Unshared: there is something, but not for requests with Authorization.
+	// Unshared: there is something, but not for requests with cookies or credentials.
 	Unshared
 	// Passing: the answer could not be stored a moment ago.
 	Passing
@@ -120,7 +120,7 @@ func (c *Cache) Lookup(k *Key, p *Policy, a *Asked, now time.Time) Found {
 		if o.policy != p && *o.policy != *p || o.purged.Load() {
 			continue
 		}
-		if !o.Matches(a.Header) || a.Authorized && !o.shared {
+		if !o.Matches(a.Header) || !o.permits(a) {
 			f.variant = c.variant(p, o, a.Header)
 			if f.Outcome = Unselected; o.Matches(a.Header) {
 				f.Outcome = Unshared

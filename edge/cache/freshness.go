@@ -62,11 +62,12 @@ type timing struct {
 	initialAge   time.Duration // RFC 9111 §4.2.3: corrected_initial_age
 	lifetime     time.Duration // RFC 9111 §4.2.1
 	explicit     bool          // the lifetime is the origin's or the policy's word, not a heuristic
+	implied      bool          // only the zone defaults allow reuse, not the origin or a rule
 }
 
-// times works out age and lifetime of an answer. cookies says that the request had any: an answer to it whose origin said nothing
-// is not guessed to be everybody's.
-func (p *Policy) times(h *Head, d *directives, targeted, cookies bool) (t timing) {
+// times computes the age and lifetime of a response. If statedOnly is set, the lifetime must come
+// from the origin or a rule.
+func (p *Policy) times(h *Head, d *directives, targeted, statedOnly bool) (t timing) {
 	var ok bool
 	if t.date, ok = httpDate(h.Header["Date"]); !ok {
 		t.date = h.Received
@@ -95,12 +96,13 @@ func (p *Policy) times(h *Head, d *directives, targeted, cookies bool) (t timing
 		if at, ok := httpDate(expires); ok && len(expires) == 1 {
 			t.lifetime = max(0, at.Sub(t.date))
 		}
-	case p.DefaultTTL > 0 && succeeded(h.Status) && !d.noCache:
-		t.lifetime = p.DefaultTTL
+	case p.DefaultTTL > 0 && !statedOnly && succeeded(h.Status) && !d.noCache:
+		t.lifetime, t.implied = p.DefaultTTL, true
 	default:
 		t.explicit = false
-		if !cookies && !t.lastModified.IsZero() && (byHeuristic(h.Status) || d.public) {
+		if p.HeuristicFreshness && !statedOnly && !t.lastModified.IsZero() && (byHeuristic(h.Status) || d.public) {
 			t.lifetime = min(max(0, t.date.Sub(t.lastModified))/heuristicShare, maxHeuristic)
+			t.implied = !d.noCache
 		}
 	}
 	if p.MaxTTL > 0 {
@@ -117,4 +119,12 @@ func ageOf(values []string) time.Duration {
 	}
 	first, _, _ := strings.Cut(values[0], ",")
 	return parseSeconds(strings.Trim(first, " \t"))
+}
+
+// isEventStream reports whether a response is a live stream, which a replay would misrepresent.
+func isEventStream(h http.Header) bool {
+	media, _, _ := strings.Cut(first(h["Content-Type"]), ";")
+	media = strings.TrimSpace(media)
+	return strings.EqualFold(media, "text/event-stream") ||
+		strings.EqualFold(media, "multipart/x-mixed-replace")
 }

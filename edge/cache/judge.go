@@ -24,6 +24,7 @@ const (
 	reasonNoStore       = "no-store"
 	reasonPrivate       = "private"
 	reasonAuthorization = "authorization"
+	reasonCredentials   = "credentials"
 	reasonSetCookie     = "set-cookie"
 	reasonVary          = "vary"
 	reasonTags          = "cache-tag"
@@ -57,7 +58,7 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	}
 	o := &Object{
 		Status: h.Status, policy: p, generation: a.Generation, received: h.Received, requested: h.Requested, noCache: d.noCache,
-		shared: d.public || d.sharedMaxAge.set || d.mustRevalidate, cookies: a.Cookies, setCookie: len(h.Header["Set-Cookie"]) > 0,
+		shared: d.public || d.sharedMaxAge.set || d.mustRevalidate, personal: a.personal(), setCookie: len(h.Header["Set-Cookie"]) > 0,
 		strict: d.noCache || d.mustRevalidate || d.proxyRevalidate,
 	}
 	if a.Authorized && !o.shared {
@@ -70,9 +71,13 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	if !ok {
 		return nil, reasonVary
 	}
-	o.timing = p.times(h, &d, targeted, a.Cookies)
+	statedOnly := o.personal || isEventStream(h.Header)
+	o.timing = p.times(h, &d, targeted, statedOnly)
 	o.revalidate = window(d.staleWhileRevalidate, p.StaleWhileRevalidate, p.RuleStaleWhileRevalidate)
 	o.onError = window(d.staleIfError, p.StaleIfError, p.RuleStaleIfError)
+	if o.timing.lifetime == 0 && !o.strict {
+		o.limitDefaultWindows(&d, statedOnly)
+	}
 	o.etag, o.lastModified = first(h.Header["Etag"]), first(h.Header["Last-Modified"])
 	if !o.timing.explicit && !byHeuristic(h.Status) && !d.public {
 		return nil, reasonStatus
@@ -81,6 +86,9 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	validated := h.Status == http.StatusOK && (o.etag != "" || o.lastModified != "")
 	lasting := !o.strict && max(o.revalidate, o.onError) > 0 && o.timing.explicit
 	if o.TTL(h.Received) <= 0 && !lasting && !(validated && (o.timing.explicit || d.noCache)) {
+		if o.personal && !o.timing.explicit && (p.DefaultTTL > 0 || p.HeuristicFreshness) {
+			return nil, reasonCredentials
+		}
 		return nil, reasonStale
 	}
 	if o.Tags, ok = tagsOf(h.Header["Cache-Tag"]); !ok {
@@ -124,6 +132,22 @@ func window(own seconds, policy time.Duration, rule bool) time.Duration {
 	return policy
 }
 
+// limitDefaultWindows treats the zone's stale windows like DefaultTTL for a response that is never
+// fresh, because they alone would let it be served without validation.
+func (o *Object) limitDefaultWindows(d *directives, statedOnly bool) {
+	limit := func(window *time.Duration, stated bool) {
+		switch {
+		case stated || *window == 0:
+		case statedOnly:
+			*window = 0
+		default:
+			o.timing.implied = true
+		}
+	}
+	limit(&o.revalidate, d.staleWhileRevalidate.set || o.policy.RuleStaleWhileRevalidate)
+	limit(&o.onError, d.staleIfError.set || o.policy.RuleStaleIfError)
+}
+
 func first(values []string) string {
 	if len(values) == 0 {
 		return ""
@@ -158,7 +182,7 @@ func (o *Object) Under(p *Policy, generation uint64) (*Object, string) {
 	if o.setCookie {
 		h.Header["Set-Cookie"] = []string{""}
 	}
-	asked := &Asked{Header: make(http.Header, len(o.vary)), Authorized: false, Cookies: o.cookies, Generation: generation}
+	asked := &Asked{Header: make(http.Header, len(o.vary)), Credentials: o.personal, Generation: generation}
 	n, why := p.Judge(asked, h)
 	if n == nil {
 		return nil, why
@@ -205,6 +229,7 @@ func (o *Object) Refreshed(p *Policy, a *Asked, h *Head) (n *Object, why string,
 	if n, why = p.Judge(a, &Head{Status: o.Status, Header: merged, Requested: h.Requested, Received: h.Received}); n == nil {
 		// It is still the answer to who asked.
 		n = &Object{Status: o.Status, Fields: keep(merged), policy: p, received: h.Received, etag: o.etag, lastModified: o.lastModified}
+		n.personal = a.personal()
 		n.timing = p.times(&Head{Status: o.Status, Header: merged, Requested: h.Requested, Received: h.Received}, new(directives), true, true)
 	}
 	n.setCookie = n.setCookie || o.setCookie

@@ -23,9 +23,13 @@ type Asked struct {
 	Header http.Header
 	// Authorized says that it has Authorization, Cookies that it has Cookie.
 	Authorized, Cookies bool
+	// Credentials is set if the request has any other credential, such as an API key or a signed URL.
+	Credentials bool
 	// Generation is that of the view that treats the request.
 	Generation uint64
 }
+
+func (a *Asked) personal() bool { return a.Authorized || a.Cookies || a.Credentials }
 
 // Field is a header field with its lines.
 type Field struct {
@@ -53,7 +57,7 @@ type Object struct {
 	noCache             bool
 	strict              bool // never stale (RFC 9111 §4.2.4)
 	shared              bool // also for requests with Authorization (RFC 9111 §3.5)
-	cookies             bool // it was asked for with cookies
+	personal            bool // the request had cookies or credentials
 	setCookie           bool // it came with Set-Cookie
 	vary                []varied
 	etag, lastModified  string
@@ -69,6 +73,18 @@ type Object struct {
 type memo struct {
 	age         int64
 	text, state []string
+}
+
+// permits reports whether the credentials of a request allow o to be used for it.
+func (o *Object) permits(a *Asked) bool {
+	return (o.shared || !a.Authorized) && !(o.timing.implied && a.personal())
+}
+
+// Coalescible reports whether o, which was fetched for another request, may also be sent in
+// response to a. A response that is never fresh is shared only between anonymous requests.
+func (o *Object) Coalescible(a *Asked) bool {
+	neverFresh := o.noCache || o.timing.lifetime == 0
+	return o.permits(a) && !(neverFresh && (o.personal || a.personal()))
 }
 
 // Age is how old o is (RFC 9111 §4.2.3).
@@ -153,7 +169,7 @@ func (o *Object) with(body []byte) *Object {
 	n := &Object{
 		Status: o.Status, Fields: o.Fields, Tags: o.Tags, policy: o.policy, generation: o.generation, received: o.received, timing: o.timing,
 		requested: o.requested, revalidate: o.revalidate, onError: o.onError, noCache: o.noCache, strict: o.strict, shared: o.shared,
-		cookies: o.cookies, setCookie: o.setCookie, vary: o.vary, etag: o.etag, lastModified: o.lastModified,
+		personal: o.personal, setCookie: o.setCookie, vary: o.vary, etag: o.etag, lastModified: o.lastModified,
 	}
 	n.setBody(body)
 	return n

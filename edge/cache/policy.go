@@ -22,6 +22,8 @@ type Policy struct {
 	RuleStaleWhileRevalidate, RuleStaleIfError bool
 	// StoreSetCookie stores answers that carry Set-Cookie, without it.
 	StoreSetCookie bool
+	// HeuristicFreshness derives a lifetime from Last-Modified when nothing else gives one.
+	HeuristicFreshness bool
 	// Pool or Function is what answers in place of the host's own origin, by rules that may choose by whatever a request has; empty:
 	// neither. Program is the function's identity, with its code.
 	Pool, Function, Program string
@@ -74,6 +76,7 @@ func NewPolicy(c zone.CachePolicy) *Policy {
 		DefaultTTL: time.Duration(c.DefaultTTL), MaxTTL: time.Duration(c.MaxTTL),
 		StaleWhileRevalidate: time.Duration(c.StaleWhileRevalidate), StaleIfError: time.Duration(c.StaleIfError),
 		StoreSetCookie: c.StoreSetCookie, Query: QueryRule{mode: c.QueryMode},
+		HeuristicFreshness: c.HeuristicFreshness,
 	}
 	if c.QueryMode == "include" || c.QueryMode == "exclude" {
 		p.Query.names = strings.Join(c.QueryParameters, "\x00") + "\x00"

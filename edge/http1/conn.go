@@ -75,6 +75,9 @@ func newConn(s *Server, nc net.Conn) *Conn {
 // Peer is the address that the connection comes from, the zero Addr when that is none.
 func (c *Conn) Peer() netip.Addr { return c.peer }
 
+// NetConn returns the connection that was passed to [Server.ServeConn].
+func (c *Conn) NetConn() net.Conn { return c.nc }
+
 // HostField is the value of the request's Host field. [http.Request.Host] is what its target says, if that names a host.
 func (c *Conn) HostField() string { return c.host }
 

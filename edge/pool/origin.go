@@ -100,3 +100,13 @@ func unbracket(host string) string {
 	}
 	return host
 }
+
+// Sibling returns the origin with the given name in the pool of o, or nil if there is none.
+func (o *Origin) Sibling(name string) *Origin {
+	for _, other := range o.pool.origins {
+		if other.Name == name {
+			return other
+		}
+	}
+	return nil
+}

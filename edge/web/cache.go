@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/internal/credential"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -27,6 +28,8 @@ type caching struct {
 	// forwarded is why the request goes to the origin, as Cache-Status tells it.
 	forwarded string
 	begun     time.Time
+	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
+	ruleCredentials []string
 
 	flight      *cache.Flight // that this exchange brings, nil for none
 	validating  bool          // the origin is asked whether flight.Base is its answer yet
@@ -47,6 +50,7 @@ type caching struct {
 // cachePhase answers from the cache, or decides what becomes of the origin's answer. Rules that match refine the zone's policy in
 // their order.
 func (x *exchange) cachePhase(name zone.Phase) bool {
+	x.findPin()
 	s := x.server
 	if s.config.Cache == nil || x.zone.Cache == nil {
 		return false
@@ -84,6 +88,7 @@ func (x *exchange) cachePhase(name zone.Phase) bool {
 	}
 	c.asked = cache.Asked{
 		Header: h, Authorized: len(h["Authorization"]) > 0, Cookies: len(h["Cookie"]) > 0, Generation: x.view.Generation(),
+		Credentials: credential.InRequest(h, x.rule.Query, c.ruleCredentials),
 	}
 	if x.choose() || x.fromCache() {
 		return true
@@ -103,8 +108,14 @@ func (x *exchange) notCached() string {
 	if x.cache.key.Len() > cache.MaxKey {
 		return "key"
 	}
+	if x.pin != nil {
+		return reasonConnectionAuth
+	}
 	return Uncacheable(r.Header)
 }
+
+// reasonConnectionAuth is the Cache-Status detail for a client that uses NTLM or Negotiate.
+const reasonConnectionAuth = "connection-auth"
 
 // Uncacheable tells why the cache has no part in a request with such a header, empty: it has.
 func Uncacheable(h http.Header) string {
@@ -113,6 +124,10 @@ func Uncacheable(h http.Header) string {
 		case 'X', 'x', 'F', 'f', 'R', 'r':
 			if override(name) {
 				return "override"
+			}
+		case 'A':
+			if name == "Authorization" && credential.ConnectionBound(h[name]) {
+				return reasonConnectionAuth
 			}
 		case 'E':
 			if name == "Expect" {
@@ -192,7 +207,7 @@ func (x *exchange) fromCache() (answered bool) {
 			x.tell("miss", told{forwarded: c.forwarded})
 			return false
 		}
-		if c.asked.Authorized || c.found.Outcome == cache.Passing || round > maxRounds {
+		if c.asked.Authorized || c.found.Outcome == cache.Unshared || c.found.Outcome == cache.Passing || round > maxRounds {
 			x.alone()
 			return false
 		}

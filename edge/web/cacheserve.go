@@ -94,6 +94,9 @@ func (x *exchange) await(f *cache.Flight, own bool) (answered, again bool) {
 		if !a.Object.Matches(c.asked.Header) {
 			return false, true
 		}
+		if !own && !a.Object.Coalescible(&c.asked) {
+			return false, false
+		}
 		x.tell(outcome, told{forwarded: c.forwarded, status: a.Status, collapsed: !own}.fresh(a.Object.TTLSeconds(now)))
 		x.tellAge(a.Object, now)
 		conditions := cache.ConditionsOf(x.r.Header)

@@ -15,7 +15,7 @@ const (
 	forwardedURIMiss  = "uri-miss"  // there is nothing under the key
 	forwardedVaryMiss = "vary-miss" // there is, for other values of the fields in Vary
 	forwardedStale    = "stale"
-	forwardedRequest  = "request" // what there is may not be served to a request with Authorization
+	forwardedRequest  = "request" // what there is may not be served to a request with credentials
 )
 
 // told is what Cache-Status (RFC 9211 §2) says of an answer that is no hit.

@@ -91,7 +91,7 @@ func TestCacheStatus(t *testing.T) {
 			{origin: maxAge + ` | Etag: "a"`, want: "uri-miss"},
 			{wait: 60, origin: "304 | Cache-Control: no-store", want: "stale | 200 | Cache-Status: guardyn; fwd=stale; fwd-status=304; detail=no-store"},
 		}},
-		{"RFC 9211 §2.4, of a heuristic", nil, []turn{{origin: "200 | Last-Modified: now-1000", want: "uri-miss | Cache-Status: guardyn; fwd=uri-miss; stored; ttl=100"}}},
+		{"RFC 9211 §2.4, of a heuristic", []func(*zone.Zone){heuristic}, []turn{{origin: "200 | Last-Modified: now-1000", want: "uri-miss | Cache-Status: guardyn; fwd=uri-miss; stored; ttl=100"}}},
 		{"RFC 9211 §2.4, less the age that it came with", nil, []turn{{origin: maxAge + " | Age: 20", want: "uri-miss | Cache-Status: guardyn; fwd=uri-miss; stored; ttl=40"}}},
 		{"RFC 9211 §2.4, what must be validated has none", nil, []turn{{origin: `200 | Cache-Control: no-cache | Etag: "a"`, want: "uri-miss | Cache-Status: guardyn; fwd=uri-miss; stored; ttl=0"}}},
 		{"RFC 9111 §5.2.1.7, only-if-cached", nil, []turn{

@@ -19,7 +19,7 @@ func TestCacheStoring(t *testing.T) {
 	cases := []cacheCase{
 		// What may be stored.
 		stored("RFC 9111 §3, explicit freshness", maxAge),
-		stored("RFC 9111 §3, public alone has a heuristic", "200 | Cache-Control: public | Last-Modified: now-1000"),
+		stored("RFC 9111 §3, public alone has a heuristic", "200 | Cache-Control: public | Last-Modified: now-1000", heuristic),
 		notStored("RFC 9111 §3, nothing is said", "200"),
 		notStored("RFC 9111 §3, public alone without anything to guess from", "200 | Cache-Control: public"),
 		notStored("RFC 9111 §5.2.2.5, no-store", "200 | Cache-Control: no-store, max-age=60"),
@@ -124,13 +124,13 @@ func TestCacheStoring(t *testing.T) {
 		}},
 
 		// Heuristics.
-		fresh("RFC 9111 §4.2.2, a tenth of the time since Last-Modified", "200 | Last-Modified: now-1000", 100),
-		fresh("RFC 9111 §4.2.2, a day at most", "200 | Last-Modified: now-100000000", 86400),
-		notStored("RFC 9111 §4.2.2, Last-Modified to come", "302 | Last-Modified: now1000"),
-		notStored("RFC 9111 §4.2.2, not with a status that says nothing of it", "302 | Last-Modified: now-1000"),
-		fresh("RFC 9111 §4.2.2, with public such a status too", "302 | Cache-Control: public | Last-Modified: now-1000", 100),
-		fresh("RFC 9111 §4.2.2, with a query too", "200 | Last-Modified: now-1000", 100),
-		{"RFC 9111 §4.2.2, not for an answer to cookies", nil, []turn{
+		fresh("RFC 9111 §4.2.2, a tenth of the time since Last-Modified", "200 | Last-Modified: now-1000", 100, heuristic),
+		fresh("RFC 9111 §4.2.2, a day at most", "200 | Last-Modified: now-100000000", 86400, heuristic),
+		notStored("RFC 9111 §4.2.2, Last-Modified to come", "302 | Last-Modified: now1000", heuristic),
+		notStored("RFC 9111 §4.2.2, not with a status that says nothing of it", "302 | Last-Modified: now-1000", heuristic),
+		fresh("RFC 9111 §4.2.2, with public such a status too", "302 | Cache-Control: public | Last-Modified: now-1000", 100, heuristic),
+		fresh("RFC 9111 §4.2.2, with a query too", "200 | Last-Modified: now-1000", 100, heuristic),
+		{"RFC 9111 §4.2.2, not for an answer to cookies", []func(*zone.Zone){heuristic}, []turn{
 			{ask: "GET / | Cookie: a=b", origin: "404 | Last-Modified: now-1000", want: "uri-miss"},
 			{origin: "404 | Last-Modified: now-1000", want: "uri-miss | stored"},
 			{want: "hit"},
@@ -152,7 +152,7 @@ func TestCacheStoring(t *testing.T) {
 		permitted("must-revalidate", "must-revalidate, max-age=60"),
 	}
 	for _, s := range []int{200, 203, 300, 301, 308, 404, 405, 410, 414, 501} {
-		cases = append(cases, fresh(fmt.Sprintf("RFC 9110 §15.1, %d by heuristic", s), fmt.Sprintf("%d | Last-Modified: now-1000", s), 100))
+		cases = append(cases, fresh(fmt.Sprintf("RFC 9110 §15.1, %d by heuristic", s), fmt.Sprintf("%d | Last-Modified: now-1000", s), 100, heuristic))
 	}
 	for _, s := range []int{200, 201, 203, 299, 300, 302, 303, 307, 308, 400, 403, 404, 410, 418, 499, 500, 502, 503, 504, 599} {
 		cases = append(cases, stored(fmt.Sprintf("RFC 9111 §3, %d with explicit freshness", s), fmt.Sprintf("%d | Cache-Control: max-age=60", s)))
@@ -210,7 +210,7 @@ func TestCachePolicy(t *testing.T) {
 		notStored("a rule's ttl is not for errors", "503", cacheRule(`true`, zone.Parameters{TTL: 60 * seconds})),
 		notStored("a rule's ttl is not for what is not found", "404", cacheRule(`true`, zone.Parameters{TTL: 60 * seconds})),
 		fresh("default_ttl where the origin says nothing", "200", 60, policy(zone.CachePolicy{DefaultTTL: 60 * seconds})),
-		fresh("default_ttl before a heuristic", "200 | Last-Modified: now-1000", 60, policy(zone.CachePolicy{DefaultTTL: 60 * seconds})),
+		fresh("default_ttl before a heuristic", "200 | Last-Modified: now-1000", 60, policy(zone.CachePolicy{HeuristicFreshness: true, DefaultTTL: 60 * seconds})),
 		fresh("default_ttl not where it says something", "200 | Cache-Control: max-age=10", 10, policy(zone.CachePolicy{DefaultTTL: 60 * seconds})),
 		notStored("default_ttl is not for errors", "500", policy(zone.CachePolicy{DefaultTTL: 60 * seconds})),
 		fresh("max_ttl", "200 | Cache-Control: max-age=600", 60, policy(zone.CachePolicy{MaxTTL: 60 * seconds})),

@@ -61,6 +61,7 @@ type clientConn struct {
 	net.Conn
 	set  *connSet
 	once sync.Once
+	pins pinSet
 }
 
 // NetConn is the connection as the system has it.
@@ -82,6 +83,7 @@ func (c *clientConn) Close() error {
 		delete(c.set.conns, c)
 		c.set.mu.Unlock()
 		<-c.set.slots
+		c.pins.close()
 	})
 	return err
 }

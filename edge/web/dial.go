@@ -44,7 +44,10 @@ func (x *exchange) poolTarget(o *pool.Origin) *target {
 			}
 		}
 	}
-	t.key = originKey{zone: z.ID, scheme: t.scheme, host: t.host, sni: t.sni}
+	t.key = originKey{zone: z.ID, scheme: t.scheme, host: t.host, sni: t.sni, pin: x.pin}
+	if x.pin != nil {
+		x.pin.remember(o)
+	}
 	return t
 }
 

@@ -35,6 +35,8 @@ type exchange struct {
 	// function answers in place of the origin; nil when none does.
 	function *function.Function
 	target   *target
+	pin      *pin           // nil unless the client uses connection-bound authentication
+	balanced string         // the host whose load balancer applies; empty if a rule chose the pool
 	to       target         // what target points to for a pool's origin
 	tried    []*pool.Origin // that no connection could be opened to
 	sticky   string         // Set-Cookie that goes with the origin's answer

@@ -69,7 +69,11 @@ func (x *exchange) forwardHTTP1(c *originConn) {
 	whole := x.pump == nil || x.pump.end()
 	x.pump = nil
 	if stayed := x.unwatch(); stayed && whole && t.head.keep && len(t.body.in) == 0 {
-		x.server.origins.idle.put(c)
+		if x.pin != nil {
+			x.pin.put(c)
+		} else {
+			x.server.origins.idle.put(c)
+		}
 	} else {
 		c.Close()
 	}

@@ -19,6 +19,7 @@ type originKey struct {
 	host    string
 	address netip.AddrPort
 	sni     string
+	pin     *pin // the only client that may use the connection, or nil
 }
 
 // originConn is a connection to an origin. One exchange at a time has it, or it is idle.

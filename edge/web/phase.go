@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/credential"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -128,6 +129,9 @@ func (x *exchange) transformRequest(name zone.Phase) bool {
 		case zone.ActionSetHeader, zone.ActionRemoveHeader:
 			if p := &rule.Parameters; ChangeRequest(x.r.Header, rule.Action, p) {
 				x.cache.sent = sentWith(x.cache.sent, rule.Action, p)
+				if name := http.CanonicalHeaderKey(p.Name); credential.Header(name) {
+					x.cache.ruleCredentials = append(x.cache.ruleCredentials, name)
+				}
 			}
 		}
 	}

@@ -73,6 +73,7 @@ func NewServer(c Config) *Server {
 		IdleTimeout:                  s.config.IdleTimeout,
 		MaxHeaderBytes:               maxHeaderBytes,
 		DisableGeneralOptionsHandler: true,
+		ConnContext:                  withPins,
 		ErrorLog:                     logger,
 		HTTP2:                        http2Bounds(&s.config),
 	}

@@ -21,15 +21,24 @@ func (x *exchange) chooseTarget() bool {
 		return false
 	}
 	if o == nil {
-		b := z.Pools.Balancer(host)
-		o = b.Pick(client)
-		x.stick(b.Sticky(), o)
+		o = x.balance(host, client)
 	}
 	record, proxied := z.ProxiedOrigin(host)
 	if o == nil && proxied {
 		o = z.Pools.PickPool(zone.DefaultPool, client)
 	}
+	// DNS resolves a proxied target to the nodes themselves, so follow it within the zone.
+	for hops := 0; o == nil && record.Target != "" && hops < maxAliases; hops++ {
+		next, ok := z.ProxiedOrigin(record.Target)
+		if !ok {
+			break
+		}
+		o, record = x.balance(record.Target, client), next
+	}
 	if o != nil {
+		if x.pin != nil {
+			o = x.pin.stickTo(o)
+		}
 		x.target = x.poolTarget(o)
 		return true
 	}
@@ -38,7 +47,20 @@ func (x *exchange) chooseTarget() bool {
 		return false
 	}
 	x.target = recordTarget(z.Config, record, host)
+	x.target.key.pin = x.pin
 	return true
+}
+
+// maxAliases limits the proxied CNAMEs that are followed for one request.
+const maxAliases = 16
+
+// balance picks an origin with the load balancer of host. It returns nil if there is none.
+func (x *exchange) balance(host string, client pool.Client) *pool.Origin {
+	b := x.zone.Pools.Balancer(host)
+	o := b.Pick(client)
+	x.balanced = host
+	x.stick(b.Sticky(), o)
+	return o
 }
 
 // client is who a pool chooses an origin for.
@@ -76,16 +98,12 @@ func (x *exchange) next(err error) bool {
 		return false
 	}
 	x.tried = append(x.tried, failed)
-	host := x.rule.Host
-	if x.pool != "" {
-		host = "" // a rule chose the pool, whatever the host's balancer has beside it
-	}
-	o := x.zone.Pools.Next(host, x.client(), x.tried)
+	o := x.zone.Pools.Next(x.balanced, x.client(), x.tried)
 	if o == nil {
 		return false
 	}
 	if x.pool == "" {
-		x.stick(x.zone.Pools.Balancer(x.rule.Host).Sticky(), o)
+		x.stick(x.zone.Pools.Balancer(x.balanced).Sticky(), o)
 	}
 	failed.End(pool.Result{Err: err, Latency: time.Since(x.sent)})
 	x.tryFailed(err)

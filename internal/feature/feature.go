@@ -15,7 +15,9 @@ type Feature struct {
 
 // All returns the features that this build supports.
 func All() []Feature {
-	return []Feature{}
+	return []Feature{
+		{"heuristic_freshness", func(z *zone.Zone) bool { return z.CachePolicy.HeuristicFreshness }},
+	}
 }
 
 // Names returns the names of all features that this build supports.

@@ -86,6 +86,11 @@ func checkFleet(g gdn, database string) {
 		n.expectDNS(t, "trial.example.com", dns.TypeTXT, `"confirmed"`)
 		n.stop()
 	}
+	for _, name := range []string{"format1", "format2"} {
+		if strings.Contains(readFile(t, g.dir, name+"/state.json"), `"rebuilt":true`) {
+			t.Errorf("node %s treated its released state as damaged", name)
+		}
+	}
 	g.serve(database)
 	nodes = []node{g.startNode("format1"), g.startNode("format2")}
 	g.run("record add example.com upgrade TXT done")

@@ -124,3 +124,50 @@ func compareAdmin(t *testing.T, releasedURL, currentURL string) {
 		}
 	}
 }
+
+// Released nodes serve a proxied apex CNAME correctly, so it needs no feature check.
+func TestIntegrationProxiedApexCNAME(t *testing.T) {
+	t.Parallel()
+	g, nodes, _ := mixedFleet(t, current(t), released(t))
+	writeFile(t, g.dir, "export", `example.com. 1 IN CNAME www.example.com. ; cf_tags=cf-proxied:true
+example.com. 1 IN MX 10 mail.example.net.
+example.com. 1 IN TXT "apex"
+`)
+	g.run("zone import example.com export")
+	g.run(applyTrial)
+	for _, n := range nodes {
+		for qtype, want := range map[uint16]string{
+			dns.TypeA: "192.0.2.53", dns.TypeMX: "10 mail.example.net.", dns.TypeTXT: `"apex"`,
+			dns.TypeNS: "ns.example.net.", dns.TypeANY: `"RFC8482" ""`,
+			dns.TypeSOA:  "ns.example.net. hostmaster.example.com. 2 7200 3600 1209600 300",
+			dns.TypeAAAA: "", dns.TypeCNAME: "", dns.TypeHTTPS: "", dns.TypeCAA: "",
+		} {
+			n.expectDNS(t, "example.com", qtype, want)
+		}
+		n.expectPage(t, "example.com", "0")
+	}
+	g.run("zone export example.com -o exported")
+	g.run("zone import example.com exported --replace")
+	check(t, contains("plan", decode[any](t, g.run("plan --json")), object{"changes": 0.0}))
+}
+
+func TestIntegrationPlanNamesReleasedNode(t *testing.T) {
+	t.Parallel()
+	g, nodes, _ := mixedFleet(t, current(t), current(t))
+	writeFile(t, g.dir, "cache", "heuristic_freshness: true\n")
+	g.run("cache set example.com cache")
+	for _, command := range []string{"plan", applyDirect} {
+		_, err := g.try(command)
+		if report := fmt.Sprint(err); !strings.Contains(report, "heuristic_freshness") ||
+			!strings.Contains(report, "old-node") || strings.Contains(report, "new-node") {
+			t.Fatalf("%s must fail and name the feature and only the released node, got: %v", command, err)
+		}
+	}
+	nodes[0].stop()
+	g.startNode("old-node")
+	eventually(t, func() error {
+		_, err := g.try("plan")
+		return err
+	})
+	g.run(applyDirect)
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/edge/web"
+	"github.com/guardyn-edge/guardyn/internal/credential"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,6 +29,10 @@ type cacheOutcome struct {
 	// For how long an answer is served stale: a rule's stands over what answers say.
 	StaleWhileRevalidate zone.Duration `json:"stale_while_revalidate,omitzero"`
 	StaleIfError         zone.Duration `json:"stale_if_error,omitzero"`
+	// Heuristic is set if a lifetime may be derived from Last-Modified.
+	Heuristic bool `json:"heuristic_freshness,omitzero"`
+	// Credentials is set if cookies or credentials turn off default_ttl or the heuristic.
+	Credentials bool `json:"credentials,omitzero"`
 }
 
 // cachePart is what the cache does for a request, once the rules have made of it what they do.
@@ -51,6 +56,12 @@ func (o *testOutcome) cachePart(z *zone.Zone, p *cache.Policy, r *rules.Request)
 		Key: r.Scheme + "://" + r.Host + target(r.Path, p.Query.Of(r.Query)), Function: o.Function, Fields: o.changed,
 		TTL: zone.Duration(p.TTL), DefaultTTL: zone.Duration(p.DefaultTTL), MaxTTL: zone.Duration(p.MaxTTL),
 		StaleWhileRevalidate: zone.Duration(p.StaleWhileRevalidate), StaleIfError: zone.Duration(p.StaleIfError),
+	}
+	personal := len(r.Header["Cookie"])+len(r.Header["Authorization"]) > 0 ||
+		credential.InRequest(r.Header, r.Query, o.changed)
+	out.Heuristic = p.HeuristicFreshness && !personal
+	if personal && (p.DefaultTTL > 0 || p.HeuristicFreshness) {
+		out.DefaultTTL, out.Credentials = 0, true
 	}
 	if out.Function == "" {
 		out.Pool = o.Pool
@@ -87,6 +98,10 @@ func (c *cacheOutcome) String() string {
 		b.WriteString(", fresh for " + c.TTL.String() + " whatever the answer says")
 	case c.DefaultTTL > 0:
 		b.WriteString(", fresh for as long as the answer says, else " + c.DefaultTTL.String())
+	case c.Credentials:
+		b.WriteString(", only if the response states a lifetime (the request has cookies or credentials)")
+	case c.Heuristic:
+		b.WriteString(", fresh for the response's lifetime, or else one estimated from Last-Modified")
 	default:
 		b.WriteString(", fresh for as long as the answer says")
 	}

@@ -1,0 +1,98 @@
+package web
+
+import (
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const oneMinute = zone.Duration(time.Minute)
+
+var heuristic = policy(zone.CachePolicy{HeuristicFreshness: true})
+
+func TestHeuristicFreshnessIsOptIn(t *testing.T) {
+	runCacheCases(t, []cacheCase{
+		notStored("200", "200 | Last-Modified: now-100000"),
+		notStored("404", "404 | Last-Modified: now-100000"),
+		notStored("public", "200 | Cache-Control: public | Last-Modified: now-100000"),
+	})
+}
+
+func TestImpliedLifetimeExcludesCredentials(t *testing.T) {
+	type changes = []func(*zone.Zone)
+	defaultTTL := policy(zone.CachePolicy{DefaultTTL: oneMinute})
+	var cases []cacheCase
+	for _, request := range []string{
+		"/ | Cookie: id=1", "/ | Authorization: Bearer a", "/ | X-API-Key: a", "/ | apikey: a",
+		"/ | Private-Token: a", "/ | X_Auth_Email: a", "/ | X-SessionId: a", "/ | Remote-User: a",
+		"/ | Cf-Access-Jwt-Assertion: a", "/?X-Amz-Signature=a", "/?sv=1&sig=a", "/?accessToken=a",
+		"/?md5=a&expires=1", "/?PHPSESSID=a",
+	} {
+		for name, c := range map[string]struct {
+			policy   zone.CachePolicy
+			response string
+		}{
+			"default_ttl":    {zone.CachePolicy{DefaultTTL: oneMinute}, "200 | Cache-Control: public"},
+			"heuristic":      {zone.CachePolicy{HeuristicFreshness: true}, "200 | Last-Modified: now-1000"},
+			"stale_if_error": {zone.CachePolicy{StaleIfError: oneMinute}, "200 | Cache-Control: max-age=0"},
+		} {
+			c.policy.QueryMode = "none"
+			cases = append(cases, cacheCase{name + request, changes{policy(c.policy)}, []turn{
+				{ask: "GET " + request, origin: c.response, want: "uri-miss"},
+				{origin: c.response, want: "uri-miss | stored"},
+				{ask: "GET " + request, origin: c.response + " | body=mine", want: "request | body=mine"},
+				{ask: "HEAD " + request, origin: "503", want: "request | 503"},
+			}})
+		}
+	}
+	shared := func(name, request, response string, change ...func(*zone.Zone)) cacheCase {
+		return cacheCase{name, append(change, defaultTTL), []turn{
+			{ask: request, origin: response, want: "uri-miss | stored"}, {ask: request, want: "hit"},
+		}}
+	}
+	ttlRule := cacheRule("true", zone.Parameters{TTL: oneMinute})
+	runCacheCases(t, append(cases,
+		shared("ordinary names", "GET /?author=a&keyword=token&design=1 | User-Agent: a | Sec-Fetch-User: ?1 | X-Request-Id: 1", "200"),
+		shared("lifetime from the origin", "GET / | X-API-Key: a", "200 | Cache-Control: max-age=60"),
+		shared("lifetime from a rule", "GET / | Cookie: id=1", "200", ttlRule),
+		shared("header set by a rule", "GET /", "200", sets("true", "X-Origin-Token", "a")),
+		shared("event stream with a rule", "GET /", "200 | Content-Type: text/event-stream", ttlRule),
+		notStored("event stream", "200 | Content-Type: Text/Event-Stream; charset=utf-8", defaultTTL),
+		notStored("multipart stream", "200 | Content-Type: multipart/x-mixed-replace;boundary=a", defaultTTL),
+	))
+}
+
+func TestCoalescingSeparatesUsers(t *testing.T) {
+	for _, c := range []struct{ leader, waiter, cacheControl string }{
+		{"Accept: */*", "Cookie: bob", ""},
+		{"Cookie: alice", "Accept: */*", ""},
+		{"Cookie: alice", "Cookie: bob", ""},
+		{"Cookie: alice", "Accept: */*", "no-cache"},
+		{"Accept: */*", "Cookie: bob", "max-age=0"},
+	} {
+		arrived, release := make(chan struct{}, 2), make(chan struct{})
+		o := startOrigin(t, func(w http.ResponseWriter, r *http.Request) {
+			arrived <- struct{}{}
+			<-release
+			w.Header().Set("Cache-Control", c.cacheControl)
+			w.Header().Set("Etag", `"1"`)
+			io.WriteString(w, "page for "+r.Header.Get("Cookie"))
+		})
+		store := cache.New(cache.MinMemory)
+		n := startNode(t, func(c *Config) { c.Cache = store })
+		n.publish(site(o.address(), policy(zone.CachePolicy{DefaultTTL: oneMinute})))
+		bodies := make(chan string, 2)
+		go func() { bodies <- n.get("/", c.leader).body }()
+		<-arrived
+		go func() { bodies <- n.get("/", c.waiter).body }()
+		waitFor(t, "the second request to wait", func() bool { return store.Stats().Collapsed == 1 })
+		close(release)
+		if a, b := <-bodies, <-bodies; a == b {
+			t.Errorf("%+v: both clients got %q", c, a)
+		}
+	}
+}
