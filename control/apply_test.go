@@ -111,7 +111,7 @@ func TestApplyReseals(t *testing.T) {
 	// Another process with a new key: what is live was sealed with one that it does not know.
 	svc := w.service(t, w.store, nil)
 	report, err := svc.Plan(t.Context(), w.operator)
-	if err != nil || report.Plan.Changes != 0 {
+	if err != nil || report.Plan.Changes != 1 || report.Plan.SigningKey == nil || len(report.Plan.Zones) != 0 {
 		t.Fatalf("plan: %+v, %v", report, err)
 	}
 	res, err := svc.Apply(t.Context(), w.operator, control.ApplyRequest{Reseal: true})

@@ -39,7 +39,7 @@ func files(t *testing.T, f func(rel string, body []byte)) {
 			return nil
 		}
 		info, err := d.Info()
-		if err != nil || !info.Mode().IsRegular() || info.Size() > 4<<20 {
+		if err != nil || !info.Mode().IsRegular() || d.Name() == ".git" || info.Size() > 4<<20 {
 			return err
 		}
 		body, err := os.ReadFile(path)
