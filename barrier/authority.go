@@ -2,8 +2,8 @@ package barrier
 
 import "fmt"
 
-// Authority is on whose word a rollout is aborted or reverted. Make one with ByClaim, ByOperator or ByDeadman.
-// Nobody but a coordinator with the claim commits or confirms.
+// Authority identifies who aborts or reverts a rollout. Create one with [ByClaim], [ByOperator] or
+// [ByDeadman]. Only the coordinator that holds the claim can commit or confirm.
 type Authority struct {
 	Token    Token    `json:"token,omitzero"`
 	Operator string   `json:"operator,omitzero"`
@@ -15,7 +15,8 @@ type Authority struct {
 	Cause Cause `json:"-"`
 }
 
-// These identify the kind of authority in Rollout.DecidedBy. They are a stored format, not messages.
+// These identify the kind of authority in Rollout.DecidedBy. They are a stored format, not
+// messages.
 const (
 	operatorPrefix = "operator "
 	deadmanPrefix  = "deadman of "
@@ -28,13 +29,15 @@ func (a Authority) WithCause(c Cause) Authority {
 	return a
 }
 
-// ByClaim is the coordinator whose claim is t.
+// ByClaim returns the authority of the coordinator with fencing token t.
 func ByClaim(t Token) Authority { return Authority{Token: t} }
 
-// ByOperator is a person, who may abort and revert and never commit or confirm.
+// ByOperator returns the authority of a named person. Operators can abort and revert, but cannot
+// commit or confirm.
 func ByOperator(name string) Authority { return Authority{Operator: name} }
 
-// ByDeadman is a member of the epoch whose deadman has run out, after D + grace.
+// ByDeadman returns the authority of a member that reverts an overdue trial. The store accepts it
+// only from a member of the rollout, and only after [Rollout.RevertDue].
 func ByDeadman(m MemberID, boot BootID) Authority { return Authority{Member: m, Boot: boot} }
 
 func (a Authority) String() string {
@@ -48,7 +51,7 @@ func (a Authority) String() string {
 	}
 }
 
-// check says whether a is exactly one of the three.
+// check returns an error unless a identifies exactly one coordinator, operator or member.
 func (a Authority) check() error {
 	claim, operator, deadman := a.Token != 0, a.Operator != "", a.Member != "" || a.Boot != ""
 	n := 0

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// checkID returns what is wrong with a MemberID, BootID or RolloutID, or "".
+// checkID describes why a MemberID, BootID or RolloutID is invalid. It returns "" for a valid ID.
 func checkID(id string) string {
 	if id == "" {
 		return "is empty"
@@ -24,7 +24,7 @@ func checkID(id string) string {
 	return ""
 }
 
-// CheckMember says whether m and boot are well formed; the error is an ErrInvalid.
+// CheckMember returns an error wrapping [ErrInvalid] if m or boot is malformed.
 func CheckMember(m MemberID, boot BootID) error {
 	var problems []string
 	if p := checkID(string(m)); p != "" {
@@ -36,7 +36,8 @@ func CheckMember(m MemberID, boot BootID) error {
 	return invalid(problems)
 }
 
-// CheckLease says whether holder (1 to MaxNameBytes bytes) can hold a lease for ttl; the error is an ErrInvalid.
+// CheckLease returns an error wrapping [ErrInvalid] unless holder is text of 1 to MaxNameBytes
+// bytes and ttl is between MinLease and MaxLease.
 func CheckLease(holder string, ttl time.Duration) error {
 	var problems []string
 	if s := checkText("holder", holder, MaxNameBytes); s != "" {
@@ -48,7 +49,8 @@ func CheckLease(holder string, ttl time.Duration) error {
 	return invalid(problems)
 }
 
-// CheckArtefact says whether artefact can be put under d; the error is an ErrInvalid.
+// CheckArtefact returns an error wrapping [ErrInvalid] if d is malformed or the artefact is too
+// large.
 func CheckArtefact(d Digest, artefact []byte) error {
 	problems := digestProblems(d)
 	if len(artefact) > MaxArtefactBytes {
@@ -67,7 +69,7 @@ func checkText(what, s string, limit int) string {
 	return textProblem(what, s)
 }
 
-// textProblem returns what is wrong with s as text that every adapter can hold, or "".
+// textProblem describes why some adapters could not store s as text. It returns "" if all can.
 func textProblem(what, s string) string {
 	switch {
 	case !utf8.ValidString(s):
@@ -78,7 +80,7 @@ func textProblem(what, s string) string {
 	return ""
 }
 
-// buildDigestProblem returns what is wrong with what a Host says that it built, or "".
+// buildDigestProblem describes why a build digest is invalid. It returns "" for a valid one.
 func buildDigestProblem(d string) string {
 	if len(d) > MaxDigestBytes {
 		return fmt.Sprintf("build digest has %d bytes, more than %d", len(d), MaxDigestBytes)
@@ -86,7 +88,8 @@ func buildDigestProblem(d string) string {
 	return textProblem("build digest", d)
 }
 
-// CheckDigest says whether d is well formed: "scheme:value" in printable ASCII.
+// CheckDigest returns an error wrapping [ErrInvalid] unless d has the form "scheme:value" in at
+// most MaxDigestBytes of printable ASCII.
 func CheckDigest(d Digest) error { return invalid(digestProblems(d)) }
 
 func digestProblems(d Digest) []string {
@@ -112,10 +115,11 @@ func invalid(problems []string) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, strings.Join(problems, "; "))
 }
 
-// leastDefaultTTL is a member's default poll.
+// leastDefaultTTL is the lower limit of the default evidence TTL. It equals a member's default poll
+// interval.
 const leastDefaultTTL = time.Second
 
-// WithDefaults returns p with the Default constants for what is zero.
+// WithDefaults returns p with its zero durations replaced by the defaults.
 func (p Proposal) WithDefaults() Proposal {
 	if p.Deadline == 0 {
 		p.Deadline = DefaultDeadline
@@ -140,7 +144,8 @@ func (p Proposal) WithDefaults() Proposal {
 	return p
 }
 
-// Check says whether p, with its defaults, can be proposed at all; the error is an ErrInvalid that names all problems.
+// Check validates p after applying its defaults. The error wraps [ErrInvalid] and lists every
+// problem.
 func (p Proposal) Check() error {
 	p = p.WithDefaults()
 	var problems []string
@@ -185,7 +190,7 @@ func (p Proposal) Check() error {
 	return invalid(problems)
 }
 
-// cut returns s as valid UTF-8 without NUL of at most MaxReasonBytes bytes.
+// cut replaces invalid UTF-8 and NUL characters in s and truncates it to MaxReasonBytes.
 func cut(s string) string {
 	s = strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
 	if len(s) <= MaxReasonBytes {
@@ -198,7 +203,7 @@ func cut(s string) string {
 	return s[:end] + "…"
 }
 
-// normalRoster returns members sorted, or all that is wrong with them.
+// normalRoster returns a sorted copy of members. The error lists every problem with the roster.
 func normalRoster(members []MemberID) ([]MemberID, error) {
 	members = slices.Sorted(slices.Values(members))
 	var problems []string

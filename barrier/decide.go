@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Verb is what a coordinator does next.
+// Verb is the kind of action that a coordinator takes next.
 type Verb string
 
-// The verbs.
+// Actions that [Decide] can return.
 const (
 	Wait     Verb = "wait"
-	StepDown Verb = "step down" // a later coordinator has the claim
+	StepDown Verb = "step down" // a newer coordinator holds the claim
 	Claim    Verb = "claim"
 	Commit   Verb = "commit"
 	Abort    Verb = "abort"
@@ -19,27 +19,28 @@ const (
 	Revert   Verb = "revert"
 )
 
-// Decision is what a coordinator should do with what it saw.
+// Decision is a coordinator's next action and its arguments.
 type Decision struct {
 	Verb    Verb
-	Ref     Ref        // of Commit, Abort, Confirm, Revert
-	Reason  string     // of Abort and Revert; of Wait: what for
+	Ref     Ref        // the rollout to commit, abort, confirm or revert
+	Reason  string     // why to abort, revert, wait or step down
 	Cause   Cause      // for Abort and Revert: pass it to Authority.WithCause
-	Waiting []MemberID // of Wait: whose vote or evidence is missing
-	Again   time.Time  // of Wait: when, by the store's time, waiting is over even if nothing happens; zero: never
+	Waiting []MemberID // for Wait: members whose vote or evidence is outstanding
+	Again   time.Time  // for Wait: store time at which to decide again, or zero for no limit
 }
 
-// Term is a coordinator's hold on the lease, as it knows it itself.
+// Term is a coordinator's local view of its current lease.
 type Term struct {
 	Token Token
-	// Held is how long ago it claimed, by its monotonic clock, and Lease how long a lease lasts: nothing is decided before a
-	// whole lease has passed since the claim, so that whatever an earlier coordinator sent has arrived.
+	// Held is the time since the coordinator claimed, on its monotonic clock. Lease is the lease
+	// duration. The coordinator decides nothing until Held reaches Lease. This lock delay gives a
+	// previous coordinator's in-flight requests time to arrive.
 	Held  time.Duration
 	Lease time.Duration
 }
 
-// Decide is the coordinator's whole judgement: what to do, given the row and nothing else. Every decision
-// that it names is tested again inside the store's write.
+// Decide returns a coordinator's next action. It is a pure function of row and term. The store
+// validates each decision again when writing it.
 func Decide(row Row, term Term) Decision {
 	ro := row.Rollout
 	switch {
@@ -77,7 +78,7 @@ func decideVotes(row Row, ro Rollout) Decision {
 	}
 }
 
-// lateReason says why a deadline passed: nobody may be missing, when the coordinator was.
+// lateReason explains a missed deadline. If every member voted, the coordinator itself was late.
 func (t tally) lateReason() string {
 	if s := t.String(); s != "" {
 		return s
@@ -96,7 +97,8 @@ func decideTrial(row Row, ro Rollout) Decision {
 	switch {
 	case len(e.failed) > 0:
 		return revert(e.cause(), e.String())
-	// Before the evidence: a coordinator that comes late must not confirm what members take back already.
+	// Check the deadline first. A late coordinator must not confirm a trial that members are
+	// already reverting.
 	case row.Now.Add(row.Margin).After(ro.ConfirmDeadline):
 		return revert(ReasonDeadline, "not confirmed in time: "+e.lateReason())
 	case e.confirmed():

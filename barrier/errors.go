@@ -5,33 +5,33 @@ import (
 	"fmt"
 )
 
-// The named errors of the ports. An error that is none of these says nothing about whether the call took
-// effect: read the row again.
+// Sentinel errors returned by [Store], [Leases] and [Artefacts]. Test for them with errors.Is.
+// After any other error the call may or may not have taken effect, so read the row again.
 var (
-	ErrInvalid      = errors.New("not valid")                       // the call can never succeed as it is
-	ErrOpen         = errors.New("a rollout is open")               // I1; see OpenError
-	ErrRoster       = errors.New("the roster has another revision") // it changed since it was read
+	ErrInvalid      = errors.New("not valid")                       // retrying cannot succeed
+	ErrOpen         = errors.New("a rollout is open")               // see OpenError
+	ErrRoster       = errors.New("the roster has another revision") // changed since it was read
 	ErrStale        = errors.New("something was proposed or decided since")
-	ErrNoBaseline   = errors.New("there is nothing to go back to")                 // a window before anything was committed
-	ErrUnknown      = errors.New("not the current rollout")                        // the Ref is not the newest rollout's
-	ErrDecided      = errors.New("the rollout was decided otherwise")              // I4; see DecidedError
-	ErrFenced       = errors.New("another coordinator holds the claim")            // I3: the token is not the row's claim
-	ErrStranger     = errors.New("not a member of the rollout's epoch")            // I5
-	ErrSuperseded   = errors.New("a newer process of the member has joined")       // I5: this one stops taking part
-	ErrJoinedLate   = errors.New("the process joined after the proposal")          // joiners do not vote
-	ErrVoted        = errors.New("the process has voted otherwise")                // I5
-	ErrBarrier      = errors.New("not every member has acknowledged")              // I2; Commit
-	ErrNotConverged = errors.New("not every member has converged for long enough") // I7; Confirm
-	ErrWithdrawn    = errors.New("the process has withdrawn")                      // I6; Converge after Withdraw
-	ErrNoWindow     = errors.New("no confirm window is open")                      // Converge, Withdraw, Confirm, Revert
-	ErrLate         = errors.New("the deadline has passed")                        // I2, I7: by the store's time
-	ErrEarly        = errors.New("the deadline has not passed")                    // I8: a deadman before D + grace
-	ErrHeld         = errors.New("another holds the lease")                        // Leases.Acquire; see HeldError
-	ErrLost         = errors.New("the lease is lost")                              // Leases.Renew, Release
-	ErrNoArtefact   = errors.New("no artefact of this digest")                     // Artefacts.Get
+	ErrNoBaseline   = errors.New("there is nothing to go back to") // nothing is committed yet
+	ErrUnknown      = errors.New("not the current rollout")
+	ErrDecided      = errors.New("the rollout was decided otherwise") // see DecidedError
+	ErrFenced       = errors.New("another coordinator holds the claim")
+	ErrStranger     = errors.New("not a member of the rollout's epoch")
+	ErrSuperseded   = errors.New("a newer process of the member has joined") // the caller must stop
+	ErrJoinedLate   = errors.New("the process joined after the proposal")    // it cannot vote
+	ErrVoted        = errors.New("the process has voted otherwise")
+	ErrBarrier      = errors.New("not every member has acknowledged")              // from Commit
+	ErrNotConverged = errors.New("not every member has converged for long enough") // from Confirm
+	ErrWithdrawn    = errors.New("the process has withdrawn")                      // from Converge
+	ErrNoWindow     = errors.New("no confirm window is open")
+	ErrLate         = errors.New("the deadline has passed")     // by the store's clock
+	ErrEarly        = errors.New("the deadline has not passed") // see Rollout.RevertDue
+	ErrHeld         = errors.New("another holds the lease")     // see HeldError
+	ErrLost         = errors.New("the lease is lost")           // from Renew and Release
+	ErrNoArtefact   = errors.New("no artefact of this digest")  // from Artefacts.Get
 )
 
-// codes names each error where only text can travel. They are part of the wire format.
+// codes maps sentinel errors to their string codes, which are part of the wire format.
 var codes = []struct {
 	code string
 	err  error
@@ -59,7 +59,7 @@ var codes = []struct {
 	{"no_artefact", ErrNoArtefact},
 }
 
-// Code returns the name of the port's error that err is, or "" when it is none.
+// Code returns the wire code of the store sentinel error that err wraps, or "" if it wraps none.
 func Code(err error) string {
 	for _, c := range codes {
 		if errors.Is(err, c.err) {
@@ -69,7 +69,7 @@ func Code(err error) string {
 	return ""
 }
 
-// FromCode returns the error that Code calls code, or nil.
+// FromCode is the inverse of [Code]. It returns nil for an unknown code.
 func FromCode(code string) error {
 	for _, c := range codes {
 		if c.code == code {
@@ -79,17 +79,17 @@ func FromCode(code string) error {
 	return nil
 }
 
-// OpenError is an ErrOpen that names the rollout in the way.
+// OpenError identifies the open rollout that blocks an operation. It wraps [ErrOpen].
 type OpenError struct{ Rollout Rollout }
 
 func (e *OpenError) Error() string {
 	return fmt.Sprintf("%v: %v is %s, proposed by %s", ErrOpen, e.Rollout.Ref, e.Rollout.State, e.Rollout.Proposer)
 }
 
-// Unwrap makes it an ErrOpen.
+// Unwrap returns [ErrOpen].
 func (e *OpenError) Unwrap() error { return ErrOpen }
 
-// DecidedError is an ErrDecided that tells the decision.
+// DecidedError reports how a rollout was already decided. It wraps [ErrDecided].
 type DecidedError struct {
 	Ref    Ref
 	State  State
@@ -104,13 +104,13 @@ func (e *DecidedError) Error() string {
 	return s
 }
 
-// Unwrap makes it an ErrDecided.
+// Unwrap returns [ErrDecided].
 func (e *DecidedError) Unwrap() error { return ErrDecided }
 
-// HeldError is an ErrHeld that names the holder.
+// HeldError identifies the current lease holder. It wraps [ErrHeld].
 type HeldError struct{ Holder string }
 
 func (e *HeldError) Error() string { return fmt.Sprintf("%v: %s", ErrHeld, e.Holder) }
 
-// Unwrap makes it an ErrHeld.
+// Unwrap returns [ErrHeld].
 func (e *HeldError) Unwrap() error { return ErrHeld }

@@ -2,15 +2,15 @@ package barrier
 
 import "time"
 
-// The limits of the weakest adapter, held by all of them.
+// Limits enforced by every store adapter. They are chosen to fit the most restrictive one.
 const (
-	MaxMembers       = 1000      // in a roster
-	MaxIDBytes       = 64        // of a MemberID, BootID, RolloutID
-	MaxNameBytes     = 200       // of a proposer, an operator, a lease holder
-	MaxDigestBytes   = 200       // of a Digest, a build digest
-	MaxReasonBytes   = 1000      // of a reason or a detail; longer ones are cut at a character
-	MaxArtefactBytes = 4 << 20   // of an artefact
-	MaxNumber        = 1<<63 - 1 // of a version, a token
+	MaxMembers       = 1000      // members in a roster
+	MaxIDBytes       = 64        // length of a MemberID, BootID or RolloutID
+	MaxNameBytes     = 200       // length of a proposer, operator or lease holder name
+	MaxDigestBytes   = 200       // length of a Digest or build digest
+	MaxReasonBytes   = 1000      // longer reasons and details are truncated at a rune boundary
+	MaxArtefactBytes = 4 << 20   // size of an artefact
+	MaxNumber        = 1<<63 - 1 // largest version or token
 
 	MinDeadline    = 100 * time.Millisecond
 	MaxDeadline    = 24 * time.Hour
@@ -21,11 +21,12 @@ const (
 	MinLease       = 10 * time.Millisecond
 	MaxLease       = 10 * time.Minute
 
-	// ArtefactRetention is how long an artefact is kept after its last Put at least, even if no row names it.
+	// ArtefactRetention is the minimum time an artefact is stored after its last Put, even if
+	// nothing refers to it.
 	ArtefactRetention = 24 * time.Hour
 )
 
-// What a Proposal's zero values stand for.
+// Defaults for the zero fields of a [Proposal].
 const (
 	DefaultDeadline    = 5 * time.Minute
 	DefaultSoak        = 10 * time.Second

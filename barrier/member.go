@@ -2,59 +2,63 @@ package barrier
 
 import "time"
 
-// Memory is what a member knows on its own disk; see Slots.
+// Memory is the state that a member persists locally through [Slots].
 type Memory struct {
-	// Confirmed is what the member boots, and what it goes back to from a trial.
+	// Confirmed is the artefact that the member runs at startup and reverts to after a failed
+	// trial.
 	Confirmed Pointer `json:"confirmed,omitzero"`
 
-	// Trial is a windowed rollout that the member has swapped to, or is about to, and whose end it has not seen.
+	// Trial is the trial that the member has started or is about to start. It is cleared when the
+	// member learns the outcome.
 	Trial *Trial `json:"trial,omitzero"`
 
-	// Highest is the highest generation that the member has applied, trials too (I9).
+	// Highest is the highest generation that the member has applied, including trials.
 	Highest uint64 `json:"highest"`
 
-	// Flaps counts trials that were taken back by guess and turned out to be confirmed.
+	// Flaps counts trials that the member reverted during a store outage and later found to be
+	// confirmed.
 	Flaps uint64 `json:"flaps"`
 }
 
-// Trial is a rollout in its confirm window, as a member remembers it.
+// Trial is a member's persistent record of a rollout in its confirm window.
 type Trial struct {
 	Ref      Ref       `json:"ref"`
 	Pointer  Pointer   `json:"pointer"`
-	Deadline time.Time `json:"deadline"` // D, for people: the member counts on its monotonic clock
+	Deadline time.Time `json:"deadline"` // for display only; timers use the monotonic clock
 
-	// TakenBack is why the member runs Confirmed again although it does not know yet how the trial ended; empty
-	// while it runs the trial.
+	// TakenBack is why the member returned to Confirmed before learning the trial's outcome. It is
+	// empty while the member runs the trial.
 	TakenBack TakenBack `json:"taken_back,omitzero"`
 }
 
-// TakenBack is why a member left a trial without the store's word.
+// TakenBack is the reason a member reverted a trial locally, without a decision in the store.
 type TakenBack string
 
-// The reasons. Only a guess can flap: a restart fails the trial.
+// Reasons for a local revert. Only ByGuess can count as a flap, because a restart fails the trial.
 const (
-	ByGuess    TakenBack = "guess"      // the store was out of reach at D + grace
-	ByRestart  TakenBack = "restart"    // the process is new: it boots Confirmed
+	ByGuess    TakenBack = "guess"      // the store was unreachable when the trial became overdue
+	ByRestart  TakenBack = "restart"    // the member restarted and runs Confirmed
 	BySupplant TakenBack = "superseded" // another process of the member has joined
 )
 
-// equal tells whether a and b say the same.
+// equal reports whether a and b describe the same state.
 func (a Memory) equal(b Memory) bool {
 	if a.Trial == nil || b.Trial == nil {
 		return a == b
 	}
 	at, bt := *a.Trial, *b.Trial
-	at.Deadline = bt.Deadline // the Ref says whose it is, and an instant may be written in several ways
+	at.Deadline = bt.Deadline // Ref determines the deadline, and == is unreliable on times
 	a.Trial, b.Trial = nil, nil
 	return a == b && at == bt
 }
 
-// Names tells whether m refers to the bytes of d.
+// Names reports whether m refers to the artefact with digest d.
 func (m Memory) Names(d Digest) bool {
 	return d == m.Confirmed.Digest || m.Trial != nil && d == m.Trial.Pointer.Digest
 }
 
-// Restarted returns what a new process remembers: it never runs a trial that another one began.
+// Restarted returns m with any running trial marked as reverted. A new process never resumes its
+// predecessor's trial.
 func (m Memory) Restarted() Memory {
 	if m.Trial != nil && m.Trial.TakenBack == "" {
 		t := *m.Trial
@@ -64,57 +68,57 @@ func (m Memory) Restarted() Memory {
 	return m
 }
 
-// Local is what a member's process knows and loses with its life. Times on the member's monotonic clock are
-// counted from any instant of its own.
+// Local is a member's in-memory state, which is lost on restart. Its times are readings of the
+// member's monotonic clock, whose origin is arbitrary.
 type Local struct {
-	Incarnation uint64 // of this process's Join; 0 before it
-	Superseded  bool   // another process has joined since
+	Incarnation uint64 // assigned by Join; 0 before joining
+	Superseded  bool   // a newer process of this member has joined
 
-	Running Pointer // what the Host runs; zero: nothing
-	Built   *Built  // what is prepared, or could not be; one at a time
+	Running Pointer // the artefact that the Host runs, if any
+	Built   *Built  // the result of the latest build, if any
 
-	// Unsure is what a Memory confirms whose Save failed and of which the disk does not tell whether it is there; zero once
-	// another one is.
+	// Unsure is the Confirmed pointer of a failed Save that may have reached the disk. It is
+	// cleared once a later Memory is known to be stored.
 	Unsure Pointer
 
-	Revert      time.Duration // when, on the monotonic clock, the trial's D + grace is over; 0: no trial was seen
-	Misses      int           // reads that failed since the last that did not
-	RevertFails int           // Reverts by deadman whose outcome is unknown, since the last that was answered
+	Revert      time.Duration // when the trial becomes overdue; 0 if none is pending
+	Misses      int           // consecutive failed store reads
+	RevertFails int           // consecutive Revert calls with an unknown outcome
 
-	Health  Health  // of the running trial, judged before this step
-	Failure Failure // of building, remembering or swapping
+	Health  Health  // latest health check of the running trial
+	Failure Failure // latest failure to build, save or swap
 }
 
-// Built is what the Host made of an artefact.
+// Built is the result of building an artefact.
 type Built struct {
-	Ref         Ref // of the rollout it was built for; zero for what is decided already
+	Ref         Ref // the rollout being voted on; zero for an artefact already committed
 	Pointer     Pointer
 	BuildDigest string
-	Refusal     string // why it could not be built; then there is nothing to swap
+	Refusal     string // why the build failed; if set, there is nothing to swap to
 }
 
-// Failure is what keeps a member from building or running Pointer.
+// Failure records why a member cannot build or run Pointer, and when it will retry.
 type Failure struct {
 	Pointer  Pointer
-	Attempts int // failed by the artefact or the Host; bytes that could not be fetched yet do not count
+	Attempts int // failed attempts, excluding temporary fetch errors
 	Reason   string
 	Again    time.Duration // when the next attempt is due, on the monotonic clock
-	Terminal bool          // MaxAttempts have failed: the member says so, and goes on trying at MaxBackoff
+	Terminal bool          // MaxAttempts was reached; retries continue with backoff
 }
 
-// Timing is how a member paces itself.
+// Timing configures a member's polling, retries and timeouts. Zero fields use [DefaultTiming].
 type Timing struct {
-	Poll         time.Duration // between looks, when no hint comes
-	MaxAttempts  int           // of building and swapping, before a Failure is Terminal
-	MaxBackoff   time.Duration // between attempts
-	CallTimeout  time.Duration // of one call to the store; less than a rollout's grace
-	FetchTimeout time.Duration // of fetching an artefact
-	BuildTimeout time.Duration // of Classify, Prepare and Keep; less when the votes' deadline comes first
-	SwapTimeout  time.Duration // of Swap
-	DiskTimeout  time.Duration // of Save: what hangs longer keeps no trial running
+	Poll         time.Duration // interval between store reads when no notification arrives
+	MaxAttempts  int           // failed builds or swaps before a Failure becomes Terminal
+	MaxBackoff   time.Duration // longest delay between attempts
+	CallTimeout  time.Duration // limits each store call; keep it below the grace period
+	FetchTimeout time.Duration // limits fetching an artefact
+	BuildTimeout time.Duration // limits Classify, Prepare and Keep, as does the voting deadline
+	SwapTimeout  time.Duration // limits Swap
+	DiskTimeout  time.Duration // limits Save, so that a hung disk cannot block a revert
 }
 
-// DefaultTiming is what zero fields of a Timing stand for.
+// DefaultTiming holds the defaults for the zero fields of a [Timing].
 var DefaultTiming = Timing{
 	Poll: time.Second, MaxAttempts: 5, MaxBackoff: time.Minute, CallTimeout: 2 * time.Second, FetchTimeout: time.Minute,
 	BuildTimeout: 5 * time.Minute, SwapTimeout: 30 * time.Second, DiskTimeout: 5 * time.Second,
@@ -130,7 +134,7 @@ func (t Timing) withDefaults() Timing {
 	}
 }
 
-// orDefault is v, or standard if v is not positive.
+// orDefault returns v if it is positive, and standard otherwise.
 func orDefault[T ~int | ~int64](v, standard T) T {
 	if v > 0 {
 		return v
@@ -138,7 +142,7 @@ func orDefault[T ~int | ~int64](v, standard T) T {
 	return standard
 }
 
-// Situation is everything that a member's next step depends on.
+// Situation is the complete input to [Step].
 type Situation struct {
 	Self   MemberID
 	Boot   BootID
@@ -146,38 +150,38 @@ type Situation struct {
 	Local  Local
 	Timing Timing
 
-	View  *View         // nil: the store is out of reach
-	Clock time.Duration // the member's monotonic clock, now
+	View  *View         // nil if the store is unreachable
+	Clock time.Duration // current reading of the member's monotonic clock
 }
 
-// Act is what a member does next.
+// Act is the kind of action that a member takes next.
 type Act string
 
-// The acts. After each the member reads the row again.
+// Actions that [Step] can return. The member reads the row again after each one.
 const (
-	ActWait     Act = "wait"     // until Action.Until, or a hint
-	ActStop     Act = "stop"     // superseded: takes part no more
-	ActJoin     Act = "join"     // Action.Incarnation is the registration's
-	ActBuild    Act = "build"    // fetch Action.Pointer's bytes, check their digest, classify, Prepare
-	ActDiscard  Act = "discard"  // what was built
+	ActWait     Act = "wait"     // wait until Action.Until or a notification
+	ActStop     Act = "stop"     // stop, because a newer process has joined
+	ActJoin     Act = "join"     // register this process, passing Action.Incarnation
+	ActBuild    Act = "build"    // fetch, verify, classify and prepare Action.Pointer
+	ActDiscard  Act = "discard"  // release the prepared artefact
 	ActRemember Act = "remember" // save Action.Memory
-	ActSwap     Act = "swap"     // to what was built
+	ActSwap     Act = "swap"     // start serving the prepared artefact
 	ActAck      Act = "ack"
 	ActNack     Act = "nack"
 	ActConverge Act = "converge"
 	ActWithdraw Act = "withdraw"
-	ActRevert   Act = "revert" // by deadman
+	ActRevert   Act = "revert" // revert an overdue trial
 )
 
-// Action is one act with what it needs.
+// Action is a member's next action and its arguments.
 type Action struct {
 	Act         Act
-	Ref         Ref     // of the rollout that is voted on, built for, converged, withdrawn, reverted
-	Pointer     Pointer // of Build and Swap
-	Candidate   bool    // of Build: for a vote, not to be run yet: a refusal is an answer
-	Memory      Memory  // of Remember
-	Incarnation uint64  // of Join
-	BuildDigest string  // of Ack
-	Reason      string  // of Nack, Withdraw, Revert, Stop; of Converge: the detail; of Wait: what for
+	Ref         Ref     // the rollout that the action concerns
+	Pointer     Pointer // the artefact to build or swap to
+	Candidate   bool    // the build is for a vote, so a failure leads to a Nack
+	Memory      Memory  // for ActRemember
+	Incarnation uint64  // for ActJoin
+	BuildDigest string  // for ActAck
+	Reason      string  // why the action is taken; for ActConverge, the health detail
 	Until       time.Duration
 }

@@ -5,27 +5,28 @@ import (
 	"time"
 )
 
-// Result is what came of an Action. Err is nil when it was done.
+// Result is the outcome of an [Action]. Err is nil on success.
 type Result struct {
 	Err         error
-	Unavailable bool   // of Build: the bytes could not be fetched now; that is nobody's fault
-	BuildDigest string // of Build
-	Incarnation uint64 // of Join
-	OnDisk      OnDisk // of Remember with an Err
+	Unavailable bool   // ActBuild failed temporarily; this does not count as an attempt
+	BuildDigest string // set by ActBuild
+	Incarnation uint64 // set by ActJoin
+	OnDisk      OnDisk // set when ActRemember fails
 }
 
-// OnDisk is what became of a Memory whose Save failed: the write may have been done, and what makes it durable not.
+// OnDisk reports whether a Memory reached the disk although Save failed. For example, the write can
+// succeed and the fsync fail.
 type OnDisk int
 
-// What a Load after the failure tells.
+// Results of calling Load after a failed Save.
 const (
 	NotOnDisk   OnDisk = iota
-	FoundOnDisk        // it is there all the same
+	FoundOnDisk        // stored despite the error
 	UnknownOnDisk
 )
 
-// Observe notes an answer of the store: v arrived when the monotonic clock showed at. Counted from the
-// arrival, the deadman runs out late by the answer's way, never early.
+// Observe records the view v, which arrived from the store at monotonic time at. The deadman timer
+// counts from the arrival, so network latency can make it fire late but never early.
 func (s Situation) Observe(v View, at time.Duration) Situation {
 	s.View = &v
 	s.Local.Misses = 0
@@ -42,13 +43,14 @@ func (s Situation) Observe(v View, at time.Duration) Situation {
 	case v.Rollout != nil && v.Rollout.Ref == t.Ref && v.Rollout.OnTrial():
 		due := max(at+v.Rollout.RevertDue().Sub(v.Now), 1)
 		if s.Local.Revert > 0 {
-			// Each answer tells a moment that is not too early; the store's clock may have stepped back since.
+			// No estimate is too early, so use the earliest. The store's clock may have moved
+			// backwards since the last one.
 			due = min(due, s.Local.Revert)
 		}
 		s.Local.Revert = due
 	case v.confirmed(*t):
-		// Nothing is left to guess, even if the disk does not take it yet and the store goes out of reach. What was to be left
-		// and still runs is not left any more.
+		// The trial is confirmed. Stop the deadman timer now, in case saving fails and the store
+		// becomes unreachable. Also cancel a local revert that has not swapped yet.
 		s.Local.Revert = 0
 		s.resumeTrial(*t)
 	case t.TakenBack == ByGuess && s.fate(*t) == overtaken:
@@ -68,14 +70,15 @@ func (s *Situation) resumeTrial(t Trial) {
 	}
 }
 
-// Missed notes that the store did not answer.
+// Missed records a failed store read.
 func (s Situation) Missed() Situation {
 	s.View = nil
 	s.Local.Misses++
 	return s
 }
 
-// After notes what came of a. The row must be read again before the next Step.
+// After records the result r of action a. The caller must read the row again before the next
+// [Step].
 func (s Situation) After(a Action, r Result) Situation {
 	l := &s.Local
 	switch a.Act {
@@ -88,7 +91,8 @@ func (s Situation) After(a Action, r Result) Situation {
 	case ActDiscard:
 		l.Built = nil
 	case ActRemember:
-		// A trial that is left is left, even if the disk does not take it: a new process boots Confirmed anyway.
+		// A local revert proceeds even if saving fails, because a restarted process runs Confirmed
+		// anyway.
 		left := a.Memory.Trial != nil && a.Memory.Trial.TakenBack != ""
 		switch {
 		case r.Err == nil:
@@ -105,14 +109,14 @@ func (s Situation) After(a Action, r Result) Situation {
 			s.fail(a.Pointer, r.Err, true)
 		}
 	case ActSwap:
-		l.Built = nil // used, whatever came of it
+		l.Built = nil // Swap consumes the build even if it fails
 		if r.Err == nil {
 			l.Running, l.Failure, l.Health = a.Pointer, Failure{}, Health{}
 		} else {
 			s.fail(a.Pointer, r.Err, true)
 		}
 	case ActAck, ActNack, ActConverge, ActWithdraw:
-		// The row tells.
+		// The next read of the row shows the result.
 	case ActRevert:
 		if r.Err != nil && Code(r.Err) == "" {
 			l.RevertFails++
@@ -142,7 +146,7 @@ func (s *Situation) built(a Action, r Result) {
 	}
 }
 
-// fail puts the next attempt at p off, twice as long each time.
+// fail records a failure on p and schedules a retry with exponential backoff.
 func (s *Situation) fail(p Pointer, err error, counts bool) {
 	f := &s.Local.Failure
 	if f.Pointer != p {

@@ -5,233 +5,269 @@ import (
 	"time"
 )
 
-// Proposal is a change that is put to the cohort. Durations that are zero take the Default constants; all
-// are whole milliseconds.
+// Proposal requests a rollout. Durations must be whole milliseconds. Zero durations use the Default
+// constants. Soak, Grace and EvidenceTTL require a Window, which must be at least twice Soak. Grace
+// should cover the maximum clock skew plus one poll interval.
 type Proposal struct {
-	ID             RolloutID     `json:"id"`       // made by the proposer: repeating the call with it is safe
-	Proposer       string        `json:"proposer"` // who, for people
-	Digest         Digest        `json:"digest"`   // of the artefact, which was put before
+	ID             RolloutID     `json:"id"`       // idempotency key chosen by the proposer
+	Proposer       string        `json:"proposer"` // name for display
+	Digest         Digest        `json:"digest"`   // the artefact, already stored with Put
 	Version        uint64        `json:"version"`
-	RosterRevision uint64        `json:"roster_revision"` // the roster that the proposer saw
-	Seen           uint64        `json:"seen"`            // Head.Generation when the proposer looked: what came since is not overrun
-	After          uint64        `json:"after"`           // the generation is higher than this too
-	Deadline       time.Duration `json:"deadline_ms"`     // for the votes, from the store's now
-	Window         time.Duration `json:"window_ms"`       // confirm window; 0: none; else at least twice Soak
-	Soak           time.Duration `json:"soak_ms"`         // with a window only
-	Grace          time.Duration `json:"grace_ms"`        // with a window only: clock skew bound and one poll
-	// EvidenceTTL, with a window only, is for how long evidence counts that is not renewed; 0: DefaultEvidenceTTL, or half of
-	// Soak if that is less, but not less than 1 s. The default is also at most 1.5 times
-	// Window minus Soak, which only affects windows of about a second or less.
+	RosterRevision uint64        `json:"roster_revision"` // expected Roster.Revision
+	Seen           uint64        `json:"seen"`            // expected Head.Generation
+	After          uint64        `json:"after"`           // the new generation will exceed this
+	Deadline       time.Duration `json:"deadline_ms"`     // time allowed for voting
+	Window         time.Duration `json:"window_ms"`       // confirm window, or 0 for none
+	Soak           time.Duration `json:"soak_ms"`         // how long members must stay healthy
+	Grace          time.Duration `json:"grace_ms"`        // extra wait before members revert
+	// EvidenceTTL, with a window only, is for how long evidence counts that is not renewed; 0:
+	// DefaultEvidenceTTL, or half of Soak if that is less, but not less than 1 s. The default is
+	// also at most 1.5 times Window minus Soak, which only affects windows of about a second or
+	// less.
 	EvidenceTTL time.Duration `json:"evidence_ttl_ms"`
 }
 
-// Reader reads the row. What it returns is linearizable: no older than any write that ended before the call.
+// Reader reads a cohort's state. Reads are linearizable: they reflect every write that completed
+// before the call.
 type Reader interface {
 	// Current returns the whole row and the store's time.
 	Current(ctx context.Context) (Row, error)
 
-	// Look returns the row as m needs it, and the store's time. m need not be in the roster.
+	// Look returns m's part of the row and the store's time. m need not be in the roster.
 	Look(ctx context.Context, m MemberID) (View, error)
 
-	// Watch returns a channel that receives a value when the named part of the row may have changed, until ctx
-	// ends, when it is closed. It is a hint: values are merged, can be late, lost or without cause. An adapter that cannot
-	// tell returns a channel that only closes.
+	// Watch returns a channel that receives a value when the topic may have changed. The channel
+	// closes when ctx ends. Notifications are only hints and may be coalesced, delayed, lost or
+	// spurious. An adapter without change detection may never send one.
 	Watch(ctx context.Context, t Topic) <-chan struct{}
 }
 
-// Topic is what a Watch is about.
+// Topic selects the part of the row to watch.
 type Topic string
 
-// The topics: members watch the head; a coordinator watches both.
+// Members watch TopicHead. Coordinators watch both topics.
 const (
 	TopicHead  Topic = "head"  // Head and Roster
 	TopicVotes Topic = "votes" // Ballots and Registrations
 )
 
-// Voter is what a member writes. Every call is atomic and durable when it returns nil; the same call again is a success
-// without effect (I5), so that one whose answer was lost can be repeated.
+// Voter is the part of the store that members use. Each write is atomic, and durable once it
+// returns nil. Writes are idempotent, so they can be retried after a lost response.
 type Voter interface {
 	Reader
 
-	// Join makes boot the member's current process, when incarnation is that of the registration that it read:
-	// every earlier process's ballots stop counting, and its calls are ErrSuperseded. A registration that has
-	// another incarnation, and not this boot, is ErrSuperseded: a delayed Join of an old process changes nothing.
+	// Join registers boot as the member's current process. Ballots of earlier processes stop
+	// counting, and their calls return ErrSuperseded.
+	//
+	// Pass the incarnation from the last registration read. If another boot has joined since, Join
+	// returns ErrSuperseded, so a delayed Join from an old process has no effect.
 	Join(ctx context.Context, m MemberID, boot BootID, incarnation uint64) (Registration, error)
 
-	// Ack votes for the rollout: m has built it, and can swap to it. buildDigest, 0 to MaxDigestBytes bytes, says what was built;
-	// members whose digests differ do not commit. Errors: ErrUnknown, ErrStranger, ErrSuperseded, ErrJoinedLate,
-	// ErrDecided, ErrLate, ErrVoted.
+	// Ack votes for the rollout, stating that m has built the artefact and can swap to it.
+	// buildDigest identifies the build in 0 to MaxDigestBytes bytes. The rollout commits only if
+	// all build digests match.
+	//
+	// Errors: ErrUnknown, ErrStranger, ErrSuperseded, ErrJoinedLate, ErrDecided, ErrLate, ErrVoted.
 	Ack(ctx context.Context, r Ref, m MemberID, boot BootID, buildDigest string) error
 
-	// Nack votes against the rollout. Errors as Ack.
+	// Nack votes against the rollout. It returns the same errors as Ack.
 	Nack(ctx context.Context, r Ref, m MemberID, boot BootID, reason string) error
 
-	// Converge writes or renews the evidence that m runs the rollout and has converged (I6). Evidence renewed
-	// within its TTL holds since it was first written; otherwise it begins anew. Errors: ErrUnknown,
-	// ErrStranger, ErrSuperseded, ErrJoinedLate (its process did not ack), ErrNoWindow, ErrDecided, ErrWithdrawn.
+	// Converge records or renews evidence that m is healthy on the trial. Renewing within the
+	// evidence TTL continues the soak period. A later renewal restarts it.
+	//
+	// Errors: ErrUnknown, ErrStranger, ErrSuperseded, ErrJoinedLate (this process did not vote),
+	// ErrNoWindow, ErrDecided, ErrWithdrawn.
 	Converge(ctx context.Context, r Ref, m MemberID, boot BootID, detail string) error
 
-	// Withdraw takes m's evidence back, or says that m cannot run the rollout: the trial has failed there. It is not taken back
-	// (a second Withdraw keeps the first reason). Errors as Converge, but for ErrWithdrawn.
+	// Withdraw reports that the trial failed on m and removes m's evidence. It cannot be undone,
+	// and a second call keeps the first reason. It returns the same errors as Converge, except
+	// ErrWithdrawn.
 	Withdraw(ctx context.Context, r Ref, m MemberID, boot BootID, reason string) error
 
-	// Revert ends a confirm window; see Decider. Members call it by ByDeadman.
+	// Revert undoes a trial; see [Decider]. Members pass a [ByDeadman] authority.
 	Revert(ctx context.Context, r Ref, by Authority, reason string) error
 }
 
-// Decider is what a coordinator writes. Every call is one atomic, durable, conditional write: all conditions, those on the
-// store's time too, are tested inside of it. The same decision again by the same claim is a success without
-// effect (I4); a rollout that was decided otherwise is a *DecidedError.
+// Decider is the part of the store that coordinators use. Each write is atomic and durable, and
+// checks all its conditions, including deadlines, as part of the write. Repeating a decision with
+// the same token succeeds without effect. A conflicting decision returns a [*DecidedError].
 type Decider interface {
 	Reader
 
-	// Claim makes t the token whose decisions count, and takes up a rollout that is proposed (it becomes
-	// staging). A lower token than the row's is ErrFenced.
+	// Claim makes t the only token allowed to decide, and moves a Proposed rollout to Staging. It
+	// returns ErrFenced if t is lower than the current claim.
 	Claim(ctx context.Context, t Token) error
 
-	// Commit decides for the rollout (I2): the committed pointer moves, or with a window D is stamped. Errors:
-	// ErrUnknown, ErrDecided, ErrFenced, ErrRoster, ErrLate, ErrBarrier.
+	// Commit accepts a rollout that every member voted for. With a confirm window it starts the
+	// trial and sets ConfirmDeadline. Otherwise it updates the committed pointer.
+	//
+	// Errors: ErrUnknown, ErrDecided, ErrFenced, ErrRoster, ErrLate, ErrBarrier.
 	Commit(ctx context.Context, r Ref, t Token) error
 
-	// Abort decides against the rollout, from proposed and staging. by is ByClaim or ByOperator.
+	// Abort cancels a Proposed or Staging rollout. The authority must be ByClaim or ByOperator.
+	//
 	// Errors: ErrUnknown, ErrDecided, ErrFenced.
 	Abort(ctx context.Context, r Ref, by Authority, reason string) error
 
-	// Confirm ends a confirm window well (I7): the committed pointer moves. Errors: ErrUnknown, ErrDecided,
-	// ErrFenced, ErrNoWindow, ErrLate, ErrNotConverged.
+	// Confirm makes a trial final and updates the committed pointer.
+	//
+	// Errors: ErrUnknown, ErrDecided, ErrFenced, ErrNoWindow, ErrLate, ErrNotConverged.
 	Confirm(ctx context.Context, r Ref, t Token) error
 
-	// Revert ends a confirm window badly (I8): by ByClaim or ByOperator at any time, by ByDeadman of any member
-	// of the epoch after D + grace. Errors: ErrUnknown, ErrDecided, ErrFenced, ErrNoWindow, ErrStranger,
-	// ErrSuperseded, ErrEarly.
+	// Revert undoes a trial. A coordinator or operator may call it at any time. A member of the
+	// rollout may call it after [Rollout.RevertDue].
+	//
+	// Errors: ErrUnknown, ErrDecided, ErrFenced, ErrNoWindow, ErrStranger, ErrSuperseded, ErrEarly.
 	Revert(ctx context.Context, r Ref, by Authority, reason string) error
 }
 
-// Proposing is what a proposer and an operator write; atomic and durable as Voter.
+// Proposing is the part of the store that proposers and operators use. Each write is atomic, and
+// durable once it returns nil.
 type Proposing interface {
 	Reader
 
-	// Propose opens a rollout with the next generation (I1) whose epoch is the roster. The same proposal again
-	// returns the same rollout, if it still is the newest. Errors: ErrInvalid with all problems, *OpenError, ErrRoster, ErrStale,
-	// ErrNoBaseline.
+	// Propose opens a rollout with the next generation and the current roster as its membership.
+	// Repeating a proposal returns the same rollout as long as it is the newest.
+	//
+	// Errors: ErrInvalid (listing every problem), *OpenError, ErrRoster, ErrStale, ErrNoBaseline.
 	Propose(ctx context.Context, p Proposal) (Rollout, error)
 
-	// SetRoster makes members (1 to MaxMembers, in any order) the cohort, if revision is the roster's. A rollout
-	// that is proposed or staging is aborted by the same write; while a confirm window is open the roster cannot
-	// change: *OpenError. The same members again change nothing. Errors: ErrInvalid, ErrRoster, *OpenError.
+	// SetRoster replaces the roster with 1 to MaxMembers members, given in any order. revision must
+	// be the current roster revision, which is 0 for a new cohort. The same write aborts a Proposed
+	// or Staging rollout. The roster cannot change during a trial. Setting the same members again
+	// has no effect.
+	//
+	// Errors: ErrInvalid, ErrRoster, *OpenError.
 	SetRoster(ctx context.Context, revision uint64, members []MemberID) (Roster, error)
 
-	// AdoptBaseline makes p, at generation 0, the committed pointer if there is none. It never rewinds.
+	// AdoptBaseline sets the initial committed pointer to p, which must have generation 0. It never
+	// replaces an existing pointer.
 	AdoptBaseline(ctx context.Context, p Pointer) (BaselineOutcome, error)
 }
 
-// BaselineOutcome is what became of a baseline.
+// BaselineOutcome is the result of adopting a baseline, the cohort's initial artefact.
 type BaselineOutcome string
 
-// The outcomes. BaselineSkipped and BaselineFailed are given by hosts, for a deployment that names no baseline and for
-// one whose baseline is not there or contradicts the store's.
+// Baseline outcomes. A host reports BaselineSkipped if no baseline is configured. BaselineFailed
+// means that the baseline is missing or conflicts with the stored one.
 const (
-	BaselineAdopted    BaselineOutcome = "adopted"    // it is the committed pointer now
-	BaselineVerified   BaselineOutcome = "verified"   // it was already
-	BaselineSuperseded BaselineOutcome = "superseded" // something was committed since
+	BaselineAdopted    BaselineOutcome = "adopted"    // it became the committed pointer
+	BaselineVerified   BaselineOutcome = "verified"   // it was already the committed pointer
+	BaselineSuperseded BaselineOutcome = "superseded" // a later change has been committed
 	BaselineSkipped    BaselineOutcome = "skipped"
 	BaselineFailed     BaselineOutcome = "failed"
 )
 
-// Store is the whole of the row's port, as adapters implement it. Notifications are hints: callers re-read
-// before each decision.
+// Store holds a cohort's shared state. Adapters implement it for a particular database or
+// transport. Notifications are only hints, so callers read the state again before each decision.
 type Store interface {
 	Voter
 	Decider
 	Proposing
 }
 
-// Lease says who coordinates.
+// Lease grants one process the coordinator role for a limited time.
 type Lease struct {
-	Holder string        `json:"holder"` // one process: random, or with something random in it
+	Holder string        `json:"holder"` // unique per process; include a random part
 	Token  Token         `json:"token"`
 	TTL    time.Duration `json:"ttl_ms"`
 }
 
-// Leases elects the coordinator. Tokens strictly increase, over all holders and for good: the row is never
-// deleted. Correctness does not rest on a lease being held by one only (Claim fences), but progress does.
+// Leases elects the coordinator. Tokens must strictly increase across all holders, so the lease
+// record is never deleted. Two simultaneous holders can stall progress but cannot violate safety,
+// because Claim fences the older one.
 type Leases interface {
-	// Acquire takes the lease for ttl (MinLease to MaxLease) if nobody holds it or its time is over, with a new token; for its present
-	// holder it renews. *HeldError otherwise.
+	// Acquire takes a free or expired lease with a new token, or renews it for its current holder.
+	// ttl must be between MinLease and MaxLease. It returns a *HeldError if another process holds
+	// the lease.
 	Acquire(ctx context.Context, holder string, ttl time.Duration) (Lease, error)
 
-	// Renew holds the lease for another TTL; ErrLost when its token is not the current one or it was released.
+	// Renew extends the lease by its TTL. It returns ErrLost if the lease was released or its token
+	// is no longer current.
 	Renew(ctx context.Context, l Lease) error
 
-	// Release gives it back; ErrLost as Renew.
+	// Release frees the lease. It returns ErrLost in the same cases as Renew.
 	Release(ctx context.Context, l Lease) error
 }
 
-// Artefacts keeps the bytes that rollouts carry: the candidate's, put before Propose, and the committed
-// one's, so that a member can always fetch what it should run.
+// Artefacts stores proposed and committed artefacts for members to fetch. Store an artefact before
+// proposing it.
 type Artefacts interface {
-	// Put keeps bytes (at most MaxArtefactBytes, else ErrInvalid) under their digest, durably. Bytes under a digest never change:
-	// a second Put extends the time. What the row does not name is deleted some time after ArtefactRetention.
+	// Put durably stores an artefact under its digest. It returns ErrInvalid if the artefact
+	// exceeds MaxArtefactBytes. Artefacts are immutable, so a second Put only extends the
+	// retention. An artefact that the row does not refer to is deleted some time after
+	// ArtefactRetention.
 	Put(ctx context.Context, d Digest, artefact []byte) error
 
-	// Get returns the bytes; ErrNoArtefact when there are none. The caller checks the digest.
+	// Get returns the artefact, or ErrNoArtefact if it is not stored. The caller must verify the
+	// digest.
 	Get(ctx context.Context, d Digest) ([]byte, error)
 }
 
-// Host is the program whose configuration is rolled out. Calls come one at a time, from the driver's goroutine.
+// Host is implemented by the application whose configuration is rolled out. A [Member] makes one
+// call at a time, except that a Converged call that overruns its timeout can overlap later calls.
+// The Member converts panics to errors.
 type Host interface {
-	// Digest returns the digest of artefact in the Host's scheme.
+	// Digest returns the artefact's digest, such as "sha256:" followed by its hash. Proposers and
+	// members must compute the same value.
 	Digest(artefact []byte) (Digest, error)
 
-	// Classify says whether the running process can take over the artefact. running is what it runs; zero when nothing.
+	// Classify reports whether the process can apply the artefact without being replaced. running
+	// is the current artefact, or zero if there is none.
 	Classify(ctx context.Context, running Pointer, artefact []byte) (Class, error)
 
-	// Prepare validates and builds the artefact without serving it. The error is shown to people.
+	// Prepare validates and builds the artefact without serving it. During voting, an error rejects
+	// the rollout and is shown to operators.
 	Prepare(ctx context.Context, p Pointer, artefact []byte) (Prepared, error)
 
-	// Converged says whether what was swapped last works, with what it saw; the driver asks at every poll of a
-	// confirm window. The answer after a Swap concerns what that Swap installed.
+	// Converged checks the health of the artefact installed by the most recent Swap. The Member
+	// calls it at every poll during a trial. An error counts as unhealthy.
 	Converged(ctx context.Context) (Health, error)
 }
 
-// Health is a Host's judgement of what it runs.
+// Health is the result of a Host's health check.
 type Health struct {
 	Converged bool
-	Detail    string // what was seen, for people: what failed, or what was checked
+	Detail    string // what was checked or what failed, for display
 }
 
-// Class says how a change can be taken over, with the reason and, if it is refused, the procedure.
+// Class describes whether a change can be applied live. Reason explains why and, for a refused
+// change, what to do instead.
 type Class struct {
-	Refused bool   // the change needs the process to be replaced, or the cohort refuses live changes
+	Refused bool   // the change requires a new process, or live changes are disabled
 	Name    string // "live-safe", "replacement-required", "refuse"
 	Reason  string
 }
 
-// Prepared is an artefact that was built and is not served yet. It is used once: Swap or Discard.
+// Prepared is an artefact that is built but not yet served. The Member calls either Swap or
+// Discard, once.
 type Prepared interface {
-	// BuildDigest says what was built, the same on every member that built the same; may be empty.
+	// BuildDigest identifies the build result and may be empty. The rollout aborts unless it is
+	// equal on all members.
 	BuildDigest() string
 
-	// Swap makes it what is served. On an error the old still is.
+	// Swap starts serving the artefact. If it fails, the previous artefact must remain in service.
 	Swap(ctx context.Context) error
 
-	// Discard frees it.
+	// Discard releases the build's resources.
 	Discard()
 }
 
-// Slots is a member's durable memory on its own machine: written whole, or not at all.
+// Slots is a member's durable local storage. Writes must be atomic. Package slotfile implements it
+// on a directory.
 type Slots interface {
-	// Load returns what is on the disk; the zero Memory at first. A member calls it at its start, and after a Save that
-	// failed: the write may have been done, and what makes it durable not.
+	// Load returns the saved state, or the zero Memory if there is none. A member calls it at
+	// startup, and after a failed Save to learn whether the write took effect.
 	Load(ctx context.Context) (Memory, error)
 
-	// Save makes m durable before it returns, and forgets bytes that m does not name. The bytes that it names
-	// were kept before.
+	// Save durably stores m and deletes artefacts that m does not refer to. The caller has already
+	// stored m's artefacts with Keep.
 	Save(ctx context.Context, m Memory) error
 
-	// Keep makes the bytes of d durable before it returns.
+	// Keep durably stores the artefact under d.
 	Keep(ctx context.Context, d Digest, artefact []byte) error
 
-	// Bytes returns what was kept; ErrNoArtefact when it is not there.
+	// Bytes returns an artefact stored by Keep, or ErrNoArtefact.
 	Bytes(ctx context.Context, d Digest) ([]byte, error)
 }

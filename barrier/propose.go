@@ -9,20 +9,21 @@ import (
 	"fmt"
 )
 
-// ErrRefused means that a change is of a class that cannot be rolled out; see RefusedError.
+// ErrRefused means that the Host classified a change as unsuitable for a rollout. See
+// [RefusedError].
 var ErrRefused = errors.New("this change cannot be rolled out")
 
-// RefusedError is an ErrRefused that says why and what to do instead.
+// RefusedError explains why a change was refused and what to do instead. It wraps [ErrRefused].
 type RefusedError struct{ Class Class }
 
 func (e *RefusedError) Error() string {
 	return fmt.Sprintf("%v: %s: %s", ErrRefused, e.Class.Name, e.Class.Reason)
 }
 
-// Unwrap makes it an ErrRefused.
+// Unwrap returns [ErrRefused].
 func (e *RefusedError) Unwrap() error { return ErrRefused }
 
-// Proposer puts changes to the cohort.
+// Proposer starts rollouts. All its fields are required.
 type Proposer struct {
 	Store     Proposing
 	Artefacts Artefacts
@@ -32,10 +33,12 @@ type Proposer struct {
 	}
 }
 
-// proposeAttempts bounds how often a proposal whose outcome is unknown is sent: with the same id, so it opens one rollout.
+// proposeAttempts limits attempts at a proposal whose outcome is unknown. They share an ID, so at
+// most one rollout opens.
 const proposeAttempts = 3
 
-// Propose is ProposeOn with the row as it is.
+// Propose reads the current row and calls [Proposer.ProposeOn]. It does not wait for the rollout to
+// finish.
 func (r Proposer) Propose(ctx context.Context, artefact []byte, p Proposal) (Rollout, error) {
 	row, err := r.Store.Current(ctx)
 	if err != nil {
@@ -44,9 +47,12 @@ func (r Proposer) Propose(ctx context.Context, artefact []byte, p Proposal) (Rol
 	return r.ProposeOn(ctx, row, artefact, p)
 }
 
-// ProposeOn classifies the artefact against what the row has committed, puts its bytes and proposes it. Whoever decides by the row
-// whether to propose at all gives the row that it has decided by: what was rolled out since makes the proposal ErrStale. p.ID,
-// p.Digest, p.RosterRevision and p.Seen may be empty: they are made here. Errors: *RefusedError, and Proposing.Propose's.
+// ProposeOn classifies the artefact against the one committed in row, stores it and opens a
+// rollout. Use it when the decision to propose was based on row: any rollout since then causes
+// ErrStale.
+//
+// p.Proposer is required. ProposeOn computes p.Digest, and fills in p.ID, p.RosterRevision and
+// p.Seen if they are zero. Errors include [*RefusedError] and those of Proposing.Propose.
 func (r Proposer) ProposeOn(ctx context.Context, row Row, artefact []byte, p Proposal) (Rollout, error) {
 	if len(artefact) > MaxArtefactBytes {
 		return Rollout{}, fmt.Errorf("%w: the artefact has %d bytes, more than %d", ErrInvalid, len(artefact), MaxArtefactBytes)

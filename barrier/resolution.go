@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
-// Resolution is how a rollout ended, in few enough words for a metric's labels.
+// Resolution summarizes how a rollout ended, with values suitable for metric labels. For an aborted
+// or reverted rollout, Reason is "nack", "deadline", "restarted", "roster", "build", "operator",
+// "deadman", "failed" or "other".
 type Resolution struct {
 	Outcome State
 	Reason  string // a reason code such as ReasonNack; empty unless aborted or reverted
 }
 
-// Resolution of a rollout that is over.
+// Resolution classifies a finished rollout by matching its stored DecidedBy and Reason text.
+// Earlier releases match the same phrases, so those phrases must not change.
 func (r Rollout) Resolution() Resolution {
 	out := Resolution{Outcome: r.State}
 	_, operator := r.DecidedByOperator()

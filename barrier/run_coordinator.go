@@ -19,25 +19,26 @@ type CoordinatorOptions struct {
 	Store  Decider
 	Leases Leases
 
-	Holder      string        // this process, for people; something random is added
-	Lease       time.Duration // how long a lease lasts, MinLease to MaxLease; 0: 10 s. Looks come at least every third of it
-	Poll        time.Duration // between looks, when no hint comes; 0: 1 s
-	CallTimeout time.Duration // of one call; 0: 2 s
-	Logger      *slog.Logger  // nil: slog.Default
+	Holder      string        // display name; a random suffix is added
+	Lease       time.Duration // lease duration, from MinLease to MaxLease; default 10s
+	Poll        time.Duration // poll interval, capped at a third of Lease; default 1s
+	CallTimeout time.Duration // timeout for each store call; default 2s
+	Logger      *slog.Logger  // defaults to slog.Default
 
-	Clock func() time.Duration // a monotonic clock; nil: the process's
+	Clock func() time.Duration // monotonic clock; defaults to the system's
 }
 
-// Coordinator decides rollouts while it holds the lease. Any number may run; one decides. All that it needs is in the
-// store, so a successor goes on where it ended.
+// Coordinator commits, aborts, confirms and reverts rollouts. Any number may run, but only the
+// lease holder decides. All rollout state is in the store, so another coordinator can continue
+// after a failure.
 type Coordinator struct {
 	o       CoordinatorOptions
 	lease   *Lease
-	claimed time.Duration // when this term's claim was written
-	claim   Token         // what it was
+	claimed time.Duration // when this term's claim was first read from the store
+	claim   Token         // the token of that claim
 }
 
-// NewCoordinator returns a Coordinator; nothing happens before Look or Run.
+// NewCoordinator returns a Coordinator. Call Run or Look to start it.
 func NewCoordinator(o CoordinatorOptions) *Coordinator {
 	o.Holder = cmp.Or(o.Holder, "coordinator") + "-" + rand.Text()
 	o.Lease = min(max(cmp.Or(o.Lease, 10*time.Second), MinLease), MaxLease)
@@ -51,8 +52,9 @@ func NewCoordinator(o CoordinatorOptions) *Coordinator {
 	return &Coordinator{o: o}
 }
 
-// Run looks at every hint and at least every Poll, until ctx ends; then it gives the lease back. Looks take at
-// most half of the time, however many hints come.
+// Run calls Look after each store notification and at least once per poll interval. When ctx ends,
+// it releases the lease and returns. It spends at most half its time in Look, however many
+// notifications arrive.
 func (c *Coordinator) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -85,7 +87,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	}
 }
 
-// pause waits for d; false when ctx ended.
+// pause waits for d. It returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
@@ -100,8 +102,9 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Look takes or renews the lease, reads the row, and does what Decide says, until that is to wait; it returns
-// for how long at most. An error leaves open what became of a write: the next Look reads.
+// Look acquires or renews the lease, then reads the row and performs decisions until [Decide]
+// returns Wait. It returns the longest time to wait before the next call. After an error a write
+// may or may not have taken effect; the next call reads the row again.
 func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
 	for range maxActs {
 		if held, err := c.hold(ctx); !held || err != nil {
@@ -114,7 +117,7 @@ func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
 			return c.o.Poll, fmt.Errorf("read the row: %w", err)
 		}
 		if row.Claim == c.lease.Token && c.claim != row.Claim {
-			c.claim, c.claimed = row.Claim, c.o.Clock() // the answer to the claim may have been lost
+			c.claim, c.claimed = row.Claim, c.o.Clock() // the Claim response may have been lost
 		}
 		d := Decide(row, Term{Token: c.lease.Token, Held: c.held(), Lease: c.o.Lease})
 		if d.Verb == Wait {
@@ -122,7 +125,7 @@ func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
 			if d.Again.IsZero() {
 				return c.o.Poll, nil
 			}
-			// A moment later than due: at the very instant nothing has passed yet.
+			// Wake slightly late, because a deadline has not yet passed at its exact time.
 			return max(d.Again.Sub(row.Now), 0) + time.Millisecond, nil
 		}
 		if err := c.do(ctx, d, row); err != nil {
@@ -132,10 +135,10 @@ func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
 			return c.o.Poll, nil
 		}
 	}
-	return c.o.Poll, nil // a store that contradicts itself
+	return c.o.Poll, nil // reached only if the store is inconsistent
 }
 
-// held is how long ago this term claimed.
+// held returns the time since this term's claim, or 0 before the claim.
 func (c *Coordinator) held() time.Duration {
 	if c.claim != c.lease.Token {
 		return 0
@@ -143,7 +146,8 @@ func (c *Coordinator) held() time.Duration {
 	return c.o.Clock() - c.claimed
 }
 
-// hold has the lease held: a coordinator that was paused learns here, before it looks, that it is deposed.
+// hold acquires or renews the lease and reports whether it is held. A coordinator that was paused
+// thus detects a lost lease before reading the row.
 func (c *Coordinator) hold(ctx context.Context) (bool, error) {
 	call, cancel := context.WithTimeout(ctx, c.o.CallTimeout)
 	defer cancel()
@@ -165,7 +169,7 @@ func (c *Coordinator) hold(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("acquire the lease: %w", err)
 	}
-	// A store that was put back may give the same token again: the claim of this term has yet to be written or seen.
+	// A restored store may reissue a token, so forget the previous term's claim.
 	c.lease, c.claim = &l, 0
 	c.o.Logger.InfoContext(ctx, "coordinates", "token", l.Token)
 	return true, nil
@@ -180,8 +184,8 @@ func (c *Coordinator) do(ctx context.Context, d Decision, row Row) error {
 	)
 	switch d.Verb {
 	case StepDown:
-		// After a store was restored the claim can be above the lease that this process holds. Given back, the lease comes with a
-		// higher token; held on to, it would keep everybody from deciding.
+		// After a store restore, the claim can exceed this lease's token. Holding the lease would
+		// then block all decisions. Release it so that the next lease gets a higher token.
 		c.o.Logger.InfoContext(ctx, "steps down", "reason", d.Reason)
 		c.release(ctx)
 		return nil
@@ -205,7 +209,7 @@ func (c *Coordinator) do(ctx context.Context, d Decision, row Row) error {
 	return nil
 }
 
-// release gives the lease back, so that a successor need not wait for its end.
+// release frees the lease so that a successor need not wait for it to expire.
 func (c *Coordinator) release(ctx context.Context) {
 	if c.lease == nil {
 		return

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// guard is a Host whose panics are errors: a candidate that one build cannot take must not end the processes of a whole
-// cohort before they have voted.
+// guard wraps a Host and converts panics to errors, so that a bad artefact cannot crash every
+// member before it votes.
 type guard struct {
 	host Host
 	log  *slog.Logger
 }
 
-// caught turns a panic into err.
+// caught recovers from a panic, logs it and stores it in err. It must be deferred.
 func caught(log *slog.Logger, what string, err *error) {
 	if r := recover(); r != nil {
 		log.Error("a panic was caught", "in", what, "panic", r, "stack", string(debug.Stack()))
@@ -60,7 +60,7 @@ func (p guardedPrepared) BuildDigest() (d string) {
 	var err error
 	defer func() {
 		if err != nil {
-			d = "" // not text: what did not say what it built is refused
+			d = "" // a panic yields an empty build digest
 		}
 	}()
 	defer caught(p.log, "BuildDigest", &err)
@@ -78,15 +78,16 @@ func (p guardedPrepared) Discard() {
 	p.prepared.Discard()
 }
 
-// aside is something that goes on beside the member's loop: what does not return keeps no deadman from running out.
+// aside is a background operation. It runs outside the member's loop so that a hung call cannot
+// delay the deadman timer.
 type aside struct {
-	done   chan struct{} // closed at its end
+	done   chan struct{} // closed when the operation finishes
 	err    error
 	health Health
 	view   View
 }
 
-// ended tells whether a is over.
+// ended reports whether the operation has finished.
 func (a *aside) ended() bool {
 	select {
 	case <-a.done:
@@ -96,7 +97,7 @@ func (a *aside) ended() bool {
 	}
 }
 
-// wait waits for a's end for at most d; false when it goes on.
+// wait waits up to d and reports whether the operation has finished.
 func (a *aside) wait(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -109,8 +110,8 @@ func (a *aside) wait(ctx context.Context, d time.Duration) bool {
 	return a.ended()
 }
 
-// judge asks the Host how the trial does. A Host that does not answer in time has not converged, and is not asked again before it
-// has answered.
+// judge runs the Host's health check. A timeout counts as unhealthy, and no new check starts until
+// the previous one returns.
 func (m *Member) judge(ctx context.Context) Health {
 	j := m.judging
 	if j != nil && !j.ended() {
@@ -134,7 +135,7 @@ func (m *Member) judge(ctx context.Context) Health {
 	return j.health
 }
 
-// lookAside returns the look under way, or begins one.
+// lookAside returns the background store read, starting one if none is in flight.
 func (m *Member) lookAside(ctx context.Context) *aside {
 	if m.looking == nil {
 		l := &aside{done: make(chan struct{})}
@@ -149,8 +150,8 @@ func (m *Member) lookAside(ctx context.Context) *aside {
 	return m.looking
 }
 
-// disk runs a write to the Slots, one at a time and in order. One that does not end within limit is an error, and
-// goes on.
+// disk runs Slots operations one at a time, in order. If one exceeds limit, disk returns an error
+// and the operation continues in the background.
 func (m *Member) disk(ctx context.Context, limit time.Duration, write func(context.Context) error) error {
 	if write == nil {
 		return nil
@@ -173,7 +174,8 @@ func (m *Member) disk(ctx context.Context, limit time.Duration, write func(conte
 	return w.err
 }
 
-// finish waits, at the end of Run, for what goes on beside it: for DiskTimeout each at most.
+// finish waits up to DiskTimeout for each background operation, then discards any prepared
+// artefact.
 func (m *Member) finish(ctx context.Context) {
 	for _, a := range []*aside{m.judging, m.writing, m.looking} {
 		if a != nil {
@@ -183,8 +185,8 @@ func (m *Member) finish(ctx context.Context) {
 	m.discard()
 }
 
-// whileVoting returns ctx for as long as the rollout waits for votes: what is built for one that was aborted, or whose deadline has passed, is
-// built for nothing. stop ends the watching and waits for it.
+// whileVoting returns a context that ends when voting on r ends or times out, which cancels a build
+// that is no longer needed. stop ends the monitoring goroutine and waits for it.
 func (m *Member) whileVoting(ctx context.Context, r Ref) (_ context.Context, stop func()) {
 	limit := m.o.Timing.BuildTimeout
 	if v := m.sit.View; v != nil && v.Rollout != nil && v.Rollout.Ref == r {

@@ -11,28 +11,30 @@ import (
 	"time"
 )
 
-// maxActs bounds the acts of one round; the longest way, from an empty process to a running trial, takes nine.
+// maxActs limits the actions in one poll. The longest sequence, from a new process to a running
+// trial, takes nine.
 const maxActs = 16
 
-// maxPace is the longest that a member does not look, however many hints come.
+// maxPace caps the pause that limits a member's polling rate under frequent notifications.
 const maxPace = 20 * time.Millisecond
 
-// maxGlance is the longest that a member which goes back without the store's word waits for an answer before each act: a store
-// that answers at all is heard, one that hangs does not keep it.
+// maxGlance is how long a member waits for the store before each step of a local revert. It lets
+// the member notice a recovered store without being delayed by a hung one.
 const maxGlance = 100 * time.Millisecond
 
-// MemberOptions are what a Member runs on.
+// MemberOptions configures a [Member]. ID, Store, Artefacts, Host and Slots are required.
 type MemberOptions struct {
 	ID        MemberID
 	Store     Voter
 	Artefacts Fetcher
 	Host      Host
 	Slots     Slots
-	Running   Pointer // what the Host runs already; zero: nothing
-	Timing    Timing  // zero fields take DefaultTiming's
+	Running   Pointer // the artefact that the Host already runs, if any
+	Timing    Timing  // zero fields use DefaultTiming
 
-	Logger *slog.Logger // nil: slog.Default
-	// Boot is this process; empty: a random one. Clock is a monotonic clock; nil: the process's.
+	Logger *slog.Logger // defaults to slog.Default
+	// Boot identifies this process and defaults to a random ID. Clock is a monotonic clock and
+	// defaults to the system's.
 	Boot  BootID
 	Clock func() time.Duration
 }
@@ -42,23 +44,25 @@ type Fetcher interface {
 	Get(ctx context.Context, d Digest) ([]byte, error)
 }
 
-// Member takes part in rollouts for one member of a cohort. Poll and Run are for one goroutine; Status is for any.
+// Member votes on rollouts and applies them to a [Host]. Call Poll or Run from a single goroutine.
+// Status is safe for concurrent use.
 type Member struct {
 	o        MemberOptions
 	host     guard
 	sit      Situation
-	prepared Prepared // what sit.Local.Built stands for
-	last     View     // of the last answer
+	prepared Prepared // the build described by sit.Local.Built
+	last     View     // the last successful read
 	seen     time.Duration
-	judging  *aside // the Host's judgement under way
-	writing  *aside // the write to the Slots under way
-	looking  *aside // the look at the row under way, while a trial is left without the store's word
+	judging  *aside // in-flight health check
+	writing  *aside // in-flight Slots operation
+	looking  *aside // in-flight store read during a local revert
 
 	mu     sync.Mutex
 	status Status
 }
 
-// NewMember loads the member's memory; nothing else happens before Poll or Run. The error is an ErrInvalid or the Slots'.
+// NewMember loads the saved state and returns a Member. Call Run or Poll to start it. The error
+// wraps ErrInvalid or an error from Slots.
 func NewMember(ctx context.Context, o MemberOptions) (*Member, error) {
 	if o.Boot == "" {
 		o.Boot = BootID(rand.Text())
@@ -90,8 +94,9 @@ func NewMember(ctx context.Context, o MemberOptions) (*Member, error) {
 	return m, nil
 }
 
-// Run polls, at every hint and at least every Timing.Poll, until ctx ends (nil) or another process of the
-// member takes its place (ErrSuperseded). What runs goes on running.
+// Run calls Poll after each store notification and at least once per Timing.Poll. It returns nil
+// when ctx ends, or [ErrSuperseded] if another process joins with the same member ID. The Host
+// continues serving after Run returns.
 func (m *Member) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer m.finish(ctx)
@@ -103,7 +108,7 @@ func (m *Member) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// However many hints come, looking takes about half of the time at most.
+		// Pause so that frequent notifications cannot cause a busy loop.
 		if !pause(ctx, min(m.o.Clock()-began, maxPace)) {
 			return nil
 		}
@@ -122,8 +127,8 @@ func (m *Member) Run(ctx context.Context) error {
 	}
 }
 
-// Poll reads the row and does all that follows from it, and returns when to poll again on the member's clock.
-// The error is ErrSuperseded, after which nothing follows.
+// Poll reads the row and performs all pending actions. It returns the time of the next poll on the
+// member's monotonic clock. Its only error is [ErrSuperseded], which is permanent.
 func (m *Member) Poll(ctx context.Context) (time.Duration, error) {
 	for range maxActs {
 		m.look(ctx)
@@ -153,7 +158,7 @@ func (m *Member) Poll(ctx context.Context) (time.Duration, error) {
 	return m.o.Clock() + m.o.Timing.Poll, nil
 }
 
-// writes tells whether a goes to the store: after an error there, the row is read again at the next poll.
+// writes reports whether a writes to the store. A failed write ends the current poll.
 func (a Action) writes() bool {
 	switch a.Act {
 	case ActJoin, ActAck, ActNack, ActConverge, ActWithdraw, ActRevert:
@@ -162,8 +167,8 @@ func (a Action) writes() bool {
 	return false
 }
 
-// look reads the row, and asks the Host how a running trial does. While the member goes back without the store's word it waits
-// for an answer for maxGlance, and takes one that has come since.
+// look reads the row and checks the health of a running trial. During a local revert it waits only
+// maxGlance for the store, and a later call picks up the response.
 func (m *Member) look(ctx context.Context) {
 	var v View
 	var err error
@@ -178,7 +183,7 @@ func (m *Member) look(ctx context.Context) {
 		call, cancel := context.WithTimeout(ctx, m.o.Timing.CallTimeout)
 		v, err = m.o.Store.Look(call, m.o.ID)
 		cancel()
-		m.sit.Clock, m.looking = m.o.Clock(), nil // what is under way would be older
+		m.sit.Clock, m.looking = m.o.Clock(), nil // an in-flight read would be stale
 	}
 	if err != nil {
 		m.sit = m.sit.Missed()
@@ -194,7 +199,7 @@ func (m *Member) look(ctx context.Context) {
 	m.sit.Clock = m.o.Clock()
 }
 
-// do performs one act.
+// do performs one action.
 func (m *Member) do(ctx context.Context, a Action) (r Result) {
 	switch a.Act {
 	case ActBuild:
@@ -208,7 +213,7 @@ func (m *Member) do(ctx context.Context, a Action) (r Result) {
 		call, cancel := context.WithTimeout(ctx, m.o.Timing.SwapTimeout)
 		defer cancel()
 		r.Err = m.prepared.Swap(call)
-		m.prepared, m.judging = nil, nil // a judgement of what ran before is none of this
+		m.prepared, m.judging = nil, nil // a pending health check concerns the old artefact
 		return r
 	}
 	call, cancel := context.WithTimeout(ctx, m.o.Timing.CallTimeout)
@@ -233,7 +238,8 @@ func (m *Member) do(ctx context.Context, a Action) (r Result) {
 	return r
 }
 
-// remember saves memory, and looks what is on the disk when that fails.
+// remember saves memory. If that fails, it reloads the state to learn whether the write took
+// effect.
 func (m *Member) remember(ctx context.Context, memory Memory) (r Result) {
 	r.Err = m.disk(ctx, m.o.Timing.DiskTimeout, func(ctx context.Context) error { return m.o.Slots.Save(ctx, memory) })
 	if r.Err == nil {
@@ -253,8 +259,8 @@ func (m *Member) remember(ctx context.Context, memory Memory) (r Result) {
 	return r
 }
 
-// build fetches, checks, classifies and prepares, and keeps the bytes, so that nothing has to be fetched when
-// the decision comes or is taken back.
+// build fetches, verifies, classifies and prepares an artefact. It also stores the artefact
+// locally, so that a later commit or revert needs no download.
 func (m *Member) build(ctx context.Context, a Action) (r Result) {
 	m.discard()
 	whole := ctx
@@ -269,7 +275,7 @@ func (m *Member) build(ctx context.Context, a Action) (r Result) {
 	}
 	defer func() {
 		if r.Err != nil && ctx.Err() != nil && whole.Err() == nil {
-			r.Unavailable = true // it took too long, or was for nothing: the row tells
+			r.Unavailable = true // timed out, or voting has ended
 		}
 	}()
 	artefact, own, err := m.fetch(ctx, a.Pointer.Digest)
@@ -296,7 +302,7 @@ func (m *Member) build(ctx context.Context, a Action) (r Result) {
 	}
 	keep := func(ctx context.Context) error { return m.o.Slots.Keep(ctx, a.Pointer.Digest, artefact) }
 	if own && !a.Candidate {
-		keep = nil // on the way back nothing waits for a disk
+		keep = nil // already stored; a revert must not wait for the disk
 	}
 	if err := m.disk(ctx, m.o.Timing.BuildTimeout, keep); err != nil {
 		p.Discard()
@@ -306,10 +312,11 @@ func (m *Member) build(ctx context.Context, a Action) (r Result) {
 	return Result{BuildDigest: p.BuildDigest()}
 }
 
-// wrongBytes is of bytes that are not those of their digest: fetching them again will not change that.
+// wrongBytes reports that an artefact failed digest verification. Fetching it again will not help.
 type wrongBytes struct{ error }
 
-// fetch takes the bytes from the member's own disk or, if they are not there or have rotted, from the store.
+// fetch reads an artefact from local storage, or from the store if the local copy is missing or
+// corrupt. own reports whether it used the local copy.
 func (m *Member) fetch(ctx context.Context, d Digest) (artefact []byte, own bool, err error) {
 	artefact, err = m.o.Slots.Bytes(ctx, d)
 	if err == nil {
@@ -330,7 +337,7 @@ func (m *Member) fetch(ctx context.Context, d Digest) (artefact []byte, own bool
 	return artefact, false, m.check(d, artefact)
 }
 
-// check says whether artefact has the digest d.
+// check verifies that artefact has digest d.
 func (m *Member) check(d Digest, artefact []byte) error {
 	got, err := m.host.Digest(artefact)
 	if err != nil {

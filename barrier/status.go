@@ -2,42 +2,43 @@ package barrier
 
 import "time"
 
-// Status is what a member knows about itself, for health pages and metrics.
+// Status describes a member's state for health pages and metrics.
 type Status struct {
 	Member MemberID `json:"member"`
 	Boot   BootID   `json:"boot"`
 
-	// Of the newest rollout that was seen.
+	// The next fields describe the newest rollout that the member has seen.
 	Generation uint64 `json:"generation"`
 	Version    uint64 `json:"version"`
 	State      State  `json:"state"`
 	InEpoch    bool   `json:"in_epoch"`
-	Epoch      int    `json:"epoch"` // its size
+	Epoch      int    `json:"epoch"` // number of members in the rollout
 	Acked      bool   `json:"acked"`
 	Nacked     bool   `json:"nacked"`
-	Converged  bool   `json:"converged"` // evidence stands in the store
+	Converged  bool   `json:"converged"` // the store holds this member's evidence
 
 	Running        Pointer `json:"running"`
-	Confirmed      Pointer `json:"confirmed"`       // what it boots
-	Applied        bool    `json:"applied"`         // it runs what is committed
-	ConfirmPending bool    `json:"confirm_pending"` // it runs a trial
+	Confirmed      Pointer `json:"confirmed"`       // the artefact to run at startup
+	Applied        bool    `json:"applied"`         // running the committed artefact
+	ConfirmPending bool    `json:"confirm_pending"` // running a trial
 	TakenBack      string  `json:"taken_back,omitzero"`
 	Flaps          uint64  `json:"flaps"`
-	Diverged       string  `json:"diverged,omitzero"` // why the committed pointer cannot be followed
+	Diverged       string  `json:"diverged,omitzero"` // why local state conflicts with the store
 
-	// Observed is when the store last answered, on the member's monotonic clock, and Observation how old that is; Stale when
-	// three polls have passed without an answer.
+	// Observed is the time of the last successful store read, on the member's monotonic clock.
+	// Observation is its age. Stale is set when the age exceeds three poll intervals.
 	Observed    time.Duration `json:"observed_ms"`
 	Observation time.Duration `json:"observation_age_ms"`
 	Stale       bool          `json:"stale"`
 	Superseded  bool          `json:"superseded"`
 
-	TerminalGeneration uint64 `json:"terminal_generation,omitzero"` // that it gave up on for now
+	TerminalGeneration uint64 `json:"terminal_generation,omitzero"` // failed MaxAttempts times
 	TerminalReason     string `json:"terminal_reason,omitzero"`
-	Waiting            string `json:"waiting,omitzero"` // what for
+	Waiting            string `json:"waiting,omitzero"` // why the member is waiting
 }
 
-// Status returns the member's state as of its last act, with the age of its observation now.
+// Status returns the member's state after its last action. Observation and Stale are computed at
+// the time of the call.
 func (m *Member) Status() Status {
 	m.mu.Lock()
 	s := m.status

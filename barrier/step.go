@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// guessAfter is how often the store must have failed to answer before a member whose deadman has run out takes a
-// trial back without its word: one lost answer is no partition.
+// guessAfter is how many store calls must fail before a member reverts an overdue trial locally. A
+// single lost response does not indicate a partition.
 const guessAfter = 2
 
-// Step is the member's whole judgement: its next act, given the row, its own memory and nothing else. The
-// driver does the act, notes it with Local.After, reads the row again, and asks again.
+// Step returns a member's next action. It is a pure function of s. The caller performs the action,
+// records the result with [Situation.After], reads the row and calls Step again. [Member]
+// implements this loop.
 func Step(s Situation) Action {
 	if s.Local.Superseded {
 		return s.superseded()
@@ -31,7 +32,8 @@ func Step(s Situation) Action {
 	return s.wait("nothing to do")
 }
 
-// wait is until the next poll, or what is due before it.
+// wait returns an action that waits for the next poll, retry or deadman timeout, whichever is
+// first.
 func (s Situation) wait(reason string) Action {
 	until := s.Clock + s.Timing.Poll
 	if f := s.Local.Failure; f.Again > s.Clock {
@@ -43,21 +45,22 @@ func (s Situation) wait(reason string) Action {
 	return Action{Act: ActWait, Reason: reason, Until: until}
 }
 
-// running tells whether the Host runs the trial that the member remembers.
+// running reports whether the Host is running the saved trial.
 func (s Situation) running() bool {
 	t := s.Memory.Trial
 	return t != nil && t.TakenBack == "" && s.Local.Running == t.Pointer
 }
 
-// Leaving tells whether the member is on its way back from a trial without the store's word. What it does then needs no answer, so
-// a driver hardly waits for one between two acts: one that hangs would make each as late as a call may be. An answer that has
-// come is observed before the next act all the same.
+// Leaving reports whether the member is reverting a trial because the store is unreachable. These
+// actions do not need the store, so the caller should wait only briefly for a read between them.
+// Otherwise each could be delayed by a full call timeout. A response that does arrive must still be
+// observed before the next action.
 func (s Situation) Leaving() bool {
 	t := s.Memory.Trial
 	return s.View == nil && t != nil && t.TakenBack == ByGuess && s.Local.Running == t.Pointer
 }
 
-// takeBack remembers that the trial is left without the store's word, before it is.
+// takeBack returns the action that records a local revert before the swap.
 func (s Situation) takeBack(why TakenBack) Action {
 	t := *s.Memory.Trial
 	t.TakenBack = why
@@ -66,15 +69,17 @@ func (s Situation) takeBack(why TakenBack) Action {
 	return Action{Act: ActRemember, Pointer: m.Confirmed, Memory: m}
 }
 
-// run brings the Host to p, which Memory names or is about to; false when it runs p or cannot now.
+// run returns the next action towards running p, which Memory refers to or soon will. It returns
+// false if p is already running or cannot be started now.
 func (s Situation) run(p Pointer) (Action, bool) {
 	switch b := s.Local.Built; {
 	case p.IsZero() || s.Local.Running == p || s.blocked(p):
 		return Action{}, false
 	case p.Generation < s.Local.Unsure.Generation && s.View == nil:
-		return Action{}, false // the disk may name what is newer, and then this would go back behind it
+		return Action{}, false // the disk may hold a newer generation than p
 	case p.Generation < s.Local.Unsure.Generation:
-		// The store, which may have been restored since, says to run p all the same: first the disk names it for sure.
+		// The store, possibly restored from a backup, requires the older p. Make sure that the disk
+		// refers to p first.
 		return Action{Act: ActRemember, Pointer: p, Memory: s.Memory}, true
 	case b != nil && b.Pointer == p && b.Refusal == "":
 		return Action{Act: ActSwap, Ref: b.Ref, Pointer: p}, true
@@ -82,7 +87,7 @@ func (s Situation) run(p Pointer) (Action, bool) {
 	return Action{Act: ActBuild, Pointer: p}, true
 }
 
-// blocked tells whether the next attempt at p is not due yet.
+// blocked reports whether p is waiting for its retry backoff.
 func (s Situation) blocked(p Pointer) bool {
 	return s.Local.Failure.Pointer == p && s.Clock < s.Local.Failure.Again
 }
@@ -95,8 +100,8 @@ func (s Situation) failed(p Pointer) string {
 	return ""
 }
 
-// superseded is the end of a process that another one has taken the place of: it is out of any trial and stops. A trial that
-// was confirmed before is none any more: it stays.
+// superseded returns the next action of a process that has been replaced. It reverts any
+// unconfirmed trial and then stops.
 func (s Situation) superseded() Action {
 	if s.View == nil {
 		return s.alone()
@@ -131,7 +136,8 @@ func (s Situation) superseded() Action {
 	return Action{Act: ActStop, Reason: "another process of this member has joined"}
 }
 
-// alone is without the store: boot what is confirmed, and leave a trial whose time is over.
+// alone returns the next action while the store is unreachable. The member starts the confirmed
+// artefact if necessary and reverts an overdue trial.
 func (s Situation) alone() Action {
 	overdue := s.Local.Revert > 0 && s.Clock >= s.Local.Revert && s.Local.Misses >= guessAfter
 	if t := s.Memory.Trial; t != nil && t.TakenBack == "" && overdue {
@@ -145,17 +151,17 @@ func (s Situation) alone() Action {
 	return s.wait("the store is out of reach")
 }
 
-// fate is what became of a trial.
+// fate is the outcome of a trial.
 type fate int
 
 const (
 	undecided fate = iota
 	confirmed
 	reverted
-	overtaken // something newer is committed
+	overtaken // a newer generation is committed
 )
 
-// fate reads it from the rollout itself or, when another one has come since, from the committed pointer.
+// fate derives t's outcome from the newest rollout and the committed pointer.
 func (s Situation) fate(t Trial) fate {
 	if ro := s.View.Rollout; ro != nil && ro.Ref == t.Ref && ro.OnTrial() {
 		return undecided
@@ -170,7 +176,7 @@ func (s Situation) fate(t Trial) fate {
 	}
 }
 
-// endTrial goes on with the trial that the member remembers, to its end.
+// endTrial returns the next action to continue or finish the saved trial, if there is one.
 func (s Situation) endTrial() (Action, bool) {
 	if s.Memory.Trial == nil {
 		return Action{}, false
@@ -188,7 +194,8 @@ func (s Situation) endTrial() (Action, bool) {
 		}
 		return s.remember(m)
 	case reverted:
-		// The slot is what was committed before the trial (see vote), so it is what the Revert points to.
+		// Confirmed is the correct revert target, because vote requires the member to run the
+		// committed artefact before a trial.
 		if s.Local.Running == t.Pointer {
 			if a, ok := s.run(m.Confirmed); ok {
 				return a, true
@@ -197,11 +204,11 @@ func (s Situation) endTrial() (Action, bool) {
 		}
 		return s.remember(m)
 	default:
-		return Action{}, false // follow forgets the trial
+		return Action{}, false // follow clears the trial
 	}
 }
 
-// remember saves m, unless that failed a moment ago.
+// remember returns an action that saves m, or waits for the backoff after a failure.
 func (s Situation) remember(m Memory) (Action, bool) {
 	if s.blocked(m.Confirmed) {
 		return s.wait(s.Local.Failure.Reason), true
@@ -209,7 +216,7 @@ func (s Situation) remember(m Memory) (Action, bool) {
 	return Action{Act: ActRemember, Pointer: m.Confirmed, Memory: m}, true
 }
 
-// onTrial is the confirm window.
+// onTrial returns the next action during a confirm window.
 func (s Situation) onTrial(t Trial, ro Rollout) Action {
 	overdue := s.View.Now.After(ro.RevertDue())
 	if t.TakenBack != "" {
@@ -234,7 +241,7 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 		return s.swapTo(t.Pointer, ro)
 	}
 	b := s.View.Ballot
-	age := s.View.Now.Sub(b.RenewedAt) // below zero when the store's clock stepped back
+	age := s.View.Now.Sub(b.RenewedAt) // negative if the store's clock moved backwards
 	renewIn := ro.EvidenceTTL/3 - age
 	if !b.Soaked(ro.Soak) {
 		// Confirm needs a renewal from the end of the soak or later.
@@ -246,7 +253,8 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 	case !h.Converged && !b.ConvergedSince.IsZero():
 		return s.withdraw(ro, h.Detail)
 	case !h.Converged && ro.ConfirmDeadline.Sub(s.View.Now) < ro.Soak:
-		// It cannot be confirmed any more: the others need not wait for D, and the reason is told.
+		// Confirmation is now impossible. Report why, so that the other members need not wait for
+		// the deadline.
 		return s.withdraw(ro, fmt.Sprintf("not converged, and less than the soak of %s remains: %s", ro.Soak, h.Detail))
 	case !h.Converged:
 		return s.wait("not converged: " + h.Detail)
@@ -259,7 +267,8 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 	}
 }
 
-// swapTo runs the trial, unless too little of the window remains to prove anything.
+// swapTo starts the trial, or withdraws if it failed to start or too little time remains for the
+// soak.
 func (s Situation) swapTo(p Pointer, ro Rollout) Action {
 	if s.View.Ballot.Withdrawn != "" {
 		return s.wait("withdrawn: " + s.View.Ballot.Withdrawn)
@@ -280,7 +289,7 @@ func (s Situation) revert(ro Rollout, why string) Action {
 	return Action{Act: ActRevert, Ref: ro.Ref, Reason: fmt.Sprintf("%s: %s", s.Self, why)}
 }
 
-// withdraw says once that the trial has failed here.
+// withdraw reports that the trial failed on this member, unless that is already recorded.
 func (s Situation) withdraw(ro Rollout, why string) Action {
 	if w := s.View.Ballot.Withdrawn; w != "" {
 		return s.wait("withdrawn: " + w)
@@ -291,7 +300,8 @@ func (s Situation) withdraw(ro Rollout, why string) Action {
 	return Action{Act: ActWithdraw, Ref: ro.Ref, Reason: why}
 }
 
-// diverged says why the committed pointer cannot be followed, or "": the store is older than the member (I9).
+// diverged explains why the member cannot apply the committed pointer, or returns "". This happens
+// when the store's state is older than the member's, as after a restore.
 func (s Situation) diverged() string {
 	c, m := s.View.Committed, s.Memory
 	switch {
@@ -306,14 +316,15 @@ func (s Situation) diverged() string {
 	return ""
 }
 
-// follow runs what is committed: prepared, then remembered, then swapped to.
+// follow applies the committed artefact in three steps: prepare, save, then swap.
 func (s Situation) follow() (Action, bool) {
 	c := s.View.Committed
 	if c.IsZero() || c == s.Memory.Confirmed || s.diverged() != "" {
 		return s.run(s.Memory.Confirmed)
 	}
 	if s.Local.Running.IsZero() && s.Local.Failure.Pointer != c {
-		// A new process serves what it has before it goes on: what is committed may fail to start here.
+		// A new process first serves its local artefact, because the committed one may fail to
+		// start.
 		if a, ok := s.run(s.Memory.Confirmed); ok {
 			return a, true
 		}
@@ -329,14 +340,15 @@ func (s Situation) follow() (Action, bool) {
 	return Action{Act: ActRemember, Pointer: c, Memory: m}, true
 }
 
-// beginTrial takes part in a window that opened after this process acknowledged.
+// beginTrial starts a trial that this process voted for.
 func (s Situation) beginTrial() (Action, bool) {
 	ro, b := s.View.Rollout, s.View.Ballot
 	if ro == nil || !ro.OnTrial() || !s.View.InEpoch || s.Memory.Trial != nil {
 		return Action{}, false
 	}
 	if s.View.Now.After(ro.RevertDue()) {
-		// Whatever this process has to do with it: the others wait for the word.
+		// Revert even if this process did not vote, because the other members are waiting for a
+		// decision.
 		return s.revert(*ro, "not confirmed in time"), true
 	}
 	if b.Boot != s.Boot || b.Vote != Acked || b.Withdrawn != "" {
@@ -359,7 +371,7 @@ func (s Situation) lowGeneration(ro Rollout) string {
 	return fmt.Sprintf("generation %d is not above %d, which this member has applied: was the store restored? Propose above it", ro.Generation, s.Memory.Highest)
 }
 
-// vote answers a rollout that waits for this process's vote.
+// vote returns the next action for a rollout that needs this process's vote.
 func (s Situation) vote() (Action, bool) {
 	ro, b := s.View.Rollout, s.View.Ballot
 	switch {
@@ -374,7 +386,7 @@ func (s Situation) vote() (Action, bool) {
 		return nack(s.lowGeneration(*ro))
 	}
 	if why := s.diverged(); why != "" && ro.Window > 0 {
-		// What it would go back to is not what the others would.
+		// This member would revert to a different artefact than the others.
 		return nack(why + "; without a confirm window")
 	} else if c := s.View.Committed; why == "" && !c.IsZero() && s.Local.Running != c {
 		if f := s.Local.Failure; f.Pointer == c && f.Terminal {
@@ -394,7 +406,7 @@ func (s Situation) vote() (Action, bool) {
 	return Action{Act: ActBuild, Ref: ro.Ref, Pointer: p, Candidate: true}, true
 }
 
-// tidy discards what was built for nothing.
+// tidy discards a build that is no longer needed.
 func (s Situation) tidy() (Action, bool) {
 	b := s.Local.Built
 	if b == nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// WithClaim makes t the token whose decisions count, and takes up a rollout that is proposed (I3).
+// WithClaim makes t the only token allowed to decide, and moves a Proposed rollout to Staging.
 func (h Head) WithClaim(t Token) (Head, error) {
 	if t == 0 {
 		return h, fmt.Errorf("%w: token 0 is nobody's", ErrInvalid)
@@ -34,7 +34,7 @@ func (h Head) fenced(t Token) error {
 	return fmt.Errorf("%w: its token is %d, this one's %d", ErrFenced, h.Claim, t)
 }
 
-// claimed returns the rollout if r names it and t is the claim.
+// claimed returns the newest rollout if it matches r and t holds the claim.
 func (h Head) claimed(r Ref, t Token) (Rollout, error) {
 	ro, err := h.current(r)
 	if err != nil {
@@ -46,7 +46,7 @@ func (h Head) claimed(r Ref, t Token) (Rollout, error) {
 	return ro, nil
 }
 
-// decide returns h with ro in its final or next state.
+// decide returns h with ro moved to state s and the decision recorded.
 func (h Head) decide(ro Rollout, s State, by Authority, reason string, now time.Time) Head {
 	ro.State, ro.DecidedAt, ro.DecidedBy, ro.Reason = s, now, by.String(), cut(reason)
 	ro.Cause = by.Cause
@@ -54,8 +54,9 @@ func (h Head) decide(ro Rollout, s State, by Authority, reason string, now time.
 	return h.touch()
 }
 
-// Commit decides for the rollout (I2). seats are all of its epoch; rosterRevision is the roster's now. margin is
-// how far now may be off when the write takes effect: 0 in a store that has the time inside of the write.
+// Commit is the transition for Decider.Commit. seats must hold every member of the rollout, and
+// rosterRevision is the current roster revision. margin is the maximum error in now when the write
+// takes effect. It is 0 for stores that read their clock during the write.
 func (h Head) Commit(r Ref, t Token, seats []Seat, rosterRevision uint64, now time.Time, margin time.Duration) (Head, error) {
 	ro, err := h.claimed(r, t)
 	if err != nil {
@@ -85,7 +86,7 @@ func (h Head) Commit(r Ref, t Token, seats []Seat, rosterRevision uint64, now ti
 	return h.decide(ro, Committed, ByClaim(t), "", now), nil
 }
 
-// Abort decides against the rollout.
+// Abort cancels a rollout that has not committed.
 func (h Head) Abort(r Ref, by Authority, reason string, now time.Time) (Head, error) {
 	ro, err := h.decidable(r, by)
 	if err != nil {
@@ -102,7 +103,7 @@ func (h Head) Abort(r Ref, by Authority, reason string, now time.Time) (Head, er
 	return h.decide(ro, Aborted, by, reason, now), nil
 }
 
-// decidable returns the rollout if r names it and by has the right to decide now.
+// decidable returns the newest rollout if it matches r and the authority is valid and not fenced.
 func (h Head) decidable(r Ref, by Authority) (Rollout, error) {
 	if err := by.check(); err != nil {
 		return Rollout{}, err
@@ -117,7 +118,8 @@ func (h Head) decidable(r Ref, by Authority) (Rollout, error) {
 	return ro, nil
 }
 
-// Confirm ends a confirm window well (I7). margin is as in Commit.
+// Confirm makes a trial final and updates the committed pointer. See [Head.Commit] for seats and
+// margin.
 func (h Head) Confirm(r Ref, t Token, seats []Seat, now time.Time, margin time.Duration) (Head, error) {
 	ro, err := h.claimed(r, t)
 	if err != nil {
@@ -140,8 +142,8 @@ func (h Head) Confirm(r Ref, t Token, seats []Seat, now time.Time, margin time.D
 	return h.decide(ro, Confirmed, ByClaim(t), "", now), nil
 }
 
-// Revert ends a confirm window badly (I8). seat is that of by's member, nil when by is no deadman or its
-// member has no seat.
+// Revert undoes a trial. seat belongs to by.Member, and is nil if the caller is not a member of the
+// rollout.
 func (h Head) Revert(r Ref, by Authority, seat *Seat, reason string, now time.Time) (Head, error) {
 	ro, err := h.decidable(r, by)
 	if err != nil {
@@ -168,12 +170,12 @@ func (h Head) Revert(r Ref, by Authority, seat *Seat, reason string, now time.Ti
 	return h.decide(ro, Reverted, by, reason, now), nil
 }
 
-// tally is what the votes of an epoch come to.
+// tally summarizes the votes on a rollout.
 type tally struct {
-	missing []MemberID // no vote of the current process yet
-	late    []MemberID // its current process joined after the proposal: it cannot vote any more
+	missing []MemberID // the current process has not voted
+	late    []MemberID // joined after the proposal and cannot vote
 	nacks   []string   // "member: reason"
-	differ  string     // which members built different things
+	differ  string     // describes mismatched build digests or member counts
 
 	incomplete bool // the store returned the wrong number of seats
 }
@@ -222,21 +224,22 @@ func (t tally) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// evidence is what an epoch's evidence comes to at one instant.
+// evidence summarizes the members' health reports at one point in time.
 type evidence struct {
-	failed  []string   // "member: reason": withdrawn, restarted or not to be judged; the trial has failed
+	failed  []string   // "member: reason" for each member that failed the trial
 	missing []MemberID // no unexpired evidence
-	soaking []MemberID // unexpired evidence that has not held for long enough
-	until   time.Time  // when the last of soaking has, if nothing breaks
-	size    bool       // whether all seats of the epoch are there
+	soaking []MemberID // healthy for less than the soak period
+	until   time.Time  // when the last soaking member will finish
+	size    bool       // whether the store returned every member
 
 	restarted []int // indexes of the seats that failed by restarting
 }
 
-// RestartedInWindow follows a member's id in the reason of a revert for which it restarted.
+// RestartedInWindow follows a member's ID in Rollout.Reason if the trial was reverted because that
+// member restarted.
 const RestartedInWindow = ": restarted in the window"
 
-// weigh judges at an instant that is margin before now or margin after it, whichever is worse.
+// weigh evaluates the evidence, assuming the worst clock error within margin of now.
 func weigh(ro Rollout, seats []Seat, now time.Time, margin time.Duration) evidence {
 	e := evidence{size: len(seats) == ro.EpochSize}
 	for i, s := range seats {
@@ -248,7 +251,8 @@ func weigh(ro Rollout, seats []Seat, now time.Time, margin time.Duration) eviden
 		case b.Withdrawn != "":
 			e.failed = append(e.failed, fmt.Sprintf("%s: %s", s.Member, b.Withdrawn))
 		case b.RenewedAt.Sub(now) > ro.EvidenceTTL+margin:
-			// Nobody knows how old it is, and it would count again when its time comes a second time.
+			// The evidence's age is unknown, and it would become valid again when the clock catches
+			// up.
 			e.failed = append(e.failed, fmt.Sprintf("%s: its evidence is dated in the future: the store's clock stepped back", s.Member))
 		case b.RenewedAt.IsZero() || now.Sub(b.RenewedAt) > ro.EvidenceTTL-margin:
 			e.missing = append(e.missing, s.Member)
@@ -283,7 +287,7 @@ func (e evidence) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// names joins the first ten.
+// names formats up to ten member IDs and counts the rest.
 func names(ms []MemberID) string {
 	const most = 10
 	var b strings.Builder

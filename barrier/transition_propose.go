@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Propose opens a rollout with the next generation (I1); its epoch is the roster.
+// Propose opens a rollout with the next generation and roster as its membership.
 func (h Head) Propose(roster Roster, p Proposal, now time.Time) (Head, error) {
 	if err := p.Check(); err != nil {
 		return h, err
@@ -23,7 +23,7 @@ func (h Head) Propose(roster Roster, p Proposal, now time.Time) (Head, error) {
 	}
 	switch {
 	case p.Seen != h.Generation:
-		// A copy of an earlier proposal that was delayed, or one made by who did not see the last.
+		// This is a delayed duplicate, or the proposer has not seen the latest change.
 		return h, fmt.Errorf("%w: generation %d, and the proposal saw %d", ErrStale, h.Generation, p.Seen)
 	case p.RosterRevision != roster.Revision:
 		return h, fmt.Errorf("%w: %d, and the proposal is for %d", ErrRoster, roster.Revision, p.RosterRevision)
@@ -46,8 +46,8 @@ func (h Head) Propose(roster Roster, p Proposal, now time.Time) (Head, error) {
 	return h.touch(), nil
 }
 
-// ChangeRoster makes members the roster if revision is its own. A rollout that is voted on is aborted; one on
-// trial is in the way.
+// ChangeRoster replaces the roster if revision matches. It aborts a rollout that is collecting
+// votes, and returns an [*OpenError] during a trial.
 func (h Head) ChangeRoster(roster Roster, revision uint64, members []MemberID, now time.Time) (Head, Roster, error) {
 	members, err := normalRoster(members)
 	if err != nil {
@@ -55,7 +55,7 @@ func (h Head) ChangeRoster(roster Roster, revision uint64, members []MemberID, n
 	}
 	same := slices.Equal(members, roster.Members)
 	if revision != roster.Revision {
-		// The answer to the same call may have been lost.
+		// This may be a retry after a lost response.
 		if same && revision+1 == roster.Revision {
 			return h, roster, nil
 		}
@@ -79,8 +79,8 @@ func (h Head) ChangeRoster(roster Roster, revision uint64, members []MemberID, n
 	}
 }
 
-// WithDecision makes p the committed pointer: something that was decided without a rollout, by whoever else may. Its
-// generation must be higher than every one before. Not while a rollout is open: *OpenError.
+// WithDecision sets the committed pointer to p, for a change made without a rollout. p's generation
+// must exceed all earlier ones. It returns an [*OpenError] while a rollout is open.
 func (h Head) WithDecision(p Pointer) (Head, error) {
 	if err := CheckDigest(p.Digest); err != nil {
 		return h, err
@@ -98,7 +98,7 @@ func (h Head) WithDecision(p Pointer) (Head, error) {
 	return h.touch(), nil
 }
 
-// AdoptBaseline makes p the committed pointer at generation 0, if there is none.
+// AdoptBaseline sets the committed pointer to p, at generation 0, unless one is already set.
 func (h Head) AdoptBaseline(p Pointer) (Head, BaselineOutcome, error) {
 	if err := CheckDigest(p.Digest); err != nil {
 		return h, BaselineFailed, err

@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
-// Transitions are pure: they take what the store holds and its time, and return what it holds next, or a
-// named error and nothing changed. An adapter loads, calls one, and writes the result under a condition
-// that what it loaded still stands. A Head whose Revision is the old one is not changed.
+// Transitions are pure functions of the stored state and the store's time. They return the next
+// state, or a sentinel error and no change. An adapter loads the state, calls a transition, and
+// writes the result if the state has not changed since. An unchanged Revision means that the head
+// needs no write.
 
-// touch returns h as one that was changed.
+// touch returns h with its revision incremented.
 func (h Head) touch() Head {
 	h.Revision++
 	return h
 }
 
-// Join registers boot as the current process of m; reg is m's registration, seated whether m is in the
-// epoch of h.Rollout. The head changes when that voids what m has said in an open rollout.
+// Join registers boot as a member's current process. reg is the member's stored registration, and
+// seated reports whether it takes part in h.Rollout. The revision increases if joining invalidates
+// the member's ballot in an open rollout.
 func (h Head) Join(reg Registration, seated bool, boot BootID, incarnation uint64) (Head, Registration, error) {
 	if reg.Boot == boot {
 		return h, reg, nil
@@ -30,7 +32,7 @@ func (h Head) Join(reg Registration, seated bool, boot BootID, incarnation uint6
 	return h, Registration{Boot: boot, Incarnation: incarnation + 1, Joined: h.Generation}, nil
 }
 
-// current returns the newest rollout if r names it.
+// current returns the newest rollout if it matches r.
 func (h Head) current(r Ref) (Rollout, error) {
 	if h.Rollout == nil || h.Rollout.Ref != r {
 		have := "there is none"
@@ -42,7 +44,8 @@ func (h Head) current(r Ref) (Rollout, error) {
 	return *h.Rollout, nil
 }
 
-// speaks says whether boot may speak for the seat in ro; nil is no seat.
+// speaks returns an error unless boot may write this seat's ballot in ro. A nil seat means a
+// non-member.
 func (s *Seat) speaks(ro Rollout, boot BootID) error {
 	switch {
 	case s == nil:
@@ -55,7 +58,8 @@ func (s *Seat) speaks(ro Rollout, boot BootID) error {
 	return nil
 }
 
-// Ack votes for the rollout; seat is the member's, nil when it has none.
+// Ack returns a ballot that votes for the rollout. seat is nil if the caller is not a member of the
+// rollout.
 func (h Head) Ack(r Ref, seat *Seat, boot BootID, buildDigest string, now time.Time) (Ballot, error) {
 	if p := buildDigestProblem(buildDigest); p != "" {
 		return Ballot{}, fmt.Errorf("%w: %s", ErrInvalid, p)
@@ -77,7 +81,7 @@ func (h Head) vote(r Ref, seat *Seat, b Ballot) (Ballot, error) {
 		return Ballot{}, err
 	}
 	if cast := seat.Ballot; cast.Boot == b.Boot && cast.Vote != NoVote {
-		// A reason may be worded anew by a process that lost the answer; the vote is the same.
+		// Ignore the reason, because a retry may word it differently.
 		if cast.Vote != b.Vote || cast.BuildDigest != b.BuildDigest {
 			return Ballot{}, fmt.Errorf("%w: %s", ErrVoted, cast.Vote)
 		}
@@ -96,7 +100,7 @@ func (r Rollout) decided() error {
 	return &DecidedError{Ref: r.Ref, State: r.State, Reason: r.Reason}
 }
 
-// onTrial returns the rollout if r names it, its window is open, and boot is the process that acked it.
+// onTrial returns the newest rollout if it matches r, is on trial, and boot voted for it.
 func (h Head) onTrial(r Ref, seat *Seat, boot BootID) (Rollout, error) {
 	ro, err := h.current(r)
 	if err != nil {
@@ -114,7 +118,7 @@ func (h Head) onTrial(r Ref, seat *Seat, boot BootID) (Rollout, error) {
 	return ro, nil
 }
 
-// Converge writes or renews evidence (I6).
+// Converge returns the member's ballot with its evidence recorded or renewed.
 func (h Head) Converge(r Ref, seat *Seat, boot BootID, detail string, now time.Time) (Ballot, error) {
 	ro, err := h.onTrial(r, seat, boot)
 	if err != nil {
@@ -125,7 +129,7 @@ func (h Head) Converge(r Ref, seat *Seat, boot BootID, detail string, now time.T
 		return Ballot{}, fmt.Errorf("%w: %s", ErrWithdrawn, b.Withdrawn)
 	}
 	switch age := now.Sub(b.RenewedAt); {
-	case b.ConvergedSince.IsZero() || age.Abs() > ro.EvidenceTTL: // none yet, expired, or the store's clock stepped back
+	case b.ConvergedSince.IsZero() || age.Abs() > ro.EvidenceTTL: // missing, expired or in the future
 		b.ConvergedSince, b.RenewedAt = now, now
 	case age > 0:
 		b.RenewedAt = now
@@ -134,7 +138,8 @@ func (h Head) Converge(r Ref, seat *Seat, boot BootID, detail string, now time.T
 	return b, nil
 }
 
-// Withdraw takes evidence back. The head changes: a Confirm that was about to be written fails.
+// Withdraw marks the trial as failed on a member. It increases the revision so that a concurrent
+// Confirm fails.
 func (h Head) Withdraw(r Ref, seat *Seat, boot BootID, reason string, now time.Time) (Head, Ballot, error) {
 	if _, err := h.onTrial(r, seat, boot); err != nil {
 		return h, Ballot{}, err

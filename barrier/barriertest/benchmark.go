@@ -15,13 +15,15 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// benchProcesses bounds the handles that a benchmark opens: its members share them, as goroutines of few processes.
+// benchProcesses limits the store handles that a benchmark opens. The members share them.
 const benchProcesses = 4
 
-// Benchmark measures rollouts without a window, from Propose to the last member's swap, with one coordinator and 3, 10, 100
-// and 1,000 members (limited to most) that run the real drivers in this process and are told by the store's hints or find
-// out at their polls, one a second. Beside the time it prints, per rollout, the calls that were refused by a condition (conflicts) and
-// those without a known outcome (unknown), which the drivers repeat.
+// Benchmark measures rollouts without a confirm window, from Propose to the last member's swap. It
+// runs one coordinator with 3, 10, 100 and 1,000 members, skipping sizes above most. The members
+// run in this process, react to notifications and poll once per second.
+//
+// It also reports two counts of retried calls per rollout: those that the store rejected
+// (conflicts) and those with an unknown outcome (unknown).
 func Benchmark(b *testing.B, most int, fresh func(t testing.TB) Opener) {
 	for _, n := range []int{3, 10, 100, 1000} {
 		if n > most {
@@ -86,8 +88,8 @@ func benchmark(b *testing.B, n int, open Opener) {
 			}
 		}
 	}
-	joined(b, store.Store, roster) // who joins after a proposal has no vote
-	rollout(0)                     // the coordinator's lock delay passes before what is measured
+	joined(b, store.Store, roster) // members that join after a proposal cannot vote
+	rollout(0)                     // excludes the coordinator's lock delay from the result
 	calls.conflicts.Store(0)
 	calls.unknown.Store(0)
 	b.ResetTimer()
@@ -101,7 +103,7 @@ func benchmark(b *testing.B, n int, open Opener) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// joined waits until every member has.
+// joined waits until every member has joined.
 func joined(b *testing.B, s barrier.Reader, roster []barrier.MemberID) {
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
 	defer cancel()
@@ -122,7 +124,7 @@ func joined(b *testing.B, s barrier.Reader, roster []barrier.MemberID) {
 	}
 }
 
-// calls counts what came of writes.
+// calls counts failed writes by kind.
 type calls struct{ conflicts, unknown atomic.Int64 }
 
 func (c *calls) note(err error) error {
@@ -136,7 +138,7 @@ func (c *calls) note(err error) error {
 	return err
 }
 
-// counted counts the writes of members and coordinator.
+// counted wraps a store and counts its failed writes.
 type counted struct {
 	barrier.Store
 	calls *calls
@@ -159,7 +161,7 @@ func (c *counted) Commit(ctx context.Context, r barrier.Ref, t barrier.Token) er
 	return c.calls.note(c.Store.Commit(ctx, r, t))
 }
 
-// benchHost builds nothing, at once.
+// benchHost is a Host that does no work.
 type benchHost struct{ swapped chan<- struct{} }
 
 func (benchHost) Digest(artefact []byte) (barrier.Digest, error) {
@@ -188,7 +190,7 @@ func (p benchPrepared) Swap(context.Context) error {
 	return nil
 }
 
-// benchSlots forgets what it need not know.
+// benchSlots holds state in memory and discards artefacts.
 type benchSlots struct{ memory barrier.Memory }
 
 func (s *benchSlots) Load(context.Context) (barrier.Memory, error) { return s.memory, nil }

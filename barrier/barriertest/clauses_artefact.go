@@ -38,7 +38,7 @@ var artefactClauses = []clause{
 	{name: "bytes under a digest never change", run: func(c *cohort) {
 		c.ok(c.Artefacts.Put(c.ctx, "test:1", []byte("first")))
 		if err := c.Artefacts.Put(c.ctx, "test:1", []byte("second")); err != nil {
-			c.is(err, barrier.ErrInvalid) // a store may tell that they differ
+			c.is(err, barrier.ErrInvalid) // a store may reject the mismatch
 		}
 		c.holds("test:1", []byte("first"))
 	}},
@@ -81,7 +81,7 @@ var artefactClauses = []clause{
 	}},
 }
 
-// holds reports it if want is not what is kept under d.
+// holds asserts that want is stored under d.
 func (c *cohort) holds(d barrier.Digest, want []byte) {
 	c.Helper()
 	got, err := c.Artefacts.Get(c.ctx, d)

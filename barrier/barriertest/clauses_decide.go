@@ -17,7 +17,7 @@ var claimClauses = []clause{
 		c.ok(c.Store.Claim(c.ctx, 7))
 		c.ack(ro, ms...)
 		c.ok(c.Store.Claim(c.ctx, 9))
-		for _, t := range []barrier.Token{7, 8, 10, 0} { // the first decision of a deposed coordinator too
+		for _, t := range []barrier.Token{7, 8, 10, 0} { // includes the deposed coordinator's token
 			c.refused(barrier.ErrFenced, func() error { return c.Store.Commit(c.ctx, ro.Ref, t) })
 		}
 		c.ok(c.Store.Commit(c.ctx, ro.Ref, 9))
@@ -34,7 +34,7 @@ var claimClauses = []clause{
 		if s := c.row().Rollout.State; s != barrier.Proposed {
 			c.Errorf("state = %s, want proposed", s)
 		}
-		c.ok(c.Store.Claim(c.ctx, 1)) // by the claim that stands
+		c.ok(c.Store.Claim(c.ctx, 1)) // reuse the current token
 		if row := c.row(); row.Rollout.State != barrier.Staging || row.Claim != 1 {
 			c.Errorf("state = %s with claim %d, want staging with 1", row.Rollout.State, row.Claim)
 		}
@@ -281,7 +281,7 @@ var abortClauses = []clause{
 	}},
 }
 
-// aborted reports it if ro is not, with everything else as it was before.
+// aborted asserts that ro is aborted and the committed pointer is unchanged.
 func (c *cohort) aborted(before barrier.Row, ro barrier.Rollout, by, reason string) {
 	c.Helper()
 	after := c.row()

@@ -38,7 +38,7 @@ var leaseClauses = []clause{
 					c.Errorf("token = %d after %d within %s of %s", again.Token, first.Token, after.Now.Sub(before.Now), d)
 				}
 				c.release(again)
-				return c.Failed() // its time was over: again, with more of it
+				return c.Failed() // the lease expired; retry with a longer TTL
 			}
 			c.past(got.Add(d))
 			_, err = c.Leases.Acquire(c.ctx, "b", time.Minute)
@@ -156,7 +156,7 @@ var leaseClauses = []clause{
 	}},
 }
 
-// acquire takes a lease that is free.
+// acquire takes a free lease.
 func (c *cohort) acquire(holder string, ttl time.Duration) barrier.Lease {
 	c.Helper()
 	l, err := c.Leases.Acquire(c.ctx, holder, ttl)
@@ -164,7 +164,7 @@ func (c *cohort) acquire(holder string, ttl time.Duration) barrier.Lease {
 	return l
 }
 
-// expired takes a lease when the holder's time is over.
+// expired retries until the current lease expires, then takes it.
 func (c *cohort) expired(holder string, ttl time.Duration) barrier.Lease {
 	c.Helper()
 	for {
@@ -177,7 +177,8 @@ func (c *cohort) expired(holder string, ttl time.Duration) barrier.Lease {
 	}
 }
 
-// release gives l back. In wrapped mode ErrLost tells of an earlier attempt that did.
+// release frees l. In wrapped mode it accepts ErrLost, because an earlier attempt may have
+// succeeded.
 func (c *cohort) release(l barrier.Lease) {
 	c.Helper()
 	if err := c.Leases.Release(c.ctx, l); c.mode != wrapped || !errors.Is(err, barrier.ErrLost) {

@@ -153,7 +153,7 @@ var proposeClauses = []clause{
 	}},
 	{name: "by who has not seen the newest generation is ErrStale", run: func(c *cohort) {
 		c.members(1)
-		late := c.proposal() // a copy of it comes when everything is over
+		late := c.proposal() // simulates a delayed duplicate
 		for range 2 {
 			ro := c.propose()
 			c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("suite"), "next"))
@@ -247,7 +247,8 @@ var baselineClauses = []clause{
 		p := barrier.Pointer{Digest: "test:baseline", Version: 5}
 		o, err := c.Store.AdoptBaseline(c.ctx, p)
 		c.ok(err)
-		if o != barrier.BaselineAdopted && !(c.mode == wrapped && o == barrier.BaselineVerified) { // the first answer may have been lost
+		// a response may be lost
+		if o != barrier.BaselineAdopted && !(c.mode == wrapped && o == barrier.BaselineVerified) {
 			c.Errorf("outcome = %s, want adopted", o)
 		}
 		if row := c.row(); row.Committed != p {

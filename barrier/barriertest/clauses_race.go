@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// decisionRaces are of coordinators, operators and deadmen.
+// decisionRaces tests concurrent decisions by coordinators, operators and members.
 var decisionRaces = []clause{
 	{name: "of commit against abort has one outcome", run: func(c *cohort) {
 		ms := c.members(2)
@@ -111,13 +111,14 @@ var decisionRaces = []clause{
 	{name: "of acquirers has one holder at a time, and tokens that grow", run: acquirers},
 }
 
-// confirmAgainstDeadmen lets the coordinator confirm as late as it can and members revert as early as they may. It goes on until
-// each has won, as far as the store is fast enough to let the coordinator win.
+// confirmAgainstDeadmen races a last-moment Confirm against members that revert as early as
+// allowed. It repeats until each side has won, unless the store is too slow for the coordinator to
+// win.
 func confirmAgainstDeadmen(c *cohort) {
 	const n, least, most = 3, 4, 16
 	ms := c.members(n)
 	span := barrier.MinDeadline + 4*c.row().Margin
-	early := time.Duration(0) // how long before D the coordinator confirms
+	early := time.Duration(0) // how long before the deadline to confirm
 	outcomes := map[barrier.State]int{}
 	for round := 0; round < most && (round < least || len(outcomes) < 2) && !c.Failed(); round++ {
 		ro, t := c.soaked(ms, short(span), func(p *barrier.Proposal) { p.Grace = time.Millisecond })
@@ -171,16 +172,17 @@ func confirmAgainstDeadmen(c *cohort) {
 	c.Logf("outcomes: %v", outcomes)
 }
 
-// acquirers take the lease from each other: by releases, so that the holder is alone, whose order shows the tokens'.
+// acquirers has several processes acquire and release the lease. It checks that holders never
+// overlap and tokens increase.
 func acquirers(c *cohort) {
 	const n, each = 4, 15
 	var (
 		mu      sync.Mutex
 		tokens  []barrier.Token
 		inside  int
-		refused atomic.Int64 // calls of Acquire that were
-		active  atomic.Int64 // processes that still take part
-		over    atomic.Bool  // one has failed: what it holds it keeps, and the others need not wait for its end
+		refused atomic.Int64 // rejected Acquire calls
+		active  atomic.Int64 // processes still running
+		over    atomic.Bool  // a process failed and may never release the lease
 	)
 	active.Store(n)
 	start := time.Now()
@@ -209,7 +211,7 @@ func acquirers(c *cohort) {
 			if !alone {
 				return fmt.Errorf("%s was given a lease that another holds", holder(i))
 			}
-			// Held until others have asked for it.
+			// Hold the lease until others have tried to acquire it.
 			for before := refused.Load(); refused.Load() < before+2 && active.Load() > 1 && c.ctx.Err() == nil && !over.Load(); {
 				runtime.Gosched()
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// cohortRaces are of proposals and rosters, and of reads with all of them.
+// cohortRaces tests concurrent proposals, roster changes and reads.
 var cohortRaces = []clause{
 	{name: "of proposers has one winner, whom the others name", run: func(c *cohort) {
 		c.members(2)
@@ -94,7 +94,8 @@ var cohortRaces = []clause{
 	{name: "of reads against a rollout shows it as it was at one instant", run: readers},
 }
 
-// rejoinedOrNew makes a roster of n members, that of the round before, and returns them as they have joined.
+// rejoinedOrNew sets a roster of n members and returns them. It reuses existing registrations and
+// joins the rest.
 func (c *cohort) rejoinedOrNew(n int) []*member {
 	c.Helper()
 	c.roster(n)
@@ -144,7 +145,7 @@ func (c *cohort) trialOrNot(ms []*member, round int) {
 	c.end()
 }
 
-// readers read while a rollout goes through its states; every read is judged by the invariants.
+// readers reads concurrently with rollouts and checks every result against the invariants.
 func readers(c *cohort) {
 	ms := c.members(3)
 	done := make(chan struct{})
@@ -186,7 +187,8 @@ func readers(c *cohort) {
 	}
 }
 
-// through takes rollouts from Propose to Commit, with returned errors rather than ended clauses: it is not the clause's goroutine.
+// through runs rollouts from Propose to Commit. It returns errors because it runs outside the test
+// goroutine.
 func (c *cohort) through(ms []*member) error {
 	start := time.Now()
 	for i := 0; i < maxRounds && (i < minRounds || time.Since(start) < raceTime); i++ {

@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// voteRaces are of members with each other and with who decides.
+// voteRaces tests member writes that race with each other and with decisions.
 var voteRaces = []clause{
 	{name: "of acks all count", run: func(c *cohort) {
 		const n = 12
@@ -100,7 +100,7 @@ var voteRaces = []clause{
 			default:
 				c.Errorf("row: %s", show(row))
 			}
-			// Each of the two changes the head if it comes first, and neither if it comes last.
+			// Only the first of the two calls changes the head.
 			if row.Revision != before.Revision+1 {
 				c.Errorf("revision from %d to %d: both took effect: %s", before.Revision, row.Revision, show(row))
 			}

@@ -151,7 +151,7 @@ var watchClauses = []clause{
 			c.members(2)
 			cancel()
 			c.closes(hints)
-			c.closes(c.Store.Watch(ctx, topic)) // of one that has ended already
+			c.closes(c.Store.Watch(ctx, topic)) // the context is already cancelled
 		}
 	}},
 	{name: "is merged: who does not read it holds nobody up", run: func(c *cohort) {
@@ -167,7 +167,7 @@ var watchClauses = []clause{
 	}},
 }
 
-// closes reports it if hints does not close; it may hold hints before.
+// closes drains hints and fails the test if the channel does not close.
 func (c *cohort) closes(hints <-chan struct{}) {
 	c.Helper()
 	for {

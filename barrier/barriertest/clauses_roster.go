@@ -17,7 +17,7 @@ var rosterClauses = []clause{
 		if !slices.Equal(given, []barrier.MemberID{"c", "a", "b"}) {
 			c.Errorf("the caller's slice became %q", given)
 		}
-		given[0] = "changed" // it is the caller's still
+		given[0] = "changed" // the store must have copied the slice
 		row := c.row()
 		for _, got := range []barrier.Roster{r, row.Roster} {
 			if got.Revision != 1 || !slices.Equal(got.Members, []barrier.MemberID{"a", "b", "c"}) {
@@ -173,7 +173,7 @@ var rosterClauses = []clause{
 	}},
 }
 
-// rejoined returns ms with the registrations that the store has.
+// rejoined refreshes the registrations in ms from the store.
 func (c *cohort) rejoined(ms []*member) []*member {
 	c.Helper()
 	for _, m := range ms {

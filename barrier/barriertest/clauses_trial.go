@@ -6,7 +6,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// trialErrors are the clauses that Converge and Withdraw have in common; call is the one.
+// trialErrors returns the test cases shared by Converge and Withdraw. call invokes the method under
+// test.
 func trialErrors(method string, call func(c *cohort, r barrier.Ref, m *member) error) []clause {
 	return []clause{
 		{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
@@ -78,7 +79,7 @@ func withdrawCall(c *cohort, r barrier.Ref, m *member) error {
 	return c.Store.Withdraw(c.ctx, r, m.id, m.boot, "does not work")
 }
 
-// confirmed makes a rollout, whose window ends well.
+// confirmed runs a rollout through to confirmation.
 func (c *cohort) confirmed(ms []*member) barrier.Rollout {
 	c.Helper()
 	ro, t := c.commit(ms, window)
@@ -87,7 +88,7 @@ func (c *cohort) confirmed(ms []*member) barrier.Rollout {
 	return *c.row().Rollout
 }
 
-// evidence reads the ballot of m.
+// ballot reads m's ballot.
 func (c *cohort) ballot(m *member) barrier.Ballot {
 	c.Helper()
 	v, err := c.Store.Look(c.ctx, m.id)
@@ -208,7 +209,7 @@ var withdrawClauses = append(trialErrors("Withdraw", withdrawCall),
 	}},
 )
 
-// short gives a proposal a window that ends after d, in which evidence holds.
+// short returns a proposal option that sets a confirm window of d with long-lived evidence.
 func short(d time.Duration) func(*barrier.Proposal) {
 	return func(p *barrier.Proposal) {
 		window(p)

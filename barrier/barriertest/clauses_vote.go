@@ -8,7 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// voteErrors are the clauses that Ack and Nack have in common. method is the port's, vote is the one and other the opposite vote.
+// voteErrors returns the test cases shared by Ack and Nack. vote calls the named method, and other
+// casts the opposite vote.
 func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *member) error) []clause {
 	return []clause{
 		{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {

@@ -133,7 +133,7 @@ var confirmClauses = []clause{
 	}},
 }
 
-// noWindow asserts that call is ErrNoWindow of rollouts that have none open.
+// noWindow asserts that call returns ErrNoWindow for rollouts that have not started a trial.
 func (c *cohort) noWindow(call func(ro barrier.Rollout, t barrier.Token) error) {
 	c.Helper()
 	ms := c.members(1)
@@ -226,7 +226,7 @@ var revertClauses = []clause{
 		c.join(ms[0])
 		c.past(ro.RevertDue())
 		c.refused(barrier.ErrSuperseded, func() error { return c.deadman(ro, &old) })
-		c.ok(c.deadman(ro, ms[0])) // a process that has restarted may: it is of the epoch's member
+		c.ok(c.deadman(ro, ms[0])) // the member's new process may revert
 	}},
 	{name: "without the claim is ErrFenced", run: func(c *cohort) {
 		ms := c.members(1)
@@ -286,7 +286,7 @@ var revertClauses = []clause{
 	}},
 }
 
-// deadman reverts ro as m does.
+// deadman reverts ro on behalf of member m.
 func (c *cohort) deadman(ro barrier.Rollout, m *member) error {
 	return c.Store.Revert(c.ctx, ro.Ref, barrier.ByDeadman(m.id, m.boot), "out of time")
 }

@@ -13,24 +13,24 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// clauseTimeout bounds a clause on the slowest store.
+// clauseTimeout limits each test case and allows for the slowest store.
 const clauseTimeout = 3 * time.Minute
 
-// cohort is what one clause runs on: an empty cohort at first.
+// cohort is the fixture for one test case. It starts empty.
 type cohort struct {
 	testing.TB
 	ctx     context.Context
 	mode    mode
 	fresh   func(t testing.TB) Opener
 	open    Opener
-	faults  *Faults // in wrapped mode
+	faults  *Faults // set in wrapped mode
 	history *history
 
-	Handles           // the first process's
-	racers  []Handles // of race
-	races   int       // that were run
-	token   uint64    // the last that claim took
-	ids     int       // of rollouts that were made
+	Handles           // handles of the first process
+	racers  []Handles // handles that race reuses
+	races   int       // number of races run
+	token   uint64    // the last token claimed
+	ids     int       // number of proposals created
 }
 
 func newCohort(t testing.TB, fresh func(t testing.TB) Opener, m mode, timeout time.Duration) *cohort {
@@ -46,7 +46,7 @@ func newCohort(t testing.TB, fresh func(t testing.TB) Opener, m mode, timeout ti
 	return c
 }
 
-// process returns one more process's handles.
+// process opens handles that simulate another process.
 func (c *cohort) process() Handles {
 	c.Helper()
 	h := c.open(c.TB)
@@ -57,10 +57,10 @@ func (c *cohort) process() Handles {
 	return h
 }
 
-// another returns a cohort that has nothing to do with c.
+// another returns a separate, empty cohort.
 func (c *cohort) another() *cohort { return newCohort(c.TB, c.fresh, c.mode, clauseTimeout) }
 
-// ok ends the clause if err is not nil.
+// ok stops the test if err is not nil.
 func (c *cohort) ok(err error) {
 	c.Helper()
 	if err != nil {
@@ -68,7 +68,7 @@ func (c *cohort) ok(err error) {
 	}
 }
 
-// is reports it if err is not want.
+// is asserts that err matches want.
 func (c *cohort) is(err, want error) {
 	c.Helper()
 	if !errors.Is(err, want) {
@@ -76,7 +76,7 @@ func (c *cohort) is(err, want error) {
 	}
 }
 
-// row reads the row.
+// row returns the current row or stops the test.
 func (c *cohort) row() barrier.Row {
 	c.Helper()
 	row, err := c.Store.Current(c.ctx)
@@ -109,7 +109,7 @@ func (c *cohort) unchanged(before barrier.Row) {
 	}
 }
 
-// past returns when the store's time is after t for every process.
+// past waits until the store's time is after t, allowing for clock skew.
 func (c *cohort) past(t time.Time) {
 	c.Helper()
 	for c.ctx.Err() == nil {
@@ -120,7 +120,7 @@ func (c *cohort) past(t time.Time) {
 	c.Fatalf("the store's time does not come to %v", t)
 }
 
-// growing calls try with longer and longer times until it reports that the store was fast enough.
+// growing calls try with doubling durations until it reports that the store was fast enough.
 func (c *cohort) growing(try func(d time.Duration) bool) {
 	c.Helper()
 	start := barrier.MinDeadline + 4*c.row().Margin
@@ -132,7 +132,7 @@ func (c *cohort) growing(try func(d time.Duration) bool) {
 	c.Fatal("the store is too slow to be tested: a few writes took more than a minute")
 }
 
-// inTime tells whether err is nil rather than ErrLate; any other error ends the clause.
+// inTime returns true for nil and false for ErrLate. Any other error stops the test.
 func (c *cohort) inTime(err error) bool {
 	c.Helper()
 	if errors.Is(err, barrier.ErrLate) {
@@ -142,8 +142,8 @@ func (c *cohort) inTime(err error) bool {
 	return true
 }
 
-// late makes call, whose one call of method is held on its way to the store. The function that it returns lets
-// it arrive, and returns its answer.
+// late runs call and blocks its request to the named method before it reaches the store. The
+// returned function delivers the request and returns its result.
 func (c *cohort) late(method string, call func(c *cohort) error) (arrive func() error) {
 	c.Helper()
 	faults := &Faults{}
@@ -163,7 +163,7 @@ func (c *cohort) late(method string, call func(c *cohort) error) (arrive func() 
 	}
 }
 
-// between reports it if t is not a time of the store's between two reads.
+// between asserts that t lies between the store times of two reads.
 func (c *cohort) between(before barrier.Row, t time.Time, after barrier.Row) {
 	c.Helper()
 	if t.Before(before.Now.Add(-2*before.Margin)) || t.After(after.Now.Add(2*after.Margin)) {
@@ -171,7 +171,7 @@ func (c *cohort) between(before barrier.Row, t time.Time, after barrier.Row) {
 	}
 }
 
-// tells reports it if err is not a DecidedError that tells how r was decided.
+// tells asserts that err is a DecidedError with the given rollout, state and reason.
 func (c *cohort) tells(err error, r barrier.Ref, s barrier.State, reason string) {
 	c.Helper()
 	var decided *barrier.DecidedError
@@ -182,7 +182,7 @@ func (c *cohort) tells(err error, r barrier.Ref, s barrier.State, reason string)
 	}
 }
 
-// names reports it if err is not an OpenError that names ro.
+// names asserts that err is an OpenError for ro.
 func (c *cohort) names(err error, ro barrier.Rollout) {
 	c.Helper()
 	var open *barrier.OpenError
@@ -193,10 +193,10 @@ func (c *cohort) names(err error, ro barrier.Rollout) {
 	}
 }
 
-// tooLong has more than MaxReasonBytes bytes, and a character across that limit.
+// tooLong exceeds MaxReasonBytes and contains multi-byte characters, to test truncation.
 var tooLong = strings.Repeat("reason ✓ ", barrier.MaxReasonBytes/5)
 
-// isCut reports it if s is not the beginning of tooLong, cut at a character.
+// isCut asserts that s is tooLong truncated at a rune boundary.
 func (c *cohort) isCut(s string) {
 	c.Helper()
 	const enough = 100
@@ -205,7 +205,7 @@ func (c *cohort) isCut(s string) {
 	}
 }
 
-// process of a member that has joined.
+// member is a member's registered process.
 type member struct {
 	id   barrier.MemberID
 	boot barrier.BootID
@@ -214,7 +214,7 @@ type member struct {
 
 func memberID(i int) barrier.MemberID { return barrier.MemberID(fmt.Sprintf("member-%04d", i)) }
 
-// roster makes n members the roster.
+// roster sets a roster of n members.
 func (c *cohort) roster(n int) barrier.Roster {
 	c.Helper()
 	ids := make([]barrier.MemberID, n)
@@ -226,7 +226,7 @@ func (c *cohort) roster(n int) barrier.Roster {
 	return r
 }
 
-// members makes n members the roster, and each of them joins.
+// members sets a roster of n members and joins them all.
 func (c *cohort) members(n int) []*member {
 	c.Helper()
 	c.roster(n)
@@ -247,7 +247,7 @@ func (c *cohort) join(m *member) {
 	m.boot, m.reg = boot, reg
 }
 
-// proposal returns one that can be made now, without a window, changed by changes.
+// proposal returns a valid proposal without a confirm window, with changes applied.
 func (c *cohort) proposal(changes ...func(*barrier.Proposal)) barrier.Proposal {
 	c.Helper()
 	c.ids++
@@ -265,7 +265,7 @@ func (c *cohort) proposal(changes ...func(*barrier.Proposal)) barrier.Proposal {
 	return p
 }
 
-// window gives a proposal a confirm window that can be confirmed at once and that does not end in a test.
+// window sets a confirm window that outlasts the test, with a minimal soak.
 func window(p *barrier.Proposal) {
 	p.Window, p.Soak, p.Grace, p.EvidenceTTL = 2*time.Hour, time.Millisecond, time.Millisecond, time.Hour
 }
@@ -278,7 +278,7 @@ func (c *cohort) propose(changes ...func(*barrier.Proposal)) barrier.Rollout {
 	return ro
 }
 
-// claim takes the claim with a token that is higher than any before.
+// claim claims with a new, higher token.
 func (c *cohort) claim() barrier.Token {
 	c.Helper()
 	c.token++
@@ -295,14 +295,15 @@ func (c *cohort) ack(ro barrier.Rollout, ms ...*member) {
 	}
 }
 
-// baseline makes it possible to propose a window.
+// baseline adopts a baseline, which a confirm window requires.
 func (c *cohort) baseline() {
 	c.Helper()
 	_, err := c.Store.AdoptBaseline(c.ctx, barrier.Pointer{Digest: "test:baseline", Version: 1})
 	c.ok(err)
 }
 
-// commit proposes, claims, has all of ms ack, and commits. A window needs a committed artefact: it is adopted.
+// commit runs a rollout through to Commit with votes from ms. It first adopts a baseline if
+// necessary.
 func (c *cohort) commit(ms []*member, changes ...func(*barrier.Proposal)) (barrier.Rollout, barrier.Token) {
 	c.Helper()
 	if c.row().Committed.IsZero() {
@@ -315,7 +316,7 @@ func (c *cohort) commit(ms []*member, changes ...func(*barrier.Proposal)) (barri
 	return *c.row().Rollout, t
 }
 
-// converge has all of ms give evidence on ro.
+// converge reports every member in ms as healthy on ro.
 func (c *cohort) converge(ro barrier.Rollout, ms ...*member) {
 	c.Helper()
 	for _, m := range ms {

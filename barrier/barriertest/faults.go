@@ -8,39 +8,40 @@ import (
 	"sync"
 )
 
-// ErrFault is what a call is answered with that a Fault befell. It is none of the ports' errors: it says nothing about
-// whether the call took effect.
+// ErrFault is returned for an injected failure. Like a network error, it does not show whether the
+// call took effect.
 var ErrFault = errors.New("injected fault")
 
-// Fault is what befalls one call.
+// Fault is a failure injected into one call.
 type Fault int
 
-// The faults.
+// Available faults.
 const (
 	None    Fault = iota
-	Lost          // the call never reaches the store, and is answered with ErrFault
-	Applied       // the call takes effect, and is answered with ErrFault
-	Slow          // another call that is under way overtakes it; when there is none, it goes on
+	Lost          // the call returns ErrFault without reaching the store
+	Applied       // the call takes effect but returns ErrFault
+	Slow          // the call waits for another in-flight call, if there is one
 )
 
-// Faults decides what befalls the calls of Faulty handles. The zero Faults lets every call through until it is told otherwise.
-// It is safe for concurrent use; several Handles may share one.
+// Faults chooses the failures that [Faulty] injects. The zero value injects none until Next or Hold
+// is called. It is safe for concurrent use, and several Handles may share one.
 type Faults struct {
 	mu     sync.Mutex
 	script map[string][]Fault
 	held   map[string][]*Held
 	random *rand.Rand
 
-	moving int           // calls under way that do not wait to be overtaken
-	slow   int           // calls that wait to be overtaken
-	ended  chan struct{} // closed when one of them ends, and made anew
+	moving int           // in-flight calls that are not delayed
+	slow   int           // delayed calls
+	ended  chan struct{} // closed and reset when an in-flight call finishes
 }
 
-// Seeded returns Faults under which one call in four is lost, one applied but answered with an error, and one slow. One
-// goroutine's calls meet the same faults for the same seed.
+// Seeded returns Faults that choose None, Lost, Applied or Slow with equal probability. For a
+// single goroutine, the same seed gives the same sequence.
 func Seeded(seed uint64) *Faults { return &Faults{random: rand.New(rand.NewPCG(seed, 0))} }
 
-// Next makes the next calls of method, named as in the port, meet faults in this order, before any others.
+// Next queues faults for the next calls to the named method, such as "Commit". They take precedence
+// over random faults.
 func (f *Faults) Next(method string, faults ...Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -50,7 +51,7 @@ func (f *Faults) Next(method string, faults ...Fault) {
 	f.script[method] = append(f.script[method], faults...)
 }
 
-// Hold makes the next call of method wait at the store's door until Held.Let.
+// Hold blocks the next call to method before it reaches the store, until [Held.Let] is called.
 func (f *Faults) Hold(method string) *Held {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -62,25 +63,25 @@ func (f *Faults) Hold(method string) *Held {
 	return h
 }
 
-// Held is a call that is on its way. It outlives its caller: one that gave up waiting, since its context ended, does not
-// know that the call arrives later.
+// Held is a delayed call. It can still reach the store after its caller's context has ended.
 type Held struct {
 	arrived chan struct{} // closed when the call has been made
-	call    func()        // set before
-	done    chan struct{} // closed when the store has answered
+	call    func()        // set before arrived closes
+	done    chan struct{} // closed when the store has responded
 }
 
-// Arrived is closed when the call waits.
+// Arrived returns a channel that closes when the call has been made and is blocked.
 func (h *Held) Arrived() <-chan struct{} { return h.arrived }
 
-// Let lets the call reach the store, once, and returns when it was answered. The call must have arrived.
+// Let waits for the call to be made, delivers it to the store and waits for the response. Call it
+// only once.
 func (h *Held) Let() {
 	<-h.arrived
 	h.call()
 	close(h.done)
 }
 
-// take says what befalls a call of method that begins.
+// take returns the fault or hold for the next call to method.
 func (f *Faults) take(method string) (Fault, *Held) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -98,7 +99,7 @@ func (f *Faults) take(method string) (Fault, *Held) {
 	return None, nil
 }
 
-// through makes one call under f.
+// through makes one call with fault injection.
 func through[T any](ctx context.Context, f *Faults, method string, call func(context.Context) (T, error)) (T, error) {
 	var none T
 	fault, held := f.take(method)
@@ -131,14 +132,14 @@ func through[T any](ctx context.Context, f *Faults, method string, call func(con
 	return v, err
 }
 
-// waiting returns how many calls wait to be overtaken.
+// waiting returns the number of calls delayed by Slow.
 func (f *Faults) waiting() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.slow
 }
 
-// does is through for a call that only fails or succeeds.
+// does is like through, for calls that return only an error.
 func does(ctx context.Context, f *Faults, method string, call func(context.Context) error) error {
 	_, err := through(ctx, f, method, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
 	return err
@@ -160,8 +161,8 @@ func (f *Faults) end() {
 	}
 }
 
-// wait returns when a call that is under way has ended, or there is none. Calls that wait are not under way, so they never
-// wait for each other.
+// wait blocks until an in-flight call finishes, if there is one. Delayed calls do not count as in
+// flight, so they cannot deadlock.
 func (f *Faults) wait(ctx context.Context) {
 	f.mu.Lock()
 	if f.moving == 0 {

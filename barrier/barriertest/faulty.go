@@ -7,8 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Faulty returns handles whose every call, reads too, passes through f before it reaches h. A Watch that is
-// lost gives no hints.
+// Faulty wraps h to inject f's faults into all reads and writes. A lost Watch delivers no
+// notifications.
 func Faulty(h Handles, f *Faults) Handles {
 	return Handles{
 		Store:     &faultyStore{h.Store, f},

@@ -12,22 +12,22 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// history is what has been read of a cohort. Reads are linearizable, so one that begins later shows no less.
+// history records earlier reads to check linearizability: a later read must not return older state.
 type history struct {
 	mu     sync.Mutex
-	head   barrier.Head // the newest that a read has shown
+	head   barrier.Head // the newest head read so far
 	final  map[barrier.Ref]barrier.State
 	roster uint64
 }
 
-// begin returns what a read that begins now must show at least.
+// begin returns the oldest head and roster revision that a read starting now may return.
 func (h *history) begin() (barrier.Head, uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.head, h.roster
 }
 
-// end returns what is wrong with the head that a read has shown.
+// end records got and returns an error if it contradicts an earlier read.
 func (h *history) end(least, got barrier.Head) error {
 	for _, n := range []struct {
 		what        string
@@ -67,7 +67,7 @@ func (h *history) end(least, got barrier.Head) error {
 	return nil
 }
 
-// observed judges every read by the invariants and by what was read before.
+// observed wraps a store and checks each read against the invariants and earlier reads.
 type observed struct {
 	barrier.Store
 	c *cohort
@@ -118,13 +118,13 @@ func normal(h barrier.Head) barrier.Head {
 	return h
 }
 
-// same tells whether a and b are the same row, read at different times.
+// same reports whether a and b are equal apart from the time of the read.
 func same(a, b barrier.Row) bool {
 	return reflect.DeepEqual(normal(a.Head), normal(b.Head)) && a.Roster.Revision == b.Roster.Revision &&
 		fmt.Sprint(a.Roster.Members) == fmt.Sprint(b.Roster.Members) && showSeats(a.Seats) == showSeats(b.Seats)
 }
 
-// show prints a row for people.
+// show formats a row for failure messages.
 func show(row barrier.Row) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n  roster %d of %d members, now %s", showHead(row.Head), row.Roster.Revision, len(row.Roster.Members), instant(row.Now))
@@ -136,7 +136,8 @@ func show(row barrier.Row) string {
 	return b.String()
 }
 
-// showHead prints a head for people. A Rollout prints itself as its Ref.
+// showHead formats a head for failure messages. It lists fields explicitly, because a Rollout
+// prints only its Ref.
 func showHead(h barrier.Head) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "revision %d, generation %d, claim %d, committed %v", h.Revision, h.Generation, h.Claim, h.Committed)

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// invariants returns which of I1–I8 a row breaks by itself, whatever led to it.
+// invariants returns the protocol violations that are visible in a single row.
 func invariants(row barrier.Row) []string {
 	var broken []string
 	must := func(holds bool, format string, args ...any) {

@@ -9,14 +9,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Bounds of a race: as many rounds as the store does in raceTime, but minRounds at least and maxRounds at most.
+// A race test repeats for raceTime, but runs between minRounds and maxRounds rounds.
 const (
 	raceTime  = 400 * time.Millisecond
 	minRounds = 5
 	maxRounds = 200
 )
 
-// rounds calls round again and again.
+// rounds calls round repeatedly within the limits above, stopping if the test fails.
 func (c *cohort) rounds(round func(i int)) {
 	c.Helper()
 	start := time.Now()
@@ -25,9 +25,9 @@ func (c *cohort) rounds(round func(i int)) {
 	}
 }
 
-// race has n processes make one call each at once, and returns what became of them. A call whose outcome is unknown is
-// repeated, since a store may give up when others are in its way. Who is sent off last, and so runs first where there is one core to run on,
-// is another each time.
+// race makes n concurrent calls through separate handles and returns their errors. It retries
+// unknown outcomes, because a store may give up under contention. The start order rotates so that
+// the winner varies even on one core.
 func (c *cohort) race(n int, call func(h Handles, i int) error) []error {
 	c.Helper()
 	for len(c.racers) < n {
@@ -54,8 +54,8 @@ func (c *cohort) race(n int, call func(h Handles, i int) error) []error {
 	return errs
 }
 
-// only returns the index of the one call that succeeded, and reports it if there is not exactly one, or another failed with
-// another error than want.
+// only asserts that exactly one call succeeded and the rest failed with want. It returns the
+// winner's index.
 func (c *cohort) only(errs []error, want error) int {
 	c.Helper()
 	winner := -1
@@ -75,7 +75,7 @@ func (c *cohort) only(errs []error, want error) int {
 	return winner
 }
 
-// state reports it if the newest rollout is not ro in state s.
+// state asserts that the newest rollout is ro and is in state s.
 func (c *cohort) state(ro barrier.Rollout, s barrier.State) barrier.Row {
 	c.Helper()
 	row := c.row()
@@ -85,7 +85,7 @@ func (c *cohort) state(ro barrier.Rollout, s barrier.State) barrier.Row {
 	return row
 }
 
-// staged returns a rollout that all of ms have acked, to be committed with the claim.
+// staged returns a rollout that all of ms have voted for, and the token that can commit it.
 func (c *cohort) staged(ms []*member, changes ...func(*barrier.Proposal)) (barrier.Rollout, barrier.Token) {
 	c.Helper()
 	ro := c.propose(changes...)
@@ -102,7 +102,7 @@ func (c *cohort) soaked(ms []*member, changes ...func(*barrier.Proposal)) (barri
 	return ro, t
 }
 
-// end makes room for the next rollout.
+// end aborts or reverts any open rollout.
 func (c *cohort) end() {
 	c.Helper()
 	switch ro := c.row().Rollout; {
@@ -114,8 +114,8 @@ func (c *cohort) end() {
 	}
 }
 
-// outcome reports it if the two calls of a race did not agree with each other and with the row: the first succeeds exactly
-// when the rollout is in state a, the second when it is in state b, and the loser is told so.
+// outcome checks a race between two decisions. The first call must succeed if the rollout ended in
+// state a, and the second if it ended in state b. The loser must get a matching DecidedError.
 func (c *cohort) outcome(ro barrier.Rollout, errs []error, a, b barrier.State) {
 	c.Helper()
 	row := c.row()

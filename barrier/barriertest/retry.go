@@ -7,10 +7,10 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// attempts bounds how often a call whose outcome is unknown is made.
+// attempts limits the retries of a call whose outcome is unknown.
 const attempts = 64
 
-// again makes a call until its outcome is known: it succeeds, or the error is one of the ports'.
+// again retries a call until it succeeds or returns a barrier sentinel error.
 func again[T any](ctx context.Context, call func() (T, error)) (T, error) {
 	for n := 1; ; n++ {
 		v, err := call()
@@ -25,13 +25,13 @@ func repeat(ctx context.Context, call func() error) error {
 	return err
 }
 
-// retrying returns handles that repeat a call until its outcome is known, as the driver does. Two answers tell of an earlier
-// attempt that was applied: BaselineVerified, and ErrLost of a Release.
+// retrying wraps h to retry calls until their outcome is known. If an earlier attempt took effect,
+// AdoptBaseline returns BaselineVerified and Release returns ErrLost.
 func retrying(h Handles) Handles {
 	return Handles{Store: &retryingStore{h.Store}, Leases: &retryingLeases{h.Leases}, Artefacts: &retryingArtefacts{h.Artefacts}}
 }
 
-type retryingStore struct{ barrier.Store } // Watch is never repeated
+type retryingStore struct{ barrier.Store } // Watch is not retried
 
 func (r *retryingStore) Current(ctx context.Context) (barrier.Row, error) {
 	return again(ctx, func() (barrier.Row, error) { return r.Store.Current(ctx) })

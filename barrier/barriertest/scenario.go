@@ -16,12 +16,12 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Scenarios runs every golden script that pattern matches, each on a new, empty cohort: what the script's commands
-// print must be what it says. go test -rewrite writes what they print into the scripts.
+// Scenarios runs each script that matches pattern on an empty cohort, and compares the output with
+// the script's expected output. Run go test with -rewrite to update the scripts.
 //
-// A script is the story of one cohort. Its members and coordinators are the real drivers, called one step at a time; it
-// says what their hosts, disks, clocks and network do. The commands are described in testdata/scenarios/README.md
-// of package barrier. fresh returns handles to a new store whose time is clock's.
+// A script runs real members and coordinators one step at a time, and controls their hosts, disks,
+// clocks and network. The commands are described in barrier/testdata/scenarios/README.md. fresh
+// must return handles to a new store that uses clock.
 func Scenarios(t *testing.T, pattern string, fresh func(t testing.TB, clock func() time.Time) Handles) {
 	paths, err := filepath.Glob(pattern)
 	if err != nil || len(paths) == 0 {
@@ -39,22 +39,22 @@ func Scenarios(t *testing.T, pattern string, fresh func(t testing.TB, clock func
 	}
 }
 
-// opening is when every script begins, by the store's clock.
+// opening is the store's time at the start of every script.
 var opening = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// stage is where a script plays.
+// stage is the environment of one script.
 type stage struct {
 	fresh func(clock func() time.Time) Handles
 	store Handles
 	down  bool
 
-	passed  time.Duration // since the opening
-	stepped time.Duration // by how much the store's clock was set forward
+	passed  time.Duration // time since the script started
+	stepped time.Duration // total adjustment of the store's clock
 
-	members      map[string]*player // by member and by process
+	members      map[string]*player // keyed by member ID and by process name
 	coordinators map[string]*conductor
 	proposer     *scriptHost
-	hosts        []*scriptHost // all there have been
+	hosts        []*scriptHost // every host created so far
 	links        map[string]*link
 	disks        map[string]*scriptSlots
 	boots        map[string]int
@@ -62,13 +62,13 @@ type stage struct {
 	held         []heldCall
 
 	lines []string
-	quiet bool              // waits and renewals are not worth a line
-	last  map[string]string // in quiet mode: each actor's last line
+	quiet bool              // omit waits and renewals from the output
+	last  map[string]string // each actor's last line, to skip repeats in quiet mode
 }
 
 // player is one process of a member.
 type player struct {
-	name   string // of the process
+	name   string // process name, such as "b.1"
 	id     string
 	member *barrier.Member
 	host   *scriptHost
@@ -81,10 +81,10 @@ type player struct {
 type conductor struct {
 	c *barrier.Coordinator
 	timer
-	waits string // what it said last that it waits for
+	waits string // the last wait reason that it logged
 }
 
-// timer is a process's monotonic clock, which stands still while the process's machine is suspended.
+// timer is a process's monotonic clock, which stops while the machine is suspended.
 type timer struct {
 	w         *stage
 	lost      time.Duration
@@ -123,7 +123,7 @@ func newStage(t testing.TB, fresh func(t testing.TB, clock func() time.Time) Han
 // now is the store's time.
 func (w *stage) now() time.Time { return opening.Add(w.passed + w.stepped) }
 
-// say adds a line to the output of the command that runs.
+// say appends a line to the current command's output.
 func (w *stage) say(actor, format string, args ...any) {
 	line := actor + ": " + fmt.Sprintf(format, args...)
 	if w.quiet {
@@ -142,7 +142,7 @@ func (w *stage) start(ctx context.Context, id string, disk *scriptSlots) (*playe
 	p := &player{name: fmt.Sprintf("%s.%d", id, w.boots[id]), id: id, timer: timer{w: w}}
 	actor := id
 	if old := w.members[id]; old != nil && !old.gone {
-		// The old process is another machine's: from here on it is spoken of by its own name.
+		// The old process is still running, so label its output with its process name.
 		old.link.actor, old.host.actor = old.name, old.name
 		w.links[old.name] = old.link
 	}
@@ -161,7 +161,7 @@ func (w *stage) start(ctx context.Context, id string, disk *scriptSlots) (*playe
 	return p, nil
 }
 
-// poll has a process of a member do all that it can.
+// poll runs one Member.Poll and prints the result.
 func (w *stage) poll(ctx context.Context, p *player) {
 	until, err := p.member.Poll(ctx)
 	s := p.member.Status()
@@ -181,7 +181,7 @@ func (w *stage) poll(ctx context.Context, p *player) {
 	}
 }
 
-// coordinator returns the coordinator called name; it starts when it is first spoken of.
+// coordinator returns the named coordinator, creating it on first use.
 func (w *stage) coordinator(name string) *conductor {
 	if c := w.coordinators[name]; c != nil {
 		return c
@@ -195,19 +195,19 @@ func (w *stage) coordinator(name string) *conductor {
 	return c
 }
 
-// look has a coordinator do all that it can.
+// look runs one Coordinator.Look and prints the result.
 func (w *stage) look(ctx context.Context, name string) {
 	c := w.coordinator(name)
 	c.waits = ""
 	again, err := c.c.Look(ctx)
 	switch {
-	case err != nil: // said by its link
+	case err != nil: // the link has already printed the error
 	case c.waits != "" && !w.quiet:
 		w.say(name, "waits %s: %s", again.Round(10*time.Millisecond), c.waits)
 	}
 }
 
-// waitLog hears from a coordinator's log what it waits for.
+// waitLog is a log handler that captures a coordinator's wait reason.
 type waitLog struct{ c *conductor }
 
 func (h *waitLog) Enabled(context.Context, slog.Level) bool { return true }
@@ -226,7 +226,7 @@ func (h *waitLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// run lets d pass: every second each member that is up polls and each coordinator looks, unless they are suspended.
+// run advances time by d, running every active member and coordinator once per second.
 func (w *stage) run(ctx context.Context, d time.Duration) {
 	w.quiet, w.last = true, map[string]string{}
 	defer func() { w.quiet = false }()
@@ -248,7 +248,7 @@ func (w *stage) run(ctx context.Context, d time.Duration) {
 	}
 }
 
-// checkHosts asserts that everything that was prepared was used once.
+// checkHosts asserts that no prepared artefact was leaked or used twice.
 func (w *stage) checkHosts(t testing.TB) {
 	for _, h := range w.hosts {
 		for _, p := range h.prepared {

@@ -14,11 +14,11 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// order is one command of a script: "name word… key=value… word: text".
+// order holds the arguments of a script command: "name word… key=value… word: text".
 type order struct {
 	words   []string
 	options map[string]string
-	text    string // what follows a word that ends in a colon
+	text    string // the text after the colon
 }
 
 func parse(d *datadriven.TestData) order {
@@ -42,7 +42,7 @@ func parse(d *datadriven.TestData) order {
 	return o
 }
 
-// command does what d says and returns what came of it.
+// command runs one script command and returns its output.
 func (w *stage) command(t testing.TB, d *datadriven.TestData) string {
 	t.Helper()
 	w.lines = nil
@@ -171,7 +171,7 @@ func ids(names []string) []barrier.MemberID {
 	return members
 }
 
-// cohort makes the named members the roster, and starts a process of each.
+// cohort sets the roster and starts one process per member.
 func (w *stage) cohort(ctx context.Context, o order) error {
 	if _, err := w.store.Store.SetRoster(ctx, 0, ids(o.words)); err != nil {
 		return err
@@ -179,7 +179,7 @@ func (w *stage) cohort(ctx context.Context, o order) error {
 	return w.startAll(ctx, o.words)
 }
 
-// ready is how most scripts begin: the named members run the baseline, and c1 has waited out its lock delay.
+// ready starts the named members on the baseline, then starts c1 and waits for its lock delay.
 func (w *stage) ready(ctx context.Context, o order) error {
 	name := o.options["on"]
 	if err := w.cohort(ctx, o); err != nil {
@@ -215,7 +215,7 @@ func (w *stage) startAll(ctx context.Context, names []string) error {
 	return nil
 }
 
-// startCommand starts new processes; "elsewhere" on machines that know nothing of the member.
+// startCommand starts new processes. With "elsewhere" they get empty disks.
 func (w *stage) startCommand(ctx context.Context, o order) error {
 	if i := slices.Index(o.words, "elsewhere"); i >= 0 {
 		for _, id := range o.words[:i] {
@@ -240,7 +240,7 @@ func (w *stage) baseline(ctx context.Context, o order) error {
 	return nil
 }
 
-// put keeps bytes under a digest that may not be theirs.
+// put stores arbitrary content under a digest, to simulate corruption.
 func (w *stage) put(ctx context.Context, o order) error {
 	return w.store.Artefacts.Put(ctx, digestOf(o.word(0)), []byte(o.options["bytes"]))
 }
@@ -300,8 +300,7 @@ func (w *stage) roster(ctx context.Context, o order) error {
 	return nil
 }
 
-// verb is what an operator can do to an open rollout: "abort alice: why" while it is voted on, "revert alice: why" in its
-// window.
+// verb implements the operator commands "abort alice: why" and "revert alice: why".
 func (w *stage) verb(ctx context.Context, o order, name string,
 	decide func(context.Context, barrier.Ref, barrier.Authority, string) error,
 ) error {
@@ -346,7 +345,7 @@ func (w *stage) cut(names []string, yes bool) error {
 	return nil
 }
 
-// next says what becomes of a process's next calls: "hold a ack".
+// next injects a fault into a process's next call, as in "hold a ack".
 func (w *stage) next(fate string, o order) error {
 	l := w.links[o.word(0)]
 	if l == nil {
@@ -357,7 +356,7 @@ func (w *stage) next(fate string, o order) error {
 	return nil
 }
 
-// storeCommand takes the store away, brings it back, or puts an empty one in its place, as after a restore.
+// storeCommand starts or ends a store outage, or replaces the store with an empty one.
 func (w *stage) storeCommand(_ context.Context, o order) error {
 	switch o.word(0) {
 	case "down":
@@ -372,7 +371,8 @@ func (w *stage) storeCommand(_ context.Context, o order) error {
 	return nil
 }
 
-// failCommand makes a step of a host fail until mend: "fail b prepare: why", or of one artefact only: "fail b prepare d2: why".
+// failCommand makes a host step fail, as in "fail b prepare: why". "fail b prepare d2: why" affects
+// only artefact d2.
 func (w *stage) failCommand(_ context.Context, o order) error {
 	h, err := w.host(o.word(0))
 	if err == nil {
@@ -401,7 +401,8 @@ func (w *stage) mend(_ context.Context, o order) error {
 	return err
 }
 
-// classCommand has a host, or the proposer's, refuse what it is asked to classify: "class b replacement-required: why".
+// classCommand makes a member's or the proposer's host refuse every change, as in "class b
+// replacement-required: why".
 func (w *stage) classCommand(_ context.Context, o order) error {
 	h, err := w.host(o.word(0))
 	if err == nil {

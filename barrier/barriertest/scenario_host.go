@@ -9,7 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// scheme begins the digests of a script: an artefact's digest is its text, so that a reader sees what is what.
+// scheme is the digest prefix in scripts. An artefact's digest is its own text, which keeps the
+// output readable.
 const scheme = "text:"
 
 func digestOf(name string) barrier.Digest { return barrier.Digest(scheme + name) }
@@ -21,17 +22,17 @@ func nameOf(d barrier.Digest) string {
 	return strings.TrimPrefix(string(d), scheme)
 }
 
-// scriptHost is a barrier.Host that does what the script says.
+// scriptHost is a barrier.Host controlled by the script.
 type scriptHost struct {
 	w     *stage
 	actor string
-	gone  bool // with its process
+	gone  bool // its process has crashed
 
-	fails    map[string]string // step, or step and artefact → reason
+	fails    map[string]string // error text, keyed by step or by step and artefact
 	class    barrier.Class
-	builds   string // the build digest; empty: the artefact's name
+	builds   string // build digest; defaults to the artefact's name
 	health   barrier.Health
-	prepared []*scriptPrepared // all there have been
+	prepared []*scriptPrepared // every artefact prepared so far
 }
 
 func (w *stage) newHost(actor string) *scriptHost {
@@ -100,14 +101,14 @@ func (p *scriptPrepared) Discard() {
 	p.h.w.say(p.h.actor, "discards %s", p.name)
 }
 
-// scriptSlots is a member's disk: it survives the process.
+// scriptSlots simulates a member's disk, which survives restarts.
 type scriptSlots struct {
 	memory barrier.Memory
 	bytes  map[barrier.Digest][]byte
 	full   bool
 }
 
-// mounted is the disk as one process sees it.
+// mounted is one process's access to a disk.
 type mounted struct {
 	*scriptSlots
 	w *stage

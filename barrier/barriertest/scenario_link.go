@@ -10,20 +10,20 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// errNoAnswer says nothing about whether a call took effect.
+// errNoAnswer simulates a timeout, after which the call's outcome is unknown.
 var errNoAnswer = errors.New("no answer")
 
-// link is one process's way to the store: it tells the reader what passes, and fails as the script says.
+// link is one process's connection to the store. It prints calls and injects the script's faults.
 type link struct {
 	w        *stage
 	actor    string
 	cut      bool
-	next     map[string]string // call → lose, hold or mute: what becomes of the next one
-	evidence barrier.Ref       // of the last Converge: a renewal is not worth a line in quiet mode
-	unheard  bool              // the last read failed, and was said to
+	next     map[string]string // pending fault (lose, hold or mute) by call name
+	evidence barrier.Ref       // rollout of the last Converge, to hide renewals in quiet mode
+	unheard  bool              // a read failure has already been printed
 }
 
-// heldCall is on its way, though its caller has given it up.
+// heldCall is a delayed request whose caller has timed out.
 type heldCall struct {
 	actor, what string
 	arrive      func() error
@@ -35,7 +35,7 @@ func (w *stage) newLink(actor string) *link {
 	return l
 }
 
-// read makes one call that changes nothing.
+// read makes a read-only store call.
 func read[T any](l *link, call func(Handles) (T, error)) (T, error) {
 	if l.cut || l.w.down {
 		if !l.unheard || !l.w.quiet {
@@ -49,8 +49,8 @@ func read[T any](l *link, call func(Handles) (T, error)) (T, error) {
 	return call(l.w.store)
 }
 
-// write makes one call that may change something; name is what the script calls it by. Without a what it is worth a line only
-// when it fails.
+// write makes a store call that scripts refer to by name, and prints the description what. If the
+// description is empty, it prints only failures.
 func (l *link) write(name, what string, call func(Handles) error) error {
 	fate := l.next[name]
 	delete(l.next, name)
@@ -80,10 +80,10 @@ func (l *link) write(name, what string, call func(Handles) error) error {
 	return err
 }
 
-// random is what a coordinator adds to its name.
+// random matches the random suffix of a coordinator's name.
 var random = regexp.MustCompile("-[A-Z2-7]{26}")
 
-// explain is err's text without what is random.
+// explain returns err's text without random suffixes.
 func explain(err error) string { return random.ReplaceAllString(err.Error(), "") }
 
 func (l *link) Current(ctx context.Context) (barrier.Row, error) {
@@ -100,7 +100,7 @@ func (l *link) Watch(ctx context.Context, _ barrier.Topic) <-chan struct{} {
 	return c
 }
 
-// later is ctx for a call that may arrive when its caller has gone.
+// later detaches ctx from cancellation, so that a delayed call can outlive its caller.
 func later(ctx context.Context) context.Context { return context.WithoutCancel(ctx) }
 
 func (l *link) Join(ctx context.Context, m barrier.MemberID, boot barrier.BootID, incarnation uint64) (reg barrier.Registration, err error) {

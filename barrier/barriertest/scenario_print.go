@@ -9,14 +9,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// at is a time of the store as a reader of a script counts it.
+// at formats t as an offset from the start of the script.
 func at(t time.Time) string { return "+" + t.Sub(opening).String() }
 
 func (w *stage) print(format string, args ...any) {
 	w.lines = append(w.lines, strings.TrimRight(fmt.Sprintf(format, args...), " "))
 }
 
-// printRow writes the row for people.
+// printRow prints the row.
 func (w *stage) printRow(ctx context.Context) error {
 	row, err := w.store.Store.Current(ctx)
 	if err != nil {
@@ -65,7 +65,7 @@ func (w *stage) printRollout(ro barrier.Rollout) {
 	w.print("  %s", strings.Join(times, ", "))
 }
 
-// seat is what the store knows of one member of the epoch.
+// seat formats one member's registration and ballot.
 func seat(s barrier.Seat) string {
 	if s.Registration.Boot == "" {
 		return "never joined"
@@ -91,7 +91,7 @@ func seat(s barrier.Seat) string {
 	return parts[0] + ": " + strings.Join(parts[1:], "; ")
 }
 
-// printStatus writes what a member knows about itself.
+// printStatus prints a member's Status.
 func (w *stage) printStatus(p *player) {
 	s := p.member.Status()
 	var parts []string

@@ -9,27 +9,28 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Handles is one process's access to one cohort.
+// Handles holds one process's clients for a cohort.
 type Handles struct {
 	Store     barrier.Store
 	Leases    barrier.Leases
 	Artefacts barrier.Artefacts
 }
 
-// Opener returns handles to the same cohort, each as another process would have them; they close with t.
+// Opener returns new handles to the same cohort, as if from a separate process. It must close them
+// with t.Cleanup.
 type Opener func(t testing.TB) Handles
 
-// clause is one sentence of the ports' documentation.
+// clause is a test case for one documented requirement of the store interfaces.
 type clause struct {
 	name  string
 	run   func(c *cohort)
-	waits bool // for the store's time to pass: runs beside others that do
-	large bool // thousands of calls: plain only, since each of them is wrapped in other clauses
+	waits bool // waits for the store's clock, so it runs in parallel
+	large bool // makes thousands of calls, so it runs only in plain mode
 }
 
-// clauses are all of them.
+// clauses lists all test cases by group.
 var clauses = []struct {
-	group string // a port's or method's name
+	group string // usually an interface or method name
 	list  []clause
 }{
 	{"Current", currentClauses},
@@ -54,9 +55,9 @@ var clauses = []struct {
 	{"Races", slices.Concat(decisionRaces, voteRaces, cohortRaces)},
 }
 
-// Run runs every clause on cohorts made by fresh: each call of fresh makes a new, empty cohort. It runs them
-// plain, and then again with handles that are Faulty, but for the largest roster, which runs plain only. fresh and the
-// Openers are called from several tests at once.
+// Run runs the conformance suite. Each call to fresh must create an empty cohort. Every test runs
+// with and without fault injection, except the maximum-roster test, which runs without. fresh and
+// its Openers are called concurrently.
 func Run(t *testing.T, fresh func(t testing.TB) Opener) {
 	for _, mode := range []mode{plain, wrapped} {
 		t.Run(string(mode), func(t *testing.T) {
@@ -83,7 +84,7 @@ func Run(t *testing.T, fresh func(t testing.TB) Opener) {
 func (cl clause) on(t testing.TB, fresh func(testing.TB) Opener, m mode, timeout time.Duration) {
 	c := newCohort(t, fresh, m, timeout)
 	defer func() {
-		if v := recover(); v != nil { // what it relied on is not in the row: the other clauses should run all the same
+		if v := recover(); v != nil { // a broken store must not stop the remaining tests
 			c.Errorf("the clause could not go on: %v\n%s", v, debug.Stack())
 		}
 	}()
@@ -93,10 +94,10 @@ func (cl clause) on(t testing.TB, fresh func(testing.TB) Opener, m mode, timeout
 	}
 }
 
-// mode is how a clause's calls reach the store.
+// mode selects whether faults are injected.
 type mode string
 
 const (
 	plain   mode = "plain"
-	wrapped mode = "wrapped" // by Faulty handles; a call with unknown outcome is repeated
+	wrapped mode = "wrapped" // injects faults and retries unknown outcomes
 )

@@ -14,16 +14,16 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// chunkBytes is how much of an artefact is in one item, which may have 400 KB.
+// chunkBytes is the artefact chunk size, chosen to fit DynamoDB's 400 KB item limit.
 const chunkBytes = 350 << 10
 
-// manifest says which upload has an artefact's bytes.
+// manifest identifies the upload that holds an artefact's chunks.
 type manifest struct {
-	nonce  string // "": there is none
+	nonce  string // empty if the manifest does not exist
 	upload string
 	chunks int
 	size   int
-	since  time.Time // of the last Put
+	since  time.Time // time of the last Put
 }
 
 func manifestSort(d barrier.Digest) string { return prefixManifest + string(d) }
@@ -60,16 +60,16 @@ func (s *Store) manifestItem(d barrier.Digest, m manifest, nonce string) item {
 	return it
 }
 
-// uploadItem marks chunks that no manifest names: those of a Put that has not ended, or of an artefact that is being deleted. Whoever
-// finds it old deletes them.
+// uploadItem returns a marker for chunks without a manifest, which exist during an upload or a
+// deletion. A later sweep deletes the chunks of old markers.
 func (s *Store) uploadItem(m manifest) item {
 	it := s.artefactKey(prefixUpload + m.upload)
 	it[attrChunks], it[attrSince] = number(uint64(m.chunks)), number(uint64(s.now().UnixMilli()))
 	return it
 }
 
-// Put keeps the artefact: its chunks under the name of this upload, and then, in one transaction, the manifest
-// that names them, if no other has come before it.
+// Put implements barrier.Artefacts. It writes the chunks under a unique upload ID, then creates the
+// manifest in a transaction unless another upload finished first.
 func (s *Store) Put(ctx context.Context, d barrier.Digest, artefact []byte) error {
 	if err := barrier.CheckArtefact(d, artefact); err != nil {
 		return err
@@ -107,7 +107,7 @@ func (s *Store) Put(ctx context.Context, d barrier.Digest, artefact []byte) erro
 		return nil
 	})
 	if err == nil && uploaded && !kept {
-		_ = s.discard(ctx, mine) // another upload was first; what is left of this one is swept later
+		_ = s.discard(ctx, mine) // another upload won; a sweep removes any leftovers
 	}
 	return err
 }
@@ -132,7 +132,7 @@ func (s *Store) upload(ctx context.Context, m manifest, artefact []byte) error {
 	return nil
 }
 
-// Get returns the bytes of d, as they were put.
+// Get returns the artefact stored under d.
 func (s *Store) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	if err := barrier.CheckDigest(d); err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (s *Store) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 		if len(artefact) == m.size {
 			return artefact, nil
 		}
-		// It was deleted, and perhaps put again, since the manifest was read.
+		// The artefact was deleted, and possibly stored again, after the manifest was read.
 	}
 	return nil, fmt.Errorf("get artefact: the chunks of %s are not what its manifest says", d)
 }
@@ -169,7 +169,7 @@ func (s *Store) download(ctx context.Context, m manifest) ([]byte, error) {
 	return artefact, err
 }
 
-// discard deletes an upload's chunks, and then what marks them.
+// discard deletes an upload's chunks and then its marker.
 func (s *Store) discard(ctx context.Context, m manifest) error {
 	for n := range m.chunks {
 		if err := s.delete(ctx, s.artefactKey(chunkSort(m.upload, n))); err != nil {

@@ -12,11 +12,12 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// format is of the items that this version writes. It refuses to judge a head of another: what it does not know it would
-// lose when it writes the head back.
+// format is the item format version. A head in another format is rejected, because writing it back
+// would drop unknown fields.
 const format = 1
 
-// documents is how values travel in the attribute doc: strict JSON with durations as text, "1m30s".
+// documents holds the JSON options for the doc attribute. Unknown fields are rejected, and
+// durations are strings such as "1m30s".
 var documents = json.JoinOptions(
 	json.RejectUnknownMembers(true),
 	json.WithMarshalers(json.MarshalFunc(func(d time.Duration) ([]byte, error) { return strconv.AppendQuote(nil, d.String()), nil })),
@@ -38,7 +39,8 @@ func document(v any) (types.AttributeValue, error) {
 	return text(string(b)), nil
 }
 
-// fields reads an item's attributes; the first that is missing or of another type makes its err.
+// fields decodes an item's attributes. err records the first one that is missing or has the wrong
+// type.
 type fields struct {
 	item item
 	err  error
@@ -110,13 +112,14 @@ func memberList(members []barrier.MemberID) types.AttributeValue {
 	return &types.AttributeValueMemberL{Value: l}
 }
 
-// storedHead is the head with the nonce of the write that made it; "" when there is none yet.
+// storedHead is the head and the nonce of its last write. The nonce is empty if the item does not
+// exist.
 type storedHead struct {
 	barrier.Head
 	nonce string
 }
 
-// unchanged holds while nobody has changed the head since it was read.
+// unchanged returns the condition that the head has not changed since it was read.
 func (h storedHead) unchanged() condition {
 	if h.nonce == "" {
 		return absent
@@ -183,7 +186,7 @@ func decodeRoster(it item) (barrier.Roster, error) {
 	return r, nil
 }
 
-// storedSeat is a seat with the nonces of the writes that made its two items.
+// storedSeat is a seat and the nonces of its registration and ballot items.
 type storedSeat struct {
 	barrier.Seat
 	registrationNonce, ballotNonce string

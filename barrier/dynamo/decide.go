@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Claim makes t the token whose decisions count.
+// Claim makes t the only token allowed to decide.
 func (s *Store) Claim(ctx context.Context, t barrier.Token) error {
 	_, err := s.changeHead(ctx, "claim", nil, func(h barrier.Head, _ time.Time, _ string) (barrier.Head, []action, error) {
 		next, err := h.WithClaim(t)
@@ -16,21 +16,22 @@ func (s *Store) Claim(ctx context.Context, t barrier.Token) error {
 	return err
 }
 
-// Commit decides for the rollout.
+// Commit implements barrier.Decider.
 //
-// The votes are read before the write and are no condition of it, only the head's Revision is. That is enough: what could make
-// the decision wrong between the read and the write either moves the Revision in its own transaction,
+// It reads the votes first, then writes with the head's Revision as the only condition. This is
+// safe because every write that could invalidate the decision also increases the Revision, in the
+// same transaction:
 //
-//   - another decision, claim or proposal: they are the head;
-//   - a change of the roster: it is written together with the head, always;
-//   - the Join of a member of the epoch, which voids its vote: with the head while a rollout is open;
-//   - a Withdraw, which takes evidence back;
+//   - another decision, claim or proposal
+//   - a roster change
+//   - a Join by a member of the open rollout, which invalidates its vote
+//   - a Withdraw, which removes evidence
 //
-// or cannot make it wrong:
+// A concurrent Ack or Converge can only support the decision, and an Ack cannot become a Nack.
 //
-//   - an Ack or Converge that comes meanwhile only makes it more true, and a member that has acknowledged cannot refuse;
-//   - time: the deadline passes and evidence expires by this process's clock, others' stamps are off by ClockSkew at
-//     most, and the request ends RequestTimeout after the look at the clock. The margin is their sum.
+// Deadlines and evidence are checked against the local clock with a margin of ClockSkew plus
+// RequestTimeout. The margin covers both the error in other processes' timestamps and the duration
+// of the write.
 func (s *Store) Commit(ctx context.Context, r barrier.Ref, t barrier.Token) error {
 	var (
 		seats  []barrier.Seat
@@ -49,7 +50,7 @@ func (s *Store) Commit(ctx context.Context, r barrier.Ref, t barrier.Token) erro
 	return err
 }
 
-// Abort decides against the rollout.
+// Abort cancels a rollout that has not committed.
 func (s *Store) Abort(ctx context.Context, r barrier.Ref, by barrier.Authority, reason string) error {
 	_, err := s.changeHead(ctx, "abort", nil, func(h barrier.Head, now time.Time, _ string) (barrier.Head, []action, error) {
 		next, err := h.Abort(r, by, reason, now)
@@ -58,7 +59,8 @@ func (s *Store) Abort(ctx context.Context, r barrier.Ref, by barrier.Authority, 
 	return err
 }
 
-// Confirm ends a confirm window well; Commit says why its condition is enough.
+// Confirm makes a trial final. See [Store.Commit] for why checking only the head's Revision is
+// safe.
 func (s *Store) Confirm(ctx context.Context, r barrier.Ref, t barrier.Token) error {
 	var seats []barrier.Seat
 	load := func(ctx context.Context, h storedHead) (err error) {
@@ -72,7 +74,7 @@ func (s *Store) Confirm(ctx context.Context, r barrier.Ref, t barrier.Token) err
 	return err
 }
 
-// Revert ends a confirm window badly.
+// Revert undoes a trial.
 func (s *Store) Revert(ctx context.Context, r barrier.Ref, by barrier.Authority, reason string) error {
 	var seat *barrier.Seat
 	load := func(ctx context.Context, h storedHead) error {

@@ -8,18 +8,18 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// fault is what an error of a request says about its effect.
+// fault classifies a failed request by whether it took effect and can be retried.
 type fault int
 
 const (
 	noFault   fault = iota
-	conflict        // not done: a condition does not hold, or another transaction was at the same item
-	throttled       // not done: the table is busy
-	ambiguous       // done, or not, or about to be
-	fatal           // not done, and the same request never will be
+	conflict        // not applied: a condition failed or transactions conflicted
+	throttled       // not applied: the table is over capacity
+	ambiguous       // may have been applied, or may still be
+	fatal           // not applied, and retrying will not help
 )
 
-// judge classes the error of a request.
+// judge classifies a request error.
 func judge(err error) fault {
 	if err == nil {
 		return noFault
@@ -29,7 +29,7 @@ func judge(err error) fault {
 	}
 	var api smithy.APIError
 	if !errors.As(err, &api) {
-		return ambiguous // the network's, or time ran out
+		return ambiguous // network error or timeout
 	}
 	switch api.ErrorCode() {
 	case "ConditionalCheckFailedException", "TransactionConflictException":
@@ -46,7 +46,7 @@ func judge(err error) fault {
 	return ambiguous
 }
 
-// judgeReasons classes a transaction that was cancelled, and so had no effect.
+// judgeReasons classifies a cancelled transaction, which never takes effect.
 func judgeReasons(reasons []types.CancellationReason) fault {
 	worst := conflict
 	for _, r := range reasons {

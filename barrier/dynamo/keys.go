@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// The attributes of items; see the package comment.
+// Item attribute names; see the package comment.
 const (
 	attrPartition   = "pk"
 	attrSort        = "sk"
@@ -32,7 +32,7 @@ const (
 	attrBody        = "body"
 )
 
-// Sort keys and their prefixes, in the cohort's partition and in that of its artefacts.
+// Sort keys and sort key prefixes for the cohort and artefact partitions.
 const (
 	sortHead           = "HEAD"
 	sortRoster         = "ROSTER"
@@ -63,7 +63,7 @@ func (s *Store) artefactKey(sort string) item {
 	return item{attrPartition: text("ARTEFACTS#" + s.cohort), attrSort: text(sort)}
 }
 
-// generationKey sorts as the numbers do.
+// generationKey pads the generation with zeros so that keys sort numerically.
 func generationKey(prefix string, generation uint64) string {
 	return fmt.Sprintf("%s%020d", prefix, generation)
 }
@@ -82,16 +82,16 @@ func registrationSort(m barrier.MemberID) string { return prefixRegistration + s
 
 func chunkSort(upload string, n int) string { return fmt.Sprintf("%s%s#%04d", prefixChunk, upload, n) }
 
-// condition is what must hold of an item for a write to be done.
+// condition is a DynamoDB condition expression and its values.
 type condition struct {
 	expression string
 	values     item
 }
 
-// absent holds of an item that is not there.
+// absent requires that the item does not exist.
 var absent = condition{expression: "attribute_not_exists(" + attrPartition + ")"}
 
-// ifEqual holds of an item whose attributes have these values: name, value, name, value…
+// ifEqual requires the given attribute values. Its arguments alternate between names and values.
 func ifEqual(pairs ...any) condition {
 	c := condition{values: item{}}
 	var terms []string
@@ -104,7 +104,7 @@ func ifEqual(pairs ...any) condition {
 	return c
 }
 
-// unchanged holds of an item that was read with this nonce; "" is of one that was not there.
+// unchanged requires the item to have this nonce, or not to exist if nonce is empty.
 func unchanged(nonce string) condition {
 	if nonce == "" {
 		return absent

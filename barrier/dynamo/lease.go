@@ -8,13 +8,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// sighting is what this process has seen of the lease: a renewal, known by its nonce, and since when.
+// sighting records when this process first saw a lease renewal, identified by its nonce.
 type sighting struct {
 	nonce string
-	since time.Duration // on this process's monotonic clock, when its first read had ended
+	since time.Duration // monotonic time at the end of the first read
 }
 
-// storedLease is the lease's item. A lease that was given back has no holder; the item stays, for its token.
+// storedLease is the lease item. After a release it has no holder, but remains to preserve the
+// token.
 type storedLease struct {
 	barrier.Lease
 	nonce string
@@ -40,16 +41,18 @@ func (s *Store) lease(ctx context.Context) (storedLease, error) {
 func (s *Store) putLease(ctx context.Context, was storedLease, l barrier.Lease, nonce string) error {
 	it := s.key(sortLease)
 	it[attrHolder], it[attrToken], it[attrNonce] = text(l.Holder), number(uint64(l.Token)), text(nonce)
-	it[attrTTL] = number(uint64((l.TTL + time.Millisecond - 1) / time.Millisecond)) // never less than was asked for
+	it[attrTTL] = number(uint64((l.TTL + time.Millisecond - 1) / time.Millisecond)) // round up
 	limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
 	defer cancel()
 	return s.write(limited, put(it, unchanged(was.nonce)))
 }
 
-// Acquire takes the lease, or renews it for its holder. Nobody's wall clock is believed: a challenger takes a lease from another only when
-// it has seen the same renewal for a whole TTL of the holder's on its own monotonic clock, from one call to a later
-// one. So a holder that vanishes is succeeded one TTL after a standing challenger's next look, and up to two TTLs after
-// its last renewal when the challenger's first look comes late.
+// Acquire takes the lease, or renews it for its current holder. It does not rely on wall clocks. A
+// lease counts as expired once calls to this Store have seen the same renewal for a full TTL on the
+// monotonic clock.
+//
+// Failover therefore takes one TTL from when a waiting coordinator first sees the last renewal. If
+// that first read is late, failover can take up to two TTLs.
 func (s *Store) Acquire(ctx context.Context, holder string, ttl time.Duration) (barrier.Lease, error) {
 	if err := barrier.CheckLease(holder, ttl); err != nil {
 		return barrier.Lease{}, err
@@ -81,19 +84,20 @@ func (s *Store) Acquire(ctx context.Context, holder string, ttl time.Duration) (
 	return taken, nil
 }
 
-// expired notes that l was there at the time looked, and tells whether it has been for its whole TTL.
+// expired records that l was current at time looked, and reports whether it has been unchanged for
+// its full TTL.
 func (s *Store) expired(l storedLease, looked time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.seen.nonce != l.nonce {
-		// From after the read: it may have been written while this one was under way.
+		// Count from the end of the read, because the lease may have been renewed during it.
 		s.seen = sighting{nonce: l.nonce, since: s.o.Uptime()}
 		return false
 	}
 	return looked-s.seen.since >= l.TTL
 }
 
-// Renew holds the lease for another TTL, from now on by every challenger's clock.
+// Renew extends the lease by restarting the TTL that other coordinators measure.
 func (s *Store) Renew(ctx context.Context, l barrier.Lease) error {
 	if err := barrier.CheckLease(l.Holder, l.TTL); err != nil {
 		return err
@@ -101,7 +105,7 @@ func (s *Store) Renew(ctx context.Context, l barrier.Lease) error {
 	return s.changeLease(ctx, "renew lease", l, l)
 }
 
-// Release gives the lease back; the next Acquire, by anybody, takes it at once.
+// Release frees the lease for the next Acquire.
 func (s *Store) Release(ctx context.Context, l barrier.Lease) error {
 	return s.changeLease(ctx, "release lease", l, barrier.Lease{Token: l.Token})
 }

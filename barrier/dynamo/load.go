@@ -28,7 +28,7 @@ func (s *Store) roster(ctx context.Context) (barrier.Roster, error) {
 	return decodeRoster(it)
 }
 
-// epoch is who votes on a rollout; it never changes.
+// epoch is the immutable membership of a rollout.
 type epoch struct {
 	of      barrier.Ref
 	members []barrier.MemberID // sorted
@@ -39,8 +39,8 @@ func (e epoch) has(m barrier.MemberID) bool {
 	return ok
 }
 
-// epochOf reads ro's epoch, which is in the table since before the head named ro, and until a later rollout has
-// been proposed.
+// epochOf reads and caches ro's membership. The item exists from ro's proposal until at least the
+// next proposal.
 func (s *Store) epochOf(ctx context.Context, ro *barrier.Rollout) (epoch, error) {
 	if ro == nil {
 		return epoch{}, nil
@@ -66,7 +66,7 @@ func (s *Store) epochOf(ctx context.Context, ro *barrier.Rollout) (epoch, error)
 	return e, nil
 }
 
-// together calls all of them at once, waits for all, and returns what went wrong.
+// together runs the calls concurrently, waits for them and joins their errors.
 func together(calls ...func() error) error {
 	errs := make([]error, len(calls))
 	var wait sync.WaitGroup
@@ -77,7 +77,7 @@ func together(calls ...func() error) error {
 	return errors.Join(errs...)
 }
 
-// seats reads all seats of ro's epoch, sorted by member.
+// seats reads the seats of all of ro's members, sorted by member ID.
 func (s *Store) seats(ctx context.Context, ro *barrier.Rollout) ([]barrier.Seat, error) {
 	if ro == nil {
 		return nil, nil
@@ -90,7 +90,7 @@ func (s *Store) seats(ctx context.Context, ro *barrier.Rollout) ([]barrier.Seat,
 	for i, m := range e.members {
 		stored[i].Member = m
 	}
-	// The two decode different fields of the seats.
+	// The two concurrent queries fill different fields, so they need no lock.
 	each := func(prefix string, decode func(*storedSeat, item) error) func() error {
 		return func() error {
 			return s.all(ctx, withPrefix(s.key(""), prefix), func(it item) (bool, error) {
@@ -98,7 +98,7 @@ func (s *Store) seats(ctx context.Context, ro *barrier.Rollout) ([]barrier.Seat,
 				if i, ok := slices.BinarySearch(e.members, m); ok {
 					return true, decode(&stored[i], it)
 				}
-				return true, nil // of a former member
+				return true, nil // not a member of this rollout
 			})
 		}
 	}
@@ -112,7 +112,8 @@ func (s *Store) seats(ctx context.Context, ro *barrier.Rollout) ([]barrier.Seat,
 	return seats, nil
 }
 
-// seat reads m's registration and, if it is in the epoch of the head's rollout, its ballot; seated says whether it is.
+// seat reads m's registration and ballot. seated reports whether m is a member of the newest
+// rollout; if not, it has no ballot.
 func (s *Store) seat(ctx context.Context, h storedHead, m barrier.MemberID) (seat storedSeat, seated bool, err error) {
 	seat.Member = m
 	e, err := s.epochOf(ctx, h.Rollout)
@@ -140,12 +141,13 @@ func (s *Store) seat(ctx context.Context, h storedHead, m barrier.MemberID) (sea
 	return seat, seated, nil
 }
 
-// steady calls look with the head until nothing but votes has changed while it read, and returns that head.
+// steady calls look between two reads of the head, retrying until they match, and returns that
+// head.
 //
-// The table gives no instant over more than 100 items. What look reads under a head that stood before and after it belongs to
-// that head: the roster is written with it, and epochs never change. Votes and registrations that came in meanwhile may
-// be seen or not, each no older than the beginning; those that can undo what was seen move the Revision, and fail any
-// decision that is made from here. So a Revision that moved for a vote alone does not matter.
+// DynamoDB cannot read more than 100 items atomically. An unchanged head is enough for consistency,
+// because the roster is written with the head and memberships are immutable. look may or may not
+// see concurrent votes and registrations. Any that invalidate its result increase the Revision, so
+// a decision based on it fails. Two heads that differ only in Revision therefore count as a match.
 func (s *Store) steady(ctx context.Context, look func(storedHead) error) (storedHead, error) {
 	before, err := s.head(ctx)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Propose opens a rollout. Its epoch is written in the same transaction. Afterwards it deletes a bounded number of items that
-// nothing names any more; see the package comment.
+// Propose opens a rollout and writes its membership in the same transaction. It then deletes a
+// limited number of obsolete items; see the package comment.
 func (s *Store) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollout, error) {
 	var roster barrier.Roster
 	load := func(ctx context.Context, _ storedHead) (err error) {
@@ -29,7 +29,7 @@ func (s *Store) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollou
 	return *h.Rollout, nil
 }
 
-// SetRoster makes members the cohort.
+// SetRoster replaces the cohort's member list.
 func (s *Store) SetRoster(ctx context.Context, revision uint64, members []barrier.MemberID) (barrier.Roster, error) {
 	var was, result barrier.Roster
 	load := func(ctx context.Context, _ storedHead) (err error) {
@@ -55,7 +55,7 @@ func (s *Store) SetRoster(ctx context.Context, revision uint64, members []barrie
 	return result, nil
 }
 
-// AdoptBaseline makes p the committed pointer if there is none.
+// AdoptBaseline sets the committed pointer to p unless one is already set.
 func (s *Store) AdoptBaseline(ctx context.Context, p barrier.Pointer) (barrier.BaselineOutcome, error) {
 	outcome := barrier.BaselineFailed
 	_, err := s.changeHead(ctx, "adopt baseline", nil, func(h barrier.Head, _ time.Time, _ string) (next barrier.Head, _ []action, err error) {

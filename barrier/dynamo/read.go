@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Current returns the whole row. It costs two reads of the head, one each of roster and epoch, and the sizes of the
-// registrations and ballots: about 2 read units for each 10 members.
+// Current returns the whole row. It reads the head twice, plus the roster, membership,
+// registrations and ballots. That costs about 2 read units per 10 members.
 func (s *Store) Current(ctx context.Context) (barrier.Row, error) {
 	var row barrier.Row
 	h, err := s.steady(ctx, func(h storedHead) error {
@@ -28,7 +28,8 @@ func (s *Store) Current(ctx context.Context) (barrier.Row, error) {
 	return row, nil
 }
 
-// Look returns the row as m needs it, for 4 read units or so, and once for each rollout the size of its epoch.
+// Look returns m's part of the row. It costs about 4 read units, plus one read of the membership
+// per rollout.
 func (s *Store) Look(ctx context.Context, m barrier.MemberID) (barrier.View, error) {
 	if err := barrier.CheckMember(m, "any"); err != nil {
 		return barrier.View{}, err
@@ -48,8 +49,8 @@ func (s *Store) Look(ctx context.Context, m barrier.MemberID) (barrier.View, err
 	return v, nil
 }
 
-// Watch polls, since the table tells nobody: TopicHead for one read unit each Options.Poll; TopicVotes for the same and,
-// while a rollout is open, the sizes of its ballots and of the registrations, which is about what Current costs.
+// Watch polls the table every Options.Poll. Each poll costs one read unit. While a rollout is open,
+// TopicVotes also reads the ballots and registrations, which costs about as much as Current.
 func (s *Store) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	hints := make(chan struct{}, 1)
 	go func() {
@@ -57,13 +58,13 @@ func (s *Store) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 		ticker := time.NewTicker(s.o.Poll)
 		defer ticker.Stop()
 		var last uint64
-		known := false // at first anything may have changed since the caller looked
+		known := false // always notify first, in case the caller missed a change
 		for {
 			if print, ok := s.fingerprint(ctx, t); ok {
 				if !known || print != last {
 					select {
 					case hints <- struct{}{}:
-					default: // the one before it was not taken yet
+					default: // a notification is already pending
 					}
 				}
 				last, known = print, true
@@ -78,7 +79,8 @@ func (s *Store) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	return hints
 }
 
-// fingerprint is another after the topic's part of the row has changed; false when it could not be read.
+// fingerprint returns a value that changes whenever the topic does. It returns false if the read
+// fails.
 func (s *Store) fingerprint(ctx context.Context, t barrier.Topic) (uint64, bool) {
 	h, err := s.head(ctx)
 	if err != nil {
@@ -96,7 +98,7 @@ func (s *Store) fingerprint(ctx context.Context, t barrier.Topic) (uint64, bool)
 		q.attributes = []string{attrNonce}
 		err := s.all(ctx, q, func(it item) (bool, error) {
 			if n, ok := it[attrNonce].(*types.AttributeValueMemberS); ok {
-				_, _ = sum.Write([]byte(n.Value)) // a hash takes everything
+				_, _ = sum.Write([]byte(n.Value)) // hash writes never fail
 			}
 			return true, nil
 		})

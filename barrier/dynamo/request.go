@@ -12,21 +12,21 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 )
 
-// The bounds of what one call tries.
+// Retry limits for a single call.
 const (
-	maxConflicts = 60 // writes that lost against another's: each time somebody made progress
+	maxConflicts = 60 // write conflicts, each of which means that another writer progressed
 	maxFaults    = 8  // requests that failed for another reason
-	maxReads     = 3  // of one read
-	maxLooks     = 40 // at a row that changes while it is read
+	maxReads     = 3  // attempts at one read request
+	maxLooks     = 40 // attempts to read a consistent row
 
 	minBackoff = 5 * time.Millisecond
 	maxBackoff = 500 * time.Millisecond
 )
 
-// once switches off the client's own retries: a decision that is repeated without a look may be sent after its time.
+// once disables the SDK's retries, which could resend a decision after its deadline.
 func once(o *dynamodb.Options) { o.Retryer = aws.NopRetryer{} }
 
-// pause waits before attempt n+1: longer each time, never for the same time as others.
+// pause waits before attempt n+1, using exponential backoff with jitter.
 func pause(ctx context.Context, n int) error {
 	longest := min(minBackoff<<min(n, 10), maxBackoff)
 	timer := time.NewTimer(rand.N(longest) + 1)
@@ -39,12 +39,12 @@ func pause(ctx context.Context, n int) error {
 	}
 }
 
-// read makes a request that has no effect, or the same however often it is made, again if it fails.
+// read makes an idempotent request with retries, limiting each attempt to ReadTimeout.
 func read[T any](ctx context.Context, s *Store, request func(context.Context) (T, error)) (T, error) {
 	return requestWithin(ctx, s.o.ReadTimeout, request)
 }
 
-// requestWithin makes a request that may be repeated at will, each time for at most d.
+// requestWithin makes an idempotent request with retries, limiting each attempt to d.
 func requestWithin[T any](ctx context.Context, d time.Duration, request func(context.Context) (T, error)) (out T, err error) {
 	for n := range maxReads {
 		if n > 0 {
@@ -72,7 +72,7 @@ func (s *Store) get(ctx context.Context, key item) (item, error) {
 	return out.Item, nil
 }
 
-// getAll reads up to 100 items by key, in any order; those that are not there are left out.
+// getAll reads up to 100 items by key, in no particular order. It omits missing items.
 func (s *Store) getAll(ctx context.Context, keys ...item) ([]item, error) {
 	var items []item
 	want := map[string]types.KeysAndAttributes{s.table: {Keys: keys, ConsistentRead: aws.Bool(true)}}
@@ -99,21 +99,21 @@ func (s *Store) getAll(ctx context.Context, keys ...item) ([]item, error) {
 	return items, nil
 }
 
-// query is a range of one partition, in order.
+// query selects an ordered range of sort keys in one partition.
 type query struct {
 	partition  types.AttributeValue
-	from, to   string   // sort keys, both included
-	attributes []string // to return; nil: all
-	limit      int32    // of items to look at in one request; 0: as many as fit
+	from, to   string   // inclusive sort key range
+	attributes []string // attributes to return, or nil for all
+	limit      int32    // items per request, or 0 for as many as fit
 	timeout    time.Duration
 }
 
-// withPrefix is of all items whose sort keys begin so.
+// withPrefix selects the items in key's partition whose sort keys start with prefix.
 func withPrefix(key item, prefix string) query {
 	return query{partition: key[attrPartition], from: prefix, to: prefix + "\U0010FFFF"}
 }
 
-// all hands each item of q to take until it returns false.
+// all calls take for each item that q selects, until take returns false or an error.
 func (s *Store) all(ctx context.Context, q query, take func(item) (bool, error)) error {
 	in := &dynamodb.QueryInput{
 		TableName:                 &s.table,

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// What an Options' zero values stand for.
+// Defaults for the zero fields of [Options].
 const (
 	DefaultClockSkew       = time.Second
 	DefaultRequestTimeout  = time.Second
@@ -21,32 +21,36 @@ const (
 	DefaultPoll            = 250 * time.Millisecond
 )
 
-// Options say which cohort, and how sure of its clocks and its network one may be. All processes of a cohort need the same ClockSkew
-// and RequestTimeout: each keeps the margin that is due to the clocks of all.
+// Options configures a Store. Table and Cohort are required. All processes of a cohort must use the
+// same ClockSkew and RequestTimeout, because each one's safety margin must cover every clock.
 type Options struct {
-	Table  string // its name or ARN
-	Cohort string // 1 to barrier.MaxIDBytes bytes, as a MemberID; several share a table
+	Table  string // table name or ARN
+	Cohort string // cohort name, with the syntax of a barrier.MemberID
 
-	// ClockSkew bounds how far the clocks of any two processes of the cohort are apart. Default: DefaultClockSkew.
+	// ClockSkew is the maximum difference between the clocks of any two processes. Default:
+	// DefaultClockSkew.
 	ClockSkew time.Duration
 
-	// RequestTimeout bounds one request that writes a decision, a vote or the lease, from the look at the clock until the
-	// answer. It is a part of the margin, so it is short. Default: DefaultRequestTimeout.
+	// RequestTimeout limits a write of a decision, vote or lease, from reading the clock to
+	// receiving the response. Keep it short, because it is part of the safety margin. Default:
+	// DefaultRequestTimeout.
 	RequestTimeout time.Duration
 
-	// ReadTimeout bounds one request that reads or deletes. Default: DefaultReadTimeout.
+	// ReadTimeout limits each read or delete request. Default: DefaultReadTimeout.
 	ReadTimeout time.Duration
 
-	// TransferTimeout bounds one request that carries a piece of an artefact. Default: DefaultTransferTimeout.
+	// TransferTimeout limits each request that transfers artefact chunks. Default:
+	// DefaultTransferTimeout.
 	TransferTimeout time.Duration
 
-	// Poll is between a Watch's looks at the head. Default: DefaultPoll.
+	// Poll is the polling interval of Watch. Default: DefaultPoll.
 	Poll time.Duration
 
-	// Now is this process's clock, kept by NTP; default: time.Now.
+	// Now is the wall clock, which must be synchronized with NTP. Default: time.Now.
 	Now func() time.Time
 
-	// Uptime is this process's monotonic clock, from any instant of its own, for leases. Default: the runtime's.
+	// Uptime is the monotonic clock used for leases. Its origin is arbitrary. Default: the time
+	// since Open.
 	Uptime func() time.Duration
 }
 
@@ -95,8 +99,9 @@ func (o Options) check() error {
 	return errors.Join(problems...)
 }
 
-// Store is one cohort in a table: its row, its lease and its artefacts. It keeps nothing but what never changes, and
-// what it has seen of the lease; it is safe for use by many goroutines, and needs no closing.
+// Store implements barrier.Store, barrier.Leases and barrier.Artefacts for one cohort. It caches
+// only immutable data and the last lease renewal that it saw. It is safe for concurrent use and
+// does not need to be closed.
 type Store struct {
 	client *dynamodb.Client
 	table  string
@@ -104,7 +109,7 @@ type Store struct {
 	o      Options
 
 	mu    sync.Mutex
-	epoch epoch // the one that was read last
+	epoch epoch // the most recently read membership
 	seen  sighting
 }
 
@@ -114,8 +119,8 @@ var _ interface {
 	barrier.Artefacts
 } = (*Store)(nil)
 
-// Open returns the cohort that o names, after it has made sure that its table can keep a barrier: that it has the keys that
-// CreateTable makes, and is not replicated to another region. The client's own retries are never used.
+// Open returns the Store for o.Cohort after validating the table as [CheckTable] does. The Store
+// uses its own retries instead of the client's.
 func Open(ctx context.Context, client *dynamodb.Client, o Options) (*Store, error) {
 	o = o.withDefaults()
 	if err := o.check(); err != nil {
@@ -128,8 +133,9 @@ func Open(ctx context.Context, client *dynamodb.Client, o Options) (*Store, erro
 	return s, nil
 }
 
-// now is the store's time as this process knows it.
+// now returns the local time, which serves as the store's time.
 func (s *Store) now() time.Time { return s.o.Now().UTC().Round(0) }
 
-// margin is how far off now may be, against any other process's, when a write that was sent at it takes effect.
+// margin returns the maximum difference between now and any other process's clock by the time a
+// write takes effect.
 func (s *Store) margin() time.Duration { return s.o.ClockSkew + s.o.RequestTimeout }

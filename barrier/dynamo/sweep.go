@@ -11,20 +11,21 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// The bounds of what one Propose deletes: more than one rollout leaves behind.
+// Limits on the cleanup in one Propose. They exceed what one rollout creates, so any backlog
+// shrinks.
 const (
-	sweepItems     = 2 * barrier.MaxMembers // epochs and ballots
+	sweepItems     = 2 * barrier.MaxMembers // membership and ballot items
 	sweepArtefacts = 16
-	sweepBatch     = 25 // the most that one request deletes
+	sweepBatch     = 25 // maximum deletions per request
 	sweepTime      = 10 * time.Second
 )
 
-// sweep deletes what the newest rollout has made superfluous, as far as it comes: what is left is found by the
-// next. A rollout's items can go when a later one was proposed: the head never points back, as its generation never falls.
+// sweep deletes obsolete items within the limits above, leaving the rest for the next sweep. Items
+// of earlier rollouts are safe to delete because the head's generation never decreases.
 func (s *Store) sweep(ctx context.Context, h barrier.Head) {
 	ctx, cancel := context.WithTimeout(ctx, sweepTime)
 	defer cancel()
-	// Errors are not told: the proposal stands, and nothing is worse than before.
+	// Ignore errors. The proposal has succeeded, and the next sweep tries again.
 	budget := sweepItems
 	for _, prefix := range []string{prefixEpoch, prefixBallot} {
 		if s.sweepRollouts(ctx, prefix, h.Generation, &budget) != nil {
@@ -85,7 +86,7 @@ func (s *Store) deleteAll(ctx context.Context, keys []item) error {
 	return nil
 }
 
-// sweepArtefacts deletes artefacts that were put too long ago and that h does not name, and what uploads have left.
+// sweepArtefacts deletes expired artefacts that h does not refer to, and abandoned uploads.
 func (s *Store) sweepArtefacts(ctx context.Context, h barrier.Head) error {
 	old := s.now().Add(-barrier.ArtefactRetention - s.margin())
 	var digests []barrier.Digest
@@ -102,7 +103,7 @@ func (s *Store) sweepArtefacts(ctx context.Context, h barrier.Head) error {
 	}
 	for i, m := range found {
 		limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
-		// Not if it was put again, nor if a proposal may name it meanwhile.
+		// The conditions prevent deletion after a concurrent Put or proposal.
 		err := s.write(limited,
 			remove(s.artefactKey(manifestSort(digests[i])), unchanged(m.nonce)),
 			put(s.uploadItem(m), condition{}),
@@ -142,7 +143,7 @@ func (s *Store) sweepUploads(ctx context.Context, old time.Time) error {
 	return nil
 }
 
-// names tells whether the row refers to d: members may ask for it.
+// names reports whether h refers to d, in which case members may still fetch it.
 func names(h barrier.Head, d barrier.Digest) bool {
 	return d == h.Committed.Digest || h.Rollout != nil && d == h.Rollout.Digest || h.Previous != nil && d == h.Previous.Digest
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 )
 
-// ErrTable is of a table that cannot keep a barrier; the error says why.
+// ErrTable means that a table is unsuitable as a barrier store. The wrapping error explains why.
 var ErrTable = errors.New("table cannot keep a rollout barrier")
 
-// createWait bounds how long a new table may take until it is active.
+// createWait is the timeout for a new table to become active.
 const createWait = 2 * time.Minute
 
-// CreateTable makes a table for any number of cohorts, billed by request, unless it exists, and returns when it is
-// active.
+// CreateTable creates a table with on-demand billing, unless it exists, and waits until it is
+// active. Any number of cohorts can share it.
 func CreateTable(ctx context.Context, client *dynamodb.Client, name string) error {
 	_, err := client.CreateTable(ctx, &dynamodb.CreateTableInput{
 		TableName:   &name,
@@ -45,8 +45,9 @@ func CreateTable(ctx context.Context, client *dynamodb.Client, name string) erro
 	return nil
 }
 
-// CheckTable says, as an ErrTable, what keeps a table from being one linearizable home for anything that is compared and set: its
-// keys are not those that CreateTable makes, or it is replicated to another region.
+// CheckTable verifies that a table supports linearizable compare-and-swap writes. The error wraps
+// [ErrTable] if the table is inactive, is replicated across regions, or has different keys than
+// CreateTable defines.
 func CheckTable(ctx context.Context, client *dynamodb.Client, name string) error {
 	s := &Store{client: client, table: name, o: Options{}.withDefaults()}
 	return s.checkTable(ctx)
@@ -65,7 +66,7 @@ func (s *Store) checkTable(ctx context.Context) error {
 	return nil
 }
 
-// tableProblems says all that keeps t from being one linearizable home.
+// tableProblems lists the reasons why t is unsuitable.
 func tableProblems(t *types.TableDescription) []string {
 	if t == nil {
 		return []string{"it has no description"}

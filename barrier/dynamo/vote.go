@@ -7,9 +7,9 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Join makes boot the member's current process. The write is a transaction with the head, even when the head does not change:
-// a Propose between the read and the write would otherwise freeze an epoch in which the process that joins
-// here has no vote and could vote all the same.
+// Join registers boot as the member's current process. Its transaction always checks the head.
+// Otherwise a Propose between the read and the write would let a process vote on a rollout proposed
+// before it joined.
 func (s *Store) Join(ctx context.Context, m barrier.MemberID, boot barrier.BootID, incarnation uint64) (barrier.Registration, error) {
 	if err := barrier.CheckMember(m, boot); err != nil {
 		return barrier.Registration{}, err
@@ -53,32 +53,35 @@ func (s *Store) Join(ctx context.Context, m barrier.MemberID, boot barrier.BootI
 	return joined, nil
 }
 
-// Ack votes for the rollout; see changeBallot for what it may race.
+// Ack votes for the rollout. The vote may be stored just after a concurrent decision, which it does
+// not affect.
 func (s *Store) Ack(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, buildDigest string) error {
 	return s.changeBallot(ctx, "ack", m, boot, func(h barrier.Head, seat *barrier.Seat, now time.Time) (barrier.Ballot, error) {
 		return h.Ack(r, seat, boot, buildDigest, now)
 	})
 }
 
-// Nack votes against the rollout; see changeBallot for what it may race.
+// Nack votes against the rollout. Like Ack, it may be stored just after a concurrent decision.
 func (s *Store) Nack(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, reason string) error {
 	return s.changeBallot(ctx, "nack", m, boot, func(h barrier.Head, seat *barrier.Seat, now time.Time) (barrier.Ballot, error) {
 		return h.Nack(r, seat, boot, reason, now)
 	})
 }
 
-// Converge writes or renews evidence; see changeBallot for what it may race.
+// Converge records or renews evidence. Like Ack, it may be stored just after a concurrent decision.
 func (s *Store) Converge(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, detail string) error {
 	return s.changeBallot(ctx, "converge", m, boot, func(h barrier.Head, seat *barrier.Seat, now time.Time) (barrier.Ballot, error) {
 		return h.Converge(r, seat, boot, detail, now)
 	})
 }
 
-// changeBallot writes what decide makes of m's ballot, on the condition that neither the ballot nor the process registered for m
-// has changed. The head is no part of the write: a thousand members would stand in line for it. So a vote may
-// land after the head has moved on, and that is harmless: it lies under its own rollout, every decision on which is made from
-// votes that were read while the head still stood, and a vote never turns into another. A reader then sees it beside a
-// decision that it came too late for, as if it had been cast just before.
+// changeBallot writes the ballot that decide returns, provided that m's ballot and registered
+// process are unchanged.
+//
+// The write does not check the head, to avoid contention between members. A vote can therefore be
+// stored after a decision. That is harmless: ballots are keyed by rollout, votes never change, and
+// decisions use only votes read under an unchanged head. To a reader, the vote appears to have been
+// cast just before the decision.
 func (s *Store) changeBallot(ctx context.Context, what string, m barrier.MemberID, boot barrier.BootID,
 	decide func(barrier.Head, *barrier.Seat, time.Time) (barrier.Ballot, error),
 ) error {
@@ -119,13 +122,13 @@ func (s *Store) changeBallot(ctx context.Context, what string, m barrier.MemberI
 	})
 }
 
-// registered is the condition that boot still is m's current process.
+// registered returns a check that boot is still m's current process.
 func (s *Store) registered(m barrier.MemberID, boot barrier.BootID) action {
 	return checkThat(s.key(registrationSort(m)), ifEqual(attrBoot, text(string(boot))))
 }
 
-// Withdraw takes m's evidence back. It moves the head in the same transaction, so that a Confirm that was about to be written
-// fails.
+// Withdraw reports that the trial failed on m. It updates the head in the same transaction so that
+// a concurrent Confirm fails.
 func (s *Store) Withdraw(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, reason string) error {
 	if err := barrier.CheckMember(m, boot); err != nil {
 		return err

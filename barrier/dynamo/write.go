@@ -17,8 +17,8 @@ import (
 // action is one part of a write: exactly one of put, remove and check is set.
 type action struct {
 	put    item
-	remove item // by key
-	check  item // by key: nothing is done to it
+	remove item // key of the item to delete
+	check  item // key of an item to check without changing it
 	when   condition
 }
 
@@ -26,7 +26,7 @@ func put(it item, when condition) action        { return action{put: it, when: w
 func remove(key item, when condition) action    { return action{remove: key, when: when} }
 func checkThat(key item, when condition) action { return action{check: key, when: when} }
 
-// errWrite is what a request to write came to, other than success.
+// errWrite is a failed write request and its classification.
 type errWrite struct {
 	fault fault
 	err   error
@@ -35,10 +35,10 @@ type errWrite struct {
 func (e *errWrite) Error() string { return e.err.Error() }
 func (e *errWrite) Unwrap() error { return e.err }
 
-// errChanged is an errWrite of a row that changed while it was read.
+// errChanged triggers a retry when the row changes during a read.
 var errChanged = &errWrite{fault: conflict, err: errors.New("it changed while it was read")}
 
-// write does all of the actions or none, in one request that is sent once. Its error is an *errWrite.
+// write applies the actions atomically in one request, without retries. Any error is an *errWrite.
 func (s *Store) write(ctx context.Context, actions ...action) error {
 	var err error
 	if len(actions) == 1 && actions[0].put != nil {
@@ -84,10 +84,9 @@ func (s *Store) transactItem(a action) types.TransactWriteItem {
 	}
 }
 
-// repeat calls try until it returns something else than an *errWrite that another look may overcome. try reads, decides and
-// writes; what it writes has the nonce, which is the same at each try: whichever of its writes took effect, and
-// however late, try finds its own nonce and knows that it is done. No two can, since all have the condition
-// that what they found still stands.
+// repeat calls try again after each retryable *errWrite, within the retry limits. try reads,
+// decides and writes. Every attempt uses the same nonce, so try can recognize an earlier attempt
+// that took effect, even a late one. The write conditions ensure that at most one attempt succeeds.
 func (s *Store) repeat(ctx context.Context, what string, try func(ctx context.Context, nonce string) error) error {
 	nonce := rand.Text()
 	conflicts, faults := 0, 0
@@ -127,11 +126,10 @@ func (s *Store) repeat(ctx context.Context, what string, try func(ctx context.Co
 	}
 }
 
-// changeHead writes what decide makes of the head, if that is another, together with the actions that it returns. load, which may be
-// nil, reads what else decide needs, after the head and before the clock.
+// changeHead writes the head that decide returns, if it changed, together with the extra actions.
+// The optional load function reads other inputs, after the head is read and before the clock is.
 //
-// The write has one condition, that the head's Revision is still the one that was read first; see Commit for why that
-// is enough.
+// The head write is conditional only on the Revision. See Commit for why that is safe.
 func (s *Store) changeHead(ctx context.Context, what string, load func(context.Context, storedHead) error,
 	decide func(h barrier.Head, now time.Time, nonce string) (barrier.Head, []action, error),
 ) (barrier.Head, error) {
@@ -143,7 +141,7 @@ func (s *Store) changeHead(ctx context.Context, what string, load func(context.C
 		}
 		result = h.Head
 		if h.nonce == nonce {
-			return nil // written by an earlier try, whose answer was lost
+			return nil // an earlier attempt succeeded, but its response was lost
 		}
 		if load != nil {
 			if err := load(ctx, h); err != nil {
@@ -173,7 +171,8 @@ func (s *Store) changeHead(ctx context.Context, what string, load func(context.C
 	return result, err
 }
 
-// ifStill returns err if it was judged from a head that still stands: what was read after the head may have belonged to its successor.
+// ifStill returns err if the head is unchanged. Otherwise err may result from an inconsistent read,
+// so it returns errChanged to force a retry.
 func (s *Store) ifStill(ctx context.Context, h storedHead, err error) error {
 	again, failed := s.head(ctx)
 	switch {

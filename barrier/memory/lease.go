@@ -9,9 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// lease is the lease's row: its token stays when nobody holds it.
+// lease is the lease record. It retains its token after release.
 type lease struct {
-	holder string // empty: released, or never held
+	holder string // empty if the lease is free
 	token  barrier.Token
 	until  time.Time
 }
@@ -26,7 +26,8 @@ func (s *Store) Acquire(ctx context.Context, holder string, ttl time.Duration) (
 	}
 	defer s.mu.Unlock()
 	now := s.now()
-	// A lease that ends later than any can was given before the clock stepped back: it is over.
+	// An expiry more than MaxLease away means that the clock moved backwards. Treat the lease as
+	// expired.
 	if s.lease.holder != "" && now.Before(s.lease.until) && s.lease.until.Sub(now) <= barrier.MaxLease {
 		if s.lease.holder != holder {
 			return barrier.Lease{}, &barrier.HeldError{Holder: s.lease.holder}
@@ -52,7 +53,7 @@ func (s *Store) Release(ctx context.Context, l barrier.Lease) error {
 	return s.held(ctx, l, func(time.Time) { s.lease.holder = "" })
 }
 
-// held calls change if l is the lease that was given last and not released since; its time may be over.
+// held calls change if l is the latest lease and has not been released, even if it has expired.
 func (s *Store) held(ctx context.Context, l barrier.Lease, change func(now time.Time)) error {
 	if err := s.lock(ctx); err != nil {
 		return err
@@ -65,10 +66,10 @@ func (s *Store) held(ctx context.Context, l barrier.Lease, change func(now time.
 	return nil
 }
 
-// artefact is what is kept under a digest.
+// artefact is a stored artefact.
 type artefact struct {
 	bytes []byte
-	put   time.Time // last
+	put   time.Time // time of the last Put
 }
 
 // Put implements barrier.Artefacts.
@@ -95,7 +96,7 @@ func (s *Store) Put(ctx context.Context, d barrier.Digest, b []byte) error {
 	return nil
 }
 
-// names tells whether the row names d.
+// names reports whether the row refers to d.
 func (s *Store) names(d barrier.Digest) bool {
 	h := s.head
 	return h.Committed.Digest == d || h.Rollout != nil && h.Rollout.Digest == d || h.Previous != nil && h.Previous.Digest == d

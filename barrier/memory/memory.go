@@ -1,5 +1,5 @@
-// Package memory keeps a cohort's row, lease and artefacts in one process's memory: for tests, for trying the barrier out,
-// and to read as the example of how an adapter calls the transitions.
+// Package memory is an in-memory barrier store for tests and experiments. It is also the simplest
+// example of a store adapter.
 package memory
 
 import (
@@ -11,24 +11,25 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Options are what a Store can be given. The zero Options is a store with the system's clock.
+// Options configures a Store. The zero value uses the system clock.
 type Options struct {
-	// Clock is the store's time, called with the store's lock held; nil is time.Now.
+	// Clock returns the store's time and defaults to time.Now. It is called with the store's lock
+	// held.
 	Clock func() time.Time
 }
 
-// Store is one cohort's barrier.Store, barrier.Leases and barrier.Artefacts. All who share it are the cohort's processes.
-// It is safe for concurrent use, and what is in it lasts as long as it does: a call that returns has taken effect for all,
-// and one whose context is over before it begins has none.
+// Store implements barrier.Store, barrier.Leases and barrier.Artefacts for one cohort. Share one
+// Store between all participants. It is safe for concurrent use and persists nothing. Writes are
+// visible as soon as they return, and a call with an already cancelled context has no effect.
 type Store struct {
 	clock func() time.Time
 
 	mu            sync.Mutex // guards everything below
 	head          barrier.Head
 	roster        barrier.Roster
-	epoch         []barrier.MemberID // of head.Rollout, sorted
+	epoch         []barrier.MemberID // members of head.Rollout, sorted
 	registrations map[barrier.MemberID]barrier.Registration
-	ballots       map[barrier.MemberID]barrier.Ballot // in head.Rollout
+	ballots       map[barrier.MemberID]barrier.Ballot // ballots for head.Rollout
 	watches       map[barrier.Topic]map[chan struct{}]bool
 	lease         lease
 	artefacts     map[barrier.Digest]artefact
@@ -54,10 +55,11 @@ func New(o Options) *Store {
 	}
 }
 
-// now is the store's time: without the monotonic reading, so that it compares as it will after a journey as text.
+// now returns the store's time without a monotonic reading, so that it compares the same after
+// serialization.
 func (s *Store) now() time.Time { return s.clock().UTC().Round(0) }
 
-// lock begins a call.
+// lock locks the store unless ctx has ended.
 func (s *Store) lock(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -93,7 +95,7 @@ func (s *Store) Look(ctx context.Context, m barrier.MemberID) (barrier.View, err
 	return v, nil
 }
 
-// own returns h with nothing in it that the store holds too.
+// own returns a deep copy of h.
 func own(h barrier.Head) barrier.Head {
 	if h.Rollout != nil {
 		ro := *h.Rollout
@@ -106,7 +108,7 @@ func own(h barrier.Head) barrier.Head {
 	return h
 }
 
-// seat returns the epoch's seat of m, or nil.
+// seat returns m's seat in the newest rollout, or nil.
 func (s *Store) seat(m barrier.MemberID) *barrier.Seat {
 	if _, ok := slices.BinarySearch(s.epoch, m); !ok {
 		return nil
@@ -140,12 +142,12 @@ func (s *Store) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	return c
 }
 
-// hint wakes all watches of t. The lock is held, so that none is being closed.
+// hint notifies the watchers of t. The caller holds the lock, so no channel can close concurrently.
 func (s *Store) hint(t barrier.Topic) {
 	for c := range s.watches[t] {
 		select {
 		case c <- struct{}{}:
-		default: // it has not read the last one yet: merged
+		default: // a notification is already pending
 		}
 	}
 }

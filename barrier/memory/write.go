@@ -8,11 +8,11 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Every write is the same four steps: load, call the transition, write what it changed, hint. Under the lock nothing that was
-// loaded can change before it is written; other adapters write under the condition that the head still has the Revision
-// that was loaded, and begin again when it has not.
+// Every write loads the state, calls a transition, stores the result and notifies watchers. Here
+// the mutex makes that atomic. Other adapters compare and swap the head's Revision, and retry on
+// conflict.
 
-// set writes next if it has another Revision, which is how a transition says that it changed the head.
+// set stores next if the transition changed the Revision.
 func (s *Store) set(next barrier.Head) {
 	if next.Revision == s.head.Revision {
 		return
@@ -21,7 +21,7 @@ func (s *Store) set(next barrier.Head) {
 	s.hint(barrier.TopicHead)
 }
 
-// decide applies a transition of the head alone.
+// decide applies a transition that changes only the head.
 func (s *Store) decide(ctx context.Context, transition func(now time.Time) (barrier.Head, error)) error {
 	if err := s.lock(ctx); err != nil {
 		return err
@@ -35,7 +35,7 @@ func (s *Store) decide(ctx context.Context, transition func(now time.Time) (barr
 	return nil
 }
 
-// vote applies a transition of m's ballot.
+// vote applies a transition to m's ballot.
 func (s *Store) vote(ctx context.Context, m barrier.MemberID, transition func(seat *barrier.Seat, now time.Time) (barrier.Head, barrier.Ballot, error)) error {
 	if err := s.lock(ctx); err != nil {
 		return err
@@ -148,7 +148,8 @@ func (s *Store) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollou
 		return barrier.Rollout{}, err
 	}
 	if next.Revision != s.head.Revision {
-		// The epoch is frozen, and nobody has said anything of this rollout yet. A roster's slice is never written to.
+		// Record the new rollout's membership and reset the ballots. Roster slices are never
+		// modified, so sharing is safe.
 		s.epoch = s.roster.Members
 		clear(s.ballots)
 	}

@@ -1,4 +1,4 @@
-// Package metrics shows Prometheus what a cohort's row says, for any host.
+// Package metrics exports a cohort's rollout state to Prometheus.
 package metrics
 
 import (
@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// maxAge is how old a row that is told may be, and timeout how long reading it may take: metrics are often for anybody to read, and must not
-// be a way to make the store work.
+// maxAge is how long a row is cached, and timeout limits each read. Metrics endpoints are often
+// public, so scrapes must not be able to overload the store.
 const (
 	maxAge  = time.Second
 	timeout = 2 * time.Second
@@ -33,25 +33,27 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("guardyn_rollout_"+name, help, labels, nil)
 }
 
-// Row collects guardyn_rollout_state, _acks and _epoch_size of the newest rollout, and guardyn_rollout_roster_size. Of a row that cannot be
-// read it tells nothing. It may be used by several goroutines at once.
+// Row is a Prometheus collector for guardyn_rollout_state, guardyn_rollout_acks,
+// guardyn_rollout_epoch_size and guardyn_rollout_roster_size. It emits nothing if the store cannot
+// be read. It is safe for concurrent use.
 type Row struct {
 	store barrier.Reader
 	now   func() time.Time
 
 	mu   sync.Mutex
-	at   time.Time // of row
+	at   time.Time // when row was read
 	row  barrier.Row
 	read bool
 }
 
-// NewRow returns the collector of the row in store, which stays the caller's.
+// NewRow returns a collector that reads from store and uses now to expire its cache. The caller
+// retains ownership of store.
 func NewRow(store barrier.Reader, now func() time.Time) *Row { return &Row{store: store, now: now} }
 
-// Describe sends nothing: before the first rollout there is nothing to tell of one.
+// Describe sends no descriptors, because the rollout metrics are absent until the first rollout.
 func (*Row) Describe(chan<- *prometheus.Desc) {}
 
-// Collect reads the row, unless it was read a second ago at most.
+// Collect emits the metrics. It caches the row for one second.
 func (r *Row) Collect(out chan<- prometheus.Metric) {
 	row, ok := r.current()
 	if !ok {
@@ -82,7 +84,7 @@ func (r *Row) Collect(out chan<- prometheus.Metric) {
 	gauge(descEpoch, float64(ro.EpochSize))
 }
 
-// current reads the row, unless it was read a moment ago; of several scrapes at once one does.
+// current returns the cached row, refreshing it if necessary. Concurrent scrapes share one read.
 func (r *Row) current() (barrier.Row, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -51,7 +51,8 @@ func (x *exchange) get() error {
 	return nil
 }
 
-// named refuses a member an artefact that the row does not name, in the words of one that is not there.
+// named returns ErrNoArtefact unless the row refers to d, so that members cannot distinguish
+// forbidden artefacts from missing ones.
 func (x *exchange) named(d barrier.Digest) error {
 	v, err := x.b.Store.Look(x.ctx, x.p.Member)
 	if err != nil {
@@ -65,8 +66,8 @@ func (x *exchange) named(d barrier.Digest) error {
 	return fmt.Errorf("%w: %.80q", barrier.ErrNoArtefact, d)
 }
 
-// copies lets the requests for one artefact that are answered at the same time share its bytes: a whole cohort
-// fetches a candidate at once, and each byte of it is in memory once.
+// copies shares one in-memory copy of an artefact between concurrent requests, because all members
+// fetch a proposal at the same time.
 type copies struct {
 	mu   sync.Mutex
 	live map[barrier.Digest]*shared
@@ -75,12 +76,12 @@ type copies struct {
 type shared struct {
 	users int // guarded by copies.mu
 
-	slot chan struct{} // holds one value: whoever takes it may load
+	slot chan struct{} // semaphore that serializes load
 	raw  []byte
 	here bool
 }
 
-// of returns the copy of d that is in use, or an empty one. done gives it back.
+// of returns the shared copy of d, creating an empty one if necessary. Release it with done.
 func (c *copies) of(d barrier.Digest) *shared {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,8 +106,8 @@ func (c *copies) done(d barrier.Digest, s *shared) {
 	}
 }
 
-// load returns the bytes, which nobody changes. One caller fetches them at a time; when it fails the next one
-// tries, since what failed may have been its own request.
+// load returns the artefact, which callers must not modify. One caller fetches at a time. Errors
+// are not shared, because they may be specific to that caller's request.
 func (s *shared) load(ctx context.Context, from barrier.Artefacts, d barrier.Digest) ([]byte, error) {
 	select {
 	case <-s.slot:

@@ -20,20 +20,21 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// ClientOptions are how a Client speaks. What is zero takes the value that is named.
+// ClientOptions configures a Client. Zero fields use the documented defaults.
 type ClientOptions struct {
-	// HTTP is used without its CheckRedirect and Timeout: no redirect is followed, and the times below count. One of the
-	// Client's own, with 64 KiB of header at most.
+	// HTTP sends the requests. Its CheckRedirect and Timeout are ignored: redirects are never
+	// followed, and the timeouts below apply. The default client limits response headers to 64 KiB.
 	HTTP *http.Client
 
-	// Authorize adds the credentials to each request, for example [Bearer]; none. An error is returned to the caller.
+	// Authorize, if set, adds credentials to each request; see [Bearer]. An error fails the call.
 	Authorize func(*http.Request) error
 
-	// Timeout is how long a call takes at most, with its answer, 10 s; TransferTimeout that of Put and Get, 60 s.
+	// Timeout limits each call, including its response, and defaults to 10s. TransferTimeout
+	// replaces it for Put and Get, and defaults to 60s.
 	Timeout, TransferTimeout time.Duration
 }
 
-// Bearer returns an Authorize that sends token (RFC 6750).
+// Bearer returns an Authorize function that sends a bearer token (RFC 6750).
 func Bearer(token string) func(*http.Request) error {
 	return func(r *http.Request) error {
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -41,23 +42,25 @@ func Bearer(token string) func(*http.Request) error {
 	}
 }
 
-// Client is a cohort behind a Handler: a barrier.Store, Leases and Artefacts with the rights of its credentials.
-// It is safe for concurrent use. No call is made twice, except that the transport sends a read again when a
-// connection turns out to be closed. Errors are those of the ports, ErrUnauthenticated, ErrForbidden and
-// ErrUnavailable, each in an *Error; with any other it is not known whether the call took effect.
+// Client implements barrier.Store, barrier.Leases and barrier.Artefacts by calling a [Handler]. Its
+// credentials determine which calls are allowed. It is safe for concurrent use. It does not retry
+// calls, although the HTTP transport may resend a read after finding a closed connection.
 //
-// Row.Now and View.Now are the store's time when the row was read, some time before it arrives here. Whoever counts
-// from the arrival, as barrier.Local.Observe does, is late by the way of the answer, and never early.
+// A rejected call returns an [*Error] that wraps a barrier sentinel error, ErrUnauthenticated,
+// ErrForbidden or ErrUnavailable. After any other error the call may or may not have taken effect.
+//
+// Row.Now and View.Now are the store's time at the read. A timer started when the response arrives,
+// as in [barrier.Situation.Observe], fires late by the response latency and never early.
 type Client struct {
 	base      string // without a trailing slash
 	http      *http.Client
-	own       bool // whether http is the Client's own
+	own       bool // whether NewClient created the transport
 	authorize func(*http.Request) error
 	timeout   time.Duration
 	transfer  time.Duration
 
-	word string        // begins the word of each request
-	sent atomic.Uint64 // ends it
+	word string        // random prefix of request IDs
+	sent atomic.Uint64 // counter appended to the prefix
 
 	watches watches
 }
@@ -68,8 +71,9 @@ var (
 	_ barrier.Artefacts = (*Client)(nil)
 )
 
-// NewClient returns a client of the Handler that is mounted at base, an http or https URL without query, for
-// example https://control.example/v1/barrier/edge. Close it to end its watches.
+// NewClient returns a client for the Handler at base, such as
+// https://control.example/v1/barrier/edge. base must be an HTTP or HTTPS URL without a query,
+// fragment or user information. Call Close to stop the client's watches.
 func NewClient(base string, o ClientOptions) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil {
@@ -107,7 +111,7 @@ func NewClient(base string, o ClientOptions) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all watches, closes their channels and waits until no request of theirs is under way.
+// Close stops all watches, closes their channels and waits for their requests to finish.
 func (c *Client) Close() {
 	c.watches.close()
 	if c.own {
@@ -115,19 +119,19 @@ func (c *Client) Close() {
 	}
 }
 
-// call is one request and what its answer may be.
+// call describes a request and its expected response.
 type call struct {
 	method, path string
 	query        url.Values
-	contentType  string // of body
+	contentType  string // media type of body
 	body         []byte
 	cause        barrier.Cause
 	timeout      time.Duration
-	want         string // the content type of a success
-	limit        int    // its body's, in bytes
+	want         string // expected media type of a successful response
+	limit        int    // maximum response size in bytes
 }
 
-// do makes the call once and returns the answer's status, 200 or 204, and its whole body.
+// do sends the request once and returns the response status (200 or 204) and body.
 func (c *Client) do(ctx context.Context, q call) (int, []byte, error) {
 	fail := func(err error) (int, []byte, error) {
 		return 0, nil, fmt.Errorf("barrier at %s: %w", c.base, err)
@@ -146,7 +150,7 @@ func (c *Client) do(ctx context.Context, q call) (int, []byte, error) {
 	if err != nil {
 		return fail(err)
 	}
-	req.GetBody = nil // so that the transport cannot send a write again
+	req.GetBody = nil // prevents the transport from resending a write
 	if q.contentType != "" {
 		req.Header.Set("Content-Type", q.contentType)
 	}
@@ -179,7 +183,7 @@ func (c *Client) do(ctx context.Context, q call) (int, []byte, error) {
 	if ct, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); ct != q.want {
 		return fail(fmt.Errorf("answer of type %.40q, not %s", ct, q.want))
 	}
-	// A body that ends when its connection does could have been cut.
+	// Without a length, a truncated body could go undetected.
 	if resp.ContentLength < 0 {
 		return fail(errors.New("answer of unknown length"))
 	}
@@ -193,7 +197,8 @@ func (c *Client) do(ctx context.Context, q call) (int, []byte, error) {
 	return resp.StatusCode, raw, nil
 }
 
-// problem turns an answer that is no success into an *Error. mine tells whether the handler made it.
+// problem converts a failed response to an *Error. mine reports whether the response echoed the
+// request ID.
 func (c *Client) problem(resp *http.Response, mine bool) error {
 	e := &Error{Status: resp.StatusCode}
 	switch {
@@ -221,7 +226,7 @@ func (c *Client) problem(resp *http.Response, mine bool) error {
 	return e
 }
 
-// ask makes a call that answers JSON, and reads it into out.
+// ask sends a request and decodes the JSON response into out.
 func (c *Client) ask(ctx context.Context, q call, out any) error {
 	q.want = "application/json"
 	if q.limit == 0 {
@@ -243,7 +248,8 @@ func (c *Client) ask(ctx context.Context, q call, out any) error {
 	return nil
 }
 
-// post sends b, of at most limit bytes as JSON, and reads the answer, which may be as long, into out.
+// post sends b as at most limit bytes of JSON and decodes the response into out. The response is
+// limited to the larger of limit and maxAnswer.
 func (c *Client) post(ctx context.Context, path string, b any, limit int, out any) error {
 	raw, err := encode(b)
 	if err != nil {
@@ -259,12 +265,12 @@ func (c *Client) post(ctx context.Context, path string, b any, limit int, out an
 	return c.ask(ctx, q, out)
 }
 
-// write is a post whose answer says no more than that it was done.
+// write posts b to an endpoint that returns no data.
 func (c *Client) write(ctx context.Context, path string, b any) error {
 	return c.post(ctx, path, b, maxRequest, &doneAnswer{})
 }
 
-// suspect is for an answer that came from the handler and does not answer the call.
+// suspect returns the error for a handler response that does not match the request.
 func (c *Client) suspect(path string) error {
 	return fmt.Errorf("barrier at %s: %s: %w", c.base, path, errors.New("the answer is about something else"))
 }

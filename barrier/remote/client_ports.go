@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Current implements barrier.Reader, for coordinators and operators.
+// Current implements barrier.Reader. It requires coordinator or operator credentials.
 func (c *Client) Current(ctx context.Context) (barrier.Row, error) {
 	var row barrier.Row
 	if err := c.ask(ctx, call{method: http.MethodGet, path: "/row", limit: maxRow}, &row); err != nil {
@@ -21,7 +21,7 @@ func (c *Client) Current(ctx context.Context) (barrier.Row, error) {
 	return row, nil
 }
 
-// Look implements barrier.Reader; a member's credentials look for that member only.
+// Look implements barrier.Reader. A member may read only its own view.
 func (c *Client) Look(ctx context.Context, m barrier.MemberID) (barrier.View, error) {
 	var v barrier.View
 	q := call{method: http.MethodGet, path: "/view", query: url.Values{"member": {string(m)}}}
@@ -34,7 +34,7 @@ func (c *Client) Look(ctx context.Context, m barrier.MemberID) (barrier.View, er
 	return v, nil
 }
 
-// Join implements barrier.Voter, for m's own credentials.
+// Join implements barrier.Voter. It requires m's credentials.
 func (c *Client) Join(ctx context.Context, m barrier.MemberID, boot barrier.BootID, incarnation uint64) (barrier.Registration, error) {
 	if err := barrier.CheckMember(m, boot); err != nil {
 		return barrier.Registration{}, err
@@ -49,53 +49,55 @@ func (c *Client) Join(ctx context.Context, m barrier.MemberID, boot barrier.Boot
 	return reg, nil
 }
 
-// Ack implements barrier.Voter, for m's own credentials.
+// Ack implements barrier.Voter. It requires m's credentials.
 func (c *Client) Ack(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, buildDigest string) error {
 	return c.write(ctx, "/ack", voteBody{refBody{r}, m, boot, buildDigest})
 }
 
-// Nack implements barrier.Voter, for m's own credentials.
+// Nack implements barrier.Voter. It requires m's credentials.
 func (c *Client) Nack(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, reason string) error {
 	return c.write(ctx, "/nack", reasonBody{refBody{r}, m, boot, clip(reason, barrier.MaxReasonBytes)})
 }
 
-// Converge implements barrier.Voter, for m's own credentials.
+// Converge implements barrier.Voter. It requires m's credentials.
 func (c *Client) Converge(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, detail string) error {
 	return c.write(ctx, "/converge", convergeBody{refBody{r}, m, boot, clip(detail, barrier.MaxReasonBytes)})
 }
 
-// Withdraw implements barrier.Voter, for m's own credentials.
+// Withdraw implements barrier.Voter. It requires m's credentials.
 func (c *Client) Withdraw(ctx context.Context, r barrier.Ref, m barrier.MemberID, boot barrier.BootID, reason string) error {
 	return c.write(ctx, "/withdraw", reasonBody{refBody{r}, m, boot, clip(reason, barrier.MaxReasonBytes)})
 }
 
-// Claim implements barrier.Decider, for coordinators.
+// Claim implements barrier.Decider. It requires coordinator credentials.
 func (c *Client) Claim(ctx context.Context, t barrier.Token) error {
 	return c.write(ctx, "/claim", claimBody{t})
 }
 
-// Commit implements barrier.Decider, for coordinators.
+// Commit implements barrier.Decider. It requires coordinator credentials.
 func (c *Client) Commit(ctx context.Context, r barrier.Ref, t barrier.Token) error {
 	return c.write(ctx, "/commit", decideBody{refBody{r}, t})
 }
 
-// Confirm implements barrier.Decider, for coordinators.
+// Confirm implements barrier.Decider. It requires coordinator credentials.
 func (c *Client) Confirm(ctx context.Context, r barrier.Ref, t barrier.Token) error {
 	return c.write(ctx, "/confirm", decideBody{refBody{r}, t})
 }
 
-// Abort implements barrier.Decider: by claim for coordinators, by an operator for himself.
+// Abort implements barrier.Decider. Coordinators pass ByClaim, and operators pass ByOperator with
+// their own name.
 func (c *Client) Abort(ctx context.Context, r barrier.Ref, by barrier.Authority, reason string) error {
 	return c.write(ctx, "/abort", endBody{refBody{r}, by, clip(reason, barrier.MaxReasonBytes)})
 }
 
-// Revert implements barrier.Decider and barrier.Voter: by claim for coordinators, by an operator for himself, by a
-// deadman for its member.
+// Revert implements barrier.Decider and barrier.Voter. It accepts the same authorities as Abort,
+// and members may pass ByDeadman with their own ID.
 func (c *Client) Revert(ctx context.Context, r barrier.Ref, by barrier.Authority, reason string) error {
 	return c.write(ctx, "/revert", endBody{refBody{r}, by, clip(reason, barrier.MaxReasonBytes)})
 }
 
-// Propose implements barrier.Proposing, for coordinators, and for operators in their own name.
+// Propose implements barrier.Proposing. It requires coordinator or operator credentials. Operators
+// can propose only in their own name.
 func (c *Client) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollout, error) {
 	var ro barrier.Rollout
 	if err := c.post(ctx, "/propose", p, maxRequest, &ro); err != nil {
@@ -107,7 +109,7 @@ func (c *Client) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollo
 	return ro, nil
 }
 
-// SetRoster implements barrier.Proposing, for coordinators and operators.
+// SetRoster implements barrier.Proposing. It requires coordinator or operator credentials.
 func (c *Client) SetRoster(ctx context.Context, revision uint64, members []barrier.MemberID) (barrier.Roster, error) {
 	var r barrier.Roster
 	if err := c.post(ctx, "/roster", rosterBody{revision, members}, maxRoster, &r); err != nil {
@@ -119,7 +121,7 @@ func (c *Client) SetRoster(ctx context.Context, revision uint64, members []barri
 	return r, nil
 }
 
-// AdoptBaseline implements barrier.Proposing, for coordinators and operators.
+// AdoptBaseline implements barrier.Proposing. It requires coordinator or operator credentials.
 func (c *Client) AdoptBaseline(ctx context.Context, p barrier.Pointer) (barrier.BaselineOutcome, error) {
 	var a baselineAnswer
 	if err := c.post(ctx, "/baseline", p, maxRequest, &a); err != nil {
@@ -133,7 +135,8 @@ func (c *Client) AdoptBaseline(ctx context.Context, p barrier.Pointer) (barrier.
 	}
 }
 
-// Acquire implements barrier.Leases, for coordinators. A ttl with a part of a millisecond becomes longer.
+// Acquire implements barrier.Leases. It requires coordinator credentials and rounds ttl up to whole
+// milliseconds.
 func (c *Client) Acquire(ctx context.Context, holder string, ttl time.Duration) (barrier.Lease, error) {
 	if err := barrier.CheckLease(holder, ttl); err != nil {
 		return barrier.Lease{}, err
@@ -148,7 +151,7 @@ func (c *Client) Acquire(ctx context.Context, holder string, ttl time.Duration) 
 	return l, nil
 }
 
-// Renew implements barrier.Leases, for coordinators.
+// Renew implements barrier.Leases. It requires coordinator credentials.
 func (c *Client) Renew(ctx context.Context, l barrier.Lease) error {
 	if err := barrier.CheckLease(l.Holder, l.TTL); err != nil {
 		return err
@@ -157,13 +160,13 @@ func (c *Client) Renew(ctx context.Context, l barrier.Lease) error {
 	return c.write(ctx, "/lease/renew", l)
 }
 
-// Release implements barrier.Leases, for coordinators.
+// Release implements barrier.Leases. It requires coordinator credentials.
 func (c *Client) Release(ctx context.Context, l barrier.Lease) error {
 	l.TTL = wholeMilliseconds(l.TTL)
 	return c.write(ctx, "/lease/release", l)
 }
 
-// Put implements barrier.Artefacts, for coordinators and operators.
+// Put implements barrier.Artefacts. It requires coordinator or operator credentials.
 func (c *Client) Put(ctx context.Context, d barrier.Digest, artefact []byte) error {
 	if len(artefact) > barrier.MaxArtefactBytes {
 		return invalid("the artefact has %d bytes, more than %d", len(artefact), barrier.MaxArtefactBytes)
@@ -177,7 +180,8 @@ func (c *Client) Put(ctx context.Context, d barrier.Digest, artefact []byte) err
 	}, &doneAnswer{})
 }
 
-// Get implements barrier.Artefacts, for coordinators, and for members of what the row names.
+// Get implements barrier.Artefacts. Coordinators can fetch any artefact. Members can fetch only
+// those that the row refers to.
 func (c *Client) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	status, raw, err := c.do(ctx, call{
 		method: http.MethodGet, path: "/artefact", query: url.Values{"digest": {string(d)}},

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// A poll that was answered at once is followed by the next one after minGap with a hint, and after idleGap
-	// without: hints that come faster are merged, and a handler that does not wait is not flooded.
+	// Polls start at least minGap apart after a change, and idleGap apart otherwise. This coalesces
+	// rapid changes and avoids flooding a handler that responds immediately.
 	minGap  = 50 * time.Millisecond
 	idleGap = time.Second
 
-	// After a failure the next poll comes after 0 to firstBackoff, doubled with each to maxBackoff, and when the handler
-	// said how long to stay away, that (maxBackoff at most) later still.
+	// After a failure the client waits a random time up to a limit that doubles from firstBackoff
+	// to maxBackoff. It adds any Retry-After delay, capped at maxBackoff.
 	firstBackoff = 500 * time.Millisecond
 	maxBackoff   = 30 * time.Second
 )
 
-// watches are a Client's watchers by topic, and for each topic that has some, one goroutine that polls.
+// watches tracks a Client's watchers. Each watched topic has one polling goroutine.
 type watches struct {
 	wg     sync.WaitGroup
 	mu     sync.Mutex
@@ -36,11 +36,11 @@ type watches struct {
 
 type watch struct {
 	cancel   context.CancelFunc
-	watchers map[chan struct{}]func() bool // with what stops waiting for the watcher's context
+	watchers map[chan struct{}]func() bool // values are context.AfterFunc stop functions
 }
 
-// Watch implements barrier.Reader by long polls: one at a time for each topic, however many watch it. Hints that
-// a lost connection withheld come after it is made again.
+// Watch implements barrier.Reader with one long poll per topic, shared by all watchers. Changes
+// made during a disconnection are reported after reconnecting.
 func (c *Client) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	ch := make(chan struct{}, 1)
 	w := &c.watches
@@ -64,7 +64,7 @@ func (c *Client) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	return ch
 }
 
-// leave closes ch, and ends the polls of t with its last watcher.
+// leave closes ch and stops polling t if no watchers remain.
 func (w *watches) leave(t barrier.Topic, tw *watch, ch chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,7 +106,7 @@ func (w *watches) close() {
 	w.wg.Wait()
 }
 
-// poll calls hint when the handler says that something changed, until ctx ends.
+// poll calls hint whenever the handler reports a change, until ctx ends.
 func (c *Client) poll(ctx context.Context, t barrier.Topic, hint func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -143,7 +143,7 @@ func (c *Client) poll(ctx context.Context, t barrier.Topic, hint func()) {
 	}
 }
 
-// longPoll returns what to have seen next, "" when nothing happened for a while.
+// longPoll waits for a change and returns the new cursor, or "" if the wait timed out.
 func (c *Client) longPoll(ctx context.Context, t barrier.Topic, seen string) (string, error) {
 	q := url.Values{"topic": {string(t)}}
 	if seen != "" {

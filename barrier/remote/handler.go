@@ -18,39 +18,40 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Backend is what a Handler serves: the same cohort through each. Leases and Artefacts may be nil; their paths
-// are not there then.
+// Backend holds the stores that a Handler serves, all for the same cohort. If Leases or Artefacts
+// is nil, its endpoints return 404.
 type Backend struct {
 	Store     barrier.Store
 	Leases    barrier.Leases
 	Artefacts barrier.Artefacts
 }
 
-// Options are the bounds of a Handler. What is zero takes the value that is named.
+// Options configures a Handler. Zero fields use the documented defaults.
 type Options struct {
-	// Wait is the longest that a watch waits, 25 s, and at most that.
+	// Wait is the long-poll timeout. The default and maximum is 25s.
 	Wait time.Duration
 
-	// MaxWaiting is how many watches wait at once, 4,096, and MaxWaitingEach how many of one principal, 8. What
-	// is more is answered 503.
+	// MaxWaiting limits concurrent watches and defaults to 4,096. MaxWaitingEach limits them per
+	// principal and defaults to 8. Further watches receive 503.
 	MaxWaiting, MaxWaitingEach int
 
-	// StoreTimeout is how long one call of the Backend may take, 30 s.
+	// StoreTimeout limits the Backend calls of one request. The default is 30s.
 	StoreTimeout time.Duration
 
-	// Challenge is the WWW-Authenticate of an answer of 401, Bearer.
+	// Challenge is the WWW-Authenticate header of 401 responses. The default is "Bearer".
 	Challenge string
 
-	// Logger gets the errors of the Backend that are none of the ports', whose text no client sees. Nowhere.
+	// Logger receives unexpected Backend errors, whose text is hidden from clients. By default they
+	// are discarded.
 	Logger *slog.Logger
 }
 
 const (
 	maxWait      = 25 * time.Second
 	retryAfter   = 5 * time.Second
-	readTimeout  = 15 * time.Second // for a body
-	writeTimeout = 15 * time.Second // for an answer, after it was made
-	bytesPerSec  = 64 << 10         // a transfer may be that slow
+	readTimeout  = 15 * time.Second // for reading a request body
+	writeTimeout = 15 * time.Second // for writing a response
+	bytesPerSec  = 64 << 10         // slowest transfer rate allowed
 )
 
 func (o Options) withDefaults() Options {
@@ -75,34 +76,34 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Handler serves one cohort. It is safe for concurrent use; Close it, after the server that uses it, to end its
-// subscriptions to the Backend.
+// Handler serves one cohort over HTTP. It is safe for concurrent use. After stopping the HTTP
+// server, call Close to end the Handler's Backend subscriptions.
 type Handler struct {
 	b         Backend
 	authorize Authorizer
 	o         Options
 	hub       *hub
 	copies    copies
-	body      time.Duration // readTimeout but in tests
+	body      time.Duration // readTimeout, unless a test overrides it
 }
 
-// NewHandler returns a Handler of b that asks authorize about each request. It answers at paths like "/ack": mount
-// it with http.StripPrefix.
+// NewHandler returns a Handler that serves b and authenticates each request with authorize. It
+// expects paths such as "/ack", so mount it with http.StripPrefix.
 func NewHandler(b Backend, authorize Authorizer, o Options) *Handler {
 	o = o.withDefaults()
 	return &Handler{b: b, authorize: authorize, o: o, hub: newHub(b.Store, o), body: readTimeout}
 }
 
-// Close ends what the Handler watches and waits for that; watches that wait are answered 503.
+// Close stops the Backend subscriptions and waits for them to end. Pending watches receive 503.
 func (h *Handler) Close() { h.hub.close() }
 
-// exchange is one request that was let in, and its answer.
+// exchange holds the state of one authenticated request.
 type exchange struct {
 	*Handler
 	w   http.ResponseWriter
 	r   *http.Request
 	p   Principal
-	ctx context.Context // of calls to the Backend
+	ctx context.Context // for Backend calls
 }
 
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -140,7 +141,7 @@ func (x *exchange) serve() error {
 	return rt.serve(x)
 }
 
-// refuseUnseen answers a request whose credentials are not good: with no word of what is here.
+// refuseUnseen rejects an unauthenticated request without revealing anything about the endpoint.
 func (h *Handler) refuseUnseen(w http.ResponseWriter, err error) {
 	p := problem{Status: http.StatusUnauthorized, Code: codeUnauthenticated}
 	if errors.Is(err, ErrUnavailable) {
@@ -156,7 +157,7 @@ func (h *Handler) refuseUnseen(w http.ResponseWriter, err error) {
 
 func seconds(d time.Duration) string { return strconv.Itoa(int(d / time.Second)) }
 
-// fail answers with err.
+// fail writes the error response for err.
 func (x *exchange) fail(err error) {
 	p, named := problemOf(err)
 	if !named {
@@ -171,7 +172,7 @@ func (x *exchange) fail(err error) {
 func writeProblem(w http.ResponseWriter, p problem) {
 	raw, err := json.Marshal(p, rounding)
 	if err != nil {
-		// A Backend's text that is not UTF-8: the code alone can be sent.
+		// The Backend returned invalid UTF-8, so omit the details.
 		raw, _ = json.Marshal(problem{Title: p.Title, Status: p.Status, Code: p.Code})
 	}
 	write(w, p.Status, "application/problem+json", raw)
@@ -186,7 +187,7 @@ func write(w http.ResponseWriter, status int, contentType string, body []byte) {
 	_, _ = w.Write(body)
 }
 
-// answer sends v with status 200. Text in it that is not UTF-8 is an error of the Backend.
+// answer sends v as JSON with status 200. Invalid UTF-8 in v is treated as a Backend error.
 func (x *exchange) answer(v any) error {
 	raw, err := json.Marshal(v, rounding)
 	if err != nil {
@@ -196,7 +197,7 @@ func (x *exchange) answer(v any) error {
 	return nil
 }
 
-// query returns the query's parameters, each of which is one of names and comes once at most.
+// query parses the query string. It rejects duplicate parameters and any that are not in names.
 func (x *exchange) query(names ...string) (url.Values, error) {
 	q, err := url.ParseQuery(x.r.URL.RawQuery)
 	if err != nil {
@@ -218,7 +219,7 @@ func (x *exchange) query(names ...string) (url.Values, error) {
 	return q, nil
 }
 
-// read returns the whole body, of at most limit bytes.
+// read returns the request body after checking its media type and size.
 func (x *exchange) read(contentType string, limit int64) ([]byte, error) {
 	if ct, _, err := mime.ParseMediaType(x.r.Header.Get("Content-Type")); err != nil || ct != contentType {
 		return nil, invalid("the body is to be %s", contentType)
@@ -237,7 +238,8 @@ func (x *exchange) read(contentType string, limit int64) ([]byte, error) {
 	return raw, nil
 }
 
-// taking makes a route of what takes a JSON body of at most limit bytes and answers with what it returns.
+// taking adapts f to a route. It decodes a JSON body of at most limit bytes and sends f's result as
+// JSON.
 func taking[B any](limit int, f func(x *exchange, b B) (any, error)) func(*exchange) error {
 	return func(x *exchange) error {
 		if _, err := x.query(); err != nil {

@@ -12,16 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// hub turns one subscription to each topic of the store into answers for any number of watches.
+// hub shares one store subscription per topic between all watch requests.
 type hub struct {
 	store    barrier.Reader
-	instance string // names this hub among all that ever were: another one's counts mean nothing here
+	instance string // unique ID; counts from different hubs are not comparable
 
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	topics map[barrier.Topic]*topic // of both topics, never changed
+	topics map[barrier.Topic]*topic // immutable after newHub
 
 	mu      sync.Mutex
 	closed  bool
@@ -31,14 +31,14 @@ type hub struct {
 	each    map[Principal]int
 }
 
-// topic counts the hints of one topic.
+// topic counts the notifications for one topic.
 type topic struct {
 	name barrier.Topic
 	once sync.Once
 
 	mu      sync.Mutex
 	count   uint64
-	changed chan struct{} // closed at the next hint
+	changed chan struct{} // closed at the next notification
 }
 
 func newHub(store barrier.Reader, o Options) *hub {
@@ -62,7 +62,7 @@ func (h *hub) close() {
 	h.wg.Wait()
 }
 
-// subscribe returns the topic once its subscription to the store stands, which the first caller makes.
+// subscribe returns the topic, subscribing to the store on first use.
 func (h *hub) subscribe(name barrier.Topic) *topic {
 	t := h.topics[name]
 	t.once.Do(func() {
@@ -77,7 +77,7 @@ func (h *hub) subscribe(name barrier.Topic) *topic {
 	return t
 }
 
-// follow counts hints until the hub closes.
+// follow counts notifications until the hub closes.
 func (h *hub) follow(t *topic, hints <-chan struct{}) {
 	retry := time.NewTimer(0)
 	defer retry.Stop()
@@ -91,7 +91,8 @@ func (h *hub) follow(t *topic, hints <-chan struct{}) {
 				continue
 			}
 		}
-		// The store ended it before its time: what came since is lost, so the next one begins with a hint.
+		// The store closed the subscription early. Resubscribe and notify the watchers, which may
+		// have missed a change.
 		retry.Reset(retryAfter)
 		select {
 		case <-h.ctx.Done():
@@ -111,14 +112,14 @@ func (t *topic) bump() {
 	t.changed = make(chan struct{})
 }
 
-// now returns how many hints there were, and what is closed at the next.
+// now returns the notification count and a channel that closes at the next notification.
 func (t *topic) now() (uint64, <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.count, t.changed
 }
 
-// enter admits one more watch of p, for which leave is called when it has ended.
+// enter reserves a watch slot for p. Call leave to release it.
 func (h *hub) enter(p Principal) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -142,7 +143,8 @@ func (h *hub) leave(p Principal) {
 	}
 }
 
-// mark is what a watch has seen: which hub's count, and the head's revision if it was read.
+// mark is a watch cursor: a hub ID, that hub's notification count and, optionally, the head's
+// revision.
 type mark struct {
 	instance string
 	count    uint64
@@ -153,7 +155,7 @@ func (m mark) String() string {
 	return m.instance + "." + strconv.FormatUint(m.count, 10) + "." + m.revision
 }
 
-// parseMark returns the zero mark, which nothing is equal to, for what is none.
+// parseMark parses a cursor. Malformed input yields the zero mark, which matches no hub.
 func parseMark(s string) mark {
 	instance, rest, ok := strings.Cut(s, ".")
 	count, revision, ok2 := strings.Cut(rest, ".")
@@ -164,7 +166,8 @@ func parseMark(s string) mark {
 	return mark{instance: instance, count: n, revision: revision}
 }
 
-// watch answers when there was a hint since what the client has seen, or 204 after a while.
+// watch responds when there is a notification newer than the client's cursor, or with 204 on
+// timeout.
 func (x *exchange) watch() error {
 	q, err := x.query("topic", "seen")
 	if err != nil {
@@ -181,14 +184,15 @@ func (x *exchange) watch() error {
 		return err
 	}
 	defer x.hub.leave(x.p)
-	// Subscribed and counted first, and only then the row is read: what happens after the read is hinted.
+	// Subscribe and take the count before reading the row, so that no change is missed.
 	t := x.hub.subscribe(name)
 	count, changed := t.now()
 	next := mark{instance: x.hub.instance, count: count}
 	seen := parseMark(q.Get("seen"))
 	if seen.instance != next.instance && seen.instance != "" && name == barrier.TopicHead {
-		// Another handler of the same cohort gave it, or this one before a restart: the row tells whether anything
-		// happened, else each poll of a client between two handlers would be answered at once.
+		// The cursor is from another handler or from before a restart, so compare revisions
+		// instead. Otherwise a client that alternates between handlers would always get an
+		// immediate response.
 		if next.revision, err = x.revision(); err != nil {
 			return err
 		}
@@ -215,11 +219,11 @@ func (x *exchange) watch() error {
 	}
 }
 
-// revision returns the head's, in digits.
+// revision returns the head's revision in decimal.
 func (x *exchange) revision() (string, error) {
 	m := x.p.Member
 	if m == "" {
-		m = "watch" // any well-formed id: the head is the same for all
+		m = "watch" // any valid ID works, because all members see the same head
 	}
 	v, err := x.b.Store.Look(x.ctx, m)
 	if err != nil {

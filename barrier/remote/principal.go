@@ -7,39 +7,40 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Principal is who a request's credentials belong to, and so on whose word it can be acted. What is set adds
-// up: a process may be a member and a coordinator. The zero Principal is known and may do nothing.
+// Principal is an authenticated caller and its roles. Roles combine, so a process can be both a
+// member and a coordinator. The zero Principal is authenticated but has no permissions.
 type Principal struct {
-	// Member is the one member that the credentials speak for: no other can be named by a request.
+	// Member is the only member ID that the caller may act as.
 	Member barrier.MemberID
 
-	// Coordinator lets it hold the lease and decide by claim, propose, change the roster, and read everything.
+	// Coordinator allows the caller to hold the lease, decide, propose, change the roster and read
+	// all state.
 	Coordinator bool
 
-	// Operator is the name of a person, at most barrier.MaxNameBytes bytes. It is what aborts and reverts by an operator are
-	// recorded under, and what he proposes; a request cannot give another.
+	// Operator is a person's name, of at most barrier.MaxNameBytes bytes. The operator's proposals,
+	// aborts and reverts are recorded under this name, and requests cannot override it.
 	Operator string
 }
 
-// Authorizer tells whose credentials a request has: by its headers, or its connection's certificate. It does
-// not read the body, and is called by many goroutines at once. A request for which it returns an error is
-// refused unseen: as 503 when the error is ErrUnavailable, which asks the client to come again, and as 401
-// else.
+// Authorizer identifies the caller from a request's headers or client certificate. It must not read
+// the body and must be safe for concurrent use. An error rejects the request, with 503 if it wraps
+// ErrUnavailable and with 401 otherwise.
 type Authorizer func(*http.Request) (Principal, error)
 
-// ErrUnavailable is for an Authorizer that cannot tell at the moment. Clients return it for an answer of 503
-// too: the call had no effect.
+// ErrUnavailable is returned by an Authorizer that temporarily cannot check credentials. A Client
+// returns it for the Handler's 503 response, which means that the call had no effect.
 var ErrUnavailable = errors.New("not available at the moment")
 
 var (
-	// ErrUnauthenticated is a client's error when its credentials are not known: the call had no effect.
+	// ErrUnauthenticated means that the client's credentials were rejected. The call had no effect.
 	ErrUnauthenticated = errors.New("credentials are not known")
 
-	// ErrForbidden is a client's error when its credentials do not allow the call: it had no effect.
+	// ErrForbidden means that the client's credentials do not allow the call. The call had no
+	// effect.
 	ErrForbidden = errors.New("credentials do not allow it")
 )
 
-// rights are the kinds of principals that may use a route.
+// rights is a bit set of roles.
 type rights uint8
 
 const (
@@ -48,7 +49,7 @@ const (
 	operator
 )
 
-// rights returns what p is.
+// rights returns p's roles.
 func (p Principal) rights() rights {
 	var r rights
 	if p.Member != "" {
@@ -63,10 +64,10 @@ func (p Principal) rights() rights {
 	return r
 }
 
-// is tells whether p is any of what may names.
+// is reports whether p has any of the roles in may.
 func (p Principal) is(may rights) bool { return p.rights()&may != 0 }
 
-// speaksFor refuses a request of p that names another member.
+// speaksFor returns an error unless p is member m.
 func (p Principal) speaksFor(m barrier.MemberID) error {
 	if p.Member == "" || m != p.Member {
 		return forbidden("the credentials do not speak for that member")
@@ -74,9 +75,9 @@ func (p Principal) speaksFor(m barrier.MemberID) error {
 	return nil
 }
 
-// authority returns on whose word p decides when it says by: a claim is a coordinator's, a deadman the
-// member's own, and an operator is who the credentials say, named or not. Of one that mixes kinds, which the store
-// refuses, every part must be p's.
+// authority checks that p may use the given authority, and defaults an empty one to p's operator
+// name. A token requires the coordinator role, and member and operator names must match p. Every
+// part of a mixed authority is checked, although the store rejects it anyway.
 func (p Principal) authority(by barrier.Authority) (barrier.Authority, error) {
 	if by == (barrier.Authority{}) {
 		by.Operator = p.Operator

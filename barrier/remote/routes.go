@@ -9,8 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// route is one call, and which kinds of principals may make it. What a call may name beyond that (a member, an
-// operator, a claim) is tested where its body is read.
+// route is an endpoint and the roles that may call it. Its serve function checks any member,
+// operator or token in the request against the credentials.
 type route struct {
 	method, path string
 	may          rights
@@ -46,7 +46,7 @@ var routes = []route{
 	{http.MethodGet, "/artefact", member | coordinator, (*exchange).get},
 }
 
-// paths finds a route by its path and method.
+// paths indexes the routes by path and method.
 var paths = func() map[string]map[string]route {
 	m := map[string]map[string]route{}
 	for _, rt := range routes {

@@ -15,33 +15,33 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Sizes in bytes. Text of n bytes takes up to 6n in JSON: a control character is six bytes there.
+// Size limits in bytes. JSON escaping can expand each byte of text to six.
 const (
 	maxRequest = 64 << 10
-	// maxRoster is a full roster of the longest ids, each with its quotes and comma, and the rest of the body.
+	// maxRoster fits a full roster of maximum-length IDs, plus JSON overhead.
 	maxRoster = barrier.MaxMembers*(barrier.MaxIDBytes+len(`"",`)) + 4<<10
 	maxAnswer = 64 << 10
-	// maxSeat is a member's id, its registration, and a ballot with three texts, of reasons' length each.
+	// maxSeat fits a member ID, a registration and a ballot with three maximum-length text fields.
 	maxSeat = 6*(3*barrier.MaxReasonBytes+barrier.MaxDigestBytes) + 3*barrier.MaxIDBytes + 1<<10
-	// maxRow is the whole row of a full cohort.
+	// maxRow fits the row of the largest cohort.
 	maxRow    = maxAnswer + maxRoster + barrier.MaxMembers*maxSeat
-	maxDetail = 4 << 10 // of an error, before it is JSON
+	maxDetail = 4 << 10 // error detail, before JSON encoding
 )
 
-// headerRequest carries a word that the client makes up for each request, and headerAnswer gives it back: an
-// answer without it was not made by the handler for this request, whatever it says.
+// headerRequest carries the client's request ID, and headerAnswer echoes it. The echo shows that
+// the handler produced the response for this request.
 const (
 	headerRequest = "Barrier-Request"
 	headerAnswer  = "Barrier-Answer"
 	maxWord       = 64
-	maxSeen       = 256 // bytes of what a watch has seen
+	maxSeen       = 256 // maximum length of a watch cursor
 )
 
 // headerCause carries the barrier.Cause of an abort or revert. It is a header because older
 // handlers reject unknown fields in the body.
 const headerCause = "Barrier-Cause"
 
-// The bodies of requests, as they travel.
+// Request bodies.
 type (
 	refBody struct {
 		Ref barrier.Ref `json:"rollout"`
@@ -57,7 +57,7 @@ type (
 		Boot        barrier.BootID   `json:"boot"`
 		BuildDigest string           `json:"build_digest"`
 	}
-	// reasonBody is of nack and withdraw.
+	// reasonBody is used by /nack and /withdraw.
 	reasonBody struct {
 		refBody
 		Member barrier.MemberID `json:"member"`
@@ -92,7 +92,7 @@ type (
 	}
 )
 
-// The bodies of answers that are no type of barrier's.
+// Response bodies that have no corresponding type in package barrier.
 type (
 	doneAnswer     struct{}
 	baselineAnswer struct {
@@ -103,8 +103,8 @@ type (
 	}
 )
 
-// Durations travel as whole milliseconds. In a call one that has a part of one is not valid, as barrier's own checks
-// have it; in an answer, where only a Row's margin can have one, it becomes longer.
+// Durations are encoded as whole milliseconds. Requests reject fractions, as package barrier does.
+// Responses round up, which affects only Row.Margin.
 var (
 	exact = json.WithMarshalers(json.MarshalToFunc(func(enc *jsontext.Encoder, d time.Duration) error {
 		if d%time.Millisecond != 0 {
@@ -115,7 +115,7 @@ var (
 	rounding = json.WithMarshalers(json.MarshalToFunc(func(enc *jsontext.Encoder, d time.Duration) error {
 		return enc.WriteToken(jsontext.Int(int64(wholeMilliseconds(d) / time.Millisecond)))
 	}))
-	// lenient passes over members that a later handler adds to its answers.
+	// lenient ignores unknown fields, which a newer handler may add to responses.
 	lenient = json.WithUnmarshalers(json.UnmarshalFromFunc(func(dec *jsontext.Decoder, d *time.Duration) error {
 		v, err := dec.ReadValue()
 		if err != nil {
@@ -132,7 +132,7 @@ var (
 	strict = json.JoinOptions(lenient, json.RejectUnknownMembers(true))
 )
 
-// wholeMilliseconds returns d, or what is next above it.
+// wholeMilliseconds rounds d up to whole milliseconds.
 func wholeMilliseconds(d time.Duration) time.Duration {
 	if r := d % time.Millisecond; r > 0 {
 		return d - r + time.Millisecond
@@ -140,8 +140,7 @@ func wholeMilliseconds(d time.Duration) time.Duration {
 	return d.Truncate(time.Millisecond)
 }
 
-// encode returns a call's body as JSON. What cannot be written is text that is not UTF-8 and a part of a
-// millisecond.
+// encode returns a request body as JSON. It fails on invalid UTF-8 and fractional milliseconds.
 func encode(v any) ([]byte, error) {
 	raw, err := json.Marshal(v, exact)
 	if err != nil {
@@ -150,8 +149,8 @@ func encode(v any) ([]byte, error) {
 	return raw, nil
 }
 
-// clip returns s as valid UTF-8, cut at a character to little more than limit bytes: what is longer than limit
-// still is, so that the store cuts it where it would have.
+// clip returns s as valid UTF-8, truncated at a rune boundary just past limit. Long text still
+// exceeds limit, so the store truncates it exactly as it would for a local call.
 func clip(s string, limit int) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	end := limit + utf8.UTFMax

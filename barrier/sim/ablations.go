@@ -2,29 +2,31 @@ package sim
 
 import "github.com/guardyn-edge/guardyn/barrier"
 
-// Ablation switches one repair of the protocol off. Nothing but the simulator knows of it.
+// Ablation disables one safeguard of the protocol. It exists only in the simulator.
 type Ablation int
 
-// The ablations. The protocol as it is is 0.
+// Available ablations. The zero value runs the unmodified protocol.
 const (
 	_ Ablation = iota
-	// ClockAtSending tests Confirm against the coordinator's clock when it sent it, not the store's inside the write.
+	// ClockAtSending checks Confirm against the coordinator's clock at send time, instead of the
+	// store's clock during the write.
 	ClockAtSending
-	// DeadmanAlone takes a trial back when the member's timer runs out, without trying to write Revert.
+	// DeadmanAlone reverts locally when the member's timer expires, without first writing Revert.
 	DeadmanAlone
-	// DeadmanReads takes a trial back when a fresh row says that it is overdue, without trying to write Revert.
+	// DeadmanReads reverts locally when a fresh read shows an overdue trial, without first writing
+	// Revert.
 	DeadmanReads
-	// AnyBootsVotes counts votes of whichever process of a member.
+	// AnyBootsVotes counts votes from a member's earlier processes.
 	AnyBootsVotes
-	// AnyBootsEvidence counts evidence of whichever process of a member.
+	// AnyBootsEvidence counts evidence from a member's earlier processes.
 	AnyBootsEvidence
-	// NewestOnly shows members no committed pointer but the newest rollout's.
+	// NewestOnly hides the committed pointer from members unless the newest rollout set it.
 	NewestOnly
-	// PointerLater moves the committed pointer in a second write, after the one that decides.
+	// PointerLater updates the committed pointer in a separate write after the decision.
 	PointerLater
-	// SaveLater has Save return before what it saves is durable: a crash takes it back.
+	// SaveLater makes Save return before the data is durable, so a crash loses it.
 	SaveLater
-	// SlotIsRunning makes whatever a member swaps to what it boots and goes back to.
+	// SlotIsRunning treats every swapped artefact as confirmed, including trials.
 	SlotIsRunning
 	// NoClaim does not compare a decision's token with the claim.
 	NoClaim
@@ -49,7 +51,7 @@ func anyBoot(seats []barrier.Seat) []barrier.Seat {
 	return seats
 }
 
-// newestOnly is the committed pointer as far as the newest rollout tells it.
+// newestOnly derives the committed pointer from the newest rollout alone.
 func newestOnly(h barrier.Head) barrier.Pointer {
 	ro := h.Rollout
 	if ro == nil {

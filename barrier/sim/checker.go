@@ -9,14 +9,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// checker keeps its own account of what was decided, and holds what happens against it. It takes nothing from
-// package barrier but values.
+// checker verifies events against its own record of decisions. It uses the barrier package's data
+// types, but none of its decision logic.
 type checker struct {
 	w         *world
 	violation *Violation
 
 	records map[barrier.Ref]*record
-	trials  map[barrier.Pointer]*record // that were on trial once
+	trials  map[barrier.Pointer]*record // rollouts that started a trial
 	finals  map[barrier.Pointer]*verdict
 	ids     map[barrier.RolloutID]bool
 	votes   map[vote]barrier.Vote
@@ -27,26 +27,26 @@ type checker struct {
 	restoredAt   time.Duration
 }
 
-// record is one rollout.
+// record is the checker's state for one rollout.
 type record struct {
 	ref     barrier.Ref
 	pointer barrier.Pointer
-	base    barrier.Pointer // committed when its window opened
+	base    barrier.Pointer // the committed pointer when the trial began
 	window  bool
 	state   barrier.State
 	acked   map[barrier.BootID]bool
-	older   bool          // than a restored store: what runs has little to do with it
-	ended   time.Duration // true time of its end
+	older   bool          // predates a store restore, so members may run something else
+	ended   time.Duration // simulated time at which it finished
 }
 
 func (r *record) open() bool {
 	return r.state == barrier.Proposed || r.state == barrier.Staging || r.state == barrier.Committed && r.window
 }
 
-// verdict is that a pointer was committed for good.
+// verdict records when a pointer became final.
 type verdict struct {
 	at   time.Duration
-	gone bool // a restored store knows nothing of it
+	gone bool // lost in a store restore
 }
 
 type vote struct {
@@ -62,7 +62,7 @@ func newChecker(w *world) *checker {
 	}
 }
 
-// broken notes the first broken promise that is not ignored.
+// broken records the first violation of a property that is not ignored.
 func (c *checker) broken(p Property, format string, args ...any) {
 	if c.violation != nil || slices.Contains(c.w.opt.Ignore, p) {
 		return
@@ -71,17 +71,17 @@ func (c *checker) broken(p Property, format string, args ...any) {
 	c.w.trace.add(c.w.now, "BROKEN", "%v", c.violation)
 }
 
-// must is for what cannot fail.
+// must reports an unexpected error in the simulator itself.
 func (c *checker) must(err error) {
 	if err != nil {
 		c.broken(Progress, "the simulator's own: %v", err)
 	}
 }
 
-// final notes that p is committed for good.
+// final records that p is permanently committed.
 func (c *checker) final(p barrier.Pointer) { c.finals[p] = &verdict{at: c.w.now} }
 
-// head checks a write of the head by a coordinator with token, or by somebody else.
+// head checks a write to the head. token is 0 unless a coordinator made it.
 func (c *checker) head(old, next barrier.Head, token barrier.Token) {
 	ro := next.Rollout
 	switch {
@@ -97,7 +97,7 @@ func (c *checker) head(old, next barrier.Head, token barrier.Token) {
 	c.pointer(old, next)
 }
 
-// proposed checks S1 and Once.
+// proposed checks that no other rollout is open (S1) and that the ID is new (Once).
 func (c *checker) proposed(ro barrier.Rollout) {
 	for _, r := range c.records {
 		if r.open() {
@@ -116,14 +116,15 @@ func (c *checker) proposed(ro barrier.Rollout) {
 	c.w.event("propose")
 }
 
-// follows is what may come after a state.
+// follows lists the valid successors of each state.
 var follows = map[barrier.State][]barrier.State{
 	barrier.Proposed:  {barrier.Staging, barrier.Aborted},
 	barrier.Staging:   {barrier.Committed, barrier.Aborted},
 	barrier.Committed: {barrier.Confirmed, barrier.Reverted},
 }
 
-// moved checks S3, I3, I8 and what the new state promises.
+// moved checks a state change: its order (S3), fencing (I3), revert timing (I8) and the new state's
+// preconditions.
 func (c *checker) moved(old, next barrier.Head, token barrier.Token) {
 	ro := *next.Rollout
 	r := c.records[ro.Ref]
@@ -165,7 +166,7 @@ func (c *checker) moved(old, next barrier.Head, token barrier.Token) {
 	c.w.event(string(ro.State))
 }
 
-// commit checks S9.
+// commit checks that every member cast a valid vote in time (S9).
 func (c *checker) commit(ro barrier.Rollout, now time.Time) {
 	seats := c.w.store.seats()
 	if len(seats) != ro.EpochSize || c.w.store.roster.Revision != ro.RosterRevision {
@@ -187,7 +188,7 @@ func (c *checker) commit(ro barrier.Rollout, now time.Time) {
 	}
 }
 
-// confirm checks I7.
+// confirm checks the deadline and every member's evidence (I7).
 func (c *checker) confirm(ro barrier.Rollout, now time.Time) {
 	if now.After(ro.ConfirmDeadline) {
 		c.broken(I7, "%v is confirmed %v after D", ro.Ref, now.Sub(ro.ConfirmDeadline))
@@ -205,7 +206,7 @@ func (c *checker) confirm(ro barrier.Rollout, now time.Time) {
 			c.broken(I7, "%v is confirmed without evidence of %s", ro.Ref, s.Member)
 		case now.Sub(b.RenewedAt) > ro.EvidenceTTL:
 			c.broken(I7, "%v is confirmed with evidence of %s that expired", ro.Ref, s.Member)
-		// A clock that steps back makes a window longer by as much.
+		// Moving the clock backwards lengthens the window by the same amount.
 		case b.RenewedAt.Sub(b.ConvergedSince) > ro.ConfirmDeadline.Sub(ro.CommittedAt)+c.w.store.stepped,
 			now.Sub(b.ConvergedSince) < ro.Soak, b.RenewedAt.Sub(b.ConvergedSince) < ro.Soak:
 			c.broken(I7, "%v is confirmed with evidence of %s that has not held for soak", ro.Ref, s.Member)
@@ -213,13 +214,13 @@ func (c *checker) confirm(ro barrier.Rollout, now time.Time) {
 	}
 }
 
-// running checks S4. A process that has died since its last evidence is no objection: who starts after a confirm
-// goes to what was confirmed (S7).
+// running checks that all members run the confirmed artefact (S4). A process that crashed after its
+// last report is allowed, because its successor applies the confirmed artefact (S7).
 func (c *checker) running(ro barrier.Rollout) {
 	for _, s := range c.w.store.seats() {
 		p := c.w.boots[s.Ballot.Boot]
 		if p == nil || !p.alive {
-			// Whoever has taken its place and has reached the store has made its evidence void.
+			// A successor that has already joined invalidates the evidence.
 			if reg := s.Registration; reg.Boot != s.Ballot.Boot {
 				c.broken(S4, "%v is confirmed, and %s restarted as %s", ro.Ref, s.Member, reg.Boot)
 			}
@@ -231,7 +232,7 @@ func (c *checker) running(ro barrier.Rollout) {
 	}
 }
 
-// pointer checks Pointers.
+// pointer checks that the committed pointer changes exactly when a rollout becomes final.
 func (c *checker) pointer(old, next barrier.Head) {
 	decided := next.Rollout != nil && (old.Rollout == nil || old.Rollout.State != next.Rollout.State) &&
 		(next.Rollout.State == barrier.Confirmed || next.Rollout.State == barrier.Committed && next.Rollout.Window == 0)
@@ -246,7 +247,7 @@ func (c *checker) pointer(old, next barrier.Head) {
 	}
 }
 
-// claim and token check I3 and S8.
+// claim checks that the claim never decreases (I3).
 func (c *checker) claim(t barrier.Token) {
 	if t < c.highestClaim {
 		c.broken(I3, "the claim falls from %d to %d", c.highestClaim, t)
@@ -261,7 +262,7 @@ func (c *checker) token(t barrier.Token) {
 	c.highestToken = t
 }
 
-// repeated checks I4.
+// repeated checks that decisions are idempotent (I4).
 func (c *checker) repeated(r barrier.Ref, t barrier.Token, to barrier.State, old, next barrier.Head, err error) {
 	rec := c.records[r]
 	if rec == nil || old.Rollout == nil || old.Rollout.Ref != r || rec.state != to || t != c.highestClaim {
@@ -272,7 +273,7 @@ func (c *checker) repeated(r barrier.Ref, t barrier.Token, to barrier.State, old
 	}
 }
 
-// ballot checks I5.
+// ballot checks that only the current process votes and that its vote never changes (I5).
 func (c *checker) ballot(h barrier.Head, m barrier.MemberID, boot barrier.BootID, old, b barrier.Ballot) {
 	if reg := c.w.store.registrations[m]; b.Boot != boot || reg.Boot != boot {
 		c.broken(I5, "%s writes the ballot of %s, whose process is %s", boot, m, reg.Boot)
@@ -294,16 +295,16 @@ func (c *checker) ballot(h barrier.Head, m barrier.MemberID, boot barrier.BootID
 	}
 }
 
-// bytesMissing checks Bytes: somebody asked for bytes that are not there.
+// bytesMissing reports a violation if the missing artefact d is the committed one.
 func (c *checker) bytesMissing(d barrier.Digest) {
-	// A restored store may have lost bytes and be given the proposal that names them a moment later.
+	// A restore between Put and Propose can legitimately lose the artefact.
 	if c.w.store.head.Committed.Digest == d && c.restores == 0 {
 		c.broken(Bytes, "of %s", d)
 	}
 }
 
-// restored begins anew with what a backup says. What is known to be lost is told apart: tokens and generations
-// come again, and what was decided after the backup was not.
+// restored resets the checker to a backup's state. Tokens and generations may now repeat, and
+// decisions made after the backup are marked as lost.
 func (c *checker) restored(h barrier.Head) {
 	c.restores++
 	c.restoredAt = c.w.now

@@ -2,7 +2,7 @@ package sim
 
 import "github.com/guardyn-edge/guardyn/barrier"
 
-// swapped checks what a process began to run: S2, S5, S6, I9, Durable, Informed.
+// swapped checks that p was allowed to make this swap (S2, S5, S6, I9, Durable and Informed).
 func (c *checker) swapped(p *member, from, to barrier.Pointer) {
 	c.committed(p, to)
 	if to.Generation < from.Generation {
@@ -13,7 +13,7 @@ func (c *checker) swapped(p *member, from, to barrier.Pointer) {
 		c.broken(I9, "%s runs %v after generation %d", p.name, to, d.confirmed)
 	}
 	if p.unsure && c.restores > 0 {
-		return // its disk has a confirm that the store has lost, and that the process never took for saved
+		return // a failed Save stored a confirmation that the restored store has lost
 	}
 	if to.Generation < d.highest && to != d.memory.Confirmed {
 		c.broken(I9, "%s runs %v after generation %d, and does not go back to it", p.name, to, d.highest)
@@ -27,7 +27,7 @@ func (c *checker) swapped(p *member, from, to barrier.Pointer) {
 	}
 }
 
-// committed checks S2 and Informed.
+// committed checks that the artefact is final, or is a trial that p may start (S2 and Informed).
 func (c *checker) committed(p *member, to barrier.Pointer) {
 	if c.finals[to] != nil {
 		return
@@ -43,13 +43,13 @@ func (c *checker) committed(p *member, to barrier.Pointer) {
 	}
 }
 
-// left checks S5 and S6: who goes from a generation to a lower one leaves a trial.
+// left checks that a swap to a lower generation is a valid revert (S5 and S6).
 func (c *checker) left(p *member, from, to barrier.Pointer) {
 	if v := c.finals[from]; v != nil {
 		if v.gone {
-			return // by a restored store's word
+			return // the decision was lost in a store restore
 		}
-		t := p.sit.Memory.Trial // a full disk does not keep it from leaving
+		t := p.sit.Memory.Trial // not the disk's copy, because a revert proceeds on a full disk
 		guessed := t != nil && t.TakenBack == barrier.ByGuess && !p.told && p.missed >= 2
 		if !guessed {
 			c.broken(S5, "%s goes from %v, which is confirmed, to %v", p.name, from, to)
@@ -61,7 +61,7 @@ func (c *checker) left(p *member, from, to barrier.Pointer) {
 	}
 }
 
-// saved checks Highest and Boots.
+// saved checks that saved generations never decrease and that the startup artefact is final.
 func (c *checker) saved(p *member, m barrier.Memory) {
 	d := p.disk
 	if m.Highest < d.highest || m.Confirmed.Generation < d.confirmed {
@@ -72,7 +72,7 @@ func (c *checker) saved(p *member, m barrier.Memory) {
 	d.confirmed = max(d.confirmed, m.Confirmed.Generation)
 }
 
-// loaded checks them again when a process starts.
+// loaded repeats the checks of saved when a process starts.
 func (c *checker) loaded(p *member, m barrier.Memory) {
 	if d := p.disk; m.Highest < d.highest || m.Confirmed.Generation < d.confirmed {
 		c.broken(Highest, "%s starts with highest %d and confirmed %v, and its disk had %d and %d", p.name, m.Highest, m.Confirmed, d.highest, d.confirmed)
@@ -86,7 +86,7 @@ func (c *checker) boots(p *member, m barrier.Memory) {
 	}
 }
 
-// settled checks S6 and S7 where a process sees nothing left to do.
+// settled checks that an idle process runs the correct artefact (S6 and S7).
 func (c *checker) settled(p *member) {
 	s := &p.sit
 	running, want := s.Local.Running, p.committed
@@ -94,7 +94,7 @@ func (c *checker) settled(p *member) {
 		return
 	}
 	if f := s.Local.Failure.Pointer; f == want || f == s.Memory.Confirmed && s.Local.Failure.Attempts > 0 {
-		return // it says so, and tries again
+		return // the member reports the failure and will retry
 	}
 	if t := s.Memory.Trial; t != nil && t.TakenBack == "" && running == t.Pointer {
 		if ro := s.View.Rollout; ro != nil && ro.Ref == t.Ref && ro.OnTrial() {
@@ -103,7 +103,7 @@ func (c *checker) settled(p *member) {
 	}
 	if c.restores > 0 && (want.Generation < s.Memory.Highest || want.Generation <= s.Memory.Confirmed.Generation) {
 		c.w.cov.add(Diverged)
-		return // it is ahead of a restored store, and says so
+		return // the member reports that it is ahead of a restored store
 	}
 	if r := c.trials[running]; r != nil && r.state == barrier.Reverted {
 		c.broken(S6, "%s stays on %v, which was reverted; %v is committed", p.name, running, want)

@@ -7,10 +7,10 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// maxActs bounds one round of a member and of a coordinator, as in the drivers.
+// maxActs limits the actions per poll, as in package barrier.
 const maxActs = 16
 
-// coordinator is one process that may hold the lease. It performs what barrier.Decide says, as barrier.Coordinator does.
+// coordinator simulates a barrier.Coordinator by performing the results of barrier.Decide.
 type coordinator struct {
 	*process
 	index, boots int
@@ -30,7 +30,7 @@ func newCoordinator(w *world, i int) *coordinator {
 	return c
 }
 
-// start is a new process, which remembers nothing.
+// start begins a new process with empty state.
 func (c *coordinator) start() {
 	c.boots++
 	c.alive = true
@@ -46,7 +46,7 @@ func (c *coordinator) round() {
 	c.hold()
 }
 
-// hold renews before each look.
+// hold acquires or renews the lease before each read.
 func (c *coordinator) hold() {
 	if c.acts++; c.acts > maxActs {
 		c.rest(0)

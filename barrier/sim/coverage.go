@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// Case is something worth reaching: a simulator that never gets there proves nothing about it.
+// Case is a situation that simulations should reach. Counting cases shows what was actually tested.
 type Case int
 
-// The cases.
+// Cases counted by [Coverage].
 const (
 	Proposals Case = iota
 	ProposalRefused
@@ -68,7 +68,7 @@ type Coverage [lastCase]int
 
 func (c *Coverage) add(what Case) { c[what]++ }
 
-// Add adds another schedule's.
+// Add adds the counts in other to c.
 func (c *Coverage) Add(other Coverage) {
 	for i, n := range other {
 		c[i] += n

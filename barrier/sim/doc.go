@@ -1,27 +1,27 @@
-// Package sim runs whole cohorts of the barrier in one goroutine under seeded faults, and checks the protocol's
-// promises at every step.
+// Package sim is a deterministic simulator for the barrier protocol. It runs a whole cohort in one
+// goroutine, injects faults and checks each [Property] after every step.
 //
-// A schedule is one seed: a world with members, coordinators, proposers, an operator and a store, the faults that
-// befall them, and every delay and loss on the way. What judges is the real thing: barrier.Decide for coordinators,
-// barrier.Situation's Observe, Missed, Step and After for members, the transitions of barrier.Head inside the store. The
-// simulator only performs what they say, as the drivers Coordinator and Member do, call by call.
+// A schedule is one run. Its seed determines the members, coordinators, proposers, operator
+// actions, faults and network behaviour. Decisions come from production code: barrier.Decide,
+// barrier.Step, and the methods of barrier.Situation and barrier.Head. The simulator performs the
+// resulting actions one call at a time, in place of Coordinator and Member.
 //
 // # Replaying a schedule
 //
-// A schedule that breaks a promise prints its seed, the promise, the faults that are needed to break it (those that are
-// not were dropped) and a trace. The same seed always runs the same way:
+// A failing schedule prints its seed, the violated property, the faults needed to reproduce it and
+// a trace. The same seed always gives the same run:
 //
 //	go test ./barrier/sim -run TestSchedules -sim.seed=4711 -v
 //
 // # Reading a trace
 //
-// Each line begins with true time since the start, in seconds, and who acts: m1-b2 is the second process of member m1,
-// c1-b1 the first of coordinator c1, "store" what took effect there, "fault" what befell somebody. A call is told when it
-// is sent ("→"), takes effect ("store") and is answered ("←"); one that is lost, delayed or duplicated says so. A decision is
-// the line of the store that names the new state. The last line is the broken promise.
+// Each line starts with the simulated time in seconds and an actor. m1-b2 is the second process of
+// member m1, and c1-b1 is the first process of coordinator c1. "store" lines show applied calls and
+// state changes, and "fault" lines show injected faults. "→" marks a request and "←" its result.
+// Lost, delayed and duplicated messages are labelled. The last line is the violation.
 //
 // # Ablations
 //
-// Each repair of the protocol can be switched off in the simulator alone; see Ablation. That a promise is then seen to
-// break, soon, is what shows that the simulator can see it break.
+// An [Ablation] disables one protocol safeguard. The violation that follows demonstrates that the
+// simulator can detect that kind of bug.
 package sim

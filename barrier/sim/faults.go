@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// maxStepBack bounds how far the store's clock steps back in a schedule without ClockBack: grace covers it; see Proposal.Grace.
+// maxStepBack limits how far the store's clock moves backwards unless ClockBack is set. The
+// simulated grace periods cover it.
 const maxStepBack = 800 * time.Millisecond
 
 // kind is a kind of fault.
@@ -35,7 +36,7 @@ const (
 	restore          kind = "restore the store"
 )
 
-// weights is how often each kind is drawn. Backups and restores have worlds of their own.
+// weights holds the relative frequency of each fault. Backups and restores are planned separately.
 var weights = []struct {
 	kind kind
 	n    int
@@ -59,16 +60,17 @@ var weights = []struct {
 	{changeRoster, 3},
 }
 
-// moments are events of the protocol at which a fault is likelier to hurt than at any other time.
+// moments lists the protocol events at which a fault is most likely to expose a bug.
 var moments = []string{
 	"propose", "staging", "committed", "confirmed", "reverted", "aborted", "ack", "evidence",
 	"verdict", "verdict", "commit-sent", "confirm-sent", "revert-sent", "claim-sent", "converge-sent", "join-sent", "save", "swap",
 }
 
-// held are the calls that can be held up.
+// heldCalls lists the calls that a fault can delay.
 var heldCalls = []string{"commit", "confirm", "confirm+revert", "confirm+revert", "abort", "revert", "claim", "join", "ack", "converge", "withdraw", "propose"}
 
-// fault is one thing that goes wrong: at a time, or so long after the nth time that something has happened.
+// fault is a planned failure. It occurs at a fixed time, or at a delay after the nth occurrence of
+// an event.
 type fault struct {
 	w       *world
 	kind    kind
@@ -77,9 +79,9 @@ type fault struct {
 	nth     int
 	target  int
 	lasts   time.Duration
-	what    string // the calls that are held up
-	calls   int    // and how many of each
-	way     int    // of a partition
+	what    string // which calls to delay
+	calls   int    // how many of each to delay
+	way     int    // partition direction: both, requests or responses
 	dropped bool
 }
 
@@ -100,7 +102,7 @@ func (f *fault) String() string {
 	return s
 }
 
-// planFaults draws the plan from a source of its own, so that dropping a fault leaves the others what they are.
+// planFaults uses a separate random source, so that dropping one fault does not change the others.
 func planFaults(w *world, rng *rand.Rand) []*fault {
 	total := 0
 	for _, k := range weights {
@@ -131,7 +133,8 @@ func planFaults(w *world, rng *rand.Rand) []*fault {
 			f.on, f.nth, f.at = "deadman-sent", 1, 0
 		}
 		if f.kind == holdCall && f.what == "confirm+revert" {
-			// Until after D + grace: what was sent in time arrives when members have had to help themselves.
+			// Delay the calls past the grace period, so that they arrive after members have
+			// reverted locally.
 			f.on, f.calls, f.lasts = "committed", 20, between(rng, 5*time.Second, 30*time.Second)
 		}
 		plan = append(plan, f)
@@ -145,7 +148,7 @@ func planFaults(w *world, rng *rand.Rand) []*fault {
 	return plan
 }
 
-// strike makes it happen.
+// strike injects the fault.
 func (f *fault) strike() {
 	w := f.w
 	if w.healed || w.check.violation != nil {
@@ -207,7 +210,8 @@ func (f *fault) strike() {
 	}
 }
 
-// back steps the clock back, never by more than maxStepBack over the whole schedule.
+// back moves the clock backwards. The total per schedule is limited to maxStepBack, or one minute
+// with ClockBack.
 func (s *store) back(d time.Duration) {
 	most := maxStepBack
 	if s.w.opt.ClockBack {
@@ -232,7 +236,7 @@ func (f *fault) crash(m *machine, disk bool) {
 	f.w.at(f.w.now+f.lasts, m.revive)
 }
 
-// revive starts a process on the member's disk, if none speaks for it.
+// revive restarts the member from its disk if its current process is dead.
 func (m *machine) revive() {
 	if !m.current().alive {
 		m.start(m.disk)

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// heal ends all faults and checks that the cohort comes to rest, and goes on.
+// heal ends all faults, then checks that the cohort converges and accepts new rollouts.
 func (w *world) heal() {
 	if w.check.violation != nil {
 		return
@@ -34,13 +34,13 @@ func (w *world) heal() {
 	}
 	w.awaitTakeovers()
 	w.follow()
-	// Whoever is ahead of a restored store takes part in what is above it and has no window.
+	// Start without a confirm window, because members ahead of a restored store reject trials.
 	w.propose("heal-1", 0)
 	w.propose("heal-2", 6*time.Second)
 }
 
-// takeover is a join or claim that was sent before healing. The store cannot know whether its sender
-// is still alive, so a delayed one displaces a healthy process just as a restart would.
+// takeover is a join or claim that was sent before healing. The store cannot know whether its
+// sender is still alive, so a delayed one displaces a healthy process just as a restart would.
 type takeover struct {
 	arrival   time.Duration
 	effective func() bool // whether it could still displace a process
@@ -62,8 +62,8 @@ func (w *world) awaitTakeovers() {
 	}
 }
 
-// bound is how long the open rollout may take: its own time, an election with its lock delay, a few polls, and what processes
-// were in the middle of.
+// bound returns the time allowed for the open rollout to finish. It covers the remaining deadline,
+// an election and lock delay, a few polls and in-flight work.
 func (w *world) bound() time.Duration {
 	var due time.Duration
 	if ro := w.store.head.Rollout; ro != nil && ro.Open() {
@@ -85,12 +85,12 @@ func (w *world) midst() time.Duration {
 
 func (w *world) decided() bool { return w.store.head.Rollout == nil || !w.store.head.Rollout.Open() }
 
-// follow waits until every member runs what is committed.
+// follow waits until every member runs the committed artefact.
 func (w *world) follow() {
 	if w.check.violation != nil {
 		return
 	}
-	// Backoff is at most 4 s, of building and of swapping.
+	// Allow up to 4s of backoff each for building and swapping.
 	if w.until(w.now+10*time.Second+6*w.cfg.poll+4*w.cfg.timeout+w.midst(), w.followed) || w.check.violation != nil {
 		return
 	}
@@ -110,7 +110,8 @@ func (w *world) followed() bool {
 	return true
 }
 
-// follows tells whether p alone speaks for its member and runs what is committed, or cannot, having to do with a restored store.
+// follows reports whether p is its member's only process and runs the committed artefact. It
+// exempts a process that cannot run it because of a store restore.
 func (w *world) follows(p *member) bool {
 	if p.machine.living() != 1 || !p.alive || w.store.registrations[p.machine.id].Boot != p.boot {
 		return false
@@ -123,21 +124,21 @@ func (w *world) follows(p *member) bool {
 		return true
 	}
 	if w.check.restores > 0 && !w.store.artefacts[c.Digest] && !p.disk.has(c.Digest) {
-		return true // a restore took the bytes before their proposal came: the next rollout brings others
+		return true // a restore lost the artefact; the next rollout replaces it
 	}
 	t := p.sit.Memory.Trial
 	return p.host.running == c && (t == nil || t.TakenBack != "" && !w.decided())
 }
 
-// maxLate is how many changes of the roster may come from people who began before the faults were over.
+// maxLate is how many delayed roster changes are tolerated after the faults end.
 const maxLate = 4
 
-// propose puts a healthy change to the healed cohort: it must go through.
+// propose rolls out a healthy artefact after the faults end, and requires it to succeed.
 func (w *world) propose(id string, window time.Duration) {
 	if w.check.violation != nil {
 		return
 	}
-	if !w.until(w.now+30*time.Second, w.decided) { // somebody's late one
+	if !w.until(w.now+30*time.Second, w.decided) { // a delayed proposal may be open
 		w.check.broken(Progress, "%v does not end", w.store.head.Rollout.Ref)
 		return
 	}
@@ -166,7 +167,7 @@ func (w *world) propose(id string, window time.Duration) {
 	}
 	ro := w.store.head.Rollout
 	if ro.Resolution().Reason == barrier.ReasonRoster && w.late < maxLate {
-		w.late++ // an operator who thought about it for long: it was his right
+		w.late++ // a delayed roster change is legitimate
 		w.propose(id+"-again", window)
 		return
 	}

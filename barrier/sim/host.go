@@ -9,22 +9,22 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// nature is how an artefact behaves in its hosts.
+// nature is how an artefact behaves on the hosts.
 type nature int
 
 const (
 	healthy    nature = iota
-	refusedBy         // one member cannot build it, or may not take it over live
+	refusedBy         // one member cannot build it or apply it live
 	sickOn            // one member runs it and never converges
-	flapsOn           // one member converges and fails now and then
-	builtOther        // one member's binary builds something else of it
+	flapsOn           // one member is intermittently unhealthy
+	builtOther        // one member reports a different build digest
 )
 
-// artefact is what is rolled out.
+// artefact is a simulated change.
 type artefact struct {
 	digest barrier.Digest
 	nature nature
-	on     int // the member it concerns, by index
+	on     int // index of the affected member
 }
 
 func (w *world) newArtefact(n nature) *artefact {
@@ -43,12 +43,12 @@ var (
 	errClass = errors.New("the change needs the process to be replaced")
 )
 
-// host is the program that a member configures.
+// host simulates the application that embeds a member.
 type host struct {
 	w       *world
 	machine int
 	running barrier.Pointer
-	swapped time.Duration // when
+	swapped time.Duration // time of the last swap
 }
 
 func (h *host) is(d barrier.Digest, n nature) bool {
@@ -95,20 +95,20 @@ func (h *host) converged() barrier.Health {
 	return barrier.Health{Converged: true, Detail: "all well"}
 }
 
-// disk is where a member's memory is, as barrier.Slots promises it: written whole, or not at all.
+// disk simulates barrier.Slots, including its atomic writes.
 type disk struct {
 	memory barrier.Memory
 	kept   []barrier.Digest
-	lazy   *barrier.Memory // saved, and not durable: an ablation
+	lazy   *barrier.Memory // saved but not yet durable; used by SaveLater
 
-	// For properties: what has been durable, and what has been applied, ever.
+	// The highest generations ever saved or applied, for the checker.
 	highest   uint64
 	confirmed uint64
 }
 
 func newDisk() *disk { return &disk{} }
 
-// keep makes bytes durable; what neither the memory nor this call names goes.
+// keep stores an artefact and removes other unreferenced ones.
 func (d *disk) keep(digest barrier.Digest) {
 	d.forget(digest)
 	if !slices.Contains(d.kept, digest) {

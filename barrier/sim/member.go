@@ -14,11 +14,11 @@ type machine struct {
 	index int
 	boots int
 	disk  *disk
-	proc  *member // the newest
+	proc  *member // the newest process
 	procs []*member
 }
 
-// living counts the member's processes.
+// living counts the member's running processes.
 func (m *machine) living() int {
 	n := 0
 	for _, p := range m.procs {
@@ -29,7 +29,8 @@ func (m *machine) living() int {
 	return n
 }
 
-// current is the process that speaks for the member: an older one can have joined after the newest.
+// current returns the member's registered process, or the newest if that one is dead. An older
+// process can join after a newer one.
 func (m *machine) current() *member {
 	if p := m.w.boots[m.w.store.registrations[m.id].Boot]; p != nil && p.alive {
 		return p
@@ -50,7 +51,7 @@ func (m *machine) start(d *disk) {
 	p.begin()
 }
 
-// member is one process of a member. It performs what barrier.Step says, as barrier.Member does.
+// member simulates a barrier.Member by performing the results of barrier.Step.
 type member struct {
 	*process
 	machine *machine
@@ -59,16 +60,16 @@ type member struct {
 	host    host
 
 	sit       barrier.Situation
-	committed barrier.Pointer // the truth, as of the last answer
+	committed barrier.Pointer // the store's real committed pointer at the last read
 	newest    uint64          // the newest generation that it has seen
-	told      bool            // how the trial that it runs ended
-	unsure    bool            // a save failed, and may be there all the same
-	beside    *aside          // the look under way, or not yet observed, while it goes back from a trial
-	missed    int             // process.missed as of its last judgement
+	told      bool            // it has seen the outcome of its running trial
+	unsure    bool            // a failed save may have reached the disk
+	beside    *aside          // pending background read during a local revert
+	missed    int             // process.missed at the last Step
 	acts      int
 }
 
-// told tells whether v says how t ended.
+// told reports whether v shows the outcome of t.
 func told(v barrier.View, t *barrier.Trial) bool {
 	if t == nil {
 		return false
@@ -115,24 +116,25 @@ func (p *member) look() {
 		return
 	}
 	call(p.process, "look", ask, func(v *sight, err error) {
-		p.beside = nil // it is older
+		p.beside = nil // a pending background read would be stale
 		p.observe(v, err)
 		p.judge()
 	})
 }
 
-// maxGlance is the longest that a member on its way back by guess waits for an answer before each act, as barrier.Member does.
+// maxGlance is how long a member waits for the store before each step of a local revert, as in
+// barrier.Member.
 const maxGlance = 100 * time.Millisecond
 
-// aside is a look that goes on beside the way back from a trial.
+// aside is a background store read during a local revert.
 type aside struct {
 	v     *sight
 	err   error
 	ended bool
-	heard func() // who waits for it
+	heard func() // called when the read finishes
 }
 
-// glance waits for the look beside, a new one if none is under way, for maxGlance.
+// glance waits up to maxGlance for the background read, starting one if necessary.
 func (p *member) glance(ask func() (*sight, error)) {
 	b := p.beside
 	if b == nil {
@@ -167,7 +169,7 @@ func (p *member) glance(ask func() (*sight, error)) {
 	p.after(maxGlance, heard)
 }
 
-// observe notes what a look got.
+// observe records the result of a store read.
 func (p *member) observe(v *sight, err error) {
 	p.sit.Clock = p.mono()
 	if err != nil {
@@ -183,7 +185,7 @@ func (p *member) observe(v *sight, err error) {
 	}
 }
 
-// away counts that rollouts were decided while the process saw nothing.
+// away counts a coverage case if the process missed a generation.
 func (p *member) away(v barrier.View) {
 	if p.newest > 0 && v.Generation > p.newest+1 {
 		p.w.cov.add(AwayDuringDecision)
@@ -192,7 +194,7 @@ func (p *member) away(v barrier.View) {
 }
 
 func (p *member) judge() {
-	p.missed = p.process.missed // what arrives from now on is observed before the next act
+	p.missed = p.process.missed // later responses are observed before the next action
 	a := barrier.Step(p.sit)
 	if p.w.opt.Ablation == DeadmanReads && a.Act == barrier.ActRevert && p.onTrial() {
 		a = p.takeBack()
@@ -206,7 +208,7 @@ func (p *member) judge() {
 		p.w.cov.add(Superseded)
 		p.die()
 		if p.machine.living() == 0 {
-			// What took its place had died before its join arrived; whoever looks after the machine starts it again.
+			// The replacement process died before its Join arrived. Simulate a supervisor restart.
 			p.w.at(p.w.now+time.Second, p.machine.revive)
 		}
 	default:
@@ -215,18 +217,18 @@ func (p *member) judge() {
 	}
 }
 
-// onTrial tells whether the member remembers a trial that it has not left.
+// onTrial reports whether the member has a trial that it has not reverted.
 func (p *member) onTrial() bool {
 	t := p.sit.Memory.Trial
 	return t != nil && t.TakenBack == ""
 }
 
-// overdue tells whether the timer of its trial has run out.
+// overdue reports whether the trial's deadman timer has expired.
 func (p *member) overdue() bool {
 	return p.onTrial() && p.sit.Local.Revert > 0 && p.mono() >= p.sit.Local.Revert
 }
 
-// takeBack is what a deadman does whom an ablation keeps from writing Revert first.
+// takeBack reverts locally without writing Revert first. Only ablations use it.
 func (p *member) takeBack() barrier.Action {
 	m := p.sit.Memory
 	t := *m.Trial
@@ -235,7 +237,7 @@ func (p *member) takeBack() barrier.Action {
 	return barrier.Action{Act: barrier.ActRemember, Pointer: m.Confirmed, Memory: m}
 }
 
-// did notes what came of a, and goes on.
+// did records the result of a and continues the poll.
 func (p *member) did(a barrier.Action, r barrier.Result) {
 	p.sit.Clock = p.mono()
 	p.sit = p.sit.After(a, r)
@@ -252,7 +254,7 @@ func (p *member) did(a barrier.Action, r barrier.Result) {
 	p.look()
 }
 
-// do performs one act.
+// do performs one action.
 func (p *member) do(a barrier.Action) {
 	switch a.Act {
 	case barrier.ActBuild:
@@ -301,7 +303,7 @@ func (p *member) do(a barrier.Action) {
 	}, func(_ struct{}, err error) { p.did(a, barrier.Result{Err: err}) })
 }
 
-// build takes the bytes from the disk or the store, prepares, and keeps them.
+// build loads the artefact from the disk or the store, prepares it and stores it locally.
 func (p *member) build(a barrier.Action) {
 	d := a.Pointer.Digest
 	p.sit.Local.Built = nil
@@ -341,10 +343,11 @@ func (p *member) prepare(a barrier.Action, got barrier.Digest) {
 
 func (p *member) diskFails() bool { return !p.w.healed && p.w.chance(p.w.cfg.saveFails) }
 
-// remember makes the memory durable in the middle of the call: a crash may fall before and after.
+// remember saves the state halfway through the call, so that a crash can occur before or after the
+// write.
 func (p *member) remember(a barrier.Action) {
 	if p.diskFails() {
-		// The rename was done, and what makes it durable said that it failed: either may be there.
+		// Simulate a failed fsync after the rename, which can leave either state on disk.
 		r := barrier.Result{Err: errDisk}
 		if p.w.opt.Ablation == 0 && p.w.chance(0.3) {
 			p.disk.memory = a.Memory
@@ -378,7 +381,7 @@ func (p *member) remember(a barrier.Action) {
 	})
 }
 
-// tally counts what is about to be remembered.
+// tally updates the coverage counts for a saved state.
 func (p *member) tally(m barrier.Memory) {
 	if m.Flaps > p.sit.Memory.Flaps {
 		p.w.cov.add(FlapHealed)
@@ -404,7 +407,7 @@ func (p *member) swap(a barrier.Action) {
 	p.did(a, barrier.Result{})
 }
 
-// crash ends the process; what it had saved and was not durable is gone.
+// crash kills the process and drops writes that are not yet durable.
 func (p *member) crash() {
 	p.die()
 	p.disk.lazy = nil

@@ -8,27 +8,28 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// What a caller sees of a call that the network or the store's absence ate. Neither says whether it took effect.
+// Errors caused by network faults and store outages. The caller cannot know whether the call took
+// effect.
 var (
 	errTimeout = errors.New("no answer in time")
 	errRefused = errors.New("connection refused")
 )
 
-// sentEvents are calls that a fault can strike at.
+// sentEvents maps calls to the events that can trigger faults.
 var sentEvents = map[string]string{
 	"commit": "commit-sent", "confirm": "confirm-sent", "revert": "revert-sent", "claim": "claim-sent",
 	"converge": "converge-sent", "join": "join-sent",
 }
 
-// hold makes the next calls of a kind arrive late: the callers give up on them long before.
+// hold delays the next calls of one kind, usually past the caller's timeout.
 type hold struct {
 	what string
 	late time.Duration
-	left int // calls
+	left int // number of calls still to delay
 }
 
-// call sends a request to the store: apply is what it does there, done what the caller does with the answer.
-// It returns when the last copy of the request reaches the store, or 0 if none does.
+// call sends a request to the store: apply is what it does there, done what the caller does with
+// the answer. It returns when the last copy of the request reaches the store, or 0 if none does.
 func call[T any](p *process, what string, apply func() (T, error), done func(T, error)) (arrival time.Duration) {
 	w, life, open := p.w, p.life, true
 	due := p.mono() + w.cfg.timeout
@@ -44,7 +45,7 @@ func call[T any](p *process, what string, apply func() (T, error), done func(T, 
 		done(v, err)
 	}
 	var none T
-	// A timer is set only once it is clear that it will be needed.
+	// Schedule the timeout only when the response will be slow or lost.
 	giveUp := func() {
 		if open && p.life == life {
 			p.after(due-p.mono(), func() { finish(none, errTimeout) })
@@ -115,7 +116,7 @@ func call[T any](p *process, what string, apply func() (T, error), done func(T, 
 	return arrival
 }
 
-// heldUp is for how long the network holds up this call.
+// heldUp returns the injected delay for a call, if any.
 func (w *world) heldUp(what string) time.Duration {
 	for i, h := range w.holds {
 		if h.what == what {
@@ -135,7 +136,7 @@ func outcome(err error) string {
 	return err.Error()
 }
 
-// transit is how long a message takes; false when it is lost.
+// transit returns a message's latency, or false if it is lost.
 func (w *world) transit(p *process, what, which string, held time.Duration) (time.Duration, bool) {
 	d := time.Millisecond + time.Duration(w.rng.Int64N(int64(10*time.Millisecond)))
 	if w.healed {
@@ -150,7 +151,7 @@ func (w *world) transit(p *process, what, which string, held time.Duration) (tim
 		return 0, false
 	}
 	if w.chance(w.cfg.slow) {
-		// Some are late, few very late.
+		// Favour short delays over long ones.
 		most := []time.Duration{time.Second, 5 * time.Second, 30 * time.Second}[w.rng.IntN(3)]
 		d = w.between(100*time.Millisecond, most)
 		w.trace.add(w.now, p.name, "%s%s takes %v", which, what, d)

@@ -8,8 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// proposer puts changes to the cohort, one after the other, and tries again with the same id when it does not
-// know what came of it, as barrier.Proposer does.
+// proposer starts rollouts one after another. Like barrier.Proposer, it retries unknown outcomes
+// with the same ID.
 type proposer struct {
 	*process
 	made int
@@ -61,7 +61,7 @@ func (p *proposer) send(proposal barrier.Proposal, attempt int) {
 	})
 }
 
-// choose is something new, most often, or what is committed once more.
+// choose returns a new artefact, or occasionally the committed one.
 func (p *proposer) choose(row *barrier.Row) *artefact {
 	w := p.w
 	if a, ok := w.artefacts[row.Committed.Digest]; ok && w.chance(0.1) {
@@ -85,14 +85,15 @@ func (p *proposer) proposal(row *barrier.Row, d barrier.Digest) barrier.Proposal
 	if w.chance(w.cfg.windowed) {
 		q.Soak = w.between(500*time.Millisecond, 3*time.Second)
 		q.Window = 2*q.Soak + w.between(time.Second, 10*time.Second)
-		// A poll, and what clocks may be off by: the store's own steps back and the drift over the longest window.
+		// Grace covers one poll, backward steps of the store's clock, and drift over the longest
+		// window.
 		q.Grace = w.cfg.poll + maxStepBack + w.between(300*time.Millisecond, time.Second)
 		q.EvidenceTTL = 2*w.cfg.poll + w.between(time.Second, 2*time.Second)
 	}
 	return q
 }
 
-// operator is a person who aborts, reverts and changes the roster, with a network between.
+// operator simulates a person who aborts, reverts and changes the roster over the network.
 type operator struct{ *process }
 
 func newOperator(w *world) *operator {
@@ -101,7 +102,7 @@ func newOperator(w *world) *operator {
 	return o
 }
 
-// decide ends what is open.
+// decide aborts or reverts the open rollout.
 func (o *operator) decide() {
 	call(o.process, "current", o.w.store.row, func(row *barrier.Row, err error) {
 		if err != nil || row.Rollout == nil || !row.Rollout.Open() {
@@ -117,7 +118,7 @@ func (o *operator) decide() {
 	})
 }
 
-// changeRoster takes a member in or out.
+// changeRoster adds or removes a random member.
 func (o *operator) changeRoster() {
 	call(o.process, "current", o.w.store.row, func(row *barrier.Row, err error) {
 		if err != nil {

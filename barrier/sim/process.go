@@ -2,36 +2,36 @@ package sim
 
 import "time"
 
-// process is one process: its life, its clocks, and whether it is running just now.
+// process holds the lifecycle and clocks of a simulated process.
 type process struct {
 	w    *world
 	name string
 
-	life  int // grows when it dies: what it had begun is for nobody then
+	life  int // incremented on exit to cancel pending callbacks
 	alive bool
 
-	// A paused process does nothing; what would have happened happens when it goes on, in order.
+	// A paused process queues its callbacks and runs them in order when it resumes.
 	paused   bool
 	deferred []func()
 
-	// The monotonic clock runs at rate, and not while the process is suspended. The wall clock is the store's, off by skew;
-	// nothing but an ablation reads it.
+	// The monotonic clock runs at rate and stops during suspension. The wall clock is the store's
+	// time plus skew, and only an ablation reads it.
 	rate   float64
-	origin time.Duration // true time at which the monotonic clock showed 0
+	origin time.Duration // simulated time at which the monotonic clock read 0
 	frozen time.Duration
 	skew   time.Duration
 
-	// A partition: requests out, or answers in, do not pass.
+	// cutOut drops outgoing requests, and cutIn drops incoming responses.
 	cutOut, cutIn bool
 
-	human bool // a proposer or an operator: what it has sent and has not arrived is lost when the world is healed
+	human bool // a proposer or operator, whose in-flight requests are dropped when faults end
 
 	sleeping bool
-	sleep    int // which sleep it is
+	sleep    int // sequence number that identifies stale timers
 	wake     func()
 
-	// For properties: the latest instant of which it has seen the store's answer, and how many calls to the store have failed
-	// since.
+	// For the checker: when the store produced the newest response received, and how many calls
+	// have failed since.
 	seen   time.Duration
 	missed int
 }
@@ -45,12 +45,12 @@ func newProcess(w *world, name string) *process {
 	return p
 }
 
-// mono is what the monotonic clock shows.
+// mono reads the monotonic clock.
 func (p *process) mono() time.Duration {
 	return time.Duration(float64(p.w.now-p.origin-p.frozen) * p.rate)
 }
 
-// after does do when d has passed on the process's monotonic clock, if it still lives.
+// after calls do once d has passed on the process's monotonic clock, unless the process has exited.
 func (p *process) after(d time.Duration, do func()) {
 	life, due := p.life, p.mono()+d
 	p.w.at(p.w.now+time.Duration(float64(d)/p.rate), func() { p.fire(life, due, do) })
@@ -69,7 +69,8 @@ func (p *process) fire(life int, due time.Duration, do func()) {
 	}
 }
 
-// deliver does do now, or when the process goes on; never in another life.
+// deliver calls do now, or on resume if the process is paused. It drops callbacks from before an
+// exit.
 func (p *process) deliver(life int, do func()) {
 	switch {
 	case p.life != life:
@@ -80,7 +81,7 @@ func (p *process) deliver(life int, do func()) {
 	}
 }
 
-// think takes the moment between knowing and doing, in which a process can be paused or die.
+// think delays an action after its decision, so that the process can pause or crash in between.
 func (p *process) think(do func()) {
 	d := time.Duration(p.w.rng.Int64N(int64(2 * time.Millisecond)))
 	if !p.w.healed && p.w.chance(p.w.cfg.longThought) {
@@ -89,7 +90,7 @@ func (p *process) think(do func()) {
 	p.after(d, do)
 }
 
-// rest sleeps for d, or until a hint.
+// rest sleeps for d or until a notification arrives.
 func (p *process) rest(d time.Duration) {
 	p.sleeping = true
 	p.sleep++
@@ -102,7 +103,7 @@ func (p *process) rest(d time.Duration) {
 	})
 }
 
-// hint wakes a sleeper.
+// hint wakes the process if it is sleeping.
 func (p *process) hint() {
 	p.deliver(p.life, func() {
 		if p.sleeping {
@@ -118,7 +119,7 @@ func (p *process) die() {
 	p.cutOut, p.cutIn = false, false
 }
 
-// pause stops it for d; a suspended one's monotonic clock stops too.
+// pause stops the process for d. If suspend is set, its monotonic clock stops too.
 func (p *process) pause(d time.Duration, suspend bool) {
 	if p.paused {
 		return

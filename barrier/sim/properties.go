@@ -1,9 +1,9 @@
 package sim
 
-// Property is a promise of the protocol that is checked at every step.
+// Property is a protocol guarantee that the simulator checks.
 type Property string
 
-// The properties. S1 to S9 are those of the specification; the sentence of each is in Sentences.
+// Checked properties. [Sentences] defines each one.
 const (
 	S1 Property = "S1"
 	S2 Property = "S2"
@@ -33,7 +33,7 @@ const (
 	Goes     Property = "goes"
 )
 
-// Sentences says what each property promises.
+// Sentences maps each property to its definition.
 var Sentences = map[Property]string{
 	S1: "at most one rollout is open",
 	S2: "nobody runs a generation before its commit, and in a window only a process that acknowledged it",
@@ -64,7 +64,7 @@ var Sentences = map[Property]string{
 	Goes:     "with the faults over, a new proposal is accepted and is committed, or confirmed",
 }
 
-// Violation is a broken promise.
+// Violation describes a failed property check.
 type Violation struct {
 	Property Property
 	Detail   string

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 )
 
-// Failure is a schedule that broke a promise.
+// Failure is a schedule that violated a property.
 type Failure struct {
 	Options Options
 	Result  Result
@@ -35,8 +35,8 @@ func dropped(without []int, i int) bool {
 	return false
 }
 
-// Search runs n schedules from o.Seed on, on all cores, and returns the one with the lowest seed that breaks a promise, or nil,
-// and what all that ran have reached.
+// Search runs up to n schedules in parallel, with consecutive seeds starting at o.Seed. It returns
+// the failure with the lowest seed, or nil, and the combined coverage.
 func Search(o Options, n int) (*Failure, Coverage) {
 	var (
 		next   atomic.Uint64
@@ -74,7 +74,7 @@ func Search(o Options, n int) (*Failure, Coverage) {
 	return first, sum
 }
 
-// Shrink drops the faults that the violation does not need, and runs what is left with a trace.
+// Shrink removes faults that are not needed to reproduce f, then reruns the schedule with tracing.
 func Shrink(f *Failure) *Failure {
 	o, want := f.Options, f.Result.Violation.Property
 	for i := range f.Result.Faults {

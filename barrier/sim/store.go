@@ -11,18 +11,18 @@ import (
 // epoch is the store's time at the start of a schedule.
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// store is the cohort's row, its lease and its artefacts: one linearizable home. Every call is one instant.
+// store simulates a linearizable store for the row, lease and artefacts. Calls take no time.
 type store struct {
 	w       *world
 	down    bool
-	step    time.Duration // its clock is off by
-	stepped time.Duration // back, in all
+	step    time.Duration // current clock offset
+	stepped time.Duration // total backward clock adjustment
 
 	rows
 	backup *rows
 }
 
-// rows is what it holds.
+// rows is the stored data, which backups copy.
 type rows struct {
 	head          barrier.Head
 	roster        barrier.Roster
@@ -48,7 +48,7 @@ func newStore(w *world) *store {
 	}}
 }
 
-// begin is the deployment: a roster, and most often a baseline.
+// begin sets the initial roster and, if configured, a baseline.
 func (s *store) begin(members []barrier.MemberID) {
 	_, err := s.setRoster(0, members)
 	s.w.check.must(err)
@@ -65,7 +65,7 @@ func (s *store) begin(members []barrier.MemberID) {
 
 func (s *store) now() time.Time { return epoch.Add(s.w.now + s.step) }
 
-// seat returns m's seat in the epoch, or nil.
+// seat returns m's seat in the newest rollout, or nil.
 func (s *store) seat(m barrier.MemberID) *barrier.Seat {
 	if _, ok := slices.BinarySearch(s.epoch, m); !ok {
 		return nil
@@ -81,7 +81,7 @@ func (s *store) seats() []barrier.Seat {
 	return seats
 }
 
-// set is the end of every write: of whom, with which token, if it is a coordinator's.
+// set stores and checks a changed head. token is 0 unless a coordinator made the write.
 func (s *store) set(next barrier.Head, token barrier.Token) {
 	if next.Revision == s.head.Revision {
 		return
@@ -92,7 +92,7 @@ func (s *store) set(next barrier.Head, token barrier.Token) {
 	s.w.hint()
 }
 
-// hint tells some of the sleepers that something has changed.
+// hint notifies a random subset of the sleeping processes.
 func (w *world) hint() {
 	for _, p := range w.processes {
 		if p.alive && p.sleeping && w.chance(w.cfg.hint) {
@@ -109,7 +109,7 @@ func (s *store) row() (*barrier.Row, error) {
 	return row, nil
 }
 
-// look is what a member is told, with the truth about what is committed.
+// look returns m's view, plus the real committed pointer for the checker.
 func (s *store) look(m barrier.MemberID) (*sight, error) {
 	v := barrier.View{Head: s.head, Registration: s.registrations[m], Now: s.now()}
 	if seat := s.seat(m); seat != nil {
@@ -122,7 +122,7 @@ func (s *store) look(m barrier.MemberID) (*sight, error) {
 	return &sight{v, truth}, nil
 }
 
-// sight is a View and the committed pointer that stood when it was taken.
+// sight is a View and the real committed pointer at the time of the read.
 type sight struct {
 	view      barrier.View
 	committed barrier.Pointer
@@ -150,7 +150,7 @@ func (s *store) join(m barrier.MemberID, boot barrier.BootID, incarnation uint64
 	return reg, nil
 }
 
-// vote is every write of a member's ballot.
+// vote checks and stores the result of a ballot transition.
 func (s *store) vote(m barrier.MemberID, boot barrier.BootID, next barrier.Head, b barrier.Ballot, err error) error {
 	if err != nil {
 		if barrier.Code(err) == "superseded" {
@@ -198,7 +198,7 @@ func (s *store) claim(t barrier.Token) error {
 	return nil
 }
 
-// decision is every write of a coordinator that decides.
+// decision checks and stores the result of a coordinator's decision.
 func (s *store) decision(r barrier.Ref, t barrier.Token, to barrier.State, next barrier.Head, err error) error {
 	s.w.check.repeated(r, t, to, s.head, next, err)
 	if err != nil {
@@ -219,7 +219,7 @@ func (s *store) decision(r barrier.Ref, t barrier.Token, to barrier.State, next 
 	return nil
 }
 
-// fence is the token that a decision is tested with.
+// fence returns the token to validate. NoClaim substitutes one that always passes.
 func (s *store) fence(t barrier.Token) barrier.Token {
 	if s.w.opt.Ablation == NoClaim {
 		return s.head.Claim
@@ -236,7 +236,7 @@ func (s *store) commit(r barrier.Ref, t barrier.Token) error {
 	return s.decision(r, t, barrier.Committed, next, err)
 }
 
-// confirm gets the coordinator's clock when it was sent, which only an ablation looks at.
+// confirm applies Confirm. clock is the coordinator's send time, which only ClockAtSending uses.
 func (s *store) confirm(r barrier.Ref, t barrier.Token, clock time.Time) error {
 	seats, now := s.seats(), s.now()
 	switch s.w.opt.Ablation {
@@ -259,7 +259,7 @@ func (s *store) revert(r barrier.Ref, t barrier.Token, cause barrier.Cause, reas
 	return s.decision(r, t, barrier.Reverted, next, err)
 }
 
-// movePointer is the second write of an ablated coordinator.
+// movePointer performs the separate write of the PointerLater ablation.
 func (s *store) movePointer(p barrier.Pointer) error {
 	if p.Generation <= s.head.Committed.Generation {
 		return nil
@@ -343,7 +343,7 @@ func (s *store) setRoster(revision uint64, members []barrier.MemberID) (barrier.
 	return roster, nil
 }
 
-// acquire, renew and release are the lease.
+// acquire takes or renews the lease.
 func (s *store) acquire(holder string, ttl time.Duration) (barrier.Token, error) {
 	now := s.now()
 	if s.holder != "" && now.Before(s.until) {
@@ -381,7 +381,7 @@ func (s *store) put(d barrier.Digest) error {
 	return nil
 }
 
-// get returns the bytes, which here are their digest; now and then something happens to them on the way.
+// get returns an artefact, represented by its digest. It occasionally simulates corruption.
 func (s *store) get(d barrier.Digest) (barrier.Digest, error) {
 	if !s.artefacts[d] {
 		s.w.check.bytesMissing(d)
@@ -394,7 +394,7 @@ func (s *store) get(d barrier.Digest) (barrier.Digest, error) {
 	return d, nil
 }
 
-// save is a backup, restore makes it what the store holds.
+// save takes a backup for restore to load.
 func (s *store) save() {
 	b := s.rows.clone()
 	s.backup = &b

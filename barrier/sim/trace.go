@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// The trace keeps its beginning and its end.
+// Number of lines retained from the start and end of a trace.
 const (
 	traceHead = 60
 	traceTail = 400
 )
 
-// trace is what happened, for people. When it is off it costs nothing.
+// trace is a readable event log. It formats nothing when disabled.
 type trace struct {
 	on      bool
 	head    []string
-	tail    []string // a ring
+	tail    []string // ring buffer
 	next    int
 	skipped int
 }

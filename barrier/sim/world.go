@@ -8,34 +8,37 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Options choose a schedule.
+// Options configures a schedule.
 type Options struct {
 	Seed     uint64
-	Ablation Ablation   // 0: the protocol as it is
-	Ignore   []Property // broken or not, the schedule goes on
-	Without  []int      // faults of the schedule's plan that do not happen, by number
-	// ClockBack lets the store's clock step back by many seconds, more than a grace covers.
+	Ablation Ablation   // 0 runs the unmodified protocol
+	Ignore   []Property // properties whose violations are ignored
+	Without  []int      // indexes of planned faults to skip
+	// ClockBack lets the store's clock move backwards by more than the grace period.
 	ClockBack bool
-	// Classes are a host's, which the artefacts then have; nil: every change is of a class that may roll.
+	// Classes supplies an application's rules for refusing changes. If nil, every change can be
+	// applied live.
 	Classes Classes
-	Trace   bool // whether Result.Trace is wanted
+	Trace   bool // whether to fill in Result.Trace
 }
 
-// Classes stand for the changes between a host's artefacts, of which the simulator knows the names alone, "sim:1" and up; "" is none.
+// Classes connects an application's change classification to the simulator. Artefacts are named
+// "sim:1", "sim:2" and so on. An empty digest means no artefact.
 type Classes interface {
-	// Refuses tells whether a member that runs one artefact refuses to vote for another.
+	// Refuses reports whether a member on the running artefact rejects candidate.
 	Refuses(running, candidate barrier.Digest) bool
 
-	// Committed is told when one artefact takes another's place for good, in a store that was never restored.
+	// Committed is called when a change becomes final, unless the store has been restored or the
+	// faults have ended.
 	Committed(before, after barrier.Digest)
 }
 
-// Result is what came of a schedule.
+// Result is the outcome of a schedule.
 type Result struct {
-	Violation *Violation // nil: every promise was kept
+	Violation *Violation // nil if all properties held
 	Coverage  Coverage
-	Faults    []string // the plan, Without's too
-	Trace     []string // its beginning and its end
+	Faults    []string // all planned faults, including skipped ones
+	Trace     []string // the first and last lines of the trace
 	Took      time.Duration
 }
 
@@ -53,13 +56,13 @@ func Run(o Options) Result {
 	return r
 }
 
-// world is one schedule under way. Nothing in it is shared with another.
+// world is the state of one running schedule. Worlds share no state.
 type world struct {
 	opt Options
 	cfg config
-	rng *rand.Rand // of what happens by chance; the plan has its own
+	rng *rand.Rand // for random events; the fault plan has its own source
 
-	now   time.Duration // true time since the start
+	now   time.Duration // simulated time since the start
 	queue queue
 	steps int
 
@@ -74,9 +77,9 @@ type world struct {
 
 	plan   []*fault
 	seen   map[string]int // how often each event has happened
-	holds  []hold         // calls that the network is about to hold up
+	holds  []hold         // pending call delays
 	healed bool
-	late   int // proposals of heal that a late change of the roster has aborted
+	late   int // recovery proposals aborted by delayed roster changes
 
 	takeovers []takeover
 
@@ -85,18 +88,18 @@ type world struct {
 	trace *trace
 }
 
-// config is what kind of world it is.
+// config holds the randomly chosen parameters of a schedule.
 type config struct {
 	machines, roster, coordinators, proposers int
 
 	poll, lease, timeout time.Duration
-	chaos                time.Duration // how long faults go on
+	chaos                time.Duration // duration of the fault injection phase
 
-	hint                          float64 // how often a change is told at once
-	loss, slow, twice             float64 // of each message
+	hint                          float64 // probability of delivering a notification
+	loss, slow, twice             float64 // fault probabilities per message
 	prepareFails, swapFails       float64
 	saveFails, flaps, longThought float64
-	windowed                      float64 // how many proposals have a confirm window
+	windowed                      float64 // fraction of proposals with a confirm window
 	baseline                      bool
 }
 
@@ -117,7 +120,8 @@ func newWorld(o Options) *world {
 }
 
 func (w *world) configure() config {
-	// A quarter of the worlds has a fault-free network: what faults of processes alone can do is seen better there.
+	// A quarter of the schedules have no random network faults, which makes the effects of process
+	// faults easier to see.
 	quiet := w.chance(0.25)
 	often := func(most float64) float64 {
 		if quiet {
@@ -142,7 +146,7 @@ func (w *world) configure() config {
 	return c
 }
 
-// start begins with a roster and, in most worlds, a baseline.
+// start initializes the store, starts the processes and schedules the timed faults.
 func (w *world) start() {
 	var roster []barrier.MemberID
 	for i := range w.cfg.machines {
@@ -170,7 +174,8 @@ func (w *world) start() {
 	}
 }
 
-// until runs events until end, or until done says so, or a promise is broken; true when done said so.
+// until runs events until time end, a violation, or done returns true. It reports whether done
+// stopped it.
 func (w *world) until(end time.Duration, done func() bool) bool {
 	const most = 300_000
 	for w.check.violation == nil {
@@ -195,14 +200,14 @@ func (w *world) at(t time.Duration, do func()) { w.queue.push(max(t, w.now), do)
 
 func (w *world) chance(p float64) bool { return p > 0 && w.rng.Float64() < p }
 
-// between returns whole milliseconds.
+// between returns a random duration from low to high, in whole milliseconds.
 func (w *world) between(low, high time.Duration) time.Duration { return between(w.rng, low, high) }
 
 func between(rng *rand.Rand, low, high time.Duration) time.Duration {
 	return low + time.Duration(rng.Int64N(int64((high-low)/time.Millisecond)+1))*time.Millisecond
 }
 
-// event tells the plan that something happened, so that faults can strike at the moments that matter.
+// event records a protocol event and schedules the faults that it triggers.
 func (w *world) event(name string) {
 	w.seen[name]++
 	if w.healed {
@@ -215,7 +220,7 @@ func (w *world) event(name string) {
 	}
 }
 
-// queue is a heap of events by time, then by when they were made.
+// queue is a min-heap of events, ordered by time and then by insertion.
 type queue struct {
 	heap []event
 	made uint64
@@ -243,7 +248,7 @@ func (q *queue) push(at time.Duration, do func()) {
 	}
 }
 
-// pop takes the first event, if it is not after end.
+// pop removes the earliest event unless it is after end.
 func (q *queue) pop(end time.Duration) (event, bool) {
 	h := q.heap
 	if len(h) == 0 || h[0].at > end {

@@ -15,8 +15,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
-// The files. memory.json is one line of JSON and one with the SHA-256 of the first; an artefact is one line with
-// its digest and the SHA-256 of digest and bytes, and then the bytes.
+// File names and limits. memory.json holds one line of JSON, then a line with its SHA-256 checksum.
+// An artefact file holds a header line, then the content. The header contains a checksum of the
+// digest and content, followed by the digest.
 const (
 	memoryFile     = "memory.json"
 	memoryFormat   = 1
@@ -26,11 +27,11 @@ const (
 	maxHeader = 512
 )
 
-// DamagedError means that a file is not what was written to it.
+// DamagedError reports a corrupt file.
 type DamagedError struct {
 	Path   string
 	Reason string
-	Remedy string // what to do
+	Remedy string // how to recover
 }
 
 func (e *DamagedError) Error() string {
@@ -90,7 +91,8 @@ func readMemory(dir *durable.Dir) (barrier.Memory, error) {
 	return doc.Memory, nil
 }
 
-// artefactFile names the file of d, whose characters need not be fit for a file's name.
+// artefactFile returns the file name for d. It hashes d because digests may contain characters that
+// are unsafe in file names.
 func artefactFile(d barrier.Digest) string {
 	sum := sha256.Sum256([]byte(d))
 	return artefactPrefix + hex.EncodeToString(sum[:])
@@ -119,7 +121,7 @@ func readArtefact(dir *durable.Dir, d barrier.Digest) ([]byte, error) {
 	}
 }
 
-// checksum is over parts, each with its length before it.
+// checksum returns the SHA-256 of the length-prefixed parts.
 func checksum(parts ...[]byte) string {
 	h := sha256.New()
 	for _, p := range parts {

@@ -1,8 +1,8 @@
-// Package slotfile keeps a member's memory in a directory of the machine it runs on.
+// Package slotfile stores a barrier member's state in a local directory.
 //
-// The directory holds memory.json, which is barrier.Memory with a checksum, and one file for each artefact. Every file is
-// written whole and fsynced before it counts, so a crash or a power cut at any instant leaves the old or the
-// new, and never a Memory whose bytes are gone.
+// The directory holds memory.json, a checksummed barrier.Memory, and one file per artefact. Files
+// are written atomically and fsynced. A crash or power failure leaves either the old or the new
+// state, together with the artefacts it refers to.
 package slotfile
 
 import (
@@ -16,29 +16,30 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
-// Slots is a barrier.Slots on a directory. It is safe for concurrent use. One process at a time has a
-// directory open.
+// Slots implements barrier.Slots on a directory. It is safe for concurrent use. Only one process
+// can open the directory at a time.
 type Slots struct {
 	dir *durable.Dir
 
-	mu     sync.Mutex // guards the files and what is below
+	mu     sync.Mutex // guards the files and the fields below
 	loaded bool
-	// named are the digests of the Memory on disk, and of those that a failed Save may have left there.
+	// named holds the digests referenced by the saved Memory, or by one that a failed Save may have
+	// written.
 	named map[barrier.Digest]bool
-	// unsure are digests whose last write failed: the file may be in place and yet not survive a power cut.
+	// unsure holds digests whose last write failed. Their files may exist without being durable.
 	unsure map[barrier.Digest]bool
 }
 
 var _ barrier.Slots = (*Slots)(nil)
 
-// Open creates the directory (mode 0700) if it is missing and takes it for this process until Close; the error wraps
-// durable.ErrLocked when another process has it. Nothing is read yet: see Load.
+// Open locks the directory until Close, creating it with mode 0700 if necessary. The error wraps
+// durable.ErrLocked if another process holds the lock. Open does not read the state; see Load.
 func Open(path string) (*Slots, error) {
 	dir, err := durable.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("member's memory: %w", err)
 	}
-	// What a killed process has put in place counts from here on, so a power cut must not take it back.
+	// A killed process may have left unsynced files. Make them durable before relying on them.
 	if err := dir.Sync(); err != nil {
 		_ = dir.Close()
 		return nil, fmt.Errorf("member's memory %s: %w", path, err)
@@ -46,15 +47,15 @@ func Open(path string) (*Slots, error) {
 	return &Slots{dir: dir, named: map[barrier.Digest]bool{}, unsure: map[barrier.Digest]bool{}}, nil
 }
 
-// Close gives the directory back. Calls after it fail or have no effect for the process that has it then.
+// Close unlocks the directory. Later calls either fail or do not affect the directory's next owner.
 func (s *Slots) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.dir.Close()
 }
 
-// Load implements barrier.Slots: the zero Memory only when there is no memory.json. The error is a *DamagedError
-// when it is not what was saved.
+// Load implements barrier.Slots. It returns the zero Memory if memory.json does not exist, and a
+// *DamagedError if the file is corrupt.
 func (s *Slots) Load(ctx context.Context) (barrier.Memory, error) {
 	if err := ctx.Err(); err != nil {
 		return barrier.Memory{}, err
@@ -76,7 +77,7 @@ func (s *Slots) load() (barrier.Memory, error) {
 	return m, nil
 }
 
-// name adds what m refers to.
+// name marks m's artefacts as referenced.
 func (s *Slots) name(m barrier.Memory) {
 	if !m.Confirmed.IsZero() {
 		s.named[m.Confirmed.Digest] = true
@@ -86,8 +87,9 @@ func (s *Slots) name(m barrier.Memory) {
 	}
 }
 
-// Save implements barrier.Slots. After an error the old Memory stands or, when only the last fsync failed, either; the bytes of
-// both are kept until a Save succeeds. A file that cannot be removed is left to the next Save.
+// Save implements barrier.Slots. After an error the old Memory remains, or either one if only the
+// final fsync failed. The artefacts of both are retained until a Save succeeds. Failed deletions
+// are retried by the next Save.
 func (s *Slots) Save(ctx context.Context, m barrier.Memory) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -95,7 +97,7 @@ func (s *Slots) Save(ctx context.Context, m barrier.Memory) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.loaded {
-		// A damaged memory is not written over.
+		// Do not overwrite a corrupt state file.
 		if _, err := s.load(); err != nil {
 			return err
 		}
@@ -114,8 +116,8 @@ func (s *Slots) Save(ctx context.Context, m barrier.Memory) error {
 	return nil
 }
 
-// Keep implements barrier.Slots; the error is barrier.ErrInvalid for what is not an artefact. At most one artefact that the
-// Memory does not name is there afterwards.
+// Keep implements barrier.Slots. It returns barrier.ErrInvalid for a malformed digest or an
+// oversized artefact. It retains at most one artefact that the saved Memory does not refer to.
 func (s *Slots) Keep(ctx context.Context, d barrier.Digest, artefact []byte) error {
 	if err := barrier.CheckArtefact(d, artefact); err != nil {
 		return err
@@ -131,7 +133,7 @@ func (s *Slots) Keep(ctx context.Context, d barrier.Digest, artefact []byte) err
 		}
 	}
 	s.forget(d)
-	// A full disk must not keep a member from going back to what is there already.
+	// Skip the write if the artefact is already stored, so that a full disk cannot block a revert.
 	if kept, err := readArtefact(s.dir, d); err == nil && !s.unsure[d] && bytes.Equal(kept, artefact) {
 		return nil
 	}
@@ -143,7 +145,7 @@ func (s *Slots) Keep(ctx context.Context, d barrier.Digest, artefact []byte) err
 	return nil
 }
 
-// forget removes artefacts that are neither named nor d.
+// forget removes all unreferenced artefacts except d.
 func (s *Slots) forget(d barrier.Digest) {
 	keep := map[string]bool{artefactFile(d): d != ""}
 	for d := range s.named {
@@ -160,8 +162,8 @@ func (s *Slots) forget(d barrier.Digest) {
 	}
 }
 
-// Bytes implements barrier.Slots. The error is a *DamagedError when they are not what was kept; then they must be
-// fetched, and Keep puts them in place again.
+// Bytes implements barrier.Slots. It returns a *DamagedError for a corrupt file. To repair it,
+// fetch the artefact again and call Keep.
 func (s *Slots) Bytes(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

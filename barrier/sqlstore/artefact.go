@@ -9,7 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Put implements barrier.Artefacts. Afterwards it deletes what no row names and nobody put for ArtefactRetention.
+// Put implements barrier.Artefacts. It also deletes unreferenced artefacts older than
+// ArtefactRetention.
 func (s *Store) Put(ctx context.Context, d barrier.Digest, artefact []byte) error {
 	if err := barrier.CheckArtefact(d, artefact); err != nil {
 		return err
@@ -17,7 +18,7 @@ func (s *Store) Put(ctx context.Context, d barrier.Digest, artefact []byte) erro
 	if artefact == nil {
 		artefact = []byte{} // nil would be NULL
 	}
-	// No lock: nothing is decided by artefacts, and 4 MiB may be long under way.
+	// Skip the cohort lock. Decisions do not depend on artefacts, and writing 4 MiB can be slow.
 	err := s.write(ctx, "put an artefact", func(t *Tx) error {
 		if err := t.begin(ctx, lockNone); err != nil {
 			return err
@@ -45,7 +46,8 @@ func (s *Store) Put(ctx context.Context, d barrier.Digest, artefact []byte) erro
 	return s.deleteOld(ctx)
 }
 
-// deleteOld deletes artefacts that may go. While it does, no proposal can name one.
+// deleteOld deletes expired, unreferenced artefacts. It holds the shared lock to exclude concurrent
+// proposals.
 func (s *Store) deleteOld(ctx context.Context) error {
 	old := `cohort = $1 AND put_at < clock_timestamp() - make_interval(secs => $2)`
 	args := []any{s.cohort, barrier.ArtefactRetention.Seconds()}

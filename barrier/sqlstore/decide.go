@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// decide loads m's seat and what w says, applies a transition of the head, and writes what it changed.
+// decide loads m's seat and the parts selected by w, applies a transition and saves the head.
 func (t *Tx) decide(ctx context.Context, m barrier.MemberID, w want, transition func(*state) (barrier.Head, error)) error {
 	if err := t.begin(ctx, lockAlone); err != nil {
 		return err
@@ -26,10 +26,10 @@ func (t *Tx) decide(ctx context.Context, m barrier.MemberID, w want, transition 
 	return t.saveHead(ctx, &st, next)
 }
 
-// by notes until when the decision that was just made may take effect.
+// by records a decision's deadline and clock reading for the check before COMMIT.
 func (t *Tx) by(deadline, seen time.Time) { t.until, t.seen = deadline, seen }
 
-// checkNumber refuses what the databases cannot hold.
+// checkNumber rejects values that do not fit a signed 64-bit column.
 func checkNumber[T ~uint64](what string, n T) error {
 	if n > maxNumber {
 		return fmt.Errorf("%w: %s is %d, more than %d", barrier.ErrInvalid, what, n, uint64(maxNumber))
@@ -37,7 +37,7 @@ func checkNumber[T ~uint64](what string, n T) error {
 	return nil
 }
 
-// Current is Store's, as the transaction sees it. It takes no lock.
+// Current returns the row as the transaction sees it. It takes no lock.
 func (t *Tx) Current(ctx context.Context) (barrier.Row, error) {
 	st, err := t.s.load(ctx, t.tx, "", wantRoster|wantSeats)
 	if err != nil {
@@ -46,7 +46,7 @@ func (t *Tx) Current(ctx context.Context) (barrier.Row, error) {
 	return st.row(), nil
 }
 
-// Claim is as barrier.Decider has it.
+// Claim performs barrier.Decider.Claim within the transaction.
 func (t *Tx) Claim(ctx context.Context, token barrier.Token) error {
 	if err := checkNumber("token", token); err != nil {
 		return err
@@ -54,7 +54,8 @@ func (t *Tx) Claim(ctx context.Context, token barrier.Token) error {
 	return t.decide(ctx, "", 0, func(st *state) (barrier.Head, error) { return st.WithClaim(token) })
 }
 
-// Commit is as barrier.Decider has it.
+// Commit performs barrier.Decider.Commit within the transaction. It does not commit the SQL
+// transaction.
 func (t *Tx) Commit(ctx context.Context, r barrier.Ref, token barrier.Token) error {
 	return t.decide(ctx, "", wantSeats, func(st *state) (barrier.Head, error) {
 		next, err := st.Commit(r, token, st.seats, st.roster.Revision, st.now, 0)
@@ -65,12 +66,12 @@ func (t *Tx) Commit(ctx context.Context, r barrier.Ref, token barrier.Token) err
 	})
 }
 
-// Abort is as barrier.Decider has it.
+// Abort performs barrier.Decider.Abort within the transaction.
 func (t *Tx) Abort(ctx context.Context, r barrier.Ref, by barrier.Authority, reason string) error {
 	return t.decide(ctx, "", 0, func(st *state) (barrier.Head, error) { return st.Abort(r, by, reason, st.now) })
 }
 
-// Confirm is as barrier.Decider has it.
+// Confirm performs barrier.Decider.Confirm within the transaction.
 func (t *Tx) Confirm(ctx context.Context, r barrier.Ref, token barrier.Token) error {
 	return t.decide(ctx, "", wantSeats, func(st *state) (barrier.Head, error) {
 		next, err := st.Confirm(r, token, st.seats, st.now, 0)
@@ -81,15 +82,15 @@ func (t *Tx) Confirm(ctx context.Context, r barrier.Ref, token barrier.Token) er
 	})
 }
 
-// Revert is as barrier.Decider has it.
+// Revert performs barrier.Decider.Revert within the transaction.
 func (t *Tx) Revert(ctx context.Context, r barrier.Ref, by barrier.Authority, reason string) error {
 	return t.decide(ctx, by.Member, 0, func(st *state) (barrier.Head, error) {
 		return st.Revert(r, by, st.seat(), reason, st.now)
 	})
 }
 
-// Propose is as barrier.Proposing has it. The id of an earlier rollout is ErrInvalid, however long ago that was: a delayed
-// repetition of its proposal must not put it to the cohort again.
+// Propose performs barrier.Proposing.Propose within the transaction. Reusing the ID of any older
+// rollout returns ErrInvalid, so a delayed retry cannot start it again.
 func (t *Tx) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollout, error) {
 	var rollout barrier.Rollout
 	if err := checkNumber("version", p.Version); err != nil {
@@ -120,7 +121,7 @@ func (t *Tx) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollout, 
 	return rollout, nil
 }
 
-// SetRoster is as barrier.Proposing has it.
+// SetRoster performs barrier.Proposing.SetRoster within the transaction.
 func (t *Tx) SetRoster(ctx context.Context, revision uint64, members []barrier.MemberID) (barrier.Roster, error) {
 	var roster barrier.Roster
 	err := t.decide(ctx, "", wantRoster, func(st *state) (barrier.Head, error) {
@@ -140,7 +141,7 @@ func (t *Tx) SetRoster(ctx context.Context, revision uint64, members []barrier.M
 	return roster, nil
 }
 
-// AdoptBaseline is as barrier.Proposing has it.
+// AdoptBaseline performs barrier.Proposing.AdoptBaseline within the transaction.
 func (t *Tx) AdoptBaseline(ctx context.Context, p barrier.Pointer) (barrier.BaselineOutcome, error) {
 	outcome := barrier.BaselineFailed
 	if err := checkNumber("version", p.Version); err != nil {
@@ -153,8 +154,10 @@ func (t *Tx) AdoptBaseline(ctx context.Context, p barrier.Pointer) (barrier.Base
 	return outcome, err
 }
 
-// Advance makes p the committed pointer without a rollout, as barrier.Head.WithDecision says: for a host that also changes
-// its configuration at once, in the transaction that moves its own pointer. Errors: ErrInvalid, *OpenError.
+// Advance sets the committed pointer to p without a rollout; see [barrier.Head.WithDecision]. An
+// application that also publishes changes directly calls it in the transaction that publishes them.
+//
+// Errors: ErrInvalid, *OpenError.
 func (t *Tx) Advance(ctx context.Context, p barrier.Pointer) error {
 	if err := errors.Join(checkNumber("version", p.Version), checkNumber("generation", p.Generation)); err != nil {
 		return err

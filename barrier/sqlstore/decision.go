@@ -6,13 +6,15 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// What a host decides by itself beside rollouts, in the transaction of its own rows.
+// This file holds operations that an application runs in its own transactions, outside any rollout.
 
-// Lock takes the cohort's lock as a decision does, until the transaction ends: what is read afterwards stays so.
+// Lock takes the cohort's exclusive lock, so that no other writer can change the row until the
+// transaction ends.
 func (t *Tx) Lock(ctx context.Context) error { return t.begin(ctx, lockAlone) }
 
-// Raise has every generation from now on be above generation, which somebody has shown whom this database forgot. While a
-// rollout is open it is *OpenError. A generation that is not above the head's changes nothing.
+// Raise makes all future generations exceed generation. Use it when a member reports a generation
+// that a restored database has lost. It returns an *OpenError while a rollout is open, and never
+// lowers the generation.
 func (t *Tx) Raise(ctx context.Context, generation uint64) error {
 	if err := checkNumber("generation", generation); err != nil {
 		return err
@@ -30,7 +32,8 @@ func (t *Tx) Raise(ctx context.Context, generation uint64) error {
 	})
 }
 
-// EmptyRoster is SetRoster of nobody: the last member leaves, and nothing can be proposed until another joins.
+// EmptyRoster removes all members, which SetRoster does not allow. Proposals then fail until a
+// member is added.
 func (t *Tx) EmptyRoster(ctx context.Context, revision uint64) (barrier.Roster, error) {
 	var roster barrier.Roster
 	err := t.decide(ctx, "", wantRoster, func(st *state) (barrier.Head, error) {
@@ -38,7 +41,8 @@ func (t *Tx) EmptyRoster(ctx context.Context, revision uint64) (barrier.Roster, 
 		if len(st.roster.Members) == 0 && (revision == st.roster.Revision || revision+1 == st.roster.Revision) {
 			return st.Head, nil
 		}
-		// Of the roster that comes next the head's judgement knows only that it is another one.
+		// ChangeRoster rejects an empty list, so pass a placeholder. The transition only needs the
+		// roster to differ.
 		next, changed, err := st.ChangeRoster(st.roster, revision, []barrier.MemberID{"nobody"}, st.now)
 		if err != nil {
 			return next, err

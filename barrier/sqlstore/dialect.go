@@ -13,17 +13,17 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Dialect is a kind of database.
+// Dialect identifies a database engine.
 type Dialect string
 
-// The dialects: what drivers are expected to be behind a *sql.DB.
+// Supported dialects and the database/sql drivers that they require.
 const (
 	Postgres Dialect = "postgres" // github.com/jackc/pgx/v5/stdlib
 	SQLite   Dialect = "sqlite"   // modernc.org/sqlite
 )
 
-// rewrite turns a statement written for Postgres ($1, barrier.head) into this database's. No statement holds
-// "barrier." or "$" in another sense.
+// rewrite translates PostgreSQL placeholders ($1) and table names (barrier.head) to this dialect.
+// Statements must not use "barrier." or "$" for anything else.
 func (d Dialect) rewrite(statement string) string {
 	if d == Postgres {
 		return statement
@@ -31,9 +31,9 @@ func (d Dialect) rewrite(statement string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(statement, "barrier.", "barrier_"), "$", "?")
 }
 
-// Transient tells whether err says that a transaction lost against another, left nothing behind, and may be run again
-// from its beginning: a serialization failure or deadlock of Postgres, a busy SQLite file, or a row that another
-// transaction changed between this one's look and its write.
+// Transient reports whether err is a conflict after which the whole transaction can be retried.
+// That covers PostgreSQL serialization failures and deadlocks, a busy SQLite file, and a row
+// changed by another transaction.
 func Transient(err error) bool {
 	if errors.Is(err, errLost) {
 		return true
@@ -48,20 +48,20 @@ func Transient(err error) bool {
 	return false
 }
 
-// The SQLSTATEs of the trigger that runs at COMMIT; see the migrations.
+// SQLSTATE codes raised by the trigger that runs at COMMIT; see the migrations.
 const (
 	stateLate = "ZB001" // the deadline has passed
 	stateSlow = "ZB002" // maxDecision has passed
 )
 
-// refused tells whether err is the database's own word that nothing took effect.
+// refused reports whether the database itself returned err, which means that nothing took effect.
 func refused(err error) bool {
 	_, pg := errors.AsType[*pgconn.PgError](err)
 	_, lite := errors.AsType[*sqlite.Error](err)
 	return pg || lite
 }
 
-// instant is t as an argument; the zero time is NULL.
+// instant converts t to a query argument. The zero time becomes NULL.
 func (d Dialect) instant(t time.Time) any {
 	switch {
 	case t.IsZero():
@@ -73,7 +73,7 @@ func (d Dialect) instant(t time.Time) any {
 	}
 }
 
-// micros is the expression of a column of instants as microseconds since 1970.
+// micros returns SQL that converts a timestamp column to Unix microseconds.
 func (d Dialect) micros(column string) string {
 	if d == SQLite {
 		return column
@@ -81,7 +81,7 @@ func (d Dialect) micros(column string) string {
 	return "(extract(epoch FROM " + column + ") * 1000000)::bigint"
 }
 
-// clock is the expression of the database's own time, read when the expression is computed; NULL where it has none.
+// clock returns SQL for the database's time at evaluation, or NULL on SQLite.
 func (d Dialect) clock() string {
 	if d == SQLite {
 		return "NULL"
@@ -89,7 +89,8 @@ func (d Dialect) clock() string {
 	return "clock_timestamp()"
 }
 
-// jsonObjects is the expression of an array of objects out of name, expression, name, expression …
+// jsonObjects returns SQL that aggregates rows into a JSON array of objects. Its arguments
+// alternate between keys and expressions.
 func (d Dialect) jsonObjects(pairs ...string) string {
 	if d == SQLite {
 		return "json_group_array(json_object(" + strings.Join(pairs, ", ") + "))"
@@ -97,8 +98,8 @@ func (d Dialect) jsonObjects(pairs ...string) string {
 	return "coalesce(json_agg(json_build_object(" + strings.Join(pairs, ", ") + ")), '[]')::text"
 }
 
-// lookUp joins the one row of a table that has a whole primary key, or NULLs. Postgres is kept from joining in another
-// order or way: of a cohort's tables that it has no statistics of, it would read all rows instead.
+// lookUp returns a LEFT JOIN on a full primary key. On PostgreSQL it uses a lateral subquery to fix
+// the query plan, because the planner scans every row when it has no statistics.
 func (d Dialect) lookUp(table, as, key string) string {
 	if d == SQLite {
 		return "LEFT JOIN " + table + " " + as + " ON " + key
@@ -106,7 +107,7 @@ func (d Dialect) lookUp(table, as, key string) string {
 	return "LEFT JOIN LATERAL (SELECT * FROM " + table + " " + as + " WHERE " + key + " LIMIT 1) " + as + " ON true"
 }
 
-// instantColumn scans what instant wrote: a time from Postgres, microseconds from SQLite, the zero time from NULL.
+// instantColumn scans a PostgreSQL timestamp or SQLite microseconds. NULL becomes the zero time.
 type instantColumn struct{ to *time.Time }
 
 func (c instantColumn) Scan(v any) error {
@@ -123,7 +124,7 @@ func (c instantColumn) Scan(v any) error {
 	return nil
 }
 
-// column scans a value, and the zero value from NULL.
+// column scans a value. NULL becomes the zero value.
 type column[T any] struct{ to *T }
 
 func (c column[T]) Scan(v any) error {
@@ -143,13 +144,13 @@ func (c milliseconds) Scan(v any) error {
 	return err
 }
 
-// number is n as an argument. Callers have checked that it fits; see checkNumber.
+// number converts n to a query argument. The caller must have validated it with checkNumber.
 func number[T ~uint64](n T) int64 { return int64(n) }
 
-// maxNumber is the largest number that both databases hold.
+// maxNumber is the largest integer that both databases can store.
 const maxNumber = 1<<63 - 1
 
-// clean is m, or the empty name, which no row has, when m is not well formed: then it need not reach the database.
+// clean returns m as a query argument. A malformed ID becomes "", which matches no row.
 func clean(m barrier.MemberID) string {
 	if barrier.CheckMember(m, "boot") != nil {
 		return ""

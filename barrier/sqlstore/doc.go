@@ -1,8 +1,11 @@
-// Package sqlstore keeps a cohort's row, votes, lease and artefacts in Postgres or SQLite.
+// Package sqlstore stores a barrier's state, lease and artefacts in PostgreSQL or SQLite.
 //
-// It lives in tables of its own (schema "barrier" in Postgres, prefix "barrier_" in SQLite), alone in a database or beside
-// its host's, and its decisions can be part of the host's transactions: see Store.In and OnChange.
+// Call [MigrateURL] and then [Open], or use [Migrate] and [New] with an existing *sql.DB.
 //
-// On Postgres it speaks to the primary and takes the primary's clock, inside of each write and after its lock. On
-// SQLite all processes are on one machine and take that machine's clock.
+// The tables are in the schema "barrier" on PostgreSQL and have the prefix "barrier_" on SQLite, so
+// they can share your application's database. To combine rollout decisions with your own writes in
+// one transaction, see [Store.In] and [OnChange].
+//
+// On PostgreSQL the store must connect to the primary. Each write reads the server's clock after
+// taking its lock. On SQLite all processes run on one machine and use its clock.
 package sqlstore

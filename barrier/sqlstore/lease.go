@@ -10,13 +10,13 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// lease is the lease's row.
+// lease is a row of the lease table.
 type lease struct {
 	stored bool
 	token  barrier.Token
-	holder string // empty: released
+	holder string // empty if released
 	until  time.Time
-	claim  barrier.Token // of the head
+	claim  barrier.Token // the head's claim
 	now    time.Time
 }
 
@@ -45,8 +45,8 @@ func (t *Tx) saveLease(ctx context.Context, l lease) error {
 	return t.one(ctx, statement, t.s.cohort, number(l.token), l.holder, t.s.dialect.instant(l.until))
 }
 
-// Acquire implements barrier.Leases. A new token is higher than the head's claim too, so that a cohort whose leases were kept
-// elsewhere before can go on.
+// Acquire implements barrier.Leases. A new token also exceeds the head's claim, so a cohort can
+// switch from another lease store.
 func (s *Store) Acquire(ctx context.Context, holder string, ttl time.Duration) (barrier.Lease, error) {
 	if err := barrier.CheckLease(holder, ttl); err != nil {
 		return barrier.Lease{}, err
@@ -57,7 +57,8 @@ func (s *Store) Acquire(ctx context.Context, holder string, ttl time.Duration) (
 		if err != nil {
 			return err
 		}
-		// A lease that ends later than any can was given before the clock stepped back: it is over.
+		// An expiry more than MaxLease away means that the clock moved backwards. Treat the lease
+		// as expired.
 		switch held := l.holder != "" && l.now.Before(l.until) && l.until.Sub(l.now) <= barrier.MaxLease; {
 		case held && l.holder != holder:
 			return &barrier.HeldError{Holder: l.holder}
@@ -91,8 +92,8 @@ func (s *Store) Release(ctx context.Context, l barrier.Lease) error {
 	return s.held(ctx, "release the lease", l, func(row *lease) { row.holder = "" })
 }
 
-// held writes what change makes of the row, if l is the lease that was given last and not released since; its time
-// may be over.
+// held applies and saves change if l is the latest lease and has not been released, even if it has
+// expired.
 func (s *Store) held(ctx context.Context, what string, l barrier.Lease, change func(*lease)) error {
 	return s.write(ctx, what, func(t *Tx) error {
 		row, err := t.loadLease(ctx)

@@ -9,12 +9,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// MaxPage is the largest page of Rollouts.
+// MaxPage is the largest limit that [Store.Rollouts] accepts.
 const MaxPage = 1000
 
-// Rollouts returns up to limit (1 to MaxPage) rollouts of the cohort, newest first: those whose generation is lower than
-// before, or the newest when before is 0. All that ever were proposed are kept for good, with their ballots:
-// with 1,000 members a rollout takes about 200 KB, with 10 about 2 KB.
+// Rollouts returns up to limit (1 to MaxPage) rollouts, newest first. If before is not 0, it
+// returns only lower generations.
+//
+// Rollouts and their ballots are never deleted. Each takes about 2 KB with 10 members, or 200 KB
+// with 1,000.
 func (s *Store) Rollouts(ctx context.Context, limit int, before uint64) (_ []barrier.Rollout, err error) {
 	if limit < 1 || limit > MaxPage {
 		return nil, fmt.Errorf("%w: a page holds 1 to %d rollouts, not %d", barrier.ErrInvalid, MaxPage, limit)
@@ -36,15 +38,15 @@ func (s *Store) Rollouts(ctx context.Context, limit int, before uint64) (_ []bar
 	return all, nil
 }
 
-// Rollout returns a rollout, however old, with the seats of its epoch: of each the member's ballot, and its registration as
-// it is now. ErrUnknown when there never was one of that id.
+// Rollout returns any past or current rollout and its seats. Each seat holds the member's ballot
+// for that rollout and its current registration. An unknown ID returns ErrUnknown.
 func (s *Store) Rollout(ctx context.Context, id barrier.RolloutID) (barrier.Rollout, []barrier.Seat, error) {
 	var (
 		r     barrier.Rollout
 		seats []barrier.Seat
 		none  = fmt.Errorf("%w: cohort %s never had rollout %.80q", barrier.ErrUnknown, s.cohort, id)
 	)
-	if barrier.CheckMember(barrier.MemberID(id), "boot") != nil { // the form is the same
+	if barrier.CheckMember(barrier.MemberID(id), "boot") != nil { // all IDs share one syntax
 		return r, nil, none
 	}
 	err := s.each(ctx, func(rows *sql.Rows) error {
@@ -63,13 +65,13 @@ func (s *Store) Rollout(ctx context.Context, id barrier.RolloutID) (barrier.Roll
 	switch {
 	case err != nil:
 		return barrier.Rollout{}, nil, fmt.Errorf("read rollout %s: %w", id, err)
-	case len(seats) == 0: // an epoch has a member at least
+	case len(seats) == 0: // every rollout has at least one member
 		return barrier.Rollout{}, nil, none
 	}
 	return r, seats, nil
 }
 
-// each calls f with every row of the answer.
+// each runs a query and calls f for every row.
 func (s *Store) each(ctx context.Context, f func(*sql.Rows) error, statement string, args ...any) (err error) {
 	rows, err := s.reader.QueryContext(ctx, s.dialect.rewrite(statement), args...)
 	if err != nil {

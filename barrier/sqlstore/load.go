@@ -14,7 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// want is what a load brings beside the head and one member's seat.
+// want selects what load reads in addition to the head and one member's seat.
 type want int
 
 const (
@@ -22,19 +22,19 @@ const (
 	wantSeats
 )
 
-// state is what the database holds, read at one instant.
+// state is a consistent snapshot of a cohort.
 type state struct {
 	barrier.Head
-	stored    bool // whether the head has a row
+	stored    bool // whether the head exists in the database
 	roster    barrier.Roster
 	seats     []barrier.Seat
-	own       barrier.Seat // of the member that was asked for
+	own       barrier.Seat // the requested member's seat
 	inEpoch   bool
-	ballotRev int64 // of own's ballot
+	ballotRev int64 // revision of own.Ballot
 	now       time.Time
 }
 
-// seat returns the asked-for member's seat, nil when it has none.
+// seat returns the requested member's seat, or nil if it is not in the rollout.
 func (s *state) seat() *barrier.Seat {
 	if !s.inEpoch {
 		return nil
@@ -42,8 +42,8 @@ func (s *state) seat() *barrier.Seat {
 	return &s.own
 }
 
-// statement builds the one that loads. One statement is one snapshot in both databases at every isolation level, and
-// one round trip.
+// statement builds the query for load. A single statement needs one round trip and reads one
+// snapshot, in both databases and at every isolation level.
 func (d Dialect) statement(w want) string {
 	roster, seats := "'[]'", "'[]'"
 	if w&wantRoster != 0 {
@@ -76,7 +76,7 @@ const rolloutColumns = `r.id, r.generation, r.digest, r.version, r.proposer, r.r
 	r.window_ms, r.soak_ms, r.grace_ms, r.evidence_ttl_ms, r.proposed_at, r.deadline, r.state,
 	r.committed_at, r.confirm_deadline, r.decided_at, r.decided_by, r.reason`
 
-// rolloutInto returns where rolloutColumns go.
+// rolloutInto returns the scan destinations for rolloutColumns.
 func rolloutInto(r *barrier.Rollout) []any {
 	return []any{
 		column[barrier.RolloutID]{&r.ID},
@@ -104,7 +104,7 @@ func rolloutInto(r *barrier.Rollout) []any {
 const ballotColumns = `b.boot, b.vote, b.build_digest, b.reason, b.voted_at, b.converged_since, b.renewed_at,
 	b.detail, b.withdrawn, b.withdrawn_at`
 
-// ballotInto returns where ballotColumns go.
+// ballotInto returns the scan destinations for ballotColumns.
 func ballotInto(b *barrier.Ballot) []any {
 	return []any{
 		column[barrier.BootID]{&b.Boot},
@@ -127,7 +127,7 @@ type querier interface {
 	QueryRowContext(context.Context, string, ...any) *sql.Row
 }
 
-// load reads the head, m's seat and what w says.
+// load reads the head, m's seat and the parts selected by w.
 func (s *Store) load(ctx context.Context, q querier, m barrier.MemberID, w want) (state, error) {
 	var (
 		st            state
@@ -187,7 +187,7 @@ func (s *state) unpackRoster(text []byte) error {
 	return nil
 }
 
-// packedSeat is a seat as the statement packs it.
+// packedSeat is the JSON form of a seat in the query result.
 type packedSeat struct {
 	Member      barrier.MemberID `json:"member"`
 	Boot        barrier.BootID   `json:"boot"`

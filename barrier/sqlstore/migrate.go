@@ -17,12 +17,13 @@ import (
 //go:embed migrations
 var migrationFiles embed.FS
 
-// migrationLock is the key of the Postgres advisory lock under which one process migrates: "barrier" in ASCII.
+// migrationLock is the key of the PostgreSQL advisory lock that serializes migrations. It spells
+// "barrier" in ASCII.
 const migrationLock int64 = 0x62617272696572
 
-// SchemaError says that the barrier's tables are not those that this build was made for.
+// SchemaError reports that the database's schema version differs from the one this build requires.
 type SchemaError struct {
-	Have int64 // 0: there are none
+	Have int64 // 0 if the tables do not exist
 	Want int64
 }
 
@@ -44,10 +45,13 @@ func checkSchema(have, want int64) error {
 	return nil
 }
 
-// Migrate brings the barrier's tables in db to this build's version; it touches nothing else there and keeps its own count,
-// in barrier.schema_version or barrier_schema_version. Several processes may call it at once. Newer tables are a
-// *SchemaError and are left alone. A Postgres pool needs 2 connections, and a role that may create the schema "barrier" or owns
-// it.
+// Migrate creates or upgrades the barrier's tables and leaves other tables alone. It records the
+// version in barrier.schema_version, or barrier_schema_version on SQLite. Several processes may
+// call it concurrently. If the schema is newer than this build, it changes nothing and returns a
+// *SchemaError.
+//
+// On PostgreSQL the pool needs two connections, and the role must own the schema "barrier" or be
+// able to create it.
 func Migrate(ctx context.Context, db *sql.DB, d Dialect) error {
 	want := d.schemaWanted()
 	failures := 0
@@ -60,7 +64,7 @@ func Migrate(ctx context.Context, db *sql.DB, d Dialect) error {
 			return checkSchema(have, want)
 		}
 		if err := d.up(ctx, db); err != nil {
-			// On SQLite, where no lock spans migrations, another process may be doing the same one.
+			// SQLite has no migration lock, so another process may be running the same migration.
 			now, again := SchemaVersion(ctx, db, d)
 			if again != nil || now == have {
 				if failures++; failures == maxAttempts || !Transient(err) {
@@ -97,7 +101,7 @@ func (d Dialect) up(ctx context.Context, db *sql.DB) (err error) {
 	return err
 }
 
-// SchemaVersion returns the version of the barrier's tables in db, 0 when there are none.
+// SchemaVersion returns the version of the barrier's tables in db, or 0 if they do not exist.
 func SchemaVersion(ctx context.Context, db *sql.DB, d Dialect) (int64, error) {
 	there := `SELECT to_regclass('barrier.schema_version') IS NOT NULL`
 	if d == SQLite {
@@ -117,12 +121,12 @@ func SchemaVersion(ctx context.Context, db *sql.DB, d Dialect) (int64, error) {
 	return version, nil
 }
 
-// schemaWanted is the number of the dialect's last embedded file.
+// schemaWanted returns the version of the latest embedded migration.
 func (d Dialect) schemaWanted() int64 {
 	return sqlconn.LatestMigration(migrationFiles, "migrations/"+string(d))
 }
 
-// pause waits for d, or until ctx is done, whose error it returns then.
+// pause waits for d. It returns ctx.Err() if ctx ends first.
 func pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -11,14 +11,15 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
-// DefaultMaxConns bounds the connections that Open makes to Postgres, beside the one that listens: 1,000 members in one
-// process vote through them in turn. SQLite has one for writing and up to max(4, GOMAXPROCS) for reading.
+// DefaultMaxConns is the size of the PostgreSQL pool that Open creates, excluding the LISTEN
+// connection. All members that use the Store share the pool. SQLite uses one write connection and
+// up to max(4, GOMAXPROCS) read connections.
 const DefaultMaxConns = 16
 
-// MaxConns replaces DefaultMaxConns; n is at least 2.
+// MaxConns overrides DefaultMaxConns. n must be at least 2.
 func MaxConns(n int) Option { return func(o *options) { o.maxConns = n } }
 
-// pools are the connections to one database. On Postgres both are the same.
+// pools holds the write and read connection pools. On PostgreSQL they are the same pool.
 type pools struct {
 	dialect        Dialect
 	writer, reader *sql.DB
@@ -28,12 +29,12 @@ func (p pools) close() error {
 	if p.reader == p.writer {
 		return p.writer.Close()
 	}
-	// The writer closes last: it is the one that may fold SQLite's log into the file.
+	// Close the writer last, because it checkpoints SQLite's write-ahead log.
 	return errors.Join(p.reader.Close(), p.writer.Close())
 }
 
-// Open is New on connections of its own to the database that rawURL names, "sqlite:PATH" or "postgres://…". It changes no
-// schema and creates no file; MigrateURL does.
+// Open connects to rawURL ("sqlite:PATH" or "postgres://…") and calls [New]. The Store owns the
+// connections. Open does not create or migrate the database; use [MigrateURL] first.
 func Open(ctx context.Context, rawURL, cohort string, opts ...Option) (*Store, error) {
 	var o options
 	for _, opt := range opts {
@@ -47,12 +48,12 @@ func Open(ctx context.Context, rawURL, cohort string, opts ...Option) (*Store, e
 	if err != nil {
 		return nil, errors.Join(err, p.close())
 	}
-	s.owned = []*sql.DB{p.reader, p.writer} // closing one twice is nothing
+	s.owned = []*sql.DB{p.reader, p.writer} // closing a pool twice is harmless
 	return s, nil
 }
 
-// MigrateURL is Migrate on the database that rawURL names, as Open takes it. A SQLite file that does not exist is created,
-// for its owner alone.
+// MigrateURL runs [Migrate] on a URL in the format that [Open] accepts. It creates a missing SQLite
+// file with mode 0600.
 func MigrateURL(ctx context.Context, rawURL string) (err error) {
 	p, err := connect(ctx, rawURL, true, 0)
 	if err != nil {

@@ -11,8 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// saveHead writes next over what was loaded, if it has another Revision, which is how a transition says that it changed
-// the head.
+// saveHead writes next if the transition changed the Revision.
 func (t *Tx) saveHead(ctx context.Context, st *state, next barrier.Head) error {
 	if next.Revision == st.Revision {
 		return nil
@@ -57,7 +56,7 @@ func (t *Tx) saveHead(ctx context.Context, st *state, next barrier.Head) error {
 	return t.notify(ctx, true, false)
 }
 
-// saveRollout writes the newest rollout if it is another than that which was loaded, or has come further.
+// saveRollout inserts the newest rollout if it is new, or updates it if it changed.
 func (t *Tx) saveRollout(ctx context.Context, st *state, next barrier.Head) error {
 	instant := t.s.dialect.instant
 	ro, old := next.Rollout, st.Rollout
@@ -88,7 +87,8 @@ func (t *Tx) saveRollout(ctx context.Context, st *state, next barrier.Head) erro
 	}
 }
 
-// saveRoster writes next over what was loaded; the head, with the roster's revision, is written after it.
+// saveRoster writes the roster changes. The caller must then save the head, which holds the roster
+// revision.
 func (t *Tx) saveRoster(ctx context.Context, st *state, next barrier.Roster) error {
 	missing := func(of, in []barrier.MemberID) (string, bool, error) {
 		gone := slices.DeleteFunc(slices.Clone(of), func(m barrier.MemberID) bool {
@@ -121,7 +121,7 @@ func (t *Tx) saveRoster(ctx context.Context, st *state, next barrier.Roster) err
 	return nil
 }
 
-// saveBallot writes b over the asked-for member's ballot, and tells those who watch the votes when loud.
+// saveBallot updates the loaded member's ballot. If loud is set, it notifies TopicVotes watchers.
 func (t *Tx) saveBallot(ctx context.Context, st *state, b barrier.Ballot, loud bool) error {
 	if b == st.own.Ballot {
 		return nil
@@ -138,7 +138,7 @@ func (t *Tx) saveBallot(ctx context.Context, st *state, b barrier.Ballot, loud b
 	return t.notify(ctx, false, loud)
 }
 
-// saveRegistration writes reg over the asked-for member's registration.
+// saveRegistration inserts or updates the loaded member's registration.
 func (t *Tx) saveRegistration(ctx context.Context, st *state, reg barrier.Registration) error {
 	old := st.own.Registration
 	if reg == old {

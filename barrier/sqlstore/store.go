@@ -10,19 +10,22 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Store is one process's access to one cohort: its barrier.Store, barrier.Leases and barrier.Artefacts. Every call that
-// writes is one transaction, durable when it returns nil; a call that lost against others is run again, at most 8 times, and
-// one whose COMMIT was not answered is not: its outcome is unknown. It is safe for concurrent use.
+// Store implements barrier.Store, barrier.Leases and barrier.Artefacts for one cohort. It is safe
+// for concurrent use.
+//
+// Each write is one transaction and is durable once it returns nil. A transaction that conflicts is
+// attempted up to 8 times. A COMMIT without a response is not retried, because its outcome is
+// unknown.
 type Store struct {
 	dialect Dialect
 	cohort  string
 	writer  *sql.DB
 	reader  *sql.DB
-	owned   []*sql.DB // to close
+	owned   []*sql.DB // pools that Close must close
 	clock   func() time.Time
 	hook    Hook
 	keys    keys
-	loads   [4]string // the statement of each want
+	loads   [4]string // load queries, indexed by want
 	watches watches
 }
 
@@ -32,7 +35,7 @@ var (
 	_ barrier.Artefacts = (*Store)(nil)
 )
 
-// Option changes how a Store is made.
+// Option configures a Store.
 type Option func(*options)
 
 type options struct {
@@ -43,29 +46,36 @@ type options struct {
 	maxConns int
 }
 
-// ReadFrom makes the Store read from another pool of the same database, for SQLite, whose pool for writing has one connection.
+// ReadFrom sets a separate pool for reads from the same database. Use it with SQLite, where the
+// write pool has one connection.
 func ReadFrom(db *sql.DB) Option { return func(o *options) { o.reader = db } }
 
-// Clock replaces time.Now as the time of a store on SQLite. On Postgres it means nothing: the server's clock is the time.
+// Clock overrides time.Now on SQLite. PostgreSQL ignores it and uses the server's clock.
 func Clock(now func() time.Time) Option { return func(o *options) { o.clock = now } }
 
-// OnChange runs f in each transaction that changes the cohort's head through this Store, those of In too: after its rows are
-// written and before it commits, so that what f does in tx happens with the change or not at all. A host moves its own pointer
-// there when after.Committed is another than before's. An error of f rolls the change back and is returned wrapped. f is
-// called again when the transaction is run again; it is quick, since the cohort waits for it, and calls nothing of the
-// Store but by In(tx).
+// OnChange calls f in every transaction that changes the head through this Store, including those
+// of [Store.In]. f runs after the change is written and before COMMIT, so its writes to tx are
+// atomic with the change. For example, an application can update its live version when
+// after.Committed differs from before.Committed.
+//
+// An error from f rolls the change back and is returned wrapped. f runs again if the transaction is
+// retried. It must be fast, because the cohort is locked, and must use the Store only through
+// In(tx).
 func OnChange(f Hook) Option { return func(o *options) { o.hook = f } }
 
-// PollInterval replaces DefaultPollInterval.
+// PollInterval overrides DefaultPollInterval.
 func PollInterval(d time.Duration) Option { return func(o *options) { o.poll = d } }
 
-// DefaultPollInterval is how often a watched Store on SQLite looks whether another process wrote.
+// DefaultPollInterval is how often Watch checks a SQLite database for writes by other processes.
 const DefaultPollInterval = 100 * time.Millisecond
 
-// New returns the Store of a cohort (1 to barrier.MaxIDBytes bytes of letters, digits, '.', '_' and '-') in a database that
-// Migrate has prepared: else the error is a *SchemaError. db stays the caller's and must outlive the Store. Its Postgres
-// must be a primary; a Store uses any number of its connections at once, and one of its own to listen. On
-// SQLite it should be in WAL mode with synchronous=FULL, a busy timeout and foreign keys. The caller closes the Store.
+// New returns the Store for a cohort, whose name has the syntax of a [barrier.MemberID]. It returns
+// a *SchemaError unless [Migrate] has prepared the database. The caller must close the Store and
+// keep db open until then.
+//
+// On PostgreSQL, db must connect to the primary. The Store may use all of its connections, and
+// opens one more for LISTEN. On SQLite, db should use WAL mode, synchronous=FULL, a busy timeout
+// and foreign keys.
 func New(ctx context.Context, db *sql.DB, d Dialect, cohort string, opts ...Option) (*Store, error) {
 	o := options{reader: db, clock: time.Now, poll: DefaultPollInterval}
 	for _, opt := range opts {
@@ -95,7 +105,7 @@ func New(ctx context.Context, db *sql.DB, d Dialect, cohort string, opts ...Opti
 	return s, nil
 }
 
-// checkPrimary refuses a server that only follows another: what it shows may be old.
+// checkPrimary rejects a standby server, whose reads may be stale.
 func checkPrimary(ctx context.Context, db *sql.DB) error {
 	var standby bool
 	if err := db.QueryRowContext(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil {
@@ -107,8 +117,8 @@ func checkPrimary(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// Close ends what the Store began: it waits for its goroutine, and closes the connections that Open made. Channels of
-// Watch stay silent and close with their contexts.
+// Close stops the background goroutines and closes any connections that Open created. Watch
+// channels stop receiving notifications, and close when their contexts end.
 func (s *Store) Close() error {
 	s.watches.stop()
 	var err error
@@ -118,5 +128,5 @@ func (s *Store) Close() error {
 	return err
 }
 
-// now is the time of a store on SQLite, in the precision that is stored.
+// now returns the store's time on SQLite, truncated to the stored precision.
 func (s *Store) now() time.Time { return s.clock().UTC().Truncate(time.Microsecond) }

@@ -15,40 +15,42 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Bounds of one transaction on Postgres, set for it alone. A coordinator or a member that is suspended between its look at
-// the clock and its COMMIT must neither hold the cohort's lock for minutes nor decide when it wakes: the server ends it.
+// Per-transaction timeouts on PostgreSQL. They stop a suspended process from holding the cohort
+// lock, or from committing a stale decision when it resumes.
 const (
-	lockTimeout      = 2 * time.Second // waiting for the cohort's lock, or for a row
-	statementTimeout = 2 * time.Second // one statement
-	idleTimeout      = 2 * time.Second // between two statements: the connection is closed
+	lockTimeout      = 2 * time.Second // waiting for the cohort lock or a row lock
+	statementTimeout = 2 * time.Second // running one statement
+	idleTimeout      = 2 * time.Second // between statements; closes the connection
 )
 
-// maxDecision is how long after its look at the clock a Commit or Confirm may come to its COMMIT. Both databases refuse it
-// later, and any time after the deadline that it was for: Postgres inside of its COMMIT, SQLite just before. What is left is
-// the COMMIT's own flush, so a Proposal's Grace, DefaultGrace as any other, should exceed what that takes on the
-// slowest disk, or standby that is waited for.
+// maxDecision limits the time from reading the clock to the SQL COMMIT of a Commit or Confirm. This
+// limit and the rollout's deadline are checked during COMMIT on PostgreSQL, and just before it on
+// SQLite. The final flush is not covered, so Proposal.Grace should exceed the flush time of the
+// slowest disk or synchronous standby.
 const maxDecision = 4 * time.Second
 
-// maxAttempts bounds how often a transaction that lost against another is run.
+// maxAttempts limits attempts at a transaction that keeps conflicting.
 const maxAttempts = 8
 
-// errLost is a row that is not as it was read any more.
+// errLost reports that a row changed after it was read.
 var errLost = errors.New("the row was changed by another transaction")
 
-// The locks that a transaction takes first. All calls of a cohort share one lock, which decisions take alone and votes
-// together. On Postgres it is an advisory lock and not the head's row lock: of row locks, a stream of shared ones keeps an
-// exclusive one out for seconds, here it waits for those alone that came before it. On SQLite any lock is the
-// file's.
+// lock is the lock that a transaction takes first. Decisions take the cohort lock exclusively, and
+// votes share it.
+//
+// PostgreSQL uses an advisory lock because it is granted in order. With a row lock, a stream of
+// shared holders can starve an exclusive waiter for seconds. SQLite always takes the file's write
+// lock.
 type lock int
 
 const (
 	lockNone   lock = iota
-	lockShared      // votes and evidence: no decision meanwhile
-	lockAlone       // what changes the head
-	lockLease       // of the lease: apart from all others
+	lockShared      // for votes and evidence; blocks decisions
+	lockAlone       // exclusive, for changes to the head
+	lockLease       // a separate lock for the lease
 )
 
-// keys are a cohort's advisory locks. Two cohorts whose keys collide wait for each other and no more.
+// keys holds a cohort's advisory lock keys. A collision between cohorts causes only contention.
 type keys struct{ head, lease int64 }
 
 func keysOf(cohort string) keys {
@@ -59,39 +61,41 @@ func keysOf(cohort string) keys {
 	return keys{head: key("head"), lease: key("lease")}
 }
 
-// Hook is part of a transaction that changes a cohort's head; see OnChange.
+// Hook runs inside a transaction that changes a cohort's head; see [OnChange].
 type Hook func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error
 
-// Tx makes a cohort's changes part of the caller's transaction; see Store.In. It is no more concurrent than its
-// *sql.Tx.
+// Tx runs barrier operations in the caller's transaction; see [Store.In]. It is not safe for
+// concurrent use.
 type Tx struct {
 	s      *Store
 	tx     *sql.Tx
-	theirs bool // the transaction is the caller's
+	theirs bool // the caller owns the transaction
 	locked lock
 	head   bool      // the head was changed
-	votes  bool      // a registration or a ballot was
-	wrote  bool      // anything was
-	until  time.Time // the deadline of what was decided; zero: none
-	seen   time.Time // when the clock was looked at for that
+	votes  bool      // a registration or ballot was changed
+	wrote  bool      // any write was executed
+	until  time.Time // deadline of the pending decision, if any
+	seen   time.Time // when that decision read the clock
 }
 
-// In returns the Store's calls as parts of tx, which is of the Store's database and which the caller commits: what they
-// write takes effect with it or not at all, together with whatever else the caller does there.
+// In returns a Tx whose operations commit or roll back with tx. tx must belong to the Store's
+// database, and the caller commits it.
 //
-// On Postgres tx must be READ COMMITTED. Its first call takes the cohort's lock until tx ends, so that it should come before
-// the caller locks rows that an OnChange of another process could want in the opposite order; and it
-// bounds the rest of tx: 2 s for each statement, for each wait for a lock, and for each pause between two. A Commit or Confirm
-// is tested again inside of tx's COMMIT, which fails when its deadline has passed meanwhile, or 4 s: Named
-// tells that error's name. On SQLite tx holds the file's write lock from its first call; begin it IMMEDIATE if it reads
-// before. Nothing looks at the clock again when such a tx commits: it is for the caller to be quick.
+// On PostgreSQL, tx must be READ COMMITTED. The first write takes the cohort lock until tx ends. To
+// avoid deadlocks, make that call before locking rows that an OnChange hook also locks. From then
+// on, each statement, lock wait and idle period in tx is limited to 2s. After a Commit or Confirm,
+// the SQL COMMIT fails if the rollout's deadline or 4s have passed. Pass its error to [Named].
 //
-// A named error leaves tx as it was. After any other error roll it back; if the error is Transient, run it again from its
-// beginning. Those who Watch the head are told on Postgres with the COMMIT, on SQLite within the poll interval.
+// On SQLite, the first write takes the file's write lock. Use BEGIN IMMEDIATE if tx reads before
+// that. Deadlines are not checked again at COMMIT, so commit promptly.
+//
+// A barrier sentinel error leaves tx unchanged. After any other error, roll back, and retry the
+// whole transaction if [Transient] reports true. Watchers are notified at COMMIT on PostgreSQL, and
+// within the poll interval on SQLite.
 func (s *Store) In(tx *sql.Tx) *Tx { return &Tx{s: s, tx: tx, theirs: true} }
 
-// Named returns err, which a COMMIT returned, with the port's name where it has one: ErrLate when a Commit or Confirm in
-// that transaction came too late. Nothing took effect then.
+// Named wraps an error from a SQL COMMIT in barrier.ErrLate if a Commit or Confirm missed its
+// deadline. The transaction had no effect in that case. Other errors are returned unchanged.
 func Named(err error) error {
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && pg.Code == stateLate {
 		return fmt.Errorf("%w: %w", barrier.ErrLate, err)
@@ -99,18 +103,20 @@ func Named(err error) error {
 	return err
 }
 
-// begin takes l, once.
+// begin takes lock l unless the transaction already holds it.
 func (t *Tx) begin(ctx context.Context, l lock) error {
 	if t.locked == l && l != lockNone {
 		return nil
 	}
 	t.locked = l
 	if t.s.dialect == SQLite {
-		// Whatever mode tx began in, a first statement that writes waits for the file's lock and then sees the newest rows.
+		// In any transaction mode, starting with a write takes the file lock and exposes the latest
+		// rows.
 		_, err := t.tx.ExecContext(ctx, `UPDATE barrier_head SET cohort = cohort WHERE cohort = ?1`, t.s.cohort)
 		return err
 	}
-	// The lock comes last: the settings bound its wait. A commit that answers before it is on disk would be no decision.
+	// Take the lock last so that the timeouts apply to it. Force a synchronous commit, because
+	// decisions must be durable.
 	const settings = `SELECT current_setting('transaction_isolation'),
 		set_config('synchronous_commit', CASE current_setting('synchronous_commit') WHEN 'off' THEN 'local' ELSE current_setting('synchronous_commit') END, true)`
 	var isolation, ignored string
@@ -149,7 +155,7 @@ func (t *Tx) exec(ctx context.Context, statement string, args ...any) (int64, er
 	return res.RowsAffected()
 }
 
-// one runs a statement that changes exactly one row, if that still is as it was read.
+// one runs a conditional write and returns errLost unless it changed exactly one row.
 func (t *Tx) one(ctx context.Context, statement string, args ...any) error {
 	n, err := t.exec(ctx, statement, args...)
 	if err == nil && n != 1 {
@@ -158,8 +164,8 @@ func (t *Tx) one(ctx context.Context, statement string, args ...any) error {
 	return err
 }
 
-// write runs f in a transaction of the Store's own. One that lost against another is run again, so f keeps nothing from
-// an earlier run.
+// write runs f in a new transaction and retries on conflicts. f must not carry state between
+// attempts.
 func (s *Store) write(ctx context.Context, what string, f func(*Tx) error) error {
 	for attempt := 1; ; attempt++ {
 		err := s.writeOnce(ctx, f)
@@ -192,7 +198,7 @@ func (s *Store) writeOnce(ctx context.Context, f func(*Tx) error) error {
 		err = t.inTime(s.now())
 	}
 	if err != nil || !t.wrote {
-		_ = tx.Rollback() // err says more than a connection that broke meanwhile
+		_ = tx.Rollback() // err is more useful than a rollback error
 		return err
 	}
 	err = tx.Commit()
@@ -205,8 +211,8 @@ func (s *Store) writeOnce(ctx context.Context, f func(*Tx) error) error {
 	return Named(err)
 }
 
-// readCommitted is how transactions that write begin on Postgres: after it has the lock each statement sees
-// what others committed before they gave it up.
+// readCommitted returns the options for write transactions. On PostgreSQL, READ COMMITTED lets
+// statements see what the previous lock holder committed.
 func (d Dialect) readCommitted() *sql.TxOptions {
 	if d == SQLite {
 		return nil
@@ -214,7 +220,7 @@ func (d Dialect) readCommitted() *sql.TxOptions {
 	return &sql.TxOptions{Isolation: sql.LevelReadCommitted}
 }
 
-// inTime is what the trigger rollout_in_time is on Postgres.
+// inTime is the SQLite equivalent of the PostgreSQL trigger rollout_in_time.
 func (t *Tx) inTime(now time.Time) error {
 	switch {
 	case t.until.IsZero():
@@ -227,9 +233,9 @@ func (t *Tx) inTime(now time.Time) error {
 	return nil
 }
 
-// notify has those who watch told: of the head within the transaction, of votes once it has committed. Postgres lets one
-// transaction that notifies commit at a time, its flush to disk included: votes would no longer share flushes, and a
-// thousand of them take five times as long.
+// notify schedules notifications for watchers. Head changes are sent within the transaction, and
+// votes after it commits. PostgreSQL serializes commits that use NOTIFY, including their disk
+// flush. That would prevent group commit and make 1,000 votes five times slower.
 func (t *Tx) notify(ctx context.Context, head, votes bool) error {
 	if head && !t.head && t.s.dialect == Postgres {
 		if _, err := t.exec(ctx, `SELECT pg_notify($1, '')`, t.s.channel(barrier.TopicHead)); err != nil {
@@ -245,7 +251,7 @@ func (t *Tx) notify(ctx context.Context, head, votes bool) error {
 	return nil
 }
 
-// committed tells what could not be told within the transaction, which may have committed.
+// committed sends the deferred notifications for a transaction that may have committed.
 func (t *Tx) committed() {
 	if t.s.dialect == SQLite {
 		t.s.tell(t.head, t.votes)

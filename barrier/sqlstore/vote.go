@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// vote applies a transition of m's ballot that leaves the head alone.
+// vote applies a transition that changes m's ballot but not the head.
 func (s *Store) vote(ctx context.Context, what string, m barrier.MemberID, transition func(*state) (b barrier.Ballot, loud bool, err error)) error {
 	return s.write(ctx, what, func(t *Tx) error {
 		if err := t.begin(ctx, lockShared); err != nil {

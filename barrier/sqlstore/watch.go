@@ -15,8 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Bounds of listening on Postgres: how long after a lost connection it is tried anew, doubling, how long one attempt may take,
-// and how long a silent connection is trusted before it is asked.
+// Settings for the PostgreSQL LISTEN connection: the range of the exponential reconnect backoff,
+// the connection timeout, and the idle time before a ping.
 const (
 	listenBackoff    = 100 * time.Millisecond
 	listenMaxBackoff = 10 * time.Second
@@ -24,12 +24,12 @@ const (
 	listenSilence    = 30 * time.Second
 )
 
-// hintTimeout bounds how long telling other processes of votes may take, also while the Store closes.
+// hintTimeout limits sending a vote notification, including during Close.
 const hintTimeout = 2 * time.Second
 
-// watches fans hints out to those who watch in this process. Whatever their number, one goroutine learns what other processes
-// write, on one connection; another tells them of votes that were cast here. Each begins when it is first needed and ends
-// with the Store.
+// watches delivers notifications to this process's watchers. One goroutine detects other processes'
+// writes over a single connection. Another notifies other processes of local votes. Both start on
+// first use and stop when the Store closes.
 type watches struct {
 	store   *Store
 	poll    time.Duration
@@ -37,11 +37,11 @@ type watches struct {
 
 	mu       sync.Mutex
 	channels map[barrier.Topic]map[chan struct{}]struct{}
-	running  bool          // the goroutine that learns
-	telling  bool          // the one that tells
-	votes    chan struct{} // what it is to tell, merged
+	running  bool          // the listening goroutine has started
+	telling  bool          // the notifying goroutine has started
+	votes    chan struct{} // holds one pending vote notification
 	ended    bool
-	ctx      context.Context // of both
+	ctx      context.Context // stops both goroutines
 	cancel   context.CancelFunc
 	done     sync.WaitGroup
 }
@@ -61,9 +61,10 @@ func (w *watches) stop() {
 	w.done.Wait()
 }
 
-// Watch implements barrier.Reader. What happens while the connection that listens is lost is not told; when it is back all
-// are woken. A process that dies right after its vote may have told nobody. On SQLite another process's write is seen within
-// the poll interval.
+// Watch implements barrier.Reader. On PostgreSQL, notifications are lost while the LISTEN
+// connection is down, so all watchers are woken when it reconnects. A process that crashes just
+// after voting may send no notification. On SQLite, other processes' writes are detected within the
+// poll interval.
 func (s *Store) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	c := make(chan struct{}, 1)
 	w := &s.watches
@@ -86,7 +87,7 @@ func (s *Store) Watch(ctx context.Context, t barrier.Topic) <-chan struct{} {
 	return c
 }
 
-// tell wakes those who watch in this process. It never waits: who was told and has not looked yet is told nothing more.
+// tell wakes this process's watchers without blocking. It skips those with a pending notification.
 func (s *Store) tell(head, votes bool) {
 	w := &s.watches
 	w.mu.Lock()
@@ -104,7 +105,7 @@ func (s *Store) tell(head, votes bool) {
 	}
 }
 
-// hintVotes has other processes told of votes on Postgres. It never waits.
+// hintVotes queues a PostgreSQL vote notification without blocking.
 func (w *watches) hintVotes() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -113,7 +114,7 @@ func (w *watches) hintVotes() {
 	}
 	select {
 	case w.votes <- struct{}{}:
-	default: // one hint tells of all
+	default: // a notification is already pending
 	}
 	if !w.telling {
 		w.telling = true
@@ -122,12 +123,12 @@ func (w *watches) hintVotes() {
 }
 
 func (w *watches) tellVotes() {
-	// Nothing rests on a hint that is lost in a crash of the server, so this commit waits for no disk.
+	// Commit asynchronously, because losing a notification in a crash is harmless.
 	send := func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx), hintTimeout)
 		defer cancel()
 		_, _ = w.store.writer.ExecContext(ctx, `SELECT set_config('synchronous_commit', 'off', true), pg_notify($1, '')`,
-			w.store.channel(barrier.TopicVotes)) // who is not told finds out at its next poll
+			w.store.channel(barrier.TopicVotes)) // on failure, watchers catch up at their next poll
 	}
 	for {
 		select {
@@ -135,7 +136,7 @@ func (w *watches) tellVotes() {
 			send()
 		case <-w.ctx.Done():
 			select {
-			case <-w.votes: // the last ones before Close
+			case <-w.votes: // flush before closing
 				send()
 			default:
 			}
@@ -153,11 +154,11 @@ func (w *watches) run() {
 		if w.listen() {
 			wait = listenBackoff
 		}
-		_ = pause(w.ctx, wait) // the loop looks at the context
+		_ = pause(w.ctx, wait) // the loop condition checks the context
 	}
 }
 
-// pollFile looks at two counters.
+// pollFile polls the head revision and vote counter in SQLite.
 func (w *watches) pollFile() {
 	type counters struct{ head, votes sql.Null[int64] }
 	var last counters
@@ -175,13 +176,15 @@ func (w *watches) pollFile() {
 	}
 }
 
-// channel is the Postgres channel of a topic: a name may have 63 bytes, and a cohort 64.
+// channel returns the PostgreSQL channel for a topic. It hashes the cohort name, which can exceed
+// the 63-byte identifier limit.
 func (s *Store) channel(t barrier.Topic) string {
 	sum := sha256.Sum256([]byte(s.cohort))
 	return fmt.Sprintf("barrier_%s_%s", t, hex.EncodeToString(sum[:8]))
 }
 
-// listen listens until the connection is lost or the Store ends; it reports whether it ever listened.
+// listen receives notifications until the connection fails or the Store closes. It reports whether
+// LISTEN succeeded.
 func (w *watches) listen() (listened bool) {
 	s := w.store
 	cfg, err := s.listenConfig(w.ctx)
@@ -197,7 +200,7 @@ func (w *watches) listen() (listened bool) {
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(w.ctx), time.Second)
 		defer cancel()
-		_ = conn.Close(closing) // nothing is lost with it
+		_ = conn.Close(closing) // the connection has no pending writes
 	}()
 	head, votes := s.channel(barrier.TopicHead), s.channel(barrier.TopicVotes)
 	for _, channel := range []string{head, votes} {
@@ -205,7 +208,7 @@ func (w *watches) listen() (listened bool) {
 			return false
 		}
 	}
-	s.tell(true, true) // what happened before is unknown
+	s.tell(true, true) // changes may have been missed while disconnected
 	for {
 		waiting, cancel := context.WithTimeout(w.ctx, w.silence)
 		n, err := conn.WaitForNotification(waiting)
@@ -226,7 +229,7 @@ func (w *watches) listen() (listened bool) {
 	}
 }
 
-// listenConfig is how the pool connects.
+// listenConfig returns a copy of the pool's connection settings.
 func (s *Store) listenConfig(ctx context.Context) (cfg *pgx.ConnConfig, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listenTimeout)
 	defer cancel()
@@ -234,14 +237,14 @@ func (s *Store) listenConfig(ctx context.Context) (cfg *pgx.ConnConfig, err erro
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = conn.Close() }() // it goes back to the pool
+	defer func() { _ = conn.Close() }() // returns the connection to the pool
 	err = conn.Raw(func(driver any) error {
 		c, ok := driver.(*stdlib.Conn)
 		if !ok {
 			return fmt.Errorf("the driver is %T and not pgx", driver)
 		}
 		cfg = c.Conn().Config()
-		cfg.OnNotification = nil // the pool's connection keeps those in itself
+		cfg.OnNotification = nil // the copied callback would buffer them in the pooled connection
 		return nil
 	})
 	return cfg, err
