@@ -25,7 +25,7 @@ func (q querier) appendAudit(ctx context.Context, a control.AuditEntry) error {
 	return failpoint.Hit(failpoint.AuditAppended)
 }
 
-// ListAudit implements control.AuditStore: in the order of writing, which no clock takes part in.
+// ListAudit implements control.AuditStore. It orders entries by insertion, not by timestamp.
 func (db *DB) ListAudit(ctx context.Context, ws string, p control.Page) ([]control.AuditEntry, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list audit: %w", err)
@@ -56,8 +56,8 @@ func (db *DB) ListAudit(ctx context.Context, ws string, p control.Page) ([]contr
 	return entries, nil
 }
 
-// hasRow is ErrNotFound when no row of the table that w selects has this id: a page key that is unknown
-// must not look like the end of a listing.
+// hasRow returns ErrNotFound unless a row matching w has the given ID. This stops an unknown page
+// key from looking like the end of a listing.
 func (q querier) hasRow(ctx context.Context, table string, w where, id string) error {
 	w = where{append([]string(nil), w.conditions...), append([]any(nil), w.args...)}
 	w.and(`id = ?`, id)

@@ -15,19 +15,18 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
 )
 
-// ErrNotEmpty refuses to restore into a database that holds something.
+// ErrNotEmpty is returned by Restore if the target database is not empty.
 var ErrNotEmpty = errors.New("the database is not empty")
 
-// A backup of SQLite is a SQLite file, one of Postgres an archive of pg_dump in its custom format. They begin
-// so:
+// Magic bytes of the backup formats: a SQLite database file and a pg_dump custom-format archive.
 const (
 	sqliteMagic   = "SQLite format 3\x00"
 	postgresMagic = "PGDMP"
 )
 
-// Backup writes a consistent copy of the database that rawURL names into a new file, which only its owner may
-// read; processes that use the database go on. A file that exists is fs.ErrExist. When Backup returns nil the
-// file is whole and on disk; with an error there is none.
+// Backup writes a consistent copy of the database at rawURL to a new file that only its owner can
+// read. Other processes can continue to use the database. It returns fs.ErrExist if path exists. On
+// success the file is complete and synced to disk; on failure no file is left.
 func Backup(ctx context.Context, rawURL, path string) (err error) {
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s: %w", path, fs.ErrExist)
@@ -40,22 +39,25 @@ func Backup(ctx context.Context, rawURL, path string) (err error) {
 	return placeFile(path, func(temporary string) error { return db.copyTo(ctx, rawURL, temporary) })
 }
 
-// copyTo fills an empty file with one state of the database, whoever writes meanwhile.
+// copyTo writes a point-in-time copy of the database to the empty file at path.
 func (db *DB) copyTo(ctx context.Context, rawURL, path string) error {
 	if _, ok := db.dialect.(postgresDialect); ok {
 		return dumpPostgres(ctx, rawURL, path)
 	}
-	// On the writer, since the reading connections may write to no file at all. It reads only (WAL): no other
-	// process waits for it.
+	// Use the writer connection, because readers cannot write to any file. VACUUM INTO only reads
+	// the database, so in WAL mode it does not block other processes.
 	if _, err := db.writer.ExecContext(ctx, `VACUUM INTO ?1`, path); err != nil {
 		return fmt.Errorf("copy the database: %w", err)
 	}
 	return nil
 }
 
-// Restore fills the database that rawURL names from a file of Backup. The database must be of the same kind and
-// hold nothing (ErrNotEmpty); a SQLite file that does not exist is made. The schema is the backup's: Migrate
-// brings it to this build's version, a newer one is a *SchemaError. With an error nothing was restored.
+// Restore loads a file written by Backup into the database at rawURL, which must be of the same
+// kind. It creates a missing SQLite file, and returns ErrNotEmpty unless the database is empty. On
+// error, nothing is restored.
+//
+// The database gets the backup's schema version; call Migrate to upgrade it. A backup from a newer
+// schema returns a *SchemaError.
 func Restore(ctx context.Context, rawURL, path string) error {
 	kind, err := backupKind(path)
 	if err != nil {
@@ -94,8 +96,7 @@ func backupKind(path string) (string, error) {
 	return "", fmt.Errorf("%s is not a backup: it begins neither as a SQLite file nor as an archive of pg_dump", path)
 }
 
-// placeFile makes a file whole or not at all: write fills a temporary one beside it, which takes the name only
-// when nothing has it.
+// placeFile creates path atomically from a temporary file filled by write. It fails if path exists.
 func placeFile(path string, write func(temporary string) error) (err error) {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, ".gdn-backup-*") // mode 0600
@@ -147,7 +148,7 @@ func syncPath(path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// restoreSQLite copies the backup, judges the copy, and gives it the database's name.
+// restoreSQLite copies the backup to a temporary file, checks it and moves it to path.
 func restoreSQLite(ctx context.Context, path, rawURL, backup string) error {
 	if path == "" {
 		return errors.New("open database: sqlite: needs a path, as in sqlite:./guardyn.db")
@@ -173,7 +174,8 @@ func restoreSQLite(ctx context.Context, path, rawURL, backup string) error {
 			return fmt.Errorf("%s: %w", backup, err)
 		}
 		if empty {
-			// A log that an earlier file of this name left behind is not the copy's.
+			// Remove the empty database and its write-ahead log, which must not be applied to the
+			// copy.
 			for _, suffix := range []string{"", "-wal", "-shm"} {
 				if err := os.Remove(path + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return err
@@ -199,7 +201,7 @@ func emptySQLite(ctx context.Context, rawURL string, size int64) (bool, error) {
 	return tables == 0, errors.Join(err, db.Close())
 }
 
-// checkSQLite judges a copy: that it is whole, and that its schema is none of a newer build.
+// checkSQLite checks the integrity and schema version of a SQLite file.
 func checkSQLite(ctx context.Context, path string) (err error) {
 	name := "file:" + (&url.URL{Path: path}).EscapedPath() + "?" + url.Values{"mode": {"ro"}, "immutable": {"1"}}.Encode()
 	pool, err := sql.Open("sqlite", name)
@@ -218,7 +220,7 @@ func checkSQLite(ctx context.Context, path string) (err error) {
 	return checkRestored(ctx, db)
 }
 
-// checkRestored refuses what holds no schema of the store's, or a newer one.
+// checkRestored returns an error if the database's schema is missing or newer than this build's.
 func checkRestored(ctx context.Context, db *DB) error {
 	have, err := db.SchemaVersion(ctx)
 	if err != nil {

@@ -18,27 +18,27 @@ import (
 // PostgresTools is the Debian package that has pg_dump and pg_restore.
 const PostgresTools = "postgresql-client"
 
-// MissingToolError says that a program which a backup of Postgres needs is not installed.
+// MissingToolError reports that pg_dump or pg_restore is not installed.
 type MissingToolError struct{ Tool string }
 
 func (e *MissingToolError) Error() string {
 	return fmt.Sprintf("%s is not installed: install the Debian package %s, of the server's version or a newer one", e.Tool, PostgresTools)
 }
 
-// dumpPostgres runs pg_dump, which reads one state of the database.
+// dumpPostgres runs pg_dump, which makes a consistent copy of the database.
 func dumpPostgres(ctx context.Context, rawURL, path string) error {
 	_, err := runPostgresTool(ctx, "pg_dump", rawURL,
 		"--format=custom", "--schema=edge", "--schema=barrier", "--no-owner", "--no-privileges", "--file="+path)
 	return err
 }
 
-// restorePostgres runs pg_restore in one transaction, so that nothing stays of a restore that failed.
+// restorePostgres runs pg_restore in one transaction, so that a failed restore changes nothing.
 func restorePostgres(ctx context.Context, rawURL, backup string) error {
 	db, err := connect(ctx, rawURL, false)
 	if err != nil {
 		return err
 	}
-	var edge, cohort bool // the schemas stand
+	var edge, cohort bool // whether each schema exists
 	var things int
 	err = db.reader.QueryRowContext(ctx, `SELECT to_regnamespace('edge') IS NOT NULL, to_regnamespace('barrier') IS NOT NULL,
 		(SELECT count(*) FROM pg_class WHERE relnamespace IN (to_regnamespace('edge'), to_regnamespace('barrier')))`).Scan(&edge, &cohort, &things)
@@ -60,7 +60,8 @@ func restorePostgres(ctx context.Context, rawURL, backup string) error {
 	}
 	args := []string{"--single-transaction", "--exit-on-error", "--no-owner", "--no-privileges"}
 	if edge || cohort {
-		// A schema stands ready, perhaps because this role may not make one: all else is restored into it.
+		// Restore into the existing schemas. They may have been created in advance because this
+		// role cannot create them.
 		list, err := contentsWithout(contents, map[string]bool{" SCHEMA - edge ": edge, " SCHEMA - barrier ": cohort})
 		if err != nil {
 			return err
@@ -111,7 +112,7 @@ func checkPostgresArchive(ctx context.Context, backup string) error {
 	return nil
 }
 
-// contentsWithout writes the archive's contents, less the making of the schemas that stand, for pg_restore.
+// contentsWithout writes a pg_restore list file that skips creating the schemas that already exist.
 func contentsWithout(contents []byte, standing map[string]bool) (path string, err error) {
 	f, err := os.CreateTemp("", "gdn-restore-*")
 	if err != nil {
@@ -134,11 +135,12 @@ func contentsWithout(contents []byte, standing map[string]bool) (path string, er
 	return f.Name(), nil
 }
 
-// maxToolWords bounds what is repeated of a program's complaint, in bytes.
+// maxToolWords limits how many bytes of a tool's stderr are included in an error.
 const maxToolWords = 4 << 10
 
-// runPostgresTool runs a program of PostgreSQL against the database, unless rawURL is empty. A password goes by
-// the environment: arguments are everybody's to read. The program ends when ctx does.
+// runPostgresTool runs a PostgreSQL client program, connecting it to rawURL if that is set. The
+// password is passed in the environment, because other users can read process arguments. The
+// program is killed when ctx is done.
 func runPostgresTool(ctx context.Context, tool, rawURL string, args ...string) ([]byte, error) {
 	program, err := findPostgresTool(tool)
 	if err != nil {
@@ -191,7 +193,8 @@ func withoutPassword(rawURL string) (name, password string, err error) {
 	return u.String(), password, nil
 }
 
-// findPostgresTool finds a program in PATH. Debian puts one there that takes the server's version.
+// findPostgresTool looks up a program in PATH. On Debian, this finds a wrapper that selects the
+// server's version.
 func findPostgresTool(tool string) (string, error) {
 	path, err := exec.LookPath(tool)
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// hints wakes who listens in this process. The zero value is ready.
+// hints broadcasts change notifications within this process. The zero value is ready to use.
 type hints struct {
 	mu        sync.Mutex
 	listeners map[chan struct{}]struct{}
 }
 
-// tell never waits: a listener that was told and has not looked yet is told nothing more.
+// tell notifies all listeners without blocking. Unread notifications are coalesced.
 func (h *hints) tell() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -45,25 +45,24 @@ func (h *hints) leave(c chan struct{}) {
 	delete(h.listeners, c)
 }
 
-// notifyChannel is the Postgres channel that the platform row's trigger tells.
+// notifyChannel is the Postgres NOTIFY channel used by the trigger on the platform row.
 const notifyChannel = "guardyn_edge"
 
-// Bounds of listening on Postgres: how long after a lost connection it is tried anew, doubling, and how long
-// one attempt may take.
+// Exponential back-off range and connection timeout for the Postgres listener.
 const (
 	listenBackoff    = 100 * time.Millisecond
 	listenMaxBackoff = 10 * time.Second
 	listenTimeout    = 10 * time.Second
 )
 
-// Changes implements control.PublishStore. What this DB writes is hinted at once; on Postgres what other
-// processes write is too, over one connection beside the pool.
+// Changes implements control.PublishStore. Writes through this DB are signalled immediately. On
+// Postgres, it also listens for other processes' writes on a dedicated connection.
 func (db *DB) Changes(ctx context.Context) <-chan struct{} {
 	c := make(chan struct{}, 1)
 	db.hints.join(c)
 	go func() {
 		defer close(c)
-		defer db.hints.leave(c) // before the close: nobody tells a closed channel
+		defer db.hints.leave(c) // runs before close, so nothing sends on a closed channel
 		if db.listen == nil {
 			<-ctx.Done()
 			return
@@ -83,7 +82,8 @@ func (db *DB) Changes(ctx context.Context) <-chan struct{} {
 	return c
 }
 
-// listenOnce listens until the connection is lost or ctx is done; it reports whether it ever listened.
+// listenOnce forwards notifications until the connection fails or ctx is done. It reports whether
+// LISTEN succeeded.
 func (db *DB) listenOnce(ctx context.Context, c chan struct{}) (listened bool) {
 	connecting, cancel := context.WithTimeout(ctx, listenTimeout)
 	defer cancel()
@@ -94,12 +94,12 @@ func (db *DB) listenOnce(ctx context.Context, c chan struct{}) (listened bool) {
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = conn.Close(closing) // nothing is lost with it
+		_ = conn.Close(closing) // best effort
 	}()
 	if _, err := conn.Exec(connecting, "LISTEN "+notifyChannel); err != nil {
 		return false
 	}
-	hint(c) // what happened before is unknown
+	hint(c) // changes may have been missed while disconnected
 	for {
 		waiting, cancel := context.WithTimeout(ctx, listenTimeout)
 		_, err := conn.WaitForNotification(waiting)

@@ -13,36 +13,38 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// Pools returns the connections for writing and for reading, which on Postgres are the same. They stay the store's.
+// Pools returns the write and read connection pools, which are the same on Postgres. The caller
+// must not close them.
 func (db *DB) Pools() (writer, reader *sql.DB) { return db.writer, db.reader }
 
-// Kind is "postgres" or "sqlite".
+// Kind returns "postgres" or "sqlite".
 func (db *DB) Kind() string { return db.dialect.kind() }
 
-// CohortTx is a rollout store's part in a transaction of this one.
+// CohortTx runs barrier store operations inside one of this store's transactions.
 type CohortTx interface {
-	// Lock takes the cohort's lock, which comes before all of this store's.
+	// Lock takes the cohort's lock. It must be taken before any of this store's locks.
 	Lock(ctx context.Context) error
 	// Current returns the cohort's row as the transaction sees it.
 	Current(ctx context.Context) (barrier.Row, error)
-	// Propose and SetRoster are as barrier.Proposing has them.
+	// Propose and SetRoster behave as in barrier.Proposing.
 	Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollout, error)
 	SetRoster(ctx context.Context, revision uint64, members []barrier.MemberID) (barrier.Roster, error)
-	// EmptyRoster is SetRoster of nobody.
+	// EmptyRoster removes all members from the roster.
 	EmptyRoster(ctx context.Context, revision uint64) (barrier.Roster, error)
-	// Advance makes p the committed pointer. Errors: barrier.ErrInvalid, *barrier.OpenError.
+	// Advance sets the committed pointer to p. It can return barrier.ErrInvalid or a
+	// *barrier.OpenError.
 	Advance(ctx context.Context, p barrier.Pointer) error
-	// Raise has every later generation be above generation. Error: *barrier.OpenError.
+	// Raise ensures that future generations exceed generation. It can return a *barrier.OpenError.
 	Raise(ctx context.Context, generation uint64) error
 }
 
-// JoinCohort has what concerns a cohort too be one transaction with it: in returns its part in a transaction of this store's
-// pool for writing. It is called once, before the DB is used.
+// JoinCohort makes the store update a cohort in the same transactions as its own data. The function
+// in binds the cohort to a write transaction. Call JoinCohort once, before using the DB.
 func (db *DB) JoinCohort(in func(tx *sql.Tx) CohortTx) { db.cohort = in }
 
 var errNoCohort = errors.New("the store was not joined to a cohort")
 
-// withCohort runs f with the cohort locked. A named error of the cohort's is told in the words of control's ports.
+// withCohort runs f with the cohort locked and converts barrier errors to those of package control.
 func (q querier) withCohort(ctx context.Context, f func(CohortTx) error) error {
 	if q.cohort == nil {
 		return errNoCohort
@@ -58,7 +60,8 @@ func (q querier) withCohort(ctx context.Context, f func(CohortTx) error) error {
 	if err != nil {
 		return cohortError(err)
 	}
-	// A payload may take longer than what the cohort allows a statement.
+	// Restore the statement timeout, because writing a payload may take longer than the cohort
+	// allows.
 	return restore()
 }
 
@@ -72,7 +75,7 @@ func cohortError(err error) error {
 	return err
 }
 
-// changeRoster puts a node into the roster or takes it out; changed tells whether it was elsewhere.
+// changeRoster adds a node to the roster or removes it, and reports whether membership changed.
 func (q querier) changeRoster(ctx context.Context, id string, member bool) (changed bool, err error) {
 	err = q.withCohort(ctx, func(c CohortTx) error {
 		row, err := c.Current(ctx)
@@ -133,7 +136,8 @@ func (db *DB) AdoptLive(ctx context.Context) error {
 	return nil
 }
 
-// adopt makes what is live the committed pointer of a cohort that has none and no rollout that could give it one.
+// adopt returns a function that sets the cohort's committed pointer to the live snapshot, unless
+// the cohort already has a pointer or an open rollout.
 func (q querier) adopt(ctx context.Context) func(CohortTx) error {
 	return func(c CohortTx) error {
 		row, err := c.Current(ctx)
@@ -152,14 +156,14 @@ func (q querier) adopt(ctx context.Context) func(CohortTx) error {
 		if err != nil {
 			return err
 		}
-		// Rollouts that were aborted before anything was published here have taken generations.
+		// Aborted rollouts may already have used higher generations.
 		p.Generation = max(p.Generation, row.Generation+1)
 		p.Digest = barrier.Digest(nodeproto.CandidateDigest(hash))
 		return c.Advance(ctx, p)
 	}
 }
 
-// advance makes what p activates the committed pointer of the cohort, if there is one.
+// advance sets the cohort's committed pointer to p's activation. It does nothing without a cohort.
 func (q querier) advance(ctx context.Context, p control.Publication) error {
 	if q.cohort == nil {
 		return nil
@@ -179,7 +183,8 @@ func (q querier) advance(ctx context.Context, p control.Publication) error {
 	return failpoint.Hit(failpoint.PublishAdvanced)
 }
 
-// raise has generations of the cohort, if there is one, be above what a node showed.
+// raise ensures that the cohort's future generations exceed generation. It does nothing without a
+// cohort.
 func (q querier) raise(ctx context.Context, generation uint64) error {
 	if q.cohort == nil {
 		return nil
@@ -187,7 +192,7 @@ func (q querier) raise(ctx context.Context, generation uint64) error {
 	return q.withCohort(ctx, func(c CohortTx) error { return c.Raise(ctx, generation) })
 }
 
-// countRollouts moves the counter by which processes learn of a step of a rollout.
+// countRollouts increments the counter that processes watch to detect rollout transitions.
 func (q querier) countRollouts(ctx context.Context) error {
 	q.touch()
 	_, err := q.exec(ctx, `UPDATE edge.platform SET rollouts = rollouts + 1`)

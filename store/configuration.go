@@ -13,13 +13,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// strict makes a stored body that this build does not wholly understand an error rather than a loss.
+// strict rejects stored JSON with unknown fields instead of silently dropping them.
 var strict = json.RejectUnknownMembers(true)
 
-// ReadConfiguration implements control.PublishStore, inside one read. Zones whose stamp is what it was when this
-// DB read them last are shared with that read: what a change costs follows the change. Else there are three scans, put
-// together here: a database that is asked to sort or join a million records takes longer than a map takes to find their
-// zones.
+// ReadConfiguration implements control.PublishStore in one read transaction. It reuses cached zones
+// whose stamp is unchanged and loads only the rest.
+//
+// If many zones changed, it scans the zone, record and object tables and joins them in memory. This
+// is faster than having the database sort or join a million records.
 func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, error) {
 	var c configuration
 	if before := db.lastRead.Load(); before != nil {
@@ -49,24 +50,25 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 	return c.zones, nil
 }
 
-// maxSingleReads is up to how many zones are read one by one. Beyond them a scan of all is less.
+// maxSingleReads is the number of changed zones above which a full scan is cheaper than per-zone
+// queries.
 const maxSingleReads = 256
 
-// configuration is what was read so far.
+// configuration accumulates the result of ReadConfiguration.
 type configuration struct {
 	before zonesRead
 	read   zonesRead
 	zones  []snapshot.ZoneInput
-	fresh  []*zone.Zone // those that before does not hold as they are
+	fresh  []*zone.Zone // zones that are new or changed since before
 }
 
-// zonesRead holds zones by id. Who reads them changes nothing of them.
+// zonesRead caches zones by ID. The zones are shared and must not be modified.
 type zonesRead map[string]zoneRead
 
 type zoneRead struct {
 	zone  *zone.Zone
-	stamp string // new with every edit of anything in the zone
-	fresh bool   // its records and objects are being read
+	stamp string // changes with every edit in the zone
+	fresh bool   // records and objects must be loaded in this read
 }
 
 func (c *configuration) readZones(ctx context.Context, q querier) error {
@@ -113,7 +115,8 @@ func (c *configuration) readZones(ctx context.Context, q querier) error {
 		FROM edge.zone z JOIN edge.workspace w ON w.id = z.workspace_id ORDER BY z.id`)
 }
 
-// readParts reads what zones hold, of all or, with a condition, of one.
+// readParts loads the records and objects of the zones selected by where, or of all zones if it is
+// empty.
 func (c *configuration) readParts(ctx context.Context, q querier, where string, args ...any) error {
 	if err := c.readRecords(ctx, q, where, args...); err != nil {
 		return err
@@ -180,7 +183,7 @@ func (c *configuration) readObjects(ctx context.Context, q querier, where string
 	}, `SELECT zone_id, kind, name, body FROM edge.object`+where, args...)
 }
 
-// addObject puts an object where its kind belongs in z.
+// addObject decodes an object into the field of z for its kind.
 func addObject(z *zone.Zone, kind control.ObjectKind, name string, body []byte) error {
 	switch kind {
 	case control.KindRuleset:

@@ -17,37 +17,39 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
-// fault is what an error of the database means to the store.
+// fault classifies a database error.
 type fault int
 
 const (
 	faultOther     fault = iota
-	faultUnique          // a row with this identity stands already
-	faultReference       // a row that this one names is not there
-	faultTransient       // the transaction lost against another and may be run again
+	faultUnique          // unique constraint violation
+	faultReference       // foreign key violation
+	faultTransient       // serialization failure or deadlock; safe to retry
 )
 
-// A dialect is all that differs between the databases.
+// A dialect abstracts the differences between Postgres and SQLite.
 type dialect interface {
-	// rewrite turns a statement written for Postgres ($1, edge.zone) into this database's.
+	// rewrite translates a statement from Postgres syntax ($1, edge.zone).
 	rewrite(statement string) string
 	fault(err error) fault
-	// snapshotRead begins a transaction whose statements all see the same rows.
+	// snapshotRead returns the options for a read transaction with snapshot isolation.
 	snapshotRead() *sql.TxOptions
-	// nextVersion is the statement that takes the next snapshot version.
+	// nextVersion returns the statement that allocates a snapshot version.
 	nextVersion() string
-	// advanceVersion is the statement that keeps versions up to $1 from being given out.
+	// advanceVersion returns the statement that makes future versions exceed $1.
 	advanceVersion() string
-	// migrations names the directory, goose's name and the version table of this database.
+	// migrations returns the migration directory, goose dialect and version table name.
 	migrations() (dir string, d goose.Dialect, table string)
-	// hasVersionTable is the statement that says whether the version table exists.
+	// hasVersionTable returns a query for whether the version table exists.
 	hasVersionTable() string
 	schemaWanted() int64
-	// kind is what the database is called in URLs.
+	// kind returns the database's URL scheme.
 	kind() string
-	// clock is the expression of the database's own time, NULL when that is the time of the machine that asks.
+	// clock returns the SQL expression for the server's time, or NULL if the database uses the
+	// local clock.
 	clock() string
-	// keepTimeout returns what undoes, in the transaction, what others do to the time that a statement may take.
+	// keepTimeout saves the transaction's statement timeout and returns a function that restores
+	// it.
 	keepTimeout(ctx context.Context, q querier) (restore func() error, err error)
 }
 
@@ -55,7 +57,7 @@ type postgresDialect struct{}
 
 func (postgresDialect) rewrite(statement string) string { return statement }
 
-// fault reads SQLSTATE (PostgreSQL, appendix A).
+// fault classifies err by its SQLSTATE code (PostgreSQL manual, appendix A).
 func (postgresDialect) fault(err error) fault {
 	pg, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
@@ -78,7 +80,7 @@ func (postgresDialect) snapshotRead() *sql.TxOptions {
 
 func (postgresDialect) nextVersion() string { return `SELECT nextval('edge.config_version_seq')` }
 
-// At the same number it still counts as given out.
+// advanceVersion calls setval even if last_value equals $1, to mark that value as used.
 func (postgresDialect) advanceVersion() string {
 	return `SELECT setval('edge.config_version_seq', $1) FROM edge.config_version_seq WHERE $1 > 0 AND last_value <= $1`
 }
@@ -110,8 +112,8 @@ func (postgresDialect) keepTimeout(ctx context.Context, q querier) (func() error
 
 type sqliteDialect struct{}
 
-// SQLite has no schemas to put tables in, and marks its parameters by a question mark. No statement of
-// the store holds "edge." or "$" in another sense.
+// rewrite removes the schema prefix and converts parameters to SQLite's "?" syntax. Statements must
+// not use "edge." or "$" for any other purpose.
 func (sqliteDialect) rewrite(statement string) string {
 	statement = strings.ReplaceAll(statement, "edge.", "")
 	if inOrder, ok := unnumbered(statement); ok {
@@ -120,8 +122,8 @@ func (sqliteDialect) rewrite(statement string) string {
 	return strings.ReplaceAll(statement, "$", "?")
 }
 
-// unnumbered takes the numbers off parameters that stand in order, each once. What has a number has a name to the
-// driver, which it looks for among all others: the thousands of a bulk edit would cost their square.
+// unnumbered replaces $1, $2, ... with a plain "?" if each appears once and in order. The driver
+// looks up numbered parameters by linear search, which would make bulk edits quadratic.
 func unnumbered(statement string) (string, bool) {
 	var b strings.Builder
 	b.Grow(len(statement))
@@ -143,7 +145,7 @@ func unnumbered(statement string) (string, bool) {
 	}
 }
 
-// fault reads the extended result code (https://sqlite.org/rescode.html).
+// fault classifies err by its extended result code (https://sqlite.org/rescode.html).
 func (sqliteDialect) fault(err error) fault {
 	lite, ok := errors.AsType[*sqlite.Error](err)
 	if !ok {
@@ -160,7 +162,8 @@ func (sqliteDialect) fault(err error) fault {
 	return faultOther
 }
 
-// snapshotRead: a SQLite transaction sees the database as of its first read.
+// snapshotRead needs no options, because a SQLite transaction sees the database as of its first
+// read.
 func (sqliteDialect) snapshotRead() *sql.TxOptions { return nil }
 
 func (sqliteDialect) nextVersion() string {
@@ -191,7 +194,7 @@ func (sqliteDialect) keepTimeout(context.Context, querier) (func() error, error)
 	return func() error { return nil }, nil
 }
 
-// timeArg is t as an argument; the zero time is NULL.
+// timeArg converts t to a query argument. The zero time becomes NULL.
 func timeArg(t time.Time) any {
 	if t.IsZero() {
 		return nil
@@ -199,8 +202,8 @@ func timeArg(t time.Time) any {
 	return t.UTC().Truncate(time.Microsecond)
 }
 
-// timeColumn scans what timeArg wrote: a time from Postgres, microseconds since 1970 from SQLite, the zero
-// time from NULL.
+// timeColumn scans a Postgres timestamp or a SQLite count of Unix microseconds. NULL becomes the
+// zero time.
 type timeColumn struct{ to *time.Time }
 
 func (c timeColumn) Scan(v any) error {
@@ -217,7 +220,7 @@ func (c timeColumn) Scan(v any) error {
 	return nil
 }
 
-// textArg is s as an argument; the empty text is NULL.
+// textArg converts s to a query argument. The empty string becomes NULL.
 func textArg(s string) any {
 	if s == "" {
 		return nil
@@ -225,7 +228,7 @@ func textArg(s string) any {
 	return s
 }
 
-// textColumn scans what textArg wrote.
+// textColumn scans a nullable text column. NULL becomes the empty string.
 type textColumn struct{ to *string }
 
 func (c textColumn) Scan(v any) error {

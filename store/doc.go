@@ -1,6 +1,6 @@
-// Package store keeps the control plane's rows in SQLite or Postgres: it implements the ports of package
-// control over database/sql, with embedded migrations for each database.
+// Package store implements control.Store on SQLite and Postgres, using database/sql and embedded
+// migrations.
 //
-// Both databases run the same statements, written once in the words of Postgres; a dialect translates
-// what differs. Times are kept to the microsecond. On Postgres everything lives in schema edge.
+// Statements are written once in Postgres syntax and translated for SQLite. Times have microsecond
+// precision. On Postgres, all tables are in the schema "edge".
 package store

@@ -69,7 +69,8 @@ func (db *DB) History(ctx context.Context, p control.Page) ([]control.SnapshotRo
 	return rows, nil
 }
 
-// snapshots reads the rows that tail selects, with the activations of each, from one read.
+// snapshots reads the rows selected by the SQL suffix tail, and their activations, in one
+// transaction.
 func (db *DB) snapshots(ctx context.Context, tail string, args ...any) ([]control.SnapshotRow, error) {
 	var rows []control.SnapshotRow
 	err := db.read(ctx, func(q querier) error {
@@ -88,7 +89,7 @@ func (db *DB) snapshots(ctx context.Context, tail string, args ...any) ([]contro
 	return rows, err
 }
 
-// addActivations fills in what rows say of their activations.
+// addActivations fills in the activation fields of rows.
 func (q querier) addActivations(ctx context.Context, rows []control.SnapshotRow) error {
 	byVersion := make(map[uint64]*control.SnapshotRow, len(rows))
 	versions := make([]any, len(rows))

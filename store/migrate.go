@@ -15,13 +15,13 @@ import (
 //go:embed migrations
 var migrationFiles embed.FS
 
-// migrationLock is the key of the Postgres advisory lock under which one process migrates: "guardyn" in
-// ASCII.
+// migrationLock is the key of the Postgres advisory lock that serializes migrations. It is
+// "guardyn" in ASCII.
 const migrationLock int64 = 0x6775617264796e
 
-// SchemaError says that a database's schema is not the one that this build was made for.
+// SchemaError reports that the database's schema version differs from the one this build requires.
 type SchemaError struct {
-	Have int64 // 0: never migrated
+	Have int64 // 0 if never migrated
 	Want int64
 }
 
@@ -43,9 +43,9 @@ func checkSchema(have, want int64) error {
 	return nil
 }
 
-// Migrate brings the schema of the database that rawURL names to this build's version, creating a SQLite
-// file that does not exist. Several processes may call it at once; one does the work. A newer schema is a
-// *SchemaError and is left alone.
+// Migrate upgrades the database at rawURL to this build's schema, creating a missing SQLite file.
+// Several processes may call it concurrently. If the schema is newer, Migrate changes nothing and
+// returns a *SchemaError.
 func Migrate(ctx context.Context, rawURL string) (err error) {
 	db, err := connect(ctx, rawURL, true)
 	if err != nil {
@@ -66,7 +66,8 @@ func Migrate(ctx context.Context, rawURL string) (err error) {
 		}
 		before = have
 		if err := db.up(ctx); err != nil {
-			// On SQLite, where no lock spans migrations, another process may have done the same one first.
+			// SQLite has no migration lock, so another process may have applied the same migration
+			// first.
 			if now, again := db.SchemaVersion(ctx); again != nil || now == have {
 				return fmt.Errorf("migrate from version %d: %w", have, err)
 			}

@@ -15,8 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// CreateNode implements control.DirectoryStore: ErrExists when the name is taken. The token is the node's,
-// whatever it says of whom it speaks for.
+// CreateNode implements control.DirectoryStore. It returns ErrExists if the name is taken. The
+// token is assigned to the node, regardless of its owner fields.
 func (db *DB) CreateNode(ctx context.Context, n control.Node, t control.Token, a control.AuditEntry) error {
 	t.NodeID, t.UserID, t.Workspace = n.ID, "", ""
 	err := db.write(ctx, func(q querier) error {
@@ -106,14 +106,15 @@ func (db *DB) DeleteNode(ctx context.Context, id string, a control.AuditEntry) e
 	return nil
 }
 
-// RecordNodes implements control.DirectoryStore. News that is older than what is stored changes nothing:
-// of two processes that heard the same node, the one that heard it later prevails, whichever writes first. Of acknowledgements
-// that one process of the node has numbered, the numbers alone say which is newer.
+// RecordNodes implements control.DirectoryStore. The most recently received report wins, regardless
+// of which process writes first. Numbered acknowledgements from the same node boot are ordered by
+// sequence number instead.
 func (db *DB) RecordNodes(ctx context.Context, seen []control.NodeReport, a []control.AuditEntry) error {
 	if len(seen) == 0 && len(a) == 0 {
 		return nil
 	}
-	// Every process locks the rows in one order. Pointers are sorted: a report is large.
+	// Sort by node so that all processes lock rows in the same order. Reports are large, so sort
+	// pointers.
 	sorted := make([]*control.NodeReport, len(seen))
 	for i := range seen {
 		sorted[i] = &seen[i]
@@ -123,7 +124,7 @@ func (db *DB) RecordNodes(ctx context.Context, seen []control.NodeReport, a []co
 	})
 	err := db.write(ctx, func(q querier) error {
 		for from, to := 0, 0; from < len(sorted); from = to {
-			// One statement changes a row once: what a node said twice is two chunks.
+			// A statement can update each row only once, so a repeated node starts a new chunk.
 			for to = from + 1; to < len(sorted) && to-from < chunkRows && sorted[to].NodeID != sorted[to-1].NodeID; {
 				to++
 			}
@@ -139,10 +140,10 @@ func (db *DB) RecordNodes(ctx context.Context, seen []control.NodeReport, a []co
 	return nil
 }
 
-// recordNodes takes at most chunkRows reports, each of another node.
+// recordNodes writes up to chunkRows reports, which must be from distinct nodes.
 func (q querier) recordNodes(ctx context.Context, chunk []*control.NodeReport) error {
-	// VALUES name their columns column1, column2, … in both databases. That a parameter is a time is said in
-	// the first row; to SQLite it is the number that it is.
+	// Both databases name VALUES columns column1, column2 and so on. Casts in the first row set the
+	// column types. In SQLite, timestamps remain numbers.
 	const columns = 9
 	args := make([]any, 0, len(chunk)*columns)
 	var keyed []*control.NodeReport
@@ -161,7 +162,7 @@ func (q querier) recordNodes(ctx context.Context, chunk []*control.NodeReport) e
 		}
 	}
 	const (
-		// What is stored of a time that is yet to come is from a clock that was wrong, and orders nothing.
+		// A stored time in the future came from a faulty clock and must not block updates.
 		seen  = `(last_seen IS NULL OR last_seen <= column3 OR last_seen > column7)`
 		acked = `(column4 IS NOT NULL AND CASE WHEN acked_boot = column8 AND acked_sequence > 0 AND column9 > 0
 				THEN acked_sequence < column9
@@ -188,7 +189,8 @@ func (q querier) recordNodes(ctx context.Context, chunk []*control.NodeReport) e
 	return q.recordKeys(ctx, keyed)
 }
 
-// ackArgs are an acknowledgement and its error as arguments, NULL when there is none.
+// ackArgs encodes an acknowledgement and its error as query arguments, using NULL for missing
+// values.
 func ackArgs(a *nodeproto.Ack) (acked, lastError any, err error) {
 	if a == nil {
 		return nil, nil, nil
@@ -204,7 +206,7 @@ func ackArgs(a *nodeproto.Ack) (acked, lastError any, err error) {
 	return string(b), string(e), err
 }
 
-// recordKeys keeps the ids of the keys that nodes trust. That they take the place of others is logged.
+// recordKeys stores the nodes' trusted key IDs and audits any change to a previously reported set.
 func (q querier) recordKeys(ctx context.Context, chunk []*control.NodeReport) error {
 	const columns = 4
 	args := make([]any, 0, len(chunk)*columns)
@@ -243,7 +245,7 @@ func (q querier) recordKeys(ctx context.Context, chunk []*control.NodeReport) er
 	return err
 }
 
-// moreTuples returns ",($10,…),…": the rows of tuples but the first.
+// moreTuples returns the result of tuples without the first tuple, as in ",($3,$4),($5,$6)".
 func moreTuples(rows, columns int) string {
 	_, more, ok := strings.Cut(tuples(rows, columns), ")")
 	if !ok {

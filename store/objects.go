@@ -43,12 +43,12 @@ func (db *DB) ListObjects(ctx context.Context, ws string, id zone.ID, kind contr
 	return objects, nil
 }
 
-// PutObject implements control.EditStore. An object's revision is its zone's at the time of the edit, so
-// one that was deleted and made anew never has a revision again.
+// PutObject implements control.EditStore. The object takes its zone's new revision, so revisions
+// are not reused if the object is deleted and recreated.
 func (db *DB) PutObject(ctx context.Context, ws string, id zone.ID, o control.ObjectRow, ifRevision int64, a control.AuditEntry) (int64, error) {
 	var revision int64
 	err := db.write(ctx, func(q querier) (err error) {
-		// The zone's row is locked from here on: nobody else writes its objects.
+		// Locking the zone's row serializes all writes to its objects.
 		if revision, err = q.editZone(ctx, ws, id, 0); err != nil {
 			return err
 		}
@@ -68,8 +68,8 @@ func (db *DB) PutObject(ctx context.Context, ws string, id zone.ID, o control.Ob
 	return revision, nil
 }
 
-// DeleteObject implements control.EditStore. An object that is not there is ErrNotFound whatever
-// ifRevision says.
+// DeleteObject implements control.EditStore. It returns ErrNotFound for a missing object,
+// regardless of ifRevision.
 func (db *DB) DeleteObject(ctx context.Context, ws string, id zone.ID, kind control.ObjectKind, name string, ifRevision int64, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if _, err := q.editZone(ctx, ws, id, 0); err != nil {
@@ -92,7 +92,7 @@ func (db *DB) DeleteObject(ctx context.Context, ws string, id zone.ID, kind cont
 	return nil
 }
 
-// checkObject holds an object against ifRevision, which is not 0.
+// checkObject checks an object against the non-zero precondition ifRevision.
 func (q querier) checkObject(ctx context.Context, id zone.ID, kind control.ObjectKind, name string, ifRevision int64) error {
 	var revision int64
 	err := missing(q.row(ctx, `SELECT revision FROM edge.object WHERE zone_id = $1 AND kind = $2 AND name = $3`,

@@ -17,23 +17,23 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
-// DefaultMaxConns bounds the connections that a DB opens to Postgres. SQLite has one for writing and up
-// to max(4, GOMAXPROCS) for reading.
+// DefaultMaxConns is the default size of the Postgres connection pool. SQLite uses one write
+// connection and up to max(4, GOMAXPROCS) read connections.
 const DefaultMaxConns = 16
 
-// idleTimeout is how long a transaction on Postgres may wait for its process: one that is suspended in it must not keep
-// others from the rows that it holds. The server ends the connection.
+// idleTimeout is how long a Postgres transaction may be idle before the server closes the
+// connection. It stops a suspended process from holding locks indefinitely.
 const idleTimeout = 10 * time.Second
 
-// DB is a store on one database. It is safe for concurrent use.
+// DB implements control.Store on one database. It is safe for concurrent use.
 type DB struct {
 	dialect dialect
 	writer  *sql.DB // on SQLite a single connection whose transactions begin IMMEDIATE
 	reader  *sql.DB // on Postgres the same as writer
 	hints   hints
-	listen  *pgx.ConnConfig        // how Changes connects to Postgres; nil on SQLite
-	cohort  func(*sql.Tx) CohortTx // see JoinCohort; nil: there is none
-	// lastRead is what ReadConfiguration read last, which it holds in memory.
+	listen  *pgx.ConnConfig        // connection settings for Changes; nil on SQLite
+	cohort  func(*sql.Tx) CohortTx // set by JoinCohort; may be nil
+	// lastRead caches the zones from the last ReadConfiguration call.
 	lastRead atomic.Pointer[zonesRead]
 }
 
@@ -51,12 +51,12 @@ type options struct {
 // it, Open falls back to a read-only server, which is enough for a backup.
 func RequirePrimary() Option { return func(o *options) { o.requirePrimary = true } }
 
-// MaxConns replaces DefaultMaxConns; n is at least 2.
+// MaxConns overrides DefaultMaxConns. n must be at least 2.
 func MaxConns(n int) Option { return func(o *options) { o.maxConns = n } }
 
-// Open connects to the database that rawURL names, "sqlite:PATH" or "postgres://…", and checks that its
-// schema is the one this build was made for: else the error is a *SchemaError. It never changes a schema
-// and creates no file; Migrate does.
+// Open connects to the database at rawURL, which is "sqlite:PATH" or "postgres://…". It returns a
+// *SchemaError if the schema version does not match this build. Open never creates or upgrades a
+// database; use Migrate for that.
 func Open(ctx context.Context, rawURL string, opts ...Option) (*DB, error) {
 	db, err := connect(ctx, rawURL, false, opts...)
 	if err != nil {
@@ -78,11 +78,12 @@ func (db *DB) Close() error {
 	if db.reader != db.writer {
 		err = db.reader.Close()
 	}
-	// The writer closes last: it is the one that may fold SQLite's log into the file.
+	// Close the writer last, because only it can checkpoint SQLite's write-ahead log.
 	return errors.Join(err, db.writer.Close())
 }
 
-// connect opens without looking at the schema. create allows a SQLite file to come into being.
+// connect opens a database without checking its schema. If create is set, it creates a missing
+// SQLite file.
 func connect(ctx context.Context, rawURL string, create bool, opts ...Option) (*DB, error) {
 	o := options{maxConns: DefaultMaxConns}
 	for _, opt := range opts {
@@ -115,7 +116,7 @@ func connectSQLite(ctx context.Context, path string, create bool) (*DB, error) {
 		return nil, fmt.Errorf("open database: sqlite:%s: write the path right after the colon, as in sqlite:./guardyn.db", path)
 	}
 	if create {
-		// Tokens' hashes and sealed keys are nobody else's to read.
+		// Restrict access to the owner: the file holds token hashes and encrypted TLS keys.
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
 			return nil, fmt.Errorf("open database: %w", err)

@@ -46,8 +46,8 @@ func (db *DB) Revisions(ctx context.Context) (control.Revisions, error) {
 	return r, nil
 }
 
-// NextVersion implements control.PublishStore. It is a transaction of its own: what becomes of the caller
-// does not give the version back.
+// NextVersion implements control.PublishStore. It commits immediately, so the number is not reused
+// if the caller later fails.
 func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 	var version uint64
 	err := db.write(ctx, func(q querier) error {
@@ -65,9 +65,9 @@ func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 	return version, nil
 }
 
-// Publish implements control.PublishStore. A version to insert that stands already is ErrExists, one to
-// activate that does not is ErrNotFound; an activation of another epoch than the platform's is
-// ErrConflict.
+// Publish implements control.PublishStore. It returns ErrExists if the version to insert exists,
+// ErrNotFound if the version to activate does not, and ErrConflict if the activation is not in the
+// platform's epoch.
 func (db *DB) Publish(ctx context.Context, p control.Publication) error {
 	if err := checkPublication(p); err != nil {
 		return fmt.Errorf("publish: %w", err)
@@ -77,7 +77,7 @@ func (db *DB) Publish(ctx context.Context, p control.Publication) error {
 		if err := failpoint.Hit(failpoint.PublishBegin); err != nil {
 			return err
 		}
-		// First of all, because they are the locks that every publisher waits for.
+		// Every publisher locks the cohort first and the platform row second.
 		if err := q.advance(ctx, p); err != nil {
 			return err
 		}
@@ -92,7 +92,8 @@ func (db *DB) Publish(ctx context.Context, p control.Publication) error {
 	return nil
 }
 
-// publish moves the live pointer and all that goes with it.
+// publish writes p, including its snapshot, activation and audit entries, in the current
+// transaction.
 func (q querier) publish(ctx context.Context, p control.Publication) error {
 	act := p.Activation
 	n, err := q.exec(ctx, `UPDATE edge.platform SET generation = $1 WHERE id = $2 AND epoch = $3 AND generation = $4`,
@@ -107,7 +108,7 @@ func (q querier) publish(ctx context.Context, p control.Publication) error {
 	if err := failpoint.Hit(failpoint.PublishGeneration); err != nil {
 		return err
 	}
-	// A statement of its own: whoever recorded it while the lock was waited for is seen.
+	// Check in a separate statement, which sees any proof committed before the lock was acquired.
 	if err := q.nobodyAhead(ctx); err != nil {
 		return err
 	}
@@ -146,7 +147,7 @@ func (q querier) publish(ctx context.Context, p control.Publication) error {
 	return failpoint.Hit(failpoint.PublishAudited)
 }
 
-// moveLive makes the version of p's activation the one live row and writes the activation down.
+// moveLive marks p's version as the only live snapshot and stores the activation.
 func (q querier) moveLive(ctx context.Context, p control.Publication) error {
 	act := p.Activation
 	if _, err := q.exec(ctx, `UPDATE edge.snapshot SET activated_at = NULL WHERE activated_at IS NOT NULL`); err != nil {
@@ -174,7 +175,7 @@ func (q querier) moveLive(ctx context.Context, p control.Publication) error {
 	return failpoint.Hit(failpoint.PublishActivated)
 }
 
-// checkPublication refuses what no run of the transaction could make right.
+// checkPublication checks that p is internally consistent.
 func checkPublication(p control.Publication) error {
 	if p.Activation.Generation <= p.SeenGeneration {
 		return fmt.Errorf("generation %d does not follow %d", p.Activation.Generation, p.SeenGeneration)
@@ -198,7 +199,7 @@ func checkPublication(p control.Publication) error {
 	return nil
 }
 
-// publishConflict says what the platform's row has instead of what p saw.
+// publishConflict returns an error that describes how the platform row differs from what p expects.
 func (q querier) publishConflict(ctx context.Context, p control.Publication) error {
 	var now control.Platform
 	err := q.row(ctx, `SELECT id, epoch, generation FROM edge.platform`).Scan(&now.ID, &now.Epoch, &now.Generation)

@@ -44,7 +44,7 @@ func (db *DB) AddPurge(ctx context.Context, n control.NewPurge) (uint64, error) 
 		return 0, fmt.Errorf("purge: %w", err)
 	}
 	err = db.write(ctx, func(q querier) error {
-		// First the lock that every purge waits for: from here to the commit there is no other.
+		// Updating the head row first serializes purges until the commit.
 		var head, floor int64
 		err := q.row(ctx, `UPDATE edge.purge_log SET head = head + 1, head_id = $1 RETURNING head, floor`, r.ID).Scan(&head, &floor)
 		if err != nil {
@@ -80,7 +80,7 @@ func (db *DB) AddPurge(ctx context.Context, n control.NewPurge) (uint64, error) 
 	return r.Sequence, nil
 }
 
-// purgeRate refuses one purge too many.
+// purgeRate returns a *control.PurgeRateError if n would exceed a rate limit.
 func (q querier) purgeRate(ctx context.Context, n control.NewPurge) error {
 	since := timeArg(n.Row.At.Add(-n.Window))
 	var inZone, inWorkspace int
@@ -97,16 +97,17 @@ func (q querier) purgeRate(ctx context.Context, n control.NewPurge) error {
 	return nil
 }
 
-// maxDropped is how many purges one that is added drops at most. It is more than one, so that a log which is too long becomes
-// shorter, and bounded, so that no purge waits for it.
+// maxDropped limits how many old purges each insertion deletes. This lets an oversized log shrink
+// without delaying any one purge for long.
 const maxDropped = 1000
 
-// dropPurges moves the floor over what is too old or too much, and drops what is under it.
+// dropPurges deletes purges beyond the age and count limits, and advances the log's floor to the
+// last one deleted.
 func (q querier) dropPurges(ctx context.Context, n control.NewPurge, head, floor int64) error {
 	to := max(floor, min(head-int64(n.KeepRows), floor+maxDropped))
 	oldest := n.Row.At.Add(-n.KeepAge)
 	var first time.Time
-	// As long as the first one is to be kept, so are the others.
+	// If the oldest purge has not expired, none has.
 	err := q.row(ctx, `SELECT at FROM edge.purge WHERE sequence = $1`, floor+1).Scan(timeColumn{&first})
 	if err == nil && first.Before(oldest) {
 		var last int64
@@ -124,7 +125,7 @@ func (q querier) dropPurges(ctx context.Context, n control.NewPurge, head, floor
 	return err
 }
 
-// errEnough ends the reading of rows.
+// errEnough is a sentinel that stops row iteration early.
 var errEnough = errors.New("that is enough")
 
 // PurgesAfter implements control.PurgeStore.

@@ -31,15 +31,15 @@ func scanRecord(scan func(...any) error) (control.RecordRow, error) {
 	return r, nil
 }
 
-// contentKey stands for a content where it must be unique: the first 128 bits of its BLAKE3, in hex. A
-// content may be 64 KiB long, more than an index of Postgres takes.
+// contentKey returns the first 128 bits of the content's BLAKE3 hash in hex, for use in a unique
+// index. The content itself can be 64 KiB, which is too large for a Postgres index.
 func contentKey(content string) string {
 	sum := blake3.Sum256([]byte(content))
 	return hex.EncodeToString(sum[:16])
 }
 
-// ListRecords implements control.EditStore. A page key that is not a record of the zone (any more) is
-// ErrNotFound.
+// ListRecords implements control.EditStore. It returns ErrNotFound if the page key is not an
+// existing record of the zone.
 func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f control.RecordFilter, p control.Page) ([]control.RecordRow, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list records: %w", err)
@@ -76,7 +76,7 @@ func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f control.
 	return records, nil
 }
 
-// ReadRecords implements control.EditStore, in the order of ListRecords.
+// ReadRecords implements control.EditStore. It uses the same order as ListRecords.
 func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]control.RecordRow, int64, error) {
 	var (
 		records  []control.RecordRow
@@ -98,8 +98,8 @@ func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]control
 	return records, revision, nil
 }
 
-// ChangeRecords implements control.EditStore. What counts is how the zone stands afterwards: updates that
-// exchange contents among themselves are one change.
+// ChangeRecords implements control.EditStore. Uniqueness applies only to the final state, so one
+// change can swap the contents of two records.
 func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch control.RecordChange, ifRevision int64, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		revision, err := q.editZone(ctx, ws, id, ifRevision)
@@ -121,7 +121,7 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 		for i, r := range ch.Update {
 			updated[i] = r.ID
 		}
-		// An update takes the row out and puts it back under the same id.
+		// An update deletes the row and reinserts it with the same ID.
 		if err := q.deleteRecords(ctx, id, updated, keep); err != nil {
 			return err
 		}
@@ -163,8 +163,8 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 	return nil
 }
 
-// deleteRecords is ErrNotFound when one of ids is not in the zone, or is named twice. What they were is added
-// to was, unless that is nil.
+// deleteRecords deletes records and appends their old values to was, if it is non-nil. It returns
+// ErrNotFound for an unknown or repeated ID.
 func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, was *[]control.RecordRow) error {
 	returning := `id`
 	if was != nil {
@@ -202,7 +202,8 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, wa
 	return nil
 }
 
-// insertRecords is ErrExists when a record's identity, or its id, stands already or is given twice.
+// insertRecords inserts records. It returns ErrExists for a duplicate ID or a duplicate name, type
+// and content.
 func (q querier) insertRecords(ctx context.Context, id zone.ID, records []control.RecordRow) error {
 	const columns = 8
 	for chunk := range slices.Chunk(records, chunkRows) {
@@ -215,7 +216,8 @@ func (q querier) insertRecords(ctx context.Context, id zone.ID, records []contro
 			args = append(args, string(id), r.ID, r.Name.String(), int64(r.Type), r.Content, contentKey(r.Content), ttl, r.Proxied)
 		}
 		inserted := make(map[string]int, len(chunk))
-		// Doing nothing rather than failing leaves a transaction that can still say which record it was.
+		// ON CONFLICT DO NOTHING avoids aborting the transaction, so we can report which record
+		// conflicts.
 		err := q.each(ctx, func(rows *sql.Rows) error {
 			var record string
 			err := rows.Scan(&record)

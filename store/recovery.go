@@ -14,7 +14,7 @@ import (
 func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.AuditEntry) (recorded bool, err error) {
 	err = db.write(ctx, func(q querier) error {
 		recorded = false
-		// The lock that publishers and recoveries wait for; it changes nothing.
+		// This no-op update takes the row lock that publications and recoveries also take.
 		var epoch, generation uint64
 		err := q.row(ctx, `UPDATE edge.platform SET directory = directory RETURNING epoch, generation`).Scan(&epoch, &generation)
 		if err != nil {
@@ -48,7 +48,7 @@ func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.Au
 	return recorded, nil
 }
 
-// nobodyAhead is ErrNodeAhead while something is recorded that this database does not know.
+// nobodyAhead returns ErrNodeAhead if a proof from RecordAhead is stored.
 func (q querier) nobodyAhead(ctx context.Context) error {
 	var epoch, generation uint64
 	switch err := missing(q.row(ctx, `SELECT epoch, generation FROM edge.ahead`).Scan(&epoch, &generation)); {

@@ -26,7 +26,7 @@ func (db *DB) PutReplay(ctx context.Context, r control.Replay) error {
 	return db.write(ctx, func(q querier) error { return q.insertReplay(ctx, r) })
 }
 
-// insertReplay keeps r and drops what is too old or too much.
+// insertReplay stores r and deletes results beyond the age and count limits.
 func (q querier) insertReplay(ctx context.Context, r control.Replay) error {
 	_, err := q.exec(ctx, `DELETE FROM edge.replay WHERE at <= $1`, timeArg(r.At.Add(-control.ReplayAge)))
 	if err == nil {

@@ -29,7 +29,8 @@ func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier
 			}
 			p := n.Proposal
 			if p.Seen == before.Generation {
-				// What was adopted just now is what the proposer saw live.
+				// The proposer's view is current, so propose against the cohort's latest
+				// generation.
 				after, err := c.Current(ctx)
 				if err != nil {
 					return err
@@ -56,7 +57,8 @@ func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier
 	return ro, nil
 }
 
-// proposable holds n against what is live. The cohort's lock is held, so that it stays so.
+// proposable checks that n is based on the live epoch and generation and that no node is ahead. The
+// caller must hold the cohort's lock.
 func (q querier) proposable(ctx context.Context, n control.NewRollout) error {
 	var epoch, generation uint64
 	if err := q.row(ctx, `SELECT epoch, generation FROM edge.platform`).Scan(&epoch, &generation); err != nil {
@@ -68,7 +70,7 @@ func (q querier) proposable(ctx context.Context, n control.NewRollout) error {
 	return q.nobodyAhead(ctx)
 }
 
-// keepCandidate writes what ro carries.
+// keepCandidate stores the snapshot, rollout row, replay and audit entry for a new rollout.
 func (q querier) keepCandidate(ctx context.Context, n control.NewRollout, ro barrier.Rollout) error {
 	if n.Insert != nil {
 		if err := q.insertSnapshot(ctx, n.Insert); err != nil {
@@ -110,7 +112,7 @@ func (q querier) keepCandidate(ctx context.Context, n control.NewRollout, ro bar
 	return failpoint.Hit(failpoint.RolloutAudited)
 }
 
-// checkCandidate refuses what no run of the transaction could make right.
+// checkCandidate checks that n is internally consistent.
 func checkCandidate(n control.NewRollout) error {
 	r := n.Row
 	switch {
@@ -166,13 +168,15 @@ func (db *DB) RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]contr
 	return all, nil
 }
 
-// DecideIn writes what decide says of a step of a rollout in the step's own transaction tx, of which the cohort's lock is
-// held. The rollout store calls it, by way of the host, whenever the cohort's head changes.
+// DecideIn calls decide for a rollout transition and stores the result in tx, the transition's
+// transaction. tx must hold the cohort's lock. The application must arrange for the barrier store
+// to call DecideIn whenever the cohort's head changes.
 func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.Head,
 	decide func(context.Context, control.DecisionFacts) (control.Decision, error),
 ) error {
 	old, ro := before.Rollout, after.Rollout
-	// What is proposed is written by ProposeRollout, and what changes no rollout by who changes it.
+	// Handle only state transitions. Proposals and other head changes are recorded by the methods
+	// that make them.
 	if ro == nil || old == nil || old.ID != ro.ID || old.State == ro.State {
 		return nil
 	}
@@ -190,7 +194,7 @@ func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.He
 func (q querier) decide(ctx context.Context, before, after barrier.Head,
 	decide func(context.Context, control.DecisionFacts) (control.Decision, error),
 ) error {
-	// The lock of the platform's row comes before what is read of it.
+	// Lock the platform row before reading it.
 	if err := q.countRollouts(ctx); err != nil {
 		return err
 	}
@@ -230,7 +234,7 @@ func (q querier) decide(ctx context.Context, before, after barrier.Head,
 	return failpoint.Hit(failpoint.DecideAudited)
 }
 
-// decisionFacts reads what a step is judged by.
+// decisionFacts reads the input for deciding a rollout transition.
 func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) (control.DecisionFacts, error) {
 	f := control.DecisionFacts{Before: before, After: after}
 	var ahead sql.Null[int64]
@@ -264,7 +268,7 @@ func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) 
 	if member, ok := after.Rollout.DecidedByMember(); ok {
 		switch err := missing(q.row(ctx, `SELECT name FROM edge.node WHERE id = $1`, string(member)).Scan(&f.Node)); {
 		case errors.Is(err, control.ErrNotFound):
-			f.Node = string(member) // it was deleted meanwhile
+			f.Node = string(member) // the node has been deleted
 		case err != nil:
 			return f, fmt.Errorf("node %s: %w", member, err)
 		}

@@ -9,8 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 )
 
-// checkText refuses, on every database alike, text that Postgres cannot hold: with a NUL character, or not
-// UTF-8. Every statement's arguments pass here, so that no caller need think of it. Bytes are not text.
+// checkText rejects string arguments that contain NUL or invalid UTF-8. Postgres cannot store them,
+// and SQLite is made to behave the same. The querier applies it to every statement. Byte slices are
+// not checked.
 func checkText(args []any) error {
 	for _, a := range args {
 		s, ok := a.(string)
@@ -38,7 +39,7 @@ func checkText(args []any) error {
 	return nil
 }
 
-// excerpt quotes what stands around a byte of s.
+// excerpt quotes the part of s around byte offset at.
 func excerpt(s string, at int) string {
 	const around = 20
 	return fmt.Sprintf("%q, byte %d", s[max(0, at-around):min(len(s), at+around)], at+1)

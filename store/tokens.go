@@ -13,7 +13,7 @@ import (
 
 const tokenColumns = `t.id, t.name, t.hash, t.user_id, t.node_id, t.workspace_id, t.created_at, t.expires_at, t.revoked_at`
 
-// tokenTargets is where the columns of tokenColumns are scanned to.
+// tokenTargets returns the Scan destinations for tokenColumns.
 func tokenTargets(t *control.Token, hash *[]byte) []any {
 	return []any{
 		&t.ID, &t.Name, hash,
@@ -26,8 +26,8 @@ func tokenTargets(t *control.Token, hash *[]byte) []any {
 	}
 }
 
-// CreateToken implements control.DirectoryStore: ErrExists when the id or the hash stands already,
-// ErrNotFound when whom it speaks for, or the workspace, does not exist.
+// CreateToken implements control.DirectoryStore. It returns ErrExists for a duplicate ID or hash,
+// and ErrNotFound if the user, node or workspace does not exist.
 func (db *DB) CreateToken(ctx context.Context, t control.Token, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if err := q.insertToken(ctx, t); err != nil {
@@ -53,8 +53,8 @@ func (q querier) insertToken(ctx context.Context, t control.Token) error {
 	return q.identity(err)
 }
 
-// ListTokens implements control.DirectoryStore. Revoked ones are listed too. A page key that the listing
-// does not hold is ErrNotFound.
+// ListTokens implements control.DirectoryStore. It includes revoked tokens and returns ErrNotFound
+// for an unknown page key.
 func (db *DB) ListTokens(ctx context.Context, ws string, p control.Page) ([]control.Token, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list tokens: %w", err)
@@ -90,8 +90,9 @@ func (db *DB) ListTokens(ctx context.Context, ws string, p control.Page) ([]cont
 	return tokens, nil
 }
 
-// RevokeToken implements control.DirectoryStore. An empty ws means any, a node's tokens included; a token
-// of another workspace is ErrNotFound. One that is revoked already keeps the time of the first revocation.
+// RevokeToken implements control.DirectoryStore. It returns ErrNotFound for a token outside ws. An
+// empty ws matches all tokens, including those of nodes. Revoking a token again does not change its
+// revocation time.
 func (db *DB) RevokeToken(ctx context.Context, ws, id string, at time.Time, a control.AuditEntry) error {
 	if at.IsZero() {
 		return errors.New("revoke token: no time given")
@@ -120,8 +121,8 @@ func (db *DB) RevokeToken(ctx context.Context, ws, id string, at time.Time, a co
 	return nil
 }
 
-// TokenByHash implements control.DirectoryStore. A user who is no member of the token's workspace (any
-// more) comes back without a role.
+// TokenByHash implements control.DirectoryStore. The principal has no role if the user is not a
+// member of the token's workspace.
 func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (control.Token, control.Principal, error) {
 	var (
 		t    control.Token

@@ -13,21 +13,21 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
-// maxAttempts bounds how often a transaction that lost against another one is run.
+// maxAttempts limits the attempts of a transaction that fails with a transient conflict.
 const maxAttempts = 5
 
-// maxPage is the largest page of a listing.
+// maxPage is the maximum page size of a listing.
 const maxPage = 1000
 
-// chunkRows is how many rows one INSERT or DELETE of a bulk edit carries: with 8 columns well under the
-// 32,766 parameters of SQLite and the 65,535 of Postgres.
+// chunkRows is the number of rows per bulk statement. It keeps the parameter count well below the
+// limits of SQLite (32,766) and Postgres (65,535).
 const chunkRows = 500
 
-// querier runs statements inside a transaction, or each by itself.
+// querier runs statements in a transaction or directly on a connection pool.
 type querier struct {
 	dialect dialect
-	touched *bool           // set when Revisions change; nil outside of a writing transaction
-	cohort  func() CohortTx // the cohort's part in the transaction; nil: it has none
+	touched *bool           // set when Revisions changes; nil outside write
+	cohort  func() CohortTx // binds the cohort to this transaction; may be nil
 	conn    interface {
 		ExecContext(context.Context, string, ...any) (sql.Result, error)
 		QueryContext(context.Context, string, ...any) (*sql.Rows, error)
@@ -35,7 +35,7 @@ type querier struct {
 	}
 }
 
-// exec returns how many rows changed.
+// exec runs a statement and returns the number of rows affected.
 func (q querier) exec(ctx context.Context, statement string, args ...any) (int64, error) {
 	if err := checkText(args); err != nil {
 		return 0, err
@@ -47,7 +47,7 @@ func (q querier) exec(ctx context.Context, statement string, args ...any) (int64
 	return res.RowsAffected()
 }
 
-// oneRow is an answer of one row, or why there is none.
+// oneRow is a sql.Row, or the error that prevented the query from running.
 type oneRow struct {
 	*sql.Row
 	err error
@@ -67,7 +67,7 @@ func (q querier) row(ctx context.Context, statement string, args ...any) oneRow 
 	return oneRow{Row: q.conn.QueryRowContext(ctx, q.dialect.rewrite(statement), args...)}
 }
 
-// each calls f with every row of the answer.
+// each runs a query and calls f for every row.
 func (q querier) each(ctx context.Context, f func(*sql.Rows) error, statement string, args ...any) (err error) {
 	if err := checkText(args); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (q querier) each(ctx context.Context, f func(*sql.Rows) error, statement st
 	return rows.Err()
 }
 
-// missing tells whether err says that a row is not there, in the words of the port.
+// missing converts sql.ErrNoRows to control.ErrNotFound.
 func missing(err error) error {
 	if errors.Is(err, sql.ErrNoRows) {
 		return control.ErrNotFound
@@ -93,7 +93,7 @@ func missing(err error) error {
 	return err
 }
 
-// single is a querier whose statements each are their own read.
+// single returns a querier for reads outside a transaction.
 func (db *DB) single() querier { return querier{dialect: db.dialect, conn: db.reader} }
 
 // bulk returns a context for statements whose duration grows with the size of the configuration.
@@ -110,23 +110,23 @@ func begin(ctx context.Context, pool *sql.DB, o *sql.TxOptions) (*sql.Tx, error)
 	return tx, err
 }
 
-// read runs f in a transaction whose statements all see the same rows.
+// read runs f in a read transaction with snapshot isolation.
 func (db *DB) read(ctx context.Context, f func(querier) error) error {
 	tx, err := begin(ctx, db.reader, db.dialect.snapshotRead())
 	if err != nil {
 		return err
 	}
 	err = f(querier{dialect: db.dialect, conn: tx})
-	// Nothing was written: rolling back ends the read like a commit does, and has nothing to lose.
+	// The transaction wrote nothing, so a rollback is as good as a commit.
 	if rollback := tx.Rollback(); err == nil && rollback != nil {
 		return rollback
 	}
 	return err
 }
 
-// write runs f in a transaction and commits it with the audit entries in it. A transaction that lost
-// against another is run again, so f keeps nothing from an earlier run; after maxAttempts it is
-// ErrConflict. An error of f rolls everything back.
+// write runs f and appends the audit entries in one transaction, which is rolled back on error. It
+// retries transient conflicts, so f must not depend on state from an earlier attempt. After
+// maxAttempts it returns ErrConflict.
 func (db *DB) write(ctx context.Context, f func(querier) error, entries ...control.AuditEntry) error {
 	for attempt := 1; ; attempt++ {
 		err := db.writeOnce(ctx, f, entries)
@@ -160,12 +160,12 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 		err = q.appendAudit(ctx, entries[i])
 	}
 	if err != nil {
-		_ = tx.Rollback() // err says more than a connection that broke meanwhile
+		_ = tx.Rollback() // err is more informative than a rollback failure
 		return err
 	}
 	err = tx.Commit()
 	if *q.touched {
-		db.hints.tell() // whatever the answer to the commit says
+		db.hints.tell() // the commit may have succeeded despite an error
 	}
 	return err
 }
@@ -177,14 +177,15 @@ func (q querier) touch() {
 	}
 }
 
-// touchDirectory counts a change to tokens, nodes, memberships, users or workspaces.
+// touchDirectory increments the revision that tracks tokens, nodes, memberships, users and
+// workspaces.
 func (q querier) touchDirectory(ctx context.Context) error {
 	q.touch()
 	_, err := q.exec(ctx, `UPDATE edge.platform SET directory = directory + 1`)
 	return err
 }
 
-// identity names err in the words of the port when it is a broken uniqueness or reference.
+// identity converts unique violations to ErrExists and foreign key violations to ErrNotFound.
 func (q querier) identity(err error) error {
 	if err == nil {
 		return nil
@@ -205,13 +206,13 @@ func checkPage(p control.Page) error {
 	return nil
 }
 
-// where collects conditions with their arguments.
+// where builds a WHERE clause and its arguments.
 type where struct {
 	conditions []string
 	args       []any
 }
 
-// and adds a condition; each "?" in it is the next argument's place.
+// and adds a condition, binding each "?" to the next argument.
 func (w *where) and(condition string, args ...any) {
 	for _, a := range args {
 		condition = strings.Replace(condition, "?", w.arg(a), 1)
@@ -219,7 +220,7 @@ func (w *where) and(condition string, args ...any) {
 	w.conditions = append(w.conditions, condition)
 }
 
-// arg adds an argument and returns its place.
+// arg adds an argument and returns its placeholder.
 func (w *where) arg(a any) string {
 	w.args = append(w.args, a)
 	return "$" + strconv.Itoa(len(w.args))
@@ -232,7 +233,7 @@ func (w *where) String() string {
 	return " WHERE " + strings.Join(w.conditions, " AND ")
 }
 
-// places returns "$from, … " for n arguments.
+// places returns n comma-separated placeholders, starting at $from.
 func places(n, from int) string {
 	var b strings.Builder
 	for i := range n {
@@ -245,7 +246,7 @@ func places(n, from int) string {
 	return b.String()
 }
 
-// tuples returns "($1,$2),($3,$4)" for rows of columns arguments.
+// tuples returns the placeholders for a VALUES list, as in "($1,$2),($3,$4)".
 func tuples(rows, columns int) string {
 	var b strings.Builder
 	for i := range rows {

@@ -15,7 +15,8 @@ func scanUser(scan func(...any) error) (u control.User, err error) {
 	return u, err
 }
 
-// CreateUser implements control.DirectoryStore: ErrExists when the address is taken, compared as given.
+// CreateUser implements control.DirectoryStore. It returns ErrExists if the address is taken. The
+// comparison is case-sensitive.
 func (db *DB) CreateUser(ctx context.Context, u control.User, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `INSERT INTO edge.app_user (id, email, operator, created_at) VALUES ($1, $2, $3, $4)`,
@@ -57,8 +58,8 @@ func (db *DB) UserByEmail(ctx context.Context, email string) (control.User, erro
 	return u, nil
 }
 
-// SetMembership implements control.DirectoryStore: ErrNotFound when the user or the workspace does not
-// exist. Taking away a role that the user does not have is no error.
+// SetMembership implements control.DirectoryStore. It returns ErrNotFound if the user or workspace
+// does not exist. Removing a non-existent membership is not an error.
 func (db *DB) SetMembership(ctx context.Context, m control.Membership, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if m.Role == "" {

@@ -18,8 +18,8 @@ func scanWorkspace(scan func(...any) error) (w control.Workspace, err error) {
 	return w, err
 }
 
-// CreateWorkspace implements control.DirectoryStore: ErrExists when the name is taken, ErrNotFound when the
-// plan does not exist.
+// CreateWorkspace implements control.DirectoryStore. It returns ErrExists if the name is taken and
+// ErrNotFound if the plan does not exist.
 func (db *DB) CreateWorkspace(ctx context.Context, w control.Workspace, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `INSERT INTO edge.workspace (id, name, plan, created_at) VALUES ($1, $2, $3, $4)`,
@@ -77,8 +77,8 @@ func (db *DB) WorkspaceByName(ctx context.Context, name string) (control.Workspa
 	return w, nil
 }
 
-// UpdateWorkspace implements control.DirectoryStore: ErrExists when the new name is taken, ErrNotFound when
-// the workspace or the plan does not exist.
+// UpdateWorkspace implements control.DirectoryStore. It returns ErrExists if the new name is taken
+// and ErrNotFound if the workspace or plan does not exist.
 func (db *DB) UpdateWorkspace(ctx context.Context, w control.Workspace, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		n, err := q.exec(ctx, `UPDATE edge.workspace SET name = $2, plan = $3 WHERE id = $1`, w.ID, w.Name, w.Plan)

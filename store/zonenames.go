@@ -9,16 +9,16 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// backwards is a name's octets in reverse order. What lies below a name begins with its own and a dot.
+// backwards reverses the bytes of a name, so that its subdomains can be found by a prefix search.
 func backwards(n zone.Name) string {
 	b := []byte(n.String())
 	slices.Reverse(b)
 	return string(b)
 }
 
-// freeName refuses a name for a new zone of ws that another workspace has, or that would put it above or below a zone of another
-// workspace which the other one of the two does not delegate. It locks the names of zones until the transaction ends, so that what
-// it found stands.
+// freeName checks that ws may create a zone with this name. It returns a *control.ZoneClashError if
+// another workspace has the same zone, a direct child zone, or a parent that does not delegate it.
+// It blocks other zone creations until the transaction ends.
 func (q querier) freeName(ctx context.Context, ws string, name zone.Name) error {
 	if _, err := q.exec(ctx, `UPDATE edge.zone_names SET made = made + 1`); err != nil {
 		return err
@@ -29,14 +29,14 @@ func (q querier) freeName(ctx context.Context, ws string, name zone.Name) error 
 	return q.freeBelow(ctx, ws, name)
 }
 
-// freeAbove judges the zones of that name and the nearest above it.
+// freeAbove checks for a conflict with a zone of the same name or with the nearest parent zone.
 func (q querier) freeAbove(ctx context.Context, ws string, name zone.Name) error {
 	var names []any
 	for n := name; !n.IsZero(); n = n.Parent() {
 		names = append(names, backwards(n))
 	}
 	type owned struct{ id, workspace, name string }
-	var nearest []owned // of one name, more than one only in what is from before names were kept apart
+	var nearest []owned // all have one name; only legacy data has several
 	err := q.each(ctx, func(rows *sql.Rows) error {
 		var z owned
 		err := rows.Scan(&z.id, &z.workspace, &z.name)
@@ -49,7 +49,7 @@ func (q querier) freeAbove(ctx context.Context, ws string, name zone.Name) error
 		return err
 	}, `SELECT id, workspace_id, name FROM edge.zone WHERE backwards IN (`+places(len(names), 1)+`)`, names...)
 	if err != nil || slices.ContainsFunc(nearest, func(z owned) bool { return z.workspace == ws }) {
-		return err // of its own of this name the constraint speaks
+		return err // the unique constraint catches duplicates within ws
 	}
 	for _, z := range nearest {
 		if z.name == name.String() {
@@ -76,9 +76,10 @@ func (q querier) freeAbove(ctx context.Context, ws string, name zone.Name) error
 	return nil
 }
 
-// freeBelow judges the zones below a name that have none between, since a new zone delegates nothing.
+// freeBelow checks that all direct child zones belong to ws, because a new zone has no delegations.
 func (q querier) freeBelow(ctx context.Context, ws string, name zone.Name) error {
-	// In this order a zone comes after every one that it lies below. The octet after the dot is the slash.
+	// Sorting by reversed name puts parents before children. "/" follows "." in ASCII, so the range
+	// selects exactly the subdomains.
 	from := backwards(name)
 	seen := make(map[string]bool)
 	clash := false

@@ -26,8 +26,8 @@ func scanZone(scan func(...any) error) (control.ZoneRow, error) {
 	return z, nil
 }
 
-// CreateZone implements control.EditStore. The zone starts without records at revision 1, whatever z says
-// of them. A workspace that does not exist is ErrNotFound.
+// CreateZone implements control.EditStore. It ignores z.Records and z.Revision: a new zone is empty
+// and has revision 1. It returns ErrNotFound if the workspace does not exist.
 func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if err := q.freeName(ctx, ws, z.Name); err != nil {
@@ -44,7 +44,7 @@ func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a co
 	return nil
 }
 
-// DeleteZone implements control.EditStore. Everything in the zone goes with it.
+// DeleteZone implements control.EditStore. It also deletes the zone's records and objects.
 func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		n, err := q.exec(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws)
@@ -97,8 +97,8 @@ func (db *DB) ListZones(ctx context.Context, ws string, p control.Page) ([]contr
 	return zones, nil
 }
 
-// editZone locks the zone against other edits, raises its revision and returns the new one. A zone of
-// another workspace is ErrNotFound; ifRevision other than 0 that is not the one before is ErrConflict.
+// editZone locks a zone and returns its incremented revision. It returns ErrNotFound if the zone is
+// not in ws, and ErrConflict if ifRevision is neither 0 nor the previous revision.
 func (q querier) editZone(ctx context.Context, ws string, id zone.ID, ifRevision int64) (int64, error) {
 	var revision int64
 	err := q.row(ctx, `UPDATE edge.zone SET revision = revision + 1 WHERE id = $1 AND workspace_id = $2 RETURNING revision`,
@@ -112,7 +112,7 @@ func (q querier) editZone(ctx context.Context, ws string, id zone.ID, ifRevision
 	return revision, nil
 }
 
-// zoneRevision returns the revision of a zone of ws, ErrNotFound for any other.
+// zoneRevision returns a zone's revision, or ErrNotFound if the zone is not in ws.
 func (q querier) zoneRevision(ctx context.Context, ws string, id zone.ID) (int64, error) {
 	var revision int64
 	err := q.row(ctx, `SELECT revision FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws).Scan(&revision)
