@@ -10,20 +10,23 @@ import (
 )
 
 const (
-	// freshInterval between proofs that the control plane's answers are not recordings.
+	// freshInterval is how often the node requests proof that the control plane's responses are not
+	// replayed.
 	freshInterval = time.Hour
-	// staleAfter is how long without a proof raises the alarm.
+	// staleAfter is how long the node goes without a freshness proof before it reports itself
+	// stale.
 	staleAfter = 3 * freshInterval
-	// codeFreshnessMissing refuses what nothing proves to be live.
+	// codeFreshnessMissing is the refusal code for an activation that lacks a required freshness
+	// proof.
 	codeFreshnessMissing = "freshness_missing"
 )
 
-// freshness keeps what a node knows of how current its control plane's answers are. The agent's lock
-// guards it.
+// freshness tracks the freshness proofs received from the control plane. It is guarded by
+// Agent.work.
 type freshness struct {
-	since time.Time // of the last proof, or of the agent's start
-	heard bool      // a proof since the start
-	// named is what the statement of the poll under way says is live, nil when it brought none.
+	since time.Time // time of the last proof, or of startup
+	heard bool      // a proof has arrived since startup
+	// named is the statement received in the current poll, or nil.
 	named *seal.FreshnessStatement
 }
 
@@ -41,8 +44,9 @@ func (f *freshness) nonce(a *Agent) string {
 	return hex.EncodeToString(b[:])
 }
 
-// hear takes the statement of an answer. offered tells whether the answer brought an artefact: without one
-// the statement must name what is served, or what the node goes back to from a trial.
+// hear verifies and records the freshness statement in a poll response. offered reports whether the
+// response included an artefact. If it did not, the statement must match the served activation or
+// the one that a trial would revert to.
 func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 	if nonce == "" || header == "" {
 		return
@@ -55,7 +59,7 @@ func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 	if a.home != nil {
 		act := a.home.Activation()
 		newer := st.Epoch > act.Epoch || st.Epoch == act.Epoch && st.Generation > act.Generation
-		// On trial the control plane may name what is live for everybody else, or the trial.
+		// During a trial, the statement may name either the live activation or the provisional one.
 		same := a.home.named(st) || a.served.named(st)
 		if !same && (!newer || !offered) {
 			a.log.Warn("freshness statement names another activation than the answer",
@@ -73,14 +77,14 @@ func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 	f.named, f.since, f.heard = &st, a.cfg.Now(), true
 }
 
-// named tells whether st is of i.
+// named reports whether st refers to i's activation.
 func (i *installed) named(st seal.FreshnessStatement) bool {
 	act := i.Activation()
 	return st.Epoch == act.Epoch && st.Generation == act.Generation && st.ContentHash == act.ContentHash
 }
 
-// allows refuses an activation that nothing proves to be live: on a node whose trusted keys have no mark, or one
-// that was rebuilt, only the statement of the same answer does.
+// allows protects a node against replay when its high-water mark is missing or was rebuilt. Such a
+// node accepts act only if the same response included a matching freshness statement.
 func (f *freshness) allows(a *Agent, act seal.Activation) error {
 	if !a.unproven() {
 		return nil
@@ -99,7 +103,7 @@ func (f *freshness) allows(a *Agent, act seal.Activation) error {
 
 func (f *freshness) stale(now time.Time) bool { return now.Sub(f.since) > staleAfter }
 
-// word is how an acknowledgement puts it.
+// word returns the value for an acknowledgement's Freshness field.
 func (f *freshness) word(now time.Time) string {
 	switch {
 	case f.stale(now):
@@ -111,8 +115,8 @@ func (f *freshness) word(now time.Time) string {
 	}
 }
 
-// unproven reports whether no key that is trusted now is known to have signed something that passed here, or
-// perhaps not the last that did.
+// unproven reports whether the node lacks a reliable high-water mark: either no trusted key has
+// one, or the marks were rebuilt and may be too low.
 func (a *Agent) unproven() bool {
 	_, ok := a.state.Marks.Highest(a.cfg.Keys)
 	return !ok || a.state.Rebuilt

@@ -11,23 +11,25 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// errNothingToDo means that the artefact is what is served.
+// errNothingToDo means that the node already serves the offered artefact.
 var errNothingToDo = errors.New("nothing to do")
 
-// codeNotOnTrial refuses a provisional activation that no rollout asked this node to take.
+// codeNotOnTrial is the refusal code for an activation that does not match the cohort's decision,
+// such as an unexpected provisional one.
 const codeNotOnTrial = "not_on_trial"
 
 // offer is an artefact that came from the control plane.
 type offer struct {
 	art  *seal.Artefact
-	held bool // its payload was not sent, since the node has it
-	// order is what the cohort decided that the node installs; nil: what every node is offered.
+	held bool // the payload was omitted because the node has it
+	// order is the cohort decision that the artefact must match. It is nil for an ordinary poll.
 	order *order
 }
 
-// install takes an artefact from the wire to serving: verify all of it, compile it, write the payload,
-// write the state, swap. Up to the swap nothing that serves is touched, and up to the second write nothing
-// that a boot reads. A provisional activation never is what a boot reads. The acknowledgement is the caller's.
+// install verifies and compiles an artefact, writes its slot file, writes the state file, and swaps
+// it in. Traffic is unaffected until the swap, and the boot configuration is unchanged until the
+// state is written. A provisional activation never becomes the boot configuration. The caller sends
+// the acknowledgement.
 func (a *Agent) install(ctx context.Context, o offer) error {
 	v, sealed, err := a.verify(o)
 	if err != nil {
@@ -74,14 +76,14 @@ func newInstalled(v *seal.Verified, proof seal.SignedActivation, sealed seal.Sea
 	return &installed{v, proof, sealed, id}
 }
 
-// installing is the state in which v, whose slot is name, is installed.
+// installing returns the state to save when v is installed from the named slot.
 func (a *Agent) installing(v *seal.Verified, name string) state {
 	act, next := v.Activation(), a.state
 	next.Loading, next.Rebuilt = nil, false
 	next.Marks = maps.Clone(a.state.Marks)
 	next.Marks.Raise(v.KeyID(), act)
 	if a.held != nil && a.held.c == v.Candidate() {
-		next.Candidate = "" // the slot has its bytes
+		next.Candidate = "" // the slot file now has the payload
 	}
 	if act.Kind == seal.KindProvisional {
 		next.Trial = name
@@ -89,8 +91,8 @@ func (a *Agent) installing(v *seal.Verified, name string) state {
 	}
 	next.Trial = ""
 	if name != next.Current {
-		// What is served is what is known to work: after a boot that fell back this is not the slot that
-		// was current.
+		// Use the snapshot that is known to work as the fallback. It differs from Current if the
+		// last boot had to use the previous slot.
 		if a.home != nil {
 			next.Previous = a.home.slot()
 		}
@@ -99,8 +101,8 @@ func (a *Agent) installing(v *seal.Verified, name string) state {
 	return next
 }
 
-// admit applies the table of activations to what passed before. A generation that passed but is not
-// served, since its slot was damaged, is installed again.
+// admit checks act against the high-water marks. A generation that was accepted earlier but is not
+// being served, because its slot was corrupt, may be installed again.
 func (a *Agent) admit(act seal.Activation) error {
 	install, err := a.state.Marks.Admit(act, a.cfg.Keys)
 	if err != nil {
@@ -114,8 +116,8 @@ func (a *Agent) admit(act seal.Activation) error {
 	return nil
 }
 
-// compiled returns what v is compiled to: nothing when it only changes the kind of what is served, and what was prepared
-// before if it is the same.
+// compiled returns the compiled form of v, reusing the prepared rollout candidate if it matches. It
+// returns nil if v only changes the kind of the served activation.
 func (a *Agent) compiled(ctx context.Context, v *seal.Verified) (Prepared, error) {
 	act := v.Activation()
 	if s := a.served; s != nil && s.Candidate() == v.Candidate() && s.Activation().Epoch == act.Epoch && s.Activation().Generation == act.Generation {
@@ -127,8 +129,8 @@ func (a *Agent) compiled(ctx context.Context, v *seal.Verified) (Prepared, error
 	return a.prepare(ctx, v.Candidate(), act.Epoch, act.Generation)
 }
 
-// prepare compiles c. The attempt is on disk before it begins: a compilation that takes the process down
-// with it is counted by the next one. That it ended well is on disk with the caller's next write.
+// prepare compiles c. It records the attempt on disk first, so that the next process can detect a
+// crash during compilation. The caller's next state write clears the record.
 func (a *Agent) prepare(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (Prepared, error) {
 	payload := c.PayloadBLAKE3()
 	begun := a.state.Loading[payload]
@@ -146,14 +148,14 @@ func (a *Agent) prepare(ctx context.Context, c *seal.Candidate, epoch, generatio
 	}
 	p, err := a.compile(ctx, c, epoch, generation)
 	if err != nil {
-		// The process lives, so this was no crash.
+		// The process survived, so do not count this attempt as a crash.
 		return nil, errors.Join(err, a.save(a.state.loaded(payload)))
 	}
 	a.state = a.state.loaded(payload)
 	return p, nil
 }
 
-// compile has the host compile c; a panic is a refusal.
+// compile calls Host.Prepare and converts errors and panics to a Refusal.
 func (a *Agent) compile(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (p Prepared, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -173,7 +175,7 @@ func crashed(payload string) error {
 		"payload %s ended this node %d times while it was loaded; publish another snapshot", payload[:min(16, len(payload))], maxLoads)}
 }
 
-// refusal describes why an install failed, for the acknowledgement.
+// refusal converts an installation error to the form sent in an acknowledgement.
 func refusal(err error, version uint64) *nodeproto.AckError {
 	var disk *diskError
 	if errors.As(err, &disk) {

@@ -12,21 +12,21 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// installed is a snapshot that is served, or that a node goes back to from a trial.
+// installed is a snapshot that is being served or that a trial would revert to.
 type installed struct {
 	*seal.Verified
-	proof  seal.SignedActivation // as it came
-	sealed seal.Sealed           // its envelope; the payload is on disk
-	// dictionary is the payload's id, by which the next one may be coded with it.
+	proof  seal.SignedActivation // the activation as received
+	sealed seal.Sealed           // envelope only; the payload is on disk
+	// dictionary identifies the payload as the base for the next delta.
 	dictionary seal.DictionaryID
 }
 
-// provisional tells whether i is served on trial.
+// provisional reports whether i is being served as a trial.
 func (i *installed) provisional() bool {
 	return i != nil && i.Activation().Kind == seal.KindProvisional
 }
 
-// snapshot returns what is served, nil for nothing.
+// snapshot returns i's snapshot, or nil if i is nil.
 func (i *installed) snapshot() *snapshot.Snapshot {
 	if i == nil {
 		return nil
@@ -34,17 +34,17 @@ func (i *installed) snapshot() *snapshot.Snapshot {
 	return i.Snapshot()
 }
 
-// slot names the file that has the payload of i.
+// slot returns the name of the file that stores i's payload.
 func (i *installed) slot() string { return slotName(i.Activation()) }
 
 // known is a payload that this process has verified.
 type known struct {
 	c       *seal.Candidate
-	sealed  seal.Sealed // the payload may be left out
+	sealed  seal.Sealed // Payload may be nil
 	payload func() ([]byte, error)
 }
 
-// known lists what need not be verified again.
+// known returns the payloads that have already been verified.
 func (a *Agent) known() []known {
 	var all []known
 	if h := a.held; h != nil {
@@ -58,7 +58,7 @@ func (a *Agent) known() []known {
 	return all
 }
 
-// payloadOf reads from disk what is served, and that it still is what was verified.
+// payloadOf reads i's payload from disk and checks its hash.
 func (a *Agent) payloadOf(i *installed) ([]byte, error) {
 	art, err := readSlot(a.cfg.Dir, i.slot())
 	if err != nil {
@@ -70,8 +70,8 @@ func (a *Agent) payloadOf(i *installed) ([]byte, error) {
 	return art.Payload, nil
 }
 
-// decode makes the payload of an answer that is coded with what the node holds. Nothing is said of the artefact when it
-// cannot.
+// decode reconstructs the payload of a delta-compressed response. A failure does not imply that the
+// artefact itself is invalid.
 func (a *Agent) decode(answer *nodeproto.Answer, with seal.DictionaryID) error {
 	for _, i := range []*installed{a.served, a.home} {
 		if i == nil || i.dictionary != with {
@@ -100,13 +100,13 @@ func hashOf(payload []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// envelops tells whether s, whose payload is not looked at, is k's envelope.
+// envelops reports whether s has the same envelope as k. It ignores the payload.
 func (k known) envelops(s seal.Sealed) bool {
 	return k.sealed.Version == s.Version && k.sealed.ContentHash == s.ContentHash && k.sealed.Signature == s.Signature && k.sealed.KeyID == s.KeyID
 }
 
-// verify makes a Verified of what came, and returns it as it is to be written to disk. What the node has verified before
-// needs its activation alone.
+// verify verifies an offer and also returns the complete sealed snapshot to write to disk. If the
+// payload is already verified, it checks only the activation.
 func (a *Agent) verify(o offer) (*seal.Verified, seal.Sealed, error) {
 	art := *o.art
 	var refused error = &seal.Refusal{Code: seal.CodeActivationInvalid, Message: "the answer left out the payload of an artefact that this node does not hold"}
@@ -124,7 +124,7 @@ func (a *Agent) verify(o offer) (*seal.Verified, seal.Sealed, error) {
 		}
 		if o.held {
 			if art.Payload, err = k.payload(); err != nil {
-				a.distrust = true // in what the node holds: the bytes are to come
+				a.distrust = true // request the full payload next time
 				return nil, seal.Sealed{}, err
 			}
 		}
@@ -137,9 +137,9 @@ func (a *Agent) verify(o offer) (*seal.Verified, seal.Sealed, error) {
 	return v, art.Sealed, err
 }
 
-// reject remembers an offer so that its payload is not fetched again, unless it may be what is live: nothing was
-// wrong with it but that its proof was missing, or a genuine activation came with other bytes than it promises, which
-// were damaged on the way. After one that came without its payload the next is to come with it.
+// reject records a refused offer so that it is not downloaded again. It does not record offers that
+// may succeed on retry: those that only lacked a freshness proof, and those whose payload was
+// corrupted in transit. If the offer omitted its payload, the next poll requests it.
 func (a *Agent) reject(o offer, err error) {
 	var r *seal.Refusal
 	switch {
@@ -155,8 +155,9 @@ func (a *Agent) reject(o offer, err error) {
 	a.rejected = nodeproto.Fingerprint(o.art)
 }
 
-// heldPayload is what the control plane need not send: the candidate, what is served on trial, or what is served again after one. At no
-// other time is it said, since a control plane from before rollouts does not know the question.
+// heldPayload returns the hash of a payload that the control plane may omit: the rollout candidate,
+// the trial, or the snapshot restored after a trial. Otherwise it returns "", because control
+// planes without rollout support do not recognise the parameter.
 func (a *Agent) heldPayload() string {
 	switch {
 	case a.distrust:
@@ -168,7 +169,7 @@ func (a *Agent) heldPayload() string {
 	return ""
 }
 
-// trialID is the rollout whose provisional activation is served, or "".
+// trialID returns the ID of the rollout being served as a trial, or "".
 func (a *Agent) trialID() string {
 	if a.served.provisional() {
 		return a.served.Activation().Rollout

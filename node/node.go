@@ -1,5 +1,9 @@
-// Package node is the agent of an edge node: it polls for sealed snapshots, verifies them, keeps them on
-// disk, has the host swap to them, and reports what it serves.
+// Package node implements the agent that runs on each edge node. The agent polls for signed
+// snapshots, verifies them, stores them on disk, installs them in the data plane and reports the
+// result.
+//
+// Each snapshot is stored in a file called a slot. A state file names the slots to boot from and
+// holds the high-water marks that protect against replay.
 package node
 
 import (
@@ -20,101 +24,106 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Config is what an agent needs. Source, Host, Keys and Dir must be set.
+// Config configures an Agent. Source, Host, Keys and Dir are required.
 type Config struct {
 	Source Source
 	Host   Host
 	Keys   seal.TrustedKeys
-	// Dir is the node's state directory, held for the agent until its Close. The caller opens it.
+	// Dir is the node's state directory. The caller opens it, and it stays locked until it is
+	// closed.
 	Dir *durable.Dir
-	// Interval between polls, default nodeproto.DefaultInterval. It is also where back-off starts.
+	// Interval is the time between polls and the initial retry delay. The default is
+	// nodeproto.DefaultInterval.
 	Interval time.Duration
-	// Wait asks the control plane to hold a poll until something changes, at most nodeproto.MaxWait; 0 turns
-	// long polling off.
+	// Wait is the long-poll duration, at most nodeproto.MaxWait. Zero disables long polling.
 	Wait   time.Duration
 	Logger *slog.Logger
-	// Pools returns what acknowledgements say of the pools; nil: nothing. It is called without a lock of the agent's held.
+	// Pools, if non-nil, returns the pool health to include in acknowledgements. It is called with
+	// no agent lock held.
 	Pools func() *nodeproto.Pools
-	// Purger drops what is cached, and Purges is where the agent hears what; both nil: nothing is cached.
+	// Purger invalidates the cache, and Purges supplies the purge log. Leave both nil if the node
+	// has no cache.
 	Purger Purger
 	Purges PurgeSource
 	// Jitter returns a number in [0, 1); nil uses the runtime's generator.
 	Jitter func() float64
-	// Now is the clock, default time.Now.
+	// Now returns the current time. The default is time.Now.
 	Now func() time.Time
 	// Build is sent with every acknowledgement. If it is nil, the control plane assumes that the
 	// node supports only the features of the first release.
 	Build *nodeproto.Build
 }
 
-// Agent is one node's agent. Its methods are safe for concurrent use, except that Boot comes before Run
-// and RunRollouts, each of which is called once.
+// Agent keeps a node's configuration in sync with the control plane. Call Boot first, then call Run
+// and RunRollouts at most once each. Its methods are otherwise safe for concurrent use.
 type Agent struct {
 	cfg  Config
 	log  *slog.Logger
 	boot string
 
-	// work guards what is below, and that one installation goes on at a time. It is not held while the control
-	// plane is asked.
+	// work guards the fields below and serializes installations. It is not held during requests to
+	// the control plane.
 	work  sync.Mutex
 	state state
-	// unsaved: writing the last state failed, so that the file may hold that one or the one before.
+	// unsaved is set if the last state write failed. The file may then hold either the old or the
+	// new state.
 	unsaved bool
-	// served is what the host serves. home is what it goes back to from a trial: the same but on trial, and what a
-	// boot serves.
+	// served is the snapshot in use. home is the last non-provisional snapshot, which a revert or
+	// restart returns to. They differ only during a trial.
 	served, home *installed
-	held         *held  // the candidate of a rollout, compiled
-	rejected     string // Fingerprint of the offer that was refused last
-	distrust     bool   // an offer without its payload was refused: the next is to come with it
-	whole        bool   // a coding could not be used: the next offer is to come whole, until one is installed
-	returned     bool   // from a trial, and nothing was installed since
+	held         *held  // compiled rollout candidate
+	rejected     string // fingerprint of the last refused offer
+	distrust     bool   // an offer without a payload failed; request the payload
+	whole        bool   // a delta failed; disable deltas until the next install
+	returned     bool   // a trial was reverted and nothing installed since
 	pending      *nodeproto.Ack
-	acks         uint64 // that were sent, delivered or not
+	acks         uint64 // acks sent, including failed attempts
 	fresh        freshness
 	purges       purges
 	failedHosts  []nodeproto.FailedHost // of the served snapshot
 	ackFormat    int                    // last announced by the control plane
-	// toldStale: the last acknowledgement that was delivered said that nothing is fresh.
+	// toldStale is set if the last delivered acknowledgement reported the node as stale.
 	toldStale bool
-	interrupt context.CancelCauseFunc // of the poll that waits
-	wake      chan struct{}           // ends the pause between polls; one value
-	news      chan struct{}           // something else was installed; one value
+	interrupt context.CancelCauseFunc // cancels the current long poll
+	wake      chan struct{}           // ends the pause between polls; capacity 1
+	news      chan struct{}           // signals an installation; capacity 1
 
 	mu     sync.Mutex
 	status Status
-	member *barrier.Member // while the node takes part in rollouts
+	member *barrier.Member // non-nil while the node takes part in rollouts
 }
 
-// Status is what an agent says of itself.
+// Status describes an agent's current state.
 type Status struct {
-	Version     uint64 // served, 0: nothing
+	Version     uint64 // served version, or 0
 	Generation  uint64
 	Epoch       uint64
 	ContentHash string
-	LastPoll    time.Time // that was answered
-	Failures    int       // polls that failed since
-	Stale       bool      // no fresh answer for three freshness intervals
-	// Ahead: the control plane says that it never issued what this node serves.
+	LastPoll    time.Time // time of the last successful poll
+	Failures    int       // consecutive failed polls
+	Stale       bool      // no freshness proof for three intervals
+	// Ahead is true if the control plane has no record of the activation that this node serves.
 	Ahead     bool
 	LastError *nodeproto.AckError
-	// Codings counts payloads that came as the difference from what is held, CodingSaved the bytes that did not come for
-	// that, CodingFailures differences that could not be used, so that the payload was fetched whole.
+	// Codings counts payloads received as deltas, and CodingSaved the bytes that this saved.
+	// CodingFailures counts unusable deltas that forced a full download.
 	Codings, CodingSaved, CodingFailures uint64
-	// PurgesFollowed: the node knows its place in the log of purges, which is PurgeSequence. Purges counts those that it did,
-	// PurgeFloors how often it dropped everything instead, PurgeFailures how often it could not follow since it last did.
+	// PurgesFollowed is true once the node has a position in the purge log, given by PurgeSequence.
+	// Purges counts applied purges, PurgeFloors counts full cache flushes, and PurgeFailures counts
+	// consecutive failures to follow the log.
 	PurgesFollowed      bool
 	PurgeSequence       uint64
 	Purges, PurgeFloors uint64
 	PurgeFailures       int
-	// Trial is the id of the rollout on whose trial the served generation is; empty: it is confirmed.
+	// Trial is the ID of the rollout being served as a trial. It is empty outside a trial.
 	Trial string
-	// Cohort: the node takes part in rollouts, and Rollout is what it knows of them.
+	// Cohort is true if the node takes part in rollouts. Rollout is then its member status.
 	Cohort  bool
 	Rollout barrier.Status
 }
 
-// New reads the state directory. State that cannot be read is rebuilt from the slots, each of which proves
-// itself; without any it is an error: starting from nothing would forget what protects against replay.
+// New creates an Agent from the state directory. It rebuilds a corrupt state file from the signed
+// slot files. If none of those is valid, it fails rather than start without replay protection.
 func New(cfg Config) (*Agent, error) {
 	if cfg.Interval == 0 {
 		cfg.Interval = nodeproto.DefaultInterval
@@ -154,7 +163,7 @@ func New(cfg Config) (*Agent, error) {
 	return a, nil
 }
 
-// Status returns what the agent does now.
+// Status returns the agent's current state.
 func (a *Agent) Status() Status {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -171,10 +180,12 @@ func (a *Agent) update(f func(*Status)) {
 	f(&a.status)
 }
 
-// Boot serves what the disk holds, verified anew, without a control plane: the current slot or, when that
-// one is damaged or has crashed this node twice at load, the one before it. What was on trial is not booted. It reports whether
-// anything is served. A state directory that takes nothing, as on a disk that is full, keeps no node from serving what it holds: that is
-// reported as disk_failed, and the loads that it does not count are no crashes.
+// Boot verifies and serves the snapshot stored on disk, without contacting the control plane. It
+// reports whether a snapshot is being served. If the current slot is corrupt or has crashed the
+// node twice during loading, Boot uses the previous one. It never boots a trial.
+//
+// An unwritable state directory, such as on a full disk, does not prevent booting. The failure is
+// reported as disk_failed, and such loads do not count towards the crash limit.
 func (a *Agent) Boot(ctx context.Context) (bool, error) {
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -207,7 +218,8 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// bootSlot serves what a slot holds. unsaved is what the state directory refused.
+// bootSlot loads and serves the named slot. unsaved is a non-fatal error from writing the state
+// file.
 func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) {
 	art, err := readSlot(a.cfg.Dir, name)
 	if err != nil {
@@ -237,7 +249,8 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 	return unsaved, nil
 }
 
-// swap makes i what is served; p is nil when the host serves it already, under another kind of activation.
+// swap starts serving i. p is nil if the host already serves the snapshot and only the activation
+// kind changes.
 func (a *Agent) swap(i *installed, p Prepared) {
 	if p != nil {
 		a.failedHosts, _ = failedHosts(p)
@@ -261,7 +274,7 @@ func (a *Agent) swap(i *installed, p Prepared) {
 	signal(a.news)
 }
 
-// signal puts a value into c, unless one is there.
+// signal sends on c without blocking.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

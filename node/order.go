@@ -9,16 +9,16 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// order is what the cohort has decided that this node installs. The store's word is not signed, so it selects: nothing is
-// installed without an activation that says the same.
+// order is the cohort's decision about what this node must install. Barrier state is not signed, so
+// installation also requires a signed activation that matches the order.
 type order struct {
 	pointer barrier.Pointer
-	trial   barrier.RolloutID // whose trial it is; "": it is decided for good
+	trial   barrier.RolloutID // rollout on trial; empty if the decision is final
 	begin   func(before, after *snapshot.Snapshot)
 }
 
-// allows refuses an activation that is not what was ordered. Without an order only what is live for everybody is: a
-// provisional activation could be a replay of a trial that ended long ago.
+// allows returns an error unless act matches the order. A nil order allows any activation except a
+// provisional one, which could be a replay of a finished trial.
 func (o *order) allows(act seal.Activation) error {
 	no := func(format string, args ...any) error {
 		return &seal.Refusal{Code: codeNotOnTrial, Message: fmt.Sprintf(format, args...)}
@@ -41,7 +41,7 @@ func (o *order) allows(act seal.Activation) error {
 	return nil
 }
 
-// names tells whether p points to this content.
+// names reports whether p refers to the given version and content hash.
 func names(p barrier.Pointer, version uint64, contentHash string) bool {
 	return p.Version == version && string(p.Digest) == nodeproto.CandidateDigest(contentHash)
 }

@@ -9,51 +9,56 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Source is where a node gets its configuration and reports to; api.NodeClient is the HTTP one. It is safe for
-// concurrent use: the agent and its part in a rollout poll each for itself.
+// Source supplies a node's configuration and receives its acknowledgements. api.NodeClient
+// implements it over HTTP. It must be safe for concurrent use, because the agent and its rollout
+// member poll independently.
 type Source interface {
-	// Poll returns an error for anything but 204, 200 and their honest content. A *seal.Refusal means that
-	// the answer came but its envelope is malformed. It never buffers more than seal.MaxPayload+1 bytes.
+	// Poll requests the current configuration. Anything but a well-formed 200 or 204 response is an
+	// error, and a malformed envelope is a *seal.Refusal. Poll must not buffer more than
+	// seal.MaxPayload+1 bytes.
 	Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answer, error)
-	// Ack is idempotent: the same report twice is the same as once.
+	// Ack reports the node's state. It is idempotent.
 	Ack(ctx context.Context, a nodeproto.Ack) error
 }
 
-// RolloutSource is what a node asks the control plane for rollouts; api.NodeClient is the HTTP one.
+// RolloutSource provides the control plane requests needed for coordinated rollouts. api.NodeClient
+// implements it over HTTP.
 type RolloutSource interface {
-	// Self returns who the node is, and whether it takes part in rollouts.
+	// Self returns the node's identity and cohort membership.
 	Self(ctx context.Context) (nodeproto.Self, error)
-	// Candidate returns the sealed snapshot that the open rollout carries under digest, unverified. It is a
-	// barrier.ErrNoArtefact when there is none for this node. It never buffers more than seal.MaxPayload+1 bytes.
+	// Candidate returns the open rollout's snapshot with the given digest, unverified. It returns
+	// barrier.ErrNoArtefact if this node has no such rollout. It must not buffer more than
+	// seal.MaxPayload+1 bytes.
 	Candidate(ctx context.Context, digest string) (nodeproto.Candidate, error)
 }
 
-// Host is what the agent installs into: the data plane. Calls come one at a time.
+// Host is the data plane into which the agent installs snapshots. Calls are never concurrent.
 type Host interface {
-	// Prepare compiles c beside what is served, to be served as that generation of that epoch. It changes nothing,
-	// and does not say that c ever will be served. A panic in it counts as an error.
+	// Prepare compiles c for the given epoch and generation. It must not affect traffic, because c
+	// may never be served. A panic is treated as an error.
 	Prepare(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (Prepared, error)
 }
 
 // Prepared is a compiled view, ready to be swapped in.
 type Prepared interface {
-	// Swap makes it what is served. It cannot fail.
+	// Swap starts serving the compiled view. It cannot fail.
 	Swap()
 }
 
-// Prober judges whether what was swapped in on trial works. Calls come one at a time.
+// Prober checks a node's health during a trial. Calls are never concurrent.
 type Prober interface {
-	// Begin is called just before the swap from before to after. margin is by how much the share of 5xx answers
-	// may rise, in hundredths of a percentage point.
+	// Begin is called just before the host swaps from before to after. margin is the allowed rise
+	// in the 5xx rate, in basis points.
 	Begin(before, after *snapshot.Snapshot, margin int)
-	// Check judges what Begin was told of last. Its Detail says what was seen; it returns soon after ctx ends.
+	// Check evaluates the change last passed to Begin and describes its findings in Health.Detail.
+	// It must return promptly once ctx is done.
 	Check(ctx context.Context) barrier.Health
 }
 
-// Preparer is a Prober that looks at what a change concerns before it takes place.
+// Preparer is a Prober that measures a baseline before a change is applied.
 type Preparer interface {
 	Prober
-	// Prepare is called while before is served (nil: nothing), once the candidate after is compiled and before the node votes for
-	// it. It returns within the Deadline of ctx.
+	// Prepare is called between compiling a candidate and voting for it. before is the served
+	// snapshot, or nil, and after is the candidate. Prepare must return by ctx's deadline.
 	Prepare(ctx context.Context, before, after *snapshot.Snapshot)
 }

@@ -11,42 +11,46 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// purgePause is the least time between two looks at the log of purges: of a platform that purges all the time, a node takes
-// once in a second what came together.
+// purgePause is the minimum time between reads of the purge log, so that frequent purges are
+// fetched in batches.
 const purgePause = time.Second
 
-// Purger is what drops what is cached: the data plane's cache. Calls come one at a time, in order, beside whatever else goes on.
+// Purger invalidates the data plane's cache. Calls are sequential and in log order, but may run
+// concurrently with other work.
 type Purger interface {
-	// Purge drops what ps, in order of their numbers, name. When it returns nil nothing of that is served any more, nor stored out
-	// of an exchange that began before.
+	// Purge invalidates the responses matched by ps, which is in sequence order. After it returns
+	// nil, the cache must neither serve those responses nor store them from requests that were
+	// already in flight.
 	Purge(ctx context.Context, ps []zone.Purge) error
-	// Floor does so with everything; the next purge that is heard of follows sequence.
+	// Floor invalidates the whole cache with the same guarantees. Later purges are numbered after
+	// sequence.
 	Floor(sequence uint64)
 }
 
-// PurgeSource is where a node hears of purges; api.NodeClient is the HTTP one.
+// PurgeSource supplies the purge log. api.NodeClient implements it over HTTP.
 type PurgeSource interface {
-	// Purges returns the statement of what follows a place in the log, nil: the node knows none. It is unverified, and at most
-	// seal.MaxPurgeStatement+1 bytes long.
+	// Purges returns an unverified statement of the purges that follow the position after, which is
+	// nil if the node has no position. The result is at most seal.MaxPurgeStatement+1 bytes long.
 	Purges(ctx context.Context, after *seal.PurgeMark) (string, error)
 }
 
-// purges is what a node knows of the log. The agent's lock guards it; it is gone with the process, and so is what it speaks of.
+// purges tracks the node's progress through the purge log. It is guarded by Agent.work. Like the
+// cache, it does not survive a restart.
 type purges struct {
-	at       *seal.PurgeMark // up to where all are done; nil: nothing was heard yet
-	end      string          // of the log, as the last poll was told; empty: not told
-	failures int             // since the last success
-	retry    time.Time       // until then the log is not asked for
+	at       *seal.PurgeMark // last applied position, or nil
+	end      string          // log head from the last poll, or empty
+	failures int             // consecutive failures
+	retry    time.Time       // earliest time of the next attempt
 }
 
-// askPurges is what a poll says of purges, and until when it may wait.
+// askPurges adds the purge log position to a poll or, during back-off, shortens the poll's wait.
 func (a *Agent) askPurges(ask *nodeproto.Poll) {
 	if a.cfg.Purger == nil {
 		return
 	}
 	p := &a.purges
 	if left := p.retry.Sub(a.cfg.Now()); p.failures > 0 && left > 0 {
-		// Else every poll would be answered at once while the log cannot be followed.
+		// Omit the position during back-off, or every long poll would return immediately.
 		ask.Wait = min(ask.Wait, left.Truncate(time.Second)+time.Second)
 		return
 	}
@@ -56,7 +60,7 @@ func (a *Agent) askPurges(ask *nodeproto.Poll) {
 	}
 }
 
-// purged is how an acknowledgement puts it.
+// purged returns the value for an acknowledgement's Purged field.
 func (a *Agent) purged() *seal.PurgeMark {
 	switch {
 	case a.cfg.Purger == nil:
@@ -68,7 +72,7 @@ func (a *Agent) purged() *seal.PurgeMark {
 	return &m
 }
 
-// followPurges does the purges that the last poll told of, and reports whether there were any.
+// followPurges applies the purges announced by the last poll and reports whether there were any.
 func (a *Agent) followPurges(ctx context.Context) bool {
 	a.work.Lock()
 	p := &a.purges
@@ -108,7 +112,8 @@ func (a *Agent) followPurges(ctx context.Context) bool {
 	return did
 }
 
-// purgeOnce asks for what follows and does it. moved tells whether the node is at another place now, more that there is more.
+// purgeOnce fetches and applies one batch of purges. It reports whether the position moved and
+// whether more purges remain.
 func (a *Agent) purgeOnce(ctx context.Context) (moved, more bool, err error) {
 	a.work.Lock()
 	after, served := a.purges.at, a.served
@@ -122,7 +127,7 @@ func (a *Agent) purgeOnce(ctx context.Context) (moved, more bool, err error) {
 		return false, false, err
 	}
 	if served != nil {
-		// Another fleet may have the same key. What an epoch before says is of a control plane that was left behind.
+		// Reject statements from another platform that shares the key, or from a superseded epoch.
 		if act := served.Activation(); st.Platform != act.Platform || st.Epoch < act.Epoch {
 			return false, false, fmt.Errorf("the statement of purges is of epoch %d of platform %s, this node serves epoch %d of %s",
 				st.Epoch, st.Platform, act.Epoch, act.Platform)
@@ -155,7 +160,8 @@ func (a *Agent) purgeOnce(ctx context.Context) (moved, more bool, err error) {
 	return true, st.More, nil
 }
 
-// knownPurges turns what a later control plane purges by, and this node knows nothing of, into all of the zone.
+// knownPurges converts purges of unknown kinds, which a newer control plane may send, to whole-zone
+// purges.
 func knownPurges(ps []zone.Purge) []zone.Purge {
 	for i := range ps {
 		switch ps[i].Kind {
@@ -167,7 +173,7 @@ func knownPurges(ps []zone.Purge) []zone.Purge {
 	return ps
 }
 
-// checkPurges judges a configuration.
+// checkPurges checks that Purger and Purges are both set or both nil.
 func (c *Config) checkPurges() error {
 	if (c.Purger == nil) != (c.Purges == nil) {
 		return errors.New("node: a purger needs a source of purges, and the other way round")

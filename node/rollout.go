@@ -11,23 +11,25 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// RolloutConfig is what a node needs to take part in rollouts. Store and Source must be set.
+// RolloutConfig configures a node's participation in coordinated rollouts. Store and Source are
+// required.
 type RolloutConfig struct {
-	// Store is the cohort's, with the node's own credentials.
+	// Store is the cohort's store, accessed with the node's credentials.
 	Store  barrier.Voter
 	Source RolloutSource
-	// Prober judges a trial; nil takes what was swapped in for good at once, which is for tests alone.
+	// Prober checks health during a trial. If it is nil, every trial is reported healthy, which is
+	// suitable only for tests.
 	Prober Prober
-	Timing barrier.Timing // zero fields take barrier.DefaultTiming's
-	// Clock is a monotonic clock; nil: the process's.
+	Timing barrier.Timing // zero fields default to barrier.DefaultTiming
+	// Clock is a monotonic clock. The default is the process's own.
 	Clock func() time.Duration
 }
 
-// RunRollouts takes part in rollouts while the node belongs to the cohort, until ctx ends; it returns nil then. What is
-// served goes on being served. Boot comes before it, and Run goes on beside it.
+// RunRollouts takes part in rollouts whenever the node is in the cohort. It returns nil when ctx is
+// done, leaving the served snapshot in place. Call it after Boot and concurrently with Run.
 //
-// The control plane is asked whether the node belongs to the cohort at the start, as often as the agent polls, and when the agent
-// has installed something. A node that has left the cohort takes part until the trial that it remembers has ended.
+// It checks cohort membership at startup, at the polling interval and after each installation. A
+// node that leaves the cohort still finishes any trial in progress.
 func (a *Agent) RunRollouts(ctx context.Context, cfg RolloutConfig) error {
 	if cfg.Store == nil || cfg.Source == nil {
 		return errors.New("node: rollouts need a store and a source")
@@ -56,8 +58,8 @@ func (a *Agent) RunRollouts(ctx context.Context, cfg RolloutConfig) error {
 	return nil
 }
 
-// askAgain is how long after an answer a node that is not in the cohort asks again: it was in it and was drained, or it
-// is one of thousands that never are.
+// askAgain returns the delay between membership checks for a node outside the cohort. Former
+// members check more often than the many nodes that have never joined.
 func (a *Agent) askAgain() time.Duration {
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -84,8 +86,9 @@ func (a *Agent) waitForNews(ctx context.Context, pause time.Duration) {
 	}
 }
 
-// takePart is a member of the cohort until the node has left it or ctx ends. When another process of the node has taken its place it
-// waits for ctx: of two, one takes part.
+// takePart runs a barrier member until the node leaves the cohort or ctx is done. If another
+// process with the same node identity supersedes this one, takePart idles until ctx is done so that
+// the two do not compete.
 func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.Self) error {
 	c := &cohort{a: a, cfg: cfg}
 	a.work.Lock()

@@ -14,16 +14,16 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// cohort is the agent as a member of the cohort sees it: the barrier's Host, Slots and Fetcher. Its methods are called
-// by the member's goroutine.
+// cohort adapts the agent to barrier.Host, barrier.Slots and barrier.Fetcher. The member's
+// goroutine calls its methods.
 type cohort struct {
 	a   *Agent
 	cfg RolloutConfig
 
-	view   atomic.Pointer[barrier.View] // that was read last; the member looks beside a build, too
-	missed atomic.Bool                  // the last look had no answer
-	opened *candidate                   // that was verified last
-	asked  barrier.Pointer              // that the agent was nudged for last
+	view   atomic.Pointer[barrier.View] // last view read; also updated during builds
+	missed atomic.Bool                  // the last Look failed
+	opened *candidate                   // most recently verified candidate
+	asked  barrier.Pointer              // last pointer for which a poll was triggered
 }
 
 var (
@@ -32,7 +32,7 @@ var (
 	_ barrier.Fetcher = (*cohort)(nil)
 )
 
-// candidate is a file of bytes, taken apart and verified.
+// candidate is a parsed and verified candidate file.
 type candidate struct {
 	raw    []byte
 	sealed seal.Sealed
@@ -40,20 +40,20 @@ type candidate struct {
 	margin int
 }
 
-// held is the candidate of a rollout, compiled and not served.
+// held is a rollout candidate that is compiled but not yet served.
 type held struct {
 	candidate
 	pointer  barrier.Pointer
 	epoch    uint64
 	prepared Prepared
-	kept     bool // on disk
+	kept     bool // written to disk
 }
 
-// onHand begins what passes for the bytes of a snapshot that this process has verified: the rest is its digest. A file begins with a
-// brace.
+// onHand, followed by a digest, is a placeholder for the bytes of a snapshot that this process has
+// already verified. It cannot be confused with a real file, which starts with "{".
 var onHand = []byte("on hand\n")
 
-// look notes what the member reads, which its Host needs too.
+// look wraps a Voter to record each view, which the Host methods also need.
 type look struct {
 	barrier.Voter
 	c *cohort
@@ -67,12 +67,12 @@ func (l look) Look(ctx context.Context, m barrier.MemberID) (barrier.View, error
 	}
 	l.c.view.Store(&v)
 	if l.c.missed.Swap(false) {
-		signal(l.c.a.wake) // what this node did alone is to be told now, not after the agent's pause
+		signal(l.c.a.wake) // reconnected: report local changes immediately
 	}
 	return v, nil
 }
 
-// voting returns the rollout that waits for votes, or nil.
+// voting returns the rollout that is collecting votes, or nil.
 func (c *cohort) voting() *barrier.Rollout {
 	if v := c.view.Load(); v != nil && v.Rollout != nil && v.Rollout.Voting() {
 		return v.Rollout
@@ -80,8 +80,8 @@ func (c *cohort) voting() *barrier.Rollout {
 	return nil
 }
 
-// Get implements barrier.Fetcher: the candidate that is voted on. What is decided comes to a node as to every other, by the agent's
-// own poll; until then it is unavailable.
+// Get implements barrier.Fetcher. It fetches only the candidate under vote. A committed snapshot
+// arrives through the agent's ordinary poll, so Get triggers a poll and returns an error.
 func (c *cohort) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	if ro := c.voting(); ro != nil && ro.Digest == d {
 		return c.fetch(ctx, d)
@@ -102,8 +102,8 @@ func (c *cohort) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	return nil, errors.New("this node has not installed it yet")
 }
 
-// fetch asks for the candidate that the open rollout carries, and does not look at it. What is malformed will not be better when it
-// is fetched again.
+// fetch downloads the open rollout's candidate without verifying it. It treats a malformed response
+// as a permanent failure.
 func (c *cohort) fetch(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	c.a.work.Lock()
 	unproven, provisional := c.a.unproven(), c.a.served.provisional()
@@ -125,7 +125,7 @@ func (c *cohort) fetch(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	return encodeCandidate(got)
 }
 
-// open verifies a file; the last one is remembered.
+// open parses and verifies a candidate file, caching the most recent result.
 func (c *cohort) open(raw []byte) (*candidate, error) {
 	if o := c.opened; o != nil && len(raw) > 0 && len(o.raw) == len(raw) && &o.raw[0] == &raw[0] {
 		return o, nil
@@ -156,13 +156,13 @@ func (c *cohort) Digest(raw []byte) (barrier.Digest, error) {
 	return barrier.Digest(nodeproto.CandidateDigest(o.c.Snapshot().ContentHash())), nil
 }
 
-// Classify implements barrier.Host: every snapshot that this build can compile it can take over while it serves.
+// Classify implements barrier.Host. Any snapshot that compiles can be applied without a restart.
 func (c *cohort) Classify(context.Context, barrier.Pointer, []byte) (barrier.Class, error) {
 	return barrier.Class{Name: "live-safe"}, nil
 }
 
-// Prepare implements barrier.Host: nothing for what is served already, what was served for the way back from a trial, and else
-// the candidate, compiled.
+// Prepare implements barrier.Host. It does nothing if p is already served, recompiles the previous
+// snapshot if p reverts a trial, and otherwise compiles the candidate.
 func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (barrier.Prepared, error) {
 	a := c.a
 	a.work.Lock()
@@ -171,7 +171,8 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 		return &standing{c, p}, nil
 	}
 	if h := a.home; h != nil && h.stands(p) {
-		// Not counted as an attempt to load: it was served before, and a full disk must not keep a node on trial.
+		// Do not record a load attempt. This snapshot has been served before, and a full disk must
+		// not prevent a revert.
 		act := h.Activation()
 		back, err := a.compile(ctx, h.Candidate(), act.Epoch, act.Generation)
 		if err != nil {
@@ -201,7 +202,8 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 	return &built{c, h}, nil
 }
 
-// lookBefore has the prober see how what is to be on trial does while the old is served. The lock is held, and given up meanwhile.
+// lookBefore lets the prober measure a baseline before a trial. The caller must hold Agent.work,
+// which is released during the probe.
 func (c *cohort) lookBefore(ctx context.Context, h *held) {
 	p, ok := c.cfg.Prober.(Preparer)
 	if ro := c.voting(); !ok || ro == nil || ro.Window == 0 {
@@ -215,11 +217,12 @@ func (c *cohort) lookBefore(ctx context.Context, h *held) {
 	p.Prepare(ctx, before, after)
 }
 
-// maxLookBefore bounds by how much looking at things before a change delays a vote.
+// maxLookBefore limits how long the baseline probe can delay a vote.
 const maxLookBefore = 10 * time.Second
 
-// candidate verifies raw. When raw stands for something that the node serves under another generation, the rollout carries the same
-// content again, sealed anew perhaps. The lock is held, and given up meanwhile.
+// candidate verifies raw. If raw is an onHand placeholder, the rollout proposes known content under
+// a new generation and possibly a new signature, so the candidate is fetched. The caller must hold
+// Agent.work, which is released during the call.
 func (c *cohort) candidate(ctx context.Context, p barrier.Pointer, raw []byte) (*candidate, error) {
 	c.a.work.Unlock()
 	defer c.a.work.Lock()
@@ -243,17 +246,18 @@ func (c *cohort) candidate(ctx context.Context, p barrier.Pointer, raw []byte) (
 	return o, nil
 }
 
-// stands tells whether i is what p points to, or a later activation of it.
+// stands reports whether i is the activation p, or a later non-provisional activation of the same
+// snapshot.
 func (i *installed) stands(p barrier.Pointer) bool {
 	act := i.Activation()
 	return names(p, act.Version, act.ContentHash) &&
 		(act.Generation == p.Generation || act.Generation > p.Generation && !i.provisional())
 }
 
-// serves tells whether p is what is served. The lock is held.
+// serves reports whether the node is serving p. a.work must be held.
 func (a *Agent) serves(p barrier.Pointer) bool { return a.served != nil && a.served.stands(p) }
 
-// epoch is that of the platform as far as the node knows.
+// epoch returns the highest platform epoch that the node has accepted, or 1.
 func (a *Agent) epoch() uint64 {
 	if mark, ok := a.state.Marks.Highest(a.cfg.Keys); ok {
 		return mark.Epoch
@@ -261,7 +265,7 @@ func (a *Agent) epoch() uint64 {
 	return 1
 }
 
-// running is what the host serves, as the barrier names it.
+// running returns the served snapshot as a barrier pointer.
 func (a *Agent) running() barrier.Pointer {
 	if a.served == nil {
 		return barrier.Pointer{}
@@ -287,14 +291,14 @@ func (c *cohort) Converged(ctx context.Context) (barrier.Health, error) {
 	if c.cfg.Prober == nil {
 		return barrier.Health{Converged: true, Detail: "nothing is probed"}, nil
 	}
-	// The member gives up after CallTimeout, which fails the trial of the whole cohort. A prober that is slow for once still
-	// says in time what it knows.
+	// Exceeding CallTimeout fails the trial for the whole cohort. A shorter deadline lets a slow
+	// prober return partial results in time.
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timing.CallTimeout*3/4)
 	defer cancel()
 	return c.cfg.Prober.Check(ctx), nil
 }
 
-// begin tells the prober of a trial.
+// begin returns a callback that notifies the prober when a trial starts.
 func (c *cohort) begin(margin int) func(before, after *snapshot.Snapshot) {
 	return func(before, after *snapshot.Snapshot) {
 		if c.cfg.Prober != nil {

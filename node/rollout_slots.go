@@ -9,15 +9,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// What a member remembers is in the node's state, beside the marks, so that both move in one write. What it has confirmed is the
-// store's word; what a node boots from is what an activation says for good, and follows when that has come.
+// The barrier member's memory is stored in the node state file, so that it changes atomically with
+// the high-water marks. Its confirmed pointer comes from the barrier store. The boot slot changes
+// only when the signed, non-provisional activation arrives.
 
 // Load implements barrier.Slots.
 func (c *cohort) Load(context.Context) (barrier.Memory, error) {
 	c.a.work.Lock()
 	defer c.a.work.Unlock()
 	if c.a.unsaved {
-		// The write that failed may have been done all the same.
+		// The failed write may have reached the disk anyway.
 		s, err := readState(c.a.cfg.Dir)
 		if err != nil {
 			return barrier.Memory{}, err
@@ -44,7 +45,7 @@ func (c *cohort) Save(_ context.Context, m barrier.Memory) error {
 		return err
 	}
 	if a.served.provisional() && m.Trial == nil && m.Confirmed.Generation == a.served.Activation().Generation {
-		a.nudge() // for the activation that says so
+		a.nudge() // fetch the confirmed activation
 	}
 	if err := sweepSlots(a.cfg.Dir, a.state); err != nil {
 		a.log.Warn("old slots not removed", "error", err)
@@ -52,13 +53,14 @@ func (c *cohort) Save(_ context.Context, m barrier.Memory) error {
 	return nil
 }
 
-// remembers tells whether m names the generation of a file.
+// remembers reports whether m refers to the generation in the file's name.
 func remembers(m barrier.Memory, file string) bool {
 	g := generationOf(file)
 	return g == fmt.Sprint(m.Confirmed.Generation) || m.Trial != nil && g == fmt.Sprint(m.Trial.Pointer.Generation)
 }
 
-// Keep implements barrier.Slots: it writes down what was prepared last. What is served is on disk already.
+// Keep implements barrier.Slots by writing the prepared candidate to disk. The served snapshot is
+// already stored.
 func (c *cohort) Keep(_ context.Context, d barrier.Digest, _ []byte) error {
 	a := c.a
 	a.work.Lock()
@@ -80,8 +82,8 @@ func (c *cohort) Keep(_ context.Context, d barrier.Digest, _ []byte) error {
 	return nil
 }
 
-// Bytes implements barrier.Slots. A rollout that is voted on is not found here: its content may be old, and its version and
-// margin are its own.
+// Bytes implements barrier.Slots. It does not look up the candidate under vote, which may repeat
+// earlier content but has its own version and margin.
 func (c *cohort) Bytes(_ context.Context, d barrier.Digest) ([]byte, error) {
 	a := c.a
 	a.work.Lock()
@@ -113,7 +115,7 @@ func (c *cohort) Bytes(_ context.Context, d barrier.Digest) ([]byte, error) {
 	return nil, fmt.Errorf("%w: %s", barrier.ErrNoArtefact, d)
 }
 
-// stored reads a file that should have what p points to.
+// stored reads the named file and reports whether it holds an intact copy of the snapshot p.
 func (c *cohort) stored(name string, p barrier.Pointer) ([]byte, bool) {
 	raw, err := c.a.readFile(name)
 	if err != nil {

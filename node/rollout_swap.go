@@ -12,7 +12,7 @@ import (
 
 var errChanged = errors.New("what this node serves has changed since it was prepared")
 
-// standing is what is served already.
+// standing is the barrier.Prepared for a snapshot that is already being served.
 type standing struct {
 	c *cohort
 	p barrier.Pointer
@@ -30,8 +30,8 @@ func (s *standing) Swap(context.Context) error {
 	return nil
 }
 
-// wayBack is what was served before a trial, compiled anew. It needs no word of the control plane: its activation is the one that
-// a boot would serve.
+// wayBack is the barrier.Prepared that reverts a trial. It reuses the stored boot activation, so it
+// works without the control plane.
 type wayBack struct {
 	c        *cohort
 	p        barrier.Pointer
@@ -47,7 +47,7 @@ func (w *wayBack) Swap(context.Context) error {
 	a.work.Lock()
 	defer a.work.Unlock()
 	switch {
-	case a.serves(w.p): // by the agent's own poll meanwhile
+	case a.serves(w.p): // the agent's poll has already installed it
 		return nil
 	case a.home != w.home:
 		return errChanged
@@ -59,7 +59,7 @@ func (w *wayBack) Swap(context.Context) error {
 	return nil
 }
 
-// built is a candidate.
+// built is the barrier.Prepared for a compiled candidate.
 type built struct {
 	c *cohort
 	h *held
@@ -67,7 +67,7 @@ type built struct {
 
 func (b *built) BuildDigest() string { return string(b.h.pointer.Digest) }
 
-// Discard drops the candidate, and its file unless the member remembers it.
+// Discard drops the candidate. It also deletes the file unless the member's memory refers to it.
 func (b *built) Discard() {
 	a := b.c.a
 	a.work.Lock()
@@ -89,8 +89,9 @@ func (b *built) Discard() {
 	}
 }
 
-// Swap fetches the activation that was signed when the cohort decided, and installs it. One answer that was lost, or came from a process that
-// does not know of the decision yet, must not fail the whole cohort: it asks again for a while.
+// Swap fetches and installs the activation that was signed when the rollout committed. It retries
+// for a limited time, so that one lost response or lagging control plane process does not fail the
+// whole cohort.
 func (b *built) Swap(ctx context.Context) error {
 	a := b.c.a
 	ctx, cancel := context.WithTimeout(ctx, 3*b.c.cfg.Timing.CallTimeout)
@@ -120,7 +121,8 @@ func (b *built) Swap(ctx context.Context) error {
 	return nil
 }
 
-// install makes one attempt; final tells that another is in vain.
+// install makes one attempt to fetch and install the activation. final is true if a retry would not
+// help.
 func (b *built) install(ctx context.Context) (final bool, err error) {
 	a := b.c.a
 	a.work.Lock()
@@ -161,7 +163,7 @@ func (b *built) install(ctx context.Context) (final bool, err error) {
 	return true, nil
 }
 
-// ask polls without the lock.
+// ask polls the control plane, releasing Agent.work during the request.
 func (b *built) ask(ctx context.Context, ask nodeproto.Poll) (nodeproto.Answer, error) {
 	b.c.a.work.Unlock()
 	defer b.c.a.work.Lock()

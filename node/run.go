@@ -9,22 +9,22 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// outcome is how one poll ended.
+// outcome is the result of one poll.
 type outcome int
 
 const (
-	outcomeCurrent   outcome = iota // nothing newer
-	outcomeInstalled                // serving something else now
-	outcomeSkipped                  // the offer is one that was refused before
-	outcomeRejected                 // refused
-	outcomeFailed                   // no answer, or a disk that cannot be written
-	outcomeNudged                   // given up, since there is something else to ask or to say: now
+	outcomeCurrent   outcome = iota // already up to date
+	outcomeInstalled                // installed a new activation
+	outcomeSkipped                  // the offer was refused earlier
+	outcomeRejected                 // refused the offer
+	outcomeFailed                   // the request or a disk write failed
+	outcomeNudged                   // interrupted; poll again immediately
 )
 
-// errNudged ends a poll that waits.
+// errNudged is the cancellation cause of a long poll interrupted by nudge.
 var errNudged = errors.New("there is something else to ask")
 
-// Run polls until ctx ends and returns nil then. A failed poll is never fatal.
+// Run polls the control plane until ctx is done, then returns nil. Failed polls are retried.
 func (a *Agent) Run(ctx context.Context) error {
 	if a.cfg.Build != nil {
 		a.Report()
@@ -39,8 +39,8 @@ func (a *Agent) Run(ctx context.Context) error {
 			failures = 0
 		case outcomeCurrent, outcomeSkipped:
 			failures = 0
-			// A long poll that was held needs no pause; one that came back at once must not become a
-			// flood.
+			// Pause only for the rest of the interval, so that polls that return early cannot flood
+			// the control plane.
 			pause = max(0, a.cfg.Interval-a.cfg.Now().Sub(begun))
 		case outcomeRejected, outcomeFailed:
 			failures++
@@ -51,7 +51,7 @@ func (a *Agent) Run(ctx context.Context) error {
 			pause = min(pause, max(0, purgePause-a.cfg.Now().Sub(begun)))
 		}
 		a.tellStale(failures)
-		a.sendAck(ctx) // now, not after the pause
+		a.sendAck(ctx) // before the pause
 		if pause == 0 {
 			continue
 		}
@@ -66,7 +66,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	return nil
 }
 
-// tellStale has an acknowledgement say when freshness has ended, or come back.
+// tellStale updates the status and queues an acknowledgement if the node became stale or fresh.
 func (a *Agent) tellStale(failures int) {
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -77,8 +77,8 @@ func (a *Agent) tellStale(failures int) {
 	}
 }
 
-// nudge has the agent report and poll now: what it would say has changed, or something is there for it. The caller
-// holds the lock.
+// nudge interrupts the current pause or long poll so that the agent reports and polls immediately.
+// a.work must be held.
 func (a *Agent) nudge() {
 	signal(a.wake)
 	if a.interrupt != nil {
@@ -86,8 +86,8 @@ func (a *Agent) nudge() {
 	}
 }
 
-// backoff doubles from the interval to a minute and takes off up to half at random, so that a fleet does
-// not come back in one instant.
+// backoff returns a retry delay that doubles from the poll interval up to one minute. Jitter
+// removes up to half of it so that nodes do not retry together.
 func (a *Agent) backoff(failures int) time.Duration {
 	d := a.cfg.Interval
 	for range failures - 1 {
@@ -100,7 +100,7 @@ func (a *Agent) backoff(failures int) time.Duration {
 	return d - time.Duration(a.cfg.Jitter()*float64(d)/2)
 }
 
-// question is the next poll, the context to ask it under, and what is served as it is asked.
+// question returns the next poll request, its context and the snapshot currently served.
 func (a *Agent) question(ctx context.Context) (nodeproto.Poll, context.Context, *installed) {
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -118,10 +118,10 @@ func (a *Agent) question(ctx context.Context) (nodeproto.Poll, context.Context, 
 	}
 	ask.Nonce = a.fresh.nonce(a)
 	select {
-	case <-a.wake: // asking is what it is for
+	case <-a.wake: // this poll satisfies any pending wake-up
 	default:
 	}
-	// Nothing may wait while there is something to report.
+	// Do not long-poll while an acknowledgement is pending.
 	if a.pending == nil && a.cfg.Wait > 0 {
 		ask.Wait = a.cfg.Wait
 		ctx, a.interrupt = context.WithCancelCause(ctx)
@@ -130,7 +130,7 @@ func (a *Agent) question(ctx context.Context) (nodeproto.Poll, context.Context, 
 	return ask, ctx, a.served
 }
 
-// answered ends the poll under asked and reports whether it was given up.
+// answered releases the poll's context and reports whether nudge interrupted the poll.
 func (a *Agent) answered(asked context.Context) bool {
 	nudged := errors.Is(context.Cause(asked), errNudged)
 	if a.interrupt != nil {
@@ -154,13 +154,13 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	}
 	ahead := errors.Is(err, nodeproto.ErrAhead)
 	if a.served != served && (err == nil || ahead) {
-		// A rollout moved the node on meanwhile: this is of what was served when the question was sent.
+		// A rollout changed the served snapshot during the poll, so the response is out of date.
 		return outcomeNudged
 	}
 	a.update(func(s *Status) { s.Ahead = ahead })
 	if ahead {
 		a.log.Error("the control plane is behind this node; serving goes on", "error", err)
-		a.reportAgain() // with the proof of what the poll only claims
+		a.reportAgain() // the ack carries the signed activation as proof
 		return outcomeFailed
 	}
 	if err != nil {
@@ -202,7 +202,7 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	return a.take(ctx, offer{art: answer.Artefact, held: answer.Held})
 }
 
-// take installs what every node is offered, or says why not.
+// take installs an offer from an ordinary poll and queues an acknowledgement of the result.
 func (a *Agent) take(ctx context.Context, o offer) outcome {
 	err := a.install(ctx, o)
 	switch {
@@ -226,7 +226,7 @@ func (a *Agent) take(ctx context.Context, o offer) outcome {
 	return outcomeRejected
 }
 
-// report makes an acknowledgement pending; the newest replaces one that was not sent.
+// report queues an acknowledgement, replacing any unsent one.
 func (a *Agent) report(why *nodeproto.AckError) {
 	if why == nil {
 		why = hostsError(a.failedHosts)
@@ -246,7 +246,8 @@ func (a *Agent) report(why *nodeproto.AckError) {
 	}
 }
 
-// Report has the agent acknowledge again soon: what it says beside what it serves has changed.
+// Report makes the agent send an acknowledgement soon. Call it when reported data such as pool
+// health changes.
 func (a *Agent) Report() {
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -254,7 +255,7 @@ func (a *Agent) Report() {
 	a.nudge()
 }
 
-// reportAgain makes the state as it is pending, the last error included, unless something is pending already.
+// reportAgain queues an acknowledgement of the current state and last error, unless one is pending.
 func (a *Agent) reportAgain() {
 	if a.pending == nil {
 		a.report(a.Status().LastError)

@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	slotPrefix      = "slot-"      // what was live: a node boots from these
-	trialPrefix     = "trial-"     // under a provisional activation
-	candidatePrefix = "candidate-" // under none
+	slotPrefix      = "slot-"      // final activation; bootable
+	trialPrefix     = "trial-"     // provisional activation
+	candidatePrefix = "candidate-" // no activation yet
 
 	maxEnvelope = 64 << 10
 )
 
-// slotName names the file of an activation. Two payloads never share one: a generation has one content.
+// slotName returns the file name for an activation. Names cannot collide because each generation
+// has exactly one snapshot.
 func slotName(a seal.Activation) string {
 	prefix := slotPrefix
 	if a.Kind == seal.KindProvisional {
@@ -30,10 +31,10 @@ func slotName(a seal.Activation) string {
 	return fmt.Sprintf("%s%d-%d", prefix, a.Epoch, a.Generation)
 }
 
-// candidateName names the file of what a rollout of that generation carries.
+// candidateName returns the file name for a rollout candidate.
 func candidateName(generation uint64) string { return fmt.Sprintf("%s%d", candidatePrefix, generation) }
 
-// generationOf returns the number that ends a file's name.
+// generationOf returns the generation suffix of a file name.
 func generationOf(name string) string { return name[strings.LastIndexByte(name, '-')+1:] }
 
 // envelope is the first line of a slot file; the payload follows its newline.
@@ -44,7 +45,7 @@ type envelope struct {
 	KeyID       seal.KeyID            `json:"key_id"`
 	Activation  seal.SignedActivation `json:"activation"`
 	Payload     string                `json:"payload_blake3"`
-	Margin      int                   `json:"margin,omitzero"` // of a candidate
+	Margin      int                   `json:"margin,omitzero"` // candidates only
 }
 
 // head encodes the first line of a file.
@@ -73,7 +74,7 @@ func readSlot(d *durable.Dir, name string) (seal.Artefact, error) {
 	return a, nil
 }
 
-// decodeSlot takes a file apart; the payload is part of raw.
+// decodeSlot parses a slot file. The returned payload aliases raw.
 func decodeSlot(raw []byte) (_ seal.Artefact, margin int, _ error) {
 	head, payload, ok := bytes.Cut(raw, []byte{'\n'})
 	var e envelope
@@ -86,7 +87,8 @@ func decodeSlot(raw []byte) (_ seal.Artefact, margin int, _ error) {
 	}, Activation: e.Activation}, e.Margin, nil
 }
 
-// encodeCandidate makes the file of a candidate, which is also how a member passes one on.
+// encodeCandidate encodes a candidate in the slot file format, which is also the form passed to the
+// barrier member.
 func encodeCandidate(c nodeproto.Candidate) ([]byte, error) {
 	head, err := envelope{c.Version, c.ContentHash, c.Signature, c.KeyID, "", c.PayloadBLAKE3, c.Margin}.head()
 	if err != nil {
@@ -95,7 +97,7 @@ func encodeCandidate(c nodeproto.Candidate) ([]byte, error) {
 	return append(head, c.Payload...), nil
 }
 
-// sweepSlots removes the slots that the state no longer names. A slot that stays behind does no harm.
+// sweepSlots deletes slot files that s no longer refers to. Leftover files are harmless.
 func sweepSlots(d *durable.Dir, s state) error {
 	names, err := d.Names()
 	if err != nil {

@@ -21,45 +21,46 @@ import (
 
 const (
 	stateFile = "state.json"
-	// stateFormat is the highest that this build reads. Format 2 has what a node knows of rollouts; a state that has
-	// nothing of it is written in format 1, which builds from before rollouts read.
+	// stateFormat is the highest state file format that this build reads. Format 2 adds rollout
+	// state. A state without rollout data is written as format 1 so that older builds can read it.
 	stateFormat = 2
 
 	maxState = 1 << 20
-	// maxLoads is how often a payload may crash this node while it is loaded before it is left alone.
+	// maxLoads is the number of crashes during loading after which a payload is refused.
 	maxLoads = 2
-	// maxLoading bounds state.Loading; an install empties it.
+	// maxLoading limits the size of state.Loading, which each successful installation clears.
 	maxLoading = 16
 )
 
-// state is what a node must remember to be safe: losing it reopens replay, so it is written before each
-// swap and only ever whole.
+// state is the node's persistent state. Losing it would allow replay attacks, so it is written
+// atomically before each swap.
 type state struct {
 	Format int        `json:"format"`
 	Marks  seal.Marks `json:"marks,omitempty"`
 	// Current and Previous name the slots to boot from, in this order.
 	Current  string `json:"current,omitempty"`
 	Previous string `json:"previous,omitempty"`
-	// Loading counts, by payload (BLAKE3 hex), how often a compilation was begun and did not end. What it
-	// holds when a process starts are compilations that took a process down with them.
+	// Loading counts unfinished compilations by payload hash (BLAKE3, hex). Entries found at
+	// startup indicate crashes during compilation.
 	Loading map[string]int `json:"loading,omitempty"`
-	// Rebuilt: the marks were put together from the slots, which may not be all that passed here; until a fresh
-	// answer says what is live, nothing proves that an old activation is not a replay.
+	// Rebuilt is set if Marks was reconstructed from slot files and may be too low. The node cannot
+	// rule out replays until it receives a freshness proof.
 	Rebuilt bool `json:"rebuilt,omitempty"`
 
-	// Rollout is the node's memory as a member of the cohort. Trial names the slot of what is or was served under a
-	// provisional activation, Candidate the file of what may be decided; nothing boots from either.
+	// Rollout is the barrier member's memory. Trial names the file of the current or last
+	// provisional activation, and Candidate names the file of the rollout candidate. The node never
+	// boots from either.
 	Rollout   barrier.Memory `json:"rollout,omitzero"`
 	Trial     string         `json:"trial,omitempty"`
 	Candidate string         `json:"candidate,omitempty"`
 }
 
-// tookPart tells whether s says anything of rollouts.
+// tookPart reports whether s contains any rollout state.
 func (s state) tookPart() bool {
 	return s.Rollout != barrier.Memory{} || s.Trial != "" || s.Candidate != ""
 }
 
-// loaded returns s once a compilation of payload has ended.
+// loaded returns a copy of s with the load attempts for payload cleared.
 func (s state) loaded(payload string) state {
 	s.Loading = maps.Clone(s.Loading)
 	delete(s.Loading, payload)
@@ -100,9 +101,9 @@ func readState(d *durable.Dir) (state, error) {
 	return s, nil
 }
 
-// checkedState returns the first line of a state file, whose second is its checksum: a bit that flipped in a number
-// or a key id would move a mark and still be good JSON. A file without a second line was written by a build before
-// the checksum.
+// checkedState verifies the checksum on the second line of a state file and returns the first line.
+// The checksum detects bit flips that would change a mark but leave the JSON valid. Files from
+// older builds have no checksum and are accepted.
 func checkedState(raw []byte) ([]byte, error) {
 	text, sum, ok := bytes.Cut(raw, []byte{'\n'})
 	if ok && string(sum) != stateSum(text) {
@@ -116,15 +117,16 @@ func stateSum(text []byte) string {
 	return hex.EncodeToString(sum[:]) + "\n"
 }
 
-// damagedState means that the state file is there and makes no sense.
+// damagedState is the error for a state file that exists but is corrupt.
 type damagedState struct{ err error }
 
 func (e *damagedState) Error() string { return e.err.Error() }
 func (e *damagedState) Unwrap() error { return e.err }
 
-// rebuildState makes the state that the slots prove. The newest slot is the one that raised the mark, so the
-// mark is where it was, unless that slot is damaged too: see state.Rebuilt. What was served on trial proves a mark, and is
-// never booted. Which slots crashed at load is forgotten, and what the node knew of rollouts: it is a member that was never there.
+// rebuildState reconstructs the state from the signed activations in the slot files. This restores
+// the high-water mark unless the newest slot is also corrupt; see state.Rebuilt. Trial slots raise
+// the mark but are never booted. Crash counts and rollout memory are lost, so the node rejoins as a
+// new member.
 func rebuildState(d *durable.Dir, keys seal.TrustedKeys, damaged *damagedState) (state, error) {
 	names, err := d.Names()
 	if err != nil {
@@ -181,7 +183,7 @@ func writeState(d *durable.Dir, s state) error {
 	return d.Write(stateFile, raw, []byte("\n"+stateSum(raw)))
 }
 
-// readFile reads a slot whole.
+// readFile returns the raw contents of a slot file.
 func (a *Agent) readFile(name string) ([]byte, error) {
 	return a.cfg.Dir.Read(name, seal.MaxPayload+maxEnvelope)
 }
