@@ -7,8 +7,8 @@ import (
 
 const activationPrefix = "guardyn-activation-v1\n"
 
-// Activation is the statement that makes a stored snapshot live (spec §7). Epoch, Generation and Version
-// are from 1 to 2^53-1.
+// Activation is a statement that, once signed, makes a stored snapshot live. Epoch, Generation and
+// Version range from 1 to 2^53-1.
 type Activation struct {
 	Platform         string         `json:"platform"` // UUID
 	Epoch            uint64         `json:"epoch"`
@@ -18,15 +18,15 @@ type Activation struct {
 	ContentHash      string         `json:"content_hash"`
 	PayloadBLAKE3    string         `json:"payload_blake3"`
 	PayloadBytes     int64          `json:"payload_bytes"`
-	ParentGeneration uint64         `json:"parent_generation"` // 0: none; always below Generation
+	ParentGeneration uint64         `json:"parent_generation"` // 0 if none; less than Generation
 	Rollout          string         `json:"rollout"`           // UUID or empty
 	IssuedAt         time.Time      `json:"issued_at"`         // UTC
 }
 
-// ActivationKind says what an activation is.
+// ActivationKind identifies the operation that produced an activation.
 type ActivationKind string
 
-// The kinds.
+// Activation kinds.
 const (
 	KindApply       ActivationKind = "apply"
 	KindRollback    ActivationKind = "rollback"
@@ -35,11 +35,12 @@ const (
 	KindReverted    ActivationKind = "reverted"
 )
 
-// SignedActivation is an activation as it travels: base64url (no padding) of the JCS bytes, ".", the
-// signature in hex. The signature covers "guardyn-activation-v1\n" and the JCS bytes.
+// SignedActivation is the wire form of an activation: its canonical JSON (JCS, RFC 8785) in
+// unpadded base64url, a dot, and the signature in hex. The signature covers
+// "guardyn-activation-v1\n" followed by the JSON.
 type SignedActivation string
 
-// validate judges what an activation says by itself.
+// validate checks the format and range of each field.
 func (a *Activation) validate() error {
 	var parent, kind, size error
 	if a.ParentGeneration >= a.Generation {
@@ -72,9 +73,8 @@ func shape(name, value string, ok bool, want string) error {
 	return fmt.Errorf("%s %s is not %s", name, quote(value), want)
 }
 
-// Activate signs an activation of a sealed snapshot; the fields that the artefact determines (version,
-// hashes, bytes) are filled in from it. s must be sealed with k: an artefact and its activation have one key.
-// The other fields are judged, since no node would accept a bad one.
+// Activate validates and signs an activation for s, filling in the version, hashes and size from s.
+// k must be the key that signed s.
 func Activate(k SigningKey, s Sealed, a Activation) (SignedActivation, error) {
 	return activate(k, s.KeyID, a.Of(s))
 }
@@ -97,7 +97,8 @@ func activate(k SigningKey, sealedWith KeyID, a Activation) (SignedActivation, e
 	return SignedActivation(text), nil
 }
 
-// Of returns a as Activate signs it: what s determines filled in, the time in UTC.
+// Of returns the activation that Activate would sign: a with the version, hashes and size of s, and
+// IssuedAt in UTC.
 func (a Activation) Of(s Sealed) Activation {
 	a.Version, a.ContentHash = s.Version, s.ContentHash
 	a.PayloadBLAKE3, a.PayloadBytes = payloadHash(s.Payload), int64(len(s.Payload))
@@ -105,8 +106,8 @@ func (a Activation) Of(s Sealed) Activation {
 	return a
 }
 
-// VerifyActivation checks an activation by itself, without its artefact, and says which trusted key signed
-// it. The error is a *Refusal.
+// VerifyActivation verifies an activation without its artefact and returns it with the signing
+// key's ID. Any error is a *Refusal.
 func VerifyActivation(s SignedActivation, t TrustedKeys) (Activation, KeyID, error) {
 	a, by, err := openActivation(s, t.keys)
 	if err != nil {

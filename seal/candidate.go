@@ -2,8 +2,9 @@ package seal
 
 import "github.com/guardyn-edge/guardyn/snapshot"
 
-// Candidate is a sealed snapshot that passed all of §6 but its activation: it can be compiled, and must not be
-// served. Activate makes a Verified of it. Only OpenCandidate and Verified.Candidate give one.
+// Candidate is a verified snapshot that has no activation yet. It may be compiled but must not be
+// served until Activate turns it into a Verified. Only OpenCandidate and Verified.Candidate return
+// one.
 type Candidate struct {
 	snap    *snapshot.Snapshot
 	key     PublicKey
@@ -15,8 +16,7 @@ func newCandidate(s Sealed, snap *snapshot.Snapshot, key PublicKey, payload stri
 	return &Candidate{snap: snap, key: key, payload: payload, bytes: int64(len(s.Payload))}
 }
 
-// OpenCandidate verifies a sealed snapshot that nothing makes live yet (steps 1-4, 6, 7). prev is as in Open.
-// Errors are *Refusal.
+// OpenCandidate is like Open for a snapshot that has no activation yet. Any error is a *Refusal.
 func OpenCandidate(s Sealed, t TrustedKeys, prev *snapshot.Snapshot) (*Candidate, error) {
 	o := newOpener()
 	key, err := o.signature(s, t)
@@ -34,17 +34,17 @@ func OpenCandidate(s Sealed, t TrustedKeys, prev *snapshot.Snapshot) (*Candidate
 	return newCandidate(s, snap, key, hash), nil
 }
 
-// Snapshot returns what was verified.
+// Snapshot returns the verified snapshot.
 func (c *Candidate) Snapshot() *snapshot.Snapshot { return c.snap }
 
-// KeyID returns the id of the key that signed it.
+// KeyID returns the ID of the key that signed the snapshot.
 func (c *Candidate) KeyID() KeyID { return c.key.ID() }
 
-// PayloadBLAKE3 returns the hash of the payload that was verified, hex.
+// PayloadBLAKE3 returns the hash of the verified payload in hex.
 func (c *Candidate) PayloadBLAKE3() string { return c.payload }
 
-// Activate is step 5: the activation must be signed with the candidate's key, and be of its bytes. Errors are
-// *Refusal.
+// Activate checks that signed is an activation of the candidate's payload, signed by the same key.
+// Any error is a *Refusal.
 func (c *Candidate) Activate(signed SignedActivation) (*Verified, error) {
 	act, _, err := openActivation(signed, []PublicKey{c.key})
 	if err != nil {
@@ -56,8 +56,8 @@ func (c *Candidate) Activate(signed SignedActivation) (*Verified, error) {
 	return &Verified{c: c, act: act}, nil
 }
 
-// ActivateStored signs an activation of a payload that is stored and need not be read again: a names its
-// version, hashes and size, and sealedWith the key that it was sealed with, which must be k. Else as Activate.
+// ActivateStored is like Activate but does not need the payload. The caller must set the version,
+// hashes and size in a. sealedWith identifies the key that signed the payload, which must be k.
 func ActivateStored(k SigningKey, sealedWith KeyID, a Activation) (SignedActivation, error) {
 	return activate(k, sealedWith, a)
 }

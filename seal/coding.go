@@ -11,17 +11,19 @@ import (
 
 const codingPrefix = "guardyn-dcz-v1\n"
 
-// MaxDictionary is the largest payload in bytes that is coded, or that another is coded with.
+// MaxDictionary is the maximum size in bytes of a delta's base or target payload.
 const MaxDictionary = 64 << 20
 
-// dictionaryMagic begins a body, and its length field says 32: a skippable frame to other decoders (RFC 9842 §5).
+// dictionaryMagic starts a dcz body. Other zstd decoders see it as the header of a 32-byte
+// skippable frame (RFC 9842 §5).
 var dictionaryMagic = [8]byte{0x5e, 0x2a, 0x4d, 0x18, sha256.Size}
 
-// DictionaryID is the SHA-256 of a payload that a node holds, by which it is asked to code the next one with it
-// (RFC 9842 §2.2). The zero value names none.
+// DictionaryID is the SHA-256 hash of a payload. A node sends it to request a delta against that
+// payload (RFC 9842 §2.2). The zero value means no dictionary.
 type DictionaryID [sha256.Size]byte
 
-// DictionaryOf returns the id of payload, the zero value when it has no bytes or more than MaxDictionary.
+// DictionaryOf returns the ID of payload, or the zero value if payload is empty or larger than
+// MaxDictionary.
 func DictionaryOf(payload []byte) DictionaryID {
 	if len(payload) == 0 || len(payload) > MaxDictionary {
 		return DictionaryID{}
@@ -29,26 +31,29 @@ func DictionaryOf(payload []byte) DictionaryID {
 	return sha256.Sum256(payload)
 }
 
-// Coding is a payload as it travels to a node that holds another, its dictionary: content coding dcz of RFC 9842. Nothing
-// of it is to be believed before Decode.
+// Coding is a signed delta in the dcz content coding (RFC 9842). Its dictionary is a payload that
+// the node already has. It is untrusted until Decode succeeds.
 type Coding struct {
 	Body []byte
-	// Signature in hex is over "guardyn-dcz-v1\n", the dictionary's 32 bytes of SHA-256, and Body.
+	// Signature is the hex signature of "guardyn-dcz-v1\n", the dictionary's 32-byte SHA-256 hash,
+	// and Body.
 	Signature string
 }
 
-// ErrNoGain means that a coding would be no smaller than the payload, or that one of the two is larger than MaxDictionary.
+// ErrNoGain means that the delta would not be smaller than the payload, or that the payload or
+// dictionary is too large for delta compression.
 var ErrNoGain = errors.New("the payload is sent as it is")
 
-// Encode codes payload with dictionary, which a node holds, and signs it with k, the key that payload is sealed
-// with. The error is ErrNoGain when there is nothing to gain.
+// Encode returns a signed delta of payload against dictionary, or ErrNoGain. k must be the key that
+// signed payload.
 func Encode(k SigningKey, payload, dictionary []byte) (Coding, error) {
 	if k.IsZero() {
 		return Coding{}, errNoSigningKey
 	}
 	id := DictionaryOf(dictionary)
-	// A frame of one segment has a window of its content (RFC 8878 §3.1.1.1.2), and a dictionary is gone once more than
-	// the window was unpacked.
+	// A single-segment frame's window equals its content size (RFC 8878 §3.1.1.1.2). The payload
+	// must fit in the window, because the dictionary becomes unavailable once the output exceeds
+	// it.
 	if id == (DictionaryID{}) || len(payload) == 0 || len(payload) > codedWindow(len(dictionary)) {
 		return Coding{}, ErrNoGain
 	}
@@ -59,7 +64,8 @@ func Encode(k SigningKey, payload, dictionary []byte) (Coding, error) {
 	return Coding{Body: body, Signature: k.sign(signedCoding(id, body))}, nil
 }
 
-// codedWindow is the largest window that a decoder of RFC 9842 §5 must have: 8 MiB or a quarter more than the dictionary.
+// codedWindow returns the window size that a dcz decoder must support: the larger of 8 MiB and 1.25
+// times the dictionary size (RFC 9842 §5). It is capped at MaxDictionary.
 func codedWindow(dictionary int) int {
 	return min(max(maxWindow, dictionary+dictionary/4), MaxDictionary)
 }
@@ -68,10 +74,12 @@ func signedCoding(id DictionaryID, body []byte) []byte {
 	return append(append([]byte(codingPrefix), id[:]...), body...)
 }
 
-// Decode returns the payload of a, which travelled as c, with the dictionary that was offered. Both c and a's activation
-// must be signed by the trusted key that a names. The decompressor sees nothing else, and what it makes is exactly what the
-// activation promises. a is not opened by that: Open it with the payload. Errors say nothing about a itself: without the
-// dictionary it may be found to be good.
+// Decode reconstructs the payload of a from the delta c and dictionary. Before decompressing, it
+// checks that c and the activation are both signed by the trusted key a.KeyID. The output must
+// match the activation's size and hash.
+//
+// The caller must still call Open with the payload. An error does not mean that a is invalid: a
+// full download may succeed.
 func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, error) {
 	fail := func(format string, args ...any) ([]byte, error) {
 		return nil, fmt.Errorf("coding of the payload: "+format, args...)
@@ -109,7 +117,7 @@ func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, err
 	return payload, nil
 }
 
-// undo unpacks a frame to exactly size bytes.
+// undo decompresses a delta frame and checks that the result is exactly size bytes.
 func undo(frame, dictionary []byte, size int64) ([]byte, error) {
 	window := codedWindow(len(dictionary))
 	if err := checkFrame(frame, size, window); err != nil {

@@ -6,20 +6,23 @@ import (
 	"math/bits"
 )
 
-// What a payload has in common with the one before are whole runs, and compressed bytes that differ have nothing to
-// gain from an entropy coder. So a coding copies what is in the dictionary, found by a rolling hash however long that is,
-// and sends the rest as it is: blocks that every decoder reads, made without an encoder's tables and its window.
+// Successive payloads share whole compressed runs, and the bytes that differ are already
+// compressed. The delta encoder therefore uses a rolling hash to find matches anywhere in the
+// dictionary and emits the rest as raw blocks. The output is standard zstd but needs no encoder
+// tables or window.
 const (
-	// grain is how many bytes of the dictionary one entry of the index stands for: what is copied is at least twice that
-	// long, or may be overlooked.
+	// grain is the number of dictionary bytes per index entry. Matches shorter than two grains may
+	// be missed.
 	grain = 64
-	// leastCopy is worth the 15 bytes of a block, and long enough for the codes of appendCopy.
+	// leastCopy is a match length that justifies a 15-byte block and suits the length codes used by
+	// appendCopy.
 	leastCopy = 2 * grain
-	// rollBy is odd and random.
+	// rollBy is the rolling hash multiplier, an arbitrary odd number.
 	rollBy = 0x9e3779b97f4a7c15
 )
 
-// appendDelta appends one frame of payload, which refers to dictionary (RFC 8878 §5) and is of one segment.
+// appendDelta appends a single-segment zstd frame that encodes payload using dictionary (RFC 8878
+// §5).
 func appendDelta(b, payload, dictionary []byte) []byte {
 	const magic, single, sizeIn4 = 0xfd2fb528, 1 << 5, 2 << 6
 	b = binary.LittleEndian.AppendUint32(b, magic)
@@ -49,15 +52,17 @@ func appendDelta(b, payload, dictionary []byte) []byte {
 	return b
 }
 
-// appendCopy appends a block of one match without literals: size bytes from so far back, 131 to 128 KiB. All of its tables
-// are of one symbol, which takes no bits (RFC 8878 §3.1.1.3.2).
+// appendCopy appends a block with no literals and one match of length size at offset back. size
+// must be between 131 bytes and 128 KiB. All tables use RLE mode, so symbols take no bits (RFC 8878
+// §3.1.1.3.2).
 func appendCopy(b []byte, size, back int) []byte {
 	const noLiterals, one, oneSymbolEach = 0, 1, 1<<6 | 1<<4 | 1<<2
-	// Codes of offsets are powers of two, of what is 3 more; those of lengths too, from 2^7+3 on, which is code 43.
+	// The offset code is log2(back+3). Match length codes are also logarithmic, starting with code
+	// 43 for 2^7+3.
 	offset, length := uint64(back+3), uint64(size-3)
 	n, k := bits.Len64(offset)-1, bits.Len64(length)-1
-	// Read from its end: a bit that marks it, those of the offset, those of the length.
-	stream := offset<<k | length&(1<<k-1) // the offset's own highest bit is the mark
+	// The bitstream is read backwards: the end marker, the offset bits, then the length bits.
+	stream := offset<<k | length&(1<<k-1) // the offset's top bit is the end marker
 	var text [8]byte
 	binary.LittleEndian.PutUint64(text[:], stream)
 	used := (n + k + 8) / 8
@@ -66,12 +71,12 @@ func appendCopy(b []byte, size, back int) []byte {
 	return append(b, text[:used]...)
 }
 
-// eachCopy calls do for what of payload is in dictionary, in order of payload.
+// eachCopy calls do, in order, for each range of payload that it finds in dictionary.
 func eachCopy(payload, dictionary []byte, do func(at, from, size int)) {
 	if len(payload) < grain || len(dictionary) < grain {
 		return
 	}
-	// The index has the first of equal grains, at a place that their hash says; a second one for the same place is left out.
+	// Index the dictionary's grains by hash. On a collision, the first grain wins.
 	width := bits.Len(uint(len(dictionary)/grain)) + 1
 	index := make([]uint32, 1<<width) // position plus one
 	slot := func(h uint64) *uint32 { return &index[h*rollBy>>(64-width)] }
@@ -80,7 +85,7 @@ func eachCopy(payload, dictionary []byte, do func(at, from, size int)) {
 			*s = uint32(at) + 1
 		}
 	}
-	var out uint64 = 1 // what a byte has become by the time that it leaves
+	var out uint64 = 1 // weight of the byte leaving the hash window
 	for range grain - 1 {
 		out *= rollBy
 	}
@@ -110,7 +115,7 @@ func eachCopy(payload, dictionary []byte, do func(at, from, size int)) {
 	}
 }
 
-// hashGrain is a polynomial of the first grain of bytes, which rolls.
+// hashGrain returns the polynomial rolling hash of the first grain bytes of b.
 func hashGrain(b []byte) (h uint64) {
 	for _, c := range b[:grain] {
 		h = h*rollBy + uint64(c)
@@ -118,7 +123,7 @@ func hashGrain(b []byte) (h uint64) {
 	return h
 }
 
-// same is how many bytes a and b begin with in common.
+// same returns the length of the common prefix of a and b.
 func same(a, b []byte) int {
 	n := min(len(a), len(b))
 	const step = 256
@@ -132,7 +137,7 @@ func same(a, b []byte) int {
 	return i
 }
 
-// sameBack is how many bytes a and b end with in common.
+// sameBack returns the length of the common suffix of a and b.
 func sameBack(a, b []byte) int {
 	n := 0
 	for n < min(len(a), len(b)) && a[len(a)-1-n] == b[len(b)-1-n] {

@@ -1,5 +1,7 @@
-// Package seal makes a snapshot provable: Ed25519 keys and their ids, the sealed artefact, the signed
-// activation, and the ordered verification that alone makes a Verified snapshot.
+// Package seal signs and verifies configuration snapshots with Ed25519 keys. Seal compresses and
+// signs a snapshot, Activate signs the statement that makes it live, and Open checks both and
+// returns a Verified snapshot.
 //
-// The formats are written down in docs/spec/snapshot.md, enough for another language.
+// The formats are specified in docs/spec/snapshot.md, in enough detail to implement them in another
+// language.
 package seal

@@ -7,22 +7,22 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Bounds of a payload and of what it unpacks to.
+// Size limits for compressed and decompressed snapshots.
 const (
-	// MaxPayload is the largest payload in bytes that is read.
+	// MaxPayload is the maximum size in bytes of a compressed payload.
 	MaxPayload = 512 << 20
-	// MaxDocument is the largest snapshot document in bytes that a payload may unpack to.
+	// MaxDocument is the maximum size in bytes of a decompressed snapshot document.
 	MaxDocument = 1 << 30
-	// maxWindow is the largest zstd window in bytes (RFC 8878 §3.1.1.1.2), which is the least maximum that the RFC
-	// recommends to every decoder.
+	// maxWindow is the maximum zstd window in bytes. RFC 8878 §3.1.1.1.2 recommends that all
+	// decoders support this size.
 	maxWindow = 8 << 20
-	// maxBlock is the largest content of a block (RFC 8878 §3.1.1.2.4).
+	// maxBlock is the maximum size of a zstd block (RFC 8878 §3.1.1.2.4).
 	maxBlock = 128 << 10
 )
 
-// checkFrame walks a payload without unpacking anything and reports whether it is exactly one zstd frame
-// (RFC 8878 §3.1.1) that says how much it unpacks to, at most limit bytes and no more than its blocks can
-// hold, with a window of at most so many bytes and no id of a dictionary.
+// checkFrame checks, without decompressing, that payload is exactly one zstd frame (RFC 8878
+// §3.1.1). The frame must declare a content size that is at most limit and that its blocks can
+// produce. It must not name a dictionary or need a window larger than window.
 func checkFrame(payload []byte, limit int64, window int) error {
 	var h zstd.Header
 	if err := h.Decode(payload); err != nil {
@@ -40,7 +40,7 @@ func checkFrame(payload []byte, limit int64, window int) error {
 	case h.SingleSegment && h.FrameContentSize > uint64(window) || !h.SingleSegment && h.WindowSize > uint64(window):
 		return fmt.Errorf("its window is over %d bytes", window)
 	}
-	var most int64 // what the blocks can unpack to
+	var most int64 // upper bound on the decompressed size
 	errShort := errors.New("it ends too early")
 	rest := payload[h.HeaderSize:]
 	for last := false; !last; {
@@ -57,7 +57,7 @@ func checkFrame(payload []byte, limit int64, window int) error {
 		switch head >> 1 & 3 {
 		case 0: // raw
 			most += int64(size)
-		case 1: // one byte, repeated
+		case 1: // RLE
 			most += int64(size)
 			size = 1
 		case 2:
@@ -85,8 +85,8 @@ func checkFrame(payload []byte, limit int64, window int) error {
 	return nil
 }
 
-// unpack decompresses a payload of which nothing is known but that it is signed. Beside the payload it uses
-// the memory of the document, at most limit bytes, and a window.
+// unpack decompresses a signed but otherwise unchecked payload. It allocates at most limit bytes
+// for the document, plus one window.
 func unpack(payload []byte, limit int64) ([]byte, error) {
 	if err := checkFrame(payload, limit, maxWindow); err != nil {
 		return nil, err

@@ -8,8 +8,8 @@ import (
 
 const freshnessPrefix = "guardyn-fresh-v1\n"
 
-// FreshnessStatement answers a node's nonce with what is live now (spec §7): the proof that what the node
-// holds is not an old artefact played again.
+// FreshnessStatement binds a node's nonce to the live activation. It proves to the node that its
+// artefact is current and not a replay.
 type FreshnessStatement struct {
 	Nonce       string    `json:"nonce"` // 16 to 64 lower-case hex digits, chosen by the node
 	Epoch       uint64    `json:"epoch"`
@@ -30,8 +30,8 @@ func (f *FreshnessStatement) validate() error {
 // ValidNonce reports whether s is 16 to 64 lower-case hex digits.
 func ValidNonce(s string) bool { return len(s) >= 16 && len(s) <= 64 && lowerHex(s, len(s)) }
 
-// SignFreshness returns the value of the header x-guardyn-config-freshness, in the form of a
-// SignedActivation; the signature covers "guardyn-fresh-v1\n" and the JCS bytes.
+// SignFreshness returns the value of the x-guardyn-config-freshness header. It has the same format
+// as a SignedActivation, with the signature prefix "guardyn-fresh-v1\n".
 func SignFreshness(k SigningKey, f FreshnessStatement) (string, error) {
 	f.IssuedAt = f.IssuedAt.UTC().Round(0)
 	if err := f.validate(); err != nil {
@@ -44,8 +44,9 @@ func SignFreshness(k SigningKey, f FreshnessStatement) (string, error) {
 	return s, nil
 }
 
-// VerifyFreshness checks that a trusted key answered this very nonce, and says which. The caller compares the
-// statement with what it holds. The error is a *Refusal with code freshness_invalid.
+// VerifyFreshness checks that a trusted key signed a statement for nonce, and returns the statement
+// and key ID. The caller must compare the statement with its own activation. Any error is a
+// *Refusal with code freshness_invalid.
 func VerifyFreshness(header string, t TrustedKeys, nonce string) (FreshnessStatement, KeyID, error) {
 	var f FreshnessStatement
 	by, err := openStatement(header, freshnessPrefix, t.keys, &f)

@@ -19,7 +19,8 @@ const (
 	HeaderCoding = "x-guardyn-config-coding-signature"
 )
 
-// WriteHeader puts the envelope of a into h. The payload is not touched.
+// WriteHeader sets the headers in h that carry the artefact's envelope: its version, content hash,
+// signature, key ID and activation.
 func WriteHeader(h http.Header, a Artefact) {
 	h.Set(HeaderVersion, strconv.FormatUint(a.Version, 10))
 	h.Set(HeaderHash, a.ContentHash)
@@ -28,9 +29,11 @@ func WriteHeader(h http.Header, a Artefact) {
 	h.Set(HeaderActivation, string(a.Activation))
 }
 
-// ReadHeader is the strict inverse of WriteHeader: a header that appears twice, or is missing, is a
-// *Refusal with code envelope_mismatch; a signature that is missing or empty, with code unsigned. The
-// artefact has no payload yet and is not to be believed before Open.
+// ReadHeader parses the headers set by WriteHeader. The result has no payload and is untrusted
+// until Open succeeds.
+//
+// Any error is a *Refusal. Its code is unsigned if the signature is missing or empty, and
+// envelope_mismatch for other missing, repeated or malformed headers.
 func ReadHeader(h http.Header) (Artefact, error) {
 	var a Artefact
 	signature, err := single(h, HeaderSignature)

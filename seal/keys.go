@@ -16,12 +16,12 @@ import (
 // KeyID is the first 16 hex characters of BLAKE3-256 of the 32-byte public key.
 type KeyID string
 
-// PublicKey is a checked Ed25519 public key: canonical encoding, not of small order. The zero value is no
-// key; it verifies nothing.
+// PublicKey is an Ed25519 public key that is canonically encoded and not of small order. The zero
+// value rejects all signatures.
 type PublicKey struct{ b [32]byte }
 
-// ParsePublicKey reads 64 hex digits, in either case. The error never repeats the text: a secret key may
-// have been put in the wrong place.
+// ParsePublicKey parses 64 hex digits in either case. Errors never include the input, in case it is
+// a secret key supplied by mistake.
 func ParsePublicKey(hexText string) (PublicKey, error) {
 	var k PublicKey
 	if err := parse32(k.b[:], hexText); err != nil {
@@ -52,26 +52,26 @@ func (k PublicKey) ID() KeyID {
 // String returns 64 hex digits.
 func (k PublicKey) String() string { return hex.EncodeToString(k.b[:]) }
 
-// IsZero reports whether k is no key.
+// IsZero reports whether k is the zero value.
 func (k PublicKey) IsZero() bool { return k == PublicKey{} }
 
 func (k PublicKey) verify(message, signature []byte) bool {
 	return !k.IsZero() && ed25519.Verify(k.b[:], message, signature)
 }
 
-// SigningKey is a checked Ed25519 seed. Whatever prints, logs or encodes it gets "[signing key ID]", never
-// its secret; only SecretHex gives that away. The zero value is no key; what signs with it returns an error.
+// SigningKey is a validated Ed25519 seed. Printing, logging or encoding it yields "[signing key
+// ID]"; only SecretHex reveals the secret. Signing with the zero value returns an error.
 type SigningKey struct {
 	secret *secret
 }
 
-// secret is two pointers away from a SigningKey: fmt, asked to print an unexported field that holds a key,
-// asks no method of it and follows one pointer, under a wrong verb to its very bytes.
+// secret puts the seed behind a second pointer. When fmt prints a key in an unexported field, it
+// bypasses the key's methods and may follow one pointer, which would otherwise expose the seed.
 type secret struct{ seed *[32]byte }
 
 func newSigningKey() SigningKey { return SigningKey{&secret{new([32]byte)}} }
 
-// ParseSigningKey reads a seed of 64 hex digits, in either case. The error never repeats the text.
+// ParseSigningKey parses a seed of 64 hex digits in either case. Errors never include the input.
 func ParseSigningKey(hexText string) (SigningKey, error) {
 	k := newSigningKey()
 	if err := parse32(k.secret.seed[:], hexText); err != nil {
@@ -83,7 +83,7 @@ func ParseSigningKey(hexText string) (SigningKey, error) {
 	return k, nil
 }
 
-// GenerateSigningKey reads the system's randomness.
+// GenerateSigningKey returns a new key generated with crypto/rand.
 func GenerateSigningKey() (SigningKey, error) {
 	k := newSigningKey()
 	if _, err := rand.Read(k.secret.seed[:]); err != nil {
@@ -92,10 +92,10 @@ func GenerateSigningKey() (SigningKey, error) {
 	return k, nil
 }
 
-// IsZero reports whether k is no key.
+// IsZero reports whether k is the zero value.
 func (k SigningKey) IsZero() bool { return k.secret == nil }
 
-// Public returns the public half, the zero PublicKey for the zero SigningKey.
+// Public returns the public key, or the zero PublicKey if k is zero.
 func (k SigningKey) Public() PublicKey {
 	if k.IsZero() {
 		return PublicKey{}
@@ -110,7 +110,7 @@ func (k SigningKey) sign(message []byte) string {
 	return hex.EncodeToString(ed25519.Sign(k.private(), message))
 }
 
-// ID returns the id of the public half, "" for the zero SigningKey.
+// ID returns the public key's ID, or "" if k is zero.
 func (k SigningKey) ID() KeyID {
 	if k.IsZero() {
 		return ""
@@ -118,7 +118,7 @@ func (k SigningKey) ID() KeyID {
 	return k.Public().ID()
 }
 
-// SecretHex returns the seed as 64 hex digits: the secret itself.
+// SecretHex returns the secret seed as 64 hex digits.
 func (k SigningKey) SecretHex() string {
 	if k.IsZero() {
 		return ""
@@ -134,25 +134,26 @@ func (k SigningKey) String() string {
 	return "[signing key " + string(k.ID()) + "]"
 }
 
-// GoString returns what String does.
+// GoString returns the same redacted text as String.
 func (k SigningKey) GoString() string { return k.String() }
 
-// Format prints what String does, whatever the verb.
+// Format prints the same redacted text as String for every verb.
 func (k SigningKey) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(k.String())) }
 
-// LogValue returns what String does.
+// LogValue returns the same redacted text as String.
 func (k SigningKey) LogValue() slog.Value { return slog.StringValue(k.String()) }
 
-// MarshalText returns what String does; a signing key does not travel.
+// MarshalText returns the same redacted text as String, so that the key is never serialized.
 func (k SigningKey) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
 var errNoSigningKey = errors.New("no signing key is set")
 
-// TrustedKeys is the set that a node trusts, at least one, distinct ids.
+// TrustedKeys is the set of public keys that a node trusts. It has at least one key, and all IDs
+// are distinct.
 type TrustedKeys struct{ keys []PublicKey }
 
-// ParseTrustedKeys reads a comma-separated list, with or without space around the commas; the error joins
-// one for each bad entry, named by its position.
+// ParseTrustedKeys parses a comma-separated list of public keys, ignoring spaces around each. The
+// error identifies every invalid entry by position.
 func ParseTrustedKeys(list string) (TrustedKeys, error) {
 	if strings.TrimSpace(list) == "" {
 		return TrustedKeys{}, errors.New("trusted keys: the list is empty; a node needs at least one public key")
@@ -172,7 +173,7 @@ func ParseTrustedKeys(list string) (TrustedKeys, error) {
 	return Trust(keys...)
 }
 
-// Trust makes a set; two keys of one id are an error.
+// Trust returns a set of the given keys. Duplicate key IDs are an error.
 func Trust(keys ...PublicKey) (TrustedKeys, error) {
 	if len(keys) == 0 {
 		return TrustedKeys{}, errors.New("trusted keys: at least one public key is needed")
@@ -190,7 +191,7 @@ func Trust(keys ...PublicKey) (TrustedKeys, error) {
 	return TrustedKeys{slices.Clone(keys)}, nil
 }
 
-// IDs returns the ids in order of the list.
+// IDs returns the key IDs in their original order.
 func (t TrustedKeys) IDs() []KeyID {
 	ids := make([]KeyID, len(t.keys))
 	for i, k := range t.keys {
@@ -199,7 +200,7 @@ func (t TrustedKeys) IDs() []KeyID {
 	return ids
 }
 
-// Has reports whether the key of this id is trusted.
+// Has reports whether the set contains a key with the given ID.
 func (t TrustedKeys) Has(id KeyID) bool { _, ok := t.find(id); return ok }
 
 func (t TrustedKeys) find(id KeyID) (PublicKey, bool) {

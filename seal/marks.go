@@ -2,7 +2,8 @@ package seal
 
 import "cmp"
 
-// Mark is the highest (epoch, generation) that fully passed under one key, and its content hash.
+// Mark is a high-water mark for replay protection. It records the highest (epoch, generation)
+// accepted under one key, and that activation's content hash.
 type Mark struct {
 	Epoch       uint64         `json:"epoch"`
 	Generation  uint64         `json:"generation"`
@@ -14,14 +15,15 @@ func (m Mark) compare(epoch, generation uint64) int {
 	return cmp.Or(cmp.Compare(m.Epoch, epoch), cmp.Compare(m.Generation, generation))
 }
 
-// Marks holds one Mark per key that ever signed what this node installed.
+// Marks holds a Mark for each key that has signed a snapshot installed on this node.
 type Marks map[KeyID]Mark
 
-// MaxJump is by how much an activation's epoch, and its generation, may each exceed the mark's. What is
-// farther was signed by a thief or by mistake, and would leave no room for the genuine next one.
+// MaxJump limits how far an activation's epoch or generation may exceed the mark. A larger jump
+// indicates a stolen key or a mistake, and accepting it could lock out later legitimate
+// activations.
 const MaxJump = 1 << 20
 
-// Highest returns the maximum over the keys of t; false when none of them has a mark.
+// Highest returns the highest mark among the keys in t, or false if none has a mark.
 func (m Marks) Highest(t TrustedKeys) (Mark, bool) {
 	var high Mark
 	found := false
@@ -33,12 +35,14 @@ func (m Marks) Highest(t TrustedKeys) (Mark, bool) {
 	return high, found
 }
 
-// Admit decides by the table of §7 whether a may be installed over what the trusted keys' marks say.
-// install false with a nil error means that there is nothing to do. Activations are ordered by epoch, then
-// generation, so that any generation of a higher epoch is higher; but neither number may exceed the mark's
-// by more than MaxJump. Without a mark, everything that Open passes is admitted. At the same generation and
-// hash there is something to do only when a provisional activation is confirmed: the caller records the kind.
-// Errors are *Refusal: stale_generation, equivocation, generation_jump.
+// Admit checks a against the highest mark of the trusted keys and reports whether to install it.
+// Activations are ordered by epoch, then generation, and neither may exceed the mark by more than
+// MaxJump. If there is no mark, any valid activation is admitted.
+//
+// If a has the mark's generation and hash, install is true only when a confirms a provisional
+// activation. The caller then records the new kind.
+//
+// Any error is a *Refusal with code stale_generation, equivocation or generation_jump.
 func (m Marks) Admit(a Activation, t TrustedKeys) (install bool, err error) {
 	if a.Epoch > maxInteger || a.Generation > maxInteger {
 		return false, refuse(CodeGenerationJump, "epoch %d generation %d is beyond 2^53-1", a.Epoch, a.Generation)
@@ -62,8 +66,8 @@ func (m Marks) Admit(a Activation, t TrustedKeys) (install bool, err error) {
 
 func above(n, mark uint64) bool { return n > mark && n-mark > MaxJump }
 
-// Raise records that a passed fully under key k. It never lowers a mark; at the same generation it takes
-// over the kind of a confirmation. m must not be nil.
+// Raise records that a, signed by key k, was accepted. It never lowers a mark. At the same
+// generation, it only changes a provisional mark to confirmed. m must not be nil.
 func (m Marks) Raise(k KeyID, a Activation) {
 	mark, ok := m[k]
 	if ok {

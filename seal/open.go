@@ -7,32 +7,33 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Verified is a snapshot that passed all of §6. Only Open and Candidate.Activate make one.
+// Verified is a snapshot whose signature, activation and content have all been checked. Only Open
+// and Candidate.Activate create one.
 type Verified struct {
 	c   *Candidate
 	act Activation
 }
 
-// Snapshot returns what was verified.
+// Snapshot returns the verified snapshot.
 func (v *Verified) Snapshot() *snapshot.Snapshot { return v.c.snap }
 
-// Activation returns the statement that made it live.
+// Activation returns the verified activation.
 func (v *Verified) Activation() Activation { return v.act }
 
-// KeyID returns the id of the key that signed both.
+// KeyID returns the ID of the key that signed the snapshot and its activation.
 func (v *Verified) KeyID() KeyID { return v.c.key.ID() }
 
-// Candidate returns v without its activation: another activation of the same bytes may follow.
+// Candidate returns v without its activation, for verifying another activation of the same payload.
 func (v *Verified) Candidate() *Candidate { return v.c }
 
-// Open verifies in the order of §6, stopping at the first failure. prev (may be nil) is what the caller
-// serves, for structural sharing. Errors are *Refusal.
+// Open verifies an artefact's signature, activation and content, in that order, and returns the
+// first failure as a *Refusal. If prev is non-nil, unchanged zones share memory with it.
 func Open(a Artefact, t TrustedKeys, prev *snapshot.Snapshot) (*Verified, error) {
 	return newOpener().open(a, t, prev)
 }
 
-// OpenSealed verifies a sealed snapshot without an activation (steps 1-4, 6, 7): the control plane's own
-// check before it stores one. Errors are *Refusal.
+// OpenSealed verifies a snapshot's signature and content without an activation. The control plane
+// uses it for its own stored snapshots. Any error is a *Refusal.
 func OpenSealed(s Sealed, t TrustedKeys) (*snapshot.Snapshot, error) {
 	o := newOpener()
 	if _, err := o.signature(s, t); err != nil {
@@ -41,7 +42,8 @@ func OpenSealed(s Sealed, t TrustedKeys) (*snapshot.Snapshot, error) {
 	return o.content(s, nil)
 }
 
-// opener holds the step that must not run before a signature was verified, so that tests can count it.
+// opener makes decompression replaceable, so that tests can check that it never precedes signature
+// verification.
 type opener struct {
 	unpack func(payload []byte) ([]byte, error)
 }
@@ -66,7 +68,7 @@ func (o opener) open(a Artefact, t TrustedKeys, prev *snapshot.Snapshot) (*Verif
 	return &Verified{c: newCandidate(a.Sealed, snap, key, act.PayloadBLAKE3), act: act}, nil
 }
 
-// signature is steps 1 to 4.
+// signature checks the payload's size and signature and returns the trusted key that signed it.
 func (o opener) signature(s Sealed, t TrustedKeys) (PublicKey, error) {
 	if strings.TrimSpace(s.Signature) == "" {
 		return PublicKey{}, errUnsigned()
@@ -88,7 +90,8 @@ func (o opener) signature(s Sealed, t TrustedKeys) (PublicKey, error) {
 	return key, nil
 }
 
-// activationOf is step 5: signed by the same key, and of these bytes under this envelope.
+// activationOf verifies that the activation is signed by key and matches the payload and envelope
+// of s.
 func activationOf(s Sealed, signed SignedActivation, key PublicKey) (Activation, error) {
 	act, _, err := openActivation(signed, []PublicKey{key})
 	if err != nil {
@@ -104,7 +107,7 @@ func activationOf(s Sealed, signed SignedActivation, key PublicKey) (Activation,
 	return act, nil
 }
 
-// covers says whether act is of this payload under an envelope of this version and content.
+// covers checks that act matches the given payload hash, size, version and content hash.
 func covers(act Activation, payload string, size int64, version uint64, content string) error {
 	switch {
 	case act.PayloadBytes != size || act.PayloadBLAKE3 != payload:
@@ -117,7 +120,7 @@ func covers(act Activation, payload string, size int64, version uint64, content 
 	return nil
 }
 
-// content is steps 6 and 7.
+// content decompresses and parses the payload, then checks it against the envelope.
 func (o opener) content(s Sealed, prev *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	doc, err := o.unpack(s.Payload)
 	if err != nil {

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// checkPoint judges the encoding of a public key (RFC 8032 §5.1.3): y is below 2^255-19, the point is on
-// the curve, x = 0 has sign 0, and eight times the point is not the identity. A key of small order would
-// verify signatures that nobody made.
+// checkPoint validates an encoded public key (RFC 8032 §5.1.3). y must be below 2^255-19, the point
+// must be on the curve, and x = 0 must have sign 0. It also rejects points of small order, for
+// which signatures can be forged.
 func checkPoint(enc [32]byte) error {
 	sign := enc[31] >> 7
 	enc[31] &= 0x7f
@@ -36,8 +36,8 @@ func checkPoint(enc [32]byte) error {
 	if x.Sign() == 0 && sign == 1 {
 		return errors.New("it is not the canonical encoding of a point")
 	}
-	// Doubling three times gives the identity (0, 1) exactly for the eight points of small order. The sign of
-	// x does not matter to that.
+	// Doubling three times gives the identity (0, 1) exactly for the eight points of small order.
+	// The sign of x does not matter to that.
 	for range 3 {
 		x, y = double(x, y, d, p)
 	}

@@ -13,26 +13,26 @@ import (
 
 const purgesPrefix = "guardyn-purges-v1\n"
 
-// Bounds of a statement of purges.
+// Size limits for a purge statement.
 const (
-	// MaxPurges is how many purges one statement carries, MaxPurgesBytes how many bytes of values; one purge it carries
-	// whatever its size.
+	// MaxPurges limits the purges in one statement, and MaxPurgesBytes the total size of their
+	// values. A statement can always hold one purge, regardless of size.
 	MaxPurges      = 1000
 	MaxPurgesBytes = 512 << 10
-	// MaxPurgeStatement bounds a statement of purges as it travels, in bytes. A tag's characters take up to two in JSON, and
-	// base64 four for three.
+	// MaxPurgeStatement is the maximum size in bytes of an encoded statement. It allows for JSON
+	// escaping, which can double a tag's size, and for base64.
 	MaxPurgeStatement = 4 << 20
 )
 
-// PurgeMark is a place in the platform's log of purges: just behind the purge that has this number and id. The zero mark is
-// the beginning. Numbers go back with a database that is restored, ids do not come again: a mark of what was lost is
-// seen to be none.
+// PurgeMark is the position in the purge log just after the purge with this sequence number and ID.
+// The zero value is the start of the log. A database restore can reuse sequence numbers but not
+// IDs, so marks from lost history are detectable.
 type PurgeMark struct {
 	Sequence uint64 `json:"sequence"`
-	ID       string `json:"id"` // UUID, empty at the beginning
+	ID       string `json:"id"` // UUID; empty at the start of the log
 }
 
-// String is the mark in one word, "0" at the beginning.
+// String returns "SEQUENCE:ID", or "0" for the start of the log.
 func (m PurgeMark) String() string {
 	if m.Sequence == 0 {
 		return "0"
@@ -40,7 +40,7 @@ func (m PurgeMark) String() string {
 	return strconv.FormatUint(m.Sequence, 10) + ":" + m.ID
 }
 
-// ParsePurgeMark reads what String printed.
+// ParsePurgeMark parses the output of PurgeMark.String.
 func ParsePurgeMark(s string) (PurgeMark, error) {
 	number, id, _ := strings.Cut(s, ":")
 	n, err := strconv.ParseUint(number, 10, 64)
@@ -51,7 +51,7 @@ func ParsePurgeMark(s string) (PurgeMark, error) {
 	return m, nil
 }
 
-// Validate judges a mark by itself.
+// Validate checks that m is well formed.
 func (m PurgeMark) Validate() error {
 	if m.Sequence == 0 && m.ID == "" {
 		return nil
@@ -62,17 +62,17 @@ func (m PurgeMark) Validate() error {
 	return nil
 }
 
-// PurgeStatement answers a node that has done all purges up to After with those that follow, all of them, up to To.
+// PurgeStatement lists every purge between the log positions After and To.
 type PurgeStatement struct {
 	Platform string `json:"platform"` // UUID
 	Epoch    uint64 `json:"epoch"`
-	// After is what the node said; nil: it has done none and knows no place.
+	// After is the position that the node requested, or nil if it had none.
 	After *PurgeMark `json:"after"`
-	// Floor: what follows After is not known any more, or After never was, or it is nil. Purges is empty: everything that was
-	// fetched before this answer came is out of date.
+	// Floor instructs the node to invalidate its whole cache, because After is nil, unknown or no
+	// longer retained. Purges is then empty.
 	Floor bool      `json:"floor"`
 	To    PurgeMark `json:"to"`
-	// More: there were others after To.
+	// More reports whether further purges follow To.
 	More     bool         `json:"more"`
 	Purges   []zone.Purge `json:"purges"`
 	IssuedAt time.Time    `json:"issued_at"` // UTC
@@ -98,7 +98,7 @@ func (p *PurgeStatement) validate() error {
 	return joined(errs...)
 }
 
-// validateRange holds that the purges are those after After up to To, all and in order.
+// validateRange checks that Purges covers the range from After to To in order and without gaps.
 func (p *PurgeStatement) validateRange() error {
 	if p.Floor {
 		if len(p.Purges) > 0 {
@@ -123,7 +123,7 @@ func (p *PurgeStatement) validateRange() error {
 	return nil
 }
 
-// validatePurge judges what no later version could mean otherwise: kinds that are not known pass.
+// validatePurge checks a purge's basic limits. It accepts unknown kinds for forward compatibility.
 func validatePurge(p zone.Purge) error {
 	var kind, values error
 	if n := len(p.Kind); n < 1 || n > 32 {
@@ -139,8 +139,8 @@ func validatePurge(p zone.Purge) error {
 	return joined(shape("zone", p.Zone.String(), !p.Zone.IsZero(), "the name of a zone"), kind, values, at)
 }
 
-// SignPurges signs a statement, in the form of a [SignedActivation]; the signature covers "guardyn-purges-v1\n" and the JCS
-// bytes.
+// SignPurges signs a purge statement. The result has the same format as a [SignedActivation], with
+// the signature prefix "guardyn-purges-v1\n".
 func SignPurges(k SigningKey, p PurgeStatement) (string, error) {
 	p.IssuedAt = p.IssuedAt.UTC().Round(0)
 	if p.Purges == nil {
@@ -159,8 +159,9 @@ func SignPurges(k SigningKey, p PurgeStatement) (string, error) {
 	return s, nil
 }
 
-// VerifyPurges checks that a trusted key answered a node that asked with after (nil: it knew no place). The caller compares
-// platform and epoch with what it serves. The error is a *Refusal with code purges_invalid.
+// VerifyPurges checks that a trusted key signed s for the requested position after, which may be
+// nil. The caller must compare the platform and epoch with its own. Any error is a *Refusal with
+// code purges_invalid.
 func VerifyPurges(s string, t TrustedKeys, after *PurgeMark) (PurgeStatement, error) {
 	var p PurgeStatement
 	_, err := openStatementOf(MaxPurgeStatement, s, purgesPrefix, t.keys, &p)

@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Codes of a Refusal. They are stable: metrics, acks and the audit log carry them.
+// Values of Refusal.Code. They are stable, because they appear in metrics, acknowledgements and the
+// audit log.
 const (
 	CodeUnsigned           = "unsigned"
 	CodeTooLarge           = "too_large"
@@ -27,7 +28,8 @@ const (
 	CodePurgesInvalid      = "purges_invalid"
 )
 
-// Refusal says why an artefact was refused. Code is one of the Code constants.
+// Refusal is the error for an artefact or statement that fails verification. Code is one of the
+// Code constants.
 type Refusal struct {
 	Code    string
 	Message string
@@ -39,7 +41,8 @@ func refuse(code, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// quote prints text from outside for an error: quoted, control characters inert, cut at 80 bytes.
+// quote quotes untrusted text for an error message, escaping control characters and truncating at
+// 80 bytes.
 func quote[S ~string](text S) string {
 	const most = 80
 	s := string(text)

@@ -8,11 +8,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// runLevel is what a run is compressed at. Runs are compressed when they change, so it may take longer than the
-// fastest, and it has to make up for what a run cannot refer to: the runs before it.
+// runLevel is the compression level for runs. Only changed runs are compressed, so a slower level
+// is affordable. It also compensates for the lack of back-references between runs.
 const runLevel = zstd.SpeedDefault
 
-// blockHeader is the length of the header of a block (RFC 8878 §3.1.1.2).
+// blockHeader is the size in bytes of a zstd block header (RFC 8878 §3.1.1.2).
 const blockHeader = 3
 
 // Types of blocks (RFC 8878 §3.1.1.2.2).
@@ -40,7 +40,8 @@ func appendRaw(b, p []byte) []byte {
 	return b
 }
 
-// appendFrameHeader begins a frame that unpacks to size bytes, whose blocks refer at most far back (RFC 8878 §3.1.1.1).
+// appendFrameHeader appends a zstd frame header with the given content size and a window of at
+// least far bytes (RFC 8878 §3.1.1.1).
 func appendFrameHeader(b []byte, size uint32, far int) []byte {
 	const (
 		magic      = 0xfd2fb528
@@ -52,11 +53,12 @@ func appendFrameHeader(b []byte, size uint32, far int) []byte {
 	return binary.LittleEndian.AppendUint32(b, size)
 }
 
-// windowLog is the logarithm of the least window that reaches far back and has room for the largest block.
+// windowLog returns log2 of the smallest power-of-two window that holds far bytes and a
+// maximum-size block.
 func windowLog(far int) int { return bits.Len(uint(max(far, maxBlock) - 1)) }
 
-// prover compresses runs and proves of each that its blocks mean the same wherever in a frame they stand. It is one
-// goroutine's.
+// prover compresses runs and checks that their blocks decode identically at any position in a
+// frame. It is not safe for concurrent use.
 type prover struct {
 	dec                 *zstd.Decoder
 	frame, out, scratch []byte
@@ -72,7 +74,8 @@ func newProver() (*prover, error) {
 
 func (p *prover) close() { p.dec.Close() }
 
-// blocks returns the blocks of doc, a part of a document.
+// blocks compresses part of a document into position-independent blocks, falling back to raw
+// blocks.
 func (p *prover) blocks(enc *zstd.Encoder, doc []byte) []byte {
 	var out []byte
 	for len(doc) > 0 {
@@ -88,7 +91,7 @@ func (p *prover) blocks(enc *zstd.Encoder, doc []byte) []byte {
 	return out
 }
 
-// inner returns the blocks of a frame that one call of an encoder made, the last one not marked as such.
+// inner strips the header from an encoded frame and clears its last-block flag in place.
 func inner(frame []byte) ([]byte, bool) {
 	var h zstd.Header
 	if err := h.Decode(frame); err != nil || h.HasCheckSum || h.HeaderSize >= len(frame) {
@@ -110,17 +113,18 @@ func inner(frame []byte) ([]byte, bool) {
 	return nil, false
 }
 
-// independent reports whether blocks unpack to doc whatever stands before them. First alone, which leaves no table of an
-// earlier block to repeat (RFC 8878 §3.1.1.3): a decoder refuses that. Then behind blocks that leave other repeated
-// offsets (§3.1.1.5) than a frame begins with, each longer than doc: the first byte that is copied from one of them is
-// 0xff, which no UTF-8 has.
+// independent reports whether blocks decode to doc regardless of what precedes them.
+//
+// It first decodes them alone, which fails if they reuse an earlier block's tables (RFC 8878
+// §3.1.1.3). It then decodes them after a prefix that sets every repeat offset (§3.1.1.5) beyond
+// the length of doc. Using one of those offsets would copy 0xff, which never occurs in UTF-8.
 func (p *prover) independent(blocks, doc []byte) bool {
 	p.frame = appendFrameHeader(p.frame[:0], uint32(len(doc)), maxPart)
 	return p.unpacks(blocks, 0, doc) && p.unpacksBehind(blocks, doc)
 }
 
 func (p *prover) unpacksBehind(blocks, doc []byte) bool {
-	// Offsets travel plus 3; those with code n are 2^n and n bits more (RFC 8878 §3.1.1.3.2.1.1).
+	// Offsets are encoded plus 3. Code n means 2^n plus n extra bits (RFC 8878 §3.1.1.3.2.1.1).
 	n := bits.Len(uint(len(doc) + 3))
 	const apart, matches, shortest = 16, 3, 3
 	before := 1<<n + matches*apart
@@ -130,7 +134,8 @@ func (p *prover) unpacksBehind(blocks, doc []byte) bool {
 	for range rle {
 		f = append(appendBlockHeader(f, blockRLE, maxBlock), 0xff)
 	}
-	// Three matches of 3 bytes without literals, all tables of one symbol, which take no bits (§3.1.1.3.2.1).
+	// Emit three 3-byte matches without literals. All tables use RLE mode, so symbols take no bits
+	// (RFC 8878 §3.1.1.3.2.1).
 	const noLiterals, oneSymbolEach = 0, 1<<6 | 1<<4 | 1<<2
 	sequences := []byte{noLiterals, matches, oneSymbolEach, 0, byte(n), 0}
 	bit := len(sequences) * 8
@@ -146,13 +151,14 @@ func (p *prover) unpacksBehind(blocks, doc []byte) bool {
 	for i := range matches {
 		put((i+1)*apart, n)
 	}
-	put(1, 1) // where the bits end
+	put(1, 1) // end-of-stream marker
 	f = append(appendBlockHeader(f, blockCompressed, len(sequences)), sequences...)
 	p.frame = f
 	return p.unpacks(blocks, before, doc)
 }
 
-// unpacks reports whether p.frame, blocks and an empty last block unpack to before bytes and doc.
+// unpacks appends blocks and an empty final block to p.frame. It reports whether the frame decodes
+// to a prefix of length before followed by doc.
 func (p *prover) unpacks(blocks []byte, before int, doc []byte) bool {
 	f := append(p.frame, blocks...)
 	f = appendBlockHeader(f, blockRaw, 0)

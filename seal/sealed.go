@@ -9,9 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Sealed is what the control plane stores of a snapshot: payload and its signature.
+// Sealed is a compressed, signed snapshot as stored by the control plane.
 type Sealed struct {
-	Payload       []byte // zstd of the snapshot's JSON
+	Payload       []byte // zstd-compressed snapshot JSON
 	PayloadBLAKE3 string // hex
 	Version       uint64
 	ContentHash   string
@@ -19,8 +19,8 @@ type Sealed struct {
 	KeyID         KeyID
 }
 
-// Artefact is what travels: a sealed snapshot with its activation. What an artefact says beside its payload
-// (PayloadBLAKE3 may be empty) is not to be believed before Open.
+// Artefact is a sealed snapshot and its activation, as sent to nodes. Its fields are untrusted
+// until Open succeeds. PayloadBLAKE3 may be empty.
 type Artefact struct {
 	Sealed
 	Activation SignedActivation
@@ -31,11 +31,11 @@ func payloadHash(payload []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Seal is a Sealer's, which has sealed nothing before.
+// Seal compresses and signs s with a new Sealer.
 func Seal(k SigningKey, s *snapshot.Snapshot) (Sealed, error) { return new(Sealer).Seal(k, s) }
 
-// Seal compresses and signs. A snapshot without a version, or one whose document or payload is larger than
-// a node reads, is an error. It is for the caller to Open what is to be stored.
+// Seal compresses and signs s. It fails if s has no version or exceeds MaxDocument or MaxPayload.
+// The caller should verify the result with Open before storing it.
 func (c *Sealer) Seal(k SigningKey, s *snapshot.Snapshot) (Sealed, error) {
 	m := s.Meta()
 	fail := func(err error) (Sealed, error) {

@@ -13,35 +13,38 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Where a document is cut, in bytes of it. A run ends after a zone whose digest says so, so that runs before and after
-// a change are where they were, but has leastRun bytes first and at most mostRun, unless it is one zone.
+// Run sizes in uncompressed bytes. Run boundaries depend on zone digests (content-defined
+// chunking), so changing one zone leaves the other runs intact. A digest can end a run once it has
+// leastRun bytes. Only a single zone can exceed mostRun.
 const (
 	leastRun = 8 << 10
-	meanRun  = 16 << 10 // beyond leastRun, on average
+	meanRun  = 16 << 10 // average size beyond leastRun
 	mostRun  = maxBlock
-	// maxPart is how much of a zone that is larger is compressed as one, which is as far back as its blocks refer.
+	// maxPart is the chunk size for compressing a very large zone, and thus the longest
+	// back-reference.
 	maxPart = 4 << 20
 )
 
-// Sealer seals one snapshot after another. Runs of zones that the last one had too are not compressed again. It keeps
-// at most as many bytes as the last payload has. The zero value is ready, and safe for concurrent use.
+// Sealer seals successive snapshots, reusing the compressed form of zones that have not changed.
+// Its cache is no larger than the last payload. The zero value is ready to use and is safe for
+// concurrent use.
 type Sealer struct {
 	mu   sync.Mutex
-	kept map[runKey][]byte // blocks of the last payload; the values are never changed
+	kept map[runKey][]byte // immutable blocks from the last payload
 }
 
-// runKey is the BLAKE3-256 of what determines a run's bytes.
+// runKey is a BLAKE3-256 hash that identifies a run's content.
 type runKey [32]byte
 
-// run is a part of the document that is compressed by itself: the members of zones from ≤ i < to.
+// run is a range of zones, [from, to), that is compressed independently.
 type run struct {
 	from, to int
-	size     int // in bytes, the comma before its first member included
+	size     int // in bytes, including any leading comma
 	key      runKey
-	blocks   []byte // none of them the frame's last
+	blocks   []byte // the last-block flag is never set
 }
 
-// cut divides a document into runs. What it looks at is the zones' digests.
+// cut divides a document into runs based on the zones' digests.
 func cut(s *snapshot.Snapshot) []run {
 	var (
 		runs []run
@@ -72,7 +75,8 @@ func cut(s *snapshot.Snapshot) []run {
 		}
 		_, _ = h.Write(m.Digest[:])
 		r.size += size
-		// A zone ends a run as likely as it is large: the mean is of bytes, not of zones.
+		// The chance that a zone ends a run is proportional to its size, so runs have a fixed mean
+		// size in bytes.
 		if at, _ := bits.Mul64(binary.LittleEndian.Uint64(m.Digest[:]), meanRun); r.size >= leastRun && at < uint64(m.Size) {
 			end(i + 1)
 		}
@@ -81,7 +85,8 @@ func cut(s *snapshot.Snapshot) []run {
 	return runs
 }
 
-// compress makes the payload of s: one frame of the head and the tail, which are raw, and of the runs' blocks.
+// compress returns the payload of s: one zstd frame with the raw document head, the compressed runs
+// and the raw tail.
 func (c *Sealer) compress(s *snapshot.Snapshot) ([]byte, error) {
 	runs := cut(s)
 	kept := c.reuse(runs)
@@ -108,7 +113,7 @@ func (c *Sealer) compress(s *snapshot.Snapshot) ([]byte, error) {
 	return payload, nil
 }
 
-// reuse fills in the blocks that are kept, and returns the map for what is to be kept next.
+// reuse fills in the blocks of cached runs and returns an empty map for the next cache.
 func (c *Sealer) reuse(runs []run) map[runKey][]byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,7 +123,7 @@ func (c *Sealer) reuse(runs []run) map[runKey][]byte {
 	return make(map[runKey][]byte, len(runs))
 }
 
-// compressRuns fills in the blocks that are missing, on all processors.
+// compressRuns compresses the uncached runs in parallel.
 func compressRuns(s *snapshot.Snapshot, runs []run) error {
 	var missing []*run
 	longest := 0
@@ -132,7 +137,8 @@ func compressRuns(s *snapshot.Snapshot, runs []run) error {
 	if workers == 0 {
 		return nil
 	}
-	// An encoder takes twice its window, and has it cleared.
+	// Use the smallest window that fits, because an encoder allocates and clears twice its window
+	// size.
 	enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(runLevel), zstd.WithWindowSize(1<<windowLog(longest)), zstd.WithEncoderCRC(false),
 		zstd.WithAllLitEntropyCompression(true), zstd.WithEncoderConcurrency(workers))
 	if err != nil {

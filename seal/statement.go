@@ -13,14 +13,14 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// maxInteger is the largest integer that JSON numbers hold exactly (RFC 7493 §2.2). Epochs, generations and
-// versions stay at or below it, since RFC 8785 prints a larger one as another number.
+// maxInteger is the largest integer that JSON represents exactly (RFC 7493 §2.2). It limits epochs,
+// generations and versions, because RFC 8785 would round larger values.
 const maxInteger = 1<<53 - 1
 
-// maxStatement bounds a signed statement as it travels, in bytes. A real one takes under 1 KiB.
+// maxStatement is the maximum size in bytes of an encoded statement. Real ones are under 1 KiB.
 const maxStatement = 4 << 10
 
-// signStatement makes base64url(JCS(v)) "." hex(Ed25519(prefix + JCS(v))).
+// signStatement returns base64url(JCS(v)) + "." + hex(Ed25519(prefix + JCS(v))).
 func signStatement(k SigningKey, prefix string, v any) (string, error) {
 	if k.IsZero() {
 		return "", errNoSigningKey
@@ -32,13 +32,13 @@ func signStatement(k SigningKey, prefix string, v any) (string, error) {
 	return base64.RawURLEncoding.EncodeToString(text) + "." + k.sign(append([]byte(prefix), text...)), nil
 }
 
-// openStatement checks the form of a statement, and its signature by one of keys, before it decodes into v,
-// strictly: the bytes that were signed must be the canonical ones of what they say. It returns the key.
+// openStatement verifies that one of keys signed the statement, then decodes it into v and returns
+// that key. The JSON must be canonical and have no unknown fields.
 func openStatement(s, prefix string, keys []PublicKey, v any) (PublicKey, error) {
 	return openStatementOf(maxStatement, s, prefix, keys, v)
 }
 
-// openStatementOf is openStatement of at most most bytes.
+// openStatementOf is like openStatement with a custom size limit.
 func openStatementOf(most int, s, prefix string, keys []PublicKey, v any) (PublicKey, error) {
 	var none PublicKey
 	if len(s) > most {
@@ -92,7 +92,8 @@ func canonicalJSON(v any) ([]byte, error) {
 	return j, nil
 }
 
-// parseSignature reads exactly 128 lower-case hex digits. Its errors continue a sentence.
+// parseSignature parses exactly 128 lower-case hex digits. The caller prefixes errors with a
+// subject such as "the signature".
 func parseSignature(s string) ([]byte, error) {
 	if !lowerHex(s, 128) {
 		return nil, errors.New("is not 128 lower-case hex digits")
@@ -112,7 +113,7 @@ func lowerHex(s string, n int) bool {
 	return true
 }
 
-// joined makes one line of several errors, nil of none.
+// joined combines the non-nil errors into a single-line error, or returns nil if all are nil.
 func joined(errs ...error) error {
 	var parts []string
 	for _, err := range errs {
@@ -126,7 +127,7 @@ func joined(errs ...error) error {
 	return errors.New(strings.Join(parts, "; "))
 }
 
-// counter judges an integer of a statement.
+// counter checks that n is between least and maxInteger.
 func counter(name string, n, least uint64) error {
 	if n < least || n > maxInteger {
 		return fmt.Errorf("%s %d is not from %d to 2^53-1", name, n, least)
@@ -134,7 +135,7 @@ func counter(name string, n, least uint64) error {
 	return nil
 }
 
-// issued judges the time of a statement.
+// issued checks that a statement's timestamp is set and in UTC.
 func issued(t time.Time) error {
 	if t.IsZero() {
 		return errors.New("issued_at is missing")
