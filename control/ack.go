@@ -11,26 +11,28 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// Bounds of an ack.
+// Size limits for a node's acknowledgement.
 const (
 	maxAckKeys    = 64
-	maxAckMessage = 2000 // bytes; a longer one is cut
+	maxAckMessage = 2000 // bytes; longer messages are truncated
 	maxAckProof   = 4 << 10
 )
 
-// actionRejected and actionAhead name what nodes do in the audit log.
+// Audit log actions for events reported by nodes.
 const (
 	actionRejected   = "config.node_rejected"
 	actionHostFailed = "config.host_failed"
 	actionAhead      = "config.node_ahead"
-	// actionAheadProven is the one that stops all signing.
+	// actionAheadProven records that a node proved it is ahead, which stops all signing.
 	actionAheadProven = "config.signing_stopped"
 	actionNodeKeys    = "node.keys_change"
 )
 
-// Ack records what a node says that it serves (node, for itself alone); it is durable when Ack returns
-// nil. ErrNodeAhead for an epoch, generation or version that was never issued. An error in a is logged and
-// audited as config.node_rejected. ErrBusy when too many nodes are heard at one time.
+// Ack records the configuration that the calling node serves. The record is durable when Ack
+// returns nil. If a reports an error, Ack logs it and audits it as config.node_rejected.
+//
+// Ack returns ErrNodeAhead for an epoch, generation or version that was never issued, and ErrBusy
+// if too many nodes are reporting at once.
 func (s *Service) Ack(ctx context.Context, p Principal, a nodeproto.Ack) error {
 	if err := p.isNode(); err != nil {
 		return err
@@ -49,7 +51,7 @@ func (s *Service) Ack(ctx context.Context, p Principal, a nodeproto.Ack) error {
 	default:
 		s.rejected(&p, a)
 	}
-	a.Activation = "" // what it proves is known
+	a.Activation = "" // the proof is no longer needed
 	b, err := s.roster.acked(&p, &a, s.stored.at(s.now()))
 	if err != nil {
 		return err
@@ -60,7 +62,7 @@ func (s *Service) Ack(ctx context.Context, p Principal, a nodeproto.Ack) error {
 
 var errorCode = regexp.MustCompile(`^[a-z][a-z0-9_]{0,63}$`)
 
-// cleanAck checks what is malformed and returns a copy of its own.
+// cleanAck validates a and returns a deep copy of it.
 func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
 	var problems []Problem
 	refuse := func(member, format string, args ...any) {
@@ -115,7 +117,7 @@ func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
 	return a, nil
 }
 
-// wasIssued refuses an ack of what this control plane never gave out.
+// wasIssued returns an error if a names an activation that this control plane never issued.
 func (s *Service) wasIssued(ctx context.Context, p *Principal, a nodeproto.Ack) error {
 	l, err := s.currentLive(ctx)
 	if err != nil {
@@ -124,11 +126,11 @@ func (s *Service) wasIssued(ctx context.Context, p *Principal, a nodeproto.Ack) 
 	t := s.trial.p.Load()
 	tried := func() bool { return t.issued(a.Epoch, a.Generation) && t.concerns(p.NodeID) }
 	never := func() bool {
-		// What an epoch before a recovery issued is not known wholly.
+		// Compare versions only in the current epoch: a restore may have lost earlier history.
 		return !tried() && (newer(a.Epoch, a.Generation, l.epochNow, l.generation) || a.Version > l.newest && a.Epoch == l.epochNow)
 	}
 	if never() {
-		// Another process may have published what this one reads only within a second.
+		// Refresh first: another process may have published since the cached state was read.
 		if !s.roster.wasAhead(p, a.Epoch, a.Generation) {
 			if l, t, err = s.refreshBoth(ctx); err != nil {
 				return err
@@ -169,10 +171,11 @@ func (s *Service) wasIssued(ctx context.Context, p *Principal, a nodeproto.Ack) 
 	case a.Epoch == l.epochNow:
 		return malformed("", "generation", "ack_mismatch", "generation %d of epoch %d was never issued", a.Generation, a.Epoch)
 	}
-	return nil // of an epoch that a recovery ended, which is not known wholly
+	return nil // the history of earlier epochs may be incomplete
 }
 
-// rejected tells that a node could not install what it was offered: the platform serves two configurations.
+// rejected logs and audits a node's failure to install a snapshot. Such a failure leaves the
+// platform serving two different configurations.
 func (s *Service) rejected(p *Principal, a nodeproto.Ack) {
 	s.count.rejections.Add(1)
 	s.log.Error("a node refused a configuration and keeps serving what it has", "node", p.NodeName,
@@ -195,8 +198,9 @@ func (s *Service) hostFailed(p *Principal, a nodeproto.Ack) {
 	}
 }
 
-// foundAhead tells that a node has seen more than this control plane issued: the database was restored
-// from an older backup, or the node belongs to another platform.
+// foundAhead logs and audits a node that reports an activation newer than any this control plane
+// issued. Either the database was restored from an older backup or the node belongs to another
+// platform.
 func (s *Service) foundAhead(p *Principal, l *live, epoch, generation uint64) {
 	s.roster.setAhead(p, epoch, generation)
 	e := s.entry(*p, "", actionAhead, fmt.Sprintf("epoch %d generation %d", epoch, generation))

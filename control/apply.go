@@ -15,62 +15,69 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// ApplyRequest asks to publish what the rows say.
+// ApplyRequest is a request to publish the saved configuration.
 type ApplyRequest struct {
-	// Message for the history, at most MaxMessage bytes of UTF-8.
+	// Message is recorded in the history. It is at most MaxMessage bytes of UTF-8.
 	Message string
-	// AcceptDisruption lets a plan through that can interrupt traffic.
+	// AcceptDisruption allows a plan that can interrupt traffic.
 	AcceptDisruption bool
-	// Reseal publishes under the present key even when the content is what is live.
+	// Reseal publishes with the current signing key even if the content is unchanged.
 	Reseal bool
-	// ExpectedContentHash, when not empty, is the only content that may be published: that of the plan
-	// which was reviewed.
+	// ExpectedContentHash, if set, is the content hash of the reviewed plan. Apply refuses to
+	// publish any other content.
 	ExpectedContentHash string
-	// HoldBroken publishes the healthy zones and keeps each that has problems as it is published.
+	// HoldBroken publishes the valid zones and leaves invalid zones at their live configuration.
 	HoldBroken bool
-	// DryRun finds whatever the request would be refused for, but that its plan can interrupt traffic, which the plan tells, and changes
-	// nothing.
+	// DryRun validates the request without changing anything. A disruptive plan is not an error in
+	// a dry run; check Plan.Disruptive instead.
 	DryRun bool
-	// IdempotencyKey, when not empty, makes a repetition of this request by the same user within
-	// ReplayAge give the first answer, whichever process it reaches: 1 to MaxIdempotencyKey printable ASCII
-	// characters. With another request under the same key it is ErrKeyReused. A dry run has no use for one.
+	// IdempotencyKey, if set, makes the request safe to retry. A retry by the same user within
+	// ReplayAge returns the original result, whichever process handles it. The key is 1 to
+	// MaxIdempotencyKey printable ASCII characters. Using it for a different request returns
+	// ErrKeyReused. Dry runs do not use the key.
 	IdempotencyKey string
-	// Rollout is how it is to be published; nil: as the platform's settings say.
+	// Rollout overrides the cluster's rollout settings. It may be nil.
 	Rollout *RolloutRequest
 	// LiveOnly publishes the live content instead of the saved rows. Together with Reseal it signs
 	// the live snapshot again and leaves pending edits unpublished.
 	LiveOnly bool
 }
 
-// Reasons of an ApplyResult.
+// Values of ApplyResult.Reason.
 const (
-	ReasonNoChanges = "no_changes" // there was nothing to do
-	ReasonRollout   = "rollout"    // it was put to the cohort
-	ReasonDryRun    = "dry_run"    // nothing is in the way of it
+	ReasonNoChanges = "no_changes" // there was nothing to publish
+	ReasonRollout   = "rollout"    // a coordinated rollout was started
+	ReasonDryRun    = "dry_run"    // the dry run passed all checks
 )
 
-// ApplyResult tells what an apply did.
+// ApplyResult describes the outcome of an apply.
 type ApplyResult struct {
 	Applied     bool
-	Reason      string // when not applied
-	Version     uint64 // live now, or that of the rollout; 0: nothing is published, or it is a dry run of what would be
+	Reason      string // set if Applied is false
+	Version     uint64 // live or proposed version; 0 if none, or for ReasonDryRun
 	Generation  uint64
 	ContentHash string
 	Zones       int
 	Plan        *snapshot.Plan
-	Replayed    bool // this is the first answer of a request that was repeated
-	// Rollout is what was proposed, as it stands; its id is all of it that is kept for repetitions. Nil and empty: none was.
+	Replayed    bool // the result was replayed for an idempotency key
+	// Rollout is the current state of the proposed rollout, or nil if none was proposed. Only
+	// RolloutID is stored for idempotent replays.
 	Rollout   *Rollout          `json:"-"`
 	RolloutID barrier.RolloutID `json:",omitzero"`
 }
 
-// actionApply names an apply in the audit log.
+// actionApply is the audit log action for an apply.
 const actionApply = "config.apply"
 
-// Apply publishes, or puts what it would publish to the cohort (operator). Errors: *ProblemsError (it cannot be built), *PlanChangedError,
-// *DisruptiveError, *StaleError (which is ErrConflict), *AheadNodeError (which is ErrNodeAhead), *RolloutOpenError (which is
-// ErrRolloutOpen), ErrKeyMismatch, ErrKeyReused. With any error nothing was published, except when the store's answer to the commit was lost and
-// it could not be asked again; history tells then.
+// Apply publishes the saved configuration, directly or by starting a coordinated rollout. The
+// caller must be an operator.
+//
+// It returns a *ProblemsError if the configuration does not build. Other errors include
+// *PlanChangedError, *DisruptiveError, *StaleError (matches ErrConflict), *AheadNodeError (matches
+// ErrNodeAhead), *RolloutOpenError (matches ErrRolloutOpen), ErrKeyMismatch and ErrKeyReused.
+//
+// An error means that nothing was published, unless the store's commit response was lost and the
+// follow-up query also failed. In that case, check History.
 func (s *Service) Apply(ctx context.Context, p Principal, r ApplyRequest) (ApplyResult, error) {
 	if err := p.operates(); err != nil {
 		return ApplyResult{}, err
@@ -110,7 +117,7 @@ func (r ApplyRequest) check() error {
 	return joinProblems(checkMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey))
 }
 
-// identity is what a repetition must have in common with the first request.
+// identity returns the fields that must match when an idempotency key is reused.
 func (r ApplyRequest) identity() any {
 	how := r.Rollout.identity()
 	r.IdempotencyKey, r.Rollout = "", nil
@@ -130,8 +137,9 @@ func isHex(s string, n int) bool {
 	return len(s) == n
 }
 
-// decide is everything before anything is taken or signed: how it is to be published, the preview, and res, whose Reason is
-// ReasonNoChanges when there is nothing to publish and ReasonDryRun when that is all that was asked for. With an error it may not be.
+// decide runs the checks that precede allocating a version and signing. It returns the rollout
+// settings, the preview and a partial result. res.Reason is ReasonNoChanges if there is nothing to
+// publish, or ReasonDryRun for a dry run. An error means that the apply must not proceed.
 func (s *Service) decide(ctx context.Context, r *ApplyRequest) (h *publishing, pre preview, res ApplyResult, err error) {
 	if h, pre, err = s.judge(ctx, r); err != nil {
 		return nil, preview{}, ApplyResult{}, err
@@ -158,7 +166,8 @@ func (s *Service) decide(ctx context.Context, r *ApplyRequest) (h *publishing, p
 	return h, pre, res, nil
 }
 
-// apply is the algorithm: preview, decide, rebuild with a version, seal, prove, publish.
+// apply builds and checks the configuration, assigns it a version, then signs, verifies and
+// publishes it.
 func (s *Service) apply(ctx context.Context, p Principal, r ApplyRequest, keep keeper[ApplyResult]) (ApplyResult, error) {
 	h, pre, res, err := s.decide(ctx, &r)
 	if err != nil {
@@ -202,10 +211,11 @@ func (s *Service) apply(ctx context.Context, p Principal, r ApplyRequest, keep k
 	return res, nil
 }
 
-// outdated tells that what is live was activated before the epoch was raised: nodes that are ahead refuse it.
+// outdated reports whether the live snapshot was activated in an earlier epoch. Nodes that are
+// ahead of the control plane reject such an activation.
 func (pre *preview) outdated() bool { return pre.live != nil && pre.live.Epoch != pre.platform.Epoch }
 
-// maySign refuses before anything is taken or signed.
+// maySign returns an error if a node is known to be ahead or the signing key is not trusted.
 func (s *Service) maySign(platform Platform) error {
 	if platform.Ahead != nil {
 		return &AheadNodeError{Ahead: *platform.Ahead}
@@ -213,7 +223,8 @@ func (s *Service) maySign(platform Platform) error {
 	return s.keyIsTrusted()
 }
 
-// lost turns the ErrConflict of a lost race into a StaleError with a fresh plan; any other error stays.
+// lost converts the ErrConflict from a concurrent publication to a StaleError with a fresh plan. It
+// returns other errors unchanged.
 func (s *Service) lost(err error, plan func() (*snapshot.Plan, error)) error {
 	if !errors.Is(err, ErrConflict) {
 		return err
@@ -225,7 +236,8 @@ func (s *Service) lost(err error, plan func() (*snapshot.Plan, error)) error {
 	return stale
 }
 
-// keyIsTrusted finds a wrong key before a version is taken.
+// keyIsTrusted checks that nodes trust the signing key, so that a wrong key does not use up a
+// version number.
 func (s *Service) keyIsTrusted() error {
 	for _, id := range s.trusted.IDs() {
 		if id == s.key.ID() {
@@ -235,7 +247,7 @@ func (s *Service) keyIsTrusted() error {
 	return fmt.Errorf("%w: the key is %s, nodes trust %v", ErrKeyMismatch, s.key.ID(), s.trusted.IDs())
 }
 
-// prepare takes a version, rebuilds the preview's content with it and seals that.
+// prepare allocates a version number, assigns it to the previewed snapshot and signs the result.
 func (s *Service) prepare(ctx context.Context, p Principal, pre preview, r ApplyRequest) (candidate, error) {
 	version, err := s.store.NextVersion(ctx)
 	if err != nil {
@@ -265,7 +277,7 @@ func (s *Service) prepare(ctx context.Context, p Principal, pre preview, r Apply
 	}, nil
 }
 
-// activate makes the direct publication of c and opens it as a node would.
+// activate builds the direct publication of c and verifies it as a node would.
 func (s *Service) activate(p Principal, h *publishing, c candidate, live *SnapshotRow) (Publication, error) {
 	fail := func(err error) (Publication, error) {
 		return Publication{}, fmt.Errorf("version %d: %w", c.sealed.Version, err)
@@ -300,10 +312,10 @@ func (s *Service) activate(p Principal, h *publishing, c candidate, live *Snapsh
 	return pub, nil
 }
 
-// actionKeySwitch names the first publication under another key than what was live has.
+// actionKeySwitch is the audit log action for the first publication with a new signing key.
 const actionKeySwitch = "config.key_switch"
 
-// keySwitch is the audit entry of that, none when the key is the same.
+// keySwitch returns the audit entry for a signing key change, or nil if the key is unchanged.
 func (s *Service) keySwitch(p Principal, live *SnapshotRow) []AuditEntry {
 	if live == nil || live.KeyID == s.key.ID() {
 		return nil
@@ -313,7 +325,7 @@ func (s *Service) keySwitch(p Principal, live *SnapshotRow) []AuditEntry {
 	return []AuditEntry{a}
 }
 
-// maxHeldNames bounds the zones that the audit entry of an apply names.
+// maxHeldNames limits how many held zones are listed in an apply's audit entry.
 const maxHeldNames = 100
 
 func heldNames(plan *snapshot.Plan) string {
@@ -331,7 +343,8 @@ func heldNames(plan *snapshot.Plan) string {
 	return b.String()
 }
 
-// prove opens an artefact with the keys that nodes trust: one that they would refuse is never stored.
+// prove verifies an artefact with the keys that nodes trust, so that an artefact they would reject
+// is never stored.
 func (s *Service) prove(a seal.Artefact, built *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	v, err := seal.Open(a, s.trusted, built)
 	if err := s.keyRefused(err); err != nil {
@@ -343,12 +356,12 @@ func (s *Service) prove(a seal.Artefact, built *snapshot.Snapshot) (*snapshot.Sn
 	return v.Snapshot(), nil
 }
 
-// publishCheck bounds asking whether a publication whose answer was lost took place.
+// publishCheck is the timeout for checking whether a publication committed despite an error.
 const publishCheck = 5 * time.Second
 
-// publish moves the live pointer. An error of the store does not tell whether it did (the answer to the commit
-// may be what was lost), so the store is asked: the generation of this publication is its own alone only
-// together with its version.
+// publish makes pub live. A store error may only mean that the commit response was lost, so publish
+// then checks whether the commit happened. It compares both version and generation, because a
+// concurrent publication may have used the same generation.
 func (s *Service) publish(ctx context.Context, pub Publication) error {
 	err := s.store.Publish(ctx, pub)
 	if err == nil || errors.Is(err, ErrConflict) {
@@ -371,8 +384,8 @@ func (s *Service) publish(ctx context.Context, pub Publication) error {
 	return fmt.Errorf("publishing version %d: %w", pub.Activation.Version, err)
 }
 
-// isOf tells whether the row's latest activation is that of pub, or, of a version that only pub can have
-// inserted, an earlier one.
+// isOf reports whether pub is the row's latest activation. If pub inserted the version, any of the
+// row's activations may match.
 func (row *SnapshotRow) isOf(pub Publication) bool {
 	if pub.Insert == nil {
 		return row.Activation == pub.Signed
@@ -380,7 +393,8 @@ func (row *SnapshotRow) isOf(pub Publication) bool {
 	return slices.Contains(row.Generations, pub.Activation.Generation)
 }
 
-// live is what nodes are told once pub took place, of row and the seal that it has then.
+// live returns the state to serve to nodes after pub commits, given the snapshot's row and signed
+// payload.
 func (pub Publication) live(row SnapshotRow, sealed seal.Sealed) *live {
 	row.ActivatedAt, row.Generations = pub.At, append(slices.Clone(row.Generations), pub.Activation.Generation)
 	row.Epoch, row.Activation, row.Kind = pub.Activation.Epoch, pub.Signed, pub.Activation.Kind
@@ -391,10 +405,10 @@ func (pub Publication) live(row SnapshotRow, sealed seal.Sealed) *live {
 	}
 }
 
-// auditTimeout bounds writing down that something was refused.
+// auditTimeout is the timeout for writing the audit entry of a refused operation.
 const auditTimeout = 5 * time.Second
 
-// auditRefusal writes down a deed that was refused; the caller is gone perhaps, the entry is written still.
+// auditRefusal records a refused operation in the audit log, even if ctx is cancelled.
 func (s *Service) auditRefusal(ctx context.Context, p Principal, action, target string, why error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditTimeout)
 	defer cancel()

@@ -7,7 +7,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// ListAudit lists the log of the caller's workspace (admin), or all of it (operator), newest first.
+// ListAudit lists audit entries, newest first. An admin can list the entries of their workspace. An
+// operator can set all to list every entry.
 func (s *Service) ListAudit(ctx context.Context, p Principal, all bool, page Page) (Listing[AuditEntry], error) {
 	ws := p.Workspace
 	if all {
@@ -29,8 +30,8 @@ func (s *Service) ListAudit(ctx context.Context, p Principal, all bool, page Pag
 	return listing(rows, page, func(a AuditEntry) string { return a.ID }), nil
 }
 
-// entry is the audit entry of a deed of p in workspace ws ("" for the platform's own) that succeeded: it is
-// written in the transaction of the deed.
+// entry returns the audit entry for a successful action by p in workspace ws, which is empty for
+// platform actions. The store writes it in the same transaction as the action.
 func (s *Service) entry(p Principal, ws, action, target string) AuditEntry {
 	return AuditEntry{
 		ID: newID(), At: s.now().UTC(), Workspace: ws, Actor: p.actor(), From: p.From,
@@ -38,5 +39,5 @@ func (s *Service) entry(p Principal, ws, action, target string) AuditEntry {
 	}
 }
 
-// newID is a UUIDv7: later ones are greater.
+// newID returns a UUIDv7, so IDs sort by creation time.
 func newID() string { return uuid.Must(uuid.NewV7()).String() }

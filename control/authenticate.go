@@ -12,7 +12,7 @@ import (
 	"github.com/zeebo/blake3"
 )
 
-// A token is a prefix that scanners of leaked secrets can look for and 256 random bits.
+// A token consists of a fixed prefix, which secret scanners can detect, and 256 random bits.
 const (
 	secretPrefix = "gdn_"
 	secretBytes  = 32
@@ -25,15 +25,15 @@ func newSecret() string {
 	return secretPrefix + base64.RawURLEncoding.EncodeToString(b[:])
 }
 
-// hashSecret is what is stored and looked up. Looking up by a hash of 256 random bits tells nothing about
-// how close a guess was, whatever the time that it takes.
+// hashSecret returns the hash under which a token is stored. Because lookups use the hash of 256
+// random bits, their timing does not reveal how close a guess was.
 func hashSecret(secret string) [32]byte {
 	var buf [secretLen]byte
 	return blake3.Sum256(buf[:copy(buf[:], secret)])
 }
 
-// hashBearer is hashSecret on memory that is used again: blake3's own 10 KB on the stack of every connection would
-// stay there for as long as it is open.
+// hashBearer is like hashSecret but uses a pooled hasher. Otherwise BLAKE3 would add 10 KB to the
+// stack of every open connection.
 func (s *Service) hashBearer(bearer string) (sum [32]byte) {
 	h, ok := s.hashers.Get().(*blake3.Hasher)
 	if !ok {
@@ -46,17 +46,20 @@ func (s *Service) hashBearer(bearer string) (sum [32]byte) {
 	return sum
 }
 
-// Bounds of authentication.
+// Authentication limits.
 const (
-	// maxCredentials bounds the tokens that are remembered; one beyond takes the place of another.
+	// maxCredentials is the capacity of the token cache. A full cache evicts an arbitrary entry.
 	maxCredentials = 200_000
-	// maxLookups bounds reads of tokens from the store at one time: a storm of unknown tokens waits here.
+	// maxLookups limits concurrent token lookups, to protect the store from a flood of unknown
+	// tokens.
 	maxLookups = 16
 )
 
-// Authenticate tells whom a bearer token speaks for; ErrUnauthenticated when nobody. Known tokens are
-// answered from memory; a token that was revoked by another process works for at most Config.Refresh more,
-// and for as long as the store does not answer. The caller sets Principal.From.
+// Authenticate returns the principal for a bearer token, or ErrUnauthenticated. The caller sets
+// Principal.From.
+//
+// Valid tokens are cached. A token revoked by another process remains valid for up to
+// Config.Refresh, or for as long as the store is unreachable.
 func (s *Service) Authenticate(ctx context.Context, bearer string) (Principal, error) {
 	if len(bearer) != secretLen || bearer[:len(secretPrefix)] != secretPrefix {
 		return Principal{}, ErrUnauthenticated
@@ -83,8 +86,8 @@ func (s *Service) lookUp(ctx context.Context, hash [32]byte) (credential, error)
 	case <-ctx.Done():
 		return credential{}, fmt.Errorf("authenticating: %w", ctx.Err())
 	}
-	// The caller is a connection that may wait for minutes after this: what the database needs of a stack is given
-	// back with a goroutine of its own.
+	// Query in a separate goroutine so that the stack grown by the database driver is freed. The
+	// calling goroutine may then long-poll for minutes.
 	var (
 		t    Token
 		p    Principal
@@ -102,21 +105,21 @@ func (s *Service) lookUp(ctx context.Context, hash [32]byte) (credential, error)
 	return credential{principal: p, expires: t.ExpiresAt}, nil
 }
 
-// credential is what is remembered of a token.
+// credential is a cached token.
 type credential struct {
 	principal Principal
-	expires   time.Time // zero: never
+	expires   time.Time // zero if the token never expires
 }
 
-// credentials remembers tokens until the directory changes. The zero value is ready.
+// credentials caches tokens until the directory revision changes. The zero value is ready to use.
 type credentials struct {
 	mu        sync.RWMutex
 	byHash    map[[32]byte]credential
-	directory uint64 // Revisions.Directory of what is remembered
-	era       uint64 // rises when everything is forgotten
+	directory uint64 // Revisions.Directory of the cached entries
+	era       uint64 // incremented when the cache is cleared
 }
 
-// find also returns the era, in which alone what is read from the store next may be remembered.
+// find looks up a cached token. It also returns the current era, to pass to remember after a miss.
 func (c *credentials) find(hash [32]byte) (credential, uint64, bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -124,7 +127,7 @@ func (c *credentials) find(hash [32]byte) (credential, uint64, bool) {
 	return v, c.era, ok
 }
 
-// remember keeps v unless everything was forgotten since era: it may be out of date then.
+// remember caches v, unless the cache was cleared since era, in which case v may be stale.
 func (c *credentials) remember(hash [32]byte, v credential, era uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -143,7 +146,7 @@ func (c *credentials) remember(hash [32]byte, v credential, era uint64) {
 	c.byHash[hash] = v
 }
 
-// keep forgets everything unless directory is what it was read at.
+// keep clears the cache if the directory revision has changed.
 func (c *credentials) keep(directory uint64) {
 	c.mu.RLock()
 	same := c.directory == directory
@@ -157,7 +160,7 @@ func (c *credentials) keep(directory uint64) {
 	c.mu.Unlock()
 }
 
-// drop forgets everything.
+// drop clears the cache.
 func (c *credentials) drop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,6 +1,6 @@
 package control
 
-// rank orders roles; 0 is no role.
+// rank orders roles by privilege. It returns 0 for an empty or unknown role.
 func (r Role) rank() int {
 	switch r {
 	case RoleViewer:
@@ -13,7 +13,8 @@ func (r Role) rank() int {
 	return 0
 }
 
-// may asks for a role in the principal's own workspace. Who has none there, and a node, sees nothing at all.
+// may checks that p has at least role r in its workspace. Nodes and users without a role get
+// ErrNoRoute.
 func (p Principal) may(r Role) error {
 	if p.UserID == "" || p.Workspace == "" || p.Role.rank() == 0 {
 		return ErrNoRoute
@@ -24,10 +25,11 @@ func (p Principal) may(r Role) error {
 	return nil
 }
 
-// MayView asks for the least role, for what is the same in every workspace.
+// MayView checks that p has at least the viewer role. Use it for data that is the same in every
+// workspace.
 func (p Principal) MayView() error { return p.may(RoleViewer) }
 
-// operates asks for the platform's role.
+// operates checks that p is a platform operator.
 func (p Principal) operates() error {
 	if p.UserID == "" || !p.Operator {
 		return ErrNoRoute
@@ -35,7 +37,7 @@ func (p Principal) operates() error {
 	return nil
 }
 
-// isNode asks for a node.
+// isNode checks that p is a node.
 func (p Principal) isNode() error {
 	if p.NodeID == "" {
 		return ErrNoRoute
@@ -43,7 +45,7 @@ func (p Principal) isNode() error {
 	return nil
 }
 
-// actor is how the audit log names p.
+// actor returns the name recorded for p in the audit log.
 func (p Principal) actor() string {
 	switch {
 	case p.NodeID != "":

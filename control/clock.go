@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
-// maxReading is how long an answer of the database may take before it tells too little of its time to take the place of a
-// better one.
+// maxReading is the longest round trip for which a reading of the database clock is accurate enough
+// to replace the previous one.
 const maxReading = time.Second
 
-// databaseClock turns this process's time into the database's, by which what several processes hear is put in order: a process
-// whose clock is wrong by hours, or is set, says nothing wrong of a node. The zero value takes the one for the other.
+// databaseClock converts local time to database time. Node reports received by different processes
+// are ordered by database time, so a wrong or adjusted local clock cannot corrupt node status. The
+// zero value assumes that the two clocks agree.
 type databaseClock struct{ p atomic.Pointer[clockReading] }
 
-// clockReading is one instant, by this process's clock and by the database's.
+// clockReading holds the same instant in local time and database time.
 type clockReading struct{ own, database time.Time }
 
-// read notes that the database, asked between two instants of this process, said that it was now; zero: it has no time of its own.
+// read records now, the database time returned by a query that ran between the local times asked
+// and answered. A zero now means that the database uses the local clock.
 func (c *databaseClock) read(asked, answered, now time.Time) {
 	took := answered.Sub(asked)
 	if now.IsZero() || took > maxReading && c.p.Load() != nil {
@@ -25,7 +27,7 @@ func (c *databaseClock) read(asked, answered, now time.Time) {
 	c.p.Store(&clockReading{asked.Add(took / 2), now})
 }
 
-// at is t, a time of this process, by the database's clock. A time from time.Now is counted on without the wall clock.
+// at converts the local time t to database time, using the monotonic clock if t came from time.Now.
 func (c *databaseClock) at(t time.Time) time.Time {
 	r := c.p.Load()
 	if r == nil {

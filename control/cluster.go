@@ -12,10 +12,11 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// actionSettings names a change of the cluster's settings in the audit log.
+// actionSettings is the audit log action for a change to the cluster settings.
 const actionSettings = "cluster.settings"
 
-// ClusterSettings returns how the platform publishes (operator). No member is zero but ConfirmWindow.
+// ClusterSettings returns the platform's rollout settings. Only ConfirmWindow can be zero. The
+// caller must be an operator.
 func (s *Service) ClusterSettings(ctx context.Context, p Principal) (ClusterSettings, error) {
 	if err := p.operates(); err != nil {
 		return ClusterSettings{}, err
@@ -31,8 +32,9 @@ func (s *Service) clusterSettings(ctx context.Context) (ClusterSettings, error) 
 	return c, nil
 }
 
-// PutClusterSettings replaces the platform's settings when e.Revision is the one that stands (operator): ErrConflict.
-// A *ProblemsError names everything that is wrong.
+// PutClusterSettings replaces the platform's rollout settings. The caller must be an operator. It
+// returns ErrConflict if e.Revision is not current, or a *ProblemsError that lists every invalid
+// setting.
 func (s *Service) PutClusterSettings(ctx context.Context, p Principal, e ClusterSettingsEdit) (ClusterSettings, error) {
 	if err := p.operates(); err != nil {
 		return ClusterSettings{}, err
@@ -57,7 +59,7 @@ func (s *Service) PutClusterSettings(ctx context.Context, p Principal, e Cluster
 	return c, nil
 }
 
-// settings are those that e asks for, defaults included.
+// settings returns the settings in e with defaults applied.
 func (e ClusterSettingsEdit) settings() ClusterSettings {
 	return ClusterSettings{
 		Rollout: given(e.Rollout, RolloutDirect), ConfirmWindow: given(e.ConfirmWindow, 0), Deadline: given(e.Deadline, barrier.DefaultDeadline),
@@ -65,7 +67,7 @@ func (e ClusterSettingsEdit) settings() ClusterSettings {
 	}
 }
 
-// given is what v points to, else its default.
+// given returns *v, or otherwise if v is nil.
 func given[T any](v *T, otherwise T) T {
 	if v == nil {
 		return otherwise
@@ -73,17 +75,17 @@ func given[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// maxMargin is all of the traffic.
+// maxMargin is 100% in basis points.
 const maxMargin = 10_000
 
-// noCohort is why a control plane without a cohort publishes directly only.
+// noCohort is the error message for requesting a coordinated rollout without a cohort.
 const noCohort = "this control plane has no cohort, so that it can publish directly only"
 
 func rolloutProblem(object, code, format string, a ...any) *Problem {
 	return &Problem{Object: object, Code: code, Message: fmt.Sprintf(format, a...)}
 }
 
-// problems is everything that is wrong with settings.
+// problems validates c and returns every problem found.
 func (c ClusterSettings) problems() []*Problem {
 	var found []*Problem
 	refuse := func(object, code, format string, a ...any) {
@@ -92,7 +94,8 @@ func (c ClusterSettings) problems() []*Problem {
 	if c.Rollout != RolloutDirect && c.Rollout != RolloutCoordinated {
 		refuse("rollout", "rollout_invalid", "rollout is direct or coordinated, not %q", string(c.Rollout))
 	}
-	// A duration that is out of its range is not compared with another.
+	// between reports whether d is valid, so that invalid durations are left out of later
+	// comparisons.
 	between := func(object string, d, low, high time.Duration) bool {
 		switch {
 		case d < low || d > high:
@@ -122,7 +125,8 @@ func (c ClusterSettings) problems() []*Problem {
 	return found
 }
 
-// publishing is how one request is to be published. head is zero without a cohort, and so is roster of a direct one.
+// publishing holds the resolved rollout settings for one request. head is zero if there is no
+// cohort. roster is set only for coordinated rollouts.
 type publishing struct {
 	ClusterSettings
 	head   barrier.Head
@@ -131,13 +135,13 @@ type publishing struct {
 
 func (h *publishing) coordinated() bool { return h.Rollout == RolloutCoordinated }
 
-// after is the greatest generation that was taken, by a publication or by a rollout.
+// after returns the highest generation used by any publication or rollout.
 func (h *publishing) after(platform Platform) uint64 {
 	return max(platform.Generation, h.head.Generation)
 }
 
-// how settles how a request is to be published. Everything that is wrong with it is a *ProblemsError, a rollout that is
-// open a *RolloutOpenError.
+// how resolves the rollout settings for a request. It returns a *ProblemsError if they are invalid
+// and a *RolloutOpenError if another rollout is in progress.
 func (s *Service) how(ctx context.Context, r *RolloutRequest) (*publishing, error) {
 	settings, err := s.clusterSettings(ctx)
 	if err != nil {
@@ -173,8 +177,8 @@ func (s *Service) how(ctx context.Context, r *RolloutRequest) (*publishing, erro
 	return h, nil
 }
 
-// judge settles how an apply is to be published and builds what it would publish. What is wrong with either is one *ProblemsError. The
-// caller holds a build slot.
+// judge resolves the rollout settings and builds the preview for an apply. It combines the problems
+// from both steps in one *ProblemsError. The caller must hold a build slot.
 func (s *Service) judge(ctx context.Context, r *ApplyRequest) (*publishing, preview, error) {
 	var how *ProblemsError
 	h, err := s.how(ctx, r.Rollout)
@@ -195,8 +199,8 @@ func (s *Service) judge(ctx context.Context, r *ApplyRequest) (*publishing, prev
 	return nil, preview{}, how
 }
 
-// ready reads the cohort for a proposal, and returns why it can take none. A cohort without a committed pointer is given what
-// is live first.
+// ready loads the cohort state into h and returns any problems that prevent a proposal. If the
+// cohort has no committed pointer, it first adopts the live snapshot.
 func (s *Service) ready(ctx context.Context, h *publishing) (problems []*Problem, err error) {
 	row, err := s.cohort.Current(ctx)
 	if err == nil && row.Committed.IsZero() && (row.Rollout == nil || !row.Rollout.Open()) {
@@ -218,7 +222,7 @@ func (s *Service) ready(ctx context.Context, h *publishing) (problems []*Problem
 	return problems, nil
 }
 
-// take puts what r says in the place of the platform's settings.
+// take overrides the cluster settings with those in r and validates the result.
 func (h *publishing) take(r *RolloutRequest) []*Problem {
 	if r == nil {
 		return nil
@@ -226,7 +230,7 @@ func (h *publishing) take(r *RolloutRequest) []*Problem {
 	var found []*Problem
 	h.Rollout = cmp.Or(r.Mode, h.Rollout)
 	if !h.coordinated() && r.ConfirmWindow == nil {
-		h.ConfirmWindow = 0 // it is the platform's, for those that are
+		h.ConfirmWindow = 0 // the cluster default applies only to coordinated rollouts
 	}
 	set := func(object string, to, from *time.Duration) {
 		if from == nil {
@@ -251,7 +255,8 @@ func (h *publishing) take(r *RolloutRequest) []*Problem {
 	return append(found, h.problems()...)
 }
 
-// rolloutIdentity is what repetitions of a request must have in common of a RolloutRequest, in nanoseconds.
+// rolloutIdentity holds the RolloutRequest fields that must match when an idempotency key is
+// reused. Durations are in nanoseconds.
 type rolloutIdentity struct {
 	Mode                          RolloutMode
 	ConfirmWindow, Deadline, Soak *int64

@@ -6,40 +6,42 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Bounds of what is kept so that nodes can be sent a difference.
+// Limits on the payloads retained as dictionaries for delta compression.
 const (
-	// maxDictionaries is how many payloads are kept that were live last, what is live included: a node that holds an older
-	// one is sent all of it.
+	// maxDictionaries is the number of recent payloads retained, including the live one. A node
+	// with an older payload receives the full snapshot.
 	maxDictionaries = 4
-	// maxDictionaryBytes bounds them together, what is live left out.
+	// maxDictionaryBytes limits the total size of retained payloads, excluding the live one.
 	maxDictionaryBytes = seal.MaxDictionary
 )
 
-// codings are what is live, coded with each payload that nodes may hold; at most maxDictionaries, none of them larger than
-// what is live. Ten thousand nodes ask at one time, so asking takes no lock.
+// codings caches deltas of the live payload against the payloads that nodes may have. It holds at
+// most maxDictionaries deltas, none larger than the live payload. Lookups take no lock because
+// thousands of nodes fetch at once.
 type codings struct {
-	key    seal.SigningKey // zero when the target is sealed with another, whose coding no node would take
+	key    seal.SigningKey // zero if another key signed target; nodes would reject our deltas
 	target seal.Sealed
-	with   []*coding // newest first, beginning with the target itself; never changed
+	with   []*coding // immutable; newest first, starting with target
 }
 
-// coding is the target coded with one payload, when the first node asks for it.
+// coding is the delta of the target against one payload, computed on first use.
 type coding struct {
 	id      seal.DictionaryID
 	payload []byte
 
 	once  sync.Once
-	value *seal.Coding // nil: not worth sending
+	value *seal.Coding // nil if the delta is not worth sending
 }
 
-// newCodings follows old (may be nil) with target, which is live from now on. What was live until now is what most nodes
-// hold: their coding is made here, before anybody is told.
+// newCodings returns the delta cache for a new live payload, reusing dictionaries from old, which
+// may be nil. Most nodes have the previous live payload, so that delta is computed here, before
+// nodes are notified.
 func newCodings(k seal.SigningKey, target seal.Sealed, old *codings) *codings {
 	if old != nil && old.target.Signature == target.Signature {
 		return old // another activation of the same bytes
 	}
 	c := &codings{target: target}
-	if k.ID() == target.KeyID { // once: deriving it costs as much as a signature
+	if k.ID() == target.KeyID { // checked once: deriving the ID costs as much as signing
 		c.key = k
 	}
 	c.add(seal.DictionaryOf(target.Payload), target.Payload)
@@ -57,7 +59,7 @@ func newCodings(k seal.SigningKey, target seal.Sealed, old *codings) *codings {
 	return c
 }
 
-// add has nodes that hold payload be sent a coding with it.
+// add registers payload as a dictionary.
 func (c *codings) add(id seal.DictionaryID, payload []byte) {
 	if id != (seal.DictionaryID{}) && c.find(id) == nil {
 		c.with = append(c.with, &coding{id: id, payload: payload})
@@ -73,8 +75,8 @@ func (c *codings) find(id seal.DictionaryID) *coding {
 	return nil
 }
 
-// get returns the target coded with what has this id, nil when that is not kept or nothing is gained. Who comes while it is
-// made waits for it.
+// get returns the delta against dictionary id, or nil if the dictionary is unknown or the delta
+// saves nothing. Concurrent callers wait for a single computation.
 func (c *codings) get(id seal.DictionaryID) *seal.Coding {
 	if c == nil || c.key.IsZero() || id == (seal.DictionaryID{}) {
 		return nil

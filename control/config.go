@@ -21,18 +21,20 @@ const (
 	MessageNotServed   = "Your saved configuration is published, but nodes do not serve all of it."
 )
 
-// ConfigStatus answers "why is my change not live yet". Live is nil when nothing was published yet.
+// ConfigStatus reports whether a workspace has unpublished changes. Live is nil before the first
+// publication.
 type ConfigStatus struct {
 	Live                  *SnapshotRow
 	HasUnpublishedChanges bool
 	Message               string
-	Workspace             string // its name
+	Workspace             string // workspace name
 	// NotServed is nil unless nodes fail to serve the live configuration of the workspace.
 	NotServed *NotServed
 }
 
-// ConfigStatus compares the rows of the caller's own zones with what is live (viewer). Concurrent calls
-// share one reading of the rows and one build per workspace, never older than the call.
+// ConfigStatus compares the caller's saved zones with the live snapshot. It requires the viewer
+// role. Concurrent calls share one database read and one build per workspace, but never use data
+// read before the call began.
 func (s *Service) ConfigStatus(ctx context.Context, p Principal) (ConfigStatus, error) {
 	if err := p.may(RoleViewer); err != nil {
 		return ConfigStatus{}, err
@@ -57,23 +59,23 @@ func (s *Service) ConfigStatus(ctx context.Context, p Principal) (ConfigStatus, 
 	return st, nil
 }
 
-// savedRows is one reading of everybody's rows, and for each workspace that asked whether it differs from
-// what is live.
+// savedRows holds the saved zones of all workspaces. It caches, per workspace, whether they differ
+// from the live snapshot.
 type savedRows struct {
 	live    *SnapshotRow
 	old     *snapshot.Snapshot
 	zones   map[string][]snapshot.ZoneInput // by workspace
-	orphans map[zone.ID]bool                // live, and in nobody's rows
+	orphans map[zone.ID]bool                // live zones that have been deleted from the store
 	byID    map[string]snapshot.ZoneInput   // only zones with TLS hosts
 	epoch   uint64
 	ahead   *AheadNode
 	nodes   fleet
 
-	mu    sync.Mutex // held while comparing: one workspace at a time
+	mu    sync.Mutex // serializes comparisons
 	asked map[string]bool
 }
 
-// readSaved reads rows and what is live.
+// readSaved loads the saved configuration and the live snapshot.
 func (s *Service) readSaved(ctx context.Context) (*savedRows, error) {
 	done, err := s.buildSlot(ctx)
 	if err != nil {
@@ -114,7 +116,7 @@ func (s *Service) readSaved(ctx context.Context) (*savedRows, error) {
 	return r, nil
 }
 
-// differs tells whether an apply would change what is served for workspace ws.
+// differs reports whether an apply would change the live configuration of workspace ws.
 func (r *savedRows) differs(ctx context.Context, s *Service, ws string) (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,7 +134,7 @@ func (r *savedRows) differs(ctx context.Context, s *Service, ws string) (bool, e
 	return changed, nil
 }
 
-// zonesDiffer compares the zones that the workspace has.
+// zonesDiffer reports whether any of the workspace's saved zones differs from its live version.
 func (r *savedRows) zonesDiffer(s *Service, ws string) (bool, error) {
 	own := r.zones[ws]
 	if len(own) == 0 {
@@ -152,8 +154,8 @@ func (r *savedRows) zonesDiffer(s *Service, ws string) (bool, error) {
 	return len(snap.Delta(r.old).Changed) > 0, nil
 }
 
-// servedDiffers compares zones that do not build. They may still be what is served: what a build refuses
-// depends on more than the rows.
+// servedDiffers compares zones that fail to build with their live versions. They may be identical,
+// because validation depends on more than the zone's own data.
 func servedDiffers(own []snapshot.ZoneInput, old *snapshot.Snapshot) (bool, error) {
 	for _, in := range own {
 		was := old.Zone(in.Zone.ID)
@@ -175,15 +177,15 @@ func servedDiffers(own []snapshot.ZoneInput, old *snapshot.Snapshot) (bool, erro
 	return false, nil
 }
 
-// Bounds of the search for who deleted a live zone: how much of the log is read, and how far the clocks of
-// processes may disagree.
+// Limits for deletedBy: the number of audit log pages to read, and the clock skew to allow between
+// processes.
 const (
 	deletedPages = 100
 	deletedSkew  = time.Hour
 )
 
-// deletedBy tells whether the workspace deleted a zone that is live and for whose id which is true. A deleted zone's owner stands in
-// the workspace's own audit log, which is read back to the making of the live snapshot.
+// deletedBy reports whether workspace ws deleted a zone whose ID satisfies which. It searches the
+// workspace's audit log back to the creation of the live snapshot.
 func (s *Service) deletedBy(ctx context.Context, ws string, live *SnapshotRow, which func(zone.ID) bool) (bool, error) {
 	// A resealed version repeats its parent's content, so the deletion may be older than the version.
 	built := *live

@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// The steps of rollouts in the audit log, beside actionPropose.
+// Audit log actions for rollout state changes. See also actionPropose.
 const (
 	actionStage         = "rollout.stage"
 	actionRolloutCommit = "rollout.commit"
@@ -18,12 +18,15 @@ const (
 	actionRevert        = "rollout.revert"
 )
 
-// deciderKey is of the Principal in the context of a call by which a person decides.
+// deciderKey is the context key for the Principal who aborts or reverts a rollout.
 type deciderKey struct{}
 
-// Decided says what the control plane's rows take over of a step of a rollout. The host has the store call it in the
-// transaction of the step, so it judges by f alone and writes nothing. An error refuses the step: what cannot be signed here
-// is not committed and not confirmed, and the deadline ends it. A trial is taken back whatever cannot be signed.
+// Decided returns the control plane changes to store for a rollout state transition. The store must
+// be configured to call it inside the transition's transaction, so it reads only f and writes
+// nothing.
+//
+// An error rejects the transition. If the activation cannot be signed, the rollout is neither
+// committed nor confirmed and ends at its deadline. A revert succeeds even if signing fails.
 func (s *Service) Decided(ctx context.Context, f DecisionFacts) (Decision, error) {
 	ro := f.After.Rollout
 	d := Decision{Rollout: ro.ID}
@@ -65,7 +68,7 @@ func (s *Service) Decided(ctx context.Context, f DecisionFacts) (Decision, error
 	return d, nil
 }
 
-// settle is the publication of what was decided for.
+// settle returns the publication that makes the rollout's candidate live.
 func (s *Service) settle(f DecisionFacts, kind seal.ActivationKind, audit AuditEntry, at time.Time) (*Publication, error) {
 	act, signed, err := s.sign(f, kind, f.Candidate, f.After.Rollout.Generation, at)
 	if err != nil {
@@ -80,8 +83,8 @@ func (s *Service) settle(f DecisionFacts, kind seal.ActivationKind, audit AuditE
 	return pub, nil
 }
 
-// takeBack activates what is live under the next generation, so that every node agrees again; nil, and why, when that
-// cannot be signed.
+// takeBack reactivates the live snapshot under the next generation, so that all nodes converge
+// after a revert. If it cannot sign the activation, it returns nil and the reason.
 func (s *Service) takeBack(f DecisionFacts, audit AuditEntry, at time.Time) (*Publication, string) {
 	if f.Live == nil {
 		return nil, "nothing is live"
@@ -94,7 +97,8 @@ func (s *Service) takeBack(f DecisionFacts, audit AuditEntry, at time.Time) (*Pu
 	return &Publication{SeenGeneration: f.Platform.Generation, Activation: act, Signed: signed, By: f.Row.By, At: at, Audit: audit}, ""
 }
 
-// sign makes an activation, in the deciding transaction and never before, and verifies it as a node would.
+// sign signs an activation and verifies it as a node would. It must be called only inside the
+// transaction that decides the rollout.
 func (s *Service) sign(f DecisionFacts, kind seal.ActivationKind, what StoredSeal, generation uint64, at time.Time) (seal.Activation, seal.SignedActivation, error) {
 	act := seal.Activation{
 		Platform: f.Platform.ID, Epoch: f.Platform.Epoch, Generation: generation, Kind: kind,
@@ -119,7 +123,7 @@ func (s *Service) sign(f DecisionFacts, kind seal.ActivationKind, what StoredSea
 	return act, signed, nil
 }
 
-// decisionEntry is the audit entry of a step, without its action.
+// decisionEntry returns the audit entry for a rollout transition. The caller sets Action.
 func (s *Service) decisionEntry(ctx context.Context, f DecisionFacts) AuditEntry {
 	ro := f.After.Rollout
 	p, _ := ctx.Value(deciderKey{}).(Principal)

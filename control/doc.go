@@ -1,3 +1,4 @@
-// Package control is the control plane's decisions: editing rows, building, planning, applying, history,
-// tenancy, nodes and audit. It declares the ports that it needs and knows neither SQL nor HTTP.
+// Package control implements the control plane's business logic: editing, building, planning and
+// publishing configuration, as well as history, workspaces, nodes and the audit log. It declares
+// the storage interfaces it needs and contains no SQL or HTTP code.
 package control

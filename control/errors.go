@@ -9,38 +9,41 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Errors of Service, beside the ports' ErrNotFound, ErrExists and ErrConflict; test with errors.Is.
+// Errors returned by Service in addition to ErrNotFound, ErrExists and ErrConflict. Test for them
+// with errors.Is.
 var (
-	// ErrUnauthenticated: no token, a malformed one, or one that does not stand (unknown, revoked or
-	// expired; which of these is not told).
+	// ErrUnauthenticated means that the token is missing, malformed, unknown, revoked or expired.
+	// It does not reveal which.
 	ErrUnauthenticated = errors.New("no valid token")
-	// ErrForbidden: the caller may know of the object but not do this to it.
+	// ErrForbidden means that the caller may see the object but may not perform the operation.
 	ErrForbidden = errors.New("not allowed")
-	// ErrNoRoute is an ErrNotFound for a caller who must not learn that the operation exists: it is
-	// answered exactly as a path that does not exist.
+	// ErrNoRoute wraps ErrNotFound for callers who must not learn that an operation exists. The API
+	// responds as it does for an unknown path.
 	ErrNoRoute = fmt.Errorf("no such route: %w", ErrNotFound)
-	// ErrNodeAhead: a node shows an epoch, generation or version that this control plane never issued.
+	// ErrNodeAhead means that a node reported an epoch, generation or version that this control
+	// plane never issued.
 	ErrNodeAhead = errors.New("the node is ahead of this control plane")
-	// ErrKeyMismatch: what was sealed does not open with the keys that nodes trust. Nothing was stored.
+	// ErrKeyMismatch means that nodes do not trust the signing key. Nothing was stored.
 	ErrKeyMismatch = errors.New("the signing key does not match the trusted public keys")
-	// ErrKeyReused: the idempotency key came with another request before. Nothing was changed.
+	// ErrKeyReused means that the idempotency key was already used for a different request. Nothing
+	// was changed.
 	ErrKeyReused = errors.New("the idempotency key was used with another request")
-	// ErrBusy: a stated bound is reached; try again later.
+	// ErrBusy means that a capacity limit was reached. The caller should retry later.
 	ErrBusy = errors.New("busy, try again")
 )
 
-// Problem is one thing that is wrong with a request or with a configuration. Line and Column, from 1,
-// point into an imported file; 0 where there is none.
+// Problem is one validation error in a request or configuration. Line and Column give a 1-based
+// position in an imported file, and are otherwise 0.
 type Problem struct {
 	Zone    string `json:"zone,omitempty"`
 	Object  string `json:"object,omitempty"` // "rule 3 of custom", "record www A", "setting trace_sampling"
 	Code    string `json:"code"`             // snake_case, stable
-	Message string `json:"message"`          // a sentence that says what to do
+	Message string `json:"message"`          // explains how to fix the problem
 	Line    int    `json:"line,omitzero"`
 	Column  int    `json:"column,omitzero"`
 }
 
-// ProblemsError holds everything that is wrong at once (422). Nothing was changed.
+// ProblemsError lists all validation errors of a request (HTTP 422). Nothing was changed.
 type ProblemsError struct{ Problems []Problem }
 
 func (e *ProblemsError) Error() string {
@@ -67,14 +70,15 @@ func (e *ProblemsError) Error() string {
 	return b.String()
 }
 
-// malformed is a ProblemsError of one entry.
+// malformed returns a ProblemsError with a single problem.
 func malformed(zoneName, object, code, format string, a ...any) error {
 	return &ProblemsError{Problems: []Problem{{
 		Zone: zoneName, Object: object, Code: code, Message: fmt.Sprintf(format, a...),
 	}}}
 }
 
-// malformedBy turns what a Normalize or Parse function of zone says into problems, one for each joined error.
+// malformedBy converts a normalization or parse error from package zone to a ProblemsError, with
+// one problem per joined error.
 func malformedBy(zn zone.Name, object string, err error) error {
 	var ps []Problem
 	for _, e := range unjoin(err) {
@@ -100,7 +104,7 @@ func unjoin(err error) []error {
 	return []error{err}
 }
 
-// buildProblems turns the error of snapshot.Build into a ProblemsError; any other error is returned as it is.
+// buildProblems converts snapshot.Problems to a ProblemsError. It returns other errors unchanged.
 func buildProblems(err error) error {
 	var ps snapshot.Problems
 	if !errors.As(err, &ps) {
@@ -113,21 +117,22 @@ func buildProblems(err error) error {
 	return e
 }
 
-// ZoneClash says how a new zone would stand to one of another workspace.
+// ZoneClash describes how a new zone conflicts with a zone in another workspace.
 type ZoneClash int
 
-// The clashes.
+// Kinds of zone conflict.
 const (
-	ClashTaken ZoneClash = iota // of the same name
-	ClashBelow                  // below it, and it does not delegate the name
-	ClashAbove                  // above it: a new zone delegates nothing
+	ClashTaken ZoneClash = iota // the zones have the same name
+	ClashBelow                  // the new zone is an undelegated subdomain of the other
+	ClashAbove                  // the new zone is a parent and has no delegations yet
 )
 
-// ZoneClashError refuses a new zone that could not be published beside one of another workspace. Nothing was changed.
+// ZoneClashError reports that a new zone conflicts with a zone in another workspace. Nothing was
+// changed.
 type ZoneClashError struct {
 	Name  zone.Name
 	Kind  ZoneClash
-	Above zone.Name // of ClashBelow: the zone that it lies below
+	Above zone.Name // the parent zone, for ClashBelow
 }
 
 func (e *ZoneClashError) Error() string { return e.problem().Message }
@@ -146,27 +151,28 @@ func (e *ZoneClashError) problem() Problem {
 	return p
 }
 
-// DisruptiveError refuses an apply that can interrupt traffic and was not told that this is accepted.
+// DisruptiveError reports that the plan can interrupt traffic and AcceptDisruption was not set.
 type DisruptiveError struct{ Plan *snapshot.Plan }
 
 func (e *DisruptiveError) Error() string { return "the plan can interrupt traffic" }
 
-// PlanChangedError refuses an apply whose expected content hash is not what it would publish; Plan is what
-// it would.
+// PlanChangedError reports that the content to publish does not match the expected content hash.
+// Plan is the current plan.
 type PlanChangedError struct{ Plan *snapshot.Plan }
 
 func (e *PlanChangedError) Error() string {
 	return "the configuration changed since the plan was made"
 }
 
-// StaleError is the ErrConflict of an apply that lost a race: somebody else published in between. Plan is
-// fresh, against what is live now; it is nil when what stands now does not build.
+// StaleError reports that another publication committed during the apply. It matches ErrConflict.
+// Plan is recomputed against the new live snapshot, or is nil if the saved configuration no longer
+// builds.
 type StaleError struct{ Plan *snapshot.Plan }
 
 func (e *StaleError) Error() string        { return "something else was published meanwhile" }
 func (e *StaleError) Is(target error) bool { return target == ErrConflict }
 
-// outcome is the word that the audit log keeps for an error.
+// outcome returns the audit log outcome code for err.
 func outcome(err error) string {
 	var (
 		problems   *ProblemsError

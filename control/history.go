@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// History lists snapshots, newest version first (operator). The page key is the version in decimal.
+// History lists snapshots, newest first. The page key is the version in decimal. The caller must be
+// an operator.
 func (s *Service) History(ctx context.Context, p Principal, page Page) (Listing[SnapshotRow], error) {
 	if err := p.operates(); err != nil {
 		return Listing[SnapshotRow]{}, err

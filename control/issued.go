@@ -7,27 +7,29 @@ import (
 	"sync"
 )
 
-// maxIssued bounds the activations that are remembered for acknowledgements of what is live no more. Of a fleet
-// that is on its way from one version to the next most nodes acknowledge one and the same.
+// maxIssued is the capacity of the cache used to validate acknowledgements of past activations.
+// While a fleet moves to a new version, most nodes acknowledge the same one.
 const maxIssued = 1024
 
-// issue names an activation.
+// issue identifies an activation.
 type issue struct{ epoch, generation uint64 }
 
-// issued is what an activation made live; version 0: there was no such activation.
+// issued identifies the snapshot of an activation. Version 0 means that the activation does not
+// exist.
 type issued struct {
 	version uint64
 	hash    string
 }
 
-// issues remembers activations that others took the place of: none of them changes, and none comes to be. The
-// zero value is ready.
+// issues caches lookups of past activations. History is immutable, so misses are cached too. The
+// zero value is ready to use.
 type issues struct {
 	mu sync.Mutex
 	of map[issue]issued
 }
 
-// issuedAs returns what an activation that is not newer than what is live made live.
+// issuedAs returns the snapshot activated at epoch and generation, which must not be newer than the
+// live activation.
 func (s *Service) issuedAs(ctx context.Context, epoch, generation uint64) (issued, error) {
 	at := issue{epoch, generation}
 	s.issues.mu.Lock()

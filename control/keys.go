@@ -9,28 +9,28 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// NodeKeys is what a node said of the keys that it trusts.
+// NodeKeys lists the signing keys that a node reported as trusted.
 type NodeKeys struct {
 	ID   string
 	Name string
-	// TrustedKeys is nil when the node never told.
+	// TrustedKeys is nil if the node has never reported its keys.
 	TrustedKeys []seal.KeyID
-	ReportedAt  time.Time // zero when it never told
-	Trusts      bool      // the configured key is among them
+	ReportedAt  time.Time // zero if never reported
+	Trusts      bool      // TrustedKeys includes the configured key
 }
 
-// KeysReport tells who trusts the configured key. LiveKey is the id of the key that what is live is sealed
-// with, empty when nothing is published.
+// KeysReport shows which nodes trust the configured signing key. LiveKey identifies the key that
+// signed the live snapshot, and is empty if nothing is published.
 type KeysReport struct {
 	Key     seal.PublicKey
 	KeyID   seal.KeyID
 	LiveKey seal.KeyID
 	Nodes   []NodeKeys
-	Missing int // nodes that do not trust the key, or never told
+	Missing int // nodes that do not trust the key or have not reported
 }
 
-// KeysCheck tells which nodes trust the configured signing key, as they last said to any process (operator),
-// by name.
+// KeysCheck reports which nodes trust the configured signing key, based on each node's latest
+// report to any control plane process. Nodes are sorted by name. The caller must be an operator.
 func (s *Service) KeysCheck(ctx context.Context, p Principal) (KeysReport, error) {
 	if err := p.operates(); err != nil {
 		return KeysReport{}, err

@@ -16,12 +16,13 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// rollout is r with what the cohort says of it.
+// rollout combines r with the barrier's state for the same rollout.
 func (r RolloutRow) rollout(ro barrier.Rollout) Rollout {
 	return Rollout{Rollout: ro, Kind: r.Kind, ContentHash: r.ContentHash, Message: r.Message, By: r.By, Margin: r.Margin}
 }
 
-// Rollouts lists the ledger, newest first, without members (operator). The page key is the generation in decimal.
+// Rollouts lists rollouts, newest first, without their members. The page key is the generation in
+// decimal. The caller must be an operator.
 func (s *Service) Rollouts(ctx context.Context, p Principal, page Page) (Listing[Rollout], error) {
 	if err := p.operates(); err != nil {
 		return Listing[Rollout]{}, err
@@ -66,10 +67,10 @@ func (s *Service) Rollouts(ctx context.Context, p Principal, page Page) (Listing
 	return listing(all, page, func(r Rollout) string { return strconv.FormatUint(r.Generation, 10) }), nil
 }
 
-// CurrentRollout names the newest rollout where an id is asked for.
+// CurrentRollout can be used in place of a rollout ID to select the newest rollout.
 const CurrentRollout = "current"
 
-// Rollout returns one rollout with its members (operator). ErrNotFound.
+// Rollout returns a rollout with its members, or ErrNotFound. The caller must be an operator.
 func (s *Service) Rollout(ctx context.Context, p Principal, id string) (Rollout, error) {
 	if err := p.operates(); err != nil {
 		return Rollout{}, err
@@ -131,19 +132,19 @@ func (s *Service) rollout(ctx context.Context, id barrier.RolloutID) (Rollout, e
 	return out, err
 }
 
-// waitingFor is whose vote or evidence is missing, as a coordinator would judge now.
+// waitingFor returns the members whose vote or health evidence the coordinator still needs.
 func waitingFor(ro barrier.Rollout, seats []barrier.Seat, row barrier.Row) []barrier.MemberID {
 	if !ro.Open() {
 		return nil
 	}
 	if ro.State == barrier.Proposed {
-		ro.State = barrier.Staging // as soon as one has taken it up
+		ro.State = barrier.Staging // as if a coordinator had claimed it
 	}
 	row.Rollout, row.Seats, row.Claim = &ro, seats, 1
 	return barrier.Decide(row, barrier.Term{Token: 1}).Waiting
 }
 
-// seen hashes what a person could see change.
+// seen returns a hash of the rollout's user-visible state.
 func (r *Rollout) seen() (string, error) {
 	type member struct {
 		Boot, Current     barrier.BootID
@@ -173,11 +174,11 @@ func (r *Rollout) seen() (string, error) {
 	return fmt.Sprintf("%x", sum[:12]), nil
 }
 
-// awaitPoll is how often AwaitRollout looks when nothing hints at a change.
+// awaitPoll is how often AwaitRollout polls in the absence of change notifications.
 const awaitPoll = time.Second
 
-// AwaitRollout is Rollout as soon as its Seen is not seen, at once when it is over, and after wait (0 to nodeproto.MaxWait) at
-// the latest (operator).
+// AwaitRollout is like Rollout but blocks until the rollout's Seen value differs from seen, the
+// rollout ends, or wait elapses. wait must be between 0 and nodeproto.MaxWait.
 func (s *Service) AwaitRollout(ctx context.Context, p Principal, id, seen string, wait time.Duration) (Rollout, error) {
 	if err := p.operates(); err != nil {
 		return Rollout{}, err
@@ -190,7 +191,7 @@ func (s *Service) AwaitRollout(ctx context.Context, p Principal, id, seen string
 	}
 	watching, cancel := context.WithCancel(ctx)
 	defer cancel()
-	// They come before the first look: what happens after it is hinted at.
+	// Subscribe before the first read so that no change is missed.
 	head, votes := s.cohort.Watch(watching, barrier.TopicHead), s.cohort.Watch(watching, barrier.TopicVotes)
 	r, err := s.rollout(ctx, barrier.RolloutID(id))
 	if err != nil || seen == "" || wait == 0 {
@@ -223,7 +224,7 @@ func (s *Service) AwaitRollout(ctx context.Context, p Principal, id, seen string
 		case <-s.stopping:
 			return r, nil
 		}
-		// What was asked for as the newest stays that one.
+		// Use the resolved ID, so that CurrentRollout does not switch to a newer rollout.
 		if r, err = s.rollout(ctx, r.ID); err != nil {
 			return r, err
 		}
@@ -231,13 +232,13 @@ func (s *Service) AwaitRollout(ctx context.Context, p Principal, id, seen string
 	return r, nil
 }
 
-// AbortRollout ends a rollout that is voted on (operator). *RolloutStateError when it is decided otherwise; of one that is
-// aborted already it is a success.
+// AbortRollout cancels a rollout that has not committed. It succeeds if the rollout is already
+// aborted, and returns a *RolloutStateError for any other outcome. The caller must be an operator.
 func (s *Service) AbortRollout(ctx context.Context, p Principal, id, reason string) (Rollout, error) {
 	return s.end(ctx, p, "abort", actionAbort, id, reason)
 }
 
-// RevertRollout ends a trial (operator). Errors as AbortRollout.
+// RevertRollout undoes a trial. Its permissions and errors are those of AbortRollout.
 func (s *Service) RevertRollout(ctx context.Context, p Principal, id, reason string) (Rollout, error) {
 	return s.end(ctx, p, "revert", actionRevert, id, reason)
 }
@@ -269,7 +270,7 @@ func (s *Service) end(ctx context.Context, p Principal, verb, action, id, reason
 			before = after
 		}
 		if want := map[string]barrier.State{"abort": barrier.Aborted, "revert": barrier.Reverted}[verb]; before.State == want {
-			return before, nil // long ago
+			return before, nil // already in the requested state
 		}
 		err = &RolloutStateError{Verb: verb, Rollout: before.Rollout}
 	case err != nil:
@@ -283,12 +284,12 @@ func (s *Service) end(ctx context.Context, p Principal, verb, action, id, reason
 	}
 	s.log.Info("a rollout was ended by an operator", "verb", verb, "rollout", string(after.ID), "generation", after.Generation, "by", p.actor(), "reason", reason)
 	if err := s.follow(ctx); err != nil {
-		s.log.Warn("the rollout could not be read after it was ended", "error", err) // Run asks again
+		s.log.Warn("the rollout could not be read after it was ended", "error", err) // Run retries
 	}
 	return after, nil
 }
 
-// nodeNames are the names of nodes by id.
+// nodeNames maps node IDs to names.
 type nodeNames struct {
 	byID     map[barrier.MemberID]string
 	replacer *strings.Replacer
@@ -309,7 +310,7 @@ func (s *Service) nodeNames(ctx context.Context) (*nodeNames, error) {
 	return n, nil
 }
 
-// of is a member's name, its id when it is gone.
+// of returns a member's name, or its ID if the node was deleted.
 func (n *nodeNames) of(m barrier.MemberID) string {
 	if name, ok := n.byID[m]; ok {
 		return name
@@ -317,7 +318,7 @@ func (n *nodeNames) of(m barrier.MemberID) string {
 	return string(m)
 }
 
-// text is text with names for ids.
+// text replaces node IDs in s with node names.
 func (n *nodeNames) text(s string) string {
 	if s == "" {
 		return s
@@ -325,7 +326,7 @@ func (n *nodeNames) text(s string) string {
 	return n.replacer.Replace(s)
 }
 
-// in is ro with names for ids in what people read.
+// in replaces node IDs with names in the human-readable fields of ro.
 func (n *nodeNames) in(ro barrier.Rollout) barrier.Rollout {
 	ro.DecidedBy, ro.Reason = n.text(ro.DecidedBy), n.text(ro.Reason)
 	return ro

@@ -14,37 +14,39 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// live is what nodes are told, immutable. version 0 means that nothing was published.
+// live is an immutable view of the published state served to nodes. Version 0 means that nothing
+// has been published.
 type live struct {
-	// epoch and generation of the activation that nodes get; epochNow is the platform's, which is greater
-	// between a recovery and the activation that follows it.
+	// epoch and generation identify the live activation. epochNow is the platform's epoch, which is
+	// greater than epoch between a recovery and the next activation.
 	epoch      uint64
 	epochNow   uint64
 	generation uint64
 	version    uint64
-	newest     uint64 // greatest version that was ever stored
+	newest     uint64 // highest version ever activated
 	hash       string
 	artefact   *seal.Artefact // nil when version is 0
 	row        *SnapshotRow   // nil when version is 0
-	codings    *codings       // of the artefact; nil when version is 0
-	superseded chan struct{}  // closed when another takes its place
+	codings    *codings       // delta cache; nil when version is 0
+	superseded chan struct{}  // closed when this value is replaced
 }
 
-// newer orders by (epoch, generation).
+// newer reports whether (epoch, generation) sorts after (thanEpoch, thanGeneration).
 func newer(epoch, generation, thanEpoch, thanGeneration uint64) bool {
 	return epoch > thanEpoch || epoch == thanEpoch && generation > thanGeneration
 }
 
-// liveState holds the present live value, which only moves forward.
+// liveState holds the current live value, which is only ever replaced by a newer one.
 type liveState struct {
 	p         atomic.Pointer[live]
-	mu        sync.Mutex // held while moving
+	mu        sync.Mutex // serializes updates to p
 	refreshMu sync.Mutex // held while reading from the store
 }
 
 func (st *liveState) load() *live { return st.p.Load() }
 
-// moveLive makes l the present value unless it is not newer, and wakes who waits. It returns the present value.
+// moveLive installs l if it is newer than the current value and wakes waiting polls. It returns the
+// resulting current value.
 func (s *Service) moveLive(l *live) *live {
 	st := &s.live
 	st.mu.Lock()
@@ -68,7 +70,7 @@ func (s *Service) moveLive(l *live) *live {
 	return l
 }
 
-// currentLive returns what memory has, reading the store only when it has nothing yet.
+// currentLive returns the cached live state, loading it from the store on first use.
 func (s *Service) currentLive(ctx context.Context) (*live, error) {
 	if l := s.live.load(); l != nil {
 		return l, nil
@@ -76,8 +78,8 @@ func (s *Service) currentLive(ctx context.Context) (*live, error) {
 	return s.refreshLive(ctx)
 }
 
-// refreshLive reads what is live from the store; one reading at a time. It returns the present value, which is not
-// older than the call.
+// refreshLive reloads the live state from the store. Calls are serialized, and the result is at
+// least as recent as the call.
 func (s *Service) refreshLive(ctx context.Context) (*live, error) {
 	s.live.refreshMu.Lock()
 	defer s.live.refreshMu.Unlock()
@@ -103,7 +105,8 @@ func (s *Service) refreshLive(ctx context.Context) (*live, error) {
 	return s.moveLive(l), nil
 }
 
-// sealedLive returns the artefact of row, out of memory when it was a candidate or is what was live already.
+// sealedLive returns the signed payload for row, reusing the cached candidate or live payload if
+// one matches.
 func (s *Service) sealedLive(ctx context.Context, row *SnapshotRow) (seal.Sealed, error) {
 	is := func(sealed *seal.Sealed) bool {
 		return sealed.Version == row.Version && sealed.ContentHash == row.ContentHash && sealed.KeyID == row.KeyID
@@ -117,10 +120,11 @@ func (s *Service) sealedLive(ctx context.Context, row *SnapshotRow) (seal.Sealed
 	return s.store.Sealed(ctx, row.Version)
 }
 
-// liveAttempts bounds how often readLive meets somebody who publishes between its two reads.
+// liveAttempts limits how often readLive tries when a publication commits between its two reads.
 const liveAttempts = 5
 
-// readLive returns the platform and the row that its generation made live (nil: none), as one consistent pair.
+// readLive returns a consistent pair of the platform row and the live snapshot row. The latter is
+// nil if nothing is published.
 func (s *Service) readLive(ctx context.Context) (Platform, *SnapshotRow, error) {
 	for range liveAttempts {
 		platform, err := s.checkedPlatform(ctx)
@@ -161,13 +165,12 @@ func (s *Service) newestVersion(ctx context.Context) (uint64, error) {
 	}
 }
 
-// versionKey is the page key of a history.
+// versionKey returns the History page key for r.
 func versionKey(r SnapshotRow) string { return strconv.FormatUint(r.Version, 10) }
 
-// openedSnapshot keeps the one snapshot that plans compare with, so that it is opened once and not for
-// each plan.
+// openedSnapshot caches the parsed live snapshot so that each plan need not parse it again.
 type openedSnapshot struct {
-	mu   sync.Mutex // held while opening: one at a time
+	mu   sync.Mutex // held while parsing
 	snap *snapshot.Snapshot
 }
 
@@ -177,7 +180,7 @@ func (o *openedSnapshot) set(snap *snapshot.Snapshot) {
 	o.snap = snap
 }
 
-// openLive returns the snapshot of row, nil for a nil row.
+// openLive returns the parsed snapshot for row, or nil if row is nil.
 func (s *Service) openLive(ctx context.Context, row *SnapshotRow) (*snapshot.Snapshot, error) {
 	if row == nil {
 		return nil, nil
@@ -204,9 +207,9 @@ func (s *Service) openLive(ctx context.Context, row *SnapshotRow) (*snapshot.Sna
 	return snap, nil
 }
 
-// openStored reads a snapshot out of the control plane's own store, which what it holds is compared with and
-// nothing is served from. One that was sealed with a key that is not known here any more is read too: after a change
-// of keys it is what is live, until it is sealed anew.
+// openStored parses a snapshot from the control plane's own store. It accepts snapshots signed by
+// an untrusted key, because after a key rotation the live snapshot has the old signature until it
+// is signed again.
 func (s *Service) openStored(sealed seal.Sealed) (*snapshot.Snapshot, error) {
 	snap, err := seal.OpenSealed(sealed, s.trusted)
 	var refusal *seal.Refusal
@@ -216,7 +219,8 @@ func (s *Service) openStored(sealed seal.Sealed) (*snapshot.Snapshot, error) {
 	return snap, err
 }
 
-// readPayload reads a payload whose signature cannot be checked; its content must still have the hash.
+// readPayload parses a payload without verifying its signature. It still checks the content hash
+// and version.
 func readPayload(sealed seal.Sealed) (*snapshot.Snapshot, error) {
 	dec, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(seal.MaxDocument))
 	if err != nil {

@@ -9,22 +9,23 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// actionCohort names a node's joining or leaving the cohort in the audit log.
+// actionCohort is the audit log action for a node joining or leaving the cohort.
 const actionCohort = "cohort.change"
 
-// CreateMember is CreateNode of a node that takes part in rollouts from the start (operator). *RolloutOpenError while one is
-// on trial; one that is voted on is aborted.
+// CreateMember is like CreateNode but also adds the node to the cohort. This aborts any rollout
+// that is collecting votes. It returns a *RolloutOpenError during a trial.
 func (s *Service) CreateMember(ctx context.Context, p Principal, name string) (NewNode, error) {
 	return s.createNode(ctx, p, name, true)
 }
 
-// DrainNode takes a node, by id or name, out of the cohort (operator); one that is out already stays. A rollout that is
-// voted on is aborted; *RolloutOpenError while one is on trial.
+// DrainNode removes a node, identified by ID or name, from the cohort. It does nothing if the node
+// is not a member. Draining aborts any rollout that is collecting votes, and returns a
+// *RolloutOpenError during a trial. The caller must be an operator.
 func (s *Service) DrainNode(ctx context.Context, p Principal, ref string) (Node, error) {
 	return s.setCohort(ctx, p, ref, false)
 }
 
-// UndrainNode puts a node into the cohort (operator); else as DrainNode.
+// UndrainNode adds a node to the cohort. It otherwise behaves like DrainNode.
 func (s *Service) UndrainNode(ctx context.Context, p Principal, ref string) (Node, error) {
 	return s.setCohort(ctx, p, ref, true)
 }
@@ -50,7 +51,7 @@ func (s *Service) setCohort(ctx context.Context, p Principal, ref string, member
 	return n, nil
 }
 
-// rosterRefused says in words for people what the cohort has against a roster.
+// rosterRefused converts the barrier's error for a full roster to a user-facing problem.
 func rosterRefused(err error) error {
 	if errors.Is(err, barrier.ErrInvalid) {
 		return malformed("", "cohort", "cohort_full", "at most %d nodes belong to the cohort", barrier.MaxMembers)
@@ -58,7 +59,7 @@ func rosterRefused(err error) error {
 	return err
 }
 
-// readRoster returns who belongs to the cohort now; who asks at one time shares one reading.
+// readRoster returns the current cohort members. Concurrent callers share one read.
 func (s *Service) readRoster(ctx context.Context) (barrier.Roster, error) {
 	if s.cohort == nil {
 		return barrier.Roster{}, nil
@@ -72,7 +73,7 @@ func (s *Service) readRoster(ctx context.Context) (barrier.Roster, error) {
 	})
 }
 
-// NodeSelf tells a node who it is (node).
+// NodeSelf returns the calling node's ID, name and cohort membership.
 func (s *Service) NodeSelf(ctx context.Context, p Principal) (nodeproto.Self, error) {
 	if err := p.isNode(); err != nil {
 		return nodeproto.Self{}, err

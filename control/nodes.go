@@ -12,38 +12,43 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// MaxFreshnessAge is for how long a node may go without proof of what is live: three of its intervals.
+// MaxFreshnessAge is how long a node may go without a freshness proof before it is reported as
+// stale. It is three times the node's check interval.
 const MaxFreshnessAge = 3 * time.Hour
 
-// NodeStatus is a node with how far it is from what is published.
+// NodeStatus describes a node and how far it lags behind the published configuration.
 type NodeStatus struct {
 	Node
-	// VersionsBehind is the newest snapshot version less the one last acknowledged, GenerationsBehind the
-	// live generation less the node's; nil when it never acknowledged a version. Never negative.
+	// VersionsBehind is the newest version minus the node's acknowledged version. GenerationsBehind
+	// is the live generation minus the node's. Both are clamped at zero, and are nil if the node
+	// has never acknowledged a version.
 	VersionsBehind    *uint64
 	GenerationsBehind *uint64
 	Freshness         string // "", "fresh", "stale"
-	// FreshnessStale is the alarm: the node says so, or has not proven for MaxFreshnessAge what is live.
+	// FreshnessStale is true if the node reports itself stale or has had no freshness proof for
+	// MaxFreshnessAge.
 	FreshnessStale bool
 	TrustedKeys    []seal.KeyID
-	// Ahead is what the node shows that is newer than all that the database knows; nil for any other.
+	// Ahead is non-nil if the node reports an activation newer than any in the database.
 	Ahead *NodeAhead
 }
 
-// NodeAhead is an activation that this database never issued. Proven: the control plane's own key signed it, and
-// nothing is signed until the epoch is raised. What is not proven, only the process that the node asked knows.
+// NodeAhead identifies an activation that this database never issued. Proven means that it is
+// signed by the control plane's own key, in which case signing stops until the epoch is raised. An
+// unproven claim is known only to the process that the node contacted.
 type NodeAhead struct {
 	Epoch, Generation uint64
 	Proven            bool
 }
 
-// NewNode is a node with its token's secret, which is shown this once.
+// NewNode is a newly created node and its token secret, which cannot be retrieved later.
 type NewNode struct {
 	Node
 	Secret string
 }
 
-// ListNodes lists by name (operator), what this process heard until now included.
+// ListNodes lists nodes by name, after flushing the node reports buffered in this process. The
+// caller must be an operator.
 func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, error) {
 	if err := p.operates(); err != nil {
 		return nil, err
@@ -84,20 +89,20 @@ func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, err
 			st.Ahead = &NodeAhead{Epoch: a.Epoch, Generation: a.Generation, Proven: true}
 		}
 		if a := st.Ahead; a != nil && !newer(a.Epoch, a.Generation, platform.Epoch, platform.Generation) {
-			st.Ahead = nil // it was, until the epoch was raised
+			st.Ahead = nil // resolved by raising the epoch
 		}
 		if a := n.Acked; a != nil {
-			if a.Version != 0 { // it serves something; who does not acknowledges purges all the same
+			if a.Version != 0 { // nodes without a snapshot also send acks, for purges
 				st.VersionsBehind = behind(newest, a.Version)
 				st.GenerationsBehind = behind(l.generation, a.Generation)
 				if a.Epoch < l.epoch && *st.GenerationsBehind == 0 {
-					*st.GenerationsBehind = 1 // generations of an epoch that a recovery ended may be greater
+					*st.GenerationsBehind = 1 // generations are not comparable across epochs
 				}
 			}
 			st.Freshness = a.Freshness
 		}
 		if n.LastSeen.After(now) {
-			n.LastSeen, st.LastSeen = now, now // by a clock that was wrong
+			n.LastSeen, st.LastSeen = now, now // recorded by a clock that ran fast
 		}
 		st.FreshnessStale = st.Freshness == "stale" || n.LastSeen.Sub(cmp.Or(n.FreshAt, n.CreatedAt)) > MaxFreshnessAge ||
 			!n.FreshAt.IsZero() && now.Sub(n.FreshAt) > MaxFreshnessAge
@@ -106,13 +111,14 @@ func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, err
 	return out, nil
 }
 
-// behind is now less has, 0 when has is greater.
+// behind returns now minus has, clamped at zero.
 func behind(now, has uint64) *uint64 {
 	n := now - min(now, has)
 	return &n
 }
 
-// CreateNode registers a node and makes its token (operator). ErrExists when the name is taken.
+// CreateNode registers a node and creates its token. It returns ErrExists if the name is taken. The
+// caller must be an operator.
 func (s *Service) CreateNode(ctx context.Context, p Principal, name string) (NewNode, error) {
 	return s.createNode(ctx, p, name, false)
 }
@@ -144,8 +150,9 @@ func (s *Service) createNode(ctx context.Context, p Principal, name string, coho
 	return n, nil
 }
 
-// DeleteNode removes a node, by id or name, and ends its tokens (operator); it leaves the cohort too, which aborts a rollout
-// that is voted on. *RolloutOpenError while one is on trial.
+// DeleteNode deletes a node, identified by ID or name, and its tokens. Deleting a cohort member
+// aborts any rollout that is collecting votes, and returns a *RolloutOpenError during a trial. The
+// caller must be an operator.
 func (s *Service) DeleteNode(ctx context.Context, p Principal, ref string) error {
 	if err := p.operates(); err != nil {
 		return err

@@ -10,81 +10,82 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Any and Absent are conditions on an object's revision: no condition, and that it must not exist. Absent
-// is also the revision of a cache policy or settings that were never written and have their defaults.
+// Special revision preconditions. Any matches every revision. Absent requires that the object does
+// not exist. Absent is also the revision of a cache policy or settings object that was never saved
+// and has its defaults.
 const (
 	Any    int64 = 0
 	Absent int64 = -1
 )
 
-// singletonName names the one object of a kind of which each zone has one.
+// singletonName is the object name for kinds that have exactly one object per zone.
 const singletonName = "zone"
 
-// Object is an object of a zone with its name and revision.
+// Object is a zone configuration object with its name and revision.
 type Object[T any] struct {
 	Name     string
 	Value    T
 	Revision int64
 }
 
-// Objects edits the objects of one kind. Names are those of ObjectKind; a host name is folded to its
-// normal form. Values are normalised before they are stored; a *ProblemsError says what is malformed.
+// Objects reads and edits the objects of one kind. See ObjectKind for how each kind is named. Host
+// names and values are normalised before they are stored. Invalid input returns a *ProblemsError.
 type Objects[T any] struct {
 	s         *Service
 	kind      ObjectKind
-	title     string // how people call the kind
+	title     string // name of the kind in messages
 	parseName func(zn zone.Name, name string) (string, error)
 	normalize func(name string, v T) (T, error)
 }
 
-// Rulesets holds a list of rules per phase.
+// Rulesets returns the accessor for rulesets, which are named by phase.
 func (s *Service) Rulesets() Objects[[]zone.Rule] {
 	return Objects[[]zone.Rule]{s, KindRuleset, "ruleset", phaseName, normalizeRules}
 }
 
-// Lists holds the zone's lists.
+// Lists returns the accessor for lists.
 func (s *Service) Lists() Objects[zone.List] {
 	return Objects[zone.List]{s, KindList, "list", objectName, plain(zone.List.Normalize)}
 }
 
-// Pools holds the zone's pools.
+// Pools returns the accessor for origin pools.
 func (s *Service) Pools() Objects[zone.Pool] {
 	return Objects[zone.Pool]{s, KindPool, "pool", objectName, plain(zone.Pool.Normalize)}
 }
 
-// LoadBalancers are named by host.
+// LoadBalancers returns the accessor for load balancers, which are named by host.
 func (s *Service) LoadBalancers() Objects[zone.LoadBalancer] {
 	return Objects[zone.LoadBalancer]{s, KindLoadBalancer, "load balancer", hostName, plain(zone.LoadBalancer.Normalize)}
 }
 
-// TLSHosts are named by host.
+// TLSHosts returns the accessor for TLS hosts, which are named by host.
 func (s *Service) TLSHosts() Objects[zone.TLSHost] {
 	return Objects[zone.TLSHost]{s, KindTLSHost, "TLS host", hostName, plain(zone.TLSHost.Normalize)}
 }
 
-// Functions holds the zone's functions.
+// Functions returns the accessor for functions.
 func (s *Service) Functions() Objects[zone.Function] {
 	return Objects[zone.Function]{s, KindFunction, "function", objectName, plain(zone.Function.Normalize)}
 }
 
-// CachePolicy is one object whose name is ignored.
+// CachePolicy returns the accessor for a zone's cache policy. Its methods ignore the object name.
 func (s *Service) CachePolicy() Objects[zone.CachePolicy] {
 	return Objects[zone.CachePolicy]{s, KindCachePolicy, "cache policy", nil, plain(zone.CachePolicy.Normalize)}
 }
 
-// Settings is one object whose name is ignored.
+// Settings returns the accessor for a zone's settings. Its methods ignore the object name.
 func (s *Service) Settings() Objects[zone.Settings] {
 	return Objects[zone.Settings]{s, KindSettings, "settings", nil, plain(zone.Settings.Normalize)}
 }
 
-// singleton kinds have exactly one object in each zone.
+// singleton reports whether each zone has exactly one object of this kind.
 func (o Objects[T]) singleton() bool { return o.parseName == nil }
 
 func plain[T any](f func(T) (T, error)) func(string, T) (T, error) {
 	return func(_ string, v T) (T, error) { return f(v) }
 }
 
-// normalizeRules reports what is malformed in any of the rules, each with its number.
+// normalizeRules normalises every rule and returns all errors, each prefixed with the rule number.
 func normalizeRules(name string, rules []zone.Rule) ([]zone.Rule, error) {
 	out := make([]zone.Rule, len(rules))
 	var bad []error
@@ -98,7 +99,8 @@ func normalizeRules(name string, rules []zone.Rule) ([]zone.Rule, error) {
 	return out, errors.Join(bad...)
 }
 
-// unrepeated is an answer of the store without the store's own name of what was asked for: who wraps it names that as people do.
+// unrepeated strips the store's context from ErrNotFound and ErrExists, so that the caller can name
+// the object without repeating it.
 func unrepeated(err error) error {
 	for _, known := range []error{ErrNotFound, ErrExists} {
 		if errors.Is(err, known) {
@@ -127,8 +129,8 @@ func hostName(zn zone.Name, name string) (string, error) {
 	return n.String(), err
 }
 
-// named returns the normal form of a name. One that is malformed names nothing when reading and is a
-// problem when writing.
+// named returns the normalised object name. Callers treat an invalid name as not found when
+// reading, and as a validation error when writing.
 func (o Objects[T]) named(zn zone.Name, name string) (string, error) {
 	if o.singleton() {
 		return singletonName, nil
@@ -150,7 +152,7 @@ func (o Objects[T]) object(name string) string {
 	return o.title + " " + name
 }
 
-// List returns all of a zone, by name (viewer).
+// List returns the zone's objects of this kind, sorted by name. It requires the viewer role.
 func (o Objects[T]) List(ctx context.Context, p Principal, ref string) ([]Object[T], error) {
 	z, err := o.s.zoneFor(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -169,8 +171,8 @@ func (o Objects[T]) List(ctx context.Context, p Principal, ref string) ([]Object
 	return out, nil
 }
 
-// Get returns one (viewer). Cache policy and settings that were never written are their zero value, at
-// revision Absent.
+// Get returns the named object. A cache policy or settings object that was never saved has its zero
+// value and revision Absent. It requires the viewer role.
 func (o Objects[T]) Get(ctx context.Context, p Principal, ref, name string) (Object[T], error) {
 	z, err := o.s.zoneFor(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -183,7 +185,7 @@ func (o Objects[T]) Get(ctx context.Context, p Principal, ref, name string) (Obj
 	return o.stored(ctx, p.Workspace, z, n)
 }
 
-// stored reads one by its normal name.
+// stored reads an object by its normalised name.
 func (o Objects[T]) stored(ctx context.Context, ws string, z ZoneRow, name string) (Object[T], error) {
 	row, err := o.s.store.Object(ctx, ws, z.ID, o.kind, name)
 	if errors.Is(err, ErrNotFound) && o.singleton() {
@@ -203,8 +205,10 @@ func (o Objects[T]) decode(z ZoneRow, row ObjectRow) (Object[T], error) {
 	return out, nil
 }
 
-// Put writes v and returns it in normal form (editor). ifRevision is Any, Absent (ErrExists when there is
-// one) or the revision that must stand (ErrConflict).
+// Put saves v and returns its normalised form. It requires the editor role.
+//
+// ifRevision is Any, Absent or the expected revision. Put returns ErrExists if ifRevision is Absent
+// and the object exists, and ErrConflict if the revision differs.
 func (o Objects[T]) Put(ctx context.Context, p Principal, ref, name string, v T, ifRevision int64) (Object[T], error) {
 	z, err := o.s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -244,8 +248,8 @@ func (o Objects[T]) put(ctx context.Context, p Principal, z ZoneRow, name string
 	return Object[T]{Name: name, Value: v, Revision: revision}, nil
 }
 
-// Delete removes one (editor); cache policy and settings go back to their defaults. ifRevision is Any or
-// the revision that must stand (ErrConflict).
+// Delete removes an object, or resets a cache policy or settings to the defaults. It returns
+// ErrConflict unless ifRevision is Any or the current revision. It requires the editor role.
 func (o Objects[T]) Delete(ctx context.Context, p Principal, ref, name string, ifRevision int64) error {
 	z, err := o.s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {

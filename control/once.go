@@ -11,28 +11,28 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// maxAnswer bounds a first answer that is kept, in bytes of JSON. Of a plan that makes it longer only the
-// counts are kept.
+// maxAnswer limits the JSON size in bytes of a result stored under an idempotency key. A larger
+// result is stored with only a summary of its plan.
 const maxAnswer = 256 << 10
 
-// answered is a result that can be kept for a repetition.
+// answered is the set of result types that can be stored under an idempotency key.
 type answered interface{ ApplyResult | RollbackResult }
 
-// keeper keeps the answer of one request. The zero value keeps nothing.
+// keeper stores a request's result under its idempotency key. The zero value stores nothing.
 type keeper[T answered] struct {
 	s     *Service
-	first Replay // without its answer; its Key is empty when nothing is kept
+	first Replay // Answer is unset; an empty Key disables storing
 }
 
-// once runs do unless its request is the repetition of one that was answered: then it gives that answer. An
-// answer that tells of a deed is kept in the deed's own transaction: whatever is lost, the deed is done once.
-// Errors are not kept, since they left nothing done; a repetition is judged anew.
+// once calls do, unless a result is already stored under key, in which case it returns that result.
+// The result is stored in the same transaction as the change, so the change happens at most once.
+// Errors are not stored: a failed request changes nothing and is evaluated again on retry.
 func once[T answered](ctx context.Context, s *Service, p Principal, action, key string, request any, do func(keeper[T]) (T, error)) (T, error) {
 	var none T
 	if key == "" {
 		return do(keeper[T]{})
 	}
-	// Members that have their zero value are left out: a build that knows more of them hashes alike.
+	// Omit zero fields so that a newer release with more fields computes the same hash.
 	body, err := json.Marshal(request, json.Deterministic(true), json.OmitZeroStructFields(true))
 	if err != nil {
 		return none, fmt.Errorf("hashing the request: %w", err)
@@ -45,7 +45,7 @@ func once[T answered](ctx context.Context, s *Service, p Principal, action, key 
 	}
 	res, err := do(keep)
 	if errors.Is(err, ErrConflict) || errors.Is(err, ErrExists) || errors.Is(err, ErrRolloutOpen) {
-		// It may have lost to its own first sending.
+		// The conflict may be with an earlier attempt of this same request.
 		if first, found, err := keep.find(ctx); found || err != nil {
 			return first, err
 		}
@@ -53,7 +53,7 @@ func once[T answered](ctx context.Context, s *Service, p Principal, action, key 
 	return res, err
 }
 
-// find returns the first answer. ErrKeyReused when it is that of another request.
+// find returns the stored result, or ErrKeyReused if the key belongs to a different request.
 func (k keeper[T]) find(ctx context.Context) (first T, found bool, err error) {
 	r, err := k.s.store.Replay(ctx, k.first.UserID, k.first.Key, k.s.now())
 	switch {
@@ -76,7 +76,7 @@ func (k keeper[T]) find(ctx context.Context) (first T, found bool, err error) {
 	return first, true, nil
 }
 
-// with returns what to keep beside the deed, nil when nothing is.
+// with returns the Replay to store for res, or nil if the request has no idempotency key.
 func (k keeper[T]) with(res T) (*Replay, error) {
 	if k.first.Key == "" {
 		return nil, nil
@@ -99,12 +99,12 @@ func (k keeper[T]) with(res T) (*Replay, error) {
 	return &r, err
 }
 
-// countsOf is a plan without what makes it long.
+// countsOf returns a summary of p without the individual changes.
 func countsOf(p *snapshot.Plan) *snapshot.Plan {
 	return &snapshot.Plan{LiveVersion: p.LiveVersion, ContentHash: p.ContentHash, Disruptive: p.Disruptive, Changes: p.Changes}
 }
 
-// alone keeps the answer of a request that had nothing to do.
+// alone stores the result of a request that made no changes.
 func (k keeper[T]) alone(ctx context.Context, res T) error {
 	r, err := k.with(res)
 	if r == nil || err != nil {

@@ -8,16 +8,16 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// PlanReport is what an apply would do. Live is nil when nothing was published yet.
+// PlanReport describes what an apply would do. Live is nil before the first publication.
 type PlanReport struct {
-	Plan *snapshot.Plan // warnings of the build included
+	Plan *snapshot.Plan // includes build warnings
 	Live *SnapshotRow
-	// Ahead is what stops an apply from signing anything, nil: nothing does.
+	// Ahead, if non-nil, is the node whose newer activation blocks signing.
 	Ahead *AheadNode
 }
 
-// Plan builds from the rows and compares with what is live (operator). A *ProblemsError says why it cannot
-// be built.
+// Plan builds the saved configuration and compares it with the live snapshot. It returns a
+// *ProblemsError if the build fails. The caller must be an operator.
 func (s *Service) Plan(ctx context.Context, p Principal) (PlanReport, error) {
 	if err := p.operates(); err != nil {
 		return PlanReport{}, err
@@ -25,8 +25,8 @@ func (s *Service) Plan(ctx context.Context, p Principal) (PlanReport, error) {
 	return s.report(ctx, false)
 }
 
-// PlanHolding is Plan as an apply with HoldBroken would do it (operator): a zone with problems stays as it
-// is published, or is left out when it never was; Plan.Held tells which and why.
+// PlanHolding is like Plan for an apply with HoldBroken. An invalid zone stays at its live
+// configuration, or is omitted if it has none. Plan.Held lists these zones and their problems.
 func (s *Service) PlanHolding(ctx context.Context, p Principal) (PlanReport, error) {
 	if err := p.operates(); err != nil {
 		return PlanReport{}, err
@@ -47,7 +47,7 @@ func (s *Service) report(ctx context.Context, hold bool) (PlanReport, error) {
 	return PlanReport{Plan: pre.plan, Live: pre.live, Ahead: pre.platform.Ahead}, nil
 }
 
-// buildSlot waits until one of the bounded builds may run; done gives the slot back.
+// buildSlot waits for a free build slot. The caller must call done to release it.
 func (s *Service) buildSlot(ctx context.Context) (done func(), err error) {
 	select {
 	case s.builds <- struct{}{}:
@@ -57,15 +57,17 @@ func (s *Service) buildSlot(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// preview is a build against the live version number, with what it was compared with.
+// preview is a build of the saved configuration and the state it was compared with. It still
+// carries the live version number.
 type preview struct {
-	platform Platform     // read before the rows: the condition of publishing
-	live     *SnapshotRow // nil: nothing was published
+	platform Platform     // read before the zones; must be unchanged at publication
+	live     *SnapshotRow // nil if nothing is published
 	snap     *snapshot.Snapshot
 	plan     *snapshot.Plan
 }
 
-// preview takes nothing from the sequence. The caller holds a build slot.
+// preview builds and diffs the saved configuration without allocating a version. The caller must
+// hold a build slot.
 func (s *Service) preview(ctx context.Context, hold bool) (preview, error) {
 	platform, live, err := s.readLive(ctx)
 	if err != nil {
@@ -122,7 +124,8 @@ func (s *Service) diff(live *SnapshotRow, old, next *snapshot.Snapshot) *snapsho
 	return plan
 }
 
-// build judges zones against old under old's meta. With hold, zones that have problems are held.
+// build validates zones and builds a snapshot with the metadata of old. If hold is set, invalid
+// zones retain their configuration from old.
 func (s *Service) build(zones []snapshot.ZoneInput, old *snapshot.Snapshot, hold bool, check zoneCheck) (
 	snap *snapshot.Snapshot, warnings []snapshot.Problem, held []snapshot.HeldZone, err error,
 ) {

@@ -10,22 +10,28 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// PollAnswer is nodeproto.Answer with the live generation, which a 204 tells too.
+// PollAnswer extends nodeproto.Answer with the live generation, which 204 responses also report.
 type PollAnswer struct {
 	nodeproto.Answer
 	Generation uint64
 }
 
-// Poll answers a node from memory (node). Answer.Artefact is nil when the node is current (204);
-// Answer.Version is 0 when nothing was published. With Generation and Epoch 0 it compares versions for
-// equality, else (epoch, generation) by order: ErrNodeAhead for a node that is ahead. With q.Wait it waits
-// that long for something newer, or until ctx is done or Run ends; both give the 204 answer. With q.Purged a purge that the node
-// has not done ends the waiting too. At most Config.MaxLongPolls wait at one time, others are answered at once. The artefact is shared and must not be
-// changed; of what q.Held names it comes without its payload. With q.Dictionary it comes with Answer.Coding, beside its
-// payload, when the two have enough in common and this process has had what the node holds.
+// Poll handles a node's configuration poll from memory. Answer.Artefact is nil if the node is up to
+// date (HTTP 204). Answer.Version is 0 if nothing is published.
 //
-// With q.Trial, and to a node of that rollout's epoch alone, what is on trial counts as live: it is offered the provisional
-// activation, and is current with it. Once it was confirmed such a node is offered the confirmed activation of the same
+// If q.Epoch and q.Generation are both 0, Poll compares versions for equality. Otherwise it orders
+// by (epoch, generation) and returns ErrNodeAhead if the node is ahead.
+//
+// Poll waits up to q.Wait for a newer activation or, if q.Purged is set, a new purge. It reports no
+// change if ctx is done or Run returns first. If Config.MaxLongPolls polls are already waiting, it
+// returns immediately.
+//
+// The artefact is shared and must not be modified. Its payload is omitted if it matches q.Held. If
+// this process has the payload identified by q.Dictionary and a delta is worthwhile, Answer.Coding
+// is set in addition to the payload.
+//
+// A rollout member that sets q.Trial is offered the trial's provisional activation and is up to
+// date once it has it. After confirmation, it is offered the confirmed activation of the same
 // generation.
 func (s *Service) Poll(ctx context.Context, p Principal, q nodeproto.Poll) (PollAnswer, error) {
 	if err := p.isNode(); err != nil {
@@ -46,7 +52,7 @@ func (s *Service) Poll(ctx context.Context, p Principal, q nodeproto.Poll) (Poll
 	s.roster.saw(&p, &q, s.stored.at(s.now()))
 	place, o := l.place(t, &p, &q)
 	if place == nodeAhead && !s.roster.wasAhead(&p, q.Epoch, q.Generation) {
-		// Another process may have published what this one reads only within a second.
+		// Refresh first: another process may have published since the cached state was read.
 		if l, t, err = s.refreshBoth(ctx); err != nil {
 			return PollAnswer{}, err
 		}
@@ -94,7 +100,8 @@ func (s *Service) Poll(ctx context.Context, p Principal, q nodeproto.Poll) (Poll
 	return a, nil
 }
 
-// coded returns o's artefact coded with what the node holds, nil when all of it is to be sent.
+// coded returns a delta of o's payload against the node's dictionary, or nil if the full payload
+// must be sent.
 func (s *Service) coded(o offer, held seal.DictionaryID) *seal.Coding {
 	c := o.codings.get(held)
 	if c != nil {
@@ -104,9 +111,9 @@ func (s *Service) coded(o offer, held seal.DictionaryID) *seal.Coding {
 	return c
 }
 
-// refreshBoth reads what is live and the newest rollout.
+// refreshBoth reloads the live state and the newest rollout.
 func (s *Service) refreshBoth(ctx context.Context) (*live, *trial, error) {
-	// The rollout first: when it is confirmed between the two, it is seen as what is live.
+	// Read the rollout first. If it is confirmed between the two reads, it then appears as live.
 	if err := s.refreshTrial(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -141,7 +148,7 @@ func checkPoll(q *nodeproto.Poll) error {
 	return nil
 }
 
-// nodePlace is where a node stands against what is live.
+// nodePlace is a node's position relative to the live activation.
 type nodePlace int
 
 const (
@@ -150,18 +157,18 @@ const (
 	nodeAhead
 )
 
-// offer is what counts as live for one node.
+// offer is the activation that a particular node should serve.
 type offer struct {
 	epoch, generation, version uint64
 	hash                       string
 	artefact                   *payload // nil when nothing is published
-	codings                    *codings // nil: none, as on trial, when nodes hold the payload
+	codings                    *codings // nil for a trial, whose payload nodes already have
 }
 
-// payload is an artefact that may be sent with its payload or without.
+// payload is an artefact whose payload bytes can be omitted from a response.
 type payload seal.Artefact
 
-// without returns the artefact, and without its payload when that is held.
+// without returns the artefact, omitting the payload if its hash equals held.
 func (p *payload) without(held string) (a *seal.Artefact, isHeld bool) {
 	if held == "" || held != p.PayloadBLAKE3 {
 		return (*seal.Artefact)(p), false
@@ -175,13 +182,14 @@ func (l *live) offer() offer {
 	return offer{l.epoch, l.generation, l.version, l.hash, (*payload)(l.artefact), l.codings}
 }
 
-// place tells where a node stands against what counts as live for it.
+// place returns the activation that the node should serve and the node's position relative to it.
 func (l *live) place(t *trial, p *Principal, q *nodeproto.Poll) (nodePlace, offer) {
 	if t.concerns(p.NodeID) && t.row.Epoch == l.epochNow && newer(t.row.Epoch, t.row.Generation, l.epoch, l.generation) {
 		tried := offer{t.row.Epoch, t.row.Generation, t.row.Version, t.row.ContentHash, (*payload)(t.artefact()), nil}
 		switch {
 		case t.issued(q.Epoch, q.Generation) && pollHas(q, t.row.Version, t.row.ContentHash):
-			// On trial, or taken back and not yet back: nothing alarming either way.
+			// The node is serving the trial, or has yet to revert it. It is not ahead in either
+			// case.
 			return nodeCurrent, tried
 		case q.Trial == string(t.rollout.ID) && tried.artefact != nil && newer(tried.epoch, tried.generation, q.Epoch, q.Generation):
 			return nodeBehind, tried
@@ -193,7 +201,7 @@ func (l *live) place(t *trial, p *Principal, q *nodeproto.Poll) (nodePlace, offe
 	return l.placeLive(q), l.offer()
 }
 
-// confirms tells whether l is the confirmation of what the node has on trial.
+// confirms reports whether l confirms the trial that the node is serving.
 func (l *live) confirms(q *nodeproto.Poll) bool {
 	return q.Trial != "" && l.row != nil && l.row.Kind == seal.KindConfirmed &&
 		q.Epoch == l.epoch && q.Generation == l.generation
@@ -224,7 +232,7 @@ func pollHas(q *nodeproto.Poll, version uint64, hash string) bool {
 	return q.Have == version && (q.ContentHash == "" || q.ContentHash == hash)
 }
 
-// wait waits for something newer than what q has, purges included.
+// wait blocks until there is a newer activation or purge for q, or the wait ends.
 func (s *Service) wait(ctx context.Context, l *live, t *trial, h *purgeHead, p *Principal, q *nodeproto.Poll) (nodePlace, offer, *purgeHead) {
 	place, o := l.place(t, p, q)
 	if s.count.waiting.Add(1) > s.maxLongPolls {
@@ -239,7 +247,7 @@ func (s *Service) wait(ctx context.Context, l *live, t *trial, h *purgeHead, p *
 		if h != nil {
 			purged = h.superseded
 		}
-		// What is on trial wakes those alone whom it concerns and who ask for it.
+		// Only polls that name a trial wake up when the trial changes.
 		var tried <-chan struct{}
 		if q.Trial != "" {
 			tried = t.over()
@@ -262,8 +270,8 @@ func (s *Service) wait(ctx context.Context, l *live, t *trial, h *purgeHead, p *
 	return place, o, h
 }
 
-// freshness proves to the node that asked with nonce what is live now; there is nothing to prove before
-// anything is.
+// freshness signs a statement that binds the node's nonce to the current activation. It returns ""
+// if nothing is published.
 func (s *Service) freshness(o offer, nonce string) (string, error) {
 	if o.artefact == nil {
 		return "", nil

@@ -12,37 +12,40 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// silentAfter is how long a node may be silent before what it said of its pools counts no more: a poll that is held and a few
-// that fail are shorter.
+// silentAfter is how long after a node's last contact its pool health report expires. It allows for
+// one long poll and a few failed ones.
 const silentAfter = 5 * time.Minute
 
-// maxOriginError bounds in bytes what a node says of an origin; more is cut.
+// maxOriginError is the length in bytes at which a reported origin error is truncated.
 const maxOriginError = 200
 
-// PoolStatus is how a pool's origins do on the fleet's nodes, by what each node acknowledged last.
+// PoolStatus summarises the health of a pool's origins, based on each node's latest
+// acknowledgement.
 type PoolStatus struct {
 	Zone zone.Name
 	Pool string
-	// Nodes that say how their pools do, Unknown those that do not: they were not heard for five minutes, have
-	// more to say than an acknowledgement takes, or are of a version from before it.
+	// Nodes counts nodes with a usable health report, and Unknown counts the rest. A node is
+	// unknown if it has not been seen for five minutes, its report was truncated, or it runs a
+	// release without health reports.
 	Nodes, Unknown int
-	Origins        []OriginStatus // by name, as they are edited; those of the live configuration may be others
+	Origins        []OriginStatus // saved origins by name; the live ones may differ
 }
 
-// OriginStatus is how one origin does.
+// OriginStatus summarises the health of one origin across nodes.
 type OriginStatus struct {
 	Name, Address string
 	Enabled       bool
-	// Serving is on how many nodes it takes requests, Unhealthy and Ejected on how many it does not, and why.
+	// Serving, Unhealthy and Ejected count the nodes that see the origin in each state.
 	Serving, Unhealthy, Ejected int
-	// Since is when it went down on the node where it is down longest, Error what the node says where it went down last.
+	// Since is the earliest time at which a node marked the origin down. Error comes from the node
+	// that did so most recently.
 	Since time.Time
 	Error string
-	// DownOn are the names of the nodes on which it takes no requests, sorted; nil but for operators.
+	// DownOn lists, by name, the nodes on which the origin is down. It is set only for operators.
 	DownOn []string
 }
 
-// PoolStatus returns how a pool does (viewer).
+// PoolStatus returns the health of a pool. It requires the viewer role.
 func (s *Service) PoolStatus(ctx context.Context, p Principal, ref, name string) (PoolStatus, error) {
 	z, err := s.zoneFor(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -59,7 +62,8 @@ func (s *Service) PoolStatus(ctx context.Context, p Principal, ref, name string)
 	return all[0], nil
 }
 
-// PoolStatuses returns how all pools of a zone do, by name (viewer). It reads the nodes once.
+// PoolStatuses returns the health of all pools in a zone, sorted by name, with one read of the node
+// list. It requires the viewer role.
 func (s *Service) PoolStatuses(ctx context.Context, p Principal, ref string) ([]PoolStatus, error) {
 	z, err := s.zoneFor(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -72,10 +76,10 @@ func (s *Service) PoolStatuses(ctx context.Context, p Principal, ref string) ([]
 	return s.poolStatuses(ctx, p, z, pools)
 }
 
-// poolOrigin is an origin as nodes name it.
+// poolOrigin identifies an origin in a node's health report.
 type poolOrigin struct{ pool, origin string }
 
-// poolStatuses passes over the nodes once for pools of z.
+// poolStatuses aggregates the nodes' health reports for the given pools of z in one pass.
 func (s *Service) poolStatuses(ctx context.Context, p Principal, z ZoneRow, pools []Object[zone.Pool]) ([]PoolStatus, error) {
 	nodes, err := s.store.ListNodes(ctx)
 	if err != nil {
@@ -132,8 +136,7 @@ func (s *Service) poolStatuses(ctx context.Context, p Principal, z ZoneRow, pool
 	return all, nil
 }
 
-// cleanPools returns a copy of what a node says of its pools, with what no node would say left out: one entry for each origin, in
-// order.
+// cleanPools returns a sorted copy of a pool health report without invalid or duplicate entries.
 func cleanPools(p *nodeproto.Pools) *nodeproto.Pools {
 	if p == nil {
 		return nil

@@ -13,24 +13,25 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// actionPropose names a proposal in the audit log.
+// actionPropose is the audit log action for proposing a rollout.
 const actionPropose = "rollout.propose"
 
-// candidate is what is to be put to the cohort.
+// candidate is a signed snapshot that is ready to be published or proposed.
 type candidate struct {
 	kind     seal.ActivationKind
-	platform Platform // what it was compared with
+	platform Platform // state when the plan was computed
 	sealed   seal.Sealed
-	insert   *NewSnapshot // nil: it is stored
-	reseal   bool         // the stored seal is another
+	insert   *NewSnapshot // nil if the version is already stored
+	reseal   bool         // replace the stored payload and signature
 	snap     *snapshot.Snapshot
 	message  string
 	at       time.Time
-	detail   map[string]any // of the audit entry
+	detail   map[string]any // for the audit entry
 }
 
-// propose puts c to the cohort. keep gives what is kept for a repetition. An answer of the store's that was lost is asked
-// for: an id is proposed once.
+// propose starts a coordinated rollout of c. keep builds the record for the idempotency key. If the
+// store's response is lost, propose looks up the unique rollout ID to find out whether the proposal
+// committed.
 func (s *Service) propose(ctx context.Context, p Principal, h *publishing, c candidate, keep func(barrier.Rollout) (*Replay, error)) (*Rollout, error) {
 	if err := s.proveCandidate(c.sealed, c.snap); err != nil {
 		return nil, fmt.Errorf("version %d: %w", c.sealed.Version, err)
@@ -75,14 +76,15 @@ func (s *Service) propose(ctx context.Context, p Principal, h *publishing, c can
 	s.log.Info("a rollout was proposed", "rollout", string(ro.ID), "generation", ro.Generation, "version", ro.Version, "kind", string(c.kind),
 		"members", ro.EpochSize, "deadline", ro.Deadline, "confirm_window", ro.Window, "by", p.actor())
 	if err := s.refreshTrial(ctx); err != nil {
-		s.log.Warn("the rollout could not be read after it was proposed", "error", err) // Run asks again
+		s.log.Warn("the rollout could not be read after it was proposed", "error", err) // Run retries
 	}
 	n.Row.Generation = ro.Generation
 	out := n.Row.rollout(ro)
 	return &out, nil
 }
 
-// proposedAfterAll finds out whether a proposal took place that the store says failed.
+// proposedAfterAll checks whether a proposal committed even though the store returned the error
+// why.
 func (s *Service) proposedAfterAll(ctx context.Context, n NewRollout, why error) (barrier.Rollout, error) {
 	switch {
 	case errors.Is(why, barrier.ErrNoBaseline):
@@ -107,7 +109,8 @@ func withoutLive() *Problem {
 	return rolloutProblem("rollout", "nothing_live", "nothing is live yet: nodes that were never given a configuration do not vote, and have nothing to go back to; publish the first one directly (gdn apply --direct)")
 }
 
-// proveCandidate opens a candidate with the keys that nodes trust: one that they would refuse is never proposed.
+// proveCandidate verifies a candidate with the keys that nodes trust, so that a candidate they
+// would reject is never proposed.
 func (s *Service) proveCandidate(sealed seal.Sealed, built *snapshot.Snapshot) error {
 	c, err := seal.OpenCandidate(sealed, s.trusted, built)
 	if err := s.keyRefused(err); err != nil {
@@ -119,7 +122,8 @@ func (s *Service) proveCandidate(sealed seal.Sealed, built *snapshot.Snapshot) e
 	return nil
 }
 
-// keyRefused tells why what was sealed here does not open; ErrKeyMismatch when it is the key.
+// keyRefused wraps an error from verifying this process's own signature. Key and signature failures
+// match ErrKeyMismatch.
 func (s *Service) keyRefused(err error) error {
 	var refusal *seal.Refusal
 	if errors.As(err, &refusal) {
@@ -134,7 +138,8 @@ func (s *Service) keyRefused(err error) error {
 	return nil
 }
 
-// proposed completes the answer to a request that proposed a rollout, now or when it was first sent.
+// proposed returns the rollout to include in a result. It loads the rollout by ID if the result was
+// replayed.
 func (s *Service) proposed(ctx context.Context, id barrier.RolloutID, have *Rollout) (*Rollout, error) {
 	if id == "" || have != nil {
 		return have, nil

@@ -11,36 +11,37 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxStatements bounds the statements that are kept for nodes at the same place; nodes that follow are at one or two.
+// maxStatements is the capacity of the signed purge statement cache, which is keyed by log
+// position. Up-to-date nodes share one or two positions.
 const maxStatements = 16
 
-// purgeHead is the end of the log as this process knows it, immutable.
+// purgeHead is an immutable record of the last known end of the purge log.
 type purgeHead struct {
 	mark       seal.PurgeMark
-	text       string        // mark in one word
-	superseded chan struct{} // closed when another takes its place
+	text       string        // mark.String()
+	superseded chan struct{} // closed when this value is replaced
 }
 
-// purgeLog is what a process keeps of the log of purges.
+// purgeLog caches the head of the purge log and recently signed statements.
 type purgeLog struct {
 	head atomic.Pointer[purgeHead]
-	mu   sync.Mutex // held while the head is read and moved
+	mu   sync.Mutex // serializes refreshes of head
 
 	reads sharedCall[purgeReading]
 
-	stMu       sync.Mutex // held while a statement is made
+	stMu       sync.Mutex // held while building a statement
 	of         purgeReading
-	statements map[string]string // by the place that they answer; those of the reading of
+	statements map[string]string // keyed by starting position; valid for the state in of
 }
 
-// purgeReading is what statements are made of beside the rows.
+// purgeReading is the platform state that a purge statement depends on.
 type purgeReading struct {
 	platform string
 	epoch    uint64
 	head     seal.PurgeMark
 }
 
-// followPurges makes memory agree with the end of the log, and wakes the polls that wait for it.
+// followPurges refreshes the cached head if it differs from end, and wakes waiting polls.
 func (s *Service) followPurges(ctx context.Context, end seal.PurgeMark) error {
 	if h := s.purges.head.Load(); h != nil && h.mark == end {
 		return nil
@@ -49,7 +50,7 @@ func (s *Service) followPurges(ctx context.Context, end seal.PurgeMark) error {
 	return err
 }
 
-// refreshPurges reads the end of the log; what it returns is not older than the call.
+// refreshPurges reloads the head of the purge log. The result is at least as recent as the call.
 func (s *Service) refreshPurges(ctx context.Context) (*purgeHead, error) {
 	s.purges.mu.Lock()
 	defer s.purges.mu.Unlock()
@@ -69,8 +70,8 @@ func (s *Service) refreshPurges(ctx context.Context) (*purgeHead, error) {
 	return h, nil
 }
 
-// purgesFor returns the end of the log that a node which has done purges up to q.Purged is told of; nil: it is told of none. A store
-// that does not answer keeps no node from its configuration.
+// purgesFor returns the purge log head to report in response to q, or nil for none. It ignores
+// store errors so that they cannot block configuration delivery.
 func (s *Service) purgesFor(ctx context.Context, q *nodeproto.Poll) *purgeHead {
 	if q.Purged == "" {
 		return nil
@@ -82,15 +83,15 @@ func (s *Service) purgesFor(ctx context.Context, q *nodeproto.Poll) *purgeHead {
 			return h
 		}
 	}
-	// It was told by another process what this one reads only within a second.
+	// The node may have received a newer head from another process.
 	if now, err := s.refreshPurges(ctx); err == nil {
 		return now
 	}
 	return h
 }
 
-// Purges answers a node that has done the purges up to after (nil: it knows no place in the log) with what follows, as a signed
-// statement (node).
+// Purges returns a signed statement of the purges that follow the position after, which is nil if
+// the node has no position yet. The caller must be a node.
 func (s *Service) Purges(ctx context.Context, p Principal, after *seal.PurgeMark) (string, error) {
 	if err := p.isNode(); err != nil {
 		return "", err
@@ -163,7 +164,7 @@ func (s *Service) purgeStatement(ctx context.Context, now purgeReading, after *s
 	if err != nil {
 		return "", err
 	}
-	if b.Head == l.of.head { // else more was written meanwhile, and who asks next is told of it
+	if b.Head == l.of.head { // do not cache if the log has grown since
 		if l.statements == nil || len(l.statements) >= maxStatements {
 			l.statements = make(map[string]string)
 		}

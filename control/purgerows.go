@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// PurgeRow is a purge with who made it, and the id by which people name it (UUIDv7).
+// PurgeRow is a stored purge with its author and its user-visible ID, a UUIDv7.
 type PurgeRow struct {
 	ID        string
 	Workspace string
@@ -17,46 +17,51 @@ type PurgeRow struct {
 	zone.Purge
 }
 
-// Mark is the place behind it in the log.
+// Mark returns the log position just after r.
 func (r PurgeRow) Mark() seal.PurgeMark { return seal.PurgeMark{Sequence: r.Sequence, ID: r.ID} }
 
-// NewPurge is a purge to be written, and what bounds the log.
+// NewPurge is a purge to store, with the rate and retention limits to enforce.
 type NewPurge struct {
-	Row   PurgeRow // Sequence is for the store to give
+	Row   PurgeRow // the store assigns Sequence
 	Audit AuditEntry
-	// ZoneMost and WorkspaceMost are how many purges of its zone and of its workspace may be made within Window.
+	// ZoneMost and WorkspaceMost limit the purges per zone and per workspace within Window.
 	ZoneMost, WorkspaceMost int
 	Window                  time.Duration
-	// A purge is dropped, with all before it, when it is older than KeepAge or KeepRows others follow it.
+	// A purge and all earlier ones are deleted once it is older than KeepAge or has KeepRows
+	// successors.
 	KeepAge  time.Duration
 	KeepRows int
 }
 
-// PurgeBatch is a part of the log.
+// PurgeBatch is a contiguous range of the purge log.
 type PurgeBatch struct {
-	// Known tells whether all that followed the place that was asked for is kept. Rows is empty when it is not.
+	// Known reports whether the log still has every purge after the requested position. If not,
+	// Rows is empty.
 	Known bool
-	Rows  []PurgeRow // in order
+	Rows  []PurgeRow // in sequence order
 	Head  seal.PurgeMark
 }
 
-// PurgeStore holds the platform's log of purges. Numbers are given in the order in which transactions commit and without a gap:
-// who has read up to a number never misses a smaller one.
+// PurgeStore stores the purge log. Sequence numbers are assigned in commit order without gaps, so a
+// reader never misses a purge below the highest number it has read.
 type PurgeStore interface {
-	// AddPurge gives n.Row the next number, writes it with its audit entry, drops what the log is not to keep, and returns the
-	// number. Whether the workspace may purge the zone is the caller's to know. *PurgeRateError, and nothing done, beyond the bounds.
+	// AddPurge stores n.Row and its audit entry, prunes the log, and returns the new sequence
+	// number. If a rate limit is exceeded, it changes nothing and returns a *PurgeRateError. The
+	// caller must check that the workspace may purge the zone.
 	AddPurge(ctx context.Context, n NewPurge) (uint64, error)
-	// PurgesAfter returns at most most purges that follow a place, and no more once they have bytes of values, from one read.
+	// PurgesAfter returns the purges that follow a position, from one consistent read. The most
+	// argument limits their number. It also stops once the total size of their values reaches
+	// bytes.
 	PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes int) (PurgeBatch, error)
-	// Purge returns one; ErrNotFound, of another workspace or zone too.
+	// Purge returns a purge by ID, or ErrNotFound if the workspace and zone have no such purge.
 	Purge(ctx context.Context, ws string, of zone.Name, purge string) (PurgeRow, error)
-	// ListPurges that a workspace made of a zone, newest first; the page key is the id.
+	// ListPurges lists a workspace's purges of a zone, newest first. The page key is the ID.
 	ListPurges(ctx context.Context, ws string, of zone.Name, p Page) ([]PurgeRow, error)
-	// PurgeIDs returns the ids of those numbers that are kept.
+	// PurgeIDs maps sequence numbers to purge IDs, omitting numbers that are not in the log.
 	PurgeIDs(ctx context.Context, numbers []uint64) (map[uint64]string, error)
 }
 
-// PurgeRateError refuses a purge since too many were made. Nothing was changed.
+// PurgeRateError reports that a purge rate limit was exceeded. Nothing was changed.
 type PurgeRateError struct {
 	Of     string // zone or workspace
 	Most   int

@@ -14,43 +14,49 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Bounds of purges, beside those of one that package zone has.
+// Purge rate and retention limits. Package zone limits the size of a single purge.
 const (
-	// MaxZonePurges and MaxWorkspacePurges are how many purges may be made within PurgeWindow.
+	// MaxZonePurges and MaxWorkspacePurges limit the number of purges within PurgeWindow.
 	MaxZonePurges      = 120
 	MaxWorkspacePurges = 600
 	PurgeWindow        = time.Minute
-	// KeepPurges is for how long purges are kept at least, and MaxPurges how many at most: a node that was away for longer drops
-	// all that it cached.
+	// KeepPurges is how long purges are retained, up to a total of MaxPurges. A node that falls
+	// further behind clears its whole cache.
 	KeepPurges = 7 * 24 * time.Hour
 	MaxPurges  = 100_000
 )
 
-// quietAfter is how long a node outside of the cohort is waited for that is not heard: every node polls once in that time.
+// quietAfter is how long a purge waits for an unresponsive node outside the cohort. A healthy node
+// polls at least once in this time.
 const quietAfter = time.Minute
 
-// maxPurgeWaiting bounds the names of nodes that a purge waits for.
+// maxPurgeWaiting limits the length of PurgeStatus.Waiting.
 const maxPurgeWaiting = 100
 
-// actionPurge names a purge in the audit log; maxPurgeTold is how many of its values the entry has.
+// actionPurge is the audit log action for a purge. The entry lists at most maxPurgeTold values.
 const (
 	actionPurge  = "cache.purge"
 	maxPurgeTold = 10
 )
 
-// PurgeStatus is a purge with how far the fleet is.
+// PurgeStatus is a purge and its progress across the fleet.
 type PurgeStatus struct {
 	PurgeRow
-	// Nodes are waited for: those that cache, but those outside of the cohort that were not heard for a minute, which are
-	// Silent. Done of them have done it.
+	// Nodes counts the caching nodes expected to apply the purge, and Done counts those that have.
+	// Pending nodes outside the cohort that have not been seen for a minute count as Silent
+	// instead.
 	Nodes, Done, Silent int
-	// Waiting are names of the others of Nodes, at most 100, by name; nil in listings, and but for operators.
+	// Waiting lists up to 100 pending nodes, sorted by name. It is set only for operators, and
+	// never in listings.
 	Waiting []string
 }
 
-// Purge has every node drop what it cached of a zone (editor): nothing of the configuration changes by it. What is purged is what
-// nodes serve under the zone's name, by whichever id; so a zone can be purged that the workspace deleted and that is live yet. In p,
-// Kind and Values are read. A *ProblemsError names everything that is wrong with them; *PurgeRateError when too many were made.
+// Purge makes every node invalidate cached responses of a zone, without changing the configuration.
+// Only purge.Kind and purge.Values are used. It requires the editor role.
+//
+// Purges apply by zone name rather than ID, so a workspace can purge a zone that it has deleted but
+// that is still live. Purge returns a *ProblemsError for invalid input and a *PurgeRateError if a
+// rate limit is exceeded.
 func (s *Service) Purge(ctx context.Context, p Principal, ref string, purge zone.Purge) (PurgeStatus, error) {
 	name, err := s.purgeable(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -80,8 +86,8 @@ func (s *Service) Purge(ctx context.Context, p Principal, ref string, purge zone
 	return s.purgeStatus(ctx, p, row)
 }
 
-// purgeable authorises p for role and returns the name of the zone that ref means: one of its workspace, or one that is live and
-// that the workspace deleted.
+// purgeable checks that p has role and resolves ref to a zone name. The zone must be in p's
+// workspace, or have been deleted from it and still be live.
 func (s *Service) purgeable(ctx context.Context, p Principal, role Role, ref string) (zone.Name, error) {
 	z, err := s.zoneFor(ctx, p, role, ref)
 	if !errors.Is(err, ErrNotFound) || errors.Is(err, ErrNoRoute) {
@@ -112,7 +118,7 @@ func (s *Service) purgeable(ctx context.Context, p Principal, role Role, ref str
 	return live.Name, nil
 }
 
-// liveZone is the zone of a snapshot that ref means by name or id, nil when there is none.
+// liveZone returns the zone in snap whose name or ID is ref, or nil.
 func liveZone(snap *snapshot.Snapshot, ref string) *zone.Zone {
 	if id, err := zone.ParseID(ref); err == nil {
 		return snap.Zone(id)
@@ -129,7 +135,7 @@ func liveZone(snap *snapshot.Snapshot, ref string) *zone.Zone {
 	return nil
 }
 
-// PurgeByID returns a purge of a zone (viewer).
+// PurgeByID returns the status of a purge. It requires the viewer role.
 func (s *Service) PurgeByID(ctx context.Context, p Principal, ref, id string) (PurgeStatus, error) {
 	name, err := s.purgeable(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -150,7 +156,8 @@ func (s *Service) purgeStatus(ctx context.Context, p Principal, row PurgeRow) (P
 	return all[0], nil
 }
 
-// ListPurges lists the purges of a zone that are kept, newest first (viewer). The page key is the id.
+// ListPurges lists a zone's retained purges, newest first. The page key is the ID. It requires the
+// viewer role.
 func (s *Service) ListPurges(ctx context.Context, p Principal, ref string, page Page) (Listing[PurgeStatus], error) {
 	name, err := s.purgeable(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -170,7 +177,8 @@ func (s *Service) ListPurges(ctx context.Context, p Principal, ref string, page 
 	return listing(all, page, func(st PurgeStatus) string { return st.ID }), nil
 }
 
-// purgeStatuses tells how far the fleet is with rows, as the nodes acknowledged it last; with names, by whom one is waited for.
+// purgeStatuses computes each purge's progress from the nodes' latest acknowledgements. If names is
+// set, it also fills in Waiting.
 func (s *Service) purgeStatuses(ctx context.Context, p Principal, rows []PurgeRow, names bool) ([]PurgeStatus, error) {
 	out := make([]PurgeStatus, len(rows))
 	if len(rows) == 0 {
@@ -205,13 +213,14 @@ func (s *Service) purgeStatuses(ctx context.Context, p Principal, rows []PurgeRo
 	return out, nil
 }
 
-// purgedNode is a node that caches, with the purge of this log up to which it has done all.
+// purgedNode is a caching node and the sequence number of the last purge it applied.
 type purgedNode struct {
 	name     string
 	sequence uint64
 }
 
-// purgedNodes are the nodes that cache, those that are behind first: heard are waited for, quiet are not.
+// purgedNodes lists the caching nodes, furthest behind first. Purges wait for the nodes in heard,
+// but not for those in quiet.
 type purgedNodes struct{ heard, quiet []purgedNode }
 
 func (s *Service) purgedNodes(ctx context.Context) (purgedNodes, error) {
@@ -237,10 +246,10 @@ func (s *Service) purgedNodes(ctx context.Context) (purgedNodes, error) {
 	now := s.stored.at(s.now())
 	for _, n := range nodes {
 		if n.Acked == nil || n.Acked.Purged == nil {
-			continue // it caches nothing
+			continue // the node has no cache
 		}
 		at := purgedNode{name: n.Name}
-		// What it has done of a log that was lost, it has to do again.
+		// Ignore progress made against a log that was lost in a restore.
 		if m := *n.Acked.Purged; m.ID == ids[m.Sequence] {
 			at.sequence = m.Sequence
 		}

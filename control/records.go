@@ -9,7 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// RecordInput is a record as people write it; zone.ParseRecord reads it. TTL 0 is auto.
+// RecordInput is a DNS record in the text form accepted by zone.ParseRecord. A TTL of 0 means
+// automatic.
 type RecordInput struct {
 	Name    string
 	Type    string
@@ -18,13 +19,14 @@ type RecordInput struct {
 	Proxied bool
 }
 
-// RecordQuery narrows ListRecords; empty members do not. Name is read as in RecordInput.
+// RecordQuery filters ListRecords. Empty fields match everything. Name has the same format as in
+// RecordInput.
 type RecordQuery struct {
 	Name string
 	Type string
 }
 
-// ListRecords lists by name, type, content (viewer).
+// ListRecords lists a zone's records by name, type and content. It requires the viewer role.
 func (s *Service) ListRecords(ctx context.Context, p Principal, ref string, q RecordQuery, page Page) (Listing[RecordRow], error) {
 	z, err := s.zoneFor(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -57,8 +59,8 @@ func (s *Service) ListRecords(ctx context.Context, p Principal, ref string, q Re
 	return listing(rows, page, func(r RecordRow) string { return r.ID }), nil
 }
 
-// AddRecord adds one record (editor). ErrExists when there is one of this name, type and content, whatever
-// its TTL: that is changed with UpdateRecord.
+// AddRecord adds a record. It returns ErrExists if a record has the same name, type and content;
+// use UpdateRecord to change a TTL. It requires the editor role.
 func (s *Service) AddRecord(ctx context.Context, p Principal, ref string, in RecordInput) (RecordRow, error) {
 	z, err := s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -75,7 +77,7 @@ func (s *Service) AddRecord(ctx context.Context, p Principal, ref string, in Rec
 	return row, s.changeRecord(ctx, p, z, ch, recordTitle(r), "record.add")
 }
 
-// UpdateRecord replaces the record with this id (editor).
+// UpdateRecord replaces the record with the given ID. It requires the editor role.
 func (s *Service) UpdateRecord(ctx context.Context, p Principal, ref, id string, in RecordInput) (RecordRow, error) {
 	z, err := s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -93,7 +95,7 @@ func (s *Service) UpdateRecord(ctx context.Context, p Principal, ref, id string,
 	return row, s.replaceRecord(ctx, p, z, id, &row, "record.update")
 }
 
-// DeleteRecord removes the record with this id (editor).
+// DeleteRecord deletes the record with the given ID. It requires the editor role.
 func (s *Service) DeleteRecord(ctx context.Context, p Principal, ref, id string) error {
 	z, err := s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -105,7 +107,8 @@ func (s *Service) DeleteRecord(ctx context.Context, p Principal, ref, id string)
 	return s.replaceRecord(ctx, p, z, id, nil, "record.delete")
 }
 
-// replaceRecord puts another in the place of a record, or none. The log tells what it was.
+// replaceRecord replaces a record, or deletes it if by is nil. The audit entry includes the old
+// value.
 func (s *Service) replaceRecord(ctx context.Context, p Principal, z ZoneRow, id string, by *RecordRow, action string) error {
 	title := "record " + id
 	ch := RecordChange{Delete: []string{id}}
@@ -125,7 +128,7 @@ func (s *Service) replaceRecord(ctx context.Context, p Principal, z ZoneRow, id 
 	return s.changeRecord(ctx, p, z, ch, title, action)
 }
 
-// changeRecord writes a change of one record.
+// changeRecord saves a change to a single record.
 func (s *Service) changeRecord(ctx context.Context, p Principal, z ZoneRow, ch RecordChange, title, action string) error {
 	a := s.entry(p, p.Workspace, action, z.Name.String()+" "+title)
 	err := s.store.ChangeRecords(ctx, p.Workspace, z.ID, ch, 0, a)
@@ -138,10 +141,10 @@ func (s *Service) changeRecord(ctx context.Context, p Principal, z ZoneRow, ch R
 	return nil
 }
 
-// maxDetailContent bounds the content of a record that the log keeps, in bytes.
+// maxDetailContent is the length in bytes at which record content is truncated in the audit log.
 const maxDetailContent = 512
 
-// recordDetail is a record as the log keeps it.
+// recordDetail formats a record for the audit log.
 func recordDetail(r zone.Record) string {
 	content := r.Content
 	if len(content) > maxDetailContent {
@@ -157,7 +160,7 @@ func recordDetail(r zone.Record) string {
 // recordTitle names a record without its content, which may be long.
 func recordTitle(r zone.Record) string { return fmt.Sprintf("%s %s", r.Name, r.Type) }
 
-// recordID folds an id from a path; what is no id names no record.
+// recordID normalises a record ID. It returns ErrNotFound if the ID is malformed.
 func recordID(id string) (string, error) {
 	parsed, err := zone.ParseID(id)
 	if err != nil {
@@ -166,7 +169,7 @@ func recordID(id string) (string, error) {
 	return string(parsed), nil
 }
 
-// parse reads the input in the zone.
+// parse parses the record relative to zone zn.
 func (in RecordInput) parse(zn zone.Name) (zone.Record, error) {
 	r, err := zone.ParseRecord(zn, in.Name, in.Type, in.Content, in.TTL, in.Proxied)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// AheadNode is what a node proved: an activation that was signed with the control plane's own key and is
-// newer than what this database knows. It is kept until the epoch is raised.
+// AheadNode is a node's proof that the database has lost history: an activation signed by the
+// control plane's key that is newer than any in the database. It is stored until the epoch is
+// raised.
 type AheadNode struct {
 	Node       string // empty if a control plane detected the loss itself
 	Epoch      uint64
@@ -22,8 +23,9 @@ type AheadNode struct {
 	Missing bool
 }
 
-// AheadNodeError refuses to sign: a node has what a database restored from an old backup forgot, and would
-// refuse whatever is signed next. Hint: gdn recover --bump-epoch. It is ErrNodeAhead (409).
+// AheadNodeError reports that signing is disabled because the database was restored from an old
+// backup. A node has a newer activation and would reject the next one. To fix it, run gdn recover
+// --bump-epoch. The error matches ErrNodeAhead (HTTP 409).
 type AheadNodeError struct{ Ahead AheadNode }
 
 func (e *AheadNodeError) Error() string {
@@ -38,28 +40,32 @@ func (e *AheadNodeError) Error() string {
 
 func (e *AheadNodeError) Is(target error) bool { return target == ErrNodeAhead }
 
-// RecoverRequest asks for a recovery. BumpEpoch is the only kind there is and must be set.
+// RecoverRequest is a request to recover after a database restore. BumpEpoch is the only recovery
+// method and must be set.
 type RecoverRequest struct {
 	BumpEpoch bool
-	// Message for the audit log, at most MaxMessage bytes of UTF-8.
+	// Message is recorded in the audit log. It is at most MaxMessage bytes of UTF-8.
 	Message string
 }
 
-// RecoverResult tells what a recovery did. Ahead is the refusal that it lifted, nil when none stood.
+// RecoverResult describes a completed recovery. Ahead is the proof that had blocked signing, if
+// any.
 type RecoverResult struct {
 	EpochBefore uint64
 	Epoch       uint64
 	Ahead       *AheadNode
 }
 
-// actionRecover names a recovery in the audit log.
+// actionRecover is the audit log action for a recovery.
 const actionRecover = "config.recover"
 
-// Recover raises the epoch after the database was restored from an old backup (operator). Everything that is
-// signed from then on is newer than whatever nodes show of the epochs before; it lifts the refusal that
-// AheadNodeError tells of. Versions that a node showed are not given out again. Nodes follow with the next
-// apply, which publishes even when nothing else changed. ErrConflict when another recovery was faster,
-// *RolloutOpenError while a rollout is open.
+// Recover raises the epoch after the database is restored from an old backup, which clears
+// AheadNodeError. Later activations supersede all those of earlier epochs, and version numbers that
+// a node proved are not reused. Nodes move to the new epoch at the next apply, which publishes even
+// if nothing else changed.
+//
+// The caller must be an operator. Recover returns ErrConflict if a concurrent recovery commits
+// first, and a *RolloutOpenError while a rollout is open.
 func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (RecoverResult, error) {
 	if err := p.operates(); err != nil {
 		return RecoverResult{}, err
@@ -77,7 +83,7 @@ func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (R
 		return RecoverResult{}, err
 	}
 	s.log.Warn("the epoch was raised", "from", res.EpochBefore, "to", res.Epoch, "by", p.actor())
-	// Memory follows; if the store does not answer now, Run asks again.
+	// Refresh the cached state. Run retries if this fails.
 	if _, err := s.refreshLive(ctx); err != nil {
 		s.log.Warn("what is live could not be read after a recovery", "error", err)
 	}
@@ -106,16 +112,16 @@ func (s *Service) recoverEpoch(ctx context.Context, p Principal, r RecoverReques
 	return res, nil
 }
 
-// believe takes the activation that a node acknowledges at its word when the control plane's own key signed
-// it: one that is newer than all that the store knows stops all signing until the epoch is raised.
-// What is on trial proves nothing, whoever shows it.
+// believe records a node's activation as proof that the node is ahead, which stops signing until
+// the epoch is raised. The activation must be signed by the control plane's own key and be newer
+// than the stored state. The current trial's activation never counts as proof.
 func (s *Service) believe(ctx context.Context, p *Principal, l *live, t *trial, signed seal.SignedActivation) error {
 	if signed == "" {
 		return nil
 	}
 	act, _, err := seal.VerifyActivation(signed, s.own)
 	if err != nil {
-		return nil // another key's, or nobody's: it proves nothing
+		return nil // not signed by our key, so not proof
 	}
 	if !newer(act.Epoch, act.Generation, l.epochNow, l.generation) || s.roster.wasBelieved(p, signed) ||
 		t.issued(act.Epoch, act.Generation) && act.Rollout == string(t.row.ID) {

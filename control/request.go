@@ -7,7 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// checkMessage judges the message of an operation; nil when it will do.
+// checkMessage validates the user's message for an operation. It returns nil if the message is
+// valid.
 func checkMessage(message string) *Problem {
 	if len(message) > MaxMessage || !utf8.ValidString(message) || strings.IndexByte(message, 0) >= 0 {
 		return &Problem{
@@ -38,7 +39,7 @@ func checkKey(key string) *Problem {
 	return nil
 }
 
-// joinProblems is the *ProblemsError of those that are not nil, nil of none.
+// joinProblems returns a *ProblemsError with the non-nil problems, or nil if all are nil.
 func joinProblems(found ...*Problem) error {
 	found = slices.DeleteFunc(found, func(p *Problem) bool { return p == nil })
 	if len(found) == 0 {

@@ -6,19 +6,19 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// Resolution is how rollouts ended, for metrics.
+// Resolution classifies the outcome of a rollout for metrics.
 type Resolution = barrier.Resolution
 
-// decisions remembers what this process judged, so that each end is counted by one process and once it took place. The zero
-// value is ready.
+// decisions counts rollout outcomes. Each outcome is counted only by the process that decided it,
+// and only after it commits. The zero value is ready to use.
 type decisions struct {
 	mu      sync.Mutex
-	judged  barrier.RolloutID // the last one whose end was judged here
+	judged  barrier.RolloutID // last rollout that this process tried to end
 	state   barrier.State
 	counted map[Resolution]uint64
 }
 
-// note keeps what a step would end; its transaction may still fail.
+// note records a pending outcome whose transaction may still fail.
 func (d *decisions) note(ro *barrier.Rollout) {
 	if ro.Open() {
 		return
@@ -28,7 +28,7 @@ func (d *decisions) note(ro *barrier.Rollout) {
 	d.judged, d.state = ro.ID, ro.State
 }
 
-// ended counts what took place, if it was judged here.
+// ended counts a committed outcome if this process decided it.
 func (d *decisions) ended(ro barrier.Rollout) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -11,55 +11,57 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// RollbackRequest asks to make a stored version live again.
+// RollbackRequest is a request to make a stored version live again.
 type RollbackRequest struct {
-	// Version to go back to; 0 is the recorded parent of the live one, never the number below it.
+	// Version is the target. Zero selects the live version's recorded parent, which need not be the
+	// preceding number.
 	Version uint64
-	// Message for the audit log, at most MaxMessage bytes of UTF-8.
+	// Message is recorded in the audit log. It is at most MaxMessage bytes of UTF-8.
 	Message string
-	// AcceptDisruption lets a plan through that can interrupt traffic.
+	// AcceptDisruption allows a plan that can interrupt traffic.
 	AcceptDisruption bool
-	// ExpectedContentHash, when not empty, is the only content that may be activated: that of the plan which
-	// was reviewed.
+	// ExpectedContentHash, if set, is the content hash of the reviewed plan. The target must match
+	// it.
 	ExpectedContentHash string
-	// ExpectedGeneration, when not 0, is what must still be live: what the reviewed plan was compared with.
+	// ExpectedGeneration, if non-zero, is the generation that the reviewed plan was based on. It
+	// must still be live.
 	ExpectedGeneration uint64
-	// DryRun finds the target, compares, and finds whatever the request would be refused for, but that its plan can interrupt traffic,
-	// which the plan tells; it changes nothing.
+	// DryRun validates the request and computes the plan without changing anything. A disruptive
+	// plan is not an error in a dry run; check Plan.Disruptive instead.
 	DryRun bool
-	// IdempotencyKey is as in ApplyRequest. A dry run has no use for one.
+	// IdempotencyKey works as in ApplyRequest. Dry runs do not use it.
 	IdempotencyKey string
-	// Rollout is as in ApplyRequest.
+	// Rollout overrides the cluster's rollout settings. It may be nil.
 	Rollout *RolloutRequest
 }
 
-// RollbackResult tells what a rollback did, or would do.
+// RollbackResult describes the outcome of a rollback or its dry run.
 type RollbackResult struct {
-	RolledBack  bool   // false for a dry run, and for what was put to the cohort
+	RolledBack  bool   // false for dry runs and coordinated rollouts
 	Version     uint64 // the target
-	Generation  uint64 // of the activation; for a dry run the one that is live
+	Generation  uint64 // new generation, or the live one for a dry run
 	ContentHash string
 	Zones       int
-	Resealed    bool           // the target had another key's signature and got, or would get, the present one's
-	Plan        *snapshot.Plan // from what was live to the target
-	Replayed    bool           // this is the first answer of a request that was repeated
+	Resealed    bool           // the target needed signing with the current key
+	Plan        *snapshot.Plan // changes from the live version to the target
+	Replayed    bool           // the result was replayed for an idempotency key
 	// Rollout and RolloutID are as in ApplyResult.
 	Rollout   *Rollout          `json:"-"`
 	RolloutID barrier.RolloutID `json:",omitzero"`
 }
 
-// Codes of TargetError.
+// Values of TargetError.Code.
 const (
 	CodeNoParent       = "no_parent"       // nothing is published, or the live version is the first one
 	CodeVersionUnknown = "version_unknown" // no such version is stored
-	CodeVersionLive    = "version_live"    // it is what is live
+	CodeVersionLive    = "version_live"    // the version is already live
 )
 
-// TargetError refuses a rollback that has nowhere to go (409).
+// TargetError reports that a rollback has no valid target (HTTP 409).
 type TargetError struct {
 	Code    string
-	Version uint64 // asked for, 0: the parent
-	Live    uint64 // 0: nothing is published
+	Version uint64 // requested version; 0 means the parent
+	Live    uint64 // 0 if nothing is published
 }
 
 func (e *TargetError) Error() string {
@@ -74,14 +76,18 @@ func (e *TargetError) Error() string {
 	return fmt.Sprintf("there is no version %d; name one of the history", e.Version)
 }
 
-// actionRollback names a rollback in the audit log.
+// actionRollback is the audit log action for a rollback.
 const actionRollback = "config.rollback"
 
-// Rollback makes a stored version live again under the next generation, or puts it to the cohort (operator). Any will do that can be
-// opened, one that never was live too: it was built and signed here. One that was sealed with another key than
-// the present one is sealed anew, which changes neither its version nor its content. Errors: *TargetError,
-// *PlanChangedError, *DisruptiveError, *StaleError (which is ErrConflict), *AheadNodeError (which is ErrNodeAhead),
-// *RolloutOpenError (which is ErrRolloutOpen), ErrKeyMismatch, ErrKeyReused. With any error the live pointer did not move, with Apply's exception.
+// Rollback publishes a stored version under the next generation, directly or by starting a
+// coordinated rollout. The target can be any readable version, even one that was never live. If
+// another key signed it, Rollback signs it again without changing its version or content. The
+// caller must be an operator.
+//
+// Errors include *TargetError, *PlanChangedError, *DisruptiveError, *StaleError (matches
+// ErrConflict), *AheadNodeError (matches ErrNodeAhead), *RolloutOpenError (matches ErrRolloutOpen),
+// ErrKeyMismatch and ErrKeyReused. An error means that the live version is unchanged, except in the
+// case described for Apply.
 func (s *Service) Rollback(ctx context.Context, p Principal, r RollbackRequest) (RollbackResult, error) {
 	if err := p.operates(); err != nil {
 		return RollbackResult{}, err
@@ -119,7 +125,7 @@ func (s *Service) Rollback(ctx context.Context, p Principal, r RollbackRequest) 
 	return res, err
 }
 
-// identity is what a repetition must have in common with the first request.
+// identity returns the fields that must match when an idempotency key is reused.
 func (r RollbackRequest) identity() any {
 	how := r.Rollout.identity()
 	r.IdempotencyKey, r.Rollout = "", nil
@@ -129,7 +135,7 @@ func (r RollbackRequest) identity() any {
 	}{r, how}
 }
 
-// target names in the audit log what a refused request asked for.
+// target returns the audit log target for a refused request.
 func (r RollbackRequest) target() string {
 	if r.Version == 0 {
 		return "parent"
@@ -137,9 +143,9 @@ func (r RollbackRequest) target() string {
 	return fmt.Sprintf("version %d", r.Version)
 }
 
-// target is the version that a rollback goes to, with what it was compared with.
+// target is the version to roll back to and the state it was compared with.
 type target struct {
-	platform Platform // read first: the condition of the activation
+	platform Platform // read first; must be unchanged at publication
 	live     *SnapshotRow
 	row      SnapshotRow
 	sealed   seal.Sealed
@@ -155,7 +161,8 @@ func (t *target) result(generation uint64) RollbackResult {
 	}
 }
 
-// findTarget reads, opens and compares. The caller holds a build slot.
+// findTarget loads the target snapshot and compares it with the live one. The caller must hold a
+// build slot.
 func (s *Service) findTarget(ctx context.Context, r RollbackRequest) (*target, error) {
 	platform, live, err := s.readLive(ctx)
 	if err != nil {
@@ -192,13 +199,14 @@ func (s *Service) findTarget(ctx context.Context, r RollbackRequest) (*target, e
 	if t.snap, err = s.openStored(t.sealed); err != nil {
 		return nil, fmt.Errorf("opening version %d as it is stored: %w", version, err)
 	}
-	// An artefact and its activation have one key.
+	// An artefact and its activation must be signed by the same key.
 	t.reseal = t.sealed.KeyID != s.key.ID()
 	t.plan = snapshot.Diff(old, t.snap)
 	return t, nil
 }
 
-// aim is everything before anything is sealed or signed: how it is to be published, and where to. The caller holds a build slot.
+// aim resolves the rollout settings and the target, and runs the checks that precede signing. The
+// caller must hold a build slot.
 func (s *Service) aim(ctx context.Context, r RollbackRequest) (*publishing, *target, error) {
 	h, err := s.how(ctx, r.Rollout)
 	if err != nil {
@@ -224,7 +232,8 @@ func (s *Service) aim(ctx context.Context, r RollbackRequest) (*publishing, *tar
 	return h, t, nil
 }
 
-// rollback decides, seals anew if need be, and proposes, or activates, proves and publishes.
+// rollback validates the request, signs the target again if necessary, and proposes or publishes
+// it.
 func (s *Service) rollback(ctx context.Context, p Principal, r RollbackRequest, keep keeper[RollbackResult]) (RollbackResult, error) {
 	h, t, err := s.aim(ctx, r)
 	if err != nil {
@@ -274,7 +283,8 @@ func (s *Service) rollback(ctx context.Context, p Principal, r RollbackRequest, 
 	return res, nil
 }
 
-// prepareTarget makes the candidate; t gets the seal that it will have.
+// prepareTarget builds the candidate for t. If it has to sign the snapshot again, it updates t to
+// match.
 func (s *Service) prepareTarget(t *target, message string) (candidate, error) {
 	if t.reseal {
 		sealed, err := s.sealer.Seal(s.key, t.snap)

@@ -10,50 +10,51 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// RolloutMode is a way of publishing.
+// RolloutMode selects how a change is published.
 type RolloutMode string
 
-// The ways. Direct is the default: each node converges on its own. Coordinated puts the change to the cohort, which
-// takes it over together or not at all.
+// Rollout modes. In direct mode, the default, each node applies a change independently. In
+// coordinated mode, either all cohort members apply it or none do.
 const (
 	RolloutDirect      RolloutMode = "direct"
 	RolloutCoordinated RolloutMode = "coordinated"
 )
 
-// ClusterSettings say how the platform publishes when a request does not.
+// ClusterSettings holds the default rollout settings, which a request can override.
 type ClusterSettings struct {
 	Rollout       RolloutMode
-	ConfirmWindow time.Duration // 0: none; else at least twice Soak, and Rollout is coordinated
-	Deadline      time.Duration // for the votes
+	ConfirmWindow time.Duration // 0 for none; else at least twice Soak, coordinated only
+	Deadline      time.Duration // time limit for voting
 	Soak          time.Duration
-	Margin        int   // in hundredths of a percentage point: by how much the 5xx share may rise
-	Revision      int64 // for compare-and-set; rises with each change
+	Margin        int   // allowed rise in the 5xx rate, in basis points
+	Revision      int64 // incremented on each change, for compare-and-set
 }
 
 // DefaultMargin is one percentage point.
 const DefaultMargin = 100
 
-// ClusterSettingsEdit replaces the platform's settings. A nil member takes its default; one that is given counts as it is, and no zero
-// stands for a default.
+// ClusterSettingsEdit is a replacement for the cluster settings. A nil field selects the default. A
+// non-nil field is used as given, even if it points to zero.
 type ClusterSettingsEdit struct {
 	Rollout       *RolloutMode   // default: RolloutDirect
-	ConfirmWindow *time.Duration // default: none, which zero is too
+	ConfirmWindow *time.Duration // default: 0, meaning no window
 	Deadline      *time.Duration // default: barrier.DefaultDeadline
 	Soak          *time.Duration // default: barrier.DefaultSoak
 	Margin        *int           // default: DefaultMargin
-	Revision      int64          // the one that must stand
+	Revision      int64          // expected current revision
 }
 
-// RolloutRequest is how one apply or rollback is to be published; nil members take the platform's settings.
+// RolloutRequest overrides the cluster settings for one apply or rollback. Nil fields use the
+// cluster settings.
 type RolloutRequest struct {
-	Mode          RolloutMode // empty: the platform's
+	Mode          RolloutMode // empty for the cluster default
 	ConfirmWindow *time.Duration
 	Deadline      *time.Duration
 	Soak          *time.Duration
 	Margin        *int
 }
 
-// Rollout is one entry of the ledger.
+// Rollout describes a current or past coordinated rollout.
 type Rollout struct {
 	barrier.Rollout
 	Kind        seal.ActivationKind // apply or rollback
@@ -61,22 +62,23 @@ type Rollout struct {
 	Message     string
 	By          string
 	Margin      int
-	Members     []RolloutMember // when asked for
-	WaitingFor  []string        // names of members whose vote or evidence is missing, while it is open
-	Now         time.Time       // the store's
-	// Seen changes with everything that a person could see change, but for times of renewed evidence; see
-	// AwaitRollout. Set when Members are.
+	Members     []RolloutMember // omitted in listings
+	WaitingFor  []string        // members yet to vote or report health, while open
+	Now         time.Time       // the store's current time
+	// Seen is a hash of the user-visible state, excluding evidence renewal times. It is set
+	// together with Members. See AwaitRollout.
 	Seen string
 }
 
-// RolloutMember is one node's part in a rollout.
+// RolloutMember is one node's status in a rollout.
 type RolloutMember struct {
 	barrier.Seat
 	Name      string
-	Restarted bool // its process is not the one that voted
+	Restarted bool // the node restarted after voting
 }
 
-// RolloutOpenError refuses what cannot be done while a rollout is open; it is ErrRolloutOpen (409).
+// RolloutOpenError reports that an open rollout blocks the operation. It matches ErrRolloutOpen
+// (HTTP 409).
 type RolloutOpenError struct{ Rollout barrier.Rollout }
 
 func (e *RolloutOpenError) Error() string {
@@ -90,13 +92,15 @@ func (e *RolloutOpenError) Error() string {
 
 func (e *RolloutOpenError) Is(target error) bool { return target == ErrRolloutOpen }
 
-// ErrRolloutOpen: a rollout is open.
+// ErrRolloutOpen means that a rollout is in progress. See RolloutOpenError.
 var ErrRolloutOpen = errors.New("a rollout is open")
 
-// ErrRolloutState: the rollout is in a state in which that cannot be done; see RolloutStateError.
+// ErrRolloutState means that the rollout's state does not allow the operation. See
+// RolloutStateError.
 var ErrRolloutState = errors.New("the rollout cannot be changed so any more")
 
-// RolloutStateError refuses to abort or revert what is decided already, or not on trial (409); it is ErrRolloutState.
+// RolloutStateError reports an attempt to abort a decided rollout or to revert one that is not on
+// trial. It matches ErrRolloutState (HTTP 409).
 type RolloutStateError struct {
 	Verb    string // "abort", "revert"
 	Rollout barrier.Rollout
@@ -117,14 +121,15 @@ func (e *RolloutStateError) Error() string {
 
 func (e *RolloutStateError) Is(target error) bool { return target == ErrRolloutState }
 
-// Cohort is the rollout store, as the control plane uses it: barrier/sqlstore in the control plane's own database. What
-// must happen together with a move of the live pointer happens in Store's and Cohort's common transaction, which the host wires
-// (see Service.Decided and RolloutStore).
+// Cohort is the barrier store used for coordinated rollouts. Package barrier/sqlstore implements it
+// in the control plane's database. The application must join Store and Cohort so that rollout
+// decisions and publications share a transaction. See Service.Decided and RolloutStore.
 type Cohort interface {
 	barrier.Store
 	barrier.Leases
-	// Rollouts lists newest first, before a generation (0: from the newest).
+	// Rollouts lists rollouts with a generation below before, newest first. If before is 0, it
+	// starts at the newest.
 	Rollouts(ctx context.Context, limit int, before uint64) ([]barrier.Rollout, error)
-	// Rollout returns one with its seats; barrier.ErrUnknown when there never was one of that id.
+	// Rollout returns a rollout and its seats, or barrier.ErrUnknown if the ID does not exist.
 	Rollout(ctx context.Context, id barrier.RolloutID) (barrier.Rollout, []barrier.Seat, error)
 }

@@ -11,57 +11,59 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Bounds of what is held of nodes between writes.
+// Limits for buffering node reports.
 const (
-	// maxHeard bounds nodes that are remembered. Beyond it a poll leaves no trace and an ack is ErrBusy.
+	// maxHeard limits the nodes tracked in memory. For additional nodes, polls are not recorded and
+	// acks fail with ErrBusy.
 	maxHeard = 100_000
-	// maxNodeAudits bounds audit entries about nodes that wait to be written; more are logged only.
+	// maxNodeAudits limits the buffered audit entries. Further events are only logged.
 	maxNodeAudits = 10_000
-	// forgetAfter is how long a node that is silent is remembered.
+	// forgetAfter is how long an inactive node stays in memory.
 	forgetAfter = 10 * time.Minute
-	// repeatAfter is how long the same complaint of a node is audited once.
+	// repeatAfter is how long duplicate audit entries for a node are suppressed.
 	repeatAfter = 10 * time.Minute
-	// recordTimeout bounds one write.
+	// recordTimeout is the timeout for writing one batch.
 	recordTimeout = 10 * time.Second
 )
 
-// heard is what one node said. Guarded by roster.mu.
+// heard holds a node's latest reported state. It is guarded by roster.mu.
 type heard struct {
 	id          string
 	address     string
 	seenAt      time.Time
 	ack         *nodeproto.Ack        // not yet written
-	trusted     []seal.KeyID          // as it last said, in order
-	keysAudit   AuditEntry            // of trusted, when that is not yet written
+	trusted     []seal.KeyID          // last reported keys, sorted
+	keysAudit   AuditEntry            // pending audit entry for a change to trusted
 	freshAt     time.Time             // not yet written
-	believed    seal.SignedActivation // that it proved to be ahead with
-	dirty       bool                  // is in roster.dirty
-	complaint   string                // last one that was audited
+	believed    seal.SignedActivation // accepted proof that the node is ahead
+	dirty       bool                  // listed in roster.dirty
+	complaint   string                // last audited event, for deduplication
 	complaintAt time.Time
-	aheadEpoch  uint64 // what it showed when it was found ahead
+	aheadEpoch  uint64 // reported epoch when found to be ahead
 	aheadGen    uint64
 	polled      issue // the activation named in the last poll
 }
 
-// roster gathers what nodes say, so that many are written in one transaction. The zero value is ready but
-// for writing.
+// roster buffers node reports so that many can be written in one transaction. Only the writing
+// channel needs to be initialised.
 type roster struct {
 	mu     sync.Mutex
 	nodes  map[string]*heard
 	dirty  []*heard
 	audits []AuditEntry
-	batch  *batch // of the acks that are not taken yet; nil when there are none
+	batch  *batch // acks awaiting the next write, or nil
 
-	writing chan struct{} // holds one: who writes
+	writing chan struct{} // semaphore of capacity 1, held while writing
 }
 
-// batch is the acks that one write makes durable.
+// batch tracks the write of a group of acks.
 type batch struct {
-	done chan struct{} // closed when the write is over
-	err  error         // of the write, once it is over
+	done chan struct{} // closed when the write finishes
+	err  error         // valid after done is closed
 }
 
-// node finds or makes an entry; nil when there are too many. r.mu is held.
+// node returns the entry for id, creating it if necessary. It returns nil if the roster is full.
+// r.mu must be held.
 func (r *roster) node(id string) *heard {
 	h := r.nodes[id]
 	if h == nil && len(r.nodes) < maxHeard {
@@ -74,7 +76,7 @@ func (r *roster) node(id string) *heard {
 	return h
 }
 
-// touch notes that a node was seen. r.mu is held.
+// touch records contact from a node. r.mu must be held.
 func (r *roster) touch(h *heard, from string, at time.Time) {
 	h.address, h.seenAt = from, at
 	if !h.dirty {
@@ -83,7 +85,7 @@ func (r *roster) touch(h *heard, from string, at time.Time) {
 	}
 }
 
-// saw notes a poll.
+// saw records a poll.
 func (r *roster) saw(p *Principal, q *nodeproto.Poll, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -106,7 +108,7 @@ func (r *roster) polled(id string) issue {
 	return issue{}
 }
 
-// proved notes that a node got a proof of what is live.
+// proved records that a node was sent a freshness proof.
 func (r *roster) proved(p *Principal, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -116,7 +118,8 @@ func (r *roster) proved(p *Principal, at time.Time) {
 	}
 }
 
-// trusts notes the keys that a node says it trusts; none means that it did not say. r.mu is held.
+// trusts records the node's trusted keys. An empty list means that the node did not report them.
+// roster.mu must be held.
 func (h *heard) trusts(p *Principal, ids []seal.KeyID, at time.Time) {
 	if len(ids) == 0 || sameKeys(h.trusted, ids) {
 		return
@@ -130,7 +133,7 @@ func (h *heard) trusts(p *Principal, ids []seal.KeyID, at time.Time) {
 	}
 }
 
-// sameKeys tells whether ids, in any order, are those of sorted.
+// sameKeys reports whether ids contains the same keys as sorted, in any order.
 func sameKeys(sorted, ids []seal.KeyID) bool {
 	for _, id := range ids {
 		if _, found := slices.BinarySearch(sorted, id); !found {
@@ -140,7 +143,7 @@ func sameKeys(sorted, ids []seal.KeyID) bool {
 	return len(sorted) == len(ids)
 }
 
-// acked notes an ack; its batch tells when it is durable.
+// acked buffers an ack and returns the batch that will persist it.
 func (r *roster) acked(p *Principal, a *nodeproto.Ack, at time.Time) (*batch, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -150,18 +153,18 @@ func (r *roster) acked(p *Principal, a *nodeproto.Ack, at time.Time) (*batch, er
 	}
 	r.touch(h, p.From, at)
 	if h.ack == nil || h.ack.Boot != a.Boot || h.ack.Sequence <= a.Sequence {
-		h.ack = a // else it was overtaken on its way
+		h.ack = a // out-of-order acks are ignored
 	}
 	h.trusts(p, a.TrustedKeys, at)
-	h.aheadEpoch, h.aheadGen, h.believed = 0, 0, "" // it serves what is known
+	h.aheadEpoch, h.aheadGen, h.believed = 0, 0, "" // the node is no longer ahead
 	if r.batch == nil {
 		r.batch = &batch{done: make(chan struct{})}
 	}
 	return r.batch, nil
 }
 
-// complain queues an audit entry about a node unless it is the same complaint again. It reports whether
-// the complaint is new. All of the roster's times are the database's.
+// complain queues an audit entry about a node unless it repeats the previous one, and reports
+// whether it was new. Like all roster times, at is in database time.
 func (r *roster) complain(p *Principal, complaint string, at time.Time, a AuditEntry) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,7 +180,7 @@ func (r *roster) complain(p *Principal, complaint string, at time.Time, a AuditE
 	return true
 }
 
-// ahead notes that a node shows (epoch, generation); it reports whether it was found ahead with them before.
+// wasAhead reports whether the node was already found to be ahead at this epoch and generation.
 func (r *roster) wasAhead(p *Principal, epoch, generation uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -185,7 +188,8 @@ func (r *roster) wasAhead(p *Principal, epoch, generation uint64) bool {
 	return h != nil && h.aheadEpoch == epoch && h.aheadGen == generation && generation != 0
 }
 
-// shows returns what a node was found ahead with, nil when it was not, or acknowledged something else since.
+// shows returns the activation with which a node was found to be ahead, or nil. Acknowledging a
+// known activation clears it.
 func (r *roster) shows(id string) *NodeAhead {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -204,7 +208,7 @@ func (r *roster) setAhead(p *Principal, epoch, generation uint64) {
 	}
 }
 
-// wasBelieved tells whether what a node proves is known already.
+// wasBelieved reports whether this proof from the node has already been processed.
 func (r *roster) wasBelieved(p *Principal, signed seal.SignedActivation) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -220,8 +224,9 @@ func (r *roster) setBelieved(p *Principal, signed seal.SignedActivation) {
 	}
 }
 
-// take returns what waits to be written and forgets it. Without all, nodes that only polled are left for the next
-// time: a fleet that acknowledges polls again at once, and who waits for an ack need not wait for that.
+// take removes and returns the pending reports. Unless all is set, it leaves nodes that have only
+// polled for a later write. Nodes poll right after acknowledging, and recording those polls would
+// delay other acks.
 func (r *roster) take(now time.Time, all bool) (reports []NodeReport, audits []AuditEntry, acks *batch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -253,7 +258,7 @@ func (r *roster) take(now time.Time, all bool) (reports []NodeReport, audits []A
 	return reports, audits, acks
 }
 
-// putBack undoes take after a write that failed; what was said since is newer and stays.
+// putBack requeues reports after a failed write, without overwriting newer data.
 func (r *roster) putBack(reports []NodeReport, audits []AuditEntry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -280,20 +285,20 @@ func (r *roster) putBack(reports []NodeReport, audits []AuditEntry) {
 		if len(r.audits) == maxNodeAudits {
 			break
 		}
-		// The write may have taken place and only its answer be lost: an id is used once.
+		// Use a new ID, because the write may have committed despite the error.
 		a.ID = newID()
 		r.audits = append(r.audits, a)
 	}
 }
 
-// flushNodes writes everything that waits.
+// flushNodes writes all pending node reports.
 func (s *Service) flushNodes(ctx context.Context) error { return s.flushAck(ctx, nil) }
 
-// flushAck returns when b is durable (nil: when everything that waits now is), or its write failed. Who comes while
-// a write goes on shares the one that follows it: one of them does it, and all of them are told at once.
+// flushAck waits until b is written and returns the write's error. If b is nil, it writes all
+// pending reports. Callers that arrive during a write share the next one (group commit).
 func (s *Service) flushAck(ctx context.Context, b *batch) error {
 	r := &s.roster
-	var done chan struct{} // nil is never over
+	var done chan struct{} // a nil channel blocks forever
 	if b != nil {
 		done = b.done
 	}
@@ -323,7 +328,7 @@ func (s *Service) flushAck(ctx context.Context, b *batch) error {
 }
 
 func (s *Service) recordNodes(ctx context.Context, reports []NodeReport, audits []AuditEntry) error {
-	// Others wait for this write too: that the one who happens to do it goes away must not end it.
+	// Other callers depend on this write, so ignore this caller's cancellation.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	if err := s.store.RecordNodes(ctx, reports, audits); err != nil {

@@ -9,23 +9,23 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ZoneRow is a zone without what it holds. Revision rises with every edit of anything in the zone.
+// ZoneRow is a zone's metadata. Revision increases with every edit in the zone.
 type ZoneRow struct {
 	ID        zone.ID
 	Workspace string
 	Name      zone.Name
 	Revision  int64
-	Records   int // how many
+	Records   int // number of records
 	CreatedAt time.Time
 }
 
-// RecordRow is a record with the identity that edits name it by (UUIDv7).
+// RecordRow is a stored record and its ID, a UUIDv7.
 type RecordRow struct {
 	ID string
 	zone.Record
 }
 
-// RecordFilter narrows a listing; zero members do not.
+// RecordFilter filters a record listing. Zero fields match everything.
 type RecordFilter struct {
 	Name zone.Name
 	Type zone.RRType
@@ -38,16 +38,17 @@ type RecordChange struct {
 	Insert []RecordRow
 	// Settings, when not nil, replaces the zone's settings body in the same transaction.
 	Settings []byte
-	// Tell, when not nil, completes the audit entry, inside the transaction, with what the deleted and the
-	// updated records were. It may be called more than once, each time with a fresh entry.
+	// Tell, if non-nil, is called inside the transaction to add the old values of deleted and
+	// updated records to the audit entry. It may be called more than once, each time with a fresh
+	// entry.
 	Tell func(a *AuditEntry, was []RecordRow)
 }
 
-// ObjectKind names a kind of object that a zone holds beside its records.
+// ObjectKind identifies a type of zone configuration other than DNS records.
 type ObjectKind string
 
-// The kinds. The name of a ruleset is its phase; of a load balancer and a TLS host the host name; of
-// settings and cache policy the word "zone".
+// Object kinds. A ruleset is named by its phase. Load balancers and TLS hosts are named by host
+// name. The settings and the cache policy are both named "zone".
 const (
 	KindRuleset      ObjectKind = "ruleset"       // body: []zone.Rule
 	KindList         ObjectKind = "list"          // zone.List
@@ -59,7 +60,7 @@ const (
 	KindSettings     ObjectKind = "settings"      // zone.Settings
 )
 
-// ObjectRow is an object with its body, the JSON of its zone type in normal form.
+// ObjectRow is a stored object. Body is the JSON encoding of its normalised value.
 type ObjectRow struct {
 	Kind     ObjectKind
 	Name     string
@@ -67,25 +68,25 @@ type ObjectRow struct {
 	Revision int64
 }
 
-// Platform is the one row that says what this control plane is.
+// Platform holds the control plane's identity and counters. The database has exactly one such row.
 type Platform struct {
 	ID         string // UUID
-	Epoch      uint64 // from 1
-	Generation uint64 // last one taken, 0: none yet
-	// Ahead is what a node proved to have and this database does not know, nil: nothing.
+	Epoch      uint64 // starts at 1
+	Generation uint64 // latest published generation, or 0
+	// Ahead is non-nil if a node has proved that it has an activation missing from this database.
 	Ahead *AheadNode
 }
 
-// EpochBump is one recovery.
+// EpochBump describes the changes made by a recovery.
 type EpochBump struct {
 	SeenEpoch  uint64
-	Epoch      uint64 // greater
-	Version    uint64 // versions up to here are never given out again
-	Generation uint64 // rollouts have generations above it from now on
+	Epoch      uint64 // new epoch, greater than SeenEpoch
+	Version    uint64 // future versions must exceed this
+	Generation uint64 // future rollout generations must exceed this
 	Audit      AuditEntry
 }
 
-// Replay is the first answer of a request that may be repeated.
+// Replay is a request's result, stored under its idempotency key.
 type Replay struct {
 	UserID  string
 	Key     string
@@ -103,51 +104,53 @@ type SnapshotRow struct {
 	Message       string
 	CreatedAt     time.Time
 	Zones         int
-	Bytes         int64 // of the payload
+	Bytes         int64 // payload size
 	KeyID         seal.KeyID
-	// Of its latest activation: ActivatedAt is zero when it is not the active row. Generations lists all,
-	// oldest first.
+	// ActivatedAt is the time of the latest activation, or zero if the snapshot is not live.
+	// Generations lists all its activations, oldest first.
 	ActivatedAt time.Time
 	Generations []uint64
-	// Epoch, Activation and Kind of the latest activation, empty when it never was active.
+	// Epoch, Activation and Kind describe the latest activation. They are zero if the snapshot was
+	// never live.
 	Epoch      uint64
 	Activation seal.SignedActivation
 	Kind       seal.ActivationKind
 }
 
-// Publication is one move of the live pointer.
+// Publication holds everything that is stored atomically when a version becomes live.
 type Publication struct {
 	SeenGeneration uint64
-	Insert         *NewSnapshot // nil: activate a stored version
-	Reseal         *seal.Sealed // nil: as it is stored; of the stored version's own content
+	Insert         *NewSnapshot // nil if the version is already stored
+	Reseal         *seal.Sealed // optional new seal for the same content
 	Activation     seal.Activation
 	Signed         seal.SignedActivation
 	By             string
 	At             time.Time
 	Audit          AuditEntry
-	Also           []AuditEntry // what else the log keeps of it
-	Replay         *Replay      // nil: nothing to keep
+	Also           []AuditEntry // additional audit entries
+	Replay         *Replay      // nil without an idempotency key
 }
 
-// NewSnapshot is a row to insert.
+// NewSnapshot is a snapshot to insert, with its signed payload.
 type NewSnapshot struct {
 	Row    SnapshotRow
 	Sealed seal.Sealed
 }
 
-// Revisions tells what stands: the live generation, a counter of changes to tokens, nodes and memberships, one
-// of steps of rollouts, and the end of the log of purges.
+// Revisions holds the counters used for cache invalidation. Epoch and Generation track the live
+// state. Directory counts changes to tokens, nodes and memberships. Rollouts counts rollout
+// transitions. Purges is the head of the purge log.
 type Revisions struct {
 	Epoch      uint64
 	Generation uint64
 	Directory  uint64
 	Rollouts   uint64
 	Purges     seal.PurgeMark
-	// Now is the database's own time; zero: that of the machine that asks.
+	// Now is the database server's time, or zero if the database uses the local clock.
 	Now time.Time
 }
 
-// RolloutRow is what is kept of a rollout beside what the cohort keeps.
+// RolloutRow holds the rollout data that the cohort store does not.
 type RolloutRow struct {
 	ID          barrier.RolloutID
 	Epoch       uint64
@@ -159,23 +162,23 @@ type RolloutRow struct {
 	By          string
 	Margin      int
 	CreatedAt   time.Time
-	// Provisional is the activation of its trial, empty until one was decided.
+	// Provisional is the trial's activation. It is empty until the trial starts.
 	Provisional seal.SignedActivation
 }
 
 // NewRollout is a candidate with its proposal.
 type NewRollout struct {
-	Row            RolloutRow // Generation is for the cohort to give
+	Row            RolloutRow // the cohort assigns Generation
 	Proposal       barrier.Proposal
 	SeenGeneration uint64
-	Insert         *NewSnapshot // nil: propose a stored version
-	Reseal         *seal.Sealed // nil: as it is stored
-	// Complete gives the audit entry, and what to keep for a repetition (nil: nothing), of what was proposed. It may be
+	Insert         *NewSnapshot // nil if the version is already stored
+	Reseal         *seal.Sealed // nil to use the stored seal
+	// Complete returns the audit entry and optional Replay for the proposed rollout. It may be
 	// called more than once.
 	Complete func(barrier.Rollout) (AuditEntry, *Replay, error)
 }
 
-// StoredSeal is what an activation says of a stored snapshot.
+// StoredSeal holds the fields of a stored snapshot that are needed to sign an activation.
 type StoredSeal struct {
 	Version       uint64
 	ContentHash   string
@@ -184,20 +187,21 @@ type StoredSeal struct {
 	Bytes         int64
 }
 
-// DecisionFacts is all that Service.Decided judges by, read in the deciding transaction.
+// DecisionFacts is the input to Service.Decided, read in the transaction that changes the rollout.
 type DecisionFacts struct {
 	Before, After barrier.Head
 	Platform      Platform
-	Live          *StoredSeal // nil: nothing is live
-	Row           RolloutRow  // of After.Rollout
-	Candidate     StoredSeal  // what it carries
-	Node          string      // name of the node whose deadman decided, empty: none did
+	Live          *StoredSeal // nil if nothing is live
+	Row           RolloutRow  // row for After.Rollout
+	Candidate     StoredSeal  // the proposed snapshot
+	Node          string      // node whose deadman timer caused the change, if any
 }
 
-// Decision is what the control plane's rows take over of a step of a rollout, in the step's own transaction.
+// Decision lists the control plane changes to store in the same transaction as a rollout
+// transition.
 type Decision struct {
 	Rollout     barrier.RolloutID
-	Publish     *Publication // nil: what is live stays
+	Publish     *Publication // nil if the live activation is unchanged
 	Provisional seal.SignedActivation
 	Audit       []AuditEntry
 }
@@ -210,7 +214,7 @@ type Workspace struct {
 	CreatedAt time.Time
 }
 
-// User is a person or a robot. Operator is the platform's role.
+// User is a person or a service account. Operator grants platform-wide privileges.
 type User struct {
 	ID        string
 	Email     string
@@ -218,38 +222,38 @@ type User struct {
 	CreatedAt time.Time
 }
 
-// Role is what a user may do in a workspace; each includes the ones before it.
+// Role is a user's permission level in a workspace.
 type Role string
 
-// The roles.
+// Workspace roles. Each includes the permissions of those listed before it.
 const (
 	RoleViewer Role = "viewer"
 	RoleEditor Role = "editor"
 	RoleAdmin  Role = "admin"
 )
 
-// Membership gives a user a role in a workspace; an empty role takes it away.
+// Membership assigns a user a role in a workspace. An empty Role removes the membership.
 type Membership struct {
 	UserID    string
 	Workspace string
 	Role      Role
 }
 
-// Token is a credential; only its BLAKE3-256 hash is stored. It speaks for a user in one workspace, or for
-// a node.
+// Token is a credential for a node, or for a user in one workspace. Only the BLAKE3-256 hash of its
+// secret is stored.
 type Token struct {
 	ID        string
 	Name      string
 	Hash      [32]byte
-	UserID    string // or NodeID
+	UserID    string // exactly one of UserID and NodeID is set
 	NodeID    string
-	Workspace string // empty for a node's
+	Workspace string // empty for a node token
 	CreatedAt time.Time
-	ExpiresAt time.Time // zero: never
-	RevokedAt time.Time // zero: stands
+	ExpiresAt time.Time // zero if the token never expires
+	RevokedAt time.Time // zero if not revoked
 }
 
-// Principal is whom a request speaks for.
+// Principal is the authenticated user or node behind a request.
 type Principal struct {
 	TokenID       string
 	UserID        string // empty for a node
@@ -260,49 +264,53 @@ type Principal struct {
 	Role          Role // in Workspace
 	NodeID        string
 	NodeName      string
-	// From is the remote address, for the audit log; whoever received the request sets it.
+	// From is the remote address for the audit log. The request handler sets it.
 	From string
 }
 
-// Node is an edge node as the fleet knows it.
+// Node is a registered edge node and its last reported state.
 type Node struct {
 	ID        string
 	Name      string
-	Address   string // as last seen
+	Address   string // last remote address
 	CreatedAt time.Time
 	LastSeen  time.Time
-	// Acked is what it last acknowledged, nil when it never did; LastError stays until a good ack.
+	// Acked is the latest acknowledgement, or nil. LastError persists until an acknowledgement
+	// without an error arrives.
 	Acked     *nodeproto.Ack
 	AckedAt   time.Time
 	LastError *nodeproto.AckError
-	// TrustedKeys are the ids of the keys that it trusts, in order, as it last said at KeysAt; nil when it never
-	// did. FreshAt is when it last got a proof of what is live.
+	// TrustedKeys holds the sorted key IDs that the node reported at KeysAt, or nil if it never
+	// has. FreshAt is when the node was last sent a freshness proof.
 	TrustedKeys []seal.KeyID
 	KeysAt      time.Time
 	FreshAt     time.Time
-	// Cohort: it takes part in rollouts. The store reads it in CreateNode and never fills it in.
+	// Cohort reports whether the node takes part in coordinated rollouts. The store reads it in
+	// CreateNode but never sets it.
 	Cohort bool
 }
 
-// NodeReport is news of a node: that it was seen, and what else is not zero. All of its times are the database's.
+// NodeReport updates a node's last contact and any other non-zero fields. All times are in database
+// time.
 type NodeReport struct {
 	NodeID  string
 	Address string
 	SeenAt  time.Time
 	Ack     *nodeproto.Ack
 	FreshAt time.Time
-	// Now is when it is written. What is stored of a later time is from a clock that was wrong; zero: nothing is.
+	// Now is the time of the write. Stored times later than Now are assumed to come from a faulty
+	// clock. Zero disables this check.
 	Now time.Time
-	// TrustedKeys, in order. KeysAudit is written when they take the place of others.
+	// TrustedKeys is sorted. KeysAudit is written if these keys replace a different set.
 	TrustedKeys []seal.KeyID
 	KeysAudit   AuditEntry
 }
 
-// AuditEntry is one line of the log: append-only.
+// AuditEntry is an entry in the append-only audit log.
 type AuditEntry struct {
 	ID        string // UUIDv7
 	At        time.Time
-	Workspace string // empty: the platform's own
+	Workspace string // empty for platform actions
 	Actor     string // email, "node NAME", or "system"
 	From      string // remote address
 	Action    string // zone.create, record.add, config.apply, config.node_rejected

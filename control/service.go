@@ -15,39 +15,39 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Bounds of a Service.
+// Service defaults and limits.
 const (
-	// DefaultRefresh is how often Run reads Revisions, and how often it writes what was heard of nodes.
+	// DefaultRefresh is how often Run reads Revisions and flushes node reports.
 	DefaultRefresh = time.Second
-	// DefaultMaxLongPolls bounds polls that wait at one time; a poll beyond it is answered at once.
+	// DefaultMaxLongPolls limits concurrent long polls. Additional polls return immediately.
 	DefaultMaxLongPolls = 65_536
-	// DefaultMaxBuilds bounds snapshots that are built at one time; who comes later waits.
+	// DefaultMaxBuilds limits concurrent snapshot builds. Additional builds wait.
 	DefaultMaxBuilds = 2
-	// MaxPage and DefaultPage are the largest and the usual number of rows of a listing.
+	// MaxPage and DefaultPage are the maximum and default page sizes.
 	MaxPage     = 1000
 	DefaultPage = 100
-	// MaxImport is the size in bytes of the largest zone file that is imported.
+	// MaxImport is the maximum size in bytes of an imported zone file.
 	MaxImport = 64 << 20
-	// MaxMessage is the length in bytes of the longest message of an apply.
+	// MaxMessage is the maximum length in bytes of an apply message.
 	MaxMessage = 1000
-	// MaxIdempotencyKey is the length in bytes of the longest idempotency key; ReplayAge is for how long
-	// answers are kept under one, and MaxReplays how many of them, the newest.
+	// MaxIdempotencyKey is the maximum length in bytes of an idempotency key. The newest MaxReplays
+	// results are retained for up to ReplayAge.
 	MaxIdempotencyKey = 128
 	ReplayAge         = 24 * time.Hour
 	MaxReplays        = 10_000
 )
 
-// Config is what a Service is made of. Store and SigningKey are required.
+// Config configures a Service. Store and SigningKey are required.
 type Config struct {
 	Store Store
-	// Cohort is where rollouts are decided, in Store's own database and joined to it; nil: there is only direct publishing.
+	// Cohort stores coordinated rollouts. It must share Store's database and be joined to it. If
+	// Cohort is nil, only direct publishing is available.
 	Cohort     Cohort
 	SigningKey seal.SigningKey
-	// TrustedKeys are the public keys that nodes were given, when this process is told them. What is
-	// sealed must open with one of them before it is stored. The zero value trusts the signing key's own
-	// public half alone.
+	// TrustedKeys are the public keys configured on the nodes. Each snapshot must verify against
+	// one of them before it is stored. The zero value trusts only SigningKey's public key.
 	TrustedKeys seal.TrustedKeys
-	// AllowedOrigins are ranges that origins may have although they are private or loopback.
+	// AllowedOrigins lists the private or loopback ranges that origins may use.
 	AllowedOrigins []netip.Prefix
 	Now            func() time.Time // time.Now when nil
 	Logger         *slog.Logger     // discards when nil
@@ -58,18 +58,23 @@ type Config struct {
 	SecretRecipient string
 }
 
-// Service is the control plane. It is safe for concurrent use. Every method that takes a Principal
-// authorises it: ErrNoRoute or ErrNotFound for what the caller must not know of, ErrForbidden for what it
-// may see but not do. Zone references are a zone's name or its id; one of another workspace is ErrNotFound.
+// Service implements the control plane. It is safe for concurrent use.
+//
+// Methods that take a Principal check its permissions. They return ErrNoRoute or ErrNotFound if the
+// caller must not learn that something exists, and ErrForbidden if the caller may see it but not
+// perform the operation.
+//
+// A zone reference is a zone name or ID. A reference to another workspace's zone returns
+// ErrNotFound.
 type Service struct {
 	store           Store
-	cohort          Cohort // nil: none
+	cohort          Cohort // may be nil
 	key             seal.SigningKey
 	trusted         seal.TrustedKeys
-	own             seal.TrustedKeys // the signing key's public half alone
+	own             seal.TrustedKeys // only the signing key's public key
 	allowedOrigins  []netip.Prefix
 	now             func() time.Time
-	stored          databaseClock // what is stored of nodes is dated by it
+	stored          databaseClock // timestamps node reports
 	log             *slog.Logger
 	refresh         time.Duration
 	maxLongPolls    int64
@@ -78,9 +83,9 @@ type Service struct {
 	lostEpoch atomic.Uint64             // the last epoch in which this process saw the database lose history
 	refreshed atomic.Pointer[time.Time] // when Run last followed the database; nil before Run
 
-	builds      chan struct{} // one slot per build that runs
-	lookups     chan struct{} // one slot per token that is read
-	stopping    chan struct{} // closed when Run ends: long polls are answered
+	builds      chan struct{} // semaphore for builds
+	lookups     chan struct{} // semaphore for token lookups
+	stopping    chan struct{} // closed when Run returns, to release long polls
 	live        liveState
 	trial       trialState
 	purges      purgeLog
@@ -96,7 +101,7 @@ type Service struct {
 	count       counters
 }
 
-// New checks cfg. It reads nothing; the first use or Run does.
+// New validates cfg and returns a Service. It does not access the store.
 func New(cfg Config) (*Service, error) {
 	if cfg.Store == nil {
 		return nil, errors.New("control: no store")
@@ -134,25 +139,25 @@ func New(cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// flushTimeout bounds the last write of Run, which begins when its context is done already.
+// flushTimeout is the timeout for Run's final write after its context is cancelled.
 const flushTimeout = 5 * time.Second
 
-// Run owns all background work and returns nil when ctx is done, after a last write of what was heard of
-// nodes: reading Revisions, refreshing what is held in memory, recording nodes. A store that fails is
-// logged and tried again; memory keeps answering. Run is called once.
+// Run refreshes the in-memory state and writes node reports until ctx is done, then returns the
+// result of a final flush. It logs and retries store errors while nodes continue to be served from
+// memory. Call Run only once.
 func (s *Service) Run(ctx context.Context) error {
 	defer close(s.stopping)
 	hearing, deaf := context.WithCancel(ctx)
 	all := s.store.Changes(hearing)
 	defer func() {
 		deaf()
-		for range all { // until nothing of it runs
+		for range all { // wait for the listener to stop
 		}
 	}()
 	changes := all // nil once it is closed
 	var steps <-chan struct{}
 	if s.cohort != nil {
-		// On SQLite this alone hints at what rollouts do.
+		// On SQLite, this is the only source of rollout notifications.
 		steps = s.cohort.Watch(hearing, barrier.TopicHead)
 		if err := s.store.AdoptLive(ctx); err != nil && ctx.Err() == nil {
 			s.log.Warn("what is live could not be given to the cohort; the next publication does it", "error", err)
@@ -188,7 +193,7 @@ func (s *Service) Run(ctx context.Context) error {
 			}
 		case _, hinted = <-steps:
 			if !hinted {
-				steps = nil // the same
+				steps = nil // ctx is done
 			}
 		case <-ctx.Done():
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
@@ -201,7 +206,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// follow makes memory agree with the store's Revisions.
+// follow refreshes any cached state that is older than the store's Revisions.
 func (s *Service) follow(ctx context.Context) error {
 	known := s.live.load()
 	rev, err := s.revisions(ctx)
@@ -215,7 +220,7 @@ func (s *Service) follow(ctx context.Context) error {
 	if err := s.followPurges(ctx, rev.Purges); err != nil {
 		return err
 	}
-	// What is live first: whoever waits for the confirmation of a trial is woken once.
+	// Refresh the live state before the trial, so that polls awaiting confirmation wake only once.
 	if l := s.live.load(); l == nil || l.epochNow != rev.Epoch || l.generation != rev.Generation {
 		if _, err = s.refreshLive(ctx); err != nil {
 			return err
@@ -224,7 +229,7 @@ func (s *Service) follow(ctx context.Context) error {
 	return s.followTrial(ctx, rev.Rollouts)
 }
 
-// revisions reads them, and the database's time.
+// revisions reads the store's Revisions and updates the database clock offset.
 func (s *Service) revisions(ctx context.Context) (Revisions, error) {
 	asked := s.now()
 	rev, err := s.store.Revisions(ctx)
@@ -268,37 +273,37 @@ type counters struct {
 	waiting                                  atomic.Int64
 }
 
-// Stats counts since the start of the process.
+// Stats holds counters since process start, and current gauges.
 type Stats struct {
-	Polls            uint64 // all of them
-	PollsAnswered    uint64 // with an artefact
-	PollsCoded       uint64 // of those, with a difference from what the node holds
-	CodedSaved       uint64 // bytes that were not sent for that
-	PollsAhead       uint64 // by a node that is ahead
-	LongPolls        int64  // waiting now
-	Acks             uint64 // well-formed, of what was issued
+	Polls            uint64 // total polls
+	PollsAnswered    uint64 // polls that returned an artefact
+	PollsCoded       uint64 // polls that returned a delta
+	CodedSaved       uint64 // bytes saved by deltas
+	PollsAhead       uint64 // polls from nodes that are ahead
+	LongPolls        int64  // polls currently waiting
+	Acks             uint64 // valid acknowledgements
 	NodeRejections   uint64 // acks that report an error
 	Builds           uint64
 	BuildSeconds     float64
-	Applies          uint64 // that published
+	Applies          uint64 // applies published directly
 	ApplyFailures    uint64
-	Rollbacks        uint64 // that were activated
+	Rollbacks        uint64 // rollbacks published directly
 	RollbackFailures uint64
 	LiveVersion      uint64
 	LiveGeneration   uint64
 
-	Purges        uint64 // that were made
-	PurgeAnswers  uint64 // statements of purges that nodes got
-	PurgeSequence uint64 // of the newest purge, by whichever process; 0 for none
+	Purges        uint64 // purges created
+	PurgeAnswers  uint64 // purge statements sent to nodes
+	PurgeSequence uint64 // newest purge from any process, or 0
 
-	Proposals uint64 // of rollouts
-	// Resolved counts ends of rollouts that this process decided, or its database in a call of its.
+	Proposals uint64 // rollouts proposed
+	// Resolved counts the rollout outcomes decided in this process's transactions.
 	Resolved map[Resolution]uint64
-	// Rollout is the newest one, nil when there never was one.
+	// Rollout is the newest rollout, or nil before the first one.
 	Rollout *barrier.Rollout
 }
 
-// Stats reads the counters; they are not one consistent read.
+// Stats returns the current counters. They are not read atomically as a group.
 func (s *Service) Stats() Stats {
 	c := &s.count
 	st := Stats{
@@ -324,13 +329,14 @@ func (s *Service) Stats() Stats {
 	return st
 }
 
-// Listing is a page of rows. Next is the Page.After of the page that follows, "" when this is the last one.
+// Listing is one page of results. Next is the Page.After value for the next page, or empty on the
+// last page.
 type Listing[T any] struct {
 	Items []T
 	Next  string
 }
 
-// bounded returns p with its limit set and checked.
+// bounded applies the default limit to p and validates it.
 func bounded(p Page) (Page, error) {
 	if p.Limit == 0 {
 		p.Limit = DefaultPage
@@ -341,7 +347,7 @@ func bounded(p Page) (Page, error) {
 	return p, nil
 }
 
-// listing makes a page; a full one may be the last, then the next is empty.
+// listing builds a page from rows. A full page always sets Next, so the last page may be empty.
 func listing[T any](rows []T, p Page, key func(T) string) Listing[T] {
 	l := Listing[T]{Items: rows}
 	if len(rows) == p.Limit {

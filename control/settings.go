@@ -10,8 +10,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// PatchSettings changes settings by key from text, as zone.Settings.Set reads them (editor). All bad keys
-// and values are reported together. ifRevision is Any, Absent or the revision that must stand (ErrConflict).
+// PatchSettings updates individual settings from text values, as parsed by zone.Settings.Set. It
+// reports all invalid keys and values together. It returns ErrConflict unless ifRevision is Any or
+// the current revision, which may be Absent. It requires the editor role.
 func (s *Service) PatchSettings(ctx context.Context, p Principal, ref string, set map[string]string, ifRevision int64) (Object[zone.Settings], error) {
 	z, err := s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -29,7 +30,7 @@ func (s *Service) PatchSettings(ctx context.Context, p Principal, ref string, se
 		if err := setAll(z.Name, &have.Value, set); err != nil {
 			return Object[zone.Settings]{}, err
 		}
-		// ErrExists is the same lost race, on the first write of the settings.
+		// ErrExists also indicates a concurrent edit, when the settings are first created.
 		out, err := settings.put(ctx, p, z, singletonName, have.Value, have.Revision)
 		if !errors.Is(err, ErrConflict) && !errors.Is(err, ErrExists) {
 			return out, err
@@ -38,7 +39,7 @@ func (s *Service) PatchSettings(ctx context.Context, p Principal, ref string, se
 	return Object[zone.Settings]{}, fmt.Errorf("settings of %s: %w, %d times; try again", z.Name, ErrConflict, editAttempts)
 }
 
-// setAll sets each key, in order of keys, and reports all that cannot be.
+// setAll applies the settings in key order and reports every failure.
 func setAll(zn zone.Name, settings *zone.Settings, set map[string]string) error {
 	if len(set) == 0 {
 		return malformed(zn.String(), "settings", "settings_empty", "name at least one setting, as KEY=VALUE")
@@ -47,7 +48,7 @@ func setAll(zn zone.Name, settings *zone.Settings, set map[string]string) error 
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		err := settings.Set(key, set[key])
 		if inner := errors.Unwrap(err); inner != nil {
-			err = inner // the key, which was before it, Object has
+			err = inner // drop the key prefix; Object already has it
 		}
 		for _, e := range unjoinNil(err) {
 			problems = append(problems, Problem{

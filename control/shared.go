@@ -5,18 +5,18 @@ import (
 	"sync"
 )
 
-// sharedCall lets concurrent callers share one run of an expensive function without giving anybody a
-// result that is older than their call: who comes while a run goes on shares the one that follows it. At most
-// one run goes on at a time. The zero value is ready.
+// sharedCall coalesces concurrent calls to an expensive function and runs one at a time. Callers
+// that arrive during a run share the next run, so a result never predates its call. The zero value
+// is ready to use.
 type sharedCall[T any] struct {
 	mu      sync.Mutex
 	running bool
-	next    *run[T] // what waits for the present run to end, nil when nobody does
+	next    *run[T] // queued run, or nil
 }
 
-// run is one run with who shares it.
+// run is one execution of the function, shared by its callers.
 type run[T any] struct {
-	ctx    context.Context // done when nobody waits any more
+	ctx    context.Context // cancelled when the last caller leaves
 	cancel context.CancelFunc
 	fn     func(context.Context) (T, error)
 	users  int
@@ -25,8 +25,8 @@ type run[T any] struct {
 	err    error
 }
 
-// do returns the result of a run of fn that begins after do was called. fn's context is done when all who
-// share the run have gone.
+// do returns the result of a run of fn that starts after the call to do. The context passed to fn
+// is cancelled when all callers sharing the run have left.
 func (c *sharedCall[T]) do(ctx context.Context, fn func(context.Context) (T, error)) (T, error) {
 	r := c.join(ctx, fn)
 	select {
@@ -56,8 +56,7 @@ func (c *sharedCall[T]) join(ctx context.Context, fn func(context.Context) (T, e
 	return r
 }
 
-// start runs c.next, then what has come in the meantime. c.mu is held. The goroutine ends when nobody waits:
-// who waits for a run keeps it, and a run that nobody waits for is cancelled.
+// start launches a goroutine that executes queued runs until none remain. c.mu must be held.
 func (c *sharedCall[T]) start() {
 	c.running = true
 	go func() {

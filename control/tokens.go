@@ -10,22 +10,23 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// TokenRequest asks for a token. User and Workspace, empty for the caller's own, may be named by an
-// operator only; for anybody else another's are ErrNotFound.
+// TokenRequest describes a token to create. User and Workspace default to the caller's. Only an
+// operator may specify different ones; other callers get ErrNotFound.
 type TokenRequest struct {
 	Name      string
 	User      string    // email
 	Workspace string    // id or name
-	ExpiresAt time.Time // zero: never
+	ExpiresAt time.Time // zero if the token never expires
 }
 
-// NewToken is a token with its secret, which is shown this once.
+// NewToken is a newly created token and its secret, which cannot be retrieved later.
 type NewToken struct {
 	Token
 	Secret string
 }
 
-// ListTokens lists the tokens of the caller's workspace (admin), or all of them (operator), newest first.
+// ListTokens lists tokens, newest first. An admin can list the tokens of their workspace. An
+// operator can set all to list every token.
 func (s *Service) ListTokens(ctx context.Context, p Principal, all bool, page Page) (Listing[Token], error) {
 	ws := p.Workspace
 	if all {
@@ -47,8 +48,8 @@ func (s *Service) ListTokens(ctx context.Context, p Principal, all bool, page Pa
 	return listing(rows, page, func(t Token) string { return t.ID }), nil
 }
 
-// CreateToken makes a token (admin, or operator). The user must have a role in the workspace or be an
-// operator.
+// CreateToken creates a token. The caller must be an admin or an operator. The token's user must be
+// a workspace member or an operator.
 func (s *Service) CreateToken(ctx context.Context, p Principal, r TokenRequest) (NewToken, error) {
 	if err := p.operates(); err != nil {
 		if err := p.may(RoleAdmin); err != nil {
@@ -87,7 +88,7 @@ func (s *Service) CreateToken(ctx context.Context, p Principal, r TokenRequest) 
 	return t, nil
 }
 
-// checkToken reports all that is wrong with the request by itself.
+// checkToken validates the name and expiry in r.
 func (s *Service) checkToken(r TokenRequest) error {
 	var problems []Problem
 	if msg := badTitle(r.Name); msg != "" {
@@ -102,7 +103,7 @@ func (s *Service) checkToken(r TokenRequest) error {
 	return nil
 }
 
-// tokenUser finds whom a token is for.
+// tokenUser resolves the user for a new token.
 func (s *Service) tokenUser(ctx context.Context, p Principal, email string) (User, string, error) {
 	own := User{ID: p.UserID, Email: p.Email, Operator: p.Operator}
 	if email == "" {
@@ -118,7 +119,7 @@ func (s *Service) tokenUser(ctx context.Context, p Principal, email string) (Use
 	return u, u.Email, err
 }
 
-// tokenWorkspace finds the id of the workspace that a token is for.
+// tokenWorkspace resolves the workspace ID for a new token.
 func (s *Service) tokenWorkspace(ctx context.Context, p Principal, ref string) (string, error) {
 	if ref == "" || ref == p.Workspace || ref == p.WorkspaceName {
 		if p.Workspace == "" {
@@ -146,8 +147,8 @@ func (s *Service) isMember(ctx context.Context, userID, ws string) (bool, error)
 	return false, nil
 }
 
-// RevokeToken ends a token of the caller's workspace (admin), or any (operator). Other processes follow
-// within Config.Refresh.
+// RevokeToken revokes a token. An admin can revoke tokens in their workspace, and an operator can
+// revoke any. Other processes stop accepting the token within Config.Refresh.
 func (s *Service) RevokeToken(ctx context.Context, p Principal, id string) error {
 	ws := p.Workspace
 	if p.operates() == nil {
@@ -167,7 +168,7 @@ func (s *Service) RevokeToken(ctx context.Context, p Principal, id string) error
 	return nil
 }
 
-// Bootstrapped is what Bootstrap made.
+// Bootstrapped holds the objects created by Bootstrap.
 type Bootstrapped struct {
 	Workspace Workspace
 	User      User
@@ -177,9 +178,9 @@ type Bootstrapped struct {
 // bootstrapPlan is the plan of the first workspace.
 const bootstrapPlan = "standard"
 
-// Bootstrap gives a directory that has no token yet its first operator: a plan "standard", a workspace on
-// it, the user, admin of the workspace, and a token. ErrExists when there is a token. It can be repeated
-// after a failure.
+// Bootstrap initialises a store that has no tokens. It creates the workspace plan "standard", a
+// workspace, an operator who is its admin, and a token. It returns ErrExists if any token exists,
+// and is safe to retry after a failure.
 func Bootstrap(ctx context.Context, st Store, now time.Time, email, workspace string) (Bootstrapped, error) {
 	addr, err := parseEmail(email)
 	if err != nil {

@@ -11,24 +11,24 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// trial is the newest rollout as its nodes are told of it, immutable.
+// trial is an immutable view of the newest rollout, used to serve its members.
 type trial struct {
 	rollout    barrier.Rollout
 	row        RolloutRow
-	members    map[string]bool // its epoch, by node id
-	sealed     *seal.Sealed    // what it carries; nil once it is over
-	superseded chan struct{}   // closed when another takes its place
+	members    map[string]bool // rollout membership, by node ID
+	sealed     *seal.Sealed    // the candidate; nil once the rollout ends
+	superseded chan struct{}   // closed when this value is replaced
 }
 
-// concerns tells whether a node belongs to the epoch.
+// concerns reports whether a node is a member of the rollout.
 func (t *trial) concerns(nodeID string) bool { return t != nil && t.members[nodeID] }
 
-// issued tells whether (epoch, generation) is what the trial's provisional activation gave to its nodes.
+// issued reports whether (epoch, generation) identifies the trial's provisional activation.
 func (t *trial) issued(epoch, generation uint64) bool {
 	return t != nil && t.row.Provisional != "" && t.row.Epoch == epoch && t.row.Generation == generation
 }
 
-// artefact is what nodes on trial are offered, nil when they are not on trial.
+// artefact returns the provisional artefact, or nil if the rollout is not on trial.
 func (t *trial) artefact() *seal.Artefact {
 	if t == nil || !t.rollout.OnTrial() || t.sealed == nil || t.row.Provisional == "" {
 		return nil
@@ -36,7 +36,7 @@ func (t *trial) artefact() *seal.Artefact {
 	return &seal.Artefact{Sealed: *t.sealed, Activation: t.row.Provisional}
 }
 
-// over is closed when what t says changes; nil, which never is, without a cohort.
+// over returns a channel that is closed when t is replaced, or nil if t is nil.
 func (t *trial) over() <-chan struct{} {
 	if t == nil {
 		return nil
@@ -44,14 +44,16 @@ func (t *trial) over() <-chan struct{} {
 	return t.superseded
 }
 
-// trialState holds the present trial, which is nil without a cohort and before the first reading.
+// trialState holds the current trial. It is nil until first loaded, and always nil without a
+// cohort.
 type trialState struct {
 	p       atomic.Pointer[trial]
-	counter atomic.Uint64 // Revisions.Rollouts of the last reading, plus one; 0: never read
+	counter atomic.Uint64 // last Revisions.Rollouts plus one; 0 if never read
 	mu      sync.Mutex    // held while reading from the store
 }
 
-// refreshTrial reads the newest rollout; one reading at a time. What it leaves is not older than the call.
+// refreshTrial reloads the newest rollout. Calls are serialized, and the result is at least as
+// recent as the call.
 func (s *Service) refreshTrial(ctx context.Context) error {
 	if s.cohort == nil {
 		return nil
@@ -89,7 +91,7 @@ func (s *Service) refreshTrial(ctx context.Context) error {
 	return nil
 }
 
-// readCandidate fills in what t carries, out of old where that has it.
+// readCandidate loads the row and candidate for t, reusing those of old where possible.
 func (s *Service) readCandidate(ctx context.Context, t, old *trial) error {
 	same := old != nil && old.rollout.ID == t.rollout.ID
 	if same && old.rollout == t.rollout {
@@ -118,12 +120,12 @@ func (s *Service) readCandidate(ctx context.Context, t, old *trial) error {
 	return nil
 }
 
-// followTrial makes memory agree with the counter of steps.
+// followTrial reloads the newest rollout if the transition counter has changed.
 func (s *Service) followTrial(ctx context.Context, counter uint64) error {
 	if s.cohort == nil || s.trial.counter.Load() == counter+1 {
 		return nil
 	}
-	// The counter was read first: a step in between is read again.
+	// The counter predates this read, so a concurrent transition triggers another refresh.
 	if err := s.refreshTrial(ctx); err != nil {
 		return err
 	}
@@ -131,8 +133,8 @@ func (s *Service) followTrial(ctx context.Context, counter uint64) error {
 	return nil
 }
 
-// CandidateFor returns what the open rollout carries to a node of its epoch (node). ErrNotFound for any other node or
-// digest. The candidate is shared and must not be changed.
+// CandidateFor returns the open rollout's candidate. It returns ErrNotFound unless the calling node
+// is a rollout member and digest matches. The candidate is shared and must not be modified.
 func (s *Service) CandidateFor(ctx context.Context, p Principal, digest string) (nodeproto.Candidate, error) {
 	if err := p.isNode(); err != nil {
 		return nodeproto.Candidate{}, err
@@ -145,14 +147,14 @@ func (s *Service) CandidateFor(ctx context.Context, p Principal, digest string) 
 		if again || s.cohort == nil {
 			return nodeproto.Candidate{}, fmt.Errorf("no open rollout of node %s carries that: %w", p.NodeName, ErrNotFound)
 		}
-		// Another process may have proposed what this one reads only within a second.
+		// Another process may have proposed a rollout since the cached state was read.
 		if err := s.refreshTrial(ctx); err != nil {
 			return nodeproto.Candidate{}, err
 		}
 	}
 }
 
-// trialOf returns the trial that a node asks for or shows, read anew when memory does not have it.
+// trialOf returns the trial for a poll, reloading it if the cached state may be behind q.Trial.
 func (s *Service) trialOf(ctx context.Context, q *nodeproto.Poll, l *live) (*trial, error) {
 	t := s.trial.p.Load()
 	switch {

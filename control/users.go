@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ListUsers lists by email (operator).
+// ListUsers lists users by email address. The caller must be an operator.
 func (s *Service) ListUsers(ctx context.Context, p Principal, page Page) (Listing[User], error) {
 	if err := p.operates(); err != nil {
 		return Listing[User]{}, err
@@ -24,7 +24,8 @@ func (s *Service) ListUsers(ctx context.Context, p Principal, page Page) (Listin
 	return listing(rows, page, func(u User) string { return u.Email }), nil
 }
 
-// CreateUser adds a person or a robot (operator). ErrExists when the address is taken.
+// CreateUser adds a user. It returns ErrExists if the address is taken. The caller must be an
+// operator.
 func (s *Service) CreateUser(ctx context.Context, p Principal, email string, operator bool) (User, error) {
 	if err := p.operates(); err != nil {
 		return User{}, err
@@ -42,10 +43,11 @@ func (s *Service) CreateUser(ctx context.Context, p Principal, email string, ope
 	return u, nil
 }
 
-// maxEmail is the length in bytes of the longest address (RFC 5321 §4.5.3.1.3, less the brackets).
+// maxEmail is the maximum length in bytes of an address, excluding angle brackets (RFC 5321
+// §4.5.3.1.3).
 const maxEmail = 254
 
-// parseEmail folds an address: the whole of it to lower case, so that one mailbox is one user.
+// parseEmail validates an address and lower-cases all of it, so that each mailbox maps to one user.
 func parseEmail(s string) (string, error) {
 	refused := malformed("", fmt.Sprintf("user %q", s), "email_invalid", "this is not an email address such as you@example.com")
 	a, err := mail.ParseAddress(s)
@@ -55,7 +57,7 @@ func parseEmail(s string) (string, error) {
 	return strings.ToLower(a.Address), nil
 }
 
-// Memberships lists the workspaces of a user with the roles there (operator).
+// Memberships lists a user's workspaces and roles. The caller must be an operator.
 func (s *Service) Memberships(ctx context.Context, p Principal, email string) ([]Membership, error) {
 	if err := p.operates(); err != nil {
 		return nil, err
@@ -71,8 +73,8 @@ func (s *Service) Memberships(ctx context.Context, p Principal, email string) ([
 	return ms, nil
 }
 
-// SetMembership gives a user a role in a workspace, named by id or name; an empty role takes it away
-// (operator).
+// SetMembership sets a user's role in a workspace, identified by ID or name. An empty role removes
+// the membership. The caller must be an operator.
 func (s *Service) SetMembership(ctx context.Context, p Principal, email, workspace string, role Role) (Membership, error) {
 	if err := p.operates(); err != nil {
 		return Membership{}, err

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ListWorkspaces lists by name (operator).
+// ListWorkspaces lists workspaces by name. The caller must be an operator.
 func (s *Service) ListWorkspaces(ctx context.Context, p Principal, page Page) (Listing[Workspace], error) {
 	if err := p.operates(); err != nil {
 		return Listing[Workspace]{}, err
@@ -28,8 +28,8 @@ func (s *Service) ListWorkspaces(ctx context.Context, p Principal, page Page) (L
 	return listing(rows, page, func(w Workspace) string { return w.Name }), nil
 }
 
-// CreateWorkspace adds a tenant on a plan (operator). ErrExists when the name is taken; a plan that does
-// not exist is a *ProblemsError.
+// CreateWorkspace creates a workspace with the given workspace plan. It returns ErrExists if the
+// name is taken and a *ProblemsError if the plan does not exist. The caller must be an operator.
 func (s *Service) CreateWorkspace(ctx context.Context, p Principal, name, plan string) (Workspace, error) {
 	if err := p.operates(); err != nil {
 		return Workspace{}, err
@@ -44,14 +44,14 @@ func (s *Service) CreateWorkspace(ctx context.Context, p Principal, name, plan s
 	return w, nil
 }
 
-// WorkspacePatch changes what is not nil.
+// WorkspacePatch is a partial update of a workspace. Nil fields are left unchanged.
 type WorkspacePatch struct {
 	Name *string
 	Plan *string
 }
 
-// UpdateWorkspace changes a workspace, named by id or name (operator). Another plan's ceilings are served
-// from the next apply.
+// UpdateWorkspace updates a workspace, identified by ID or name. A new plan's ceilings take effect
+// at the next apply. The caller must be an operator.
 func (s *Service) UpdateWorkspace(ctx context.Context, p Principal, ref string, patch WorkspacePatch) (Workspace, error) {
 	if err := p.operates(); err != nil {
 		return Workspace{}, err
@@ -81,7 +81,7 @@ func (s *Service) UpdateWorkspace(ctx context.Context, p Principal, ref string, 
 	return w, nil
 }
 
-// checkWorkspace reports all that is wrong with w.
+// checkWorkspace validates the name and plan of w.
 func (s *Service) checkWorkspace(ctx context.Context, w Workspace) error {
 	var problems []Problem
 	if msg := badTitle(w.Name); msg != "" {
@@ -104,10 +104,10 @@ func (s *Service) checkWorkspace(ctx context.Context, w Workspace) error {
 	return nil
 }
 
-// maxTitle is the length in bytes of the longest name of a workspace, token or node.
+// maxTitle is the maximum length in bytes of a workspace, token or node name.
 const maxTitle = 100
 
-// badTitle says what is wrong with a name for people, "" when nothing is.
+// badTitle returns the reason that a display name is invalid, or "" if it is valid.
 func badTitle(name string) string {
 	switch {
 	case strings.TrimSpace(name) == "":
@@ -142,7 +142,7 @@ func (s *Service) findWorkspace(ctx context.Context, ref string) (Workspace, err
 	return w, nil
 }
 
-// ListPlans lists the plans that workspaces subscribe to (operator), by name.
+// ListPlans lists workspace plans by name. The caller must be an operator.
 func (s *Service) ListPlans(ctx context.Context, p Principal) ([]zone.Plan, error) {
 	if err := p.operates(); err != nil {
 		return nil, err
@@ -155,7 +155,7 @@ func (s *Service) ListPlans(ctx context.Context, p Principal) ([]zone.Plan, erro
 	return plans, nil
 }
 
-// PlanByName returns one (operator).
+// PlanByName returns the named workspace plan. The caller must be an operator.
 func (s *Service) PlanByName(ctx context.Context, p Principal, name string) (zone.Plan, error) {
 	if err := p.operates(); err != nil {
 		return zone.Plan{}, err
@@ -176,7 +176,8 @@ func (s *Service) plan(ctx context.Context, name string) (zone.Plan, error) {
 	return zone.Plan{}, fmt.Errorf("plan %q: %w", name, ErrNotFound)
 }
 
-// PutPlan writes a plan under its name (operator). What changes in ceilings is served from the next apply.
+// PutPlan creates or replaces a workspace plan. Changed ceilings take effect at the next apply. The
+// caller must be an operator.
 func (s *Service) PutPlan(ctx context.Context, p Principal, plan zone.Plan) (zone.Plan, error) {
 	if err := p.operates(); err != nil {
 		return zone.Plan{}, err

@@ -10,13 +10,13 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// The audit entry of a deleted zone is the only place that remembers whose it was.
+// The audit entry for a zone deletion is the only record of which workspace owned the zone.
 const (
 	actionZoneDelete = "zone.delete"
 	detailZoneID     = "zone_id"
 )
 
-// ListZones lists the zones of the caller's workspace by name (viewer).
+// ListZones lists the zones in the caller's workspace by name. It requires the viewer role.
 func (s *Service) ListZones(ctx context.Context, p Principal, page Page) (Listing[ZoneRow], error) {
 	if err := p.may(RoleViewer); err != nil {
 		return Listing[ZoneRow]{}, err
@@ -32,10 +32,12 @@ func (s *Service) ListZones(ctx context.Context, p Principal, page Page) (Listin
 	return listing(rows, page, func(z ZoneRow) string { return z.Name.String() }), nil
 }
 
-// CreateZone adds an empty zone (editor). The name has at least two labels and is neither an address nor a
-// wildcard. ErrExists when the workspace has it already; a *ProblemsError too when it could not be published beside a zone of another
-// workspace: of the same name, above it, or below it without being delegated there. Else whoever creates a zone could keep everybody
-// from publishing.
+// CreateZone creates an empty zone. The name must have at least two labels and must not be an IP
+// address or a wildcard. It requires the editor role.
+//
+// CreateZone returns ErrExists if the workspace already has the zone. It returns a *ProblemsError
+// if another workspace has the same zone, a child zone, or a parent zone that does not delegate the
+// name. Without this check, one tenant could block publishing for all the others.
 func (s *Service) CreateZone(ctx context.Context, p Principal, name string) (ZoneRow, error) {
 	if err := p.may(RoleEditor); err != nil {
 		return ZoneRow{}, err
@@ -59,7 +61,7 @@ func (s *Service) CreateZone(ctx context.Context, p Principal, name string) (Zon
 	return s.store.ZoneByID(ctx, p.Workspace, z.ID)
 }
 
-// parseApex reads the name of a new zone.
+// parseApex parses and validates the name of a new zone.
 func parseApex(name string) (zone.Name, error) {
 	refuse := func(format string, a ...any) (zone.Name, error) {
 		return zone.Name{}, malformed("", fmt.Sprintf("zone %q", name), "zone_name_invalid", format, a...)
@@ -82,12 +84,13 @@ func parseApex(name string) (zone.Name, error) {
 	return apex, nil
 }
 
-// Zone returns one zone (viewer).
+// Zone returns a zone by name or ID. It requires the viewer role.
 func (s *Service) Zone(ctx context.Context, p Principal, ref string) (ZoneRow, error) {
 	return s.zoneFor(ctx, p, RoleViewer, ref)
 }
 
-// DeleteZone removes a zone with everything in it (editor). What is served changes on the next apply.
+// DeleteZone deletes a zone and its contents. Nodes serve the zone until the next apply. It
+// requires the editor role.
 func (s *Service) DeleteZone(ctx context.Context, p Principal, ref string) error {
 	z, err := s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -101,7 +104,7 @@ func (s *Service) DeleteZone(ctx context.Context, p Principal, ref string) error
 	return nil
 }
 
-// zoneFor authorises p for role and finds the zone that ref means in its workspace.
+// zoneFor checks that p has role and resolves the zone name or ID ref in p's workspace.
 func (s *Service) zoneFor(ctx context.Context, p Principal, role Role, ref string) (ZoneRow, error) {
 	if err := p.may(role); err != nil {
 		return ZoneRow{}, err
