@@ -17,24 +17,24 @@ import (
 	"github.com/google/uuid"
 )
 
-// maxAnswer bounds in bytes what a client reads of one JSON answer; maxProblem of one that is an error.
+// Size limits in bytes for successful JSON responses and for error responses.
 const (
 	maxAnswer  = 256 << 20
 	maxProblem = 64 << 20
 )
 
-// Client speaks to a control plane. It is safe for concurrent use. Methods return *[Error] for every answer
-// that is not a success.
+// Client calls the control plane's HTTP API. It is safe for concurrent use. Methods return an
+// *[Error] for any non-2xx response.
 type Client struct {
 	base    string // without a trailing slash
 	token   string
 	http    *http.Client
-	problem int64 // maxProblem, but for nodes
+	problem int64 // error response size limit; smaller for nodes
 }
 
-// NewClient returns a client of the control plane at baseURL (http or https, no query) that authenticates
-// with token. hc may be nil: a client without a proxy for loopback addresses and with a time limit for
-// connecting and for the first byte of an answer.
+// NewClient returns a client for the control plane at baseURL, which must be an http or https URL
+// without a query. It authenticates with token. If hc is nil, it uses a copy of
+// [http.DefaultTransport] with a two-minute response header timeout.
 func NewClient(baseURL, token string, hc *http.Client) (*Client, error) {
 	u, err := url.Parse(baseURL)
 	if err != nil {
@@ -56,13 +56,13 @@ func NewClient(baseURL, token string, hc *http.Client) (*Client, error) {
 		t.ResponseHeaderTimeout = 2 * time.Minute
 		hc = &http.Client{Transport: t}
 	}
-	// A redirect would carry a write or the token to somewhere else; this API sends none.
+	// The API never redirects, and following a redirect could leak the token or the request body.
 	own := *hc
 	own.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &Client{base: strings.TrimRight(u.String(), "/"), token: token, http: &own, problem: maxProblem}, nil
 }
 
-// path joins segments, each escaped whole.
+// path escapes each segment and joins them into a URL path.
 func path(segments ...string) string {
 	var b strings.Builder
 	for _, s := range segments {
@@ -72,7 +72,8 @@ func path(segments ...string) string {
 	return b.String()
 }
 
-// request is one exchange: body is nil, an io.Reader sent as contentType, or a value sent as JSON.
+// request describes an API call. The body is nil, an io.Reader sent as contentType, or a value to
+// encode as JSON.
 type request struct {
 	method, path string
 	query        url.Values
@@ -81,7 +82,7 @@ type request struct {
 	body         any
 }
 
-// send performs r and returns the answer when it is a success; the caller closes its body.
+// send performs r and returns the response if it is a 2xx. The caller must close its body.
 func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	var body io.Reader
 	switch b := r.body.(type) {
@@ -125,7 +126,7 @@ func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
 	return resp, nil
 }
 
-// readProblem turns an answer that is not a success into its *Error.
+// readProblem converts an error response to an *Error.
 func (c *Client) readProblem(resp *http.Response) error {
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, c.problem))
 	e := &Error{}
@@ -141,8 +142,8 @@ func (c *Client) readProblem(resp *http.Response) error {
 	}
 }
 
-// do performs r and reads its JSON answer into out, unless out is nil. It returns the revision that the
-// answer's ETag names, 0 when there is none.
+// do performs r and decodes the JSON response into out, unless out is nil. It returns the revision
+// from the ETag header, or 0 if the header is absent.
 func (c *Client) do(ctx context.Context, r request, out any) (revision int64, err error) {
 	resp, err := c.send(ctx, r)
 	if err != nil {
@@ -157,14 +158,14 @@ func (c *Client) do(ctx context.Context, r request, out any) (revision int64, er
 	if ct, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";"); ct != "application/json" {
 		return 0, fmt.Errorf("%s %s: answer of type %q where JSON was expected; check that %s is a control plane", r.method, r.path, inert(ct), c.base)
 	}
-	// Members that a later control plane adds are passed over.
+	// Ignore unknown fields, which a newer control plane may add.
 	if err := json.UnmarshalRead(io.LimitReader(resp.Body, maxAnswer), out); err != nil {
 		return 0, fmt.Errorf("%s %s: answer of the control plane: %w", r.method, r.path, err)
 	}
 	return revision, nil
 }
 
-// get reads path into a new T.
+// get sends a GET request and decodes the response into a new T.
 func get[T any](ctx context.Context, c *Client, path string, q url.Values) (*T, error) {
 	out := new(T)
 	if _, err := c.do(ctx, request{method: http.MethodGet, path: path, query: q}, out); err != nil {
@@ -173,7 +174,7 @@ func get[T any](ctx context.Context, c *Client, path string, q url.Values) (*T, 
 	return out, nil
 }
 
-// exchange sends body and reads the answer into a new T.
+// exchange sends body and decodes the response into a new T.
 func exchange[T any](ctx context.Context, c *Client, method, path string, body any) (*T, error) {
 	out := new(T)
 	if _, err := c.do(ctx, request{method: method, path: path, body: body}, out); err != nil {
@@ -182,7 +183,7 @@ func exchange[T any](ctx context.Context, c *Client, method, path string, body a
 	return out, nil
 }
 
-// values are the query parameters of o, added to q (which may be nil).
+// values adds the paging parameters to q, which may be nil.
 func (o PageOptions) values(q url.Values) url.Values {
 	if q == nil {
 		q = url.Values{}
@@ -207,7 +208,7 @@ func (o WriteOptions) header() http.Header {
 	return h
 }
 
-// formatETag and parseETag are the entity tag (RFC 9110 §8.8.3) of a revision: its decimal, quoted.
+// formatETag formats a revision as a quoted decimal entity tag (RFC 9110 §8.8.3).
 func formatETag(revision int64) string { return `"` + strconv.FormatInt(revision, 10) + `"` }
 
 func parseETag(s string) (int64, bool) {
@@ -218,7 +219,8 @@ func parseETag(s string) (int64, bool) {
 	return n, err == nil && n > 0 && formatETag(n) == s
 }
 
-// All iterates over a listing, asking for the next page when one is used up. It stops after the first error.
+// All iterates over every item of a listing, fetching pages as needed. It stops after the first
+// error.
 //
 //	for z, err := range api.All(ctx, client.Zones) {
 func All[T any](ctx context.Context, list func(context.Context, PageOptions) (*Page[T], error)) iter.Seq2[T, error] {
@@ -244,5 +246,5 @@ func All[T any](ctx context.Context, list func(context.Context, PageOptions) (*P
 	}
 }
 
-// newIdempotencyKey names one request, so that sending it again after a lost answer does not do it twice.
+// newIdempotencyKey returns a unique key that makes a request safe to retry.
 func newIdempotencyKey() string { return uuid.NewString() }

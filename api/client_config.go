@@ -7,22 +7,22 @@ import (
 	"net/url"
 )
 
-// Whoami tells whom the token speaks for.
+// Whoami returns the user, workspace and role of the client's token.
 func (c *Client) Whoami(ctx context.Context) (*Whoami, error) {
 	return get[Whoami](ctx, c, "/v1/whoami", nil)
 }
 
-// Config tells what is live and whether the workspace has saved changes that are not.
+// Config returns the live version and whether the workspace has unpublished changes.
 func (c *Client) Config(ctx context.Context) (*ConfigStatus, error) {
 	return get[ConfigStatus](ctx, c, "/v1/config", nil)
 }
 
-// SecretRecipient tells whom private keys are sealed to before they are sent.
+// SecretRecipient returns the public key used to encrypt TLS private keys before upload.
 func (c *Client) SecretRecipient(ctx context.Context) (*SecretRecipient, error) {
 	return get[SecretRecipient](ctx, c, "/v1/secrets/recipient", nil)
 }
 
-// Plan tells what an apply would publish now. Operators only.
+// Plan returns the changes that an apply would publish. Operators only.
 func (c *Client) Plan(ctx context.Context, o PlanOptions) (*Plan, error) {
 	q := url.Values{}
 	if o.HoldBroken {
@@ -31,19 +31,19 @@ func (c *Client) Plan(ctx context.Context, o PlanOptions) (*Plan, error) {
 	return get[Plan](ctx, c, "/v1/config/plan", q)
 }
 
-// Apply publishes. Operators only. The request carries an Idempotency-Key, and is sent once more when its
-// answer was lost on the way. An *Error of status 409 has the plan that was refused, or the new one.
+// Apply publishes the saved configuration. If the response is lost, it retries once with the same
+// Idempotency-Key. An *Error with status 409 carries the rejected or updated plan. Operators only.
 func (c *Client) Apply(ctx context.Context, r ApplyRequest) (*ApplyResult, error) {
 	return deed[ApplyResult](ctx, c, "/v1/config/apply", r)
 }
 
-// Rollback makes an older snapshot live again. Operators only. As with Apply, a lost answer is asked for once
-// more, and an *Error of status 409 has the plan when there is one.
+// Rollback makes an older snapshot live again. It retries and reports conflicts like
+// [Client.Apply]. Operators only.
 func (c *Client) Rollback(ctx context.Context, r RollbackRequest) (*RollbackResult, error) {
 	return deed[RollbackResult](ctx, c, "/v1/config/rollback", r)
 }
 
-// deed posts what must be done once: a second sending has the same key.
+// deed sends a POST with an idempotency key and retries once if no valid response arrives.
 func deed[T any](ctx context.Context, c *Client, path string, body any) (*T, error) {
 	out := new(T)
 	req := request{
@@ -67,7 +67,7 @@ func (c *Client) Recover(ctx context.Context, r RecoverRequest) (*RecoverResult,
 	return exchange[RecoverResult](ctx, c, http.MethodPost, "/v1/config/recover", r)
 }
 
-// Keys tells which nodes trust the configured signing key. Operators only.
+// Keys reports which nodes trust the configured signing key. Operators only.
 func (c *Client) Keys(ctx context.Context) (*KeysReport, error) {
 	return get[KeysReport](ctx, c, "/v1/config/keys", nil)
 }
@@ -80,7 +80,7 @@ func (c *Client) History(ctx context.Context, o PageOptions) (*Page[HistoryEntry
 // AuditOptions selects entries of the audit log.
 type AuditOptions struct {
 	PageOptions
-	// All is every workspace's and the platform's own. Operators only.
+	// All includes entries from every workspace and platform-level entries. Operators only.
 	All bool
 }
 

@@ -23,17 +23,18 @@ func (c *Client) UpdateWorkspace(ctx context.Context, id string, p WorkspacePatc
 	return exchange[Workspace](ctx, c, http.MethodPatch, path("v1", "workspaces", id), p)
 }
 
-// Plans lists plans by name. Operators only.
+// Plans lists workspace plans by name. Operators only.
 func (c *Client) Plans(ctx context.Context, o PageOptions) (*Page[zone.Plan], error) {
 	return get[Page[zone.Plan]](ctx, c, "/v1/plans", o.values(nil))
 }
 
-// GetPlan returns a plan (its ceilings; what an apply would do is [Client.Plan]). Operators only.
+// GetPlan returns a workspace plan, which is a set of quotas. For unpublished changes, see
+// [Client.Plan]. Operators only.
 func (c *Client) GetPlan(ctx context.Context, name string) (*zone.Plan, error) {
 	return get[zone.Plan](ctx, c, path("v1", "plans", name), nil)
 }
 
-// PutPlan creates or replaces the plan p.Name. Operators only.
+// PutPlan creates or replaces the workspace plan named p.Name. Operators only.
 func (c *Client) PutPlan(ctx context.Context, p zone.Plan) (*zone.Plan, error) {
 	return exchange[zone.Plan](ctx, c, http.MethodPut, path("v1", "plans", p.Name), p)
 }
@@ -48,13 +49,13 @@ func (c *Client) CreateUser(ctx context.Context, u NewUser) (*User, error) {
 	return exchange[User](ctx, c, http.MethodPost, "/v1/users", u)
 }
 
-// SetMembership gives a user a role in a workspace, or takes it away. Operators only.
+// SetMembership sets or removes a user's role in a workspace. Operators only.
 func (c *Client) SetMembership(ctx context.Context, email string, m Membership) error {
 	_, err := c.do(ctx, request{method: http.MethodPut, path: path("v1", "users", email, "memberships"), body: m}, nil)
 	return err
 }
 
-// Memberships lists the workspaces of a user, by id, with the roles there. Operators only.
+// Memberships lists a user's roles, ordered by workspace ID. Operators only.
 func (c *Client) Memberships(ctx context.Context, email string, o PageOptions) (*Page[Membership], error) {
 	return get[Page[Membership]](ctx, c, path("v1", "users", email, "memberships"), o.values(nil))
 }
@@ -62,7 +63,7 @@ func (c *Client) Memberships(ctx context.Context, email string, o PageOptions) (
 // TokenOptions selects tokens.
 type TokenOptions struct {
 	PageOptions
-	// All is every workspace's and the nodes'. Operators only.
+	// All includes the tokens of every workspace and of nodes. Operators only.
 	All bool
 }
 
@@ -75,7 +76,7 @@ func (c *Client) Tokens(ctx context.Context, o TokenOptions) (*Page[Token], erro
 	return get[Page[Token]](ctx, c, "/v1/tokens", o.values(q))
 }
 
-// CreateToken makes a token; its secret is in the answer and nowhere else. Admins only.
+// CreateToken creates a token. Its secret is returned only once. Admins only.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (*CreatedToken, error) {
 	return exchange[CreatedToken](ctx, c, http.MethodPost, "/v1/tokens", t)
 }
@@ -85,17 +86,17 @@ func (c *Client) RevokeToken(ctx context.Context, id string) error {
 	return c.delete(ctx, path("v1", "tokens", id), WriteOptions{})
 }
 
-// Nodes lists the fleet by name. Operators only.
+// Nodes lists registered nodes by name. Operators only.
 func (c *Client) Nodes(ctx context.Context, o PageOptions) (*Page[Node], error) {
 	return get[Page[Node]](ctx, c, "/v1/nodes", o.values(nil))
 }
 
-// CreateNode registers a node; the secret of its token is in the answer and nowhere else. Operators only.
+// CreateNode registers a node. The node's token is returned only once. Operators only.
 func (c *Client) CreateNode(ctx context.Context, n NewNode) (*CreatedNode, error) {
 	return exchange[CreatedNode](ctx, c, http.MethodPost, "/v1/nodes", n)
 }
 
-// DeleteNode forgets the node of this name (or id) and revokes its tokens. Operators only.
+// DeleteNode deletes the node with the given name or ID and revokes its tokens. Operators only.
 func (c *Client) DeleteNode(ctx context.Context, name string) error {
 	return c.delete(ctx, path("v1", "nodes", name), WriteOptions{})
 }

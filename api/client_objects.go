@@ -6,8 +6,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Every kind of named object has the same four methods. Get and Put return the object in normal form and
-// its revision.
+// Each kind of named object has list, get, put and delete methods. Get and put return the
+// normalized object and its revision.
 
 // Rulesets lists a zone's rulesets by name.
 func (c *Client) Rulesets(ctx context.Context, zoneName string, o PageOptions) (*Page[Object[Ruleset]], error) {
@@ -64,12 +64,12 @@ func (c *Client) PutPool(ctx context.Context, zoneName, name string, v zone.Pool
 	return putObject(ctx, c, path("v1", "zones", zoneName, "pools", name), v, o)
 }
 
-// PoolStatus returns how a pool does on the fleet's nodes.
+// PoolStatus returns the health of a pool's origins across all nodes.
 func (c *Client) PoolStatus(ctx context.Context, zoneName, name string) (*PoolStatus, error) {
 	return get[PoolStatus](ctx, c, path("v1", "zones", zoneName, "pools", name, "status"), nil)
 }
 
-// PoolStatuses returns how all pools of a zone do, by name.
+// PoolStatuses lists the health of a zone's pools, ordered by name.
 func (c *Client) PoolStatuses(ctx context.Context, zoneName string, o PageOptions) (*Page[PoolStatus], error) {
 	return get[Page[PoolStatus]](ctx, c, path("v1", "zones", zoneName, "pool-status"), o.values(nil))
 }

@@ -5,7 +5,8 @@ import (
 	"net/http"
 )
 
-// Purge has every node drop what it cached of a zone, within seconds. Sent twice it is done twice, which does no harm.
+// Purge removes a zone's matching responses from every node's cache within seconds. Repeating the
+// call creates a second purge, which is harmless.
 func (c *Client) Purge(ctx context.Context, zone string, p NewPurge) (*Purge, error) {
 	return exchange[Purge](ctx, c, http.MethodPost, path("v1", "zones", zone, "purges"), p)
 }
@@ -15,7 +16,7 @@ func (c *Client) Purges(ctx context.Context, zone string, o PageOptions) (*Page[
 	return get[Page[Purge]](ctx, c, path("v1", "zones", zone, "purges"), o.values(nil))
 }
 
-// PurgeByID returns a purge with how far the fleet is.
+// PurgeByID returns a purge and its progress across nodes.
 func (c *Client) PurgeByID(ctx context.Context, zone, id string) (*Purge, error) {
 	return get[Purge](ctx, c, path("v1", "zones", zone, "purges", id), nil)
 }

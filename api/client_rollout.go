@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// CurrentRollout names the newest rollout where an id is asked for.
+// CurrentRollout can be passed as a rollout ID to select the newest rollout.
 const CurrentRollout = "current"
 
 // Rollouts lists rollouts, newest first, without their members. Operators only.
@@ -17,14 +17,15 @@ func (c *Client) Rollouts(ctx context.Context, o PageOptions) (*Page[Rollout], e
 	return get[Page[Rollout]](ctx, c, "/v1/rollouts", o.values(nil))
 }
 
-// Rollout returns the rollout of this id, or the newest for [CurrentRollout]: an *Error of code no_rollout when there was
-// none yet. Operators only.
+// Rollout returns the rollout with the given ID. For [CurrentRollout] it returns the newest, or an
+// *Error with code no_rollout if no rollout exists. Operators only.
 func (c *Client) Rollout(ctx context.Context, id string) (*Rollout, error) {
 	return get[Rollout](ctx, c, path("v1", "rollouts", id), nil)
 }
 
-// AwaitRollout is Rollout as soon as its Seen is not seen, at once when it is over, and after wait (up to 55 s, in whole
-// seconds) at the latest. Operators only.
+// AwaitRollout long-polls a rollout. It returns when Rollout.Seen differs from seen, the rollout
+// has finished, or wait elapses. The wait is truncated to whole seconds and must not exceed 55s.
+// Operators only.
 func (c *Client) AwaitRollout(ctx context.Context, id, seen string, wait time.Duration) (*Rollout, error) {
 	q := url.Values{"wait": {strconv.Itoa(int(wait / time.Second))}}
 	if seen != "" {
@@ -33,20 +34,22 @@ func (c *Client) AwaitRollout(ctx context.Context, id, seen string, wait time.Du
 	return get[Rollout](ctx, c, path("v1", "rollouts", id), q)
 }
 
-// AbortRollout ends a rollout that is voted on. Operators only. As with Apply, a lost answer is asked for once more: to abort
-// what is aborted is a success. An *Error of code rollout_state has the rollout as it is.
+// AbortRollout cancels a rollout that has not committed. It is idempotent and retries once if the
+// response is lost. An *Error with code rollout_state carries the rollout's current state.
+// Operators only.
 func (c *Client) AbortRollout(ctx context.Context, id, reason string) (*Rollout, error) {
 	return c.endRollout(ctx, id, "abort", reason)
 }
 
-// RevertRollout ends a rollout that is on trial. Operators only. Else as AbortRollout.
+// RevertRollout undoes a committed rollout that is awaiting confirmation. It retries and reports
+// errors like [Client.AbortRollout]. Operators only.
 func (c *Client) RevertRollout(ctx context.Context, id, reason string) (*Rollout, error) {
 	return c.endRollout(ctx, id, "revert", reason)
 }
 
 func (c *Client) endRollout(ctx context.Context, id, verb, reason string) (*Rollout, error) {
 	if id == CurrentRollout {
-		// A second sending must not mean another rollout.
+		// Resolve the ID first so that a retry cannot affect a newer rollout.
 		r, err := c.Rollout(ctx, id)
 		if err != nil {
 			return nil, err
@@ -62,12 +65,12 @@ func (c *Client) endRollout(ctx context.Context, id, verb, reason string) (*Roll
 	return r, err
 }
 
-// ClusterSettings returns how the platform publishes when a request does not say, with the revision. Operators only.
+// ClusterSettings returns the default rollout settings and their revision. Operators only.
 func (c *Client) ClusterSettings(ctx context.Context) (*ClusterSettings, int64, error) {
 	return getObject[ClusterSettings](ctx, c, "/v1/cluster/settings")
 }
 
-// PutClusterSettings replaces them. Operators only.
+// PutClusterSettings replaces the default rollout settings. Operators only.
 func (c *Client) PutClusterSettings(ctx context.Context, e ClusterSettingsEdit, o WriteOptions) (*ClusterSettings, int64, error) {
 	out := new(ClusterSettings)
 	revision, err := c.do(ctx, request{method: http.MethodPut, path: "/v1/cluster/settings", body: e, header: o.header()}, out)
@@ -77,12 +80,13 @@ func (c *Client) PutClusterSettings(ctx context.Context, e ClusterSettingsEdit, 
 	return out, revision, nil
 }
 
-// DrainNode takes the node of this name (or id) out of the cohort: rollouts do not wait for it any more. Operators only.
+// DrainNode removes the node with the given name or ID from the cohort, so rollouts no longer wait
+// for it. Operators only.
 func (c *Client) DrainNode(ctx context.Context, name string) (*Node, error) {
 	return exchange[Node](ctx, c, http.MethodPost, path("v1", "nodes", name, "drain"), nil)
 }
 
-// UndrainNode puts the node of this name (or id) into the cohort. Operators only.
+// UndrainNode adds the node with the given name or ID to the cohort. Operators only.
 func (c *Client) UndrainNode(ctx context.Context, name string) (*Node, error) {
 	return exchange[Node](ctx, c, http.MethodPost, path("v1", "nodes", name, "undrain"), nil)
 }

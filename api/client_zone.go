@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// In every method a zone is named by its name or its id.
+// Every method accepts either a zone's name or its ID.
 
 // Zones lists the workspace's zones by name.
 func (c *Client) Zones(ctx context.Context, o PageOptions) (*Page[Zone], error) {
@@ -44,7 +44,7 @@ func (c *Client) Records(ctx context.Context, zone string, f RecordFilter, o Pag
 	return get[Page[Record]](ctx, c, path("v1", "zones", zone, "records"), o.values(q))
 }
 
-// AddRecord adds a record and returns its normal form.
+// AddRecord adds a record and returns it normalized.
 func (c *Client) AddRecord(ctx context.Context, zone string, r RecordEdit) (*Record, error) {
 	return exchange[Record](ctx, c, http.MethodPost, path("v1", "zones", zone, "records"), r)
 }
@@ -59,8 +59,8 @@ func (c *Client) DeleteRecord(ctx context.Context, zone, id string) error {
 	return c.delete(ctx, path("v1", "zones", zone, "records", id), WriteOptions{})
 }
 
-// ImportZone reads a zone file (RFC 1035 §5) of at most 64 MiB into a zone. A file with bad lines changes
-// nothing; the *Error lists all of them.
+// ImportZone reads a zone file (RFC 1035 §5) of at most 64 MiB into a zone. A file with bad lines
+// changes nothing; the *Error lists all of them.
 func (c *Client) ImportZone(ctx context.Context, zone string, file io.Reader, o ImportOptions) (*ImportResult, error) {
 	q := url.Values{}
 	if o.Replace {
@@ -91,7 +91,7 @@ func (c *Client) ExportZone(ctx context.Context, w io.Writer, zone string) error
 	return err
 }
 
-// Settings returns a zone's settings and their revision, 0 when they never were written.
+// Settings returns a zone's settings and their revision, which is 0 if they were never saved.
 func (c *Client) Settings(ctx context.Context, name string) (*zone.Settings, int64, error) {
 	return getObject[zone.Settings](ctx, c, path("v1", "zones", name, "settings"))
 }
@@ -113,7 +113,7 @@ func (c *Client) PatchSettings(ctx context.Context, name string, p SettingsPatch
 	return out, rev, nil
 }
 
-// CachePolicy returns a zone's cache policy and its revision, 0 when it never was written.
+// CachePolicy returns a zone's cache policy and its revision, which is 0 if it was never saved.
 func (c *Client) CachePolicy(ctx context.Context, name string) (*zone.CachePolicy, int64, error) {
 	return getObject[zone.CachePolicy](ctx, c, path("v1", "zones", name, "cache-policy"))
 }

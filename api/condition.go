@@ -6,18 +6,18 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 )
 
-// condition is what If-Match or If-None-Match (RFC 9110 §13.1) ask of a write.
+// condition is a write precondition from If-Match or If-None-Match (RFC 9110 §13.1).
 type condition struct {
-	revision int64 // of If-Match; control.Absent for If-None-Match: *; control.Any without a condition
+	revision int64 // from If-Match; control.Absent for If-None-Match: *; otherwise control.Any
 }
 
 func (c condition) given() bool { return c.revision != control.Any }
 
-// never is a revision that no object has: what an entity tag that this API never gave out asks for.
+// never is a revision that matches no object. Unrecognized entity tags map to it.
 const never = int64(1<<63 - 1)
 
-// checkConditions reads the conditions of a request. One that a route cannot honour is refused, since to pass
-// it over would be to write what the client asked not to be written.
+// checkConditions parses the request's preconditions. It rejects unsupported ones, because ignoring
+// them could perform a write that the client meant to prevent.
 func (c *call) checkConditions() error {
 	match, noneMatch := c.r.Header["If-Match"], c.r.Header["If-None-Match"]
 	if len(match) == 0 && len(noneMatch) == 0 || c.r.Method == http.MethodGet {

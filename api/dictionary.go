@@ -9,22 +9,22 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Of Compression Dictionary Transport (RFC 9842).
+// Names defined by Compression Dictionary Transport (RFC 9842).
 const (
 	codingName       = "dcz"
 	headerDictionary = "Available-Dictionary"
 )
 
-// varyByDictionary tells a cache on what an answer to a poll depends beside its path. Never changed.
+// varyByDictionary is the Vary header of poll responses. It must not be modified.
 var varyByDictionary = []string{"Accept-Encoding, " + headerDictionary}
 
-// dictionaryHeaders are those of a request by who holds d.
+// dictionaryHeaders returns request headers that offer d as a compression dictionary.
 func dictionaryHeaders(d seal.DictionaryID) http.Header {
 	return http.Header{"Accept-Encoding": {codingName}, headerDictionary: {":" + base64.StdEncoding.EncodeToString(d[:]) + ":"}}
 }
 
-// heldDictionary reads what the client of a request holds, the zero value when it says nothing that makes sense, which is no
-// error (RFC 9651 §4.2), or takes no coding with it.
+// heldDictionary returns the dictionary offered by the client. It returns the zero value if the
+// client does not accept dcz or the header is missing or malformed (RFC 9651 §4.2).
 func heldDictionary(h http.Header) seal.DictionaryID {
 	var d seal.DictionaryID
 	v := h[headerDictionary]
@@ -43,7 +43,7 @@ func heldDictionary(h http.Header) seal.DictionaryID {
 	return seal.DictionaryID(raw)
 }
 
-// accepts reports whether a coding is named in Accept-Encoding (RFC 9110 §12.5.3) and not with weight 0.
+// accepts reports whether Accept-Encoding lists coding with a nonzero weight (RFC 9110 §12.5.3).
 func accepts(values []string, coding string) bool {
 	for _, v := range values {
 		for one := range strings.SplitSeq(v, ",") {
@@ -58,7 +58,8 @@ func accepts(values []string, coding string) bool {
 	return false
 }
 
-// isCoded reports whether an answer is coded with the dictionary that was offered. Any other coding is an error.
+// isCoded reports whether a response is compressed with the offered dictionary. Any other content
+// coding is an error.
 func isCoded(h http.Header, offered seal.DictionaryID) (bool, error) {
 	v := h["Content-Encoding"]
 	switch {

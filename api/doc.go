@@ -1,3 +1,4 @@
-// Package api is the control plane's HTTP interface: the messages, the server that answers them from a
-// control.Service, and the clients that people's tools and the fleet's nodes use.
+// Package api implements the control plane's HTTP API. It contains the request and response types,
+// a [Handler] backed by a control.Service, a [Client] for user tools and a [NodeClient] for edge
+// nodes.
 package api

@@ -17,17 +17,18 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// challenge asks for a token (RFC 6750 §3).
+// challenge is the WWW-Authenticate header value (RFC 6750 §3).
 const challenge = `Bearer realm="guardyn"`
 
-// statusClientGone is what the log says of an answer that nobody waits for; it is never sent.
+// statusClientGone is logged when the client disconnects before the response. It is never sent.
 const statusClientGone = 499
 
-// nothingHere is the answer for what does not exist, and for what does not exist for the token that asked.
+// nothingHere is the error detail for routes that do not exist or are hidden from the caller.
+// Clients compare against this text, so it must not change.
 const nothingHere = "There is nothing at this path."
 
-// sentinels is the table from errors to answers for those that say nothing more; the first match counts. With
-// an empty detail the error's own text is given.
+// sentinels maps sentinel errors to responses. The first match wins. If detail is empty, the
+// response uses the error's text.
 var sentinels = []struct {
 	err    error
 	status int
@@ -48,8 +49,8 @@ var sentinels = []struct {
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout", "The request took too long; try again."},
 }
 
-// failure turns any error into its answer. Errors that are not in the table are 500 internal, whose text is
-// for the log alone.
+// failure converts err to a problem document. An unrecognized error becomes a generic 500 that does
+// not expose the error text.
 func (c *call) failure(err error) *Error {
 	e := &Error{Type: "about:blank"}
 	set := func(status int, code, detail string) {
@@ -131,7 +132,7 @@ func (c *call) failure(err error) *Error {
 	case errors.Is(err, context.Canceled) && c.r.Context().Err() != nil:
 		set(statusClientGone, "client_gone", "")
 	case errors.As(err, &refusal):
-		// What was sealed here does not open: a fault of the control plane, told to the operator in words.
+		// The control plane failed to verify its own artefact. Show the operator the reason.
 		set(http.StatusInternalServerError, "artefact_refused", refusal.Message)
 	default:
 		set(http.StatusInternalServerError, "internal", "The control plane failed; its log says why.")
@@ -162,7 +163,7 @@ func (c *call) failure(err error) *Error {
 	return e
 }
 
-// fail answers with err as a problem document.
+// fail responds with err as a problem document.
 func (c *call) fail(err error) {
 	e := c.failure(err)
 	if e.Status >= http.StatusInternalServerError && e.Code != "busy" {
@@ -194,7 +195,7 @@ func (c *call) fail(err error) {
 	c.answer(e.Status, "application/problem+json", append(body, '\n'))
 }
 
-// semanticProblem names the member that does not fit, by its path in the body.
+// semanticProblem describes an invalid JSON field and its path in the body.
 func semanticProblem(e *json.SemanticError) Problem {
 	p := Problem{Object: pointer(e.JSONPointer), Code: "malformed"}
 	switch {
@@ -218,7 +219,7 @@ func says(err error, offset int64) string {
 	return fmt.Sprintf("%s, at byte %d", strings.TrimPrefix(err.Error(), "jsontext: "), offset)
 }
 
-// pointer is a JSON pointer (RFC 6901) as an object's name; the whole body has none.
+// pointer formats a JSON pointer (RFC 6901) for Problem.Object. It returns "" for the root.
 func pointer(p jsontext.Pointer) string {
 	if p == "" {
 		return ""
@@ -226,7 +227,7 @@ func pointer(p jsontext.Pointer) string {
 	return "body " + clip(string(p))
 }
 
-// upper makes an error's text a sentence's start.
+// upper capitalizes the first letter of s.
 func upper(s string) string {
 	if s == "" {
 		return s

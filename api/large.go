@@ -2,20 +2,20 @@ package api
 
 import "sync"
 
-// Bounds of bodies over MaxBody that are being read or worked on: each is held in memory as a whole.
+// Concurrency limits for request bodies larger than MaxBody, which are held in memory.
 const (
 	maxLargeBodies        = 16
-	maxLargeBodiesPerUser = 4 // so that no user's slow uploads keep all others from theirs
+	maxLargeBodiesPerUser = 4 // stops one user's slow uploads from blocking other users
 )
 
-// largeBodies counts them. The zero value has none.
+// largeBodies counts in-flight large request bodies. The zero value is ready to use.
 type largeBodies struct {
 	mu     sync.Mutex
 	n      int
 	byUser map[string]int
 }
 
-// enter reports whether a user may send one more; the caller calls leave when it is done with.
+// enter reserves a slot for user and reports whether it succeeded. Release the slot with leave.
 func (l *largeBodies) enter(user string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

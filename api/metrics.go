@@ -15,11 +15,11 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// fleetAge is how old the count of nodes that are behind may be: /metrics needs no token, and must not be a
-// way to make the database work.
+// fleetAge is how long node counts are cached. /metrics is unauthenticated, so scrapes must not be
+// able to overload the database.
 const fleetAge = 10 * time.Second
 
-// metrics are what a handler counts, in one registry.
+// metrics holds a handler's Prometheus collectors.
 type metrics struct {
 	handler   http.Handler
 	requests  *prometheus.CounterVec
@@ -27,7 +27,7 @@ type metrics struct {
 	applies   *prometheus.CounterVec
 	rollbacks *prometheus.CounterVec
 	refusals  *prometheus.CounterVec
-	polls     [4]prometheus.Counter // by pollResult
+	polls     [4]prometheus.Counter // current, artefact, ahead, refused
 }
 
 func newMetrics(reg *prometheus.Registry, svc *control.Service, now func() time.Time) (*metrics, error) {
@@ -69,7 +69,7 @@ func newMetrics(reg *prometheus.Registry, svc *control.Service, now func() time.
 	return m, nil
 }
 
-// poll counts the answer to a poll.
+// poll counts a poll response by status.
 func (m *metrics) poll(status int) {
 	switch status {
 	case http.StatusNoContent:
@@ -83,7 +83,7 @@ func (m *metrics) poll(status int) {
 	}
 }
 
-// request counts an answer. Methods are a closed set, so that clients cannot make series.
+// request records a completed request. Unknown methods share a label to limit cardinality.
 func (m *metrics) request(method, route string, status int, took time.Duration) {
 	switch method {
 	case http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodHead, http.MethodOptions:
@@ -94,11 +94,12 @@ func (m *metrics) request(method, route string, status int, took time.Duration) 
 	m.seconds.WithLabelValues(route).Observe(took.Seconds())
 }
 
-// apply counts what came of a request to publish, rollback of one to go back.
+// apply counts the outcome of an apply request.
 func (m *metrics) apply(outcome string)    { m.applies.WithLabelValues(outcome).Inc() }
 func (m *metrics) rollback(outcome string) { m.rollbacks.WithLabelValues(outcome).Inc() }
 
-// refusal counts what a node reported. Its words are the node's own: the reasons here are a closed set.
+// refusal counts an artefact rejection. The node supplies the code, so it is mapped to a fixed set
+// of labels.
 func (m *metrics) refusal(code string) {
 	reason := "other"
 	switch code {
@@ -113,7 +114,7 @@ func (m *metrics) refusal(code string) {
 	m.refusals.WithLabelValues(reason).Inc()
 }
 
-// stats collects what the control plane counts itself.
+// stats exports the counters maintained by control.Service.
 type stats struct {
 	svc *control.Service
 	now func() time.Time
@@ -125,13 +126,13 @@ type stats struct {
 	err    error
 }
 
-// The descriptions of stats, made once per scrape: they are cheap and hold no state.
+// desc returns a metric descriptor. Descriptors are cheap enough to create on every scrape.
 func desc(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
 
-// Describe sends nothing, which makes the collector unchecked: Collect alone says what there is.
+// Describe sends no descriptors, which makes this an unchecked collector.
 func (s *stats) Describe(chan<- *prometheus.Desc) {}
 
-// Collect reads the counters and, when the last reading is old, the fleet.
+// Collect exports the service counters and the cached node counts.
 func (s *stats) Collect(ch chan<- prometheus.Metric) {
 	st := s.svc.Stats()
 	send := func(kind prometheus.ValueType, name, help string, v float64) {
@@ -157,14 +158,14 @@ func (s *stats) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// nodes counts the fleet, at most once per fleetAge.
+// nodes counts registered and lagging nodes, querying at most once per fleetAge.
 func (s *stats) nodes() (fleet, behind float64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now := s.now(); s.at.IsZero() || now.Sub(s.at) >= fleetAge {
 		ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 		defer cancel()
-		// The platform looks at its own fleet here; there is no request that it does so for.
+		// Scrapes are unauthenticated, so use an internal operator principal.
 		nodes, err := s.svc.ListNodes(ctx, control.Principal{UserID: "metrics", Operator: true})
 		s.at, s.err, s.fleet, s.behind = now, err, float64(len(nodes)), 0
 		for _, n := range nodes {

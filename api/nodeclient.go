@@ -16,19 +16,20 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Bounds of a node's exchange with the control plane.
+// Limits on a node's requests to the control plane.
 const (
-	// answerSlack is how long after the end of a long poll the first byte of the answer may come.
+	// answerSlack is the response header timeout, in addition to any long-poll wait.
 	answerSlack = 30 * time.Second
-	// A payload that brings fewer than transferFloor bytes in a transferWindow (1 KiB/s) is aborted, so that
-	// a source that trickles cannot hold the node on an old version for ever.
+	// A download is aborted if fewer than transferFloor bytes arrive in a transferWindow (1 KiB/s).
+	// Otherwise a slow server could hold the node on an old version indefinitely.
 	transferWindow = 30 * time.Second
 	transferFloor  = 30 << 10
-	// maxNodeProblem bounds in bytes what is read of an answer that is an error.
+	// maxNodeProblem is the maximum number of bytes read from an error response.
 	maxNodeProblem = 64 << 10
 )
 
-// headerTrustedKeys carries the ids of the keys that a node trusts, separated by commas, with each poll.
+// headerTrustedKeys carries the ids of the keys that a node trusts, separated by commas, with each
+// poll.
 const headerTrustedKeys = "x-guardyn-config-trusted-keys"
 
 // These poll fields are headers because older control planes reject unknown query parameters.
@@ -47,20 +48,21 @@ func ackFormat(h http.Header) int {
 	return 0
 }
 
-// ErrTooSlow is why a transfer was aborted that fell under 1 KiB/s over 30 s.
+// ErrTooSlow is returned when a transfer averages less than 1 KiB/s over 30 seconds.
 var ErrTooSlow = errors.New("transfer slower than 1 KiB/s over 30 s")
 
 // NodeClient is a node's side of the node protocol over HTTP. It is safe for concurrent use.
 type NodeClient struct {
 	c *Client
-	// maxPayload is seal.MaxPayload but in tests.
+	// maxPayload is seal.MaxPayload except in tests.
 	maxPayload int64
 }
 
-// NewNodeClient returns a client that speaks for the node whose token it is. hc is as in [NewClient].
+// NewNodeClient returns a client that authenticates with a node token. If hc is nil, it uses a copy
+// of [http.DefaultTransport].
 func NewNodeClient(baseURL, token string, hc *http.Client) (*NodeClient, error) {
 	if hc == nil {
-		// Without a limit for the first byte, which would cut a long poll short: Poll sets its own.
+		// A response header timeout would interrupt long polls. Poll sets its own timeout.
 		hc = &http.Client{Transport: http.DefaultTransport.(*http.Transport).Clone()}
 	}
 	c, err := NewClient(baseURL, token, hc)
@@ -71,11 +73,13 @@ func NewNodeClient(baseURL, token string, hc *http.Client) (*NodeClient, error) 
 	return &NodeClient{c: c, maxPayload: seal.MaxPayload}, nil
 }
 
-// Poll asks for what is newer than p says. A *[seal.Refusal] means that an answer came whose envelope is
-// malformed or whose payload is over [seal.MaxPayload]; an *[Error] that the control plane answered something
-// else than 204 and 200 (409: this node is ahead of it). Not more than MaxPayload + 1 bytes are read.
+// Poll requests a configuration newer than the one described by p. It reads at most
+// [seal.MaxPayload] + 1 bytes.
+//
+// It returns a *[seal.Refusal] for a malformed envelope or an oversized payload, and an *[Error]
+// for a non-2xx response. Status 409 means that the node is ahead of the control plane.
 func (n *NodeClient) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answer, error) {
-	// What remains allocated for the transfer ends with Poll; the cause says which limit cut it off.
+	// Release the transfer on return. The cancellation cause records which limit was exceeded.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
@@ -90,15 +94,17 @@ func (n *NodeClient) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 	if p.Wait > 0 {
 		q.Set("wait", strconv.FormatInt(int64(p.Wait/time.Second), 10))
 	}
-	// A control plane from before rollouts refuses parameters that it does not know; it has nobody say them.
+	// Send these only when set. A control plane without rollout support rejects unknown parameters,
+	// but never causes a node to set these.
 	if p.Held != "" {
 		q.Set("held", p.Held)
 	}
 	if p.Trial != "" {
 		q.Set("trial", p.Trial)
 	}
-	// Payloads are compressed and signed as they travel: nothing on the way may recode them. Headers, since a control plane
-	// that does not know of dictionaries refuses a parameter.
+	// The signature covers the compressed payload, so intermediaries must not re-encode it. The
+	// dictionary is offered in headers because older control planes reject unknown query
+	// parameters.
 	h := http.Header{"Accept-Encoding": {"identity"}}
 	if p.Dictionary != (seal.DictionaryID{}) {
 		h = dictionaryHeaders(p.Dictionary)
@@ -139,7 +145,7 @@ func (n *NodeClient) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 	return n.read(ctx, cancel, resp, p)
 }
 
-// read takes a 204 or 200 apart.
+// read parses a 200 or 204 poll response.
 func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, resp *http.Response, p nodeproto.Poll) (nodeproto.Answer, error) {
 	freshness, err := oneHeader(resp.Header, seal.HeaderFreshness)
 	if err != nil {
@@ -170,10 +176,11 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 	ans.Version = a.Version
 	if p.Rejected != "" && nodeproto.Fingerprint(&a) == p.Rejected {
 		ans.Skipped = true
-		return ans, nil // closing the body unread gives the connection up
+		return ans, nil // closing the unread body drops the connection
 	}
 	ans.Artefact = &a
-	// No artefact is empty, so this says that the node has it. Whether that is so the activation tells.
+	// Artefacts are never empty, so an empty body means the node already has the payload. Verifying
+	// the activation confirms this.
 	if ans.Held = p.Held != "" && resp.ContentLength == 0; ans.Held {
 		return ans, nil
 	}
@@ -187,7 +194,7 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 		ans.Artefact = nil
 		return ans, err
 	case coded:
-		// Whatever the signature is: Decode judges it, and the node asks for the whole payload then.
+		// Decode verifies the signature later. If that fails, the node requests the full payload.
 		ans.Coding = &seal.Coding{Body: body, Signature: resp.Header.Get(seal.HeaderCoding)}
 	default:
 		a.Payload = body
@@ -195,7 +202,7 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 	return ans, nil
 }
 
-// payload reads the body of resp, which must keep up a pace.
+// payload reads the response body, enforcing the size limit and minimum transfer rate.
 func (n *NodeClient) payload(ctx context.Context, cancel context.CancelCauseFunc, resp *http.Response) ([]byte, error) {
 	if resp.ContentLength > n.maxPayload {
 		return nil, n.tooLarge()
@@ -217,7 +224,7 @@ func (n *NodeClient) tooLarge() error {
 	return &seal.Refusal{Code: "too_large", Message: fmt.Sprintf("the payload is larger than %d bytes", n.maxPayload)}
 }
 
-// Ack reports what this node serves.
+// Ack reports the configuration that this node is serving.
 func (n *NodeClient) Ack(ctx context.Context, a nodeproto.Ack) error {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
@@ -225,8 +232,8 @@ func (n *NodeClient) Ack(ctx context.Context, a nodeproto.Ack) error {
 	return n.refused(err)
 }
 
-// refused marks the answer that says that this node is ahead of the control plane, and says what to look at when its token does not
-// count: there is none such (401), or it is a person's, for whom there is nothing at a node's paths (404).
+// refused wraps a node_ahead response in nodeproto.ErrAhead. It also adds a hint when the token is
+// unknown (401) or belongs to a user rather than a node (404).
 func (n *NodeClient) refused(err error) error {
 	var e *Error
 	switch {
@@ -239,7 +246,7 @@ func (n *NodeClient) refused(err error) error {
 	return err
 }
 
-// paced counts what is read of a body.
+// paced counts the bytes read from a body.
 type paced struct {
 	r io.Reader
 	n atomic.Int64
@@ -251,8 +258,8 @@ func (p *paced) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// watch calls slow once when a window passes that brought too little. The returned function ends the watch
-// and waits for nothing: slow may be called at most once after it, when both happen at once.
+// watch calls slow once if the transfer rate falls below the minimum. The stop function does not
+// wait for a running check, so slow may still be called once after it returns.
 func (p *paced) watch(slow func()) (stop func() bool) {
 	var seen int64
 	var t *time.Timer
@@ -271,7 +278,8 @@ func (p *paced) watch(slow func()) (stop func() bool) {
 	return t.Stop
 }
 
-// causeOf prefers the cause of ctx's end over what it made of an exchange.
+// causeOf returns the context's cancellation cause if err does not already wrap it, and err
+// otherwise.
 func causeOf(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil && ctx.Err() != nil && !errors.Is(err, cause) {
 		return cause
@@ -300,7 +308,7 @@ func parseDecimal(s string) (uint64, error) {
 	return n, nil
 }
 
-// clip shortens what a message quotes.
+// clip truncates s for use in an error message.
 func clip(s string) string {
 	if len(s) > 64 {
 		return s[:64] + "…"

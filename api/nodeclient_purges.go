@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Purges returns the statement of the purges that follow a place in the log (nil: the node knows none), unverified. It never
-// reads more than [seal.MaxPurgeStatement] and one byte.
+// Purges returns the unverified signed statement of the purges after a log position. Pass nil if
+// the node has no position yet. It reads at most [seal.MaxPurgeStatement] + 1 bytes.
 func (n *NodeClient) Purges(ctx context.Context, after *seal.PurgeMark) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
@@ -31,5 +31,5 @@ func (n *NodeClient) Purges(ctx context.Context, after *seal.PurgeMark) (string,
 	if err != nil {
 		return "", fmt.Errorf("purges from the control plane at %s: %w", n.c.base, err)
 	}
-	return string(body), nil // one that is too long is refused as it is verified
+	return string(body), nil // verification rejects an oversized statement
 }

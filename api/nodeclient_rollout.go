@@ -13,14 +13,14 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// headerMargin carries by how much the share of 5xx answers may rise while a candidate is on trial, in hundredths of a
+// headerMargin carries the allowed increase in the 5xx rate during a trial, in hundredths of a
 // percentage point.
 const headerMargin = "x-guardyn-rollout-margin"
 
 // maxMargin is 100 percentage points.
 const maxMargin = 100 * 100
 
-// Self asks the control plane who this node is.
+// Self returns this node's identity as registered with the control plane.
 func (n *NodeClient) Self(ctx context.Context) (nodeproto.Self, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
@@ -31,9 +31,9 @@ func (n *NodeClient) Self(ctx context.Context) (nodeproto.Self, error) {
 	return *self, nil
 }
 
-// Candidate fetches what the open rollout carries under digest. Nothing of it is verified. The error is a
-// barrier.ErrNoArtefact when the control plane has none for this node, and a *seal.Refusal when an answer came whose envelope is
-// malformed or whose payload is over [seal.MaxPayload].
+// Candidate downloads the open rollout's snapshot with the given digest, without verifying it. The
+// error wraps barrier.ErrNoArtefact if there is no such snapshot for this node. It is a
+// *seal.Refusal if the envelope is malformed or the payload exceeds [seal.MaxPayload].
 func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Candidate, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

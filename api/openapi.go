@@ -16,8 +16,8 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// describe prints the OpenAPI 3.1 document of routes: of all, or of those that exist for somebody who is not
-// an operator. Schemas come from the types that the routes read and write.
+// describe generates the OpenAPI 3.1 document, including operator routes only if operators is true.
+// Schemas are derived from the routes' request and response types.
 func describe(routes []*route, operators bool) ([]byte, error) {
 	reg := huma.NewMapRegistry("#/components/schemas/", schemaName)
 	reg.RegisterTypeAlias(reflect.TypeFor[jsontext.Value](), reflect.TypeFor[map[string]any]())
@@ -64,7 +64,8 @@ func notNull(s *huma.Schema) {
 	}
 }
 
-// schemaName is the type's name, with its package's where two packages have it.
+// schemaName returns the type's name, prefixed with its package name if it is not from this
+// package.
 func schemaName(t reflect.Type, hint string) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -197,7 +198,7 @@ func jsonContent(media string, t reflect.Type, reg huma.Registry) map[string]*hu
 	return map[string]*huma.MediaType{media: {Schema: reg.Schema(t, true, "")}}
 }
 
-// operationID is the method and the path's words: getZonesZoneRecords.
+// operationID joins the method and path segments in camel case, as in getZonesZoneRecords.
 func operationID(rt *route) string {
 	var b strings.Builder
 	b.WriteString(strings.ToLower(rt.method))

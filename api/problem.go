@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// Problem is one entry of the errors of a problem document.
+// Problem is one entry in [Error.Errors].
 type Problem struct {
 	Zone    string `json:"zone,omitempty"`
 	Object  string `json:"object,omitempty"` // "rule 3 of custom", "pool main"
 	Code    string `json:"code"`             // snake_case, stable
 	Message string `json:"message"`
-	// Line and Column of the body that was sent, from 1; 0 where there is none.
+	// Line and Column are the 1-based position in the request body, or 0 if not applicable.
 	Line   int `json:"line,omitzero"`
 	Column int `json:"column,omitzero"`
 }
 
-// Error is a problem document (RFC 9457), the form of every answer that is not a success. As an error of
-// [Client] it also stands for an answer that is no problem document; Code is then unexpected_answer.
+// Error is the problem document (RFC 9457) sent with every error response. If an error response has
+// another format, [Client] returns an Error with code unexpected_answer.
 type Error struct {
 	Type   string    `json:"type"`
 	Title  string    `json:"title"`
@@ -26,16 +26,18 @@ type Error struct {
 	Detail string    `json:"detail,omitempty"`
 	Code   string    `json:"code"`
 	Errors []Problem `json:"errors,omitempty"`
-	// Plan is what an apply would publish, when it was refused for that (409).
+	// Plan is set when an apply is rejected because of its plan (409).
 	Plan *Plan `json:"plan,omitempty"`
-	// Rollout is the one that is in the way (rollout_open), or as it is by now (rollout_state).
+	// Rollout is the blocking rollout for code rollout_open, or the rollout's current state for
+	// code rollout_state.
 	Rollout *Rollout `json:"rollout,omitempty"`
 }
 
-// NothingHere reports that the path itself does not exist for whom the token speaks for, rather than something that was named.
+// NothingHere reports whether the route is missing or hidden from the caller, as opposed to a
+// missing object on a valid route.
 func (e *Error) NothingHere() bool { return e.Code == "not_found" && e.Detail == nothingHere }
 
-// Error prints the problem and what is in it, one line each, control characters escaped.
+// Error returns the detail followed by one line per problem, with control characters escaped.
 func (e *Error) Error() string {
 	var b strings.Builder
 	switch {
@@ -53,7 +55,8 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// String prints "zone: object: line 3: message" with what there is, control characters escaped.
+// String returns "zone: object: line 3: message", omitting empty parts and escaping control
+// characters.
 func (p Problem) String() string {
 	var b strings.Builder
 	for _, s := range []string{p.Zone, p.Object} {
@@ -69,8 +72,8 @@ func (p Problem) String() string {
 	return b.String()
 }
 
-// inert escapes what a terminal or a log would act on: C0, DEL, C1, and the Unicode controls of direction
-// and line breaking.
+// inert makes s safe for terminals and logs by escaping C0, DEL, C1 and Unicode direction and
+// line-break controls.
 func inert(s string) string {
 	act := func(r rune) bool {
 		return r < 0x20 || 0x7f <= r && r <= 0x9f || r == 0xfffd ||

@@ -60,7 +60,7 @@ func badQuery(problems []Problem) error {
 	}
 }
 
-// readQuery takes the query apart, strictly: every parameter is one that the route takes, once.
+// readQuery parses the query string, rejecting unknown and repeated parameters.
 func (c *call) readQuery() error {
 	raw := c.r.URL.RawQuery
 	if raw == "" {
@@ -143,7 +143,7 @@ func cursor(key string) string {
 	return base64.RawURLEncoding.EncodeToString([]byte(key))
 }
 
-// pageOf is a page of rows as they travel.
+// pageOf converts a listing to an API page.
 func pageOf[Row, T any](l control.Listing[Row], convert func(Row) T) Page[T] {
 	out := Page[T]{Items: make([]T, len(l.Items)), Next: cursor(l.Next)}
 	for i, row := range l.Items {
@@ -152,7 +152,7 @@ func pageOf[Row, T any](l control.Listing[Row], convert func(Row) T) Page[T] {
 	return out
 }
 
-// cut takes the page p out of all rows, which are in ascending order of key.
+// cut returns page p of all, which must be sorted by key in ascending order.
 func cut[Row any](all []Row, key func(Row) string, p control.Page) control.Listing[Row] {
 	start := 0
 	if p.After != "" {

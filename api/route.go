@@ -15,15 +15,15 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 )
 
-// Bounds of bodies in bytes.
+// Request body size limits in bytes.
 const (
-	MaxBody       = 1 << 20 // of every JSON body but those of functions and lists
-	MaxLargeBody  = 8 << 20 // of functions and lists
+	MaxBody       = 1 << 20 // JSON bodies except functions and lists
+	MaxLargeBody  = 8 << 20 // functions and lists
 	maxImportBody = control.MaxImport
 	maxAckBody    = 64 << 10
 )
 
-// access is who may learn that a route exists. What they may do there is judged by control.
+// access determines which callers can see a route. Package control authorizes the operation itself.
 type access int
 
 const (
@@ -47,30 +47,31 @@ func (a access) admits(p control.Principal) bool {
 	return false
 }
 
-// route is one method of one path, with what the OpenAPI document says of it.
+// route holds the handler and OpenAPI metadata for one method and path.
 type route struct {
 	method, pattern string
 	access          access
-	role            string // that control asks for, for the document: viewer, editor, admin
+	role            string // required role, for documentation only
 	summary         string
-	query           []string // names of the parameters that it takes, keys of queryParameters
+	query           []string // accepted parameters; keys of queryParameters
 	conditional     bool     // takes If-Match and If-None-Match
-	slow            bool     // reads all rows, or makes a long answer: gets slowTimeout
-	foreign         bool     // reads its query itself, and answers in another package's way
+	slow            bool     // uses slowTimeout, for full scans and large responses
+	foreign         bool     // another package parses the query and responds
 	serve           func(*call) error
 
-	// For the document. in and out are nil when there is no JSON; inType and outType name another type.
+	// OpenAPI metadata. For non-JSON bodies, in and out are nil and inType and outType give the
+	// media type.
 	in, out         reflect.Type
 	inType, outType string
 	status          int
-	accepted        bool     // may answer 202 too
+	accepted        bool     // may also return 202
 	headers         []string // request headers, keys of headerParameters
-	limit           int64    // of the body in bytes
+	limit           int64    // maximum body size in bytes
 
-	names []string // of the pattern's parameters; set by router.add
+	names []string // path parameter names; set by router.add
 }
 
-// read is a route that answers with a value and takes no body.
+// read builds a GET route that returns JSON.
 func read[Out any](rt route, f func(*call) (Out, error)) *route {
 	rt.method, rt.status, rt.out = http.MethodGet, http.StatusOK, reflect.TypeFor[Out]()
 	rt.serve = func(c *call) error {
@@ -83,7 +84,7 @@ func read[Out any](rt route, f func(*call) (Out, error)) *route {
 	return &rt
 }
 
-// write is a route that takes a JSON body and answers with a value, by status rt.status or 200.
+// write builds a route that accepts and returns JSON. The status defaults to 200.
 func write[In, Out any](rt route, f func(*call, In) (Out, error)) *route {
 	rt.in, rt.out = reflect.TypeFor[In](), reflect.TypeFor[Out]()
 	if rt.status == 0 {
@@ -109,14 +110,14 @@ func write[In, Out any](rt route, f func(*call, In) (Out, error)) *route {
 	return &rt
 }
 
-// act is a POST that takes no body and answers with a value.
+// act builds a POST route that has no request body and returns JSON.
 func act[Out any](rt route, f func(*call) (Out, error)) *route {
 	out := read(rt, f)
 	out.method = http.MethodPost
 	return out
 }
 
-// remove is a DELETE that answers 204.
+// remove builds a DELETE route that returns 204.
 func remove(rt route, f func(*call) error) *route {
 	rt.method, rt.status = http.MethodDelete, http.StatusNoContent
 	rt.serve = func(c *call) error {
@@ -128,7 +129,7 @@ func remove(rt route, f func(*call) error) *route {
 	return &rt
 }
 
-// call is one request on its way. It belongs to the goroutine that serves it.
+// call holds the state of one request. Only the serving goroutine may use it.
 type call struct {
 	h         *Handler
 	w         http.ResponseWriter
@@ -136,13 +137,13 @@ type call struct {
 	route     *route
 	principal control.Principal
 	params    params
-	args      map[string]string // the query
+	args      map[string]string // query parameters
 	condition condition
 	start     time.Time
-	status    int // 0: nothing was answered yet
+	status    int // 0 until the response starts
 	bytes     int64
-	large     bool // its body is one of Handler.large
-	accepted  bool // what was asked for goes on after the answer: 202
+	large     bool // holds a slot in Handler.large
+	accepted  bool // respond with 202 Accepted
 }
 
 // param returns the value of {name} in the route's pattern.
@@ -155,7 +156,7 @@ func (c *call) param(name string) string {
 	panic("api: " + c.route.pattern + " has no {" + name + "}")
 }
 
-// setRevision gives the answer its ETag. A revision under 1 (never written) has none.
+// setRevision sets the ETag header, unless the object was never saved (n < 1).
 func (c *call) setRevision(n int64) {
 	if n > 0 {
 		c.w.Header().Set("ETag", formatETag(n))
@@ -176,7 +177,7 @@ func (c *call) noContent() error {
 	return nil
 }
 
-// answer writes a whole answer. An error of writing is the client's going away; there is nobody to tell.
+// answer writes a complete response. It ignores write errors, which mean the client disconnected.
 func (c *call) answer(status int, contentType string, body []byte) {
 	hd := c.w.Header()
 	secure(hd)
@@ -191,7 +192,7 @@ func (c *call) answer(status int, contentType string, body []byte) {
 	}
 }
 
-// Shared values of answers' headers; never changed.
+// Header values shared between responses. They must not be modified.
 var (
 	noStore = []string{"no-store"}
 	noSniff = []string{"nosniff"}
@@ -202,21 +203,22 @@ func secure(hd http.Header) {
 	hd["X-Content-Type-Options"] = noSniff
 }
 
-// errTooLarge is a body over its limit.
+// errTooLarge reports that a request body exceeds its size limit.
 type errTooLarge struct{ limit int64 }
 
 func (e *errTooLarge) Error() string {
 	return "the body is larger than " + strconv.FormatInt(e.limit, 10) + " bytes"
 }
 
-// errMediaType is a body of a type that the route does not read.
+// errMediaType reports an unsupported content type or encoding.
 type errMediaType struct{ got, want string }
 
 func (e *errMediaType) Error() string {
 	return "the body is of type " + strconv.Quote(clip(e.got)) + "; send " + e.want
 }
 
-// body bounds the request's body by size and, beyond what every request gets, by time.
+// body checks the content type and returns a size-limited request body. It extends the connection
+// deadlines for large bodies.
 func (c *call) body(limit int64, types ...string) (io.ReadCloser, error) {
 	hd := c.r.Header
 	if ce := hd.Get("Content-Encoding"); ce != "" && !strings.EqualFold(ce, "identity") {
@@ -242,25 +244,25 @@ func (c *call) body(limit int64, types ...string) (io.ReadCloser, error) {
 				return nil, control.ErrBusy
 			}
 		}
-		// Deadlines are the connection's own clock, whatever the handler's is.
+		// Connection deadlines use real time, not the handler's clock.
 		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(readTimeout + transferTime(limit)))
 		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout + transferTime(limit)))
 	}
 	return http.MaxBytesReader(c.w, c.r.Body, limit), nil
 }
 
-// transferTime is how long n bytes may take.
+// transferTime returns the time allowed for transferring n bytes.
 func transferTime(n int64) time.Duration {
 	return time.Duration(n/transferRate) * time.Second
 }
 
-// readJSON reads one strict JSON value into v (RFC 8259, I-JSON names): unknown and repeated members, bad
-// UTF-8 and whatever follows the value are errors that say where.
+// readJSON decodes one JSON value (RFC 8259, I-JSON names) into v. Unknown or duplicate fields,
+// invalid UTF-8 and trailing data are reported with their position.
 func (c *call) readJSON(v any, limit int64) error {
 	return c.decodeJSON(v, limit, json.RejectUnknownMembers(true))
 }
 
-// decodeJSON is readJSON by other options.
+// decodeJSON is like readJSON with custom decoding options.
 func (c *call) decodeJSON(v any, limit int64, o ...json.Options) error {
 	body, err := c.body(limit, "application/json")
 	if err != nil {
@@ -273,7 +275,7 @@ func (c *call) decodeJSON(v any, limit int64, o ...json.Options) error {
 	return json.Unmarshal(raw, v, o...)
 }
 
-// bodyError tells a body that is too long from one that broke off.
+// bodyError classifies a read error as an oversized or an incomplete body.
 func bodyError(err error) error {
 	var over *http.MaxBytesError
 	if errors.As(err, &over) {
@@ -282,7 +284,7 @@ func bodyError(err error) error {
 	return &errBody{err}
 }
 
-// errBody is a body that could not be read to its end.
+// errBody reports an incomplete request body.
 type errBody struct{ err error }
 
 func (e *errBody) Error() string { return "the body broke off: " + e.err.Error() }

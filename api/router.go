@@ -8,15 +8,15 @@ import (
 // maxParams is the largest number of parameters in a pattern.
 const maxParams = 4
 
-// params are the values of a pattern's parameters, in its order.
+// params holds path parameter values in pattern order.
 type params [maxParams]string
 
-// router finds a route by method and exact path. There is no cleaning, no redirect and no answer for another
-// method: a path with "//", a trailing slash or another method is simply not there.
+// router matches routes by method and exact path. It does not clean paths, redirect or return 405:
+// a double slash, trailing slash or wrong method is a 404.
 type router struct{ root *place }
 
-// place is a node of the tree of path segments. Only one of the two kinds of children matches a segment:
-// a literal one goes first.
+// place is a node in the path segment tree. Literal children take precedence over the parameter
+// child.
 type place struct {
 	literal map[string]*place
 	param   *place
@@ -25,7 +25,7 @@ type place struct {
 
 func newRouter() *router { return &router{root: &place{}} }
 
-// add panics when two routes have one method and path: the table is a constant of the program.
+// add registers rt. It panics on a duplicate method and path, which is a programming error.
 func (t *router) add(rt *route) {
 	at := t.root
 	for s := range strings.SplitSeq(strings.TrimPrefix(rt.pattern, "/"), "/") {

@@ -61,7 +61,8 @@ func (h *Handler) configRoutes() []*route {
 	}
 }
 
-// secretRecipient is the same for everybody who may see a workspace: whoever can seal learns nothing.
+// secretRecipient returns the public encryption key. Any viewer may read it, because it cannot
+// decrypt anything.
 func (h *Handler) secretRecipient(c *call) (SecretRecipient, error) {
 	recipients, known, err := h.svc.FleetRecipients(c.r.Context(), c.principal)
 	if err != nil {
@@ -123,8 +124,8 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	// What an operator asked to publish is not left half decided because their connection broke: it ends in
-	// the publication or in none, and the request's repetition learns which.
+	// Finish the apply even if the client disconnects. A retry with the same idempotency key
+	// returns the outcome.
 	ctx := context.WithoutCancel(c.r.Context())
 	res, err := h.svc.Apply(ctx, c.principal, control.ApplyRequest{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly,
@@ -152,7 +153,7 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	}, nil
 }
 
-// proposed tells of a rollout, if there is one, that the request goes on as: 202.
+// proposed converts r for the response and, if r is not nil, selects status 202.
 func (c *call) proposed(r *control.Rollout) *Rollout {
 	c.accepted = r != nil
 	return rolloutPointer(r)
@@ -163,7 +164,7 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	if err != nil {
 		return nil, err
 	}
-	// As with apply.
+	// Finish the rollback even if the client disconnects.
 	res, err := h.svc.Rollback(context.WithoutCancel(c.r.Context()), c.principal, control.RollbackRequest{
 		Version: in.Version, Message: in.Message, AcceptDisruption: in.AcceptDisruption,
 		ExpectedContentHash: in.ExpectedContentHash, ExpectedGeneration: in.ExpectedGeneration, DryRun: in.DryRun, IdempotencyKey: key,
@@ -229,7 +230,7 @@ const (
 	headerReplayed       = "Idempotent-Replayed"
 )
 
-// idempotencyKey is the request's, empty when it has none.
+// idempotencyKey validates and returns the Idempotency-Key header, or "" if it is absent.
 func (c *call) idempotencyKey() (string, error) {
 	keys := c.r.Header[headerIdempotencyKey]
 	if len(keys) == 0 {
@@ -245,7 +246,7 @@ func (c *call) idempotencyKey() (string, error) {
 	return keys[0], nil
 }
 
-// replayed marks an answer as the first one of a request that was sent again.
+// replayed marks the response as the stored result of an earlier request.
 func (c *call) replayed() { c.w.Header().Set(headerReplayed, "true") }
 
 func (h *Handler) audit(c *call) (Page[AuditEntry], error) {
@@ -261,7 +262,7 @@ func (h *Handler) audit(c *call) (Page[AuditEntry], error) {
 	return pageOf(l, auditEntry), err
 }
 
-// planOf is a plan as it travels, nil for none.
+// planOf converts p to its API form. It returns nil if p is nil.
 func planOf(p *snapshot.Plan, live *control.SnapshotRow) *Plan {
 	if p == nil {
 		return nil

@@ -188,7 +188,7 @@ func (h *Handler) fleetRoutes() []*route {
 	}
 }
 
-// nodeAfter is the node as the listing has it.
+// nodeAfter returns a node's full status after an update.
 func (h *Handler) nodeAfter(c *call, n control.Node, err error) (Node, error) {
 	if err != nil {
 		return Node{}, err

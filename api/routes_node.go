@@ -17,10 +17,10 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// pollPath is asked by every node of the fleet every few seconds.
+// pollPath is the route that every node polls for configuration.
 const pollPath = "/v1/node/config"
 
-// maxTrustedKeys bounds the keys that a node may say it trusts.
+// maxTrustedKeys limits the number of trusted key IDs in a poll.
 const maxTrustedKeys = 64
 
 func (h *Handler) nodeRoutes() []*route {
@@ -31,15 +31,15 @@ func (h *Handler) nodeRoutes() []*route {
 			headers: []string{headerTrustedKeys, headerDictionary, headerPurges, headerHaveHash, headerAckFormat},
 			summary: "Ask for a newer configuration: 200 with it, 204 when there is none, 409 when the node is ahead",
 			outType: "application/octet-stream", status: http.StatusOK,
-			// Only an unusual spelling of the path comes by the router.
+			// Polls bypass the router. Only a non-canonical spelling of the path gets here.
 			serve: func(c *call) error { return control.ErrNoRoute },
 		},
 		{
 			method: http.MethodPost, pattern: "/v1/node/ack", access: forNodes, summary: "Report what this node serves",
 			in: reflect.TypeFor[nodeproto.Ack](), limit: maxAckBody, status: http.StatusNoContent,
 			serve: func(c *call) error {
-				// Members that are not known are passed over: nodes are upgraded before the control plane, and a
-				// later one may say more. None of them can say for whom: that is the token's alone.
+				// Ignore unknown fields, because nodes are upgraded before the control plane. The
+				// node's identity comes only from its token.
 				var a nodeproto.Ack
 				if err := c.decodeJSON(&a, maxAckBody); err != nil {
 					return err
@@ -56,7 +56,7 @@ func (h *Handler) nodeRoutes() []*route {
 	}
 }
 
-// servePoll answers pollPath without a line in the log for each.
+// servePoll handles pollPath. Polls are not written to the access log.
 func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	p, err := h.authenticate(r)
 	if err == nil && p.NodeID == "" {
@@ -112,12 +112,12 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	h.metrics.poll(http.StatusOK)
 }
 
-// poll asks the control plane. A poll that waits gets the time for it, and ends when the client goes or the
-// server drains.
+// poll calls Service.Poll. A long poll extends the write deadline and ends early if the client
+// disconnects or the server shuts down.
 func (h *Handler) poll(w http.ResponseWriter, r *http.Request, p control.Principal, q nodeproto.Poll) (control.PollAnswer, error) {
 	ctx := r.Context()
 	if q.Wait > 0 {
-		// Deadlines are the connection's own clock, whatever the handler's is.
+		// Connection deadlines use real time, not the handler's clock.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(q.Wait + writeTimeout))
 		waiting, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -127,7 +127,8 @@ func (h *Handler) poll(w http.ResponseWriter, r *http.Request, p control.Princip
 	return h.svc.Poll(ctx, p, q)
 }
 
-// headerCache holds the headers of a 204, which are the same for the whole fleet between two activations.
+// headerCache holds the headers of a 204, which are the same for the whole fleet between two
+// activations.
 type headerCache struct{ at atomic.Pointer[fleetHeader] }
 
 type fleetHeader struct {
@@ -135,7 +136,7 @@ type fleetHeader struct {
 	versionValue, generationVal []string
 }
 
-// write sets the two headers; a version of 0, nothing published yet, has none.
+// write sets the version and generation headers, unless nothing has been published (version 0).
 func (f *headerCache) write(hd http.Header, version, generation uint64) {
 	if version == 0 {
 		return
@@ -153,17 +154,17 @@ func (f *headerCache) write(hd http.Header, version, generation uint64) {
 	hd[canonicalGeneration] = v.generationVal
 }
 
-// The header names as net/http keeps them.
+// Header names in canonical form, for direct map access.
 var (
 	canonicalVersion     = http.CanonicalHeaderKey(seal.HeaderVersion)
 	canonicalGeneration  = http.CanonicalHeaderKey(seal.HeaderGeneration)
 	canonicalTrustedKeys = http.CanonicalHeaderKey(headerTrustedKeys)
 )
 
-// rolloutIDs are the characters of a rollout's id.
+// rolloutIDs lists the characters allowed in a rollout ID.
 const rolloutIDs = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ._-"
 
-// parsePoll reads the query and header of a poll, strictly: what it does not know, or sees twice, it refuses.
+// parsePoll parses a poll's query and headers, rejecting unknown and repeated parameters.
 func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 	var (
 		q        nodeproto.Poll
@@ -184,7 +185,7 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 		if pair == "" && r.URL.RawQuery == "" {
 			break
 		}
-		// Names and values are digits and letters: an escape in one can only be a mistake.
+		// Valid names and values never need percent-encoding, so they are not unescaped.
 		name, v, _ := strings.Cut(pair, "=")
 		var i int
 		switch name {
@@ -245,7 +246,7 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 	return q, nil
 }
 
-// purgedUpTo reads the place in the log of purges that a node is at.
+// purgedUpTo parses the node's position in the purge log.
 func purgedUpTo(values []string) (string, error) {
 	switch {
 	case len(values) == 0:

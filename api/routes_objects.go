@@ -8,7 +8,7 @@ import (
 )
 
 func (h *Handler) objectRoutes() []*route {
-	// The objects of a kind may be large in sum: listings of lists and functions tell their sizes alone.
+	// Lists and functions can be large, so their listings return sizes instead of content.
 	same := func(n int64) int64 { return max(n, MaxBody) }
 	var all []*route
 	all = append(all, kindRoutes("rulesets", "phase", "ruleset", same(0), h.svc.Rulesets(),
@@ -45,8 +45,8 @@ func (h *Handler) objectRoutes() []*route {
 
 func keep[T any](v T) T { return v }
 
-// kindRoutes are the routes of the named objects of one kind: out and in convert between the value and its
-// message, listed makes what a listing tells of it.
+// kindRoutes builds the list, get, put and delete routes for one object kind. The out and in
+// functions convert to and from the API type, and listed builds a listing entry.
 func kindRoutes[T, W, L any](segment, param, what string, limit int64, objects control.Objects[T],
 	out func(T) W, in func(W) T, listed func(T) L,
 ) []*route {
@@ -97,7 +97,7 @@ func kindRoutes[T, W, L any](segment, param, what string, limit int64, objects c
 	}
 }
 
-// singleRoutes are the routes of an object that every zone has one of.
+// singleRoutes builds the get and put routes for a per-zone singleton, such as settings.
 func singleRoutes[T any](segment, what string, objects control.Objects[T]) []*route {
 	pattern := "/v1/zones/{zone}/" + segment
 	return []*route{

@@ -10,10 +10,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/dberr"
 )
 
-// readyTimeout bounds the checks behind /readyz.
+// readyTimeout is the timeout for /readyz checks.
 const readyTimeout = 5 * time.Second
 
-// publicRoutes need no token. What they tell is fit for anyone who can reach the listener.
+// publicRoutes returns the unauthenticated routes. They must not expose sensitive data.
 func (h *Handler) publicRoutes() []*route {
 	return []*route{
 		{
@@ -46,8 +46,8 @@ func (h *Handler) publicRoutes() []*route {
 	}
 }
 
-// serveDocument tells operators of all routes, and everybody else of those that exist for them. A token that
-// does not stand is 401 rather than a shorter document.
+// serveDocument serves the OpenAPI document, including operator routes only for operators. A token
+// is optional, but an invalid one gets 401.
 func (h *Handler) serveDocument(c *call) error {
 	doc := h.document
 	if len(c.r.Header["Authorization"]) > 0 {
@@ -69,7 +69,7 @@ func (h *Handler) serveReady(c *call) error {
 	defer cancel()
 	var problems []Problem
 	if err := h.svc.Ready(ctx); err != nil {
-		// The text of a database's error is for the log: this route needs no token.
+		// This route is unauthenticated, so log the database error instead of returning it.
 		h.log.Warn("not ready", "error", err)
 		problems = append(problems, notReady(err))
 	} else if h.ready != nil {

@@ -8,14 +8,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// purgesPath is asked by a node that was told that the log of purges goes on.
+// purgesPath is the route from which nodes fetch new purge log entries.
 const purgesPath = "/v1/node/purges"
 
-// headerPurges carries a place in the log of purges: with a poll the one up to which the node has done all of them, with its answer
-// the log's end.
+// headerPurges carries a purge log position: the last one the node applied in a poll request, and
+// the latest one in the response.
 const headerPurges = "x-guardyn-purges"
 
-// purgesType is the type of a signed statement, which is ASCII.
+// purgesType is the content type of a signed purge statement.
 const purgesType = "text/plain; charset=us-ascii"
 
 var canonicalPurges = http.CanonicalHeaderKey(headerPurges)

@@ -54,7 +54,8 @@ func (h *Handler) rolloutRoutes() []*route {
 	}
 }
 
-// rollout returns one rollout. A request that waits gets the time for it, and ends when the client goes or the server drains.
+// rollout returns one rollout. A long poll extends the write deadline and ends early if the client
+// disconnects or the server shuts down.
 func (h *Handler) rollout(c *call) (Rollout, error) {
 	wait, err := c.seconds("wait", nodeproto.MaxWait)
 	if err != nil {
@@ -63,14 +64,14 @@ func (h *Handler) rollout(c *call) (Rollout, error) {
 	ctx, id := c.r.Context(), c.param("id")
 	var r control.Rollout
 	if wait > 0 {
-		// Deadlines are the connection's own clock, whatever the handler's is.
+		// Connection deadlines use real time, not the handler's clock.
 		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(wait + writeTimeout))
 		waiting, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(h.draining, cancel)()
 		r, err = h.svc.AwaitRollout(waiting, c.principal, id, c.args["seen"], wait)
 	}
-	// Draining can end it in the middle of a reading.
+	// If shutdown interrupted the long poll during a read, read again without waiting.
 	if wait == 0 || err != nil && h.draining.Err() != nil && ctx.Err() == nil {
 		r, err = h.svc.Rollout(ctx, c.principal, id)
 	}
@@ -80,7 +81,7 @@ func (h *Handler) rollout(c *call) (Rollout, error) {
 	return h.tellRollout(ctx, c.principal, r)
 }
 
-// noRollout says that there is no newest one.
+// noRollout converts a failed lookup of the current rollout to a no_rollout error.
 func noRollout(id string, err error) error {
 	if id == control.CurrentRollout && errors.Is(err, control.ErrNotFound) && !errors.Is(err, control.ErrNoRoute) {
 		return &Error{Type: "about:blank", Status: http.StatusNotFound, Code: "no_rollout", Detail: "There was no rollout yet."}
@@ -88,7 +89,7 @@ func noRollout(id string, err error) error {
 	return err
 }
 
-// tellRollout is r with what its nodes acknowledged.
+// tellRollout converts r to its API form and marks the members that acknowledged serving it.
 func (h *Handler) tellRollout(ctx context.Context, p control.Principal, r control.Rollout) (Rollout, error) {
 	out := rolloutOf(r)
 	if len(out.Members) == 0 || r.CommittedAt.IsZero() {
@@ -100,7 +101,7 @@ func (h *Handler) tellRollout(ctx context.Context, p control.Principal, r contro
 	}
 	serves := make(map[string]bool, len(nodes))
 	for _, n := range nodes {
-		// What was taken back is not served by who acknowledged what came after it.
+		// Acknowledging a later generation counts too, unless the rollout was reverted.
 		serves[n.ID] = n.Acked != nil &&
 			(n.Acked.Generation == r.Generation || n.Acked.Generation > r.Generation && r.State != barrier.Reverted)
 	}
@@ -111,7 +112,7 @@ func (h *Handler) tellRollout(ctx context.Context, p control.Principal, r contro
 }
 
 func (h *Handler) endRollout(c *call, in EndRollout, end func(context.Context, control.Principal, string, string) (control.Rollout, error)) (Rollout, error) {
-	// As with apply: it is ended or not, whatever becomes of the connection.
+	// Finish the operation even if the client disconnects.
 	ctx, id := context.WithoutCancel(c.r.Context()), c.param("id")
 	r, err := end(ctx, c.principal, id, in.Reason)
 	if err != nil {
@@ -129,7 +130,7 @@ func (h *Handler) clusterSettings(c *call) (ClusterSettings, error) {
 	return clusterSettingsOf(s), nil
 }
 
-// settingsAttempts bounds how often a write without a condition is tried that lost against another.
+// settingsAttempts limits the attempts of an unconditional write that conflicts with another write.
 const settingsAttempts = 3
 
 func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSettings, error) {
@@ -157,7 +158,7 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 	}
 }
 
-// rolloutRequest is o as control takes it.
+// rolloutRequest converts API rollout options to the control package's type.
 func rolloutRequest(o *RolloutOptions) *control.RolloutRequest {
 	if o == nil {
 		return nil
@@ -169,7 +170,7 @@ func rolloutRequest(o *RolloutOptions) *control.RolloutRequest {
 	return r
 }
 
-// hundredths is p in hundredths of a percentage point, nil for none.
+// hundredths converts p to hundredths of a percentage point. It returns nil if p is nil.
 func hundredths(p *zone.Percent) *int {
 	if p == nil {
 		return nil
@@ -184,7 +185,7 @@ func clusterSettingsOf(s control.ClusterSettings) ClusterSettings {
 	}
 }
 
-// rolloutPointer is a rollout as it travels, nil for none.
+// rolloutPointer converts r to its API form. It returns nil if r is nil.
 func rolloutPointer(r *control.Rollout) *Rollout {
 	if r == nil {
 		return nil
@@ -203,7 +204,7 @@ func rolloutOf(r control.Rollout) Rollout {
 		WaitingFor: r.WaitingFor, Now: utc(r.Now), Seen: r.Seen,
 	}
 	if out.ProposedBy == "" {
-		out.ProposedBy = r.Proposer // an error has what the cohort knows
+		out.ProposedBy = r.Proposer // rollouts in errors have only the barrier's fields
 	}
 	for _, m := range r.Members {
 		out.Members = append(out.Members, rolloutMember(r, m))
@@ -213,7 +214,7 @@ func rolloutOf(r control.Rollout) Rollout {
 
 func rolloutMember(r control.Rollout, m control.RolloutMember) RolloutMember {
 	b := m.Ballot
-	at := r.Now // evidence is judged by the store's time: now, or when it was decided
+	at := r.Now // measure health report age by the store's clock
 	if !r.Open() {
 		at = r.DecidedAt
 	}
@@ -225,7 +226,7 @@ func rolloutMember(r control.Rollout, m control.RolloutMember) RolloutMember {
 	}
 }
 
-// utc is t in UTC; no time stays none.
+// utc converts t to UTC, preserving the zero time.
 func utc(t time.Time) time.Time {
 	if t.IsZero() {
 		return time.Time{}
@@ -233,7 +234,7 @@ func utc(t time.Time) time.Time {
 	return t.UTC()
 }
 
-// seconds reads a parameter of whole seconds up to most; absent is 0.
+// seconds parses a query parameter as whole seconds, no greater than most. The default is 0.
 func (c *call) seconds(name string, most time.Duration) (time.Duration, error) {
 	v, ok := c.args[name]
 	if !ok {

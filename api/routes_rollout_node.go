@@ -14,13 +14,13 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// rolloutPrefix is where members of the cohort find the barrier: package barrier/remote has what travels there.
+// Paths of the barrier routes used by cohort members. Package barrier/remote defines the protocol.
 const (
 	rolloutPrefix = "/v1/node/rollout"
 	watchPath     = rolloutPrefix + "/watch"
 )
 
-// selfRoutes tell a node who it is and what the open rollout carries.
+// selfRoutes returns the routes for a node's identity and the open rollout's candidate snapshot.
 func (h *Handler) selfRoutes() []*route {
 	return []*route{
 		read(route{
@@ -36,10 +36,10 @@ func (h *Handler) selfRoutes() []*route {
 	}
 }
 
-// candidatePath gives out what a rollout carries.
+// candidatePath is the route that serves a rollout's candidate snapshot.
 const candidatePath = "/v1/node/candidate"
 
-// candidate answers with the envelope less its activation, which there is none of, and the payload.
+// candidate sends a candidate's envelope and payload. A candidate has no activation yet.
 func (h *Handler) candidate(c *call) error {
 	digest, ok := c.args["digest"]
 	if !ok {
@@ -58,8 +58,8 @@ func (h *Handler) candidate(c *call) error {
 	return nil
 }
 
-// memberRoutes are the part of the barrier that members use, of those that barrier/remote knows: to a node, too, the others do not
-// exist. None without a rollout store.
+// memberRoutes returns the barrier/remote routes that cohort members need. The other barrier routes
+// are not exposed. It returns nil if there is no rollout store.
 func (h *Handler) memberRoutes() []*route {
 	if h.barrier == nil {
 		return nil
@@ -118,13 +118,14 @@ func (h *Handler) memberRoutes() []*route {
 	return all
 }
 
-// maxMemberBody is the limit of barrier/remote, in bytes.
+// maxMemberBody mirrors the request body limit of barrier/remote, in bytes.
 const maxMemberBody = 64 << 10
 
-// nodeKey is of the member's id in the context of a request to the barrier.
+// nodeKey is the context key for the authenticated member ID.
 type nodeKey struct{}
 
-// newBarrier returns the handler of what members say, whom the router has authenticated. It ends its watches with draining.
+// newBarrier returns the handler for barrier requests that the router has already authenticated.
+// Its watches end when the server drains.
 func newBarrier(store barrier.Store, o Options) *remote.Handler {
 	authorize := func(r *http.Request) (remote.Principal, error) {
 		id, ok := r.Context().Value(nodeKey{}).(barrier.MemberID)
@@ -136,7 +137,7 @@ func newBarrier(store barrier.Store, o Options) *remote.Handler {
 	return remote.NewHandler(remote.Backend{Store: store}, authorize, remote.Options{Challenge: challenge, Logger: o.Logger})
 }
 
-// serveBarrier hands a node's request on.
+// serveBarrier forwards a node's request to the barrier handler.
 func (h *Handler) serveBarrier(c *call) error {
 	w := &recorder{ResponseWriter: c.w, c: c}
 	r := c.r.WithContext(context.WithValue(c.r.Context(), nodeKey{}, barrier.MemberID(c.principal.NodeID)))
@@ -144,7 +145,7 @@ func (h *Handler) serveBarrier(c *call) error {
 	return nil
 }
 
-// recorder notes what another handler answers.
+// recorder records the status and size of another handler's response.
 type recorder struct {
 	http.ResponseWriter
 	c *call
@@ -169,8 +170,8 @@ func (w *recorder) Write(b []byte) (int, error) {
 // Unwrap is for http.ResponseController.
 func (w *recorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// Close ends what the handler began for rollouts, after the server that uses it. It is called once nobody is served, or not at all when
-// Options.Rollouts was nil.
+// Close stops the handler's background rollout work. Call it after the server has finished all
+// requests. It is not needed if Options.Rollouts was nil.
 func (h *Handler) Close() {
 	if h.barrier != nil {
 		h.undrain()

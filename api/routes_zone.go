@@ -111,7 +111,7 @@ func (h *Handler) importZone(c *call) error {
 		Replace: replace, DryRun: dry, IfRevision: c.condition.revision,
 	})
 	if in.err != nil {
-		// However the reader of zone files put it: the body was too long, or did not come whole.
+		// Prefer the underlying read error (oversized or incomplete body) to the parser's error.
 		return bodyError(in.err)
 	}
 	if err != nil {
@@ -120,7 +120,7 @@ func (h *Handler) importZone(c *call) error {
 	return c.json(http.StatusOK, ImportResult(res))
 }
 
-// keptError keeps the error of a reader, which who reads from it may report in its own words.
+// keptError records a reader's error, which the consumer might not wrap.
 type keptError struct {
 	r   io.Reader
 	err error
@@ -134,8 +134,8 @@ func (k *keptError) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// exportChunk is how much of an export is held back in bytes, so that a failure in it is still a problem
-// document; a file that fits is sent with its length.
+// exportChunk is the number of export bytes buffered so that an early failure can still return a
+// problem document. An export that fits is sent with Content-Length.
 const exportChunk = 256 << 10
 
 func (h *Handler) exportZone(c *call) error {
@@ -146,7 +146,7 @@ func (h *Handler) exportZone(c *call) error {
 	return w.close()
 }
 
-// exportWriter sends text/dns, the first chunk when it is full.
+// exportWriter buffers the first exportChunk bytes of a zone file, then streams the rest.
 type exportWriter struct {
 	c    *call
 	held bytes.Buffer
@@ -169,7 +169,7 @@ func (w *exportWriter) Write(p []byte) (int, error) {
 	return w.send(p)
 }
 
-// send gives each piece its own time, so that the whole may be of any length.
+// send resets the write deadline for each chunk so that large exports do not time out.
 func (w *exportWriter) send(p []byte) (int, error) {
 	_ = http.NewResponseController(w.c.w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	n, err := w.c.w.Write(p)

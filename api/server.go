@@ -16,49 +16,54 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 )
 
-// Bounds of the server. Together with a limit on connections (set where it listens) they bound what any number
-// of clients can hold.
+// Server limits. Together with the listener's connection limit, they cap the resources that clients
+// can hold.
 const (
 	maxHeaderBytes = 64 << 10
-	// readHeaderTimeout bounds the head of a request, readTimeout the whole of one with an ordinary body,
-	// writeTimeout an ordinary answer, idleTimeout the wait for the next request of a connection.
+	// Default http.Server timeouts. Large transfers and long polls extend them per request.
 	readHeaderTimeout = 10 * time.Second
 	readTimeout       = 30 * time.Second
 	writeTimeout      = 60 * time.Second
 	idleTimeout       = 2 * time.Minute
-	// slowTimeout is for routes that build the whole configuration, or print a whole zone.
+	// slowTimeout is the write timeout for routes that build the whole configuration or export a
+	// zone.
 	slowTimeout = 5 * time.Minute
-	// transferRate in bytes/s is the slowest at which large bodies and payloads are given time for.
+	// transferRate is the minimum rate, in bytes per second, assumed when setting deadlines for
+	// large transfers.
 	transferRate = 64 << 10
-	// maxStreams bounds requests under way on one connection by HTTP/2.
+	// maxStreams limits concurrent requests on one HTTP/2 connection.
 	maxStreams = 64
-	// maxToken is the length of the longest credential that is looked at.
+	// maxToken is the maximum length of the Authorization header value.
 	maxToken = 256
 )
 
-// Options of a Handler. The zero value works.
+// Options configures a Handler. The zero value is valid.
 type Options struct {
-	Logger *slog.Logger // discards when nil
-	// Registry is where the handler's metrics are registered and what /metrics prints; one of its own when
-	// nil. Two handlers cannot share one.
+	Logger *slog.Logger // nil disables logging
+	// Registry receives the handler's metrics and is served at /metrics. If nil, the handler
+	// creates one. Two handlers cannot share a registry.
 	Registry *prometheus.Registry
 	// Now is time.Now when nil.
 	Now func() time.Time
-	// Ready says why /readyz should not succeed, as one problem per reason, beside an answering store.
+	// Ready runs additional /readyz checks after the database check passes. It returns one Problem
+	// per failure.
 	Ready func(context.Context) []Problem
-	// Draining, when it ends, ends every long poll with its 204 at once and lets no new one wait.
+	// Draining signals shutdown. Once it is done, current and new long polls return without
+	// waiting.
 	Draining context.Context
-	// Rollouts is where nodes vote, as the control.Service has it: members of the cohort find it behind /v1/node/rollout/. Nil:
-	// there is nothing there. The handler does not close it.
+	// Rollouts is the rollout store served to cohort members under /v1/node/rollout/. It must be
+	// the store used by the control.Service. If nil, those routes are disabled. The handler does
+	// not close it.
 	Rollouts barrier.Store
-	// SecretRecipient is the age recipient that members seal private keys to; empty: there is none.
+	// SecretRecipient is the optional age public key that clients use to encrypt TLS private keys.
 	SecretRecipient string
 }
 
-// Handler serves the API. It is safe for concurrent use; with Options.Rollouts it is closed when nobody is served any more.
+// Handler serves the API. It is safe for concurrent use. If Options.Rollouts is set, call Close
+// after the server stops.
 //
-// What a path that does not exist is answered is also the answer to whatever the caller may not know of:
-// authentication comes first, and every path but the public ones needs it.
+// Every non-public path requires authentication, even one that does not exist. A route that is
+// hidden from the caller returns the same 404 as an unknown path.
 type Handler struct {
 	svc      *control.Service
 	log      *slog.Logger
@@ -70,14 +75,14 @@ type Handler struct {
 	fleet    headerCache
 	large    largeBodies
 	barrier  *remote.Handler // nil without Options.Rollouts
-	undrain  func() bool     // lets go of draining
+	undrain  func() bool     // unregisters the callback on draining
 	// recipient is Options.SecretRecipient.
 	recipient string
-	// The OpenAPI document, for whom operator routes do not exist and for operators.
+	// The OpenAPI document without and with operator routes.
 	document, operatorDocument []byte
 }
 
-// NewHandler returns the API of svc.
+// NewHandler returns a handler that serves the API for svc.
 func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 	h := &Handler{
 		svc: svc, log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
@@ -128,7 +133,7 @@ func (h *Handler) allRoutes() []*route {
 	return all
 }
 
-// NewHTTPServer returns a server of h with every time limit set. The caller serves and shuts it down.
+// NewHTTPServer returns a server for h with all timeouts set. The caller starts and stops it.
 func NewHTTPServer(h http.Handler, logger *slog.Logger) *http.Server {
 	s := &http.Server{
 		Handler:           h,
@@ -137,9 +142,9 @@ func NewHTTPServer(h http.Handler, logger *slog.Logger) *http.Server {
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
-		// Of a connection by HTTP/2, which TLS brings: a node has a poll, a watch and a few calls under way.
+		// TLS enables HTTP/2. A node needs only a few streams: a poll, a watch and short calls.
 		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
-		// OPTIONS * is answered like every other path that does not exist.
+		// Treat OPTIONS * like any other unknown path.
 		DisableGeneralOptionsHandler: true,
 	}
 	if logger != nil {
@@ -148,9 +153,9 @@ func NewHTTPServer(h http.Handler, logger *slog.Logger) *http.Server {
 	return s
 }
 
-// ServeHTTP authenticates, then routes, then serves.
+// ServeHTTP authenticates a request and dispatches it to its route.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// The one path of every node of the fleet, every few seconds: past the router and the log.
+	// Polls are by far the most frequent request, so they bypass the router and the access log.
 	if r.URL.Path == pollPath && r.Method == http.MethodGet && r.URL.RawPath == "" {
 		h.servePoll(w, r)
 		return
@@ -181,7 +186,7 @@ func (h *Handler) serve(c *call) {
 	h.run(c)
 }
 
-// run checks what is common to all routes, then calls the route's own function.
+// run validates the query and preconditions, then calls the route's handler.
 func (h *Handler) run(c *call) {
 	if c.route.foreign {
 		if err := c.route.serve(c); err != nil {
@@ -198,7 +203,7 @@ func (h *Handler) run(c *call) {
 		return
 	}
 	if c.route.slow {
-		// Deadlines are the connection's own clock, whatever the handler's is.
+		// Connection deadlines use real time, not the handler's clock.
 		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(slowTimeout))
 	}
 	defer func() {
@@ -211,7 +216,7 @@ func (h *Handler) run(c *call) {
 	}
 }
 
-// authenticate tells whom the one Authorization header of r speaks for.
+// authenticate returns the principal for the request's bearer token.
 func (h *Handler) authenticate(r *http.Request) (control.Principal, error) {
 	token, ok := bearer(r.Header)
 	if !ok {
@@ -238,7 +243,7 @@ func bearer(hd http.Header) (string, bool) {
 	return token, true
 }
 
-// remoteHost is the address of a host:port, which is logged and audited without the port.
+// remoteHost strips the port from addr for the access and audit logs.
 func remoteHost(addr string) string {
 	i := strings.LastIndexByte(addr, ':')
 	if i < 0 {
@@ -247,7 +252,7 @@ func remoteHost(addr string) string {
 	return strings.Trim(addr[:i], "[]")
 }
 
-// finish recovers a panic, counts, and writes the one line of the access log.
+// finish recovers from panics, records metrics and writes the access log entry.
 func (h *Handler) finish(c *call) {
 	if v := recover(); v != nil {
 		if err, ok := v.(error); ok && errors.Is(err, http.ErrAbortHandler) {
@@ -255,7 +260,8 @@ func (h *Handler) finish(c *call) {
 		}
 		h.log.Error("panic while serving a request", "panic", v, "stack", string(debug.Stack()))
 		if c.status != 0 {
-			// Part of the answer is out: cutting the connection is what tells the client.
+			// The response has started, so the only way to signal failure is to abort the
+			// connection.
 			panic(http.ErrAbortHandler)
 		}
 		c.fail(errors.New("panic"))
@@ -272,7 +278,7 @@ func (h *Handler) finish(c *call) {
 	}
 	level := slog.LevelInfo
 	if c.route != nil && (c.route.access == public || c.route.access == forNodes && c.status < http.StatusBadRequest) {
-		// What a node reports is told by the list of nodes, and what it refuses by a line of its own.
+		// Routine node reports appear in the node list, and rejections are logged separately.
 		level = slog.LevelDebug
 	}
 	h.log.LogAttrs(c.r.Context(), level, "request",

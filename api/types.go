@@ -7,29 +7,29 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Page is a part of a listing in its documented order. Next is the cursor of the part after it, empty on
-// the last one.
+// Page is one page of a listing. Next is the cursor for the following page and is empty on the last
+// page.
 type Page[T any] struct {
 	Items []T    `json:"items"`
 	Next  string `json:"next,omitempty"`
 }
 
-// PageOptions selects a part of a listing: Limit items (1 to 1,000; 0 means 100) after Cursor, which is a
-// Next of the same listing, or empty for the start.
+// PageOptions selects a page. Limit is between 1 and 1,000, or 0 for the default of 100. Cursor is
+// the previous page's Next, or empty for the first page.
 type PageOptions struct {
 	Limit  int
 	Cursor string
 }
 
-// WriteOptions makes a write conditional. The zero value does not.
+// WriteOptions sets preconditions on a write. The zero value writes unconditionally.
 type WriteOptions struct {
-	// IfRevision is the revision that must still stand, else the answer is 412.
+	// IfRevision, if nonzero, fails the write with 412 unless the object has this revision.
 	IfRevision int64
-	// IfAbsent refuses with 412 when the object exists.
+	// IfAbsent fails the write with 412 if the object exists.
 	IfAbsent bool
 }
 
-// Whoami is whom a token speaks for.
+// Whoami describes the user and workspace associated with a token.
 type Whoami struct {
 	TokenID       string `json:"token_id"`
 	Email         string `json:"email,omitempty"`
@@ -39,7 +39,7 @@ type Whoami struct {
 	Role          string `json:"role,omitempty"` // viewer, editor or admin, in Workspace
 }
 
-// LiveVersion is the snapshot that is served.
+// LiveVersion describes the live snapshot.
 type LiveVersion struct {
 	Version     uint64     `json:"version"`
 	Generation  uint64     `json:"generation"`
@@ -47,15 +47,15 @@ type LiveVersion struct {
 	CreatedBy   string     `json:"created_by"`
 	Message     string     `json:"message"`
 	Zones       int        `json:"zones"`
-	Bytes       int64      `json:"bytes"` // of the payload
+	Bytes       int64      `json:"bytes"` // payload size
 	KeyID       seal.KeyID `json:"key_id"`
 	ActivatedAt time.Time  `json:"activated_at"`
 	CreatedAt   time.Time  `json:"created_at"`
 }
 
-// SecretRecipient is whom private keys are sealed to (GET /v1/secrets/recipient).
+// SecretRecipient holds the public key for encrypting TLS private keys (GET /v1/secrets/recipient).
 type SecretRecipient struct {
-	Recipient string `json:"recipient"` // an age recipient, age1…; empty: the control plane was given none
+	Recipient string `json:"recipient"` // age recipient (age1…); empty if not configured
 	// Fleet is absent unless every active node has reported its recipients.
 	Fleet *FleetRecipients `json:"fleet,omitempty"`
 }
@@ -65,12 +65,12 @@ type FleetRecipients struct {
 	Recipients []string `json:"recipients"`
 }
 
-// ConfigStatus tells a customer whether everything they saved is served (GET /v1/config).
+// ConfigStatus reports whether a workspace has unpublished changes (GET /v1/config).
 type ConfigStatus struct {
-	Live                  *LiveVersion `json:"live"` // nil: nothing was ever published
+	Live                  *LiveVersion `json:"live"` // nil before the first apply
 	HasUnpublishedChanges bool         `json:"has_unpublished_changes"`
 	Message               string       `json:"message"`
-	Workspace             string       `json:"workspace"` // its name
+	Workspace             string       `json:"workspace"` // workspace name
 	// NotServed is absent unless nodes fail to serve the live configuration of the workspace.
 	NotServed *NotServed `json:"not_served,omitempty"`
 }
@@ -80,45 +80,49 @@ type NotServed struct {
 	Problems []Problem `json:"problems"`
 }
 
-// Plan is what an apply would publish now.
+// Plan is the difference between the saved and the live configuration.
 type Plan struct {
 	snapshot.Plan
-	// Text is the plan as people read it, without the hint about --accept-disruption.
+	// Text is the human-readable plan, without the --accept-disruption hint.
 	Text string `json:"text"`
-	// Live is what it was compared with, nil when nothing was ever published.
+	// Live is the snapshot used for comparison, or nil before the first apply.
 	Live *LiveVersion `json:"live,omitempty"`
-	// Ahead is the node that stops the control plane from signing anything, nil when nothing does.
+	// Ahead is set if a node is ahead of the database, which blocks all signing.
 	Ahead *AheadNode `json:"ahead,omitempty"`
 }
 
-// PlanOptions are the questions that a plan answers.
+// PlanOptions configures [Client.Plan].
 type PlanOptions struct {
-	// HoldBroken keeps zones that have problems as they are published; the plan tells which in Held.
+	// HoldBroken keeps the published content of invalid zones. The plan lists them in Held.
 	HoldBroken bool
 }
 
-// ApplyRequest publishes.
+// ApplyRequest is a request to publish the saved configuration.
 type ApplyRequest struct {
 	Message          string `json:"message,omitempty"`
 	AcceptDisruption bool   `json:"accept_disruption,omitzero"`
 	HoldBroken       bool   `json:"hold_broken,omitzero"`
 	Reseal           bool   `json:"reseal,omitzero"`
-	// ExpectedContentHash is the hash of the plan that was reviewed; when what would be published differs,
-	// the answer is 409 plan_changed.
+	// ExpectedContentHash is the hash of the reviewed plan. If the content has changed since, the
+	// request fails with 409 plan_changed.
 	ExpectedContentHash string `json:"expected_content_hash,omitempty"`
-	// DryRun answers with what the request would be refused for, but not for a plan that can interrupt traffic, which the plan tells; or with
-	// the plan. It changes nothing.
+	// DryRun returns the plan without publishing. It fails as a real apply would, except that a
+	// disruptive plan is not an error.
 	DryRun bool `json:"dry_run,omitzero"`
-	// Rollout is how it is to be published; absent: as the cluster's settings say.
+	// Rollout overrides the cluster's rollout settings for this request.
 	Rollout *RolloutOptions `json:"rollout,omitempty"`
 	// LiveOnly publishes the live content instead of the saved rows. Together with Reseal it signs
 	// the live snapshot again and leaves pending edits unpublished.
 	LiveOnly bool `json:"live_only,omitzero"`
 }
 
-// ApplyResult tells what an apply did. When Applied is false, Reason is no_changes and Version the live one, or Reason is
-// rollout and Version and Generation are those of Rollout, which was proposed, or Reason is dry_run.
-// gdn apply --wait tells what became of it: Applied is true once it is what the fleet serves.
+// ApplyResult is the outcome of an apply. If Applied is false, Reason is one of:
+//
+//   - no_changes: Version is the live version.
+//   - rollout: a rollout has started, and Version and Generation refer to it.
+//   - dry_run: nothing was published.
+//
+// The output of gdn apply --wait sets Applied once the rollout has gone live.
 type ApplyResult struct {
 	Applied     bool   `json:"applied"`
 	Reason      string `json:"reason,omitempty"`
@@ -127,49 +131,51 @@ type ApplyResult struct {
 	ContentHash string `json:"content_hash,omitempty"`
 	Zones       int    `json:"zones,omitzero"`
 	Plan        *Plan  `json:"plan,omitempty"`
-	// Rollout is what was put to the cohort, as it stands; absent when nothing was.
+	// Rollout is the current state of the coordinated rollout, if the request started one.
 	Rollout *Rollout `json:"rollout,omitempty"`
 }
 
 // RollbackRequest makes an older snapshot live again.
 type RollbackRequest struct {
-	// Version to go back to; absent: the recorded parent of the live one.
+	// Version is the version to restore. It defaults to the live version's parent.
 	Version          uint64 `json:"version,omitzero"`
 	Message          string `json:"message,omitempty"`
 	AcceptDisruption bool   `json:"accept_disruption,omitzero"`
-	// ExpectedContentHash is the hash of the plan that was reviewed; when what would be activated differs, the
-	// answer is 409 plan_changed.
+	// ExpectedContentHash is the hash of the reviewed plan. If the target's content differs, the
+	// request fails with 409 plan_changed.
 	ExpectedContentHash string `json:"expected_content_hash,omitempty"`
-	// ExpectedGeneration is the live one that the reviewed plan was compared with (the generation of a dry run's
-	// answer); when another is live, the answer is 409 plan_changed.
+	// ExpectedGeneration is the live generation returned by a dry run. If another generation is now
+	// live, the request fails with 409 plan_changed.
 	ExpectedGeneration uint64 `json:"expected_generation,omitzero"`
-	// DryRun answers as that of an ApplyRequest does, and changes nothing.
+	// DryRun returns the plan without publishing, like [ApplyRequest.DryRun].
 	DryRun bool `json:"dry_run,omitzero"`
-	// Rollout is how it is to be published; absent: as the cluster's settings say.
+	// Rollout overrides the cluster's rollout settings for this request.
 	Rollout *RolloutOptions `json:"rollout,omitempty"`
 }
 
-// RollbackResult tells what a rollback did, or with a dry run would do.
+// RollbackResult is the outcome of a rollback or its dry run.
 type RollbackResult struct {
-	RolledBack  bool   `json:"rolled_back"` // false for a dry run, and for what was put to the cohort
-	Version     uint64 `json:"version"`     // the target
-	Generation  uint64 `json:"generation"`  // of the activation; of a dry run the live one
+	RolledBack  bool   `json:"rolled_back"` // false for a dry run or a coordinated rollout
+	Version     uint64 `json:"version"`     // target version
+	Generation  uint64 `json:"generation"`  // new generation; the live one for a dry run
 	ContentHash string `json:"content_hash"`
 	Zones       int    `json:"zones"`
-	// Resealed tells that the target had another key's signature and got the present one's.
+	// Resealed reports that the target was signed with another key and has been re-signed with the
+	// current key.
 	Resealed bool  `json:"resealed,omitzero"`
-	Plan     *Plan `json:"plan,omitempty"` // from what was live to the target
-	// Rollout is what was put to the cohort, as it stands; absent when nothing was.
+	Plan     *Plan `json:"plan,omitempty"` // changes from the live version to the target
+	// Rollout is the current state of the coordinated rollout, if the request started one.
 	Rollout *Rollout `json:"rollout,omitempty"`
 }
 
-// RecoverRequest tells how to recover after the database was restored from an old backup. BumpEpoch must be set.
+// RecoverRequest is a request to resume publishing after restoring an old database backup.
+// BumpEpoch must be true.
 type RecoverRequest struct {
 	BumpEpoch bool   `json:"bump_epoch"`
 	Message   string `json:"message,omitempty"`
 }
 
-// RecoverResult tells what a recovery did.
+// RecoverResult is the outcome of a recovery.
 type RecoverResult struct {
 	EpochBefore uint64 `json:"epoch_before"`
 	Epoch       uint64 `json:"epoch"`
@@ -177,7 +183,7 @@ type RecoverResult struct {
 	Ahead *AheadNode `json:"ahead,omitempty"`
 }
 
-// AheadNode is a node that proved to serve something newer than the database knows.
+// AheadNode is a node that has proved it serves an activation newer than any in the database.
 type AheadNode struct {
 	Node       string    `json:"node"` // empty if a control plane detected the loss itself
 	Epoch      uint64    `json:"epoch"`
@@ -186,30 +192,31 @@ type AheadNode struct {
 	SeenAt     time.Time `json:"seen_at"`
 }
 
-// KeysReport tells who trusts the configured signing key.
+// KeysReport shows which nodes trust the configured signing key.
 type KeysReport struct {
 	Public string     `json:"public"`
 	KeyID  seal.KeyID `json:"key_id"`
-	// LiveKeyID is the key that what is live is sealed with, empty when nothing is published.
+	// LiveKeyID identifies the key that signed the live snapshot. It is empty before the first
+	// apply.
 	LiveKeyID seal.KeyID `json:"live_key_id"`
-	Nodes     []NodeKeys `json:"nodes"`   // by name
-	Missing   int        `json:"missing"` // nodes that do not trust the key, or never told
+	Nodes     []NodeKeys `json:"nodes"`   // sorted by name
+	Missing   int        `json:"missing"` // nodes that lack the key or never reported
 }
 
-// NodeKeys is what a node said of the keys that it trusts.
+// NodeKeys lists the keys that a node last reported trusting.
 type NodeKeys struct {
 	ID          string       `json:"id"`
 	Name        string       `json:"name"`
 	TrustedKeys []seal.KeyID `json:"trusted_keys"`
-	ReportedAt  time.Time    `json:"reported_at,omitzero"` // absent: it never told
-	Trusts      bool         `json:"trusts"`               // the configured key is among them
+	ReportedAt  time.Time    `json:"reported_at,omitzero"` // zero if the node never reported
+	Trusts      bool         `json:"trusts"`               // the node trusts the configured key
 }
 
 // HistoryEntry is one published snapshot.
 type HistoryEntry struct {
 	Version       uint64     `json:"version"`
 	ParentVersion uint64     `json:"parent_version,omitzero"`
-	Generations   []uint64   `json:"generations"` // of its activations, oldest first
+	Generations   []uint64   `json:"generations"` // one per activation, oldest first
 	ContentHash   string     `json:"content_hash"`
 	CreatedBy     string     `json:"created_by"`
 	Message       string     `json:"message"`

@@ -17,19 +17,19 @@ type Workspace struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// NewWorkspace creates a workspace.
+// NewWorkspace is a request to create a workspace.
 type NewWorkspace struct {
 	Name string `json:"name"`
 	Plan string `json:"plan,omitempty"` // empty: the default plan
 }
 
-// WorkspacePatch changes what is not nil.
+// WorkspacePatch is a request to update a workspace. Nil fields are left unchanged.
 type WorkspacePatch struct {
 	Name *string `json:"name,omitempty"`
 	Plan *string `json:"plan,omitempty"`
 }
 
-// User is a person or a robot.
+// User is a person or a service account.
 type User struct {
 	ID        string    `json:"id"`
 	Email     string    `json:"email"`
@@ -37,14 +37,14 @@ type User struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// NewUser creates a user.
+// NewUser is a request to create a user.
 type NewUser struct {
 	Email    string `json:"email"`
 	Operator bool   `json:"operator,omitzero"`
 }
 
-// Membership gives a user a role in a workspace (its name or id): viewer, editor or admin; an empty role
-// takes the membership away.
+// Membership is a user's role in a workspace, which is given by name or ID. The role is viewer,
+// editor or admin. Setting an empty role removes the membership.
 type Membership struct {
 	Workspace string `json:"workspace"`
 	Role      string `json:"role"`
@@ -54,16 +54,16 @@ type Membership struct {
 type Token struct {
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`
-	User      string    `json:"user,omitempty"` // id of the user, or Node
-	Node      string    `json:"node,omitempty"` // id of the node
+	User      string    `json:"user,omitempty"` // user ID, for a user token
+	Node      string    `json:"node,omitempty"` // node ID, for a node token
 	Workspace string    `json:"workspace,omitempty"`
 	CreatedAt time.Time `json:"created_at"`
-	ExpiresAt time.Time `json:"expires_at,omitzero"` // absent: never
-	RevokedAt time.Time `json:"revoked_at,omitzero"` // absent: it stands
+	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero if it never expires
+	RevokedAt time.Time `json:"revoked_at,omitzero"` // zero if not revoked
 }
 
-// NewToken makes a token for a user (an email) in a workspace (a name or id). Both are the caller's own when
-// empty; only an operator names others' workspaces.
+// NewToken is a request to create a token for a user (by email) in a workspace (by name or ID).
+// Both default to the caller's. Only operators may specify another workspace.
 type NewToken struct {
 	Name      string    `json:"name"`
 	User      string    `json:"user,omitempty"`
@@ -71,32 +71,34 @@ type NewToken struct {
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 }
 
-// CreatedToken is a token with its secret, which is shown this once.
+// CreatedToken is a new token and its secret, which cannot be retrieved again.
 type CreatedToken struct {
 	Token
 	Secret string `json:"secret"`
 }
 
-// Node is an edge node as the fleet knows it.
+// Node is a registered edge node and its last reported state.
 type Node struct {
 	ID         string `json:"id"`
 	Name       string `json:"name"`
-	Cohort     bool   `json:"cohort"`            // it must agree to what is put to the cohort
-	Address    string `json:"address,omitempty"` // as last seen
-	Version    uint64 `json:"version"`           // last acknowledged, 0: nothing
+	Cohort     bool   `json:"cohort"`            // votes in coordinated rollouts
+	Address    string `json:"address,omitempty"` // most recent remote address
+	Version    uint64 `json:"version"`           // last acknowledged version, or 0
 	Generation uint64 `json:"generation"`
-	// VersionsBehind is the newest version less the acknowledged one, nil when the node acknowledged
-	// none; it is not zero after a rollback. GenerationsBehind counts activations.
+	// VersionsBehind is the newest version minus the acknowledged version, or nil if the node has
+	// never acknowledged one. It stays above zero after a rollback. GenerationsBehind counts
+	// activations instead.
 	VersionsBehind    *uint64             `json:"versions_behind"`
 	GenerationsBehind *uint64             `json:"generations_behind"`
 	LastSeen          time.Time           `json:"last_seen,omitzero"`
 	AckedAt           time.Time           `json:"acked_at,omitzero"`
 	LastError         *nodeproto.AckError `json:"last_error,omitempty"`
 	Freshness         string              `json:"freshness,omitempty"`
-	// FreshnessStale is the alarm: the node says so itself, or has proven for too long not what is live.
+	// FreshnessStale is true if the node reports being stale or has gone too long without proving
+	// that it serves the live version.
 	FreshnessStale bool         `json:"freshness_stale"`
 	TrustedKeys    []seal.KeyID `json:"trusted_keys"`
-	// Ahead is what the node shows that is newer than all that the database knows, absent for any other node.
+	// Ahead is set if the node reports an activation newer than any in the database.
 	Ahead     *NodeAhead `json:"ahead,omitempty"`
 	CreatedAt time.Time  `json:"created_at"`
 	// Build and Features are absent for nodes of the first release, which do not report them.
@@ -106,22 +108,22 @@ type Node struct {
 	FailedHosts *nodeproto.FailedHosts `json:"failed_hosts,omitempty"`
 }
 
-// NodeAhead is an activation that the database does not know. Proven: the control plane's own key signed it, and
-// nothing more is signed until the epoch is raised.
+// NodeAhead describes an activation that is missing from the database. Proven means that the
+// control plane's key signed it, which blocks further signing until the epoch is raised.
 type NodeAhead struct {
 	Epoch      uint64 `json:"epoch"`
 	Generation uint64 `json:"generation"`
 	Proven     bool   `json:"proven"`
 }
 
-// NewNode registers a node.
+// NewNode is a request to register a node.
 type NewNode struct {
 	Name string `json:"name"`
-	// Cohort has it take part in rollouts from the start.
+	// Cohort adds the node to the rollout cohort immediately.
 	Cohort bool `json:"cohort,omitzero"`
 }
 
-// CreatedNode is a node with the secret of its token, which is shown this once.
+// CreatedNode is a new node and its token, which cannot be retrieved again.
 type CreatedNode struct {
 	Node
 	Secret string `json:"secret"`
@@ -131,7 +133,7 @@ type CreatedNode struct {
 type AuditEntry struct {
 	ID        string         `json:"id"`
 	At        time.Time      `json:"at"`
-	Workspace string         `json:"workspace,omitempty"` // empty: the platform's own
+	Workspace string         `json:"workspace,omitempty"` // empty for platform-level entries
 	Actor     string         `json:"actor"`
 	From      string         `json:"from,omitempty"` // remote address
 	Action    string         `json:"action"`

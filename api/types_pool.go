@@ -2,18 +2,18 @@ package api
 
 import "time"
 
-// PoolStatus is how a pool's origins do on the fleet's nodes, by what each node acknowledged last.
+// PoolStatus summarizes the health of a pool's origins from each node's latest acknowledgement.
 type PoolStatus struct {
 	Zone string `json:"zone"`
 	Pool string `json:"pool"`
-	// Nodes say how their pools do; of Unknown nodes it is not known.
+	// Nodes counts the nodes that report pool health, and Unknown counts the rest.
 	Nodes   int            `json:"nodes"`
 	Unknown int            `json:"unknown"`
 	Origins []OriginStatus `json:"origins"`
 }
 
-// OriginStatus is how one origin does. It takes requests on Serving nodes; on Unhealthy and Ejected ones it
-// does not.
+// OriginStatus is the health of one origin. Serving counts the nodes that send it traffic.
+// Unhealthy and Ejected count the nodes that have taken it out of service.
 type OriginStatus struct {
 	Name      string    `json:"name"`
 	Address   string    `json:"address"`
@@ -21,7 +21,7 @@ type OriginStatus struct {
 	Serving   int       `json:"serving"`
 	Unhealthy int       `json:"unhealthy"`
 	Ejected   int       `json:"ejected"`
-	Since     time.Time `json:"since,omitzero"`    // it is down somewhere
-	Error     string    `json:"error,omitempty"`   // the newest
-	DownOn    []string  `json:"down_on,omitempty"` // names of nodes, for operators alone
+	Since     time.Time `json:"since,omitzero"`    // when the origin went down
+	Error     string    `json:"error,omitempty"`   // most recent error
+	DownOn    []string  `json:"down_on,omitempty"` // node names; operators only
 }

@@ -2,24 +2,25 @@ package api
 
 import "time"
 
-// NewPurge names what caches are to drop: by url, by prefix (host and beginning of a path, without the scheme), by tag, or all.
+// NewPurge is a request to purge cached responses. Kind is url, prefix, tag or all. A prefix is a
+// host and the start of a path, without a scheme.
 type NewPurge struct {
 	Kind   string   `json:"kind"`
-	Values []string `json:"values,omitempty"` // 1 to 100, none with all
+	Values []string `json:"values,omitempty"` // 1 to 100 values; empty for kind all
 }
 
-// Purge is a purge with how far the fleet is.
+// Purge is a cache purge and its progress across nodes.
 type Purge struct {
 	ID       string    `json:"id"`
-	Sequence uint64    `json:"sequence,omitzero"` // in the platform's log, for operators alone
+	Sequence uint64    `json:"sequence,omitzero"` // purge log position; operators only
 	Kind     string    `json:"kind"`
-	Values   []string  `json:"values"` // in normal form
+	Values   []string  `json:"values"` // normalized
 	At       time.Time `json:"at"`
 	By       string    `json:"by"`
-	// Nodes are waited for: those that cache, but those outside of the cohort that were not heard for a minute, which are
-	// Silent. Done of them have done it.
+	// Nodes counts the caching nodes expected to apply the purge, and Done those that have. Nodes
+	// outside the cohort that have not been seen for a minute count as Silent instead.
 	Nodes   int      `json:"nodes"`
 	Done    int      `json:"done"`
 	Silent  int      `json:"silent"`
-	Waiting []string `json:"waiting,omitempty"` // names of the others, at most 100, not in listings, for operators alone
+	Waiting []string `json:"waiting,omitempty"` // up to 100 pending nodes; operators only, not in listings
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Duration is a time span. Its text form, which JSON holds, is that of time.ParseDuration: "90s", "1m30s".
+// Duration is a time.Duration encoded in JSON as a string such as "90s" or "1m30s".
 type Duration time.Duration
 
-// String prints as time.Duration does.
+// String formats d like [time.Duration.String].
 func (d Duration) String() string { return time.Duration(d).String() }
 
 // MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText reads as time.ParseDuration does.
+// UnmarshalText parses b with [time.ParseDuration].
 func (d *Duration) UnmarshalText(b []byte) error {
 	v, err := time.ParseDuration(string(b))
 	if err != nil {
@@ -26,30 +26,32 @@ func (d *Duration) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// RolloutOptions say how one apply or rollback is to be published. What is absent is as the cluster's settings have it.
+// RolloutOptions controls how one apply or rollback is published. Unset fields use the cluster
+// settings.
 type RolloutOptions struct {
 	Mode string `json:"mode,omitempty"` // direct or coordinated
-	// ConfirmWindow is for how long the cohort runs the change on trial, at least twice the soak; 0s: it is not tried.
+	// ConfirmWindow is the time after which an unconfirmed trial reverts. It must be at least twice
+	// Soak, or zero to skip the trial.
 	ConfirmWindow *Duration `json:"confirm_window,omitempty"`
-	// Deadline is how long the votes may take.
+	// Deadline is the time allowed for all members to vote.
 	Deadline *Duration `json:"deadline,omitempty"`
-	// Soak is for how long a trial must work without a break.
+	// Soak is how long each member must stay continuously healthy before the trial is confirmed.
 	Soak *Duration `json:"soak,omitempty"`
-	// Margin is by how much the share of 5xx answers may rise on trial, in percentage points.
+	// Margin is the allowed increase in the 5xx rate during the trial, in percentage points.
 	Margin *zone.Percent `json:"margin,omitempty"`
 }
 
-// ClusterSettings say how the platform publishes when a request does not.
+// ClusterSettings holds the default [RolloutOptions] for applies and rollbacks.
 type ClusterSettings struct {
 	Rollout       string       `json:"rollout"`        // direct or coordinated
-	ConfirmWindow Duration     `json:"confirm_window"` // 0s: none
+	ConfirmWindow Duration     `json:"confirm_window"` // zero disables trials
 	Deadline      Duration     `json:"deadline"`
 	Soak          Duration     `json:"soak"`
 	Margin        zone.Percent `json:"margin"`
 }
 
-// ClusterSettingsEdit replaces the cluster's settings. What is absent gets its default; what is given counts as it is, and a zero that is
-// not allowed is a problem, no default.
+// ClusterSettingsEdit replaces the cluster settings. Nil fields are reset to their defaults. An
+// explicit zero is validated like any other value and does not select the default.
 type ClusterSettingsEdit struct {
 	Rollout       *string       `json:"rollout,omitzero"`
 	ConfirmWindow *Duration     `json:"confirm_window,omitzero"`
@@ -58,19 +60,20 @@ type ClusterSettingsEdit struct {
 	Margin        *zone.Percent `json:"margin,omitzero"`
 }
 
-// Edit asks for exactly s.
+// Edit returns an edit that sets every field to its value in s.
 func (s ClusterSettings) Edit() ClusterSettingsEdit {
 	return ClusterSettingsEdit{Rollout: &s.Rollout, ConfirmWindow: &s.ConfirmWindow, Deadline: &s.Deadline, Soak: &s.Soak, Margin: &s.Margin}
 }
 
-// Rollout is a change that was put to the cohort. Times are the database's.
+// Rollout is a coordinated rollout. Its timestamps come from the database clock.
 type Rollout struct {
 	ID         string `json:"id"`
-	Generation uint64 `json:"generation"` // of the activation that it leads to
+	Generation uint64 `json:"generation"` // generation that the rollout activates
 	Version    uint64 `json:"version"`
 	// State is proposed, staging, committed, aborted, confirmed or reverted.
 	State string `json:"state"`
-	// Open tells that no other can be proposed yet, OnTrial that it is so because the confirm window is open.
+	// Open reports that the rollout is in progress and blocks new ones. OnTrial reports that it has
+	// committed and is awaiting confirmation.
 	Open    bool `json:"open"`
 	OnTrial bool `json:"on_trial"`
 
@@ -84,47 +87,49 @@ type Rollout struct {
 	Margin        zone.Percent `json:"margin,omitzero"`
 
 	ProposedAt      time.Time `json:"proposed_at"`
-	Deadline        time.Time `json:"deadline"` // of the votes
+	Deadline        time.Time `json:"deadline"` // end of voting
 	CommittedAt     time.Time `json:"committed_at,omitzero"`
-	ConfirmDeadline time.Time `json:"confirm_deadline,omitzero"` // of the trial
-	DecidedAt       time.Time `json:"decided_at,omitzero"`       // of the last decision
+	ConfirmDeadline time.Time `json:"confirm_deadline,omitzero"` // end of the confirm window
+	DecidedAt       time.Time `json:"decided_at,omitzero"`       // time of the latest decision
 	DecidedBy       string    `json:"decided_by,omitempty"`
 	Reason          string    `json:"reason,omitempty"` // why it was aborted or reverted
 
 	// Members are the nodes that must agree, by id; absent in listings and in errors.
 	Members []RolloutMember `json:"members,omitempty"`
-	// WaitingFor are the names of those whose vote or evidence is missing.
+	// WaitingFor names the members whose vote or health report is missing.
 	WaitingFor []string `json:"waiting_for,omitempty"`
-	// Now is the database's time of this answer; absent in listings and in errors.
+	// Now is the database time of the response. It is omitted in listings and errors.
 	Now time.Time `json:"now,omitzero"`
-	// Seen stands for what this answer says: see [Client.AwaitRollout]. It is opaque.
+	// Seen is an opaque token for the current state. Pass it to [Client.AwaitRollout].
 	Seen string `json:"seen,omitempty"`
 }
 
-// RolloutMember is one node's part in a rollout.
+// RolloutMember is one node's state in a rollout.
 type RolloutMember struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
-	Vote    string    `json:"vote,omitempty"`   // ack: it has built the change; nack: it cannot
-	Reason  string    `json:"reason,omitempty"` // of a nack
+	Vote    string    `json:"vote,omitempty"`   // ack if the node built the change, nack if it failed
+	Reason  string    `json:"reason,omitempty"` // reason for a nack
 	VotedAt time.Time `json:"voted_at,omitzero"`
-	// BuildDigest says what it built: the same on every node.
+	// BuildDigest identifies the configuration that the node built. It must match on every node.
 	BuildDigest string `json:"build_digest,omitempty"`
-	// Restarted tells that its process is not the one that voted.
+	// Restarted reports that the node has restarted since it voted.
 	Restarted bool `json:"restarted,omitzero"`
-	// Serves tells that it acknowledged the rollout's generation last, or a later one of a rollout that was not taken back.
+	// Serves reports that the node has acknowledged the rollout's generation. A later generation
+	// also counts unless the rollout was reverted.
 	Serves bool `json:"serves"`
-	// Converged tells that evidence of it stands, or stood when the trial was decided, that the trial works there, since
-	// ConvergedSince. Evidence that had expired, or is of a process that restarted, is none.
+	// Converged means that the node has reported a healthy trial since ConvergedSince. For a
+	// finished trial, it is the state at decision time. Expired reports and reports from before a
+	// restart do not count.
 	Converged      bool      `json:"converged"`
 	ConvergedSince time.Time `json:"converged_since,omitzero"`
 	RenewedAt      time.Time `json:"renewed_at,omitzero"`
-	Detail         string    `json:"detail,omitempty"`    // what its checks saw
-	Withdrawn      string    `json:"withdrawn,omitempty"` // why the trial does not work there
+	Detail         string    `json:"detail,omitempty"`    // health check results
+	Withdrawn      string    `json:"withdrawn,omitempty"` // why the trial failed on this node
 	WithdrawnAt    time.Time `json:"withdrawn_at,omitzero"`
 }
 
-// EndRollout aborts or reverts a rollout.
+// EndRollout is a request to abort or revert a rollout.
 type EndRollout struct {
 	Reason string `json:"reason,omitempty"`
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Zone is a zone without what it holds.
+// Zone holds a zone's metadata, without its records or objects.
 type Zone struct {
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`
@@ -15,12 +15,12 @@ type Zone struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// NewZone creates a zone.
+// NewZone is a request to create a zone.
 type NewZone struct {
 	Name string `json:"name"`
 }
 
-// Record is a record in normal form. Its id may be new after the record was deleted and made again.
+// Record is a normalized DNS record. Its ID may change if it is deleted and recreated.
 type Record struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"` // absolute
@@ -30,7 +30,8 @@ type Record struct {
 	Proxied bool   `json:"proxied"`
 }
 
-// RecordEdit is a record as people write it: the name relative to its zone ("@" is the apex) or absolute.
+// RecordEdit is the input for adding or replacing a record. Name is absolute or relative to the
+// zone, with "@" for the apex.
 type RecordEdit struct {
 	Name    string `json:"name"`
 	Type    string `json:"type"`
@@ -39,22 +40,23 @@ type RecordEdit struct {
 	Proxied bool   `json:"proxied,omitzero"`
 }
 
-// RecordFilter narrows a listing of records; empty members do not.
+// RecordFilter filters a record listing. Empty fields match everything.
 type RecordFilter struct {
 	Name string // relative to the zone, or absolute
 	Type string
 }
 
-// ImportOptions says how a zone file is imported.
+// ImportOptions configures a zone file import.
 type ImportOptions struct {
 	Replace bool // records that the file does not have are removed
-	DryRun  bool // only tell what would be done
-	// IfRevision, when not 0, is the zone's revision that must still stand, else the answer is 412.
+	DryRun  bool // report the changes without saving them
+	// IfRevision, if nonzero, fails the import with 412 unless the zone has this revision.
 	IfRevision int64
 }
 
-// ImportResult counts records by what the import did (or would do) with them; updated ones changed TTL or
-// the proxied flag alone. Settings tells that the file's SOA changed the zone's settings.
+// ImportResult counts the records affected by an import or its dry run. Updated counts records
+// where only the TTL or proxied flag changed. Settings reports that the file's SOA changed the
+// zone's settings.
 type ImportResult struct {
 	Added     int  `json:"added"`
 	Removed   int  `json:"removed"`
@@ -65,14 +67,15 @@ type ImportResult struct {
 	Translated zone.Translations `json:"translated,omitzero"`
 }
 
-// Object is a named object of a zone in a listing; Value is what GET of its path answers.
+// Object is an entry in a listing of a zone's named objects. Value is the object, or a summary for
+// lists and functions.
 type Object[T any] struct {
 	Name     string `json:"name"`
 	Revision int64  `json:"revision"`
 	Value    T      `json:"value"`
 }
 
-// Ruleset is the rules of one phase, in their order.
+// Ruleset holds the ordered rules of one phase.
 type Ruleset struct {
 	Rules []zone.Rule `json:"rules"`
 }
@@ -80,19 +83,19 @@ type Ruleset struct {
 // ListSummary is a list in a listing, without its items.
 type ListSummary struct {
 	Kind  zone.ListKind `json:"kind"`
-	Items int           `json:"items"` // how many
+	Items int           `json:"items"` // item count
 }
 
 // FunctionSummary is a function in a listing, without its module.
 type FunctionSummary struct {
-	Bytes   int           `json:"bytes"` // of the module
+	Bytes   int           `json:"bytes"` // module size
 	Memory  zone.Size     `json:"memory,omitzero"`
 	Timeout zone.Duration `json:"timeout,omitzero"`
 	Output  zone.Size     `json:"output,omitzero"`
 }
 
-// SettingsPatch changes settings by key (the JSON name; soa.refresh for members) from text; an empty value
-// restores the default.
+// SettingsPatch maps setting keys to new values in text form. Keys are JSON field names, dotted for
+// nested fields, as in soa.refresh. An empty value restores the default.
 type SettingsPatch struct {
 	Set map[string]string `json:"set"`
 }
