@@ -12,32 +12,33 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Input is everything that Build judges.
+// Input is the configuration that Build validates, and the context it needs.
 type Input struct {
 	Zones []ZoneInput
-	// Now is the instant that certificates are judged at.
+	// Now is the time at which certificate validity is checked.
 	Now time.Time
-	// AllowedOrigins are ranges that origins may have although they are private or loopback.
+	// AllowedOrigins lists the private or loopback ranges that origins may use.
 	AllowedOrigins []netip.Prefix
-	// Live is the published snapshot, nil when there is none: certificates that it holds unchanged are not
-	// refused for their dates.
+	// Live is the published snapshot, or nil. Certificates that are unchanged from Live are not
+	// rejected because of their validity dates.
 	Live *Snapshot
 	// Check, if not nil, returns additional problems of a well-formed zone. It receives the served
 	// form of the zone and is called concurrently.
 	Check func(*zone.Zone) []Problem
 }
 
-// ZoneInput is one zone as its rows hold it, with the workspace that owns it.
+// ZoneInput is a saved zone and the workspace that owns it.
 type ZoneInput struct {
 	Workspace string
 	Zone      *zone.Zone
 }
 
-// Build judges and builds. It changes nothing of in, but shares parts of its zones with the snapshot: the
-// caller must not change them afterwards, and may build from them again, also at the same time. Warnings
-// come back whether or not there are problems; both are in the order of Problems. The error is Problems. A
-// zone that is malformed by itself has that told of it alone: how its objects fit together is judged once
-// each of them is sound.
+// Build validates in and builds a snapshot. Any error is of type Problems. Warnings are returned
+// even on failure, sorted in the same order. If a zone has malformed objects, Build reports those
+// and skips the zone's cross-object checks.
+//
+// Build does not modify in, but the snapshot shares memory with its zones. The caller must not
+// modify them afterwards, but may use them in further builds, even concurrently.
 func Build(in Input, meta Meta) (s *Snapshot, warnings []Problem, err error) {
 	built := buildZones(&in)
 	sound := soundZones(built)
@@ -56,7 +57,7 @@ func Build(in Input, meta Meta) (s *Snapshot, warnings []Problem, err error) {
 	return assemble(sound, meta), warnings, nil
 }
 
-// buildZones judges each zone by itself.
+// buildZones validates each zone independently.
 func buildZones(in *Input) []builtZone {
 	built := make([]builtZone, len(in.Zones))
 	exprs, rules := newExpressions(), newRuleMemo()
@@ -66,7 +67,7 @@ func buildZones(in *Input) []builtZone {
 	return built
 }
 
-// soundZones returns those that have content to publish, in order of id.
+// soundZones returns the zones that have content to publish, sorted by ID.
 func soundZones(built []builtZone) []*builtZone {
 	sound := make([]*builtZone, 0, len(built))
 	for i := range built {
@@ -87,11 +88,11 @@ func assemble(sound []*builtZone, meta Meta) *Snapshot {
 	return &Snapshot{meta: meta.clean(), content: c}
 }
 
-// builtZone is what became of one zone of the input.
+// builtZone is the result of building one input zone.
 type builtZone struct {
 	workspace string
-	entry     *entry // nil when the zone is malformed by itself, or left out
-	held      bool   // entry is the published one
+	entry     *entry // nil if the zone is malformed or omitted
+	held      bool   // entry comes from the live snapshot
 	problems  []Problem
 	warnings  []Problem
 }
@@ -141,7 +142,7 @@ func (b *builtZone) build(zi ZoneInput, in *Input, exprs *expressions, rules *ru
 	}
 }
 
-// owned gives z containers of its own, which zone.Normalize may write to.
+// owned clones z's slices and maps so that zone.Normalize can modify them.
 func owned(z *zone.Zone) *zone.Zone {
 	z.Records = slices.Clone(z.Records)
 	z.Lists = maps.Clone(z.Lists)
@@ -151,7 +152,7 @@ func owned(z *zone.Zone) *zone.Zone {
 	return z
 }
 
-// malformed takes the error of zone.Normalize apart, one problem for each object's.
+// malformed records a problem for each error joined in a zone.Normalize error.
 func (b *builtZone) malformed(z *zone.Zone, err error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, one := range joined.Unwrap() {
@@ -167,10 +168,10 @@ func (b *builtZone) malformed(z *zone.Zone, err error) {
 	b.problems = append(b.problems, p)
 }
 
-// judge checks how the objects of one zone fit together.
+// judge checks the consistency of the objects within one zone.
 type judge struct {
-	z      *zone.Zone // served, in normal form
-	source *zone.Zone // as the rows hold it
+	z      *zone.Zone // normalised served form
+	source *zone.Zone // as saved
 	live   *zone.Zone // as published, or nil
 	in     *Input
 	exprs  *expressions
@@ -197,8 +198,7 @@ func (b *builtZone) about(object, code, format string, args ...any) Problem {
 	return Problem{Zone: z.Name, ID: z.ID, Object: object, Code: code, Message: sentence(fmt.Sprintf(format, args...))}
 }
 
-// sentence makes one line of an error: joined ones are separated, the first letter is upper-case, a full
-// stop ends it.
+// sentence formats an error message as one capitalised line that ends with a full stop.
 func sentence(s string) string {
 	s = strings.ReplaceAll(strings.TrimSpace(s), "\n", "; ")
 	if s == "" {

@@ -9,12 +9,13 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// canonical appends the canonical bytes (RFC 8785) of values in normal form: members in the order of their
-// UTF-16 code units, none that holds its default, nothing between tokens. It is written out by hand since
-// both sides do it for every zone; a test compares it with the JSON library over every member of every type.
+// canonical encodes normalised values as canonical JSON (RFC 8785): keys sorted by UTF-16 code
+// units and no whitespace. Fields with default values are omitted. It avoids reflection for speed,
+// because the control plane and nodes both encode every zone. A test compares it with the JSON
+// library for every field of every type.
 type canonical struct {
 	b   []byte
-	err error // of the first value that has no canonical bytes
+	err error // first encoding error
 }
 
 // appendZone appends the canonical bytes of z.

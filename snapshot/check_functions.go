@@ -14,7 +14,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// functions judges modules: that they compile as WASI commands within the plan's memory, and their bounds.
+// functions checks that each module compiles as a WASI command and fits the workspace plan's
+// ceilings.
 func (j *judge) functions() {
 	limit := j.z.Ceilings.Effective()
 	exceeded := make(map[string][]zone.Exceeded)
@@ -45,7 +46,7 @@ func (j *judge) functions() {
 		if j.live != nil {
 			if old, ok := j.live.Functions[name]; ok && old.Memory == f.Memory &&
 				j.live.Ceilings.Effective().FunctionMemory == limit.FunctionMemory && bytes.Equal(old.Module, f.Module) {
-				continue // it compiled when it was published
+				continue // already validated when it was published
 			}
 		}
 		if err := compile(f.Module, memory); err != nil {
@@ -54,7 +55,8 @@ func (j *judge) functions() {
 	}
 }
 
-// compile judges a module as nodes do, without making machine code of it: as it is, and as nodes rewrite it.
+// compile validates a module both before and after the metering rewrite that nodes apply. It
+// generates no machine code.
 func compile(module []byte, memory zone.Size) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

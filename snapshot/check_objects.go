@@ -9,8 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// pools judges origins: at least one that is enabled, none at an address that nodes do not connect to. A
-// host name is judged by the node, when it has resolved it.
+// pools checks that each pool has an enabled origin and that no origin has a forbidden IP address.
+// Nodes check host names after resolving them.
 func (j *judge) pools() {
 	for _, name := range slices.Sorted(maps.Keys(j.z.Pools)) {
 		p := j.z.Pools[name]
@@ -49,8 +49,8 @@ func (j *judge) balancers() {
 	}
 }
 
-// leadsHere reports whether DNS may send who asks for host to a node: by a proxied record, by an alias of one, or by what is not
-// this zone's to know. A wildcard stands for every name below it.
+// leadsHere reports whether host might resolve to a node: through a proxied record, an alias of
+// one, or data outside this zone. For a wildcard, any name below it counts.
 func (j *judge) leadsHere(host zone.Name) bool {
 	if host.IsWildcard() {
 		parent := host.Parent()
@@ -76,7 +76,7 @@ func (j *judge) leadsHere(host zone.Name) bool {
 	return false
 }
 
-// renamed reports whether a DNAME above n answers for it.
+// renamed reports whether an ancestor of n has a DNAME record.
 func (j *judge) renamed(n zone.Name) bool {
 	for p := n.Parent(); p.Under(j.z.Name); p = p.Parent() {
 		if slices.ContainsFunc(j.exact(p), func(r zone.Record) bool { return r.Type == zone.TypeDNAME }) {
@@ -86,7 +86,8 @@ func (j *judge) renamed(n zone.Name) bool {
 	return false
 }
 
-// ceilings tells what the zone has more of than its plan allows. What its functions have is told of each.
+// ceilings reports the workspace plan ceilings that the zone exceeds. Per-function ceilings are
+// checked in functions.
 func (j *judge) ceilings() {
 	for _, e := range j.z.Exceeded() {
 		if e.Function == "" {

@@ -2,8 +2,8 @@ package snapshot
 
 import "github.com/guardyn-edge/guardyn/zone"
 
-// occluded judges records that no query is answered from, since a delegation or a DNAME at or above their name
-// answers instead: a warning for each name, and a problem where HTTP was promised.
+// occluded finds records that are hidden by a delegation or a DNAME. It warns once per name. A
+// proxied record hidden by a delegation is an error.
 func (j *judge) occluded() {
 	cuts, dnames := map[zone.Name]bool{}, map[zone.Name]bool{}
 	glue := map[zone.Name]bool{}
@@ -53,7 +53,7 @@ func (j *judge) occluded() {
 	}
 }
 
-// above returns the highest cut at or above r, and the highest DNAME above it.
+// above returns the highest zone cut at or above r's name, and the highest DNAME above it.
 func (j *judge) above(r *zone.Record, cuts, dnames map[zone.Name]bool) (cut, dname zone.Name) {
 	for n := r.Name; n.Under(j.z.Name); n = n.Parent() {
 		if n != j.z.Name && cuts[n] {

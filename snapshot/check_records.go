@@ -9,11 +9,11 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxChain bounds how many CNAMEs of a zone are followed from a proxied name.
+// maxChain limits how many CNAMEs are followed within a zone.
 const maxChain = 16
 
-// records judges every name of the zone. Records are in normal form, so those of a name, and of a type
-// within it, stand together.
+// records checks the records of each name. Normalised records are sorted by name and type, so each
+// RRset is contiguous.
 func (j *judge) records() {
 	rs := j.z.Records
 	for start := 0; start < len(rs); {
@@ -58,7 +58,7 @@ func (j *judge) name(rs []zone.Record) {
 	}
 }
 
-// rrset judges the RRset that starts at rs[i]; rs is all of the name.
+// rrset checks the RRset that starts at rs[i]. rs holds all the records with that name.
 func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 	r := &rs[i]
 	if r.Type == zone.TypeCNAME {
@@ -99,10 +99,10 @@ func (j *judge) checkBesideProxiedCNAME(cname *zone.Record, rs []zone.Record) {
 	}
 }
 
-// proxied judges the origin that a proxied record gives its name.
+// proxied checks that a proxied record has a usable origin.
 func (j *judge) proxied(r *zone.Record) {
 	if _, ok := balancerFor(j.z, r.Name); ok {
-		return // its pools are the origin
+		return // the load balancer's pools supply the origin
 	}
 	if _, ok := j.z.Pools[zone.DefaultPool]; ok {
 		j.usedPools[zone.DefaultPool] = true
@@ -127,7 +127,8 @@ func (j *judge) proxied(r *zone.Record) {
 	}
 }
 
-// routed reports whether rules may give any host of the zone another origin.
+// routed reports whether the zone has a route or function rule, which can override any host's
+// origin.
 func (j *judge) routed() bool {
 	for _, rules := range j.z.Rulesets {
 		for i := range rules {
@@ -139,8 +140,8 @@ func (j *judge) routed() bool {
 	return false
 }
 
-// deadEnd follows a proxied CNAME within the zone and says why it leads nowhere, "" when it leads to an
-// address, to a name outside the zone, or below a delegation.
+// deadEnd follows a proxied CNAME within the zone and returns the reason it does not resolve. It
+// returns "" if the chain reaches an address, a load balancer, an external name or a delegation.
 func (j *judge) deadEnd(r *zone.Record) string {
 	for range maxChain {
 		t := r.Target()
@@ -182,8 +183,8 @@ func (j *judge) exact(n zone.Name) []zone.Record {
 	return rs[start:end]
 }
 
-// lookup returns what a question for n is answered from: its own records or the wildcard's of its closest
-// encloser (RFC 4592 §3.3.1).
+// lookup returns the records that answer a query for n: its own, or those of the wildcard at its
+// closest encloser (RFC 4592 §3.3.1).
 func (j *judge) lookup(n zone.Name) []zone.Record {
 	if rs := j.exact(n); rs != nil || j.exists(n) {
 		return rs
@@ -230,7 +231,7 @@ func delegation(z *zone.Zone, n zone.Name) bool {
 	return false
 }
 
-// isAlias reports whether a question for n within the zone is answered by a CNAME.
+// isAlias reports whether the zone answers a query for n with a CNAME.
 func (j *judge) isAlias(n zone.Name) bool {
 	if n.IsZero() || !n.Under(j.z.Name) || j.delegated(n) {
 		return false
@@ -238,7 +239,7 @@ func (j *judge) isAlias(n zone.Name) bool {
 	return slices.ContainsFunc(j.lookup(n), func(r zone.Record) bool { return r.Type == zone.TypeCNAME && !r.Proxied })
 }
 
-// balancerFor returns the load balancer of a host: its own or, without one, that of the wildcard above it.
+// balancerFor returns the load balancer for host, preferring an exact match to a wildcard.
 func balancerFor(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
 	if len(z.LoadBalancers) == 0 {
 		return zone.LoadBalancer{}, false

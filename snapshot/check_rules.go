@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// expressions checks each distinct expression of a build once, whatever zones have it.
+// expressions caches type-check results across zones for the duration of one build.
 type expressions struct {
 	mu    sync.Mutex
 	known map[exprKey]func() (*expr.Checked, error)
@@ -43,7 +43,7 @@ func (e *expressions) check(text string, kind expr.Kind) (*expr.Checked, error) 
 	return check()
 }
 
-// rules judges every rule by what its expression says and by what it names.
+// rules checks each rule's expression and the objects it refers to.
 func (j *judge) rules() {
 	for _, phase := range slices.Sorted(maps.Keys(j.z.Rulesets)) {
 		numbers := j.numbers(phase)
@@ -53,8 +53,8 @@ func (j *judge) rules() {
 	}
 }
 
-// numbers maps the index of a served rule to its number among all rules of the phase, disabled ones
-// included: the one that people count.
+// numbers maps the index of an enabled rule to its user-visible number, which starts at 1 and
+// counts disabled rules.
 func (j *judge) numbers(phase zone.Phase) func(i int) int {
 	var enabled []int
 	for i, r := range j.source.Rulesets[phase] {
@@ -111,7 +111,7 @@ func (j *judge) expression(object, what, text string, kind expr.Kind) *expr.Chec
 	return c
 }
 
-// unused warns of lists and pools that nothing names.
+// unused warns about unreferenced lists and pools.
 func (j *judge) unused() {
 	for _, name := range slices.Sorted(maps.Keys(j.z.Lists)) {
 		if !j.usedLists[name] {

@@ -12,12 +12,12 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// soon is how long before its end a certificate is warned of.
+// soon is how long before expiry a certificate triggers a warning.
 const soon = 14 * 24 * time.Hour
 
-// tlsHosts judges certificates: that the chain parses, that the leaf covers the host, and its dates. The
-// dates of a certificate that is live already only warn: the passing of time must not stop everybody's
-// publishing.
+// tlsHosts checks that each certificate chain parses, covers its host and is currently valid. For a
+// certificate that is already live, bad dates are only a warning, so that an expiry cannot block
+// all publishing.
 func (j *judge) tlsHosts() {
 	for _, host := range slices.SortedFunc(maps.Keys(j.z.TLSHosts), zone.Name.Compare) {
 		h := j.z.TLSHosts[host]

@@ -2,9 +2,9 @@ package snapshot
 
 import "github.com/guardyn-edge/guardyn/zone"
 
-// checkTogether judges what no zone can be judged for by itself; zones are in order of id. Of two zones that
-// want one name, the one with the greater id, which is the later one, is to blame; but a zone that is held as
-// published never is, when the other is not.
+// checkTogether checks for conflicts between zones, which must be sorted by ID. A conflict is
+// reported on the newer zone, which has the greater ID. If only one of the two is held at its live
+// configuration, it is reported on the other.
 func checkTogether(zones []*builtZone) {
 	for i := 1; i < len(zones); i++ {
 		if a, b := zones[i-1], zones[i]; a.entry.zone.ID == b.entry.zone.ID {
@@ -21,14 +21,14 @@ func checkTogether(zones []*builtZone) {
 			if c.host == first.Name {
 				later.problem("", "host_duplicate", "another zone of this name is served already; a name belongs to one zone: delete one of the two")
 			}
-			continue // every other host of theirs follows from that
+			continue // their other host conflicts have the same cause
 		}
 		later.problem("host "+c.host.String(), "host_duplicate", "the host %s is served by zone %s too; a host belongs to one zone: remove it from one of the two", c.host, first.Name)
 	}
 	checkNesting(zones)
 }
 
-// checkNesting refuses a zone below one of another workspace which does not delegate it.
+// checkNesting reports zones whose parent belongs to another workspace and does not delegate them.
 func checkNesting(zones []*builtZone) {
 	byApex := make(map[zone.Name]int, len(zones))
 	for i := len(zones) - 1; i >= 0; i-- {
@@ -50,7 +50,7 @@ func checkNesting(zones []*builtZone) {
 			} else {
 				parent.problem("", "zone_not_delegated", "zone %s of another workspace lies below it and was there before; add NS records for %s", name, name)
 			}
-			break // what is above is the parent's matter
+			break // only the nearest parent matters
 		}
 	}
 }

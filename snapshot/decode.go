@@ -13,12 +13,13 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// unmarshalZone reads one zone strictly. The library refuses duplicate names (those that fold to one host
-// name too), invalid UTF-8, lone surrogates, numbers that are no integers or out of range, and trailing bytes.
+// unmarshalZone decodes a zone strictly. It rejects unknown and duplicate keys (including
+// equivalent host names), invalid UTF-8, lone surrogates, non-integer or out-of-range numbers, and
+// trailing data.
 func unmarshalZone(raw []byte, z *zone.Zone) error {
 	err := json.Unmarshal(raw, z, json.RejectUnknownMembers(true))
 	if err != nil && bytes.Contains(raw, []byte("-0")) {
-		// -0 is the integer 0 (RFC 8785 prints it so), which the library reads into signed members alone.
+		// RFC 8785 treats -0 as 0, but the JSON library accepts it only for signed fields.
 		if folded, ok := foldNegativeZero(raw); ok {
 			*z = zone.Zone{}
 			return json.Unmarshal(folded, z, json.RejectUnknownMembers(true))
@@ -27,7 +28,8 @@ func unmarshalZone(raw []byte, z *zone.Zone) error {
 	return err
 }
 
-// foldNegativeZero rewrites every number -0 as 0; false when there is none or raw is no JSON.
+// foldNegativeZero returns a copy of raw with each number -0 replaced by 0, and whether it found
+// any. It stops at invalid JSON.
 func foldNegativeZero(raw []byte) ([]byte, bool) {
 	dec := jsontext.NewDecoder(bytes.NewReader(raw))
 	out := bytes.Clone(raw)
@@ -44,13 +46,13 @@ func foldNegativeZero(raw []byte) ([]byte, bool) {
 	}
 }
 
-// quickZone reads a zone that is in canonical form, as all but handmade ones are, several times faster than
-// unmarshalZone: records are read in place, their text shared with one copy of raw. It does not judge: it
-// returns nil for what it does not expect, and what it returns counts only when its canonical bytes are raw.
+// quickZone is a fast path for decoding a zone in canonical form, several times faster than
+// unmarshalZone. Record strings share a single copy of raw. It returns nil on unexpected input but
+// does not validate, so the caller must check that the result encodes back to raw.
 func quickZone(raw []byte) *zone.Zone {
 	z := new(zone.Zone)
 	text := string(raw)
-	var rest []byte // the members that the library reads
+	var rest []byte // fields left to the JSON library
 	s := scanner{b: raw}
 	err := s.object(2, func(name string) error {
 		v, err := s.value(3)
@@ -67,7 +69,7 @@ func quickZone(raw []byte) *zone.Zone {
 			z.Records = q.records()
 		default:
 			rest = append(rest, ',', '"')
-			rest = append(rest, name...) // escaped or unknown, it is not canonical
+			rest = append(rest, name...) // escaped or unknown keys fail the later checks
 			rest = append(rest, '"', ':')
 			rest = append(rest, v...)
 		}
@@ -93,13 +95,13 @@ func quickZone(raw []byte) *zone.Zone {
 
 var errNotQuick = errors.New("not in canonical form")
 
-// quick reads canonical text. ok turns false at the first thing that is not as expected.
+// quick is a minimal parser for canonical JSON. ok becomes false at the first unexpected input.
 type quick struct {
 	text string
 	ok   bool
 }
 
-// skip reads s if it is next.
+// skip consumes the prefix s and reports whether it was present.
 func (q *quick) skip(s string) bool {
 	if !q.ok || !strings.HasPrefix(q.text, s) {
 		return false
@@ -183,7 +185,8 @@ func (q *quick) records() []zone.Record {
 	return rs
 }
 
-// quote prints text from outside for an error: quoted, control characters inert, cut at 80 bytes.
+// quote quotes untrusted text for an error message, escaping control characters and truncating at
+// 80 bytes.
 func quote(s string) string {
 	const most = 80
 	if len(s) <= most {

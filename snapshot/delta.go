@@ -6,15 +6,15 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Delta tells which zones of s are new or differ from prev's, and which of prev's are gone. Both are in
-// order of id; the caller must not change them.
+// Delta lists the zones that differ between two snapshots. Changed includes new zones. Both slices
+// are sorted by ID and must not be modified.
 type Delta struct {
 	Changed []*zone.Zone
-	Removed []*zone.Zone // prev's values
+	Removed []*zone.Zone // as in the previous snapshot
 }
 
-// Delta compares s with prev by the digests of their zones. It is O(1) when s was parsed against a snapshot
-// with prev's content hash, else it walks both. prev nil: everything is changed.
+// Delta compares s with prev by zone digest. It is O(1) if s was parsed against a snapshot with
+// prev's content hash, and linear otherwise. If prev is nil, every zone is reported as changed.
 func (s *Snapshot) Delta(prev *Snapshot) Delta {
 	if prev != nil && s.content.deltaTo == prev.content.hash {
 		return s.content.delta
@@ -35,7 +35,8 @@ func (s *Snapshot) walk(prev *Snapshot) Delta {
 	return d
 }
 
-// merge visits the zones of prev (may be nil) and s in order of id, those of one id together.
+// merge calls visit for each zone ID in prev or s, in order, passing nil for a missing side. prev
+// may be nil.
 func (s *Snapshot) merge(prev *Snapshot, visit func(old, new *entry)) {
 	var a []*entry
 	if prev != nil {

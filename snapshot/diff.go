@@ -7,15 +7,16 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Plan is a difference of meaning. Text prints it as spec §5, JSON is its data.
+// Plan is the semantic difference between two snapshots. Use Text to display it, or encode it as
+// JSON.
 type Plan struct {
-	LiveVersion uint64       `json:"live_version"` // 0: nothing is live
-	ContentHash string       `json:"content_hash"` // of new
+	LiveVersion uint64       `json:"live_version"` // 0 if nothing is live
+	ContentHash string       `json:"content_hash"` // hash of the new snapshot
 	Disruptive  bool         `json:"disruptive"`
 	Changes     int          `json:"changes"`
 	Zones       []ZoneChange `json:"zones,omitempty"`
-	Warnings    []Problem    `json:"warnings,omitempty"` // the caller adds Build's
-	Held        []HeldZone   `json:"held,omitempty"`     // the caller adds BuildHolding's
+	Warnings    []Problem    `json:"warnings,omitempty"` // set by the caller from Build
+	Held        []HeldZone   `json:"held,omitempty"`     // set by the caller from BuildHolding
 	// SigningKey is set by the caller if the live snapshot was signed with another key.
 	SigningKey *KeyChange `json:"signing_key,omitempty"`
 }
@@ -26,7 +27,7 @@ type KeyChange struct {
 	To   string `json:"to"`
 }
 
-// What happens to a zone, in the order in which a plan lists zones.
+// Values of ZoneChange.Action, in the order in which a plan lists them.
 const (
 	ActionAdd    = "add"
 	ActionChange = "change"
@@ -38,25 +39,28 @@ type ZoneChange struct {
 	ID     zone.ID   `json:"id"`
 	Name   zone.Name `json:"name"`
 	Action string    `json:"action"` // add, change, remove
-	// Records counts the records of a zone that is removed (or added).
+	// Records is the number of records in an added or removed zone.
 	Records    int    `json:"records,omitzero"`
 	Disruptive bool   `json:"disruptive,omitzero"`
 	Lines      []Line `json:"lines,omitempty"`
-	// Warning says that the zone loses so many records that it looks like a failed import.
+	// Warning is set if the zone loses so many records that an import may have failed.
 	Warning string `json:"warning,omitempty"`
 }
 
-// Line is one line under a zone. Text is whole and may hold control characters; Plan.Text shortens it and
-// makes them inert.
+// Line is one change within a zone. Text is complete and may contain control characters. Plan.Text
+// shortens and escapes it.
 type Line struct {
 	Kind       string `json:"kind"` // zone, dns, rules, lists, pools, balancers, cache, tls, functions, settings, ceilings
 	Text       string `json:"text"`
 	Disruptive bool   `json:"disruptive,omitzero"`
 }
 
-// Diff compares by meaning; old may be nil. Zones are matched by name, so a zone that was deleted and made
-// again shows what differs in it, its id at least. A plan has no changes only when the contents are the same. The plan lists new zones, then
-// changed ones, then removed ones, each by name.
+// Diff returns the plan for moving from old, which may be nil, to new. The plan is empty only if
+// the contents are identical. It lists added, changed and removed zones in that order, each group
+// sorted by name.
+//
+// Zones are matched by name, so a deleted and recreated zone appears as a change, if only to its
+// ID.
 func Diff(old, new *Snapshot) *Plan {
 	p := &Plan{ContentHash: new.content.hash}
 	if old != nil {
@@ -108,7 +112,7 @@ func Diff(old, new *Snapshot) *Plan {
 	return p
 }
 
-// zoneDiff collects the lines of one zone, in the order of the kinds.
+// zoneDiff collects the plan lines for one zone, grouped by kind.
 type zoneDiff struct{ ZoneChange }
 
 func diffZone(old, new *zone.Zone) ZoneChange {

@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// rules compares the rulesets of each phase by rendered text: one line a phase.
+// rules compares rulesets by their rendered text and adds one line per changed phase.
 func (d *zoneDiff) rules(old, new map[zone.Phase][]zone.Rule) {
 	for _, phase := range zone.Phases() {
 		o, n := old[phase], new[phase]
@@ -79,7 +79,7 @@ func surplus(rules []zone.Rule, lines, others []string) []zone.Rule {
 	return out
 }
 
-// moved reports whether the lines that a and b have in common stand in another order.
+// moved reports whether the lines common to a and b are in a different order.
 func moved(a, b []string) bool {
 	common := func(lines, others []string) []string {
 		have := map[string]int{}
@@ -151,7 +151,7 @@ func (d *zoneDiff) pools(old, new map[string]zone.Pool) {
 	})
 }
 
-// outlierText tells what a detection does, its defaults included.
+// outlierText formats the effective outlier detection settings.
 func outlierText(d *zone.OutlierDetection) string {
 	if d == nil {
 		d = new(zone.OutlierDetection)
@@ -242,7 +242,7 @@ func (d *zoneDiff) tls(old, new map[zone.Name]zone.TLSHost) {
 	})
 }
 
-// until prints the last day of a certificate.
+// until formats a certificate's expiry date.
 func until(h *zone.TLSHost) string {
 	block, _ := pem.Decode([]byte(h.Certificate))
 	if block == nil {
@@ -326,14 +326,14 @@ func countCeilings(a, b *zone.Ceilings) []countCeiling {
 	}
 }
 
-// objectChanged appends the line of an object that differs in what, nothing when that is empty.
+// objectChanged adds a line that lists an object's changes, if there are any.
 func (d *zoneDiff) objectChanged(kind, name string, what changeList) {
 	if len(what) > 0 {
 		d.line(kind, disruptive(kind, "", changed), "~ %s  %s", name, strings.Join(what, "; "))
 	}
 }
 
-// changeList is what differs in one object, a phrase each.
+// changeList holds a short description of each change to one object.
 type changeList []string
 
 func (c *changeList) add(phrase string) { *c = append(*c, phrase) }

@@ -8,14 +8,15 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// A zone that loses more than massLossPercent of its records, and more than massLossRecords, is warned of.
+// The plan warns if a zone loses more than massLossPercent of its records and more than
+// massLossRecords in total.
 const (
 	massLossPercent = 30
 	massLossRecords = 10
 )
 
-// records compares by name, type, content, proxied flag and effective TTL. A record whose TTL or flag alone
-// differs is one line that changes; other content is a line that goes and a line that comes.
+// records compares records by name, type, content, proxied flag and effective TTL. A new TTL or
+// flag appears as one changed line. New content appears as a removal and an addition.
 func (d *zoneDiff) records(old, new *zone.Zone) {
 	lost := 0
 	a, b := old.Records, new.Records
@@ -92,8 +93,8 @@ func compareContent(a, b *zone.Record) int {
 	return cmp.Or(a.Name.Compare(b.Name), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Content, b.Content))
 }
 
-// covers reports whether z has records that a new delegation of name would hide: any at or below it. The apex
-// is no delegation, and a name that has NS records already is one.
+// covers reports whether adding NS records at name would hide existing records at or below it. It
+// is false for the apex and for a name that is already delegated.
 func covers(z *zone.Zone, name zone.Name) bool {
 	hidden := false
 	for i := range z.Records {

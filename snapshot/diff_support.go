@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// diffMaps visits the keys of old and new in order, with nil for a side that has none.
+// diffMaps calls visit for each key in old or new, in order, passing nil for a missing side.
 func diffMaps[K comparable, V any](old, new map[K]V, order func(a, b K) int, visit func(k K, o, n *V)) {
 	keys := make(map[K]struct{}, len(new))
 	for k := range old {
@@ -45,7 +45,7 @@ func setDifference(a, b []string) int {
 	return n
 }
 
-// edits prints how many items came and went: "3 items added, 1 removed".
+// edits formats counts of additions and removals, as in "3 items added, 1 removed".
 func edits(came, gone int, noun string) string {
 	switch {
 	case gone == 0:

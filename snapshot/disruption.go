@@ -2,7 +2,7 @@ package snapshot
 
 import "github.com/guardyn-edge/guardyn/zone"
 
-// Kinds of a Line, and of a row below; kindZone is a zone as a whole.
+// Values of Line.Kind and disruption.kind. kindZone refers to the whole zone.
 const (
 	kindZone      = "zone"
 	kindDNS       = "dns"
@@ -17,7 +17,7 @@ const (
 	kindCeilings  = "ceilings"
 )
 
-// deed is what an edit does to an object.
+// deed is the type of a change: added, removed or changed.
 type deed string
 
 const (
@@ -26,8 +26,8 @@ const (
 	changed deed = "changed"
 )
 
-// disruption is one row of the table that says which changes can interrupt traffic. what narrows the kind:
-// a record type, an action, a property; "" is everything that has no row of its own.
+// disruption specifies whether a class of change can interrupt traffic. The what field selects a
+// record type, rule action or property. An empty value is the default for the kind.
 type disruption struct {
 	kind       string
 	what       string
@@ -35,14 +35,14 @@ type disruption struct {
 	disruptive bool
 }
 
-// disruptions is the whole judgement of spec §5: narrow on purpose, for a mark on every line is no mark. A
-// change that has no row is not disruptive.
+// disruptions classifies changes. It deliberately marks few of them, because users would ignore a
+// warning on every line. Unlisted changes are not disruptive.
 var disruptions = [...]disruption{
 	{kindZone, "", added, false},
 	{kindZone, "", removed, true},
 	{kindZone, "id", changed, false},
 
-	// Changing a record's content is removing one record and adding another.
+	// A change to a record's content counts as a removal and an addition.
 	{kindDNS, "A", removed, true},
 	{kindDNS, "AAAA", removed, true},
 	{kindDNS, "CNAME", removed, true},
@@ -51,28 +51,28 @@ var disruptions = [...]disruption{
 	{kindDNS, "NS", removed, true},
 	{kindDNS, "", removed, false},
 	{kindDNS, "", added, false},
-	// A delegation of a name that has other records, or records below it, takes them out of service.
+	// A new delegation hides existing records at or below its name.
 	{kindDNS, "NS over records", added, true},
 	{kindDNS, "proxied", changed, true},
 	{kindDNS, "ttl", changed, false},
 
-	// A rule that is edited is removed and added; moving it is changing it.
+	// An edited rule counts as removed and added. A reordered rule counts as changed.
 	{kindRules, string(zone.ActionBlock), added, true},
 	{kindRules, string(zone.ActionBlock), removed, true},
 	{kindRules, string(zone.ActionBlock), changed, true},
 	{kindRules, string(zone.ActionRedirect), added, true},
 	{kindRules, string(zone.ActionRedirect), removed, true},
 	{kindRules, string(zone.ActionRedirect), changed, true},
-	{kindRules, string(zone.ActionRateLimit), added, true}, // it blocks what is over the limit
+	{kindRules, string(zone.ActionRateLimit), added, true}, // blocks requests over the limit
 	{kindRules, string(zone.ActionRateLimit), removed, true},
 	{kindRules, string(zone.ActionRateLimit), changed, true},
-	{kindRules, string(zone.ActionRoute), added, true}, // another pool serves
+	{kindRules, string(zone.ActionRoute), added, true}, // switches to another pool
 	{kindRules, string(zone.ActionRoute), removed, true},
 	{kindRules, string(zone.ActionRoute), changed, true},
-	{kindRules, string(zone.ActionFunction), added, true}, // a function answers instead
+	{kindRules, string(zone.ActionFunction), added, true}, // replaces the origin's response
 	{kindRules, string(zone.ActionFunction), removed, true},
 	{kindRules, string(zone.ActionFunction), changed, true},
-	// What these let through, the rules below them may block.
+	// Without an allow or skip rule, later rules may block the requests that it matched.
 	{kindRules, string(zone.ActionAllow), added, false},
 	{kindRules, string(zone.ActionAllow), removed, true},
 	{kindRules, string(zone.ActionAllow), changed, true},
@@ -92,7 +92,7 @@ var disruptions = [...]disruption{
 	{kindPools, "", changed, true},
 
 	{kindBalancers, "", added, false},
-	{kindBalancers, "served name", added, true}, // the name had an origin before
+	{kindBalancers, "served name", added, true}, // replaces the host's existing origin
 	{kindBalancers, "", removed, true},
 	{kindBalancers, "", changed, true},
 

@@ -9,7 +9,7 @@ import (
 	"github.com/zeebo/blake3"
 )
 
-// JSON returns the whole document of spec §2, canonical (RFC 8785).
+// JSON returns the snapshot document as canonical JSON (RFC 8785).
 func (s *Snapshot) JSON() []byte {
 	b := make(appender, 0, s.Size())
 	_, _ = s.WriteTo(&b) // an appender does not fail
@@ -25,10 +25,10 @@ func (s *Snapshot) Size() int64 {
 	return int64(n + max(0, len(s.content.zones)-1))
 }
 
-// keyed is the length of the entry's member of the zones object.
+// keyed returns the encoded length of the zone, including its key.
 func (e *entry) keyed() int { return len(`"":`) + len(e.zone.ID) + e.size }
 
-// WriteTo writes the document to w, in pieces; what it holds in memory does not grow with the snapshot.
+// WriteTo streams the document to w. Its memory use does not grow with the number of zones.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	c := counter{w: w}
 	if _, err := c.Write(s.head()); err != nil {
@@ -41,7 +41,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	return c.n, err
 }
 
-// head is the document up to the value of zones, which is its last member in canonical order.
+// head returns the document up to the value of "zones", the last key in canonical order.
 func (s *Snapshot) head() []byte {
 	c := canonical{}
 	o := c.open()
@@ -69,7 +69,8 @@ func (c *content) write(w io.Writer) error {
 		return err
 	}
 	err := ordered(len(c.zones), func(b []byte, i int) []byte {
-		b, _ = appendZone(appendKey(b, i, string(c.zones[i].zone.ID)), c.zones[i].zone) // it had canonical bytes when its entry was made
+		// cannot fail: the zone was encoded before
+		b, _ = appendZone(appendKey(b, i, string(c.zones[i].zone.ID)), c.zones[i].zone)
 		return b
 	}, func(b []byte) error {
 		_, err := w.Write(b)
@@ -82,7 +83,7 @@ func (c *content) write(w io.Writer) error {
 	return err
 }
 
-// appendKey appends what stands before the value of the i-th member of the zones object.
+// appendKey appends the separator and key for the i-th zone.
 func appendKey(b []byte, i int, id string) []byte {
 	if i > 0 {
 		b = append(b, ',')
@@ -92,7 +93,7 @@ func appendKey(b []byte, i int, id string) []byte {
 	return append(c.b, ':')
 }
 
-// setHash sets the hash; the entries are in order.
+// setHash computes the content hash. The zones must already be sorted.
 func (c *content) setHash() {
 	h := blake3.New()
 	_ = c.write(h) // a hash does not fail

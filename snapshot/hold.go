@@ -7,23 +7,26 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// HeldZone is a zone whose saved content has problems and is not published.
+// HeldZone is a zone whose saved changes were withheld from a snapshot because they are invalid.
 type HeldZone struct {
 	ID   zone.ID   `json:"id"`
-	Name zone.Name `json:"name"` // as it was saved
-	// Published tells that it stays as it is published; else it never was and is left out.
+	Name zone.Name `json:"name"` // the saved name
+	// Published is true if the zone retains its live configuration, and false if it has none and
+	// was omitted.
 	Published bool      `json:"published"`
 	Problems  []Problem `json:"problems"`
 }
 
-// BuildHolding builds what is sound: a zone with problems stays as in.Live has it, whatever its ceilings are
-// now, and is left out when in.Live does not have it. What is held is not judged anew, and a sound zone that
-// cannot stand beside it is held too. held is in order of name, then id; warnings are of what is not held. The
-// error is Problems, and means that zones cannot stand together as they are published.
+// BuildHolding is like Build but holds invalid zones instead of failing. A held zone retains its
+// configuration from in.Live, or is omitted if it has none. That configuration is not revalidated,
+// even if its ceilings have changed. A valid zone that conflicts with a held zone is also held.
+//
+// held is sorted by name, then ID. Warnings cover only zones that are not held. Any error is of
+// type Problems and means that the live zones conflict with each other.
 func BuildHolding(in Input, meta Meta) (s *Snapshot, warnings []Problem, held []HeldZone, err error) {
 	built := buildZones(&in)
 	var sound []*builtZone
-	// Each round holds one zone more at least, or is the last.
+	// The loop terminates because each repeat holds at least one more zone.
 	for again := true; again; {
 		again = false
 		for i := range built {
@@ -51,7 +54,7 @@ func BuildHolding(in Input, meta Meta) (s *Snapshot, warnings []Problem, held []
 	return assemble(sound, meta), warnings, held, nil
 }
 
-// hold puts what is published in the place of what has problems.
+// hold replaces an invalid zone with its live version, if there is one.
 func (b *builtZone) hold(saved *zone.Zone, live *Snapshot) HeldZone {
 	sortProblems(b.problems)
 	h := HeldZone{Problems: b.problems}

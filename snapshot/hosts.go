@@ -6,8 +6,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// hosts returns the host names that a zone serves, in order: its apex, its proxied names, and those of its
-// load balancers and TLS hosts. No two zones may have one in common.
+// hosts returns the sorted host names that a zone serves: its apex, proxied names, load balancers
+// and TLS hosts. A host must not belong to two zones.
 func hosts(z *zone.Zone) []zone.Name {
 	names := make([]zone.Name, 1, 1+len(z.LoadBalancers)+len(z.TLSHosts)+4)
 	names[0] = z.Name
@@ -26,17 +26,17 @@ func hosts(z *zone.Zone) []zone.Name {
 	return slices.Compact(names)
 }
 
-// clash is a host name that two zones serve, by their index.
+// clash is a host name and the indexes of two zones that both serve it.
 type clash struct {
 	host         zone.Name
 	first, later int
 }
 
-// clashes finds every host name that more than one of zones serves, first among those that precede others.
-// Hosts lie within their zone (zone.Normalize sees to that), so only zones whose apexes are nested, or the
-// same, are compared: the cost follows the number of zones, not of hosts.
+// clashes returns the host names served by more than one zone, with the lower index in clash.first.
+// zone.Normalize guarantees that hosts are within their zone, so only zones with equal or nested
+// apexes are compared. The cost thus depends on the number of zones rather than hosts.
 func clashes(n int, at func(int) *zone.Zone) []clash {
-	// next chains zones of one apex; almost always there is just one.
+	// next links zones that have the same apex, which is rare.
 	byApex := make(map[zone.Name]int, n)
 	next := make([]int32, n)
 	for i := n - 1; i >= 0; i-- {

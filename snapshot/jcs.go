@@ -12,11 +12,11 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxInteger is the largest integer that JSON numbers hold exactly (RFC 7493 §2.2); RFC 8785 prints a
-// larger one as another number.
+// maxInteger is the largest integer that JSON represents exactly (RFC 7493 §2.2). RFC 8785 would
+// round larger values.
 const maxInteger = 1<<53 - 1
 
-// object is an open JSON object that knows whether it has a member yet.
+// object tracks whether the JSON object being written needs a comma before its next field.
 type object struct{ some bool }
 
 func (c *canonical) open() object {
@@ -24,7 +24,7 @@ func (c *canonical) open() object {
 	return object{}
 }
 
-// optional appends a member unless its value comes out as an empty object.
+// optional appends a field unless its value encodes as an empty object.
 func (c *canonical) optional(o *object, name string, value func()) {
 	before, had := len(c.b), o.some
 	o.member(c, name)
@@ -35,7 +35,7 @@ func (c *canonical) optional(o *object, name string, value func()) {
 	}
 }
 
-// member appends a member's name, which must need no escaping.
+// member appends a key that needs no escaping.
 func (o *object) member(c *canonical, name string) {
 	if o.some {
 		c.b = append(c.b, ',')
@@ -46,7 +46,7 @@ func (o *object) member(c *canonical, name string) {
 	c.b = append(c.b, '"', ':')
 }
 
-// name appends a member's name, whatever is in it.
+// name appends a key, escaping it if necessary.
 func (o *object) name(c *canonical, name string) {
 	if o.some {
 		c.b = append(c.b, ',')
@@ -117,7 +117,7 @@ func array[S ~string](c *canonical, items []S) {
 	c.b = append(c.b, ']')
 }
 
-// members appends an object from a map, its names in order.
+// members appends m as a JSON object with sorted keys.
 func members[V any](c *canonical, m map[string]V, value func(V)) {
 	o := c.open()
 	for _, k := range slices.SortedFunc(maps.Keys(m), compareUTF16) {
@@ -127,7 +127,8 @@ func members[V any](c *canonical, m map[string]V, value func(V)) {
 	c.b = append(c.b, '}')
 }
 
-// hostMembers is members for names, which are ASCII: their order as bytes is the one of RFC 8785.
+// hostMembers is like members for host name keys. These are ASCII, so byte order matches RFC 8785
+// order.
 func hostMembers[V any](c *canonical, m map[zone.Name]V, value func(V)) {
 	o := c.open()
 	for _, k := range slices.SortedFunc(maps.Keys(m), zone.Name.Compare) {
@@ -152,7 +153,7 @@ func (c *canonical) fail(err error) {
 
 var errNotUTF8 = errors.New("text is not valid UTF-8")
 
-// string appends s as RFC 8785 §3.2.2.2 prints it.
+// string appends s, quoted as specified by RFC 8785 §3.2.2.2.
 func (c *canonical) string(s string) {
 	b := append(c.b, '"')
 	start := 0
@@ -195,8 +196,8 @@ func (c *canonical) string(s string) {
 	c.b = append(b, '"')
 }
 
-// compareUTF16 orders as RFC 8785 §3.2.3 does: by UTF-16 code units. It differs from the order of bytes
-// where a character beyond the BMP meets one of U+E000 to U+FFFF.
+// compareUTF16 compares strings by UTF-16 code units (RFC 8785 §3.2.3). This differs from byte
+// order only when a character outside the BMP is compared with one in U+E000 to U+FFFF.
 func compareUTF16[S ~string](a, b S) int {
 	for i := range min(len(a), len(b)) {
 		if a[i] == b[i] {

@@ -2,31 +2,33 @@ package snapshot
 
 import "github.com/guardyn-edge/guardyn/zone"
 
-// Member is what tells one zone's member of the zones object from another's, without its bytes.
+// Member describes one zone's entry in the document's "zones" object, without encoding it.
 type Member struct {
 	ID     zone.ID
 	Digest [32]byte // BLAKE3-256 of the zone's canonical bytes
-	Size   int      // of the member in bytes: key, colon, canonical bytes
+	Size   int      // bytes, including the key and colon
 }
 
-// The document is Head, the members of all zones in order with commas between them, and Tail.
+// A document consists of Head, the comma-separated zone entries in order, and Tail.
 
 // Tail ends every document.
 const Tail = "}}"
 
-// Head returns the document up to the first member of zones.
+// Head returns the part of the document that precedes the first zone.
 func (s *Snapshot) Head() []byte { return append(s.head(), '{') }
 
-// Member describes the i-th zone's member, 0 ≤ i < Len.
+// Member describes the i-th zone, where 0 ≤ i < Len.
 func (s *Snapshot) Member(i int) Member {
 	e := s.content.zones[i]
 	return Member{ID: e.zone.ID, Digest: e.digest, Size: e.keyed()}
 }
 
-// AppendMembers appends the members from ≤ i < to with a comma before each but the document's first.
+// AppendMembers appends the zone entries in the range [from, to). A comma precedes each entry
+// except the document's first.
 func (s *Snapshot) AppendMembers(b []byte, from, to int) []byte {
 	for i := from; i < to; i++ {
-		b, _ = appendZone(appendKey(b, i, string(s.content.zones[i].zone.ID)), s.content.zones[i].zone) // it had canonical bytes when its entry was made
+		// cannot fail: the zone was encoded before
+		b, _ = appendZone(appendKey(b, i, string(s.content.zones[i].zone.ID)), s.content.zones[i].zone)
 	}
 	return b
 }

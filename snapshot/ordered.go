@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 )
 
-// chunk is how many zones a worker takes at a time: enough to make taking them cheap, few enough that the
-// buffers in flight stay small beside the document.
+// chunk is the number of zones that a worker claims at a time. It balances scheduling overhead
+// against buffer memory.
 const chunk = 64
 
-// each calls do for 0 to n-1 from GOMAXPROCS goroutines and returns when all are done. scratch is a buffer
-// that a goroutine's calls hand on to one another.
+// each calls do for 0 to n-1 on up to GOMAXPROCS goroutines and waits for them. scratch is a
+// reusable per-goroutine buffer.
 func each(n int, do func(i int, scratch *[]byte)) {
 	workers := min(runtime.GOMAXPROCS(0), (n+chunk-1)/chunk)
 	if workers <= 1 {
@@ -40,9 +40,9 @@ func each(n int, do func(i int, scratch *[]byte)) {
 	wg.Wait()
 }
 
-// ordered makes the bytes of 0 to n-1 in parallel and passes them on in order, a chunk at a time: at most
-// twice GOMAXPROCS chunks are in memory. part appends the bytes of i; write must not keep what it is given.
-// The first error of write ends the work and is returned.
+// ordered encodes items 0 to n-1 in parallel with part, and passes the chunks to write in order. At
+// most 2*GOMAXPROCS chunks are in memory, and write must not retain its argument. ordered stops at
+// the first write error and returns it.
 func ordered(n int, part func(b []byte, i int) []byte, write func([]byte) error) error {
 	chunks := (n + chunk - 1) / chunk
 	make1 := func(b []byte, k int) []byte {
@@ -62,7 +62,7 @@ func ordered(n int, part func(b []byte, i int) []byte, write func([]byte) error)
 		}
 		return nil
 	}
-	// Chunk k is made by worker k mod workers, so reading the workers in turn gives the order back.
+	// Worker k mod workers encodes chunk k, so reading round-robin restores the order.
 	type lane struct{ full, empty chan []byte }
 	lanes := make([]lane, workers)
 	stop := make(chan struct{})

@@ -15,7 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Codes of a DocumentError.
+// Values of DocumentError.Code.
 const (
 	CodeMalformed    = "payload_malformed"
 	CodeFormat       = "format_unsupported"
@@ -24,7 +24,7 @@ const (
 	CodeHost         = "host_duplicate"
 )
 
-// DocumentError is why Parse refused a document.
+// DocumentError describes why Parse rejected a document.
 type DocumentError struct {
 	Code string // one of the Code constants
 	Err  error
@@ -41,9 +41,11 @@ func refused(code, format string, args ...any) error {
 	return &DocumentError{Code: code, Err: fmt.Errorf(format, args...)}
 }
 
-// Parse reads a document strictly and verifies it (§6 step 6). A zone whose bytes equal the one of prev
-// (may be nil) shares prev's value, and the difference to prev is remembered for Delta. The snapshot keeps
-// nothing of doc and does not keep prev. Errors are *DocumentError.
+// Parse strictly decodes a document and verifies its content hash, zone IDs and host uniqueness.
+// Any error is a *DocumentError.
+//
+// If prev is non-nil, unchanged zones share memory with it and the difference is cached for Delta.
+// The result holds no reference to doc or to prev itself.
 func Parse(doc []byte, prev *Snapshot) (*Snapshot, error) {
 	expect := 0
 	if prev != nil {
@@ -81,8 +83,8 @@ type head struct {
 	hash string
 }
 
-// readHead reads all members of a document; of the zones it returns the parts, in order of their keys. expect
-// is about how many there are.
+// readHead parses the top-level fields of a document and returns the undecoded zones sorted by key.
+// expect is an estimate of the number of zones.
 func readHead(doc []byte, expect int) (head, []part, error) {
 	var h head
 	var zones zoneParts
@@ -111,7 +113,7 @@ func readHead(doc []byte, expect int) (head, []part, error) {
 	if err != nil {
 		return h, nil, malformed("%w", err)
 	}
-	// The format is judged before all else: what a newer one holds is not for this build to call malformed.
+	// Check the format first, so that a newer document is not reported as malformed.
 	format, err := integerMember(found, "format")
 	if err != nil {
 		return h, nil, err
@@ -164,8 +166,8 @@ func readHead(doc []byte, expect int) (head, []part, error) {
 	return h, zones.parts, nil
 }
 
-// maxMembers bounds how many members a document may have: many more than it has, so that a newer format is
-// recognised as such.
+// maxMembers limits the number of top-level fields. It is generous so that newer formats can still
+// be recognised.
 const maxMembers = 64
 
 func integerMember(found map[string][]byte, name string) (uint64, error) {
@@ -198,24 +200,25 @@ func textMember(found map[string][]byte, name string) (string, error) {
 	return s, nil
 }
 
-// part is one member of the zones object on its way.
+// part holds one zone while it is being decoded.
 type part struct {
 	key   string
 	raw   []byte
 	entry *entry
-	// fold is the canonical bytes when they are not raw.
+	// fold holds the canonical encoding if it may differ from raw.
 	fold []byte
 	err  error
 }
 
-// zoneParts is the zones object cut into its members. err is what is wrong with it, which is told only when
-// the format is known to be this build's.
+// zoneParts is the "zones" object split into its entries. err is reported only after the format
+// version has been checked.
 type zoneParts struct {
 	parts []part
 	err   error
 }
 
-// split reads the zones object. A value of another shape it passes over.
+// split splits the "zones" object into parts. If the value is not a valid object, split sets z.err
+// and skips it.
 func (z *zoneParts) split(s *scanner, expect int) ([]byte, error) {
 	start := s.pos
 	z.parts = make([]part, 0, expect)
@@ -246,7 +249,7 @@ func (z *zoneParts) split(s *scanner, expect int) ([]byte, error) {
 	return s.b[start:s.pos], nil
 }
 
-// decodeZones fills in the entries, in parallel. The error is the one of the first part that is bad.
+// decodeZones decodes the parts in parallel and returns the error of the first invalid one.
 func decodeZones(parts []part, prev *Snapshot) error {
 	rules := newRuleMemo()
 	each(len(parts), func(i int, scratch *[]byte) {

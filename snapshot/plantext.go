@@ -9,16 +9,18 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// A line's text that is wider than planWidth characters is printed with its middle cut out, so that both what
-// it is about and what it ends with (a TTL) stay.
+// Lines longer than planWidth characters are shortened in the middle, to preserve both the subject
+// and trailing details such as the TTL.
 const (
 	planWidth = 160
 	planTail  = 40
 )
 
-// Text prints the plan, final newline included. hint adds the line about --accept-disruption. Columns: a
-// zone's sign stands in the third; the mark ! of a line in the sixth, its kind from the eighth, padded to
-// eleven. The line of a zone that is removed carries its mark before the record count.
+// Text formats the plan for a terminal, with a final newline. If hint is set, a disruptive plan
+// mentions --accept-disruption.
+//
+// A zone's sign is in column 3. A change's "!" is in column 6, and its kind starts in column 8,
+// padded to 11 characters. For a removed zone, the "!" precedes the record count.
 func (p *Plan) Text(hint bool) string {
 	var b strings.Builder
 	if len(p.Zones) == 0 && p.SigningKey == nil {
@@ -95,7 +97,7 @@ func (z *ZoneChange) text(b *strings.Builder) {
 	}
 }
 
-// shorten cuts the middle out of a line that is too wide.
+// shorten replaces the middle of an overlong line with an ellipsis.
 func shorten(s string) string {
 	if utf8.RuneCountInString(s) <= planWidth {
 		return s
@@ -104,7 +106,8 @@ func shorten(s string) string {
 	return string(r[:planWidth-planTail-1]) + "…" + string(r[len(r)-planTail:])
 }
 
-// inert makes control characters, and what else a terminal may act on, visible and harmless.
+// inert escapes control and other non-printable characters so that s is safe to print to a
+// terminal.
 func inert(s string) string {
 	clean := true
 	for _, r := range s {

@@ -9,17 +9,17 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Problem is one thing that stops a build, or, as a warning, deserves a word.
+// Problem is a validation error or warning from a build.
 type Problem struct {
 	Zone    zone.Name `json:"zone,omitzero"`
 	Object  string    `json:"object,omitempty"` // "rule 3 of custom", "pool main", "record www.example.com A"
 	Code    string    `json:"code"`             // snake_case, stable: list_unknown, pool_without_origin
-	Message string    `json:"message"`          // a sentence that says what to do
-	// ID is the zone's, for who holds a broken zone at its last content: two zones may claim one name.
+	Message string    `json:"message"`          // explains how to fix the problem
+	// ID identifies the zone unambiguously, since two zones may have the same name.
 	ID zone.ID `json:"-"`
 }
 
-// String prints the problem in one line, control characters inert.
+// String formats the problem on one line, with control characters escaped.
 func (p Problem) String() string {
 	var b strings.Builder
 	for _, s := range []string{p.Zone.String(), p.Object} {
@@ -32,13 +32,14 @@ func (p Problem) String() string {
 	return inert(b.String())
 }
 
-// Problems is the error of Build: all of them, ordered by zone, then object.
+// Problems is the error type returned by Build. It lists every problem, sorted by zone and then
+// object.
 type Problems []Problem
 
-// maxListed is how many problems the text of the error spells out.
+// maxListed limits the number of problems in the error text.
 const maxListed = 20
 
-// Error lists the first problems, one a line, and says how many more there are.
+// Error lists the first problems, one per line, followed by a count of the rest.
 func (p Problems) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "the configuration has %s", count(len(p), "problem"))
@@ -60,7 +61,7 @@ func sortProblems(p []Problem) {
 	})
 }
 
-// count prints "1 problem", "2 problems".
+// count formats a quantity, as in "1 problem" or "2 problems".
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -8,9 +8,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ruleMemo remembers rules that are in normal form for the length of one Build or Parse. Finding that out
-// takes parsing and printing an expression, by far the dearest part of a zone, and zones have many rules in
-// common. It holds 32 bytes for each distinct rule.
+// ruleMemo records which rules are already normalised, for the duration of one Build or Parse.
+// Normalising an expression is by far the most expensive step, and zones often share rules. It
+// stores 32 bytes per distinct rule.
 type ruleMemo struct {
 	mu    sync.Mutex
 	known map[[32]byte]struct{}
@@ -18,7 +18,8 @@ type ruleMemo struct {
 
 func newRuleMemo() *ruleMemo { return &ruleMemo{known: map[[32]byte]struct{}{}} }
 
-// normalize is z.Normalize, which passes over rulesets whose every rule is known.
+// normalize is like z.Normalize but skips the rulesets if all their rules are known to be
+// normalised.
 func (m *ruleMemo) normalize(z *zone.Zone, scratch *[]byte) error {
 	if len(z.Rulesets) == 0 {
 		return z.Normalize()
@@ -66,7 +67,7 @@ func (m *ruleMemo) knows(rulesets map[zone.Phase][]zone.Rule, scratch *[]byte) b
 	return true
 }
 
-// ruleDigest is of a rule in its phase; false when the rule has no canonical bytes.
+// ruleDigest hashes a rule together with its phase. It returns false if the rule cannot be encoded.
 func ruleDigest(phase zone.Phase, r *zone.Rule, scratch *[]byte) ([32]byte, bool) {
 	c := canonical{b: (*scratch)[:0]}
 	c.string(string(phase))

@@ -8,13 +8,12 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// maxNesting is how deep a document may nest (spec §2).
+// maxNesting is the maximum JSON nesting depth of a document.
 const maxNesting = 64
 
-// The scanner cuts a document into the values of its outer two objects without looking into them: that is
-// for the strict decoder, which sees each value once, in parallel, and not at all when its bytes are known.
-// The outer grammar is judged here exactly; of the values, only that their brackets match and how deep they
-// nest. A value that is no JSON is found by who decodes it.
+// scanner splits the two outer objects of a document into raw values, so that zones can be decoded
+// in parallel or skipped if unchanged. It validates the outer syntax fully. Within values it checks
+// only bracket matching and depth, and leaves the rest to the decoder.
 type scanner struct {
 	b   []byte
 	pos int
@@ -37,7 +36,7 @@ func (s *scanner) space() {
 	}
 }
 
-// take reads one byte of the grammar, after white space.
+// take skips whitespace and consumes the expected byte.
 func (s *scanner) take(want byte) error {
 	s.space()
 	if s.pos == len(s.b) {
@@ -50,7 +49,7 @@ func (s *scanner) take(want byte) error {
 	return nil
 }
 
-// string skips a string, whose opening quote is next, and returns it with its quotes.
+// string consumes the string at the current position and returns it with its quotes.
 func (s *scanner) string() ([]byte, error) {
 	start := s.pos
 	for i := start + 1; ; {
@@ -71,7 +70,7 @@ func (s *scanner) string() ([]byte, error) {
 	}
 }
 
-// value skips a value and returns it. depth is how many arrays and objects are around it.
+// value consumes and returns a raw value. depth is the current nesting depth.
 func (s *scanner) value(depth int) ([]byte, error) {
 	s.space()
 	start := s.pos
@@ -125,8 +124,8 @@ func (s *scanner) value(depth int) ([]byte, error) {
 	return nil, errTruncated
 }
 
-// object reads an object that has depth arrays and objects around it. For each member it calls value with
-// the unescaped name; value must read the member's value.
+// object consumes an object at the given nesting depth. For each field it calls value with the
+// unescaped key. The callback must consume the field's value.
 func (s *scanner) object(depth int, value func(name string) error) error {
 	if err := s.take('{'); err != nil {
 		return err
@@ -167,7 +166,7 @@ func (s *scanner) object(depth int, value func(name string) error) error {
 	}
 }
 
-// end reports anything but white space that is left.
+// end returns an error if anything other than whitespace remains.
 func (s *scanner) end() error {
 	s.space()
 	if s.pos < len(s.b) {

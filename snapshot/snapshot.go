@@ -15,11 +15,11 @@ import (
 // Format is the wire format that this build writes and the only one that it reads.
 const Format = 2
 
-// Meta is what a snapshot says of its own making. It is outside the content hash. Text that is not valid
-// UTF-8 has its bad bytes replaced; CreatedAt is kept in UTC.
+// Meta is a snapshot's metadata, which the content hash does not cover. Invalid UTF-8 is replaced
+// with U+FFFD, and CreatedAt is converted to UTC.
 type Meta struct {
 	Version       uint64 // at most 2^53-1
-	ParentVersion uint64 // 0: none
+	ParentVersion uint64 // 0 if there is no parent
 	CreatedAt     time.Time
 	CreatedBy     string
 	Message       string
@@ -32,25 +32,27 @@ func (m Meta) clean() Meta {
 	return m
 }
 
-// Snapshot is immutable and safe for concurrent use. Only Build and Parse make one.
+// Snapshot is the validated configuration of all zones. It is immutable and safe for concurrent
+// use. Create one with Build or Parse.
 type Snapshot struct {
 	meta    Meta
 	content *content
 }
 
-// content is what the hash covers; snapshots that differ in their meta alone share it.
+// content is the hashed part of a snapshot. Snapshots that differ only in metadata share it.
 type content struct {
-	// zones are in order of id. Contents share the entries that are the same in both, so that a snapshot beside the one before
-	// it costs a pointer a zone.
+	// zones is sorted by ID. Successive snapshots share unchanged entries, at the cost of one
+	// pointer per zone.
 	zones []*entry
 	hash  string
-	// delta is the difference to the content with hash deltaTo, when Parse has learnt it. It holds values of
-	// that content's zones that are gone, never the content itself: no chain of old snapshots builds up.
+	// delta caches the difference from the content with hash deltaTo, if Parse computed it. It
+	// refers to removed zones but not to the old content, so old snapshots can be garbage
+	// collected.
 	delta   Delta
 	deltaTo string
 }
 
-// entry is a zone with the digest and length of its canonical bytes. It does not change once it is in a content.
+// entry is an immutable zone with the digest and length of its canonical encoding.
 type entry struct {
 	zone   *zone.Zone
 	digest [32]byte
@@ -63,24 +65,25 @@ func newEntry(z *zone.Zone, canonical []byte) *entry {
 
 func (e *entry) same(o *entry) bool { return e.size == o.size && e.digest == o.digest }
 
-// find returns the index of a zone's entry, false when there is none.
+// find returns the index of a zone's entry and whether it exists.
 func (c *content) find(id zone.ID) (int, bool) {
 	return slices.BinarySearchFunc(c.zones, id, func(e *entry, id zone.ID) int { return cmp.Compare(e.zone.ID, id) })
 }
 
-// WithMeta returns the same content under another meta: what apply rebuilds with once it has a version.
+// WithMeta returns a snapshot with the same content and new metadata, such as a newly allocated
+// version.
 func (s *Snapshot) WithMeta(m Meta) *Snapshot { return &Snapshot{meta: m.clean(), content: s.content} }
 
-// Meta returns what the snapshot says of its making.
+// Meta returns the snapshot's metadata.
 func (s *Snapshot) Meta() Meta { return s.meta }
 
-// ContentHash is the lower-case hex of the BLAKE3-256 of the canonical bytes of the zones.
+// ContentHash returns the BLAKE3-256 hash of the zones' canonical encoding, in lower-case hex.
 func (s *Snapshot) ContentHash() string { return s.content.hash }
 
-// Len is how many zones there are.
+// Len returns the number of zones.
 func (s *Snapshot) Len() int { return len(s.content.zones) }
 
-// Zone returns a zone by id, nil when there is none. The caller must not change it.
+// Zone returns the zone with the given ID, or nil. The caller must not modify it.
 func (s *Snapshot) Zone(id zone.ID) *zone.Zone {
 	if i, ok := s.content.find(id); ok {
 		return s.content.zones[i].zone
@@ -88,7 +91,7 @@ func (s *Snapshot) Zone(id zone.ID) *zone.Zone {
 	return nil
 }
 
-// Zones iterates in order of id.
+// Zones returns an iterator over the zones in ID order.
 func (s *Snapshot) Zones() iter.Seq[*zone.Zone] {
 	return func(yield func(*zone.Zone) bool) {
 		for i := range s.content.zones {
