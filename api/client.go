@@ -38,17 +38,17 @@ type Client struct {
 func NewClient(baseURL, token string, hc *http.Client) (*Client, error) {
 	u, err := url.Parse(baseURL)
 	if err != nil {
-		return nil, fmt.Errorf("address of the control plane: %w", err)
+		return nil, fmt.Errorf("invalid control plane URL: %w", err)
 	}
 	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("address of the control plane %q: want http://host:port or https://host:port", baseURL)
 	}
 	if u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return nil, fmt.Errorf("address of the control plane %q: it may not have a query, a fragment or a user", u.Redacted())
+		return nil, fmt.Errorf("control plane URL %q must not contain a query, a fragment or a user", u.Redacted())
 	}
 	for _, r := range token {
 		if r <= ' ' || r >= 0x7f {
-			return nil, errors.New("token: it holds a character that no token has; copy it again, without spaces and line ends")
+			return nil, errors.New("token contains an invalid character; copy it again without spaces or line breaks")
 		}
 	}
 	if hc == nil {
@@ -138,7 +138,7 @@ func (c *Client) readProblem(resp *http.Response) error {
 	}
 	return &Error{
 		Type: "about:blank", Title: http.StatusText(resp.StatusCode), Status: resp.StatusCode, Code: "unexpected_answer",
-		Detail: fmt.Sprintf("the control plane answered %s without saying why; check that the address is a control plane's", resp.Status),
+		Detail: fmt.Sprintf("the server returned %s with no error details; check that the URL points to a control plane", resp.Status),
 	}
 }
 
@@ -156,11 +156,11 @@ func (c *Client) do(ctx context.Context, r request, out any) (revision int64, er
 		return revision, err
 	}
 	if ct, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";"); ct != "application/json" {
-		return 0, fmt.Errorf("%s %s: answer of type %q where JSON was expected; check that %s is a control plane", r.method, r.path, inert(ct), c.base)
+		return 0, fmt.Errorf("%s %s: response has content type %q, expected JSON; check that %s is a control plane", r.method, r.path, inert(ct), c.base)
 	}
 	// Ignore unknown fields, which a newer control plane may add.
 	if err := json.UnmarshalRead(io.LimitReader(resp.Body, maxAnswer), out); err != nil {
-		return 0, fmt.Errorf("%s %s: answer of the control plane: %w", r.method, r.path, err)
+		return 0, fmt.Errorf("%s %s: decode response: %w", r.method, r.path, err)
 	}
 	return revision, nil
 }

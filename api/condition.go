@@ -25,12 +25,12 @@ func (c *call) checkConditions() error {
 	}
 	switch {
 	case !c.route.conditional:
-		return badCondition("This path takes neither If-Match nor If-None-Match.")
+		return badCondition("This route does not support If-Match or If-None-Match.")
 	case len(match)+len(noneMatch) > 1:
 		return badCondition("Send one If-Match or one If-None-Match.")
 	case len(noneMatch) == 1:
 		if noneMatch[0] != "*" || c.r.Method == http.MethodDelete {
-			return badCondition("If-None-Match takes * alone, and not with DELETE.")
+			return badCondition("If-None-Match must be * and cannot be used with DELETE.")
 		}
 		c.condition.revision = control.Absent
 	default:

@@ -68,5 +68,5 @@ func isCoded(h http.Header, offered seal.DictionaryID) (bool, error) {
 	case len(v) == 1 && v[0] == codingName && offered != (seal.DictionaryID{}):
 		return true, nil
 	}
-	return false, fmt.Errorf("the payload came with content coding %q, which was not asked for", inert(clip(strings.Join(v, ", "))))
+	return false, fmt.Errorf("the payload has unexpected content coding %q", inert(clip(strings.Join(v, ", "))))
 }

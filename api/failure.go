@@ -43,8 +43,9 @@ var sentinels = []struct {
 	{control.ErrNodeAhead, http.StatusConflict, "node_ahead", "This node is ahead of the control plane, which may have been restored from an old backup. It keeps serving."},
 	{control.ErrConflict, http.StatusConflict, "conflict", ""},
 	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match the public keys that nodes trust; nothing was published. Check GUARDYN_CONFIG_SIGNING_KEY."},
-	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was sent with another request; nothing was changed."},
-	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane has all that it can do; try again."},
+	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
+		"different request; nothing was changed."},
+	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy; try again."},
 	{dberr.ErrReadOnly, http.StatusServiceUnavailable, "database_read_only", "The database is a standby or is read-only; try again when its primary is available."},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout", "The request took too long; try again."},
 }
@@ -95,13 +96,13 @@ func (c *call) failure(err error) *Error {
 			e.Errors = append(e.Errors, Problem{Code: "malformed", Message: l.Message, Line: l.Line, Column: l.Column})
 		}
 	case errors.As(err, &disruptive):
-		set(http.StatusConflict, "disruptive", "The plan can interrupt traffic. Send accept_disruption to go through with it.")
+		set(http.StatusConflict, "disruptive", "The plan can interrupt traffic. Set accept_disruption to proceed.")
 		e.Plan = planOf(disruptive.Plan, nil)
 	case errors.As(err, &changed):
 		set(http.StatusConflict, "plan_changed", "The configuration changed since the plan was made. Review the new plan.")
 		e.Plan = planOf(changed.Plan, nil)
 	case errors.As(err, &stale):
-		set(http.StatusConflict, "conflict", "Something else was published meanwhile. Review the new plan.")
+		set(http.StatusConflict, "conflict", "Another change was published concurrently. Review the new plan.")
 		e.Plan = planOf(stale.Plan, nil)
 	case errors.As(err, &target):
 		set(http.StatusConflict, target.Code, upper(target.Error()))
@@ -114,7 +115,8 @@ func (c *call) failure(err error) *Error {
 		set(http.StatusConflict, "rollout_state", upper(state.Error()))
 		e.Rollout = rolloutPointer(&control.Rollout{Rollout: state.Rollout})
 	case c.condition.given() && (errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrExists)):
-		set(http.StatusPreconditionFailed, "precondition_failed", "The object is not at the revision that the condition names; read it again.")
+		set(http.StatusPreconditionFailed, "precondition_failed", "The object's revision does not match the "+
+			"precondition; read it again and retry.")
 	case errors.As(err, &rate):
 		set(http.StatusTooManyRequests, "purge_rate", upper(rate.Error()))
 	case errors.As(err, &large):
@@ -122,9 +124,9 @@ func (c *call) failure(err error) *Error {
 	case errors.As(err, &media):
 		set(http.StatusUnsupportedMediaType, "unsupported_media_type", upper(media.Error()))
 	case errors.As(err, &broken):
-		set(http.StatusBadRequest, "body_broken_off", "The body ended before it was whole.")
+		set(http.StatusBadRequest, "body_broken_off", "The request body is incomplete.")
 	case errors.As(err, &syntactic):
-		set(http.StatusBadRequest, "malformed_json", "The body is not one JSON value.")
+		set(http.StatusBadRequest, "malformed_json", "The request body must be a single valid JSON value.")
 		e.Errors = []Problem{{Object: pointer(syntactic.JSONPointer), Code: "malformed_json", Message: says(syntactic.Err, syntactic.ByteOffset)}}
 	case errors.As(err, &semantic):
 		set(http.StatusUnprocessableEntity, "problems", "")
@@ -135,7 +137,7 @@ func (c *call) failure(err error) *Error {
 		// The control plane failed to verify its own artefact. Show the operator the reason.
 		set(http.StatusInternalServerError, "artefact_refused", refusal.Message)
 	default:
-		set(http.StatusInternalServerError, "internal", "The control plane failed; its log says why.")
+		set(http.StatusInternalServerError, "internal", "Internal error; see the control plane's log.")
 		for _, s := range sentinels {
 			if errors.Is(err, s.err) {
 				detail := s.detail
@@ -171,7 +173,7 @@ func (c *call) fail(err error) {
 	}
 	if e.Status == statusClientGone || c.status != 0 {
 		if c.status != 0 {
-			c.h.log.Warn("answer broke off", "path", inert(c.r.URL.Path), "error", err)
+			c.h.log.Warn("response aborted", "path", inert(c.r.URL.Path), "error", err)
 			panic(http.ErrAbortHandler)
 		}
 		c.status = e.Status
@@ -188,7 +190,7 @@ func (c *call) fail(err error) {
 	}
 	body, merr := json.Marshal(e, json.Deterministic(true))
 	if merr != nil {
-		c.h.log.Error("problem document", "error", merr)
+		c.h.log.Error("cannot encode problem document", "error", merr)
 		body = []byte(`{"type":"about:blank","title":"Internal Server Error","status":500,"code":"internal"}`)
 		e.Status = http.StatusInternalServerError
 	}
@@ -201,20 +203,20 @@ func semanticProblem(e *json.SemanticError) Problem {
 	switch {
 	case errors.Is(e.Err, json.ErrUnknownName):
 		p.Code = "unknown_member"
-		p.Message = fmt.Sprintf("there is no member %q here; check its spelling", clip(e.JSONPointer.LastToken()))
+		p.Message = fmt.Sprintf("unknown field %q; check its spelling", clip(e.JSONPointer.LastToken()))
 	case e.Err != nil:
 		p.Message = e.Err.Error()
 	case e.JSONKind != 0 && e.GoType != nil:
-		p.Message = fmt.Sprintf("a JSON %s does not fit here", e.JSONKind)
+		p.Message = fmt.Sprintf("unexpected JSON %s", e.JSONKind)
 	default:
-		p.Message = "the value does not fit here"
+		p.Message = "invalid value"
 	}
 	return p
 }
 
 func says(err error, offset int64) string {
 	if err == nil {
-		return fmt.Sprintf("unreadable at byte %d", offset)
+		return fmt.Sprintf("invalid JSON at byte %d", offset)
 	}
 	return fmt.Sprintf("%s, at byte %d", strings.TrimPrefix(err.Error(), "jsontext: "), offset)
 }

@@ -36,18 +36,19 @@ func newMetrics(reg *prometheus.Registry, svc *control.Service, now func() time.
 			Name: "guardyn_http_requests_total", Help: "Requests other than polls, by route and status.",
 		}, []string{"method", "route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "guardyn_http_request_seconds", Help: "Time to answer a request other than a poll, by route.",
+			Name: "guardyn_http_request_seconds", Help: "Duration of requests other than polls, by route.",
 			Buckets: []float64{.001, .005, .025, .1, .5, 2, 10, 60},
 		}, []string{"route"}),
 		applies: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "guardyn_applies_total", Help: "Requests to publish, by outcome: applied, no_changes or the code of the refusal.",
+			Name: "guardyn_applies_total", Help: "Apply requests, by outcome: applied, no_changes or an error code.",
 		}, []string{"outcome"}),
 		rollbacks: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "guardyn_rollbacks_total", Help: "Requests to go back, by outcome: rolled_back or the code of the refusal.",
+			Name: "guardyn_rollbacks_total", Help: "Rollback requests, by outcome: rolled_back or an error code.",
 		}, []string{"outcome"}),
 	}
 	m.refusals = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "guardyn_node_refusals_total", Help: "Reports of nodes that refused an artefact, by why: signature, activation, content or other.",
+		Name: "guardyn_node_refusals_total", Help: "Artefact rejections reported by nodes, by reason: signature, " +
+			"activation, content or other.",
 	}, []string{"reason"})
 	for _, reason := range []string{"signature", "activation", "content", "other"} {
 		m.refusals.WithLabelValues(reason)
@@ -139,22 +140,22 @@ func (s *stats) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(desc(name, help), kind, v)
 	}
 	counter, gauge := prometheus.CounterValue, prometheus.GaugeValue
-	send(counter, "guardyn_polls_coded_total", "Polls answered with the difference from the payload that the node holds.", float64(st.PollsCoded))
-	send(counter, "guardyn_polls_coded_saved_bytes_total", "Bytes of payloads that were not sent since a difference was.", float64(st.CodedSaved))
-	send(gauge, "guardyn_long_polls", "Polls that wait now.", float64(st.LongPolls))
-	send(counter, "guardyn_acks_total", "Reports of nodes.", float64(st.Acks))
-	send(counter, "guardyn_node_rejections_total", "Reports of nodes that refused what they were offered.", float64(st.NodeRejections))
+	send(counter, "guardyn_polls_coded_total", "Poll responses sent as a delta against the node's current payload.", float64(st.PollsCoded))
+	send(counter, "guardyn_polls_coded_saved_bytes_total", "Payload bytes saved by sending deltas.", float64(st.CodedSaved))
+	send(gauge, "guardyn_long_polls", "Long polls currently waiting.", float64(st.LongPolls))
+	send(counter, "guardyn_acks_total", "Acknowledgements received from nodes.", float64(st.Acks))
+	send(counter, "guardyn_node_rejections_total", "Artefact rejections reported by nodes.", float64(st.NodeRejections))
 	send(counter, "guardyn_builds_total", "Snapshots built.", float64(st.Builds))
 	send(counter, "guardyn_build_seconds_total", "Time spent building snapshots.", st.BuildSeconds)
 	send(counter, "guardyn_apply_failures_total", "Requests to publish that failed.", float64(st.ApplyFailures))
 	send(counter, "guardyn_purges_total", "Purges made by this process.", float64(st.Purges))
-	send(counter, "guardyn_purge_answers_total", "Statements of purges that nodes were sent.", float64(st.PurgeAnswers))
+	send(counter, "guardyn_purge_answers_total", "Signed purge statements sent to nodes.", float64(st.PurgeAnswers))
 	send(gauge, "guardyn_purge_sequence", "Number of the newest purge, 0 for none.", float64(st.PurgeSequence))
 	send(gauge, "guardyn_live_version", "The version that is live, 0 for none.", float64(st.LiveVersion))
 	send(gauge, "guardyn_live_generation", "The generation that is live, 0 for none.", float64(st.LiveGeneration))
 	if fleet, behind, err := s.nodes(); err == nil {
 		send(gauge, "guardyn_nodes", "Nodes that are registered.", fleet)
-		send(gauge, "guardyn_nodes_behind", "Nodes that do not serve the live generation, or never said what they serve.", behind)
+		send(gauge, "guardyn_nodes_behind", "Nodes that do not serve the live generation or have never reported one.", behind)
 	}
 }
 

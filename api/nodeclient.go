@@ -129,7 +129,7 @@ func (n *NodeClient) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 
 	limit := p.Wait + answerSlack
 	first := time.AfterFunc(limit, func() {
-		cancel(fmt.Errorf("no answer from the control plane at %s within %s", n.c.base, limit))
+		cancel(fmt.Errorf("no response from the control plane at %s within %s", n.c.base, limit))
 	})
 	resp, err := n.c.send(ctx, request{method: http.MethodGet, path: "/v1/node/config", query: q, header: h})
 	if !first.Stop() && err == nil {
@@ -241,7 +241,8 @@ func (n *NodeClient) refused(err error) error {
 	case e.Status == http.StatusConflict && e.Code == "node_ahead":
 		return fmt.Errorf("%w: %w", nodeproto.ErrAhead, err)
 	case e.Code == "unauthenticated" || e.Code == "not_found":
-		return fmt.Errorf("control plane at %s: no node has this token; GUARDYN_NODE_TOKEN is what gdn node add printed: %w", n.c.base, err)
+		return fmt.Errorf("control plane at %s: no node has this token; set GUARDYN_NODE_TOKEN to the token "+
+			"printed by gdn node add: %w", n.c.base, err)
 	}
 	return err
 }
@@ -303,7 +304,7 @@ func oneHeader(h http.Header, name string) (string, error) {
 func parseDecimal(s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || s[0] == '+' || len(s) > 1 && s[0] == '0' {
-		return 0, fmt.Errorf("%q is not a whole number from 0 to 18446744073709551615, in digits alone", clip(s))
+		return 0, fmt.Errorf("%q must be a plain decimal integer between 0 and 18446744073709551615", clip(s))
 	}
 	return n, nil
 }

@@ -25,7 +25,7 @@ func (n *NodeClient) Purges(ctx context.Context, after *seal.PurgeMark) (string,
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("control plane at %s answered for purges with %s", n.c.base, resp.Status)
+		return "", fmt.Errorf("fetch purges: control plane at %s returned %s", n.c.base, resp.Status)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, seal.MaxPurgeStatement+1))
 	if err != nil {

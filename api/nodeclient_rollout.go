@@ -38,7 +38,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	first := time.AfterFunc(answerSlack, func() {
-		cancel(fmt.Errorf("no answer from the control plane at %s within %s", n.c.base, answerSlack))
+		cancel(fmt.Errorf("no response from the control plane at %s within %s", n.c.base, answerSlack))
 	})
 	resp, err := n.c.send(ctx, request{
 		method: http.MethodGet, path: "/v1/node/candidate", query: url.Values{"digest": {digest}},
@@ -69,10 +69,10 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 // candidateHeader reads the envelope of a candidate, which has no activation.
 func candidateHeader(resp *http.Response) (nodeproto.Candidate, error) {
 	if ct := resp.Header.Get("Content-Type"); resp.StatusCode != http.StatusOK || ct != "application/octet-stream" {
-		return nodeproto.Candidate{}, fmt.Errorf("answer %s with content of type %q", resp.Status, inert(ct))
+		return nodeproto.Candidate{}, fmt.Errorf("unexpected response %s with content type %q", resp.Status, inert(ct))
 	}
 	if _, there := resp.Header[http.CanonicalHeaderKey(seal.HeaderActivation)]; there {
-		return nodeproto.Candidate{}, &seal.Refusal{Code: seal.CodeEnvelopeMismatch, Message: "it carries an activation: what is activated is no candidate"}
+		return nodeproto.Candidate{}, &seal.Refusal{Code: seal.CodeEnvelopeMismatch, Message: "a rollout candidate must not carry an activation"}
 	}
 	h := resp.Header.Clone()
 	h.Set(seal.HeaderActivation, "none")

@@ -25,13 +25,14 @@ func describe(routes []*route, operators bool) ([]byte, error) {
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{
 			Title: "Guardyn control plane", Version: "1",
-			Description: "Edit zones, publish them, and ask what is served. Errors are RFC 9457 problem documents. " +
-				"JSON is read strictly: unknown and repeated members are errors.",
+			Description: "Edit and publish zones, and inspect the live configuration. Errors are RFC 9457 " +
+				"problem documents. Unknown and duplicate JSON fields are rejected.",
 		},
 		Components: &huma.Components{
 			Schemas: reg,
 			SecuritySchemes: map[string]*huma.SecurityScheme{
-				"token": {Type: "http", Scheme: "bearer", Description: "A token of a user, or of a node for the node routes: gdn_ and 43 characters."},
+				"token": {Type: "http", Scheme: "bearer", Description: "A user token, or a node token for node routes: " +
+					"gdn_ followed by 43 characters."},
 			},
 		},
 	}
@@ -86,11 +87,11 @@ func operation(rt *route, reg huma.Registry) *huma.Operation {
 	case forUsers:
 		op.Description = "For users"
 		if rt.role != "" {
-			op.Description += " whose role in the workspace is " + rt.role + " or more"
+			op.Description += " whose role in the workspace is " + rt.role + " or higher"
 		}
 		op.Description += "."
 	case forOperators:
-		op.Description = "For operators; for anybody else this path does not exist."
+		op.Description = "Operators only. Other callers receive 404."
 	case forNodes:
 		op.Description = "For nodes, with the node's own token."
 	}
@@ -153,7 +154,8 @@ func describeResponses(op *huma.Operation, rt *route, reg huma.Registry) {
 	op.Responses[strconv.Itoa(rt.status)] = ok
 	if rt.accepted {
 		op.Responses["202"] = &huma.Response{
-			Description: "It was put to the cohort: rollout is what to follow. Nothing of it is live yet.", Content: ok.Content,
+			Description: "A coordinated rollout has started and the change is not live yet. Use the rollout " +
+				"field to track it.", Content: ok.Content,
 		}
 	}
 	if rt.pattern == candidatePath {
@@ -162,20 +164,21 @@ func describeResponses(op *huma.Operation, rt *route, reg huma.Registry) {
 			delete(ok.Headers, name)
 		}
 		ok.Headers[headerMargin] = &huma.Param{
-			Description: "By how much the share of 5xx answers may rise on trial, in hundredths of a percentage point.", Schema: &huma.Schema{Type: huma.TypeString},
+			Description: "The allowed increase in the 5xx rate during the trial, in hundredths of a percentage point.", Schema: &huma.Schema{Type: huma.TypeString},
 		}
 	}
 	if rt.pattern == watchPath {
 		op.Responses["204"] = &huma.Response{Description: "Nothing has changed."}
 	}
 	if rt.foreign {
-		op.Responses["default"] = &huma.Response{Description: "A problem document whose code is one of the barrier's; it may carry the rollout."}
+		op.Responses["default"] = &huma.Response{Description: "A problem document with a barrier error code. It " +
+			"may include the rollout."}
 		return
 	}
 	if rt.pattern == pollPath {
 		ok.Headers = envelopeHeaders()
 		ok.Headers[headerPurges] = &huma.Param{
-			Description: "The end of the log of purges, when the request has this header.", Schema: &huma.Schema{Type: huma.TypeString},
+			Description: "The latest purge log position. Sent only if the request has this header.", Schema: &huma.Schema{Type: huma.TypeString},
 		}
 		op.Responses["204"] = &huma.Response{
 			Description: "The node is current. The version header is absent when nothing was published yet.",
@@ -217,7 +220,7 @@ func pathParameters() map[string]string {
 		"name":      "The object's name.",
 		"host":      "The host name.",
 		"workspace": "The workspace's name or id.",
-		"email":     "The user's address.",
+		"email":     "The user's email address.",
 		"node":      "The node's name or id.",
 	}
 }
@@ -227,10 +230,12 @@ func headerParameters() map[string]string {
 	return map[string]string{
 		"If-Match":        "The ETag that the object must still have, else 412.",
 		"If-None-Match":   "With *, the object must not exist, else 412.",
-		"Idempotency-Key": "1 to 128 characters that name this request: sent again, it gets the first answer.",
+		"Idempotency-Key": "A unique key of 1 to 128 characters. A retry with the same key returns the original response.",
 		headerTrustedKeys: "The ids of the keys that the node trusts, separated by commas.",
-		headerPurges:      "The place in the log of purges up to which the node has done all of them, or none: the poll is answered when the log goes on. A node that caches nothing does not send it.",
-		headerDictionary:  "The SHA-256 of the payload that the node holds (RFC 9842). With Accept-Encoding: dcz the answer may be coded with it.",
+		headerPurges: "The last purge log position that the node has applied, or none. The poll returns " +
+			"when the log advances. Nodes without a cache omit this header.",
+		headerDictionary: "The SHA-256 of the node's current payload (RFC 9842). With Accept-Encoding: dcz, the " +
+			"response may use that payload as a compression dictionary.",
 	}
 }
 
@@ -243,7 +248,7 @@ func envelopeHeaders() map[string]*huma.Param {
 		seal.HeaderKeyID:      "The id of the signing key.",
 		seal.HeaderActivation: "The signed activation.",
 		seal.HeaderGeneration: "The live generation.",
-		seal.HeaderFreshness:  "The signed freshness, when a nonce was sent.",
+		seal.HeaderFreshness:  "The signed freshness proof, if the request had a nonce.",
 		seal.HeaderCoding:     "With Content-Encoding: dcz: Ed25519 over prefix, dictionary and body, in hex.",
 	} {
 		out[name] = &huma.Param{Description: d, Schema: &huma.Schema{Type: huma.TypeString}}

@@ -30,25 +30,27 @@ func queryParameters() map[string]parameter {
 	counter := huma.Schema{Type: huma.TypeInteger, Format: "int64"}
 	return map[string]parameter{
 		"limit":       {"The largest number of items to return; default 100.", number(1, control.MaxPage)},
-		"cursor":      {"The next of an earlier page of the same listing.", text},
+		"cursor":      {"The next field from the previous page of the same listing.", text},
 		"name":        {"Only records of this name, absolute or relative to the zone.", text},
 		"type":        {"Only records of this type.", text},
 		"replace":     {"Remove the records that the file does not have.", yes},
-		"dry_run":     {"Only tell what would be done.", yes},
-		"hold_broken": {"Keep zones that have problems at their published content.", yes},
-		"all":         {"Of every workspace and the platform's own; operators only.", yes},
+		"dry_run":     {"Report the changes without saving them.", yes},
+		"hold_broken": {"Keep the published content of zones that fail validation.", yes},
+		"all":         {"Include every workspace and platform-level entries. Operators only.", yes},
 		"have":        {"The version that the node serves, 0 for none.", counter},
 		"generation":  {"The generation that the node serves, 0 for none.", counter},
 		"epoch":       {"The epoch of that generation.", counter},
-		"nonce":       {"16 to 64 hex digits, for an answer that proves to be fresh.", text},
-		"wait":        {"Seconds to wait for something newer.", number(0, 55)},
-		"held":        {"The BLAKE3 of a payload that the node has verified, 64 hex digits: an offer of it comes without its bytes.", text},
-		"trial":       {"The id of the rollout that the node is to try, or tries.", text},
-		"digest":      {"What the rollout names its candidate.", text},
-		"after":       {"The place in the log of purges up to which the node has done all of them: 0, or number and id with a colon between. Without it the answer names the log's end.", text},
-		"seen":        {"The seen of an earlier answer; with another the answer comes at once.", text},
-		"member":      {"The node's id.", text},
-		"topic":       {"head: what is decided.", text},
+		"nonce":       {"16 to 64 hex digits to sign in the response's freshness proof.", text},
+		"wait":        {"Seconds to wait for a change.", number(0, 55)},
+		"held": {"The BLAKE3 hash (64 hex digits) of a payload that the node has verified. The response " +
+			"omits a matching payload.", text},
+		"trial":  {"The ID of the rollout whose trial the node is starting or running.", text},
+		"digest": {"The digest of the rollout's candidate.", text},
+		"after": {"The last purge log position that the node has applied: 0 or sequence:id. If omitted, " +
+			"the response gives the latest position.", text},
+		"seen":   {"The seen field of an earlier response. The request returns immediately if the current value differs.", text},
+		"member": {"The node's id.", text},
+		"topic":  {"The topic to watch. Use head for rollout decisions.", text},
 	}
 }
 
@@ -56,7 +58,7 @@ func queryParameters() map[string]parameter {
 func badQuery(problems []Problem) error {
 	return &Error{
 		Type: "about:blank", Status: http.StatusBadRequest, Code: "bad_query",
-		Detail: "The query of the address is not one that this path takes.", Errors: problems,
+		Detail: "Invalid query parameters.", Errors: problems,
 	}
 }
 
@@ -76,7 +78,7 @@ func (c *call) readQuery() error {
 		object := "parameter " + clip(name)
 		switch {
 		case !slices.Contains(c.route.query, name):
-			problems = append(problems, Problem{Object: object, Code: "unknown_parameter", Message: "this path takes no such parameter"})
+			problems = append(problems, Problem{Object: object, Code: "unknown_parameter", Message: "unknown parameter"})
 		case len(vs) > 1:
 			problems = append(problems, Problem{Object: object, Code: "repeated_parameter", Message: "the parameter is given more than once"})
 		case !utf8.ValidString(vs[0]):
@@ -127,7 +129,7 @@ func (c *call) page() (control.Page, error) {
 		key, err := base64.RawURLEncoding.Strict().DecodeString(v)
 		if err != nil || len(key) == 0 || len(key) > 512 || !utf8.Valid(key) {
 			return p, badQuery([]Problem{{
-				Object: "parameter cursor", Code: "bad_cursor", Message: "this is not the next of an earlier page",
+				Object: "parameter cursor", Code: "bad_cursor", Message: "invalid cursor; use the next field from the previous page",
 			}})
 		}
 		p.After = string(key)

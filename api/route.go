@@ -214,7 +214,7 @@ func (e *errTooLarge) Error() string {
 type errMediaType struct{ got, want string }
 
 func (e *errMediaType) Error() string {
-	return "the body is of type " + strconv.Quote(clip(e.got)) + "; send " + e.want
+	return "unsupported body format " + strconv.Quote(clip(e.got)) + "; send " + e.want
 }
 
 // body checks the content type and returns a size-limited request body. It extends the connection
@@ -287,5 +287,5 @@ func bodyError(err error) error {
 // errBody reports an incomplete request body.
 type errBody struct{ err error }
 
-func (e *errBody) Error() string { return "the body broke off: " + e.err.Error() }
+func (e *errBody) Error() string { return "incomplete request body: " + e.err.Error() }
 func (e *errBody) Unwrap() error { return e.err }

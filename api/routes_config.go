@@ -15,33 +15,33 @@ import (
 
 func (h *Handler) configRoutes() []*route {
 	return []*route{
-		read(route{pattern: "/v1/whoami", access: forUsers, summary: "Tell whom the token speaks for"}, h.whoami),
+		read(route{pattern: "/v1/whoami", access: forUsers, summary: "Return the token's user, workspace and role"}, h.whoami),
 		read(route{
 			pattern: "/v1/config", access: forUsers, role: "viewer", slow: true,
-			summary: "Tell what is live and whether the workspace has changes that are not",
+			summary: "Return the live version and whether the workspace has unpublished changes",
 		}, h.configStatus),
 		read(route{
 			pattern: "/v1/secrets/recipient", access: forUsers, role: "viewer",
-			summary: "Tell whom private keys are sealed to before they are sent",
+			summary: "Return the public key for encrypting TLS private keys before upload",
 		}, h.secretRecipient),
 		read(route{
 			pattern: "/v1/config/plan", access: forOperators, query: []string{"hold_broken"}, slow: true,
-			summary: "Tell what an apply would publish",
+			summary: "Return the changes that an apply would publish",
 		}, h.plan),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/config/apply", access: forOperators, slow: true,
-			summary: "Publish every workspace's saved configuration, or put it to the cohort (202)", headers: []string{headerIdempotencyKey}, accepted: true,
+			summary: "Publish every workspace's saved configuration, directly or as a coordinated rollout (202)", headers: []string{headerIdempotencyKey}, accepted: true,
 		}, h.apply),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/config/rollback", access: forOperators, slow: true,
-			summary: "Make an older snapshot live again, or put it to the cohort (202)", headers: []string{headerIdempotencyKey}, accepted: true,
+			summary: "Make an older snapshot live again, directly or as a coordinated rollout (202)", headers: []string{headerIdempotencyKey}, accepted: true,
 		}, h.rollback),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/config/recover", access: forOperators,
 			summary: "Raise the epoch after the database was restored from an old backup",
 		}, h.recover),
 		read(route{
-			pattern: "/v1/config/keys", access: forOperators, summary: "Tell which nodes trust the configured signing key",
+			pattern: "/v1/config/keys", access: forOperators, summary: "Report which nodes trust the configured signing key",
 		}, h.keys),
 		read(route{
 			pattern: "/v1/config/history", access: forOperators, query: []string{"limit", "cursor"},

@@ -38,13 +38,13 @@ func (h *Handler) workspaceRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPatch, pattern: "/v1/workspaces/{workspace}", access: forOperators,
-			summary: "Rename a workspace, or put it on another plan",
+			summary: "Rename a workspace or change its plan",
 		}, func(c *call, in WorkspacePatch) (Workspace, error) {
 			w, err := h.svc.UpdateWorkspace(c.r.Context(), c.principal, c.param("workspace"), control.WorkspacePatch(in))
 			return workspaceOf(w), err
 		}),
 		read(route{
-			pattern: "/v1/plans", access: forOperators, query: []string{"limit", "cursor"}, summary: "List plans by name",
+			pattern: "/v1/plans", access: forOperators, query: []string{"limit", "cursor"}, summary: "List workspace plans by name",
 		}, func(c *call) (Page[zone.Plan], error) {
 			p, err := c.page()
 			if err != nil {
@@ -54,19 +54,19 @@ func (h *Handler) workspaceRoutes() []*route {
 			return pageOf(cut(plans, func(p zone.Plan) string { return p.Name }, p), keep[zone.Plan]), err
 		}),
 		read(route{
-			pattern: "/v1/plans/{name}", access: forOperators, summary: "Return a plan",
+			pattern: "/v1/plans/{name}", access: forOperators, summary: "Return a workspace plan",
 		}, func(c *call) (zone.Plan, error) {
 			return h.svc.PlanByName(c.r.Context(), c.principal, c.param("name"))
 		}),
 		write(route{
-			method: http.MethodPut, pattern: "/v1/plans/{name}", access: forOperators, summary: "Create or replace a plan",
+			method: http.MethodPut, pattern: "/v1/plans/{name}", access: forOperators, summary: "Create or replace a workspace plan",
 		}, func(c *call, in zone.Plan) (zone.Plan, error) {
 			if in.Name == "" {
 				in.Name = c.param("name")
 			}
 			if in.Name != c.param("name") {
 				return zone.Plan{}, &control.ProblemsError{Problems: []control.Problem{{
-					Object: "body /name", Code: "name_mismatch", Message: "the name in the body is not the one in the path; leave it out",
+					Object: "body /name", Code: "name_mismatch", Message: "the name in the body differs from the name in the path; omit it",
 				}}}
 			}
 			return h.svc.PutPlan(c.r.Context(), c.principal, in)
@@ -94,7 +94,7 @@ func (h *Handler) userRoutes() []*route {
 		}),
 		read(route{
 			pattern: "/v1/users/{email}/memberships", access: forOperators, query: []string{"limit", "cursor"},
-			summary: "List the workspaces of a user with the roles there",
+			summary: "List a user's workspaces and roles",
 		}, func(c *call) (Page[Membership], error) {
 			p, err := c.page()
 			if err != nil {
@@ -105,7 +105,7 @@ func (h *Handler) userRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPut, pattern: "/v1/users/{email}/memberships", access: forOperators,
-			summary: "Give a user a role in a workspace, or take it away",
+			summary: "Set or remove a user's role in a workspace",
 		}, func(c *call, in Membership) (Membership, error) {
 			m, err := h.svc.SetMembership(c.r.Context(), c.principal, c.param("email"), in.Workspace, control.Role(in.Role))
 			return membershipOf(m), err
@@ -132,7 +132,7 @@ func (h *Handler) tokenRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/tokens", access: forUsers, role: "admin", status: http.StatusCreated,
-			summary: "Make a token; its secret is in this answer and nowhere else",
+			summary: "Create a token; its secret is returned only once",
 		}, func(c *call, in NewToken) (CreatedToken, error) {
 			t, err := h.svc.CreateToken(c.r.Context(), c.principal, control.TokenRequest(in))
 			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
@@ -148,7 +148,7 @@ func (h *Handler) tokenRoutes() []*route {
 func (h *Handler) fleetRoutes() []*route {
 	return []*route{
 		read(route{
-			pattern: "/v1/nodes", access: forOperators, query: []string{"limit", "cursor"}, summary: "List the fleet by name",
+			pattern: "/v1/nodes", access: forOperators, query: []string{"limit", "cursor"}, summary: "List nodes by name",
 		}, func(c *call) (Page[Node], error) {
 			p, err := c.page()
 			if err != nil {
@@ -159,7 +159,7 @@ func (h *Handler) fleetRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/nodes", access: forOperators, status: http.StatusCreated,
-			summary: "Register a node; the secret of its token is in this answer and nowhere else",
+			summary: "Register a node; its token is returned only once",
 		}, func(c *call, in NewNode) (CreatedNode, error) {
 			create := h.svc.CreateNode
 			if in.Cohort {
@@ -169,18 +169,18 @@ func (h *Handler) fleetRoutes() []*route {
 			return CreatedNode{Node: nodeOf(control.NodeStatus{Node: n.Node}), Secret: n.Secret}, err
 		}),
 		remove(route{
-			pattern: "/v1/nodes/{node}", access: forOperators, summary: "Forget a node and revoke its tokens",
+			pattern: "/v1/nodes/{node}", access: forOperators, summary: "Delete a node and revoke its tokens",
 		}, func(c *call) error {
 			return h.svc.DeleteNode(c.r.Context(), c.principal, c.param("node"))
 		}),
 		act(route{
-			pattern: "/v1/nodes/{node}/drain", access: forOperators, summary: "Take a node out of the cohort: rollouts do not wait for it any more",
+			pattern: "/v1/nodes/{node}/drain", access: forOperators, summary: "Remove a node from the cohort so that rollouts no longer wait for it",
 		}, func(c *call) (Node, error) {
 			n, err := h.svc.DrainNode(c.r.Context(), c.principal, c.param("node"))
 			return h.nodeAfter(c, n, err)
 		}),
 		act(route{
-			pattern: "/v1/nodes/{node}/undrain", access: forOperators, summary: "Put a node into the cohort: it must agree to the next rollout",
+			pattern: "/v1/nodes/{node}/undrain", access: forOperators, summary: "Add a node to the cohort, starting with the next rollout",
 		}, func(c *call) (Node, error) {
 			n, err := h.svc.UndrainNode(c.r.Context(), c.principal, c.param("node"))
 			return h.nodeAfter(c, n, err)

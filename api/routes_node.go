@@ -29,13 +29,13 @@ func (h *Handler) nodeRoutes() []*route {
 			method: http.MethodGet, pattern: pollPath, access: forNodes,
 			query:   []string{"have", "generation", "epoch", "nonce", "wait", "held", "trial"},
 			headers: []string{headerTrustedKeys, headerDictionary, headerPurges, headerHaveHash, headerAckFormat},
-			summary: "Ask for a newer configuration: 200 with it, 204 when there is none, 409 when the node is ahead",
+			summary: "Poll for configuration: 200 with a newer snapshot, 204 if unchanged, 409 if the node is ahead",
 			outType: "application/octet-stream", status: http.StatusOK,
 			// Polls bypass the router. Only a non-canonical spelling of the path gets here.
 			serve: func(c *call) error { return control.ErrNoRoute },
 		},
 		{
-			method: http.MethodPost, pattern: "/v1/node/ack", access: forNodes, summary: "Report what this node serves",
+			method: http.MethodPost, pattern: "/v1/node/ack", access: forNodes, summary: "Report the configuration that this node is serving",
 			in: reflect.TypeFor[nodeproto.Ack](), limit: maxAckBody, status: http.StatusNoContent,
 			serve: func(c *call) error {
 				// Ignore unknown fields, because nodes are upgraded before the control plane. The
@@ -198,26 +198,26 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 		case "nonce":
 			q.Nonce, i = v, 3
 			if len(v) < 16 || len(v) > 64 || !isHex(v) {
-				bad(name, "bad_parameter", "it takes 16 to 64 hex digits, in lower case")
+				bad(name, "bad_parameter", "must be 16 to 64 lowercase hex digits")
 			}
 		case "wait":
 			n := number(name, v)
 			q.Wait, i = time.Duration(min(n, 1<<20))*time.Second, 4
 			if q.Wait > nodeproto.MaxWait {
-				bad(name, "bad_parameter", "it takes 0 to %d seconds", nodeproto.MaxWait/time.Second)
+				bad(name, "bad_parameter", "must be between 0 and %d seconds", nodeproto.MaxWait/time.Second)
 			}
 		case "held":
 			q.Held, i = v, 5
 			if len(v) != 64 || !isHex(v) {
-				bad(name, "bad_parameter", "it takes the hash of a payload: 64 hex digits, in lower case")
+				bad(name, "bad_parameter", "must be a payload hash of 64 lowercase hex digits")
 			}
 		case "trial":
 			q.Trial, i = v, 6
 			if v == "" || len(v) > barrier.MaxIDBytes || strings.Trim(v, rolloutIDs) != "" {
-				bad(name, "bad_parameter", "it takes the id of a rollout")
+				bad(name, "bad_parameter", "must be a rollout ID")
 			}
 		default:
-			bad(name, "unknown_parameter", "this path takes no such parameter")
+			bad(name, "unknown_parameter", "unknown parameter")
 			continue
 		}
 		if seen[i] {
@@ -226,10 +226,10 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 		seen[i] = true
 	}
 	if !seen[0] {
-		bad("have", "missing_parameter", "say which version is served; 0 is none")
+		bad("have", "missing_parameter", "the node's current version is required; use 0 for none")
 	}
 	if seen[1] != seen[2] {
-		bad("generation", "missing_parameter", "generation and epoch go together")
+		bad("generation", "missing_parameter", "generation and epoch must be given together")
 	}
 	var err error
 	if q.TrustedKeys, err = trustedKeys(r.Header[canonicalTrustedKeys]); err != nil {
@@ -269,7 +269,7 @@ func trustedKeys(values []string) ([]seal.KeyID, error) {
 		return nil, fmt.Errorf("the header is given more than once")
 	}
 	if strings.Count(values[0], ",") >= maxTrustedKeys {
-		return nil, fmt.Errorf("it takes at most %d key ids", maxTrustedKeys)
+		return nil, fmt.Errorf("at most %d key IDs are allowed", maxTrustedKeys)
 	}
 	var ids []seal.KeyID
 	for id := range strings.SplitSeq(values[0], ",") {

@@ -55,7 +55,7 @@ func kindRoutes[T, W, L any](segment, param, what string, limit int64, objects c
 	return []*route{
 		read(route{
 			pattern: base, access: forUsers, role: "viewer", query: []string{"limit", "cursor"},
-			summary: "List a zone's objects of the kind " + what + ", by name",
+			summary: "List a zone's " + what + " objects by name",
 		}, func(c *call) (Page[Object[L]], error) {
 			p, err := c.page()
 			if err != nil {

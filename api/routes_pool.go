@@ -6,7 +6,7 @@ func (h *Handler) poolRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/zones/{zone}/pool-status", access: forUsers, role: "viewer", query: []string{"limit", "cursor"},
-			summary: "Tell on how many nodes each origin of each pool takes requests, by the pools' names",
+			summary: "List origin health across nodes for each pool, by pool name",
 		}, func(c *call) (Page[PoolStatus], error) {
 			p, err := c.page()
 			if err != nil {
@@ -20,7 +20,7 @@ func (h *Handler) poolRoutes() []*route {
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/pools/{name}/status", access: forUsers, role: "viewer",
-			summary: "Tell on how many nodes each origin of a pool takes requests",
+			summary: "Return the health of a pool's origins across nodes",
 		}, func(c *call) (PoolStatus, error) {
 			s, err := h.svc.PoolStatus(c.r.Context(), c.principal, c.param("zone"), c.param("name"))
 			return poolStatusOf(s), err

@@ -23,7 +23,7 @@ func (h *Handler) publicRoutes() []*route {
 		},
 		{
 			method: http.MethodGet, pattern: "/healthz", access: public, outType: "text/plain", status: http.StatusOK,
-			summary: "Tell that the process runs",
+			summary: "Check liveness",
 			serve: func(c *call) error {
 				c.answer(http.StatusOK, "text/plain; charset=utf-8", []byte("ok\n"))
 				return nil
@@ -31,7 +31,7 @@ func (h *Handler) publicRoutes() []*route {
 		},
 		{
 			method: http.MethodGet, pattern: "/readyz", access: public, outType: "text/plain", status: http.StatusOK,
-			summary: "Tell that the process can do its work", serve: h.serveReady,
+			summary: "Check readiness", serve: h.serveReady,
 		},
 		{
 			method: http.MethodGet, pattern: "/metrics", access: public, outType: "text/plain", status: http.StatusOK,
@@ -78,7 +78,7 @@ func (h *Handler) serveReady(c *call) error {
 	if len(problems) > 0 {
 		return &Error{
 			Type: "about:blank", Status: http.StatusServiceUnavailable, Code: "not_ready",
-			Detail: "The control plane cannot do its work yet.", Errors: problems,
+			Detail: "The control plane is not ready.", Errors: problems,
 		}
 	}
 	c.answer(http.StatusOK, "text/plain; charset=utf-8", []byte("ready\n"))

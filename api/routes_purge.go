@@ -24,14 +24,14 @@ func (h *Handler) purgeRoutes() []*route {
 	return []*route{
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/purges", access: forUsers, role: "editor", status: http.StatusCreated,
-			summary: "Have every node drop what it cached of a zone",
+			summary: "Purge a zone's cached responses on every node",
 		}, func(c *call, in NewPurge) (Purge, error) {
 			st, err := h.svc.Purge(c.r.Context(), c.principal, c.param("zone"), zone.Purge{Kind: zone.PurgeKind(in.Kind), Values: in.Values})
 			return c.purge(st), err
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/purges", access: forUsers, role: "viewer", query: []string{"limit", "cursor"},
-			summary: "List a zone's purges, newest first, with how far the fleet is",
+			summary: "List a zone's purges and their progress, newest first",
 		}, func(c *call) (Page[Purge], error) {
 			p, err := c.page()
 			if err != nil {
@@ -41,14 +41,14 @@ func (h *Handler) purgeRoutes() []*route {
 			return pageOf(l, c.purge), err
 		}),
 		read(route{
-			pattern: "/v1/zones/{zone}/purges/{id}", access: forUsers, role: "viewer", summary: "Return a purge with how far the fleet is",
+			pattern: "/v1/zones/{zone}/purges/{id}", access: forUsers, role: "viewer", summary: "Return a purge and its progress",
 		}, func(c *call) (Purge, error) {
 			st, err := h.svc.PurgeByID(c.r.Context(), c.principal, c.param("zone"), c.param("id"))
 			return c.purge(st), err
 		}),
 		{
 			method: http.MethodGet, pattern: purgesPath, access: forNodes, query: []string{"after"},
-			summary: "Return the purges that follow a place in the log, as a signed statement", outType: "text/plain", status: http.StatusOK,
+			summary: "Return a signed statement of the purges after a log position", outType: "text/plain", status: http.StatusOK,
 			serve: func(c *call) error {
 				var after *seal.PurgeMark
 				if text, given := c.args["after"]; given {

@@ -29,27 +29,28 @@ func (h *Handler) rolloutRoutes() []*route {
 		}),
 		read(route{
 			pattern: "/v1/rollouts/{id}", access: forOperators, query: []string{"wait", "seen"},
-			summary: "Return a rollout with its members, the newest one for current; with wait and seen, as soon as it says something else",
+			summary: "Return a rollout and its members; the ID current selects the newest, and wait and seen " +
+				"long-poll for changes",
 		}, h.rollout),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/rollouts/{id}/abort", access: forOperators,
-			summary: "Abort a rollout that is voted on: nothing changes anywhere",
+			summary: "Abort a rollout before it commits, leaving every node unchanged",
 		}, func(c *call, in EndRollout) (Rollout, error) {
 			return h.endRollout(c, in, h.svc.AbortRollout)
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/rollouts/{id}/revert", access: forOperators,
-			summary: "Revert a rollout that is on trial: every node goes back to what is live",
+			summary: "Revert a trial, returning every node to the live version",
 		}, func(c *call, in EndRollout) (Rollout, error) {
 			return h.endRollout(c, in, h.svc.RevertRollout)
 		}),
 		read(route{
 			pattern: "/v1/cluster/settings", access: forOperators, conditional: true,
-			summary: "Tell how the platform publishes when a request does not say",
+			summary: "Return the default rollout settings",
 		}, h.clusterSettings),
 		write(route{
 			method: http.MethodPut, pattern: "/v1/cluster/settings", access: forOperators, conditional: true,
-			summary: "Replace how the platform publishes when a request does not say",
+			summary: "Replace the default rollout settings",
 		}, h.putClusterSettings),
 	}
 }
@@ -84,7 +85,7 @@ func (h *Handler) rollout(c *call) (Rollout, error) {
 // noRollout converts a failed lookup of the current rollout to a no_rollout error.
 func noRollout(id string, err error) error {
 	if id == control.CurrentRollout && errors.Is(err, control.ErrNotFound) && !errors.Is(err, control.ErrNoRoute) {
-		return &Error{Type: "about:blank", Status: http.StatusNotFound, Code: "no_rollout", Detail: "There was no rollout yet."}
+		return &Error{Type: "about:blank", Status: http.StatusNotFound, Code: "no_rollout", Detail: "No rollout has been started yet."}
 	}
 	return err
 }

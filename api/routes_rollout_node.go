@@ -24,13 +24,13 @@ const (
 func (h *Handler) selfRoutes() []*route {
 	return []*route{
 		read(route{
-			pattern: "/v1/node/self", access: forNodes, summary: "Tell the node who it is, and whether it takes part in rollouts",
+			pattern: "/v1/node/self", access: forNodes, summary: "Return the node's identity and cohort membership",
 		}, func(c *call) (nodeproto.Self, error) {
 			return h.svc.NodeSelf(c.r.Context(), c.principal)
 		}),
 		{
 			method: http.MethodGet, pattern: candidatePath, access: forNodes, query: []string{"digest"},
-			summary: "Return what the open rollout carries, to a node that must agree to it; nothing makes it live yet",
+			summary: "Download the open rollout's candidate snapshot, without an activation; members only",
 			outType: "application/octet-stream", status: http.StatusOK, serve: h.candidate,
 		},
 	}
@@ -43,7 +43,7 @@ const candidatePath = "/v1/node/candidate"
 func (h *Handler) candidate(c *call) error {
 	digest, ok := c.args["digest"]
 	if !ok {
-		return badQuery([]Problem{{Object: "parameter digest", Code: "missing_parameter", Message: "say which candidate, as the rollout names it"}})
+		return badQuery([]Problem{{Object: "parameter digest", Code: "missing_parameter", Message: "the digest of the rollout's candidate is required"}})
 	}
 	got, err := h.svc.CandidateFor(c.r.Context(), c.principal, digest)
 	if err != nil {
@@ -103,13 +103,13 @@ func (h *Handler) memberRoutes() []*route {
 	}
 	none := reflect.TypeFor[struct{}]()
 	all := []*route{
-		get("/view", "Return the rollout as this node needs it; durations are milliseconds", reflect.TypeFor[barrier.View](), "member"),
+		get("/view", "Return this node's view of the rollout; durations are in milliseconds", reflect.TypeFor[barrier.View](), "member"),
 		get("/watch", "Wait for the rollout to change: 204 when it has not", reflect.TypeFor[seen](), "topic", "seen"),
-		post("/join", "Make a process the node's own", reflect.TypeFor[join](), reflect.TypeFor[barrier.Registration]()),
-		post("/ack", "Vote for the rollout: it is built", reflect.TypeFor[vote](), none),
+		post("/join", "Register the node's current process", reflect.TypeFor[join](), reflect.TypeFor[barrier.Registration]()),
+		post("/ack", "Vote for the rollout after building its candidate", reflect.TypeFor[vote](), none),
 		post("/nack", "Vote against the rollout", reflect.TypeFor[why](), none),
-		post("/converge", "Say that the trial works on this node", reflect.TypeFor[evidence](), none),
-		post("/withdraw", "Say that the trial does not work on this node", reflect.TypeFor[why](), none),
+		post("/converge", "Report that the trial is healthy on this node", reflect.TypeFor[evidence](), none),
+		post("/withdraw", "Report that the trial failed on this node", reflect.TypeFor[why](), none),
 		post("/revert", "Revert a trial that was not confirmed in time", reflect.TypeFor[deadman](), none),
 	}
 	for _, rt := range all {
@@ -130,7 +130,7 @@ func newBarrier(store barrier.Store, o Options) *remote.Handler {
 	authorize := func(r *http.Request) (remote.Principal, error) {
 		id, ok := r.Context().Value(nodeKey{}).(barrier.MemberID)
 		if !ok {
-			return remote.Principal{}, errors.New("not by way of the router")
+			return remote.Principal{}, errors.New("request was not authenticated by the router")
 		}
 		return remote.Principal{Member: id}, nil
 	}

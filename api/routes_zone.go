@@ -42,7 +42,7 @@ func (h *Handler) zoneRoutes() []*route {
 			return zoneOf(z), err
 		}),
 		remove(route{
-			pattern: "/v1/zones/{zone}", access: forUsers, role: "editor", summary: "Delete a zone and all that is in it",
+			pattern: "/v1/zones/{zone}", access: forUsers, role: "editor", summary: "Delete a zone and its contents",
 		}, func(c *call) error {
 			return h.svc.DeleteZone(c.r.Context(), c.principal, c.param("zone"))
 		}),

@@ -20,7 +20,7 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil
 func (d *Duration) UnmarshalText(b []byte) error {
 	v, err := time.ParseDuration(string(b))
 	if err != nil {
-		return fmt.Errorf("%q is not a time span; write it as 90s or 1m30s", clip(string(b)))
+		return fmt.Errorf("%q is not a duration; use a value such as 90s or 1m30s", clip(string(b)))
 	}
 	*d = Duration(v)
 	return nil

@@ -100,7 +100,7 @@ type builtZone struct {
 func (b *builtZone) build(zi ZoneInput, in *Input, exprs *expressions, rules *ruleMemo, scratch *[]byte) {
 	b.workspace = zi.Workspace
 	if zi.Zone == nil {
-		b.problems = append(b.problems, Problem{Code: "zone_malformed", Message: "A zone of the input is missing."})
+		b.problems = append(b.problems, Problem{Code: "zone_malformed", Message: "The input contains a nil zone."})
 		return
 	}
 	z := owned(zi.Zone.Served())

@@ -31,7 +31,8 @@ func (j *judge) functions() {
 		for _, e := range exceeded[name] {
 			if e.Ceiling == "function_size" {
 				tooLarge = true
-				j.problem(object, "function_too_large", "the module has %s and the plan allows %s; make it smaller or ask for a larger plan", e.Have, e.Limit)
+				j.problem(object, "function_too_large", "the module is %s and the plan allows %s; make it "+
+					"smaller or ask for a larger plan", e.Have, e.Limit)
 				continue
 			}
 			j.problem(object, "ceiling_exceeded", "its %s is %s and the plan allows %s; lower it or ask for a larger plan", e.What, e.Have, e.Limit)
@@ -50,7 +51,7 @@ func (j *judge) functions() {
 			}
 		}
 		if err := compile(f.Module, memory); err != nil {
-			j.problem(object, "function_invalid", "the module is refused: %v; build it for WASI preview 1 (wasip1)", err)
+			j.problem(object, "function_invalid", "the module is invalid: %v; build it for WASI preview 1 (wasip1)", err)
 		}
 	}
 }

@@ -40,11 +40,12 @@ func (j *judge) balancers() {
 		for _, p := range named {
 			j.usedPools[p] = true
 			if _, ok := j.z.Pools[p]; !ok {
-				j.problem("load balancer "+host.In(j.z.Name), "pool_unknown", "it names pool %s, which this zone does not have; create the pool or name another", quote(p))
+				j.problem("load balancer "+host.In(j.z.Name), "pool_unknown", "pool %s does not exist in this zone; create it or use another pool", quote(p))
 			}
 		}
 		if !j.leadsHere(host) {
-			j.warn("load balancer "+host.In(j.z.Name), "balancer_unreached", "it has no proxied record, so DNS sends nobody to nodes for %s; add one, unless clients learn the nodes' addresses elsewhere", host)
+			j.warn("load balancer "+host.In(j.z.Name), "balancer_unreached", "there is no proxied record for %s, so DNS does "+
+				"not send its clients to the nodes; add one, unless clients get the nodes' addresses elsewhere", host)
 		}
 	}
 }

@@ -22,7 +22,8 @@ func (j *judge) occluded() {
 	for i := range j.z.Records {
 		r := &j.z.Records[i]
 		if r.Type == zone.TypeDS && r.Name != j.z.Name && !cuts[r.Name] {
-			j.warn(j.label(r), "ds_without_ns", "a DS record speaks of a delegation and there is no NS record beside it; add one or remove the DS (RFC 4035 §2.4)")
+			j.warn(j.label(r), "ds_without_ns", "a DS record requires a delegation, but this name has no NS "+
+				"record; add one or remove the DS (RFC 4035 §2.4)")
 		}
 		if len(cuts) == 0 && len(dnames) == 0 {
 			continue
@@ -35,7 +36,8 @@ func (j *judge) occluded() {
 			address := r.Type == zone.TypeA || r.Type == zone.TypeAAAA
 			switch {
 			case r.Proxied:
-				j.problem(j.label(r), "origin_missing", "the proxied name has no usable record: %s is delegated, so nobody is told this node's address; remove the NS records there, or the record", cut)
+				j.problem(j.label(r), "origin_missing", "the proxied name has no usable record: %s is delegated, "+
+					"so clients never receive a node's address; remove the NS records there, or the record", cut)
 				continue
 			case r.Name == cut && (r.Type == zone.TypeNS || r.Type == zone.TypeDS), address && glue[r.Name]:
 				continue

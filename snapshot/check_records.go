@@ -66,12 +66,14 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 		case r.Name == j.z.Name && !r.Proxied:
 			j.problem(j.label(r), "cname_apex", "a CNAME cannot stand at the apex, beside the zone's SOA and NS records (RFC 1034 §3.6.2); make it proxied, or use A and AAAA records")
 		case cnames > 1:
-			j.problem(j.label(r), "cname_multiple", "the name has %d CNAME records and may have one (RFC 2181 §10.1); remove the others", cnames)
+			j.problem(j.label(r), "cname_multiple", "the name has %d CNAME records, but only one is allowed (RFC "+
+				"2181 §10.1); remove the others", cnames)
 		}
 		if r.Proxied {
 			j.checkBesideProxiedCNAME(r, rs)
 		} else if len(rs) > cnames {
-			j.problem(j.label(r), "cname_conflict", "a CNAME cannot stand beside other records of its name (RFC 1034 §3.6.2); remove it or them")
+			j.problem(j.label(r), "cname_conflict", "a CNAME cannot coexist with other records of the same name "+
+				"(RFC 1034 §3.6.2); remove the CNAME or the other records")
 		}
 	}
 	if last := i + math.MaxUint16; last < len(rs) && rs[last].Type == r.Type {
@@ -146,7 +148,7 @@ func (j *judge) deadEnd(r *zone.Record) string {
 	for range maxChain {
 		t := r.Target()
 		if t.IsZero() {
-			return "its target " + quote(r.Content) + " is no host name"
+			return "its target " + quote(r.Content) + " is not a host name"
 		}
 		if !t.Under(j.z.Name) || j.delegated(t) {
 			return ""

@@ -80,12 +80,14 @@ func (j *judge) rule(r *zone.Rule, object string) {
 	if p := r.Parameters.Pool; p != "" {
 		j.usedPools[p] = true
 		if _, ok := j.z.Pools[p]; !ok {
-			j.problem(object, "pool_unknown", "it routes to pool %s, which this zone does not have; create the pool or name another", quote(p))
+			j.problem(object, "pool_unknown", "the rule routes to pool %s, which does not exist in this zone; "+
+				"create it or use another pool", quote(p))
 		}
 	}
 	if f := r.Parameters.Function; f != "" {
 		if _, ok := j.z.Functions[f]; !ok {
-			j.problem(object, "function_unknown", "it calls function %s, which this zone does not have; upload the function or name another", quote(f))
+			j.problem(object, "function_unknown", "the rule calls function %s, which does not exist in this "+
+				"zone; upload it or use another function", quote(f))
 		}
 	}
 }
@@ -101,7 +103,8 @@ func (j *judge) expression(object, what, text string, kind expr.Kind) *expr.Chec
 		l, ok := j.z.Lists[ref.Name]
 		switch {
 		case !ok:
-			j.problem(object, "list_unknown", "the %s names list %s, which this zone does not have; create the list or name another", what, quote(ref.Name))
+			j.problem(object, "list_unknown", "the %s refers to list %s, which does not exist in this zone; "+
+				"create it or use another list", what, quote(ref.Name))
 		case !ref.Accepts(string(l.Kind)) && ref.IsAddr:
 			j.problem(object, "list_kind", "the %s looks for an address in list %s, which is of kind %s; use a list of kind ip", what, ref.Name, l.Kind)
 		case !ref.Accepts(string(l.Kind)):
@@ -120,7 +123,8 @@ func (j *judge) unused() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.z.Pools)) {
 		if !j.usedPools[name] {
-			j.warn("pool "+name, "pool_unused", "no load balancer and no rule uses this pool, and only the one called default serves without; remove it or use it")
+			j.warn("pool "+name, "pool_unused", "no load balancer or rule uses this pool, and only a pool named "+
+				"default is used implicitly; remove it or use it")
 		}
 	}
 }

@@ -40,9 +40,9 @@ func (j *judge) tlsHosts() {
 		case now.After(leaf.NotAfter):
 			dated(object, "tls_expired", "the certificate expired on %s; upload a new one", day(leaf.NotAfter))
 		case now.Before(leaf.NotBefore):
-			dated(object, "tls_not_yet_valid", "the certificate is valid from %s on; upload one that is valid now", day(leaf.NotBefore))
+			dated(object, "tls_not_yet_valid", "the certificate is not valid until %s; upload one that is valid now", day(leaf.NotBefore))
 		case leaf.NotAfter.Sub(now) <= soon:
-			j.warn(object, "tls_expires_soon", "the certificate expires on %s; upload a new one before", day(leaf.NotAfter))
+			j.warn(object, "tls_expires_soon", "the certificate expires on %s; upload a new one before then", day(leaf.NotAfter))
 		}
 	}
 }
@@ -57,7 +57,7 @@ func parseChain(text string) ([]*x509.Certificate, error) {
 			break
 		}
 		if block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("it holds a %s block", quote(block.Type))
+			return nil, fmt.Errorf("unexpected %s block", quote(block.Type))
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -66,7 +66,7 @@ func parseChain(text string) ([]*x509.Certificate, error) {
 		chain = append(chain, c)
 	}
 	if len(chain) == 0 {
-		return nil, errors.New("it holds no certificate")
+		return nil, errors.New("no certificate found")
 	}
 	return chain, nil
 }

@@ -8,7 +8,7 @@ import "github.com/guardyn-edge/guardyn/zone"
 func checkTogether(zones []*builtZone) {
 	for i := 1; i < len(zones); i++ {
 		if a, b := zones[i-1], zones[i]; a.entry.zone.ID == b.entry.zone.ID {
-			b.problem("", "zone_id_duplicate", "another zone, %s, has the same id; one of them must go", a.entry.zone.Name)
+			b.problem("", "zone_id_duplicate", "another zone, %s, has the same id; delete one of them", a.entry.zone.Name)
 		}
 	}
 	at := func(i int) *zone.Zone { return zones[i].entry.zone }
@@ -19,11 +19,12 @@ func checkTogether(zones []*builtZone) {
 		}
 		if first.Name == later.entry.zone.Name {
 			if c.host == first.Name {
-				later.problem("", "host_duplicate", "another zone of this name is served already; a name belongs to one zone: delete one of the two")
+				later.problem("", "host_duplicate", "another zone with this name is already served; delete one of the two")
 			}
 			continue // their other host conflicts have the same cause
 		}
-		later.problem("host "+c.host.String(), "host_duplicate", "the host %s is served by zone %s too; a host belongs to one zone: remove it from one of the two", c.host, first.Name)
+		later.problem("host "+c.host.String(), "host_duplicate", "the host %s is also served by zone %s; remove it "+
+			"from one of the two zones", c.host, first.Name)
 	}
 	checkNesting(zones)
 }
@@ -46,9 +47,11 @@ func checkNesting(zones []*builtZone) {
 				break
 			}
 			if k < i && !child.held || parent.held {
-				child.problem("", "zone_not_delegated", "it lies below zone %s of another workspace, which does not delegate it; have NS records for %s added there", p, name)
+				child.problem("", "zone_not_delegated", "parent zone %s belongs to another workspace and does "+
+					"not delegate this zone; ask its owner to add NS records for %s", p, name)
 			} else {
-				parent.problem("", "zone_not_delegated", "zone %s of another workspace lies below it and was there before; add NS records for %s", name, name)
+				parent.problem("", "zone_not_delegated", "child zone %s already exists in another workspace; add "+
+					"NS records for %s", name, name)
 			}
 			break // only the nearest parent matters
 		}

@@ -140,7 +140,7 @@ func hostMembers[V any](c *canonical, m map[zone.Name]V, value func(V)) {
 
 func (c *canonical) number(n int64) {
 	if n > maxInteger || n < -maxInteger {
-		c.fail(fmt.Errorf("the number %d is not within 2^53", n))
+		c.fail(fmt.Errorf("the number %d is outside the range ±(2^53-1)", n))
 	}
 	c.b = strconv.AppendInt(c.b, n, 10)
 }

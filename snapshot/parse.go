@@ -60,12 +60,13 @@ func Parse(doc []byte, prev *Snapshot) (*Snapshot, error) {
 	}
 	c := &content{zones: make([]*entry, len(parts)), hash: hashParts(parts)}
 	if c.hash != head.hash {
-		return nil, refused(CodeHashMismatch, "content_hash says %s, the zones hash to %s: the document was altered after it was built", quote(head.hash), c.hash)
+		return nil, refused(CodeHashMismatch, "content_hash is %s, but the zones hash to %s: the document was "+
+			"altered after it was built", quote(head.hash), c.hash)
 	}
 	for i := range parts {
 		c.zones[i] = parts[i].entry
 		if id := parts[i].entry.zone.ID; parts[i].key != string(id) {
-			return nil, refused(CodeZoneID, "the zone under %s says that its id is %s", quote(parts[i].key), quote(string(id)))
+			return nil, refused(CodeZoneID, "the zone under key %s has a different id, %s", quote(parts[i].key), quote(string(id)))
 		}
 	}
 	if cl := clashes(len(parts), func(i int) *zone.Zone { return c.zones[i].zone }); len(cl) > 0 {
@@ -92,10 +93,10 @@ func readHead(doc []byte, expect int) (head, []part, error) {
 	found := map[string][]byte{}
 	err := s.object(0, func(name string) error {
 		if _, twice := found[name]; twice {
-			return fmt.Errorf("the member %s appears twice", quote(name))
+			return fmt.Errorf("the field %s appears twice", quote(name))
 		}
 		if len(found) == maxMembers {
-			return errors.New("it has too many members")
+			return errors.New("too many fields")
 		}
 		var v []byte
 		var err error
@@ -142,11 +143,11 @@ func readHead(doc []byte, expect int) (head, []part, error) {
 	}
 	h.meta.CreatedAt, err = time.Parse(time.RFC3339Nano, created)
 	if err != nil || h.meta.CreatedAt.UTC().Format(time.RFC3339Nano) != created {
-		return h, nil, malformed("created_at %s is not a time in UTC as RFC 3339 prints it", quote(created))
+		return h, nil, malformed("created_at %s is not an RFC 3339 time in UTC", quote(created))
 	}
 	h.meta.CreatedAt = h.meta.CreatedAt.UTC()
 	if _, ok := found["zones"]; !ok {
-		return h, nil, malformed("the member \"zones\" is missing")
+		return h, nil, malformed("the field \"zones\" is missing")
 	}
 	if _, ok := found["content_hash"]; !ok {
 		return h, nil, refused(CodeHashMismatch, "content_hash is missing")
@@ -158,7 +159,7 @@ func readHead(doc []byte, expect int) (head, []part, error) {
 		delete(found, known)
 	}
 	for name := range found {
-		return h, nil, malformed("the member %s is not known", quote(name))
+		return h, nil, malformed("unknown field %s", quote(name))
 	}
 	if zones.err != nil {
 		return h, nil, malformed("zones: %w", zones.err)
@@ -173,7 +174,7 @@ const maxMembers = 64
 func integerMember(found map[string][]byte, name string) (uint64, error) {
 	v, ok := found[name]
 	if !ok {
-		return 0, malformed("the member %q is missing", name)
+		return 0, malformed("the field %q is missing", name)
 	}
 	if string(v) == "-0" {
 		return 0, nil
@@ -188,7 +189,7 @@ func integerMember(found map[string][]byte, name string) (uint64, error) {
 func textMember(found map[string][]byte, name string) (string, error) {
 	v, ok := found[name]
 	if !ok {
-		return "", malformed("the member %q is missing", name)
+		return "", malformed("the field %q is missing", name)
 	}
 	var s string
 	if len(v) == 0 || v[0] != '"' {
@@ -243,7 +244,7 @@ func (z *zoneParts) split(s *scanner, expect int) ([]byte, error) {
 	}
 	for i := range z.parts {
 		if i > 0 && z.parts[i].key == z.parts[i-1].key {
-			z.err = fmt.Errorf("the member %s appears twice", quote(z.parts[i].key))
+			z.err = fmt.Errorf("the key %s appears twice", quote(z.parts[i].key))
 		}
 	}
 	return s.b[start:s.pos], nil

@@ -43,7 +43,7 @@ func (s *scanner) take(want byte) error {
 		return errTruncated
 	}
 	if s.b[s.pos] != want {
-		return s.errorf("%q where %q belongs", s.b[s.pos], want)
+		return s.errorf("found %q, expected %q", s.b[s.pos], want)
 	}
 	s.pos++
 	return nil
@@ -86,7 +86,7 @@ func (s *scanner) value(depth int) ([]byte, error) {
 			switch s.b[s.pos] {
 			case ' ', '\t', '\r', '\n', ',', ']', '}', ':', '"', '{', '[':
 				if s.pos == start {
-					return nil, s.errorf("%q where a value belongs", s.b[s.pos])
+					return nil, s.errorf("found %q, expected a value", s.b[s.pos])
 				}
 				return s.b[start:s.pos], nil
 			}
@@ -105,14 +105,14 @@ func (s *scanner) value(depth int) ([]byte, error) {
 			continue
 		case '{', '[':
 			if depth == maxNesting {
-				return nil, s.errorf("it nests deeper than %d", maxNesting)
+				return nil, s.errorf("nesting is deeper than %d", maxNesting)
 			}
 			open[depth] = c + 2 // the closing bracket
 			depth++
 		case '}', ']':
 			depth--
 			if open[depth] != c {
-				return nil, s.errorf("%q closes nothing", c)
+				return nil, s.errorf("unmatched %q", c)
 			}
 			if depth == base {
 				s.pos++
@@ -146,7 +146,7 @@ func (s *scanner) object(depth int, value func(name string) error) error {
 		}
 		name, err := jsontext.AppendUnquote(nil, quoted)
 		if err != nil {
-			return s.errorf("member name: %w", err)
+			return s.errorf("field name: %w", err)
 		}
 		if err := s.take(':'); err != nil {
 			return err
