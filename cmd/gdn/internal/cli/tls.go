@@ -81,6 +81,11 @@ nodes. Before anything is sent, key and certificate must match, the certificate 
 			if err != nil {
 				return err
 			}
+			if recipient != "" {
+				if _, err := parseRecipient(recipient); err != nil {
+					return err
+				}
+			}
 			fleet, err := c.SecretRecipient(cmd.Context())
 			if err != nil {
 				return err
@@ -197,11 +202,19 @@ func readBounded(path string) ([]byte, error) {
 	return text, err
 }
 
-// sealKey returns an armoured age file for recipient.
-func sealKey(plain []byte, recipient string) (string, error) {
+func parseRecipient(recipient string) (age.Recipient, error) {
 	to, err := age.ParseX25519Recipient(recipient)
 	if err != nil {
-		return "", hint(fmt.Errorf("%s is not an age recipient", inert(recipient)), "one looks like age1…; gdn keys identity makes one")
+		return nil, hint(fmt.Errorf("%s is not an age recipient", inert(recipient)), "one looks like age1…; gdn keys identity makes one")
+	}
+	return to, nil
+}
+
+// sealKey returns an armoured age file for recipient.
+func sealKey(plain []byte, recipient string) (string, error) {
+	to, err := parseRecipient(recipient)
+	if err != nil {
+		return "", err
 	}
 	var out bytes.Buffer
 	text := armor.NewWriter(&out)

@@ -18,6 +18,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -168,7 +169,18 @@ func TestTLSAdd(t *testing.T) {
 	if err := json.Unmarshal([]byte(must("tls", "add", "example.com", "www.example.com", "--cert", cert, "--key", key, "--json")), &struct{}{}); err != nil {
 		t.Errorf("to the control plane's own recipient: %v", err)
 	}
-	if out := must("tls", "add", "example.com", "www.example.com", "--recipient", made.Recipient, "--cert", cert, "--key", key); !strings.Contains(out, soon.UTC().Format(time.DateOnly)) {
+	if code, _, errs := run("tls", "add", "example.com", "www", "--recipient", made.Recipient, "--cert", cert, "--key", key); code == 0 || !strings.Contains(errs, "is not a recipient of this fleet") {
+		t.Errorf("another fleet's recipient: %d %q", code, errs)
+	}
+	secrets, err := os.ReadFile(filepath.Join(dir, "dev", "secrets.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	identity, err := age.ParseX25519Identity(regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(string(secrets)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out := must("tls", "add", "example.com", "www.example.com", "--recipient", identity.Recipient().String(), "--cert", cert, "--key", key); !strings.Contains(out, soon.UTC().Format(time.DateOnly)) {
 		t.Errorf("it says %q", out)
 	}
 
@@ -184,10 +196,6 @@ func TestTLSAdd(t *testing.T) {
 		SealedKey string `json:"sealed_key"`
 	}
 	if err := json.Unmarshal([]byte(must("tls", "show", "example.com", "www.example.com", "--json")), &shown); err != nil {
-		t.Fatal(err)
-	}
-	identity, err := age.ParseX25519Identity(made.Identity)
-	if err != nil {
 		t.Fatal(err)
 	}
 	opened, err := age.Decrypt(armor.NewReader(strings.NewReader(shown.SealedKey)), identity)
