@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 )
 
@@ -37,7 +38,7 @@ func (c *call) checkConditions() error {
 		if match[0] == "*" {
 			return badCondition("If-Match takes the ETag of the object, not *.")
 		}
-		n, ok := parseETag(match[0])
+		n, ok := httpapi.ParseETag(match[0])
 		if !ok {
 			n = never
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -68,5 +69,5 @@ func isCoded(h http.Header, offered seal.DictionaryID) (bool, error) {
 	case len(v) == 1 && v[0] == codingName && offered != (seal.DictionaryID{}):
 		return true, nil
 	}
-	return false, fmt.Errorf("the payload has unexpected content coding %q", inert(clip(strings.Join(v, ", "))))
+	return false, fmt.Errorf("the payload has unexpected content coding %q", httpapi.Inert(clip(strings.Join(v, ", "))))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/dberr"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -23,10 +24,6 @@ const challenge = `Bearer realm="guardyn"`
 // statusClientGone is logged when the client disconnects before the response. It is never sent.
 const statusClientGone = 499
 
-// nothingHere is the error detail for routes that do not exist or are hidden from the caller.
-// Clients compare against this text, so it must not change.
-const nothingHere = "There is nothing at this path."
-
 // sentinels maps sentinel errors to responses. The first match wins. If detail is empty, the
 // response uses the error's text.
 var sentinels = []struct {
@@ -36,7 +33,7 @@ var sentinels = []struct {
 	detail string
 }{
 	{control.ErrUnauthenticated, http.StatusUnauthorized, "unauthenticated", "A valid token is needed: Authorization: Bearer gdn_…"},
-	{control.ErrNoRoute, http.StatusNotFound, "not_found", nothingHere},
+	{control.ErrNoRoute, http.StatusNotFound, "not_found", httpapi.NothingHere},
 	{control.ErrNotFound, http.StatusNotFound, "not_found", ""},
 	{control.ErrForbidden, http.StatusForbidden, "forbidden", ""},
 	{control.ErrExists, http.StatusConflict, "exists", ""},
@@ -55,7 +52,7 @@ var sentinels = []struct {
 func (c *call) failure(err error) *Error {
 	e := &Error{Type: "about:blank"}
 	set := func(status int, code, detail string) {
-		e.Status, e.Code, e.Detail = status, code, inert(detail)
+		e.Status, e.Code, e.Detail = status, code, httpapi.Inert(detail)
 	}
 	var (
 		own        *Error
@@ -160,7 +157,7 @@ func (c *call) failure(err error) *Error {
 	}
 	for i := range e.Errors {
 		p := &e.Errors[i]
-		p.Zone, p.Object, p.Message = inert(p.Zone), inert(p.Object), inert(p.Message)
+		p.Zone, p.Object, p.Message = httpapi.Inert(p.Zone), httpapi.Inert(p.Object), httpapi.Inert(p.Message)
 	}
 	return e
 }
@@ -169,11 +166,11 @@ func (c *call) failure(err error) *Error {
 func (c *call) fail(err error) {
 	e := c.failure(err)
 	if e.Status >= http.StatusInternalServerError && e.Code != "busy" {
-		c.h.log.Error("request failed", "method", inert(clip(c.r.Method)), "path", inert(c.r.URL.Path), "error", err)
+		c.h.log.Error("request failed", "method", httpapi.Inert(clip(c.r.Method)), "path", httpapi.Inert(c.r.URL.Path), "error", err)
 	}
 	if e.Status == statusClientGone || c.status != 0 {
 		if c.status != 0 {
-			c.h.log.Warn("response aborted", "path", inert(c.r.URL.Path), "error", err)
+			c.h.log.Warn("response aborted", "path", httpapi.Inert(c.r.URL.Path), "error", err)
 			panic(http.ErrAbortHandler)
 		}
 		c.status = e.Status

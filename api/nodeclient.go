@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -53,7 +55,7 @@ var ErrTooSlow = errors.New("transfer slower than 1 KiB/s over 30 s")
 
 // NodeClient is a node's side of the node protocol over HTTP. It is safe for concurrent use.
 type NodeClient struct {
-	c *Client
+	c *httpapi.Conn
 	// maxPayload is seal.MaxPayload except in tests.
 	maxPayload int64
 }
@@ -65,11 +67,10 @@ func NewNodeClient(baseURL, token string, hc *http.Client) (*NodeClient, error) 
 		// A response header timeout would interrupt long polls. Poll sets its own timeout.
 		hc = &http.Client{Transport: http.DefaultTransport.(*http.Transport).Clone()}
 	}
-	c, err := NewClient(baseURL, token, hc)
+	c, err := httpapi.NewConn(baseURL, token, hc, maxNodeProblem, client.ResponseError)
 	if err != nil {
 		return nil, err
 	}
-	c.problem = maxNodeProblem
 	return &NodeClient{c: c, maxPayload: seal.MaxPayload}, nil
 }
 
@@ -129,9 +130,9 @@ func (n *NodeClient) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 
 	limit := p.Wait + answerSlack
 	first := time.AfterFunc(limit, func() {
-		cancel(fmt.Errorf("no response from the control plane at %s within %s", n.c.base, limit))
+		cancel(fmt.Errorf("no response from the control plane at %s within %s", n.c.Base, limit))
 	})
-	resp, err := n.c.send(ctx, request{method: http.MethodGet, path: "/v1/node/config", query: q, header: h})
+	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: "/v1/node/config", Query: q, Header: h})
 	if !first.Stop() && err == nil {
 		resp.Body.Close()
 	}
@@ -164,10 +165,10 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 		return ans, nil
 	case http.StatusOK:
 	default:
-		return ans, fmt.Errorf("control plane at %s answered a poll with %s", n.c.base, resp.Status)
+		return ans, fmt.Errorf("control plane at %s answered a poll with %s", n.c.Base, resp.Status)
 	}
 	if ct := resp.Header.Get("Content-Type"); ct != "application/octet-stream" {
-		return ans, fmt.Errorf("control plane at %s answered a poll with content of type %q", n.c.base, inert(ct))
+		return ans, fmt.Errorf("control plane at %s answered a poll with content of type %q", n.c.Base, httpapi.Inert(ct))
 	}
 	a, err := seal.ReadHeader(resp.Header)
 	if err != nil {
@@ -186,7 +187,7 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 	}
 	coded, err := isCoded(resp.Header, p.Dictionary)
 	if err != nil {
-		return nodeproto.Answer{}, fmt.Errorf("control plane at %s: %w", n.c.base, err)
+		return nodeproto.Answer{}, fmt.Errorf("control plane at %s: %w", n.c.Base, err)
 	}
 	body, err := n.payload(ctx, cancel, resp)
 	switch {
@@ -212,7 +213,7 @@ func (n *NodeClient) payload(ctx context.Context, cancel context.CancelCauseFunc
 	defer stop()
 	payload, err := io.ReadAll(io.LimitReader(&body, n.maxPayload+1))
 	if err != nil {
-		return nil, fmt.Errorf("payload from the control plane at %s: %w", n.c.base, causeOf(ctx, err))
+		return nil, fmt.Errorf("payload from the control plane at %s: %w", n.c.Base, causeOf(ctx, err))
 	}
 	if int64(len(payload)) > n.maxPayload {
 		return nil, n.tooLarge()
@@ -228,7 +229,7 @@ func (n *NodeClient) tooLarge() error {
 func (n *NodeClient) Ack(ctx context.Context, a nodeproto.Ack) error {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
-	_, err := n.c.do(ctx, request{method: http.MethodPost, path: "/v1/node/ack", body: a}, nil)
+	_, err := n.c.Do(ctx, httpapi.Request{Method: http.MethodPost, Path: "/v1/node/ack", Body: a}, nil)
 	return n.refused(err)
 }
 
@@ -242,7 +243,7 @@ func (n *NodeClient) refused(err error) error {
 		return fmt.Errorf("%w: %w", nodeproto.ErrAhead, err)
 	case e.Code == "unauthenticated" || e.Code == "not_found":
 		return fmt.Errorf("control plane at %s: no node has this token; set GUARDYN_NODE_TOKEN to the token "+
-			"printed by gdn node add: %w", n.c.base, err)
+			"printed by gdn node add: %w", n.c.Base, err)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -19,17 +20,17 @@ func (n *NodeClient) Purges(ctx context.Context, after *seal.PurgeMark) (string,
 	if after != nil {
 		q.Set("after", after.String())
 	}
-	resp, err := n.c.send(ctx, request{method: http.MethodGet, path: purgesPath, query: q})
+	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: purgesPath, Query: q})
 	if err != nil {
 		return "", err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("fetch purges: control plane at %s returned %s", n.c.base, resp.Status)
+		return "", fmt.Errorf("fetch purges: control plane at %s returned %s", n.c.Base, resp.Status)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, seal.MaxPurgeStatement+1))
 	if err != nil {
-		return "", fmt.Errorf("purges from the control plane at %s: %w", n.c.base, err)
+		return "", fmt.Errorf("purges from the control plane at %s: %w", n.c.Base, err)
 	}
 	return string(body), nil // verification rejects an oversized statement
 }

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -24,11 +25,9 @@ const maxMargin = 100 * 100
 func (n *NodeClient) Self(ctx context.Context) (nodeproto.Self, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
-	self, err := get[nodeproto.Self](ctx, n.c, "/v1/node/self", nil)
-	if err != nil {
-		return nodeproto.Self{}, err
-	}
-	return *self, nil
+	var self nodeproto.Self
+	_, err := n.c.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: "/v1/node/self"}, &self)
+	return self, err
 }
 
 // Candidate downloads the open rollout's snapshot with the given digest, without verifying it. The
@@ -38,11 +37,11 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	first := time.AfterFunc(answerSlack, func() {
-		cancel(fmt.Errorf("no response from the control plane at %s within %s", n.c.base, answerSlack))
+		cancel(fmt.Errorf("no response from the control plane at %s within %s", n.c.Base, answerSlack))
 	})
-	resp, err := n.c.send(ctx, request{
-		method: http.MethodGet, path: "/v1/node/candidate", query: url.Values{"digest": {digest}},
-		header: http.Header{"Accept-Encoding": {"identity"}},
+	resp, err := n.c.Send(ctx, httpapi.Request{
+		Method: http.MethodGet, Path: "/v1/node/candidate", Query: url.Values{"digest": {digest}},
+		Header: http.Header{"Accept-Encoding": {"identity"}},
 	})
 	if !first.Stop() && err == nil {
 		resp.Body.Close()
@@ -52,7 +51,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 	}
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusNotFound {
-		return nodeproto.Candidate{}, fmt.Errorf("%w: the control plane at %s has no open rollout for this node that carries %s", barrier.ErrNoArtefact, n.c.base, clip(digest))
+		return nodeproto.Candidate{}, fmt.Errorf("%w: the control plane at %s has no open rollout for this node that carries %s", barrier.ErrNoArtefact, n.c.Base, clip(digest))
 	}
 	if err != nil {
 		return nodeproto.Candidate{}, causeOf(ctx, err)
@@ -60,7 +59,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 	defer resp.Body.Close()
 	c, err := candidateHeader(resp)
 	if err != nil {
-		return nodeproto.Candidate{}, fmt.Errorf("candidate from the control plane at %s: %w", n.c.base, err)
+		return nodeproto.Candidate{}, fmt.Errorf("candidate from the control plane at %s: %w", n.c.Base, err)
 	}
 	c.Payload, err = n.payload(ctx, cancel, resp)
 	return c, err
@@ -69,7 +68,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 // candidateHeader reads the envelope of a candidate, which has no activation.
 func candidateHeader(resp *http.Response) (nodeproto.Candidate, error) {
 	if ct := resp.Header.Get("Content-Type"); resp.StatusCode != http.StatusOK || ct != "application/octet-stream" {
-		return nodeproto.Candidate{}, fmt.Errorf("unexpected response %s with content type %q", resp.Status, inert(ct))
+		return nodeproto.Candidate{}, fmt.Errorf("unexpected response %s with content type %q", resp.Status, httpapi.Inert(ct))
 	}
 	if _, there := resp.Header[http.CanonicalHeaderKey(seal.HeaderActivation)]; there {
 		return nodeproto.Candidate{}, &seal.Refusal{Code: seal.CodeEnvelopeMismatch, Message: "a rollout candidate must not carry an activation"}

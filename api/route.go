@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 )
 
@@ -159,7 +160,7 @@ func (c *call) param(name string) string {
 // setRevision sets the ETag header, unless the object was never saved (n < 1).
 func (c *call) setRevision(n int64) {
 	if n > 0 {
-		c.w.Header().Set("ETag", formatETag(n))
+		c.w.Header().Set("ETag", httpapi.FormatETag(n))
 	}
 }
 

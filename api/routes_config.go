@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -226,7 +227,7 @@ func (h *Handler) keys(c *call) (KeysReport, error) {
 }
 
 const (
-	headerIdempotencyKey = "Idempotency-Key"
+	headerIdempotencyKey = httpapi.HeaderIdempotencyKey
 	headerReplayed       = "Idempotent-Replayed"
 )
 

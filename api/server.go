@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/control"
@@ -282,7 +283,7 @@ func (h *Handler) finish(c *call) {
 		level = slog.LevelDebug
 	}
 	h.log.LogAttrs(c.r.Context(), level, "request",
-		slog.String("method", inert(clip(c.r.Method))), slog.String("path", inert(c.r.URL.Path)), slog.String("route", pattern),
+		slog.String("method", httpapi.Inert(clip(c.r.Method))), slog.String("path", httpapi.Inert(c.r.URL.Path)), slog.String("route", pattern),
 		slog.Int("status", c.status), slog.Int64("bytes", c.bytes), slog.Duration("took", took),
-		slog.String("actor", inert(actor)), slog.String("from", remoteHost(c.r.RemoteAddr)))
+		slog.String("actor", httpapi.Inert(actor)), slog.String("from", remoteHost(c.r.RemoteAddr)))
 }

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/durable"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -31,7 +30,7 @@ type Config struct {
 	Keys   seal.TrustedKeys
 	// Dir is the node's state directory. The caller opens it, and it stays locked until it is
 	// closed.
-	Dir *durable.Dir
+	Dir *StateDir
 	// Interval is the time between polls and the initial retry delay. The default is
 	// nodeproto.DefaultInterval.
 	Interval time.Duration
@@ -40,7 +39,7 @@ type Config struct {
 	Logger *slog.Logger
 	// Pools, if non-nil, returns the pool health to include in acknowledgements. It is called with
 	// no agent lock held.
-	Pools func() *nodeproto.Pools
+	Pools func() *Pools
 	// Purger invalidates the cache, and Purges supplies the purge log. Leave both nil if the node
 	// has no cache.
 	Purger Purger
@@ -51,7 +50,7 @@ type Config struct {
 	Now func() time.Time
 	// Build is sent with every acknowledgement. If it is nil, the control plane assumes that the
 	// node supports only the features of the first release.
-	Build *nodeproto.Build
+	Build *Build
 }
 
 // Agent keeps a node's configuration in sync with the control plane. Call Boot first, then call Run
@@ -76,12 +75,12 @@ type Agent struct {
 	distrust     bool   // an offer without a payload failed; request the payload
 	whole        bool   // a delta failed; disable deltas until the next install
 	returned     bool   // a trial was reverted and nothing installed since
-	pending      *nodeproto.Ack
+	pending      *Ack
 	acks         uint64 // acks sent, including failed attempts
 	fresh        freshness
 	purges       purges
-	failedHosts  []nodeproto.FailedHost // of the served snapshot
-	ackFormat    int                    // last announced by the control plane
+	failedHosts  []FailedHost // of the served snapshot
+	ackFormat    int          // last announced by the control plane
 	// toldStale is set if the last delivered acknowledgement reported the node as stale.
 	toldStale bool
 	interrupt context.CancelCauseFunc // cancels the current long poll
@@ -104,7 +103,7 @@ type Status struct {
 	Stale       bool      // no freshness proof for three intervals
 	// Ahead is true if the control plane has no record of the activation that this node serves.
 	Ahead     bool
-	LastError *nodeproto.AckError
+	LastError *AckError
 	// Codings counts payloads received as deltas, and CodingSaved the bytes that this saved.
 	// CodingFailures counts unusable deltas that forced a full download.
 	Codings, CodingSaved, CodingFailures uint64
@@ -189,7 +188,7 @@ func (a *Agent) update(f func(*Status)) {
 func (a *Agent) Boot(ctx context.Context) (bool, error) {
 	a.work.Lock()
 	defer a.work.Unlock()
-	var failed *nodeproto.AckError
+	var failed *AckError
 	for _, name := range []string{a.state.Current, a.state.Previous} {
 		if name == "" {
 			continue
@@ -208,7 +207,7 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 			return true, nil
 		}
 		if failed == nil {
-			failed = &nodeproto.AckError{Code: "boot_fell_back", Message: err.Error()}
+			failed = &AckError{Code: "boot_fell_back", Message: err.Error()}
 		}
 		a.log.Error("slot not booted", "slot", name, "error", err)
 	}

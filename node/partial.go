@@ -12,10 +12,10 @@ type Partial interface {
 	Prepared
 	// FailedHosts returns all hosts that could not be loaded, and those among them that do not
 	// already fail, with the same certificate and key, in the configuration being served.
-	FailedHosts() (all, introduced []nodeproto.FailedHost)
+	FailedHosts() (all, introduced []FailedHost)
 }
 
-func failedHosts(p Prepared) (all, introduced []nodeproto.FailedHost) {
+func failedHosts(p Prepared) (all, introduced []FailedHost) {
 	if partial, ok := p.(Partial); ok {
 		return partial.FailedHosts()
 	}
@@ -23,7 +23,7 @@ func failedHosts(p Prepared) (all, introduced []nodeproto.FailedHost) {
 }
 
 // hostsError summarises failed hosts, or returns nil if there are none.
-func hostsError(hosts []nodeproto.FailedHost) *nodeproto.AckError {
+func hostsError(hosts []FailedHost) *AckError {
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -31,5 +31,5 @@ func hostsError(hosts []nodeproto.FailedHost) *nodeproto.AckError {
 	if len(hosts) > 1 {
 		message += fmt.Sprintf(" (%d hosts failed)", len(hosts))
 	}
-	return &nodeproto.AckError{Code: nodeproto.CodeHostFailed, Message: message}
+	return &AckError{Code: nodeproto.CodeHostFailed, Message: message}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -16,20 +15,20 @@ type Source interface {
 	// Poll requests the current configuration. Anything but a well-formed 200 or 204 response is an
 	// error, and a malformed envelope is a *seal.Refusal. Poll must not buffer more than
 	// seal.MaxPayload+1 bytes.
-	Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answer, error)
+	Poll(ctx context.Context, p Poll) (Answer, error)
 	// Ack reports the node's state. It is idempotent.
-	Ack(ctx context.Context, a nodeproto.Ack) error
+	Ack(ctx context.Context, a Ack) error
 }
 
 // RolloutSource provides the control plane requests needed for coordinated rollouts. api.NodeClient
 // implements it over HTTP.
 type RolloutSource interface {
 	// Self returns the node's identity and cohort membership.
-	Self(ctx context.Context) (nodeproto.Self, error)
+	Self(ctx context.Context) (Self, error)
 	// Candidate returns the open rollout's snapshot with the given digest, unverified. It returns
 	// barrier.ErrNoArtefact if this node has no such rollout. It must not buffer more than
 	// seal.MaxPayload+1 bytes.
-	Candidate(ctx context.Context, digest string) (nodeproto.Candidate, error)
+	Candidate(ctx context.Context, digest string) (Candidate, error)
 }
 
 // Host is the data plane into which the agent installs snapshots. Calls are never concurrent.

@@ -11,10 +11,12 @@ import (
 	"strings"
 
 	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/internal/wiretypes"
 )
 
-// KeyID is the first 16 hex characters of BLAKE3-256 of the 32-byte public key.
-type KeyID string
+// KeyID is a string: the first 16 hex characters of BLAKE3-256 of the 32-byte public key.
+type KeyID = wiretypes.KeyID
 
 // PublicKey is an Ed25519 public key that is canonically encoded and not of small order. The zero
 // value rejects all signatures.

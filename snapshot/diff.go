@@ -7,54 +7,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Plan is the semantic difference between two snapshots. Use Text to display it, or encode it as
-// JSON.
-type Plan struct {
-	LiveVersion uint64       `json:"live_version"` // 0 if nothing is live
-	ContentHash string       `json:"content_hash"` // hash of the new snapshot
-	Disruptive  bool         `json:"disruptive"`
-	Changes     int          `json:"changes"`
-	Zones       []ZoneChange `json:"zones,omitempty"`
-	Warnings    []Problem    `json:"warnings,omitempty"` // set by the caller from Build
-	Held        []HeldZone   `json:"held,omitempty"`     // set by the caller from BuildHolding
-	// SigningKey is set by the caller if the live snapshot was signed with another key.
-	SigningKey *KeyChange `json:"signing_key,omitempty"`
-}
-
-// KeyChange holds the IDs of the previous and the current signing key.
-type KeyChange struct {
-	From string `json:"from"`
-	To   string `json:"to"`
-}
-
-// Values of ZoneChange.Action, in the order in which a plan lists them.
-const (
-	ActionAdd    = "add"
-	ActionChange = "change"
-	ActionRemove = "remove"
-)
-
-// ZoneChange is one zone's part of a plan.
-type ZoneChange struct {
-	ID     zone.ID   `json:"id"`
-	Name   zone.Name `json:"name"`
-	Action string    `json:"action"` // add, change, remove
-	// Records is the number of records in an added or removed zone.
-	Records    int    `json:"records,omitzero"`
-	Disruptive bool   `json:"disruptive,omitzero"`
-	Lines      []Line `json:"lines,omitempty"`
-	// Warning is set if the zone loses so many records that an import may have failed.
-	Warning string `json:"warning,omitempty"`
-}
-
-// Line is one change within a zone. Text is complete and may contain control characters. Plan.Text
-// shortens and escapes it.
-type Line struct {
-	Kind       string `json:"kind"` // zone, dns, rules, lists, pools, balancers, cache, tls, functions, settings, ceilings
-	Text       string `json:"text"`
-	Disruptive bool   `json:"disruptive,omitzero"`
-}
-
 // Diff returns the plan for moving from old, which may be nil, to new. The plan is empty only if
 // the contents are identical. It lists added, changed and removed zones in that order, each group
 // sorted by name.

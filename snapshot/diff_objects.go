@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -102,9 +103,9 @@ func (d *zoneDiff) lists(old, new map[string]zone.List) {
 	diffMaps(old, new, strings.Compare, func(name string, o, n *zone.List) {
 		switch {
 		case o == nil:
-			d.line(kindLists, disruptive(kindLists, "", added), "+ %s  %s", name, count(len(n.Items), "item"))
+			d.line(kindLists, disruptive(kindLists, "", added), "+ %s  %s", name, plural.Count(len(n.Items), "item"))
 		case n == nil:
-			d.line(kindLists, disruptive(kindLists, "", removed), "- %s  %s", name, count(len(o.Items), "item"))
+			d.line(kindLists, disruptive(kindLists, "", removed), "- %s  %s", name, plural.Count(len(o.Items), "item"))
 		default:
 			var what changeList
 			what.value("kind", string(o.Kind), string(n.Kind))
@@ -120,9 +121,9 @@ func (d *zoneDiff) pools(old, new map[string]zone.Pool) {
 	diffMaps(old, new, strings.Compare, func(name string, o, n *zone.Pool) {
 		switch {
 		case o == nil:
-			d.line(kindPools, disruptive(kindPools, "", added), "+ %s  %s", name, count(len(n.Origins), "origin"))
+			d.line(kindPools, disruptive(kindPools, "", added), "+ %s  %s", name, plural.Count(len(n.Origins), "origin"))
 		case n == nil:
-			d.line(kindPools, disruptive(kindPools, "", removed), "- %s  %s", name, count(len(o.Origins), "origin"))
+			d.line(kindPools, disruptive(kindPools, "", removed), "- %s  %s", name, plural.Count(len(o.Origins), "origin"))
 		default:
 			var what changeList
 			diffMaps(origins(o), origins(n), strings.Compare, func(_ string, a, b *zone.Origin) {

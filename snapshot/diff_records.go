@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -50,7 +51,7 @@ func (d *zoneDiff) records(old, new *zone.Zone) {
 		}
 	}
 	if lost > massLossRecords && lost*100 > massLossPercent*len(old.Records) {
-		d.Warning = fmt.Sprintf("loses %d of %s; check that this is not a failed import", lost, count(len(old.Records), "record"))
+		d.Warning = fmt.Sprintf("loses %d of %s; check that this is not a failed import", lost, plural.Count(len(old.Records), "record"))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -49,11 +50,11 @@ func setDifference(a, b []string) int {
 func edits(came, gone int, noun string) string {
 	switch {
 	case gone == 0:
-		return count(came, noun) + " added"
+		return plural.Count(came, noun) + " added"
 	case came == 0:
-		return count(gone, noun) + " removed"
+		return plural.Count(gone, noun) + " removed"
 	default:
-		return fmt.Sprintf("%s added, %d removed", count(came, noun), gone)
+		return fmt.Sprintf("%s added, %d removed", plural.Count(came, noun), gone)
 	}
 }
 

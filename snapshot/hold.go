@@ -7,16 +7,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// HeldZone is a zone whose saved changes were withheld from a snapshot because they are invalid.
-type HeldZone struct {
-	ID   zone.ID   `json:"id"`
-	Name zone.Name `json:"name"` // the saved name
-	// Published is true if the zone retains its live configuration, and false if it has none and
-	// was omitted.
-	Published bool      `json:"published"`
-	Problems  []Problem `json:"problems"`
-}
-
 // BuildHolding is like Build but holds invalid zones instead of failing. A held zone retains its
 // configuration from in.Live, or is omitted if it has none. That configuration is not revalidated,
 // even if its ceilings have changed. A valid zone that conflicts with a held zone is also held.

@@ -104,13 +104,6 @@ func Fingerprint(a *seal.Artefact) string {
 	}, "|")
 }
 
-// AckError is the refusal that a node reports.
-type AckError struct {
-	Code    string `json:"code"` // of seal.Refusal, or compile_failed, disk_failed, boot_fell_back
-	Message string `json:"message"`
-	Version uint64 `json:"version,omitzero"` // that was refused, as its envelope claimed
-}
-
 // Self is what the control plane tells a node of itself.
 type Self struct {
 	ID     string `json:"id"` // UUID; the node's MemberID in rollouts

@@ -1,5 +1,16 @@
 package nodeproto
 
+import "github.com/guardyn-edge/guardyn/internal/wiretypes"
+
+type (
+	// AckError is an error that a node reports, with a Code, a Message and the rejected Version.
+	AckError = wiretypes.AckError
+	// FailedHosts lists the TLS Hosts that a node could not load.
+	FailedHosts = wiretypes.FailedHosts
+	// FailedHost has the Zone ID, Host name and error Message of one of them.
+	FailedHost = wiretypes.FailedHost
+)
+
 // Acknowledgement formats. A control plane drops the fields of an Ack that it does not know, so a
 // node sends its Ack again when the control plane starts to announce a newer format.
 const (
@@ -22,20 +33,6 @@ const CodeHostFailed = "tls_host_failed"
 
 // MaxFailedHostsBytes limits the JSON size of FailedHosts.Hosts, so that an Ack fits in 64 KiB.
 const MaxFailedHostsBytes = 6 << 10
-
-// FailedHosts lists the TLS hosts of the served snapshot that a node could not load.
-type FailedHosts struct {
-	Hosts []FailedHost `json:"hosts"`
-	// OmittedZones counts the zones that have a failed host but no entry in Hosts.
-	OmittedZones int `json:"omitted_zones,omitzero"`
-}
-
-// FailedHost is a TLS host that a node could not load.
-type FailedHost struct {
-	Zone    string `json:"zone"` // zone ID
-	Host    string `json:"host"`
-	Message string `json:"message"`
-}
 
 // LimitFailedHosts returns as many hosts as fit in an Ack, or nil if there are none. It takes one
 // host of each zone first, so that one zone cannot hide the failures of another.

@@ -22,7 +22,7 @@ type room struct {
 }
 
 // leaves are small packages under internal that every room may use.
-var leaves = []string{"internal/dberr", "internal/expr", "internal/metering", "internal/originguard", "internal/durable", "internal/sqlconn", "internal/failpoint", "internal/strictyaml", "internal/fieldname", "internal/credential", "internal/localhost"}
+var leaves = []string{"internal/plural", "internal/wiretypes", "internal/dberr", "internal/expr", "internal/metering", "internal/originguard", "internal/durable", "internal/sqlconn", "internal/failpoint", "internal/strictyaml", "internal/fieldname", "internal/credential", "internal/localhost"}
 
 var rooms = []room{
 	{"internal/expr", nil},
@@ -38,6 +38,9 @@ var rooms = []room{
 	{"tools/exprref", nil},
 	{"internal/sqlconn", []string{"internal/dberr"}},
 	{"internal/dberr", nil},
+	{"internal/plural", nil},
+	{"internal/wiretypes", nil},
+	{"api/client", []string{"api/internal/httpapi", "snapshot/plan", "zone"}},
 	{"internal/feature", []string{"zone"}},
 	{"internal/strictyaml", nil},
 	{"internal/testing/withserver", nil},
@@ -119,6 +122,9 @@ var rooms = []room{
 
 // never holds what must not be reached, by whatever path.
 var never = []struct{ from, to string }{
+	{"api/client", "github.com/tetratelabs/wazero"},
+	{"api/client", "github.com/prometheus/client_golang/prometheus"},
+	{"api/client", "github.com/danielgtaylor/huma/v2"},
 	{"edge", "seal"},
 	{"edge", "node"},
 	{"edge", "control"},

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"fmt"
 	"go/importer"
 	"go/token"
 	"go/types"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -39,8 +41,10 @@ func TestIntegrationGoAPI(t *testing.T) {
 	// apidiff exits with 0 even if it finds incompatible changes.
 	report, err := tool(moduleRoot, apidiff, "-m", "-incompatible", api, module)
 	check(t, err)
-	if strings.TrimSpace(report) != "" {
-		t.Errorf("incompatible changes to the Go API:\n%s", report)
+	for line := range strings.Lines(strings.TrimSpace(report)) {
+		if !onlyMoved(line) {
+			t.Errorf("incompatible change to the Go API: %s", line)
+		}
 	}
 
 	have := typeMembers(t, moduleRoot)
@@ -48,6 +52,38 @@ func TestIntegrationGoAPI(t *testing.T) {
 		if !have[member] {
 			t.Errorf("removed or changed: %s", member)
 		}
+	}
+}
+
+var (
+	changedType = regexp.MustCompile(`: changed from (.*) to (.*)`)
+	// movedTypePackage matches the old and new packages of the types that moved behind aliases.
+	movedTypePackage = regexp.MustCompile(regexp.QuoteMeta(module) +
+		`/(api|api/client|snapshot|snapshot/plan|seal|node|internal/nodeproto|internal/wiretypes)\.`)
+)
+
+// onlyMoved reports whether a line of apidiff's output describes a type that kept its name but
+// moved to another package. apidiff reports that even if an alias remains.
+func onlyMoved(line string) bool {
+	m := changedType.FindStringSubmatch(movedTypePackage.ReplaceAllString(line, ""))
+	return m != nil && m[1] == m[2]
+}
+
+// typeText prints a type without parameter names, and without the package of moved types.
+func typeText(typ types.Type) string {
+	switch t := types.Unalias(typ).(type) {
+	case *types.Pointer:
+		return "*" + typeText(t.Elem())
+	case *types.Signature:
+		return fmt.Sprintf("func(%s) (%s) variadic=%t", typeText(t.Params()), typeText(t.Results()), t.Variadic())
+	case *types.Tuple:
+		var parts []string
+		for v := range t.Variables() {
+			parts = append(parts, typeText(v.Type()))
+		}
+		return strings.Join(parts, ", ")
+	default:
+		return movedTypePackage.ReplaceAllString(t.String(), "")
 	}
 }
 
@@ -83,16 +119,18 @@ func membersOf(typ types.Type) (members []string) {
 	}
 	for m := range types.NewMethodSet(types.NewPointer(typ)).Methods() {
 		if m.Obj().Exported() {
-			members = append(members, "method "+m.Obj().Name())
+			members = append(members, "method "+m.Obj().Name()+" "+typeText(m.Type()))
 		}
 	}
 	switch u := typ.Underlying().(type) {
 	case *types.Struct:
 		for f := range u.Fields() {
 			if f.Exported() {
-				members = append(members, "field "+f.Name())
+				members = append(members, "field "+f.Name()+" "+typeText(f.Type()))
 			}
 		}
+	case *types.Basic:
+		members = append(members, "is "+u.Name())
 	case *types.Interface:
 		methods := "interface"
 		for m := range u.Methods() {

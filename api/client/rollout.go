@@ -1,4 +1,4 @@
-package api
+package client
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 )
 
 // CurrentRollout can be passed as a rollout ID to select the newest rollout.
@@ -73,7 +75,7 @@ func (c *Client) ClusterSettings(ctx context.Context) (*ClusterSettings, int64, 
 // PutClusterSettings replaces the default rollout settings. Operators only.
 func (c *Client) PutClusterSettings(ctx context.Context, e ClusterSettingsEdit, o WriteOptions) (*ClusterSettings, int64, error) {
 	out := new(ClusterSettings)
-	revision, err := c.do(ctx, request{method: http.MethodPut, path: "/v1/cluster/settings", body: e, header: o.header()}, out)
+	revision, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodPut, Path: "/v1/cluster/settings", Body: e, Header: o.header()}, out)
 	if err != nil {
 		return nil, 0, err
 	}

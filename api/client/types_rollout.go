@@ -1,4 +1,4 @@
-package api
+package client
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil
 func (d *Duration) UnmarshalText(b []byte) error {
 	v, err := time.ParseDuration(string(b))
 	if err != nil {
-		return fmt.Errorf("%q is not a duration; use a value such as 90s or 1m30s", clip(string(b)))
+		return fmt.Errorf("%.64q is not a duration; use a value such as 90s or 1m30s", string(b))
 	}
 	*d = Duration(v)
 	return nil

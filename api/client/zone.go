@@ -1,4 +1,4 @@
-package api
+package client
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -70,9 +71,9 @@ func (c *Client) ImportZone(ctx context.Context, zone string, file io.Reader, o 
 		q.Set("dry_run", strconv.FormatBool(true))
 	}
 	out := new(ImportResult)
-	_, err := c.do(ctx, request{
-		method: http.MethodPost, path: path("v1", "zones", zone, "import"), query: q, body: file, contentType: "text/dns",
-		header: WriteOptions{IfRevision: o.IfRevision}.header(),
+	_, err := c.conn.Do(ctx, httpapi.Request{
+		Method: http.MethodPost, Path: path("v1", "zones", zone, "import"), Query: q, Body: file, ContentType: "text/dns",
+		Header: WriteOptions{IfRevision: o.IfRevision}.header(),
 	}, out)
 	if err != nil {
 		return nil, err
@@ -82,7 +83,7 @@ func (c *Client) ImportZone(ctx context.Context, zone string, file io.Reader, o 
 
 // ExportZone writes a zone file that ImportZone reads back to the same records.
 func (c *Client) ExportZone(ctx context.Context, w io.Writer, zone string) error {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: path("v1", "zones", zone, "export")})
+	resp, err := c.conn.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: path("v1", "zones", zone, "export")})
 	if err != nil {
 		return err
 	}
@@ -104,8 +105,8 @@ func (c *Client) PutSettings(ctx context.Context, name string, s zone.Settings, 
 // PatchSettings changes some of a zone's settings and returns all of them.
 func (c *Client) PatchSettings(ctx context.Context, name string, p SettingsPatch, o WriteOptions) (*zone.Settings, int64, error) {
 	out := new(zone.Settings)
-	rev, err := c.do(ctx, request{
-		method: http.MethodPatch, path: path("v1", "zones", name, "settings"), body: p, header: o.header(),
+	rev, err := c.conn.Do(ctx, httpapi.Request{
+		Method: http.MethodPatch, Path: path("v1", "zones", name, "settings"), Body: p, Header: o.header(),
 	}, out)
 	if err != nil {
 		return nil, 0, err
@@ -124,13 +125,13 @@ func (c *Client) PutCachePolicy(ctx context.Context, name string, p zone.CachePo
 }
 
 func (c *Client) delete(ctx context.Context, path string, o WriteOptions) error {
-	_, err := c.do(ctx, request{method: http.MethodDelete, path: path, header: o.header()}, nil)
+	_, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodDelete, Path: path, Header: o.header()}, nil)
 	return err
 }
 
 func getObject[T any](ctx context.Context, c *Client, path string) (*T, int64, error) {
 	out := new(T)
-	rev, err := c.do(ctx, request{method: http.MethodGet, path: path}, out)
+	rev, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: path}, out)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -139,7 +140,7 @@ func getObject[T any](ctx context.Context, c *Client, path string) (*T, int64, e
 
 func putObject[T any](ctx context.Context, c *Client, path string, v T, o WriteOptions) (*T, int64, error) {
 	out := new(T)
-	rev, err := c.do(ctx, request{method: http.MethodPut, path: path, body: v, header: o.header()}, out)
+	rev, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodPut, Path: path, Body: v, Header: o.header()}, out)
 	if err != nil {
 		return nil, 0, err
 	}

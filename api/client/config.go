@@ -1,10 +1,12 @@
-package api
+package client
 
 import (
 	"context"
 	"errors"
 	"net/http"
 	"net/url"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 )
 
 // Whoami returns the user, workspace and role of the client's token.
@@ -34,27 +36,27 @@ func (c *Client) Plan(ctx context.Context, o PlanOptions) (*Plan, error) {
 // Apply publishes the saved configuration. If the response is lost, it retries once with the same
 // Idempotency-Key. An *Error with status 409 carries the rejected or updated plan. Operators only.
 func (c *Client) Apply(ctx context.Context, r ApplyRequest) (*ApplyResult, error) {
-	return deed[ApplyResult](ctx, c, "/v1/config/apply", r)
+	return postOnce[ApplyResult](ctx, c, "/v1/config/apply", r)
 }
 
 // Rollback makes an older snapshot live again. It retries and reports conflicts like
 // [Client.Apply]. Operators only.
 func (c *Client) Rollback(ctx context.Context, r RollbackRequest) (*RollbackResult, error) {
-	return deed[RollbackResult](ctx, c, "/v1/config/rollback", r)
+	return postOnce[RollbackResult](ctx, c, "/v1/config/rollback", r)
 }
 
-// deed sends a POST with an idempotency key and retries once if no valid response arrives.
-func deed[T any](ctx context.Context, c *Client, path string, body any) (*T, error) {
+// postOnce sends a POST with an idempotency key and retries once if no valid response arrives.
+func postOnce[T any](ctx context.Context, c *Client, path string, body any) (*T, error) {
 	out := new(T)
-	req := request{
-		method: http.MethodPost, path: path, body: body,
-		header: http.Header{headerIdempotencyKey: {newIdempotencyKey()}},
+	req := httpapi.Request{
+		Method: http.MethodPost, Path: path, Body: body,
+		Header: http.Header{httpapi.HeaderIdempotencyKey: {newIdempotencyKey()}},
 	}
-	_, err := c.do(ctx, req, out)
+	_, err := c.conn.Do(ctx, req, out)
 	var problem *Error
 	if err != nil && !errors.As(err, &problem) && ctx.Err() == nil {
 		out = new(T)
-		_, err = c.do(ctx, req, out)
+		_, err = c.conn.Do(ctx, req, out)
 	}
 	if err != nil {
 		return nil, err

@@ -1,9 +1,11 @@
-package api
+package client
 
 import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 )
 
 // Problem is one entry in [Error.Errors].
@@ -35,16 +37,16 @@ type Error struct {
 
 // NothingHere reports whether the route is missing or hidden from the caller, as opposed to a
 // missing object on a valid route.
-func (e *Error) NothingHere() bool { return e.Code == "not_found" && e.Detail == nothingHere }
+func (e *Error) NothingHere() bool { return e.Code == "not_found" && e.Detail == httpapi.NothingHere }
 
 // Error returns the detail followed by one line per problem, with control characters escaped.
 func (e *Error) Error() string {
 	var b strings.Builder
 	switch {
 	case e.Detail != "":
-		b.WriteString(inert(e.Detail))
+		b.WriteString(httpapi.Inert(e.Detail))
 	case e.Title != "":
-		b.WriteString(inert(e.Title))
+		b.WriteString(httpapi.Inert(e.Title))
 	default:
 		b.WriteString(strings.ToLower(http.StatusText(e.Status)))
 	}
@@ -61,34 +63,13 @@ func (p Problem) String() string {
 	var b strings.Builder
 	for _, s := range []string{p.Zone, p.Object} {
 		if s != "" {
-			b.WriteString(inert(s))
+			b.WriteString(httpapi.Inert(s))
 			b.WriteString(": ")
 		}
 	}
 	if p.Line > 0 {
 		fmt.Fprintf(&b, "line %d: ", p.Line)
 	}
-	b.WriteString(inert(p.Message))
-	return b.String()
-}
-
-// inert makes s safe for terminals and logs by escaping C0, DEL, C1 and Unicode direction and
-// line-break controls.
-func inert(s string) string {
-	act := func(r rune) bool {
-		return r < 0x20 || 0x7f <= r && r <= 0x9f || r == 0xfffd ||
-			0x200b <= r && r <= 0x200f || 0x2028 <= r && r <= 0x202e || 0x2066 <= r && r <= 0x2069 || r == 0xfeff
-	}
-	if strings.IndexFunc(s, act) < 0 {
-		return s
-	}
-	var b strings.Builder
-	for _, r := range s {
-		if act(r) {
-			fmt.Fprintf(&b, `\u%04x`, r)
-		} else {
-			b.WriteRune(r)
-		}
-	}
+	b.WriteString(httpapi.Inert(p.Message))
 	return b.String()
 }

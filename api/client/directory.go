@@ -1,10 +1,11 @@
-package api
+package client
 
 import (
 	"context"
 	"net/http"
 	"net/url"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -51,7 +52,7 @@ func (c *Client) CreateUser(ctx context.Context, u NewUser) (*User, error) {
 
 // SetMembership sets or removes a user's role in a workspace. Operators only.
 func (c *Client) SetMembership(ctx context.Context, email string, m Membership) error {
-	_, err := c.do(ctx, request{method: http.MethodPut, path: path("v1", "users", email, "memberships"), body: m}, nil)
+	_, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodPut, Path: path("v1", "users", email, "memberships"), Body: m}, nil)
 	return err
 }
 

@@ -1,10 +1,9 @@
-package api
+package client
 
 import (
 	"time"
 
-	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // Page is one page of a listing. Next is the cursor for the following page and is empty on the last
@@ -41,16 +40,16 @@ type Whoami struct {
 
 // LiveVersion describes the live snapshot.
 type LiveVersion struct {
-	Version     uint64     `json:"version"`
-	Generation  uint64     `json:"generation"`
-	ContentHash string     `json:"content_hash"`
-	CreatedBy   string     `json:"created_by"`
-	Message     string     `json:"message"`
-	Zones       int        `json:"zones"`
-	Bytes       int64      `json:"bytes"` // payload size
-	KeyID       seal.KeyID `json:"key_id"`
-	ActivatedAt time.Time  `json:"activated_at"`
-	CreatedAt   time.Time  `json:"created_at"`
+	Version     uint64    `json:"version"`
+	Generation  uint64    `json:"generation"`
+	ContentHash string    `json:"content_hash"`
+	CreatedBy   string    `json:"created_by"`
+	Message     string    `json:"message"`
+	Zones       int       `json:"zones"`
+	Bytes       int64     `json:"bytes"` // payload size
+	KeyID       KeyID     `json:"key_id"`
+	ActivatedAt time.Time `json:"activated_at"`
+	CreatedAt   time.Time `json:"created_at"`
 }
 
 // SecretRecipient holds the public key for encrypting TLS private keys (GET /v1/secrets/recipient).
@@ -82,7 +81,7 @@ type NotServed struct {
 
 // Plan is the difference between the saved and the live configuration.
 type Plan struct {
-	snapshot.Plan
+	plan.Plan
 	// Text is the human-readable plan, without the --accept-disruption hint.
 	Text string `json:"text"`
 	// Live is the snapshot used for comparison, or nil before the first apply.
@@ -194,36 +193,36 @@ type AheadNode struct {
 
 // KeysReport shows which nodes trust the configured signing key.
 type KeysReport struct {
-	Public string     `json:"public"`
-	KeyID  seal.KeyID `json:"key_id"`
+	Public string `json:"public"`
+	KeyID  KeyID  `json:"key_id"`
 	// LiveKeyID identifies the key that signed the live snapshot. It is empty before the first
 	// apply.
-	LiveKeyID seal.KeyID `json:"live_key_id"`
+	LiveKeyID KeyID      `json:"live_key_id"`
 	Nodes     []NodeKeys `json:"nodes"`   // sorted by name
 	Missing   int        `json:"missing"` // nodes that lack the key or never reported
 }
 
 // NodeKeys lists the keys that a node last reported trusting.
 type NodeKeys struct {
-	ID          string       `json:"id"`
-	Name        string       `json:"name"`
-	TrustedKeys []seal.KeyID `json:"trusted_keys"`
-	ReportedAt  time.Time    `json:"reported_at,omitzero"` // zero if the node never reported
-	Trusts      bool         `json:"trusts"`               // the node trusts the configured key
+	ID          string    `json:"id"`
+	Name        string    `json:"name"`
+	TrustedKeys []KeyID   `json:"trusted_keys"`
+	ReportedAt  time.Time `json:"reported_at,omitzero"` // zero if the node never reported
+	Trusts      bool      `json:"trusts"`               // the node trusts the configured key
 }
 
 // HistoryEntry is one published snapshot.
 type HistoryEntry struct {
-	Version       uint64     `json:"version"`
-	ParentVersion uint64     `json:"parent_version,omitzero"`
-	Generations   []uint64   `json:"generations"` // one per activation, oldest first
-	ContentHash   string     `json:"content_hash"`
-	CreatedBy     string     `json:"created_by"`
-	Message       string     `json:"message"`
-	Zones         int        `json:"zones"`
-	Bytes         int64      `json:"bytes"`
-	KeyID         seal.KeyID `json:"key_id"`
-	CreatedAt     time.Time  `json:"created_at"`
+	Version       uint64    `json:"version"`
+	ParentVersion uint64    `json:"parent_version,omitzero"`
+	Generations   []uint64  `json:"generations"` // one per activation, oldest first
+	ContentHash   string    `json:"content_hash"`
+	CreatedBy     string    `json:"created_by"`
+	Message       string    `json:"message"`
+	Zones         int       `json:"zones"`
+	Bytes         int64     `json:"bytes"`
+	KeyID         KeyID     `json:"key_id"`
+	CreatedAt     time.Time `json:"created_at"`
 	// ActivatedAt is absent unless this is the live version.
 	ActivatedAt time.Time `json:"activated_at,omitzero"`
 }

@@ -1,12 +1,11 @@
-package api
+package client
 
 import (
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
-	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/internal/wiretypes"
 )
 
 // Workspace is a tenant.
@@ -88,16 +87,16 @@ type Node struct {
 	// VersionsBehind is the newest version minus the acknowledged version, or nil if the node has
 	// never acknowledged one. It stays above zero after a rollback. GenerationsBehind counts
 	// activations instead.
-	VersionsBehind    *uint64             `json:"versions_behind"`
-	GenerationsBehind *uint64             `json:"generations_behind"`
-	LastSeen          time.Time           `json:"last_seen,omitzero"`
-	AckedAt           time.Time           `json:"acked_at,omitzero"`
-	LastError         *nodeproto.AckError `json:"last_error,omitempty"`
-	Freshness         string              `json:"freshness,omitempty"`
+	VersionsBehind    *uint64   `json:"versions_behind"`
+	GenerationsBehind *uint64   `json:"generations_behind"`
+	LastSeen          time.Time `json:"last_seen,omitzero"`
+	AckedAt           time.Time `json:"acked_at,omitzero"`
+	LastError         *AckError `json:"last_error,omitempty"`
+	Freshness         string    `json:"freshness,omitempty"`
 	// FreshnessStale is true if the node reports being stale or has gone too long without proving
 	// that it serves the live version.
-	FreshnessStale bool         `json:"freshness_stale"`
-	TrustedKeys    []seal.KeyID `json:"trusted_keys"`
+	FreshnessStale bool    `json:"freshness_stale"`
+	TrustedKeys    []KeyID `json:"trusted_keys"`
 	// Ahead is set if the node reports an activation newer than any in the database.
 	Ahead     *NodeAhead `json:"ahead,omitempty"`
 	CreatedAt time.Time  `json:"created_at"`
@@ -105,7 +104,7 @@ type Node struct {
 	Build    string   `json:"build,omitempty"`
 	Features []string `json:"features,omitempty"`
 	// FailedHosts lists the TLS hosts of the served version that the node could not load.
-	FailedHosts *nodeproto.FailedHosts `json:"failed_hosts,omitempty"`
+	FailedHosts *FailedHosts `json:"failed_hosts,omitempty"`
 }
 
 // NodeAhead describes an activation that is missing from the database. Proven means that the
@@ -141,3 +140,14 @@ type AuditEntry struct {
 	Outcome   string         `json:"outcome"`
 	Detail    jsontext.Value `json:"detail,omitempty"`
 }
+
+type (
+	// KeyID identifies a signing key. It is the same string type as seal.KeyID.
+	KeyID = wiretypes.KeyID
+	// AckError is an error that a node reports, with a Code, a Message and the rejected Version.
+	AckError = wiretypes.AckError
+	// FailedHosts lists the TLS Hosts that a node could not load.
+	FailedHosts = wiretypes.FailedHosts
+	// FailedHost has the Zone ID, Host name and error Message of one of them.
+	FailedHost = wiretypes.FailedHost
+)

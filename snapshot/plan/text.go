@@ -1,4 +1,4 @@
-package snapshot
+package plan
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/guardyn-edge/guardyn/internal/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -36,7 +37,7 @@ func (p *Plan) Text(hint bool) string {
 		for i := range p.Zones {
 			p.Zones[i].text(&b)
 		}
-		fmt.Fprintf(&b, "\n%s", count(p.Changes, "change"))
+		fmt.Fprintf(&b, "\n%s", plural.Count(p.Changes, "change"))
 		if p.Disruptive {
 			b.WriteString(". Lines marked ! can interrupt traffic.")
 			if hint {
@@ -81,7 +82,7 @@ func (z *ZoneChange) text(b *strings.Builder) {
 		if z.Disruptive {
 			mark = "! "
 		}
-		fmt.Fprintf(b, "  - %s  %s%s\n", z.Name, mark, count(z.Records, "record"))
+		fmt.Fprintf(b, "  - %s  %s%s\n", z.Name, mark, plural.Count(z.Records, "record"))
 	default:
 		fmt.Fprintf(b, "  ~ %s\n", z.Name)
 	}

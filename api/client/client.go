@@ -1,0 +1,136 @@
+// Package client is the Go client for the Guardyn control plane API. Unlike package api, it does not
+// depend on the server or on the libraries that only the server needs.
+package client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/google/uuid"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+)
+
+// maxProblem is the largest error response that a Client reads, in bytes.
+const maxProblem = 64 << 20
+
+// Client calls a control plane's API. It is safe for concurrent use. Its methods return an *[Error]
+// for every unsuccessful response.
+type Client struct{ conn *httpapi.Conn }
+
+// New returns a client for the control plane at baseURL, which must be an http or https URL
+// without a query. It authenticates with token. If hc is nil, it uses a copy of
+// [http.DefaultTransport] with a two-minute response header timeout.
+func New(baseURL, token string, hc *http.Client) (*Client, error) {
+	conn, err := httpapi.NewConn(baseURL, token, hc, maxProblem, ResponseError)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{conn}, nil
+}
+
+// ResponseError reads the body of an unsuccessful API response and returns it as an *[Error].
+func ResponseError(resp *http.Response) error {
+	raw, err := io.ReadAll(io.LimitReader(resp.Body, maxProblem))
+	e := &Error{}
+	if ct, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";"); err == nil && ct == "application/problem+json" {
+		if json.Unmarshal(raw, e) == nil && e.Code != "" {
+			e.Status = resp.StatusCode
+			return e
+		}
+	}
+	return &Error{
+		Type: "about:blank", Title: http.StatusText(resp.StatusCode), Status: resp.StatusCode, Code: "unexpected_answer",
+		Detail: fmt.Sprintf("the server returned %s with no error details; check that the URL points to a control plane", resp.Status),
+	}
+}
+
+// path escapes each segment and joins them into a URL path.
+func path(segments ...string) string {
+	var b strings.Builder
+	for _, s := range segments {
+		b.WriteByte('/')
+		b.WriteString(url.PathEscape(s))
+	}
+	return b.String()
+}
+
+// get sends a GET request and decodes the response into a new T.
+func get[T any](ctx context.Context, c *Client, path string, q url.Values) (*T, error) {
+	out := new(T)
+	if _, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: path, Query: q}, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// exchange sends body and decodes the response into a new T.
+func exchange[T any](ctx context.Context, c *Client, method, path string, body any) (*T, error) {
+	out := new(T)
+	if _, err := c.conn.Do(ctx, httpapi.Request{Method: method, Path: path, Body: body}, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// values adds the paging parameters to q, which may be nil.
+func (o PageOptions) values(q url.Values) url.Values {
+	if q == nil {
+		q = url.Values{}
+	}
+	if o.Limit != 0 {
+		q.Set("limit", strconv.Itoa(o.Limit))
+	}
+	if o.Cursor != "" {
+		q.Set("cursor", o.Cursor)
+	}
+	return q
+}
+
+func (o WriteOptions) header() http.Header {
+	h := http.Header{}
+	if o.IfRevision != 0 {
+		h.Set("If-Match", httpapi.FormatETag(o.IfRevision))
+	}
+	if o.IfAbsent {
+		h.Set("If-None-Match", "*")
+	}
+	return h
+}
+
+// All iterates over every item of a listing, fetching pages as needed. It stops after the first
+// error.
+//
+//	for z, err := range client.All(ctx, c.Zones) {
+func All[T any](ctx context.Context, list func(context.Context, PageOptions) (*Page[T], error)) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		o := PageOptions{Limit: 1000}
+		for {
+			p, err := list(ctx, o)
+			if err != nil {
+				var zero T
+				yield(zero, err)
+				return
+			}
+			for _, v := range p.Items {
+				if !yield(v, nil) {
+					return
+				}
+			}
+			if p.Next == "" || p.Next == o.Cursor {
+				return
+			}
+			o.Cursor = p.Next
+		}
+	}
+}
+
+// newIdempotencyKey returns a unique key that makes a request safe to retry.
+func newIdempotencyKey() string { return uuid.NewString() }

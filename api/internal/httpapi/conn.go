@@ -1,0 +1,135 @@
+// Package httpapi holds the HTTP conventions that the API server and its two clients share.
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+)
+
+// maxResponse is the largest JSON response that a client reads, in bytes.
+const maxResponse = 256 << 20
+
+// Conn sends authenticated requests to a control plane. It is safe for concurrent use.
+type Conn struct {
+	Base        string // URL without a trailing slash
+	token       string
+	http        *http.Client
+	maxError    int64
+	decodeError func(*http.Response) error
+}
+
+// NewConn validates the URL and token. hc may be nil. decodeError receives each unsuccessful
+// response, with its body limited to maxError bytes.
+func NewConn(baseURL, token string, hc *http.Client, maxError int64, decodeError func(*http.Response) error) (*Conn, error) {
+	u, err := url.Parse(baseURL)
+	if err != nil {
+		return nil, fmt.Errorf("invalid control plane URL: %w", err)
+	}
+	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		return nil, fmt.Errorf("address of the control plane %q: want http://host:port or https://host:port", baseURL)
+	}
+	if u.RawQuery != "" || u.Fragment != "" || u.User != nil {
+		return nil, fmt.Errorf("control plane URL %q must not contain a query, a fragment or a user", u.Redacted())
+	}
+	for _, r := range token {
+		if r <= ' ' || r >= 0x7f {
+			return nil, errors.New("token contains an invalid character; copy it again without spaces or line breaks")
+		}
+	}
+	if hc == nil {
+		t := http.DefaultTransport.(*http.Transport).Clone()
+		t.ResponseHeaderTimeout = 2 * time.Minute
+		hc = &http.Client{Transport: t}
+	}
+	// The API never redirects, and following a redirect could leak the token or the request body.
+	own := *hc
+	own.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &Conn{Base: strings.TrimRight(u.String(), "/"), token: token, http: &own, maxError: maxError, decodeError: decodeError}, nil
+}
+
+// Request describes an API call. The body is nil, an io.Reader sent as contentType, or a value to
+// encode as JSON.
+type Request struct {
+	Method, Path string
+	Query        url.Values
+	Header       http.Header
+	ContentType  string
+	Body         any
+}
+
+// Send performs r and returns the response if it is a 2xx. The caller must close its body.
+func (c *Conn) Send(ctx context.Context, r Request) (*http.Response, error) {
+	var body io.Reader
+	switch b := r.Body.(type) {
+	case nil:
+	case io.Reader:
+		body = b
+	default:
+		buf, err := json.Marshal(b)
+		if err != nil {
+			return nil, fmt.Errorf("%s %s: %w", r.Method, r.Path, err)
+		}
+		body, r.ContentType = bytes.NewReader(buf), "application/json"
+	}
+	target := c.Base + r.Path
+	if len(r.Query) > 0 {
+		target += "?" + r.Query.Encode()
+	}
+	req, err := http.NewRequestWithContext(ctx, r.Method, target, body)
+	if err != nil {
+		return nil, err
+	}
+	for k, v := range r.Header {
+		req.Header[k] = v
+	}
+	if r.ContentType != "" {
+		req.Header.Set("Content-Type", r.ContentType)
+	}
+	req.Header.Set("Accept", "application/json, application/problem+json")
+	req.Header.Set("User-Agent", "gdn")
+	if c.token != "" {
+		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, fmt.Errorf("control plane at %s: %w", c.Base, err)
+	}
+	if resp.StatusCode < 200 || resp.StatusCode > 299 {
+		defer resp.Body.Close()
+		resp.Body = io.NopCloser(io.LimitReader(resp.Body, c.maxError))
+		return nil, c.decodeError(resp)
+	}
+	return resp, nil
+}
+
+// Do performs r and decodes the JSON response into out, unless out is nil. It returns the revision
+// from the ETag header, or 0 if the header is absent.
+func (c *Conn) Do(ctx context.Context, r Request, out any) (revision int64, err error) {
+	resp, err := c.Send(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	revision, _ = ParseETag(resp.Header.Get("ETag"))
+	if out == nil {
+		_, err := io.Copy(io.Discard, io.LimitReader(resp.Body, c.maxError))
+		return revision, err
+	}
+	if ct, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";"); ct != "application/json" {
+		return 0, fmt.Errorf("%s %s: response has content type %q, expected JSON; check that %s is a control plane", r.Method, r.Path, Inert(ct), c.Base)
+	}
+	// Ignore unknown fields, which a newer control plane may add.
+	if err := json.UnmarshalRead(io.LimitReader(resp.Body, maxResponse), out); err != nil {
+		return 0, fmt.Errorf("%s %s: decode response: %w", r.Method, r.Path, err)
+	}
+	return revision, nil
+}

@@ -1,0 +1,90 @@
+// Package plan describes and prints the difference between two snapshots. Package snapshot computes
+// plans. The types are separate so that API clients do not depend on the snapshot build.
+package plan
+
+import (
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Plan is the semantic difference between two snapshots. Use Text to display it, or encode it as
+// JSON.
+type Plan struct {
+	LiveVersion uint64       `json:"live_version"` // 0 if nothing is live
+	ContentHash string       `json:"content_hash"` // hash of the new snapshot
+	Disruptive  bool         `json:"disruptive"`
+	Changes     int          `json:"changes"`
+	Zones       []ZoneChange `json:"zones,omitempty"`
+	Warnings    []Problem    `json:"warnings,omitempty"` // set by the caller from Build
+	Held        []HeldZone   `json:"held,omitempty"`     // set by the caller from BuildHolding
+	// SigningKey is set by the caller if the live snapshot was signed with another key.
+	SigningKey *KeyChange `json:"signing_key,omitempty"`
+}
+
+// KeyChange holds the IDs of the previous and the current signing key.
+type KeyChange struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// ZoneChange is one zone's part of a plan.
+type ZoneChange struct {
+	ID     zone.ID   `json:"id"`
+	Name   zone.Name `json:"name"`
+	Action string    `json:"action"` // add, change, remove
+	// Records is the number of records in an added or removed zone.
+	Records    int    `json:"records,omitzero"`
+	Disruptive bool   `json:"disruptive,omitzero"`
+	Lines      []Line `json:"lines,omitempty"`
+	// Warning is set if the zone loses so many records that an import may have failed.
+	Warning string `json:"warning,omitempty"`
+}
+
+// Line is one change within a zone. Text is complete and may contain control characters. Plan.Text
+// shortens and escapes it.
+type Line struct {
+	Kind       string `json:"kind"` // zone, dns, rules, lists, pools, balancers, cache, tls, functions, settings, ceilings
+	Text       string `json:"text"`
+	Disruptive bool   `json:"disruptive,omitzero"`
+}
+
+// Values of ZoneChange.Action, in the order in which a plan lists them.
+const (
+	ActionAdd    = "add"
+	ActionChange = "change"
+	ActionRemove = "remove"
+)
+
+// HeldZone is a zone whose saved changes were withheld from a snapshot because they are invalid.
+type HeldZone struct {
+	ID   zone.ID   `json:"id"`
+	Name zone.Name `json:"name"` // the saved name
+	// Published is true if the zone retains its live configuration, and false if it has none and
+	// was omitted.
+	Published bool      `json:"published"`
+	Problems  []Problem `json:"problems"`
+}
+
+// Problem is a validation error or warning from a build.
+type Problem struct {
+	Zone    zone.Name `json:"zone,omitzero"`
+	Object  string    `json:"object,omitempty"` // "rule 3 of custom", "pool main", "record www.example.com A"
+	Code    string    `json:"code"`             // snake_case, stable: list_unknown, pool_without_origin
+	Message string    `json:"message"`          // explains how to fix the problem
+	// ID identifies the zone unambiguously, since two zones may have the same name.
+	ID zone.ID `json:"-"`
+}
+
+// String formats the problem on one line, with control characters escaped.
+func (p Problem) String() string {
+	var b strings.Builder
+	for _, s := range []string{p.Zone.String(), p.Object} {
+		if s != "" {
+			b.WriteString(s)
+			b.WriteString(": ")
+		}
+	}
+	b.WriteString(p.Message)
+	return inert(b.String())
+}
