@@ -1,5 +1,6 @@
-// Package bridge has the ports of the message bridge: through which its host drives the data path, and through which the data path
-// learns whether this member may hold an exclusive session.
+// Package bridge defines the interfaces between the parts of the message bridge. The host controls
+// the data path through Runner. The data path uses Leases to decide which member holds an exclusive
+// session.
 package bridge
 
 import (
@@ -10,104 +11,110 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// Runner runs what a document says on this member. A new one runs nothing. The host calls Prepare, Swap, Discard, Drain
-// and Stop one at a time; Status may be called beside them at any time and does not block.
+// Runner runs a document's sessions and routes on this member. A new Runner is idle. The host never
+// calls Prepare, Swap, Discard, Drain and Stop concurrently. Status may be called at any time and
+// does not block.
 type Runner interface {
-	// Prepare builds beside what runs all that runs not yet or differently in d: it reads credentials and certificates, resolves {member}
-	// and compiles, and opens no connection, binds no address and writes to nobody. The error joins everything that is wrong,
-	// for people. At most one Prepared is outstanding.
+	// Prepare builds the new and changed sessions and routes of d without affecting the running
+	// ones. It reads credentials and certificates, expands {member} and compiles routes. It does
+	// not connect, listen or write. The error joins all problems found. At most one Prepared is
+	// outstanding at a time.
 	Prepare(ctx context.Context, d *document.Document) (Prepared, error)
 
-	// Status tells how each session and route of what runs does.
+	// Status returns the status of each running session and route.
 	Status() Status
 
-	// Drain stops intake on every session and waits until what was taken is confirmed by its target, or goes to its dead letter, and is
-	// acknowledged to its source. The error, when ctx ends before, says what is not; its sources will deliver that again.
-	// Sessions stay connected; nothing is taken in again before the next Swap.
+	// Drain stops intake on every session. It waits until each in-flight message is delivered or
+	// dead-lettered, and acknowledged to its source. If ctx ends first, the error describes the
+	// remaining messages, which their sources will redeliver. Sessions stay connected, but accept
+	// no messages until the next Swap.
 	Drain(ctx context.Context) error
 
-	// Stop disconnects every session, gives every lease back and waits for all goroutines; then nothing runs, and Prepare and Swap may begin
-	// anew. An error means that this is not sure: the process must end, so that no other's session is fought for.
+	// Stop disconnects all sessions, releases all leases and waits for all goroutines. Prepare and
+	// Swap may then be called again. After an error the shutdown may be incomplete, and the process
+	// must exit so that it does not compete for another member's session.
 	Stop(ctx context.Context) error
 }
 
-// Prepared is what a document needs beyond what runs. It is used once: Swap or Discard.
+// Prepared is a document that has been built but is not running. Call either Swap or Discard, once.
 type Prepared interface {
-	// Swap makes the document what runs: units that it changes or lacks are drained and stopped, then what is new is started. What both
-	// documents share goes on, connected, without losing a message. It returns when each unit is under way, not when sessions are connected:
-	// that is Status. On an error the old document still runs. It keeps to ctx.
+	// Swap activates the document. It drains and stops changed and removed sessions and routes,
+	// then starts the new ones. Unchanged ones stay connected and lose no messages. Swap does not
+	// wait for sessions to connect; use Status for that. It respects ctx. On error, the previous
+	// document keeps running.
 	Swap(ctx context.Context) error
 
-	// Discard frees it.
+	// Discard releases the prepared resources without activating the document.
 	Discard()
 }
 
-// Status is how this member does with what it runs.
+// Status describes the sessions and routes running on this member.
 type Status struct {
-	Digest   document.Digest // of what runs; "": nothing
+	Digest   document.Digest // identifies the running document; empty if idle
 	Sessions []SessionStatus // sorted by id
 	Routes   []RouteStatus   // sorted by id
 }
 
-// SessionState is how far a session has come.
+// SessionState is the connection state of a session.
 type SessionState string
 
-// The states.
+// Session states.
 const (
-	Connecting SessionState = "connecting" // or connecting again, or waiting to
+	Connecting SessionState = "connecting" // includes reconnecting and backing off
 	Connected  SessionState = "connected"
 	Standby    SessionState = "standby"  // another member holds the exclusive session
-	Stopping   SessionState = "stopping" // on the way out, or intake is stopped
+	Stopping   SessionState = "stopping" // shutting down, or intake is stopped
 )
 
-// SessionStatus is how one session does.
+// SessionStatus describes the state and health of one session.
 type SessionStatus struct {
 	ID            string               `json:"id"`
 	Kind          document.Kind        `json:"kind"`
 	State         SessionState         `json:"state"`
-	Since         time.Time            `json:"since"` // of State
+	Since         time.Time            `json:"since"` // when State last changed
 	LastError     string               `json:"last_error,omitzero"`
 	Connects      uint64               `json:"connects"` // since the session started
 	Exclusive     bool                 `json:"exclusive,omitzero"`
 	Holder        string               `json:"holder,omitzero"` // the member that holds an exclusive session, if known
 	Subscriptions []SubscriptionStatus `json:"subscriptions,omitzero"`
 
-	// Converged: it is connected and every subscription was granted as it was asked for, or it stands by as it should. Detail says what is
-	// missing.
+	// Converged is true if the session is connected with every subscription granted as requested,
+	// or is on standby as expected. Otherwise Detail gives the reason.
 	Converged bool   `json:"converged"`
 	Detail    string `json:"detail,omitzero"`
 }
 
-// SubscriptionStatus is what the source said to one subscription.
+// SubscriptionStatus is the broker's response to one subscription request.
 type SubscriptionStatus struct {
 	Filter  string `json:"filter"`
 	Asked   int    `json:"asked_qos"`
-	Granted int    `json:"granted_qos"` // -1: not yet, or refused
+	Granted int    `json:"granted_qos"` // -1 if pending or rejected
 	Error   string `json:"error,omitzero"`
 }
 
-// RouteStatus is how one route does. Counters are since it started; a restart of the route starts them anew.
+// RouteStatus describes the traffic and health of one route. The counters reset when the route
+// restarts.
 type RouteStatus struct {
 	ID        string    `json:"id"`
-	Since     time.Time `json:"since"` // of its start
+	Since     time.Time `json:"since"` // when the route started
 	Taken     uint64    `json:"taken"`
 	Filtered  uint64    `json:"filtered"`  // did not pass the filter
-	Failed    uint64    `json:"failed"`    // the filter could not tell, as of a payload that is no JSON
+	Failed    uint64    `json:"failed"`    // filter errors, such as a non-JSON payload
 	Delivered uint64    `json:"delivered"` // confirmed by the target
-	Refused   uint64    `json:"refused"`   // for good, by the target or a transform
-	Looped    uint64    `json:"looped"`    // had come from this bridge
+	Refused   uint64    `json:"refused"`   // permanently rejected by the target or a transform
+	Looped    uint64    `json:"looped"`    // dropped by loop detection
 	Retried   uint64    `json:"retried"`   // attempts that the target did not confirm
 	InFlight  int       `json:"in_flight"`
 	LastError string    `json:"last_error,omitzero"`
 
-	// Converged: its sessions have, and the share of refused messages has not risen by more than the route's health margin since the
-	// last swap. Detail says what is missing.
+	// Converged is true if the route's sessions have converged and its rejection rate has not risen
+	// by more than the health margin since the last swap. Otherwise Detail gives the reason.
 	Converged bool   `json:"converged"`
 	Detail    string `json:"detail,omitzero"`
 }
 
-// Leases returns the lease of an exclusive session, the same for all members of the cohort. Holders are member ids with something
-// random behind them. Tokens only grow.
+// Leases provides one lease per exclusive session, shared by all members of the cohort. A holder's
+// name is its member ID plus a random suffix. Fencing tokens only increase.
 type Leases interface {
 	Session(id string) (barrier.Leases, error)
 }

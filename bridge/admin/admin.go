@@ -1,15 +1,18 @@
-// Package admin is the control surface of a bridge's member over HTTP: its document, its health and its metrics.
+// Package admin implements the HTTP admin API of a bridge member.
 //
-//	GET  /healthz              200 while the process lives
-//	GET  /readyz               200 while it runs a document and takes messages in, else 503 with the reason
-//	GET  /deephealth           host.Status
-//	GET  /metrics              for Prometheus
-//	GET  /v1/bridge/config     the document as the source holds it, with its version as the ETag; ?of=running: what runs, in normal form
-//	PUT  /v1/bridge/config     saves another one; If-Match: "version", or If-None-Match: * where there is none, as RFC 9110 §13.1 has them.
-//	                           ?for=replacement saves what this bridge does not take over while it runs
-//	POST /v1/bridge/plan       tells what saving a document would do: host.Plan
+//	GET  /healthz           200 while the process is running
+//	GET  /readyz            200 while accepting messages, otherwise 503 with the reason
+//	GET  /deephealth        host.Status as JSON
+//	GET  /metrics           Prometheus metrics
+//	GET  /v1/bridge/config  the stored document, with its version as the ETag
+//	PUT  /v1/bridge/config  save a document
+//	POST /v1/bridge/plan    preview the effect of saving a document (host.Plan)
 //
-// What is below /v1 needs the token. Errors are problem documents (RFC 9457).
+// GET /v1/bridge/config?of=running returns the running document in normal form. PUT requires
+// If-Match: "version", or If-None-Match: * to create the document (RFC 9110 §13.1). With
+// ?for=replacement, PUT also saves changes that the bridge cannot apply while running.
+//
+// Routes under /v1 require the bearer token. Errors are RFC 9457 problem documents.
 package admin
 
 import (
@@ -37,28 +40,28 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// MaxWait is how long a PUT waits to tell what became of the document.
+// MaxWait is how long a PUT request waits for the outcome of the saved document.
 const MaxWait = 10 * time.Second
 
-// Options are what a Server needs beside its host.
+// Options configures NewServer.
 type Options struct {
-	Token string // "": what is below /v1 is refused
-	// Rollouts reads the cohort's row for metrics; nil: there is none.
+	Token string // if empty, all requests under /v1 are rejected
+	// Rollouts provides the cohort's rollout state for metrics. It may be nil.
 	Rollouts   barrier.Reader
 	Collectors []prometheus.Collector
 	Logger     *slog.Logger
-	Now        func() time.Time // nil: time.Now
+	Now        func() time.Time // defaults to time.Now
 }
 
-// api is the handler's state.
+// api holds the state shared by the handlers.
 type api struct {
 	h     *host.Host
 	token [sha256.Size]byte
-	open  bool // there is a token
+	open  bool // a token is configured
 }
 
-// NewServer returns a server for h, which the caller serves and shuts down. Bounds: bodies of document.MaxBytes, heads of
-// 16 KiB, 10 s for a request to arrive.
+// NewServer returns the admin server for h. The caller starts it and shuts it down. The server
+// limits request bodies to document.MaxBytes, headers to 16 KiB and reading a request to 10s.
 func NewServer(h *host.Host, o Options) (*http.Server, error) {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -115,7 +118,7 @@ func (a *api) ready(w http.ResponseWriter, _ *http.Request) {
 	plain(w, http.StatusServiceUnavailable, strings.Join(append([]string{string(s.Phase)}, s.Degraded...), "\n"))
 }
 
-// authorized lets requests through that have the token.
+// authorized wraps next so that it requires the bearer token.
 func (a *api) authorized(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
@@ -134,7 +137,7 @@ func (a *api) authorized(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// body reads the document of a request; false when that was answered already.
+// body reads the request body. On failure it writes an error response and returns false.
 func body(w http.ResponseWriter, r *http.Request) ([]byte, bool) {
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, document.MaxBytes))
 	var large *http.MaxBytesError
@@ -187,7 +190,8 @@ func (a *api) plan(w http.ResponseWriter, r *http.Request) {
 	write(w, http.StatusOK, p)
 }
 
-// maxOvertaken is how often a PUT whose condition leaves the version open ("*", several tags) is tried while others write.
+// maxOvertaken limits the attempts of a PUT that races with other writers. Retrying helps when the
+// precondition matches several versions ("*" or a list of tags).
 const maxOvertaken = 4
 
 func (a *api) put(w http.ResponseWriter, r *http.Request) {
@@ -230,12 +234,13 @@ func (a *api) put(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("ETag", etag(out.Version))
 	status := http.StatusAccepted
 	if out.Reason == "" {
-		status = http.StatusOK // it runs, and there is nothing to wait for
+		status = http.StatusOK // the document is already applied
 	}
 	write(w, status, out)
 }
 
-// save holds the conditions against the document that stands and puts b in its place, in one step with the comparison of its version.
+// save checks the preconditions against the stored document and replaces it with b, using a
+// compare-and-swap on its version.
 func (a *api) save(ctx context.Context, b []byte, c conditions, o host.PutOptions) (out host.Outcome, refused *Problem, err error) {
 	for range maxOvertaken {
 		var standing *source.Stored
@@ -255,7 +260,7 @@ func (a *api) save(ctx context.Context, b []byte, c conditions, o host.PutOption
 	return out, nil, err
 }
 
-// fail answers with the problem that err is.
+// fail writes the problem document that corresponds to err.
 func fail(w http.ResponseWriter, err error) {
 	var (
 		invalid *document.Error

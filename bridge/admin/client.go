@@ -15,17 +15,19 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/host"
 )
 
-// maxAnswer bounds an answer, in bytes.
+// maxAnswer is the maximum size of a response body in bytes.
 const maxAnswer = 16 << 20
 
-// Client speaks to one member's control surface. Its errors are a *Problem when the member refused.
+// Client calls the admin API of one member. If the member rejects a request, the error is a
+// *Problem.
 type Client struct {
 	base  string
 	token string
 	http  *http.Client
 }
 
-// NewClient returns a client of the member at rawURL ("http://HOST:PORT"); c of nil is http.DefaultClient.
+// NewClient returns a client for the member at rawURL ("http://HOST:PORT"). If c is nil, it uses
+// http.DefaultClient.
 func NewClient(rawURL, token string, c *http.Client) (*Client, error) {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
@@ -37,27 +39,28 @@ func NewClient(rawURL, token string, c *http.Client) (*Client, error) {
 	return &Client{strings.TrimRight(rawURL, "/"), token, c}, nil
 }
 
-// Status returns what the member knows about itself.
+// Status returns the member's status.
 func (c *Client) Status(ctx context.Context) (host.Status, error) {
 	var s host.Status
 	_, err := c.do(ctx, http.MethodGet, "/deephealth", nil, nil, &s)
 	return s, err
 }
 
-// Plan returns what saving the document would do.
+// Plan previews the effect of saving doc.
 func (c *Client) Plan(ctx context.Context, doc []byte) (host.Plan, error) {
 	var p host.Plan
 	_, err := c.do(ctx, http.MethodPost, "/v1/bridge/plan", doc, nil, &p)
 	return p, err
 }
 
-// Config returns the document as the source holds it, and its version as an ETag.
+// Config returns the stored document and its version as an ETag.
 func (c *Client) Config(ctx context.Context) (doc []byte, etag string, err error) {
 	h, err := c.do(ctx, http.MethodGet, "/v1/bridge/config", nil, nil, &doc)
 	return doc, h.Get("ETag"), err
 }
 
-// Put saves a document over the one with that ETag, over whatever stands ("*"), or where there is none ("").
+// Put saves doc if the stored document matches etag. The etag "*" matches any existing document,
+// and an empty etag requires that none exists.
 func (c *Client) Put(ctx context.Context, doc []byte, etag string, forReplacement bool) (host.Outcome, error) {
 	header, path := http.Header{"If-Match": {etag}}, "/v1/bridge/config"
 	if etag == "" {
@@ -71,7 +74,8 @@ func (c *Client) Put(ctx context.Context, doc []byte, etag string, forReplacemen
 	return out, err
 }
 
-// do makes one request and reads its answer into out: bytes as they are, all else from JSON.
+// do sends a request and decodes the JSON response into out. If out is a *[]byte, it receives the
+// raw body.
 func (c *Client) do(ctx context.Context, method, path string, doc []byte, header http.Header, out any) (http.Header, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(doc))
 	if err != nil {

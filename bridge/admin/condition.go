@@ -10,16 +10,16 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// conditions are what a PUT asks of the document that stands (RFC 9110 §13.1).
+// conditions holds the preconditions of a PUT request (RFC 9110 §13.1).
 type conditions struct{ match, noneMatch *tags }
 
-// tags are those of If-Match or If-None-Match.
+// tags is a parsed If-Match or If-None-Match header.
 type tags struct {
-	any  bool     // "*": whatever stands
-	list []string // as they were written, with their quotes; a weak one begins with W/
+	any  bool     // the header is "*"
+	list []string // including quotes and any W/ prefix
 }
 
-// conditionsOf reads them. The error is for people.
+// conditionsOf parses the precondition headers. The error is suitable for showing to the client.
 func conditionsOf(h http.Header) (c conditions, err error) {
 	if c.match, err = readTags(h, "If-Match"); err != nil {
 		return c, err
@@ -30,7 +30,8 @@ func conditionsOf(h http.Header) (c conditions, err error) {
 
 func (c conditions) none() bool { return c.match == nil && c.noneMatch == nil }
 
-// readTags reads a field, nil when it is not there. Its lines are one list, whose members may be empty (RFC 9110 §5.6.1.2).
+// readTags parses the named header, or returns nil if it is absent. Repeated header lines form one
+// list, which may contain empty elements (RFC 9110 §5.6.1.2).
 func readTags(h http.Header, field string) (*tags, error) {
 	lines := h.Values(field)
 	if len(lines) == 0 {
@@ -75,8 +76,9 @@ func readTags(h http.Header, field string) (*tags, error) {
 	return t, nil
 }
 
-// fault says which condition does not hold of the document that stands, nil of none; nil when all hold. If-Match compares strongly, so that no
-// weak tag is ever equal, and If-None-Match weakly (RFC 9110 §8.8.3.2).
+// fault returns the problem for the first failed precondition, or nil if all hold. standing is the
+// stored document, if any. If-Match uses strong comparison, so a weak tag never matches.
+// If-None-Match uses weak comparison (RFC 9110 §8.8.3.2).
 func (c conditions) fault(standing *source.Stored) *Problem {
 	p := &Problem{Status: http.StatusPreconditionFailed}
 	var tag string
@@ -109,7 +111,8 @@ func (c conditions) fault(standing *source.Stored) *Problem {
 	return nil
 }
 
-// over sets what the write is compared with: the version that the conditions were held against, or that there is none.
+// over makes the write conditional on the version of standing. If standing is nil, the write
+// requires that no document exists.
 func over(o host.PutOptions, standing *source.Stored) host.PutOptions {
 	if o.IfVersion, o.Create = nil, standing == nil; standing != nil {
 		o.IfVersion = &standing.Version
@@ -117,7 +120,8 @@ func over(o host.PutOptions, standing *source.Stored) host.PutOptions {
 	return o
 }
 
-// overtaken tells whether a write was refused since the document had changed when it came to it: the conditions are asked anew.
+// overtaken reports whether a write failed because the document changed concurrently. The caller
+// must then evaluate the preconditions again.
 func overtaken(err error) bool {
 	return errors.Is(err, source.ErrVersion) || errors.Is(err, source.ErrExists) || errors.Is(err, source.ErrMissing)
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// collector reads what the host knows when it is scraped.
+// collector exports the host's status as Prometheus metrics on each scrape.
 type collector struct {
 	h   *host.Host
-	row *metrics.Row // nil: there are no rollouts
+	row *metrics.Row // nil without a rollout store
 	now func() time.Time
 }
 
@@ -53,10 +53,10 @@ var (
 	sessionStates = []bridge.SessionState{bridge.Connecting, bridge.Connected, bridge.Standby, bridge.Stopping}
 )
 
-// Describe sends nothing: which metrics there are follows what runs.
+// Describe sends no descriptors, because the set of metrics depends on the running document.
 func (*collector) Describe(chan<- *prometheus.Desc) {}
 
-// scrape is one collection.
+// scrape receives the metrics of one Collect call.
 type scrape chan<- prometheus.Metric
 
 func (s scrape) gauge(d *prometheus.Desc, v float64, labels ...string) {

@@ -15,12 +15,12 @@ type Problem struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
-	Code   string `json:"code"` // snake_case, stable
+	Code   string `json:"code"` // stable snake_case identifier
 
-	Errors  []document.Problem `json:"errors,omitzero"`  // of invalid_document
-	Change  *document.Change   `json:"change,omitzero"`  // of refused
-	Rollout *barrier.Ref       `json:"rollout,omitzero"` // of rollout_open
-	Version *uint64            `json:"version,omitzero"` // of version_changed: the one that stands
+	Errors  []document.Problem `json:"errors,omitzero"`  // set for invalid_document
+	Change  *document.Change   `json:"change,omitzero"`  // set for refused
+	Rollout *barrier.Ref       `json:"rollout,omitzero"` // set for rollout_open
+	Version *uint64            `json:"version,omitzero"` // the stored version, set for version_changed
 }
 
 func (p *Problem) Error() string {

@@ -8,35 +8,36 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Class is how a change can be taken over.
+// Class describes how a change can be applied.
 type Class string
 
-// The classes.
+// Change classes.
 const (
 	NoChange    Class = "none"
-	LiveSafe    Class = "live-safe"            // while the bridge runs
-	Replacement Class = "replacement-required" // by processes that are started anew, all of the cohort
+	LiveSafe    Class = "live-safe"            // can be applied while the bridge runs
+	Replacement Class = "replacement-required" // requires restarting the whole cohort
 )
 
-// Change is what is different between two documents.
+// Change is the difference between two documents.
 type Change struct {
-	Class  Class         `json:"class"`  // the worst of Fields
+	Class  Class         `json:"class"`  // the most disruptive class in Fields
 	Fields []FieldChange `json:"fields"` // sorted by Path
 
 	Sessions Units `json:"sessions"`
 	Routes   Units `json:"routes"`
 }
 
-// FieldChange is one field that differs, or a whole session or route that one of the documents lacks.
+// FieldChange describes a changed field, or an added or removed session or route.
 type FieldChange struct {
-	Path  string         `json:"path"` // by ids, as "routes.temps.to.topic"; "sessions.plant" for a whole session
+	Path  string         `json:"path"` // such as "routes.temps.to.topic" or "sessions.plant"
 	Class Class          `json:"class"`
-	Why   string         `json:"why,omitzero"`  // of Replacement
-	From  jsontext.Value `json:"from,omitzero"` // none: it was not there
-	To    jsontext.Value `json:"to,omitzero"`   // none: it is not there any more
+	Why   string         `json:"why,omitzero"`  // why replacement is required
+	From  jsontext.Value `json:"from,omitzero"` // empty if added
+	To    jsontext.Value `json:"to,omitzero"`   // empty if removed
 }
 
-// Units are the ids of what a change starts, stops and restarts, each sorted, and how many it leaves as they are.
+// Units lists the sorted IDs of the sessions or routes that a change starts, stops and restarts.
+// Keep counts the unaffected ones.
 type Units struct {
 	Start   []string `json:"start,omitzero"`
 	Stop    []string `json:"stop,omitzero"`
@@ -44,7 +45,7 @@ type Units struct {
 	Keep    int      `json:"keep"`
 }
 
-// Of returns the fields of a class.
+// Of returns the field changes of the given class.
 func (c Change) Of(class Class) []FieldChange {
 	var all []FieldChange
 	for _, f := range c.Fields {
@@ -55,8 +56,8 @@ func (c Change) Of(class Class) []FieldChange {
 	return all
 }
 
-// Compare tells what becomes of a bridge that runs old, or nothing when old is nil, when it is to run next. Both documents
-// are normal forms of this build.
+// Compare returns the change from old to next. A nil old means that the bridge is idle. Both
+// documents must have been normalized by this build.
 func Compare(old, next *Document) Change {
 	if old == nil {
 		old = &Document{}
@@ -89,7 +90,7 @@ func Compare(old, next *Document) Change {
 		}
 	}
 	if len(was) == 1 && old.Bridge.Mode == "" {
-		c.Class, c.Fields = LiveSafe, nil // nothing runs: there is nothing to say of single fields
+		c.Class, c.Fields = LiveSafe, nil // first document: do not list individual fields
 	}
 	c.Sessions = units(old.Sessions, next.Sessions, func(s Session) unit { return unit{"sessions", s.ID} }, func(s Session) bool {
 		return restart[unit{"sessions", s.ID}]
@@ -97,7 +98,7 @@ func Compare(old, next *Document) Change {
 	c.Routes = units(old.Routes, next.Routes, func(r Route) unit { return unit{"routes", r.ID} }, func(r Route) bool {
 		for _, session := range []string{r.From.Session, r.To.Session, r.DeadLetter.Session} {
 			if restart[unit{"sessions", session}] {
-				return true // what it holds on to is another one
+				return true // a route restarts with its sessions
 			}
 		}
 		return restart[unit{"routes", r.ID}]
@@ -105,7 +106,7 @@ func Compare(old, next *Document) Change {
 	return c
 }
 
-// whole stands for a session or route.
+// whole returns the ID that represents an added or removed unit in a FieldChange.
 func whole(fields map[string]jsontext.Value) jsontext.Value {
 	if fields == nil {
 		return nil
@@ -113,7 +114,7 @@ func whole(fields map[string]jsontext.Value) jsontext.Value {
 	return fields["id"]
 }
 
-// units tells what becomes of the sessions, or the routes, of two documents.
+// units groups sessions or routes by whether the change starts, stops, restarts or keeps them.
 func units[T any](old, next []T, of func(T) unit, restarts func(T) bool) (u Units) {
 	was := map[unit]bool{}
 	for _, x := range old {

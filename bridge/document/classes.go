@@ -27,8 +27,8 @@ func (u unit) path(field string) string {
 	return p + "." + field
 }
 
-// flatten is a document's normal form: for each unit the values of its fields by their paths in it. Lists, and the properties that
-// a route sets, are one value each.
+// flatten maps each unit of d to its normalized field values, keyed by relative path. A list counts
+// as one value, as does transform.properties.set.
 func flatten(d *Document) map[unit]map[string]jsontext.Value {
 	w := d.wire()
 	out := map[unit]map[string]jsontext.Value{{"bridge", ""}: fieldsOf(w.Bridge)}
@@ -44,7 +44,7 @@ func flatten(d *Document) map[unit]map[string]jsontext.Value {
 func fieldsOf(v any) map[string]jsontext.Value {
 	text, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
-		panic(fmt.Sprintf("document: a parsed document has no normal form: %v", err)) // as in Canonical
+		panic(fmt.Sprintf("document: a parsed document has no normal form: %v", err)) // unreachable; see Canonical
 	}
 	out := map[string]jsontext.Value{}
 	flattenInto(out, "", text)
@@ -62,10 +62,11 @@ func flattenInto(out map[string]jsontext.Value, path string, v jsontext.Value) {
 	}
 }
 
-// judge says of each field whether its change can be taken over while the bridge runs.
+// judge decides whether each changed field can be applied while the bridge runs.
 type judge struct {
 	old, next *Document
-	// resubscribed are durable sessions of both documents whose subscriptions differ.
+	// resubscribed holds the durable sessions that exist in both documents with different
+	// subscriptions.
 	resubscribed map[string]bool
 }
 
@@ -80,7 +81,7 @@ func newJudge(old, next *Document) judge {
 	return j
 }
 
-// subscriptions are those that a session asks its broker for, sorted, each once.
+// subscriptions returns the session's subscriptions, sorted and deduplicated.
 func subscriptions(d *Document, session string) []string {
 	var all []string
 	for _, r := range d.Routes {
@@ -92,7 +93,7 @@ func subscriptions(d *Document, session string) []string {
 	return slices.Compact(all)
 }
 
-// fields are the fields of a unit that differ.
+// fields returns the changed fields of u.
 func (j judge) fields(u unit, before, after map[string]jsontext.Value) []FieldChange {
 	var out []FieldChange
 	all := maps.Clone(before)
@@ -118,7 +119,7 @@ func (j judge) fields(u unit, before, after map[string]jsontext.Value) []FieldCh
 	return out
 }
 
-// wholly says why a session or route cannot come or go while the bridge runs, or "".
+// wholly returns why u cannot be added or removed while the bridge runs, or "" if it can.
 func (j judge) wholly(u unit) string {
 	if u.section == "routes" {
 		return j.routeWhy(u.id, "from.topic")
@@ -129,7 +130,7 @@ func (j judge) wholly(u unit) string {
 	return ""
 }
 
-// durable tells whether the session is in either document.
+// durable reports whether the session is durable in either document.
 func (j judge) durable(session string) bool {
 	a, _ := j.old.Session(session)
 	b, _ := j.next.Session(session)
@@ -148,7 +149,8 @@ func bridgeWhy(field string) string {
 	return ""
 }
 
-// durableIdentity are the fields that a durable session is known by, or that say what its broker keeps.
+// durableIdentity lists the fields that identify a durable session or control which state its
+// broker retains.
 var durableIdentity = []string{"kind", "url", "protocol", "client_id", "clean_start", "session_expiry", "exclusive"}
 
 func (j judge) sessionWhy(session, field string) string {

@@ -1,5 +1,8 @@
-// Package document is the message bridge's configuration: read strictly, with all of its problems together, held in one normal form
-// that its identity is the hash of, and compared so that a change tells its class and which sessions and routes restart.
+// Package document parses, validates and compares message bridge configurations.
+//
+// Parsing is strict and reports all problems at once. A parsed document has one normal form and is
+// identified by the hash of that form. Compare classifies a change and lists the sessions and
+// routes that it restarts.
 package document
 
 import (
@@ -10,75 +13,76 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-// Bounds of a document.
+// Document limits.
 const (
-	// MaxBytes is the most that its text may have: what one item of the weakest source holds.
+	// MaxBytes is the maximum document size. It fits in one item of the most limited source
+	// backend.
 	MaxBytes      = 350 << 10
 	MaxSessions   = 200
 	MaxRoutes     = 2000
 	MaxInFlight   = 65535     // MQTT 5.0 §3.1.2.11.3
-	MaxVersion    = 1<<53 - 1 // what every JSON reader holds
-	MaxProperties = 64        // that a route sets, and that it removes
-	MaxTextBytes  = 2048      // of a URL, an address, a file's name, a client id, a property's name
-	MaxTimeout    = time.Hour // of bridge.shutdown_timeout
+	MaxVersion    = 1<<53 - 1 // largest integer that is safe in every JSON parser
+	MaxProperties = 64        // per route, counted separately for set and remove
+	MaxTextBytes  = 2048      // for URLs, addresses, client IDs, file and property names
+	MaxTimeout    = time.Hour // for bridge.shutdown_timeout
 )
 
-// Document is one configuration in normal form: defaults are filled in, sessions and routes are sorted by id. Parse makes
-// it; nobody changes it.
+// Document is a configuration in normal form: defaults are filled in, and sessions and routes are
+// sorted by ID. Create one with Parse and do not modify it.
 type Document struct {
-	Version  uint64 // the writers' optimistic counter; not content
+	Version  uint64 // optimistic locking counter; not part of the digest
 	Bridge   Bridge
 	Sessions []Session
 	Routes   []Route
 }
 
-// Mode is how many processes run the document.
+// Mode selects whether one process or several run the document.
 type Mode string
 
-// The modes.
+// Deployment modes.
 const (
-	Standalone Mode = "standalone" // one, which reloads live
+	Standalone Mode = "standalone" // one process, with live reload
 	Clustered  Mode = "clustered"  // several members, which share brokers and identities
 )
 
-// Rollout is how a clustered bridge takes a change over.
+// Rollout selects how a clustered bridge applies changes.
 type Rollout string
 
-// The ways.
+// Rollout modes.
 const (
-	Refuse      Rollout = "refuse"      // not while it runs: the cohort is replaced
+	Refuse      Rollout = "refuse"      // no live changes; restart the cohort instead
 	Coordinated Rollout = "coordinated" // all members together, through the barrier
 )
 
-// Bridge is what concerns the whole process.
+// Bridge holds the process-wide settings.
 type Bridge struct {
 	Mode            Mode
-	ShutdownTimeout time.Duration // until the process has ended, from the signal
-	DrainTimeout    time.Duration // of it, for what is in flight; not above ShutdownTimeout
+	ShutdownTimeout time.Duration // maximum time from signal to exit
+	DrainTimeout    time.Duration // part of ShutdownTimeout allowed for in-flight messages
 	LogLevel        string        // debug, info, warn or error
-	Cluster         Cluster       // of a clustered bridge; else zero
+	Cluster         Cluster       // zero unless Mode is Clustered
 }
 
-// Cluster is how members agree.
+// Cluster configures how members agree on changes.
 type Cluster struct {
 	Rollout       Rollout
 	Members       []string      // the roster, sorted
-	ConfirmWindow time.Duration // 0: a change stays once it is decided
-	Soak          time.Duration // for how long it must work without a break; with a window only
-	Deadline      time.Duration // for the votes
+	ConfirmWindow time.Duration // if 0, a committed change is final
+	Soak          time.Duration // required uninterrupted healthy time; needs ConfirmWindow
+	Deadline      time.Duration // time limit for voting
 }
 
-// Kind is what a session speaks.
+// Kind is the transport that a session uses.
 type Kind string
 
-// The kinds.
+// Session kinds.
 const (
 	MQTT Kind = "mqtt"
 	HTTP Kind = "http"
 	NATS Kind = "nats"
 )
 
-// Style is how the kind's topics are written.
+// Style returns the topic syntax used by sessions of this kind.
 func (k Kind) Style() topic.Style {
 	if k == NATS {
 		return topic.NATS
@@ -89,48 +93,50 @@ func (k Kind) Style() topic.Style {
 // Protocol is a version of MQTT.
 type Protocol string
 
-// The versions. 3.1.1 has no user properties, reasons or session expiry.
+// Supported MQTT versions. Version 3.1.1 has no user properties, reason codes or session expiry.
 const (
 	MQTT5   Protocol = "5.0"
 	MQTT311 Protocol = "3.1.1"
 )
 
-// Session is a connection that routes take messages from or give them to.
+// Session is a connection on which routes receive or send messages.
 type Session struct {
 	ID          string
 	Kind        Kind
-	URL         string // of a broker, or of an http session that POSTs; host in lower case, port written out, no credentials
-	Listen      string // of an http session that takes POSTs and serves events: HOST:PORT
-	Credentials File   // see Credentials in docs/guide/bridge.md for what is in it; "": none
+	URL         string // broker or POST target; lower-case host, explicit port, no credentials
+	Listen      string // HOST:PORT on which an HTTP session accepts POSTs and serves events
+	Credentials File   // optional; the format is described in docs/guide/bridge.md
 	TLS         TLS
 
-	// ClientID may have {member} (Member), which stands for the member's id when the session starts. Of mqtt; of nats it is
-	// the connection's name.
+	// ClientID is the MQTT client ID or the NATS connection name. Any {member} placeholder is
+	// replaced with the member ID when the session starts.
 	ClientID string
 
-	// Of mqtt alone; zero for the other kinds.
+	// MQTT settings, which are zero for other kinds.
 	Protocol      Protocol
 	CleanStart    bool
-	SessionExpiry time.Duration // whole seconds; NeverExpires
-	KeepAlive     time.Duration // whole seconds; 0: none
+	SessionExpiry time.Duration // whole seconds, or NeverExpires
+	KeepAlive     time.Duration // whole seconds; 0 disables keep-alive
 	// QoS2Window is how many unfinished QoS 2 messages an MQTT 3.1.1 broker accepts. 0 means 1.
 	QoS2Window int
 
-	// Exclusive: only one member at a time, by lease, holds the session; the others stand by. Of mqtt and nats.
+	// Exclusive restricts an MQTT or NATS session to the member that holds its lease. The other
+	// members stay on standby.
 	Exclusive bool
 }
 
 // NeverExpires is the SessionExpiry "never" (MQTT 5.0 §3.1.2.11.2).
 const NeverExpires = time.Duration(0xFFFFFFFF) * time.Second
 
-// Member is what stands for the member's id in a client id.
+// Member is the placeholder for the member ID in a client ID.
 const Member = "{member}"
 
-// OriginProperty is the user property or header by which a bridge knows what has come through it; routes neither set nor
-// remove it.
+// OriginProperty is the user property or header that bridges use to detect loops. Routes cannot set
+// or remove it.
 const OriginProperty = "gdn-origin"
 
-// Endpoint is the broker that the session speaks to, the same for all sessions with it; "" for http, of which that cannot be told.
+// Endpoint identifies the session's broker, so sessions with the same broker have the same
+// endpoint. It returns "" for HTTP sessions.
 func (s Session) Endpoint() string {
 	if s.Kind == HTTP {
 		return ""
@@ -142,32 +148,35 @@ func (s Session) Endpoint() string {
 	return string(s.Kind) + " " + u.Host
 }
 
-// Durable tells whether the broker keeps the session's subscriptions and queued messages while it is not connected.
+// Durable reports whether the broker retains the session's subscriptions and queued messages while
+// it is disconnected.
 func (s Session) Durable() bool { return s.Kind == MQTT && !s.CleanStart && s.SessionExpiry > 0 }
 
-// File names a file that holds a secret or a certificate, as it stands behind "file:" in the document; a relative one is below the
-// process's own directory of secrets.
+// File is the path of a secret or certificate, without the "file:" prefix used in the document. A
+// relative path is resolved against the process's secrets directory.
 type File string
 
-// TLS is how a session that speaks TLS proves things. Files are PEM. The zero TLS takes the system's authorities.
+// TLS holds a session's TLS settings. The files are in PEM format. The zero value trusts the
+// system's root certificates.
 type TLS struct {
 	CA          File
 	Certificate File
 	Key         File
-	ServerName  string // "": the URL's host
+	ServerName  string // defaults to the URL's host
 }
 
 // Route moves messages from one session to another.
 type Route struct {
 	ID        string
 	From      From
-	Filter    *expression.Filter // nil: everything
+	Filter    *expression.Filter // nil accepts every message
 	Transform Transform
 	To        To
-	// InFlight is how many messages may be taken and not confirmed by the target: the receive maximum. 1: strictly one by one.
+	// InFlight limits the messages received but not yet confirmed by the target (the receive
+	// maximum). A value of 1 forwards one message at a time.
 	InFlight int
-	// HealthMargin, in hundredths of a percent, is by how much the share of messages that the target refused for good may rise on
-	// trial before the route counts as not converged.
+	// HealthMargin is how far the rate of permanently rejected messages may rise during a trial
+	// before the route counts as not converged. The unit is 0.01%.
 	HealthMargin int
 	DeadLetter   DeadLetter
 }
@@ -176,54 +185,54 @@ type Route struct {
 type From struct {
 	Session string
 	Topic   topic.Filter
-	QoS     int    // 0, 1 or 2: the most that is asked for; of mqtt
-	Share   string // the group of a shared subscription; "": not shared
-	Stream  string // of nats: the JetStream stream; "": found by its subjects
+	QoS     int    // maximum MQTT QoS requested: 0, 1 or 2
+	Share   string // shared subscription group; empty if not shared
+	Stream  string // JetStream stream; if empty, it is looked up by subject
 }
 
 // To is where a route's messages go.
 type To struct {
 	Session string
 	Topic   topic.Template
-	QoS     int // 0, 1 or 2; of mqtt
+	QoS     int // MQTT only: 0, 1 or 2
 	Retain  Retain
 }
 
-// Retain is what becomes of the retain flag; of mqtt.
+// Retain controls the MQTT retain flag of forwarded messages.
 type Retain string
 
-// The ways.
+// Retain modes.
 const (
-	RetainKeep  Retain = "keep" // as it came
+	RetainKeep  Retain = "keep" // copy the incoming flag
 	RetainSet   Retain = "set"
 	RetainClear Retain = "clear"
 )
 
-// Transform is what a route does to a message. The zero Transform leaves it as it is.
+// Transform describes how a route modifies messages. The zero value changes nothing.
 type Transform struct {
-	Set     []Property          // sorted by name; in their order after Remove
+	Set     []Property          // sorted by name; applied in order, after Remove
 	Remove  []string            // sorted names of properties
-	Payload *expression.Payload // nil: as it came
+	Payload *expression.Payload // nil leaves the payload unchanged
 }
 
-// Property is a user property (MQTT 5.0 §3.3.2.3.7) or header that is set.
+// Property is a user property (MQTT 5.0 §3.3.2.3.7) or header that a route sets.
 type Property struct {
 	Name  string
 	Value topic.Template
 }
 
-// DeadLetter is where messages go that the target refuses for good. Without either they are counted and told in the log, and
-// acknowledged.
+// DeadLetter is the destination for messages that the target permanently rejects. If neither
+// Session nor File is set, they are counted, logged and acknowledged.
 type DeadLetter struct {
 	Session string
-	Topic   topic.Template // with Session
-	File    string         // one JSON object on each line is appended
+	Topic   topic.Template // used with Session
+	File    string         // messages are appended as JSON lines
 }
 
-// IsZero tells whether there is no place.
+// IsZero reports whether no dead-letter destination is configured.
 func (d DeadLetter) IsZero() bool { return d.Session == "" && d.File == "" }
 
-// Session returns the session of that id.
+// Session returns the session with the given ID.
 func (d *Document) Session(id string) (Session, bool) {
 	for _, s := range d.Sessions {
 		if s.ID == id {
@@ -233,7 +242,7 @@ func (d *Document) Session(id string) (Session, bool) {
 	return Session{}, false
 }
 
-// Route returns the route of that id.
+// Route returns the route with the given ID.
 func (d *Document) Route(id string) (Route, bool) {
 	for _, r := range d.Routes {
 		if r.ID == id {
@@ -243,6 +252,6 @@ func (d *Document) Route(id string) (Route, bool) {
 	return Route{}, false
 }
 
-// Digest is a document's content identity: "sha256:" and the hash, in hexadecimal, of its normal form's RFC 8785 bytes. Its version is not
-// content.
+// Digest identifies a document's content, excluding its version. It is "sha256:" followed by the
+// hexadecimal hash of the normal form's RFC 8785 encoding.
 type Digest string

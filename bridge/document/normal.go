@@ -9,32 +9,33 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Canonical returns the normal form's RFC 8785 bytes, without the version. They are a document themselves, and the same for all
-// texts that mean the same to this build.
+// Canonical returns the RFC 8785 encoding of the normal form, without the version. The result is
+// itself a valid document. Within one build, equivalent documents yield identical bytes.
 func (d *Document) Canonical() []byte {
 	text, err := json.Marshal(d.wire(), json.Deterministic(true))
 	if err == nil {
 		err = (*jsontext.Value)(&text).Canonicalize()
 	}
 	if err != nil {
-		panic(fmt.Sprintf("document: a parsed document has no normal form: %v", err)) // text and numbers, checked when they were read
+		// all values were validated during parsing
+		panic(fmt.Sprintf("document: a parsed document has no normal form: %v", err))
 	}
 	return text
 }
 
-// Digest returns the content identity.
+// Digest returns the hash that identifies the document's content.
 func (d *Document) Digest() Digest { return DigestOf(d.Canonical()) }
 
-// DigestOf is the digest of canonical bytes.
+// DigestOf returns the digest of a canonically encoded document.
 func DigestOf(canonical []byte) Digest {
 	sum := sha256.Sum256(canonical)
 	return Digest("sha256:" + hex.EncodeToString(sum[:]))
 }
 
-// Same tells whether two documents have the same content.
+// Same reports whether two documents have the same content.
 func Same(a, b *Document) bool { return string(a.Canonical()) == string(b.Canonical()) }
 
-// wire writes every default out.
+// wire converts d to its serialized form, with every default explicit.
 func (d *Document) wire() wireDocument {
 	w := wireDocument{Bridge: d.Bridge.wire()}
 	for _, s := range d.Sessions {
@@ -131,7 +132,7 @@ func (r Route) wire(d *Document) wireRoute {
 
 func ptr[T any](v T) *T { return &v }
 
-// some is nil for what is empty.
+// some returns a pointer to v, or nil if v is empty.
 func some[T ~string](v T) *T {
 	if v == "" {
 		return nil

@@ -12,9 +12,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/strictyaml"
 )
 
-// Problem is one mistake in a document. Its message begins with where it is, by ids.
+// Problem is one validation error. Its message starts with the field's path, which names sessions
+// and routes by ID.
 type Problem struct {
-	Line    int    `json:"line,omitzero"` // from 1; 0: the document as a whole
+	Line    int    `json:"line,omitzero"` // 1-based; 0 refers to the whole document
 	Message string `json:"message"`
 }
 
@@ -25,7 +26,7 @@ func (p Problem) String() string {
 	return fmt.Sprintf("line %d: %s", p.Line, p.Message)
 }
 
-// Error is all that is wrong with a document, sorted by lines. There is at least one Problem.
+// Error lists all problems in a document, sorted by line. It contains at least one.
 type Error struct{ Problems []Problem }
 
 func (e *Error) Error() string {
@@ -39,17 +40,18 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("the document is not valid: %d problems:%s", len(e.Problems), strings.Join(lines, ""))
 }
 
-// Process is what a document must fit beside itself: the settings of the process that is to run it.
+// Process holds the process settings that ParseFor validates a document against.
 type Process struct {
-	MemberID     string // "": none was given
-	RolloutStore bool   // whether there is one
+	MemberID     string // empty if not configured
+	RolloutStore bool   // a rollout store is configured
 	LeaseStore   bool
 }
 
-// Parse reads a document of YAML, or of JSON when it begins with a brace. The error is an *Error.
+// Parse parses and validates a document. Input that starts with a brace is read as JSON, anything
+// else as YAML. Any error is an *Error.
 func Parse(data []byte) (*Document, error) { return parse(data, nil, strictyaml.Read) }
 
-// ParseFor is Parse for a process that is to run the document.
+// ParseFor is like Parse, but also checks that process p can run the document.
 func ParseFor(data []byte, p Process) (*Document, error) { return parse(data, &p, strictyaml.Read) }
 
 // ParseStored is ParseFor for a document that an earlier release may have saved. YAML syntax that
@@ -68,7 +70,7 @@ func ParseStored(data []byte, p Process) (d *Document, warnings []Problem, err e
 
 type yamlReader func([]byte) *strictyaml.Document
 
-// lenient reads YAML of which only the version is needed.
+// lenient parses YAML and ignores warnings, for callers that need only the version.
 func lenient(data []byte) *strictyaml.Document {
 	text, _ := strictyaml.ReadLenient(data)
 	return text
@@ -83,7 +85,7 @@ func parse(data []byte, p *Process, readYAML yamlReader) (*Document, error) {
 	v := &validator{}
 	if wrong != nil {
 		v.problems = append(v.problems, *wrong)
-		text = text.Without("version") // so that it hides nothing else that is wrong
+		text = text.Without("version") // so that other problems are still reported
 	}
 	var w wireDocument
 	rest, problems, missing := text.Salvage(&w)
@@ -112,10 +114,10 @@ func read(data []byte, readYAML yamlReader) *strictyaml.Document {
 	return readYAML(data)
 }
 
-// validator turns what was written into a Document and notes all that is wrong.
+// validator converts decoded input into a Document and collects all problems.
 type validator struct {
 	text     *strictyaml.Document
-	missing  func(jsontext.Pointer) bool // what was there and could not be read
+	missing  func(jsontext.Pointer) bool // reports fields that were present but failed to decode
 	problems []Problem
 }
 
@@ -127,18 +129,18 @@ func (v *validator) err() error {
 	return &Error{slices.Compact(v.problems)}
 }
 
-// place is somewhere in the document.
+// place is a location in the document at which problems can be reported.
 type place struct {
 	v    *validator
 	at   jsontext.Pointer
-	name string // for people: by ids rather than numbers
+	name string // display path, with IDs instead of indexes
 }
 
 func (p place) member(name string) place {
 	return place{p.v, p.at.AppendToken(name), join(p.name, name)}
 }
 
-// item is the i-th of a list, called by its id when it has one.
+// item returns the location of list element i, named by its ID if it has one.
 func (p place) item(i int, id *string) place {
 	name := fmt.Sprint(i)
 	if id != nil && *id != "" {
@@ -162,7 +164,7 @@ func (p place) problem(format string, args ...any) {
 	p.v.problems = append(p.v.problems, Problem{p.v.text.Line(p.at), message})
 }
 
-// lacks notes that something must be given, unless it was and could not be read.
+// lacks reports a missing required field, unless the field was present and failed to decode.
 func (p place) lacks(format string, args ...any) {
 	if !p.v.missing(p.at) {
 		p.problem(format, args...)

@@ -9,9 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// What is left out stands for.
+// Defaults for omitted fields.
 const (
-	DefaultTimeout      = 30 * time.Second // of bridge.shutdown_timeout and, at most that, bridge.drain_timeout
+	DefaultTimeout      = 30 * time.Second // for shutdown_timeout, and drain_timeout up to that value
 	DefaultKeepAlive    = 30 * time.Second
 	DefaultQoS          = 1
 	DefaultInFlight     = 64
@@ -52,7 +52,8 @@ func (v *validator) document(w wireDocument) *Document {
 	return d
 }
 
-// checkID notes what is wrong with an id; false when it names nothing. seen are the lines of those before it.
+// checkID reports whether id is present, valid and unique, and records a problem if not. seen maps
+// earlier IDs to their line numbers.
 func checkID(p place, id *string, seen map[string]int) bool {
 	switch {
 	case id == nil:
@@ -72,7 +73,7 @@ func checkID(p place, id *string, seen map[string]int) bool {
 
 func isID(id string) bool { return barrier.CheckMember(barrier.MemberID(id), "any") == nil }
 
-// value is what was written, or what stands for it.
+// value returns *v, or the given default if v is nil.
 func value[T any](v *T, otherwise T) T {
 	if v == nil {
 		return otherwise
@@ -80,7 +81,7 @@ func value[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// choice is value for one of a few words.
+// choice validates an enumerated field. It returns the first allowed value if v is nil or invalid.
 func choice[T ~string](p place, v *T, all ...T) T {
 	if v == nil {
 		return all[0]
@@ -104,7 +105,7 @@ func either(words []string) string {
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
-// within notes a duration out of its range.
+// within records a problem unless d is a whole number of milliseconds between low and high.
 func within(p place, d, low, high time.Duration) {
 	switch {
 	case d < 0:
@@ -191,7 +192,7 @@ func (v *validator) members(p place, c *Cluster) {
 	slices.Sort(c.Members)
 }
 
-// process notes what keeps the process from running d.
+// process records the problems that prevent p from running d.
 func (v *validator) process(d *Document, p Process) {
 	bridge := place{v: v}.member("bridge")
 	if d.Bridge.Mode != Clustered {
@@ -215,7 +216,7 @@ func (v *validator) process(d *Document, p Process) {
 	}
 }
 
-// list prints a few of many.
+// list joins the first ten names and counts the rest.
 func list(names []string) string {
 	const most = 10
 	if len(names) > most {

@@ -7,23 +7,23 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-// stream is where messages of a route pass a broker: as they come, or as they go.
+// stream is a broker from which a route receives or to which it publishes.
 type stream struct {
 	endpoint string
-	old      bool // the session speaks MQTT 3.1.1: what the message has passed is not told on
+	old      bool // MQTT 3.1.1, which drops the loop detection property
 }
 
-// flow is a route as the search for cycles sees it.
+// flow is the view of a route used for cycle detection.
 type flow struct {
 	from   stream
 	filter topic.Filter
-	to     []stream // by its target, and where its dead letters go
+	to     []stream // the target and the dead-letter destination
 	reach  []topic.Reach
 }
 
 func streamOf(s Session) stream { return stream{s.Endpoint(), s.Protocol == MQTT311} }
 
-// flowOf is false of a route of which too little can be read.
+// flowOf returns the flow of r, or false if r has no known source broker or topic filter.
 func flowOf(r Route, d *Document) (flow, bool) {
 	from, ok := d.Session(r.From.Session)
 	if !ok || from.Endpoint() == "" || r.From.Topic.String() == "" {
@@ -38,9 +38,12 @@ func flowOf(r Route, d *Document) (flow, bool) {
 	return f, true
 }
 
-// cycles notes routes that feed one another where nothing would end it. Between brokers the properties of messages do: a message is not
-// brought to a broker where it has been. Within one broker no route can tell what comes back from what is meant to go round, and MQTT
-// 3.1.1 has no properties. A route that feeds itself alone has been noted as such. One problem is noted for each set of routes.
+// cycles reports routes that would forward messages to each other forever, with one problem per
+// group of routes.
+//
+// Cycles between brokers are allowed, because the origin property stops a message from returning to
+// a broker that it has visited. That check does not work within one broker, or over MQTT 3.1.1,
+// which has no properties. A route that feeds only itself is reported elsewhere.
 func (v *validator) cycles(p place, d *Document) {
 	flows := map[int]flow{}
 	old := false
@@ -79,7 +82,8 @@ func (v *validator) cycles(p place, d *Document) {
 	}
 }
 
-// forgetful finds a step of a cycle on which messages lose their properties: between two routes of one set.
+// forgetful finds an edge between two routes in set that uses MQTT 3.1.1 and therefore loses
+// message properties.
 func forgetful(g edges, set []int, flows map[int]flow) (n, next int, ok bool) {
 	for _, n := range set {
 		for _, next := range g[n] {
@@ -93,10 +97,11 @@ func forgetful(g edges, set []int, flows map[int]flow) (n, next int, ok bool) {
 	return 0, 0, false
 }
 
-// edges lead from each route to those that what it sends comes by, sorted.
+// edges maps each route index to the sorted indexes of the routes that can receive its output.
 type edges map[int][]int
 
-// graph has the edges between different routes, those alone that stay at one broker or all of them.
+// graph builds the edges between distinct routes. Unless all is true, it includes only edges that
+// stay within one broker.
 func graph(flows map[int]flow, all bool) edges {
 	at := map[string][]int{}
 	for n, f := range flows {
@@ -120,7 +125,8 @@ func graph(flows map[int]flow, all bool) edges {
 	return g
 }
 
-// sets are the routes that lead to one another, each set sorted, two at least (Tarjan's strongly connected components).
+// sets returns the strongly connected components that have at least two routes, each sorted. It
+// uses Tarjan's algorithm.
 func (g edges) sets() [][]int {
 	var out [][]int
 	var stack []int
@@ -158,7 +164,7 @@ func (g edges) sets() [][]int {
 	return out
 }
 
-// way is a shortest one from one route to another, both included, by one step at least.
+// way returns a shortest path of at least one edge between two routes, including both ends.
 func (g edges) way(from, to int) []int {
 	before := map[int]int{}
 	for reached := []int{from}; len(reached) > 0; reached = reached[1:] {

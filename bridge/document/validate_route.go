@@ -30,7 +30,7 @@ func (v *validator) route(p place, w wireRoute, d *Document) Route {
 	}
 	from, ok := v.from(p.member("from"), value(w.From, wireFrom{}), &r, d)
 	if !ok || w.To == nil {
-		return r // the rest depends on it
+		return r // the remaining checks need both ends
 	}
 	to, ok := v.to(p.member("to"), *w.To, &r, d)
 	v.transform(p.member("transform"), value(w.Transform, wireTransform{}), &r, to)
@@ -44,8 +44,8 @@ func (v *validator) route(p place, w wireRoute, d *Document) Route {
 	return r
 }
 
-// consumers refuses routes from nats sessions whose ids differ in no more than dots and underscores: JetStream takes no dots in the name that it keeps
-// a route's place under, and they would share one.
+// consumers rejects routes from NATS sessions whose IDs differ only in dots and underscores.
+// JetStream consumer names cannot contain dots, so such routes would share a consumer.
 func (v *validator) consumers(routes place, d *Document) {
 	names := map[string]string{}
 	for i, r := range d.Routes {
@@ -61,12 +61,12 @@ func (v *validator) consumers(routes place, d *Document) {
 	}
 }
 
-// feeds tells whether what r sends could come by r again.
+// feeds reports whether r could receive its own output.
 func feeds(r Route, from, to Session, t topic.Template) bool {
 	return from.Endpoint() != "" && from.Endpoint() == to.Endpoint() && !t.IsZero() && t.Feeds(r.From.Topic, r.From.Topic)
 }
 
-// sessionOf finds the session that is named.
+// sessionOf looks up the session with the given ID and records a problem if it does not exist.
 func (v *validator) sessionOf(p place, id *string, d *Document) (Session, bool) {
 	if id == nil {
 		p.lacks("it is missing: the id of a session")
@@ -139,7 +139,7 @@ func (v *validator) to(p place, w wireTo, r *Route, d *Document) (Session, bool)
 	return s, ok
 }
 
-// template reads where messages go; to an http session, by their own topic when nothing is said.
+// template parses a destination topic. For HTTP sessions it defaults to the message's own topic.
 func (v *validator) template(p place, text *string, r *Route, to Session) (topic.Template, bool) {
 	if text == nil && to.Kind == HTTP {
 		text = ptr("{topic}")
@@ -192,7 +192,7 @@ func (v *validator) transform(p place, w wireTransform, r *Route, to Session) {
 	r.Transform.Remove = slices.Compact(slices.Sorted(slices.Values(w.Properties.Remove)))
 }
 
-// property notes what is wrong with the name of a property that is set on messages to a session.
+// property validates a property name for messages sent to the given session.
 func property(p place, name string, to Session) {
 	switch {
 	case name == "" || len(name) > MaxTextBytes || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }):

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// ports are those of URLs that name none.
+// ports holds the default port for each session kind and URL scheme.
 var ports = map[Kind]map[string]string{
 	MQTT: {"mqtt": "1883", "mqtts": "8883", "ws": "80", "wss": "443"},
 	NATS: {"nats": "4222", "tls": "4222", "ws": "80", "wss": "443"},
@@ -23,7 +23,7 @@ func (v *validator) session(p place, w wireSession, mode Mode) Session {
 		return s
 	}
 	if s.Kind = choice(p.member("kind"), w.Kind, MQTT, HTTP, NATS); s.Kind != *w.Kind {
-		return s // what else is wrong depends on it
+		return s // the remaining checks depend on the kind
 	}
 	v.address(p, w, &s)
 	v.tls(p.member("tls"), w, &s)
@@ -57,7 +57,7 @@ func (v *validator) session(p place, w wireSession, mode Mode) Session {
 	return s
 }
 
-// address reads where the session is.
+// address validates the url and listen fields and stores them in s.
 func (v *validator) address(p place, w wireSession, s *Session) {
 	at := p.member("url")
 	switch {
@@ -80,7 +80,7 @@ func (v *validator) address(p place, w wireSession, s *Session) {
 	}
 }
 
-// url returns the one spelling.
+// url validates a session URL and returns its normal form.
 func (v *validator) url(p place, text string, kind Kind) string {
 	if len(text) > MaxTextBytes {
 		p.problem("it has more than %d bytes", MaxTextBytes)
@@ -88,7 +88,7 @@ func (v *validator) url(p place, text string, kind Kind) string {
 	}
 	u, err := url.Parse(text)
 	if err != nil {
-		p.problem("it is no URL") // not the text: it may hold a password
+		p.problem("it is no URL") // omit the text, which may contain a password
 		return ""
 	}
 	u.Scheme = strings.ToLower(u.Scheme)
@@ -201,7 +201,8 @@ func (v *validator) clientID(p place, s Session, mode Mode) {
 	}
 }
 
-// clientIDs notes sessions that would throw each other off one broker.
+// clientIDs reports sessions that use the same client ID at one broker and would disconnect each
+// other.
 func (v *validator) clientIDs(p place, w []wireSession, d *Document) {
 	first := map[string]string{}
 	for i := range w {

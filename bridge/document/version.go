@@ -9,8 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/strictyaml"
 )
 
-// VersionOf returns the version that a document's text names, 0 when it names none. The error says why the text is no mapping with a
-// version; whether it is valid beyond that is not asked.
+// VersionOf returns the document's version field, or 0 if it has none. It fails if data is not a
+// mapping or the version is malformed. It validates nothing else.
 func VersionOf(data []byte) (uint64, error) {
 	d := read(data, lenient)
 	v, wrong := versionIn(d)
@@ -26,8 +26,8 @@ func VersionOf(data []byte) (uint64, error) {
 	return v, nil
 }
 
-// versionIn reads the version where it is written, before the rest is looked at: it is a whole number in plain decimal digits, as JSON has
-// them, so that no reader takes 010 for 8, and none is given one that it cannot hold.
+// versionIn reads the version from the source text. It accepts only plain decimal integers up to
+// MaxVersion, so that no parser reads 010 as octal or loses precision.
 func versionIn(d *strictyaml.Document) (uint64, *Problem) {
 	if !d.Has("/version") {
 		return 0, nil
@@ -47,8 +47,9 @@ func versionIn(d *strictyaml.Document) (uint64, *Problem) {
 	return 0, &Problem{d.Line("/version"), fmt.Sprintf("version: %s: write a whole number from 0 to %d, in digits alone, or leave it out", what, int64(MaxVersion))}
 }
 
-// WithVersion returns the text with its version changed to v, or with one put before the first member; everything else, comments
-// too, stays as it was. The error is VersionOf's, or that the text would be longer than MaxBytes.
+// WithVersion returns data with its version set to v, inserting the field at the top if it is
+// absent. All other text, including comments, is preserved. It fails if VersionOf fails or the
+// result exceeds MaxBytes.
 func WithVersion(data []byte, v uint64) ([]byte, error) {
 	out, err := withVersion(data, v)
 	if err == nil && len(out) > MaxBytes {
@@ -80,7 +81,7 @@ func withVersion(data []byte, v uint64) ([]byte, error) {
 	return splice(data, begin, 0, indent+"version: "+number+"\n"), nil
 }
 
-// offset is where a character of a line is; lines are from 1, characters from 0.
+// offset converts a 1-based line and a 0-based character position to a byte offset.
 func offset(data []byte, line, character int) int {
 	at := 0
 	for ; line > 1; line-- {

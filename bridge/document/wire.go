@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// wireDocument is a document as it is written: what is nil was left out.
+// wireDocument is the serialized form of a document. Omitted fields are nil.
 type wireDocument struct {
 	Version  *uint64       `json:"version,omitzero"`
 	Bridge   wireBridge    `json:"bridge,omitzero"`
@@ -97,7 +97,7 @@ type wireDeadLetter struct {
 	File    *file   `json:"file,omitzero"`
 }
 
-// duration is written with its unit, and has one spelling.
+// duration is a time.Duration that is serialized with its unit, in a canonical format.
 type duration time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -110,10 +110,10 @@ func (d *duration) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalText implements encoding.TextMarshaler: "1h30m", "90s" is "1m30s".
+// MarshalText implements encoding.TextMarshaler. For example, 90 seconds becomes "1m30s".
 func (d duration) MarshalText() ([]byte, error) { return []byte(spell(time.Duration(d))), nil }
 
-// spell is the one spelling of a duration: Go's, without units of which there are none.
+// spell formats d like time.Duration.String, but omits trailing zero units.
 func spell(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -176,7 +176,7 @@ func (p percent) MarshalText() ([]byte, error) {
 	return []byte(strings.TrimSuffix(strings.TrimRight(s, "0"), ".") + "%"), nil
 }
 
-// file is written as "file:NAME".
+// file is a path that is serialized as "file:NAME".
 type file string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -184,7 +184,7 @@ func (f *file) UnmarshalText(text []byte) error {
 	name, ok := strings.CutPrefix(string(text), "file:")
 	switch {
 	case !ok:
-		// Not the text itself: it may be the secret.
+		// Do not quote the value, because it may be the secret itself.
 		return errors.New(`write the file's name behind "file:"; secrets do not belong into the document`)
 	case name == "":
 		return errors.New("the file has no name")

@@ -1,17 +1,19 @@
-// Package expression is the CEL of routes: filters and payloads over one message's topic, properties and JSON payload.
+// Package expression evaluates the CEL expressions that routes use to filter messages and transform
+// payloads.
 //
 // # Variables
 //
-//	topic       string               as it came
-//	captures    list(string)         what each wildcard of the route's filter stood for, from 0
-//	properties  map(string, string)  user properties or headers; of several with one name, the last
-//	payload     dyn                  the payload as JSON; a filter or payload that reads it errs on a message that has none
-//	text        string               the payload as text; errs when it is not UTF-8
+//	topic       string               the incoming topic
+//	captures    list(string)         the text matched by each wildcard, indexed from 0
+//	properties  map(string, string)  user properties or headers; the last duplicate wins
+//	payload     dyn                  the decoded payload; an error if it is not JSON
+//	text        string               the payload as text; an error if it is not UTF-8
 //	qos         int
 //	retain      bool
 //
-// CEL's own functions and macros are there, and those of strings (charAt, indexOf, join, lowerAscii, replace, split, substring,
-// trim, upperAscii). A number in JSON is a double: write payload.c > 0.0.
+// Expressions can use the standard CEL functions and macros, and the string extensions (charAt,
+// indexOf, join, lowerAscii, replace, split, substring, trim, upperAscii). JSON numbers are
+// doubles, so write payload.c > 0.0.
 package expression
 
 import (
@@ -25,19 +27,19 @@ import (
 	"cel.dev/cel-go/ext"
 )
 
-// Bounds of one expression.
+// Limits for one expression.
 const (
 	MaxSource = 8192 // code points
 	MaxNodes  = 2000
 	MaxDepth  = 64
-	// MaxCost bounds what evaluating one message may cost, in CEL's units: about one step each.
+	// MaxCost limits the cost of evaluating one message. One CEL cost unit is roughly one step.
 	MaxCost = 1_000_000
 )
 
-// environment is made once and never changes.
+// environment returns the shared, immutable CEL environment.
 var environment = sync.OnceValues(func() (*cel.Env, error) {
 	return cel.NewEnv(
-		cel.EnableMacroCallTracking(), // a macro is printed as it was written
+		cel.EnableMacroCallTracking(), // print macros in their unexpanded form
 		cel.ParserExpressionSizeLimit(MaxSource),
 		cel.ParserRecursionLimit(MaxDepth),
 		cel.ExpressionNestingDepthLimit(MaxDepth),
@@ -53,19 +55,21 @@ var environment = sync.OnceValues(func() (*cel.Env, error) {
 	)
 })
 
-// Filter tells which messages a route takes. It is immutable and safe for concurrent use.
+// Filter selects the messages that a route forwards. It is immutable and safe for concurrent use.
 type Filter struct {
 	text    string
 	program cel.Program
 }
 
-// Payload makes a new payload. It is immutable and safe for concurrent use.
+// Payload is an expression that computes a new payload. It is immutable and safe for concurrent
+// use.
 type Payload struct {
 	text    string
 	program cel.Program
 }
 
-// ParseFilter reads an expression of type bool, or of a type that is known only when it runs. The error joins all that is wrong, each with line and column.
+// ParseFilter compiles an expression of type bool or dyn. The error joins all problems, each with
+// its line and column.
 func ParseFilter(src string) (*Filter, error) {
 	text, program, err := compile(src, cel.BoolType)
 	if err != nil {
@@ -74,7 +78,8 @@ func ParseFilter(src string) (*Filter, error) {
 	return &Filter{text, program}, nil
 }
 
-// ParsePayload reads an expression of any type: a string or bytes become the payload as they are, everything else as JSON.
+// ParsePayload compiles an expression of any type. A string or bytes result becomes the payload
+// unchanged. Other results are encoded as JSON.
 func ParsePayload(src string) (*Payload, error) {
 	text, program, err := compile(src, nil)
 	if err != nil {
@@ -104,7 +109,7 @@ func compile(src string, want *cel.Type) (string, cel.Program, error) {
 	if out := a.OutputType(); want != nil && !out.IsExactType(want) && !out.IsExactType(cel.DynType) {
 		return "", nil, fmt.Errorf("the expression is of type %s, it must be %s", out, want)
 	}
-	// The text that is kept is printed, so that spaces and comments are no change.
+	// Store the reformatted expression, so that whitespace and comments do not count as changes.
 	text, err := cel.AstToString(a, cel.FormatWrapOnColumn(1<<30))
 	if err != nil {
 		return "", nil, fmt.Errorf("print: %w", err)
@@ -116,7 +121,7 @@ func compile(src string, want *cel.Type) (string, cel.Program, error) {
 	return text, program, nil
 }
 
-// issuesError joins issues as "line L, column C: what".
+// issuesError joins CEL issues, each formatted as "line L, column C: message".
 func issuesError(issues *cel.Issues) error {
 	if issues == nil || issues.Err() == nil {
 		return nil
@@ -135,7 +140,7 @@ func issuesError(issues *cel.Issues) error {
 	return errors.Join(errs...)
 }
 
-// Takes tells whether the message passes. An error says why that cannot be told; such a message does not pass.
+// Takes reports whether m passes the filter. If evaluation fails, it returns false and the error.
 func (f *Filter) Takes(m *Message) (bool, error) {
 	out, _, err := f.program.Eval(m)
 	if err != nil {

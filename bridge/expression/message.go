@@ -14,12 +14,12 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 )
 
-// Message is what an expression sees. Its fields are set before the first evaluation and not changed after; the payload is read as
-// JSON once, when an expression first asks for it. One goroutine at a time uses it.
+// Message is the input to an expression. Its fields must not change after the first evaluation. The
+// payload is decoded as JSON once, on first use. A Message is not safe for concurrent use.
 type Message struct {
 	Topic      string
 	Captures   [][]string // as topic.Filter.Match returns them
-	Separator  string     // that several captured levels are joined by
+	Separator  string     // joins the levels of a multi-level capture
 	Properties map[string]string
 	Payload    []byte
 	QoS        int
@@ -65,7 +65,7 @@ func (m *Message) ResolveName(name string) (any, bool) {
 // Parent implements interpreter.Activation.
 func (*Message) Parent() interpreter.Activation { return nil }
 
-// json is the payload as a value, or the error that it is none.
+// json returns the decoded payload, or a CEL error value if the payload is not JSON.
 func (m *Message) json() ref.Val {
 	if !m.read {
 		m.read = true
@@ -79,7 +79,7 @@ func (m *Message) json() ref.Val {
 	return m.parsed
 }
 
-// Make returns the new payload. The error says why there is none; it is the message's fault and will be the same again.
+// Make computes the new payload. Errors are permanent: the same message always fails the same way.
 func (p *Payload) Make(m *Message) ([]byte, error) {
 	out, _, err := p.program.Eval(m)
 	if err != nil {
@@ -103,7 +103,7 @@ func (p *Payload) Make(m *Message) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("payload: %w", err)
 	}
-	// protojson varies its spaces from build to build.
+	// Encode again, because protojson's whitespace varies between builds.
 	var compact any
 	if err := json.Unmarshal(text, &compact); err != nil {
 		return nil, fmt.Errorf("payload: %w", err)

@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// baseline is what became of the document that the cohort begins with.
+// baseline is the result of checking the cohort's first document against Config.Baseline.
 type baseline struct {
 	outcome barrier.BaselineOutcome
 	reason  string
@@ -26,7 +26,8 @@ func (h *Host) setBaseline(o barrier.BaselineOutcome, format string, args ...any
 	}
 }
 
-// adopt makes d what the cohort begins with, if nothing is committed yet and it is what the deployment names, or if that names nothing.
+// adopt commits d as the cohort's first document if nothing is committed yet. If Config.Baseline is
+// set, d must match it.
 func (h *Host) adopt(ctx context.Context, d *document.Document, row barrier.Row) error {
 	if !row.Committed.IsZero() {
 		return h.judgeBaseline(row.Committed)
@@ -58,7 +59,8 @@ func (h *Host) adopt(ctx context.Context, d *document.Document, row barrier.Row)
 	return nil
 }
 
-// judgeBaseline compares what the deployment names with what is committed. Only who has nothing to go on with stays out for it.
+// judgeBaseline compares Config.Baseline with the committed document. A mismatch blocks only
+// members that have no confirmed document.
 func (h *Host) judgeBaseline(c barrier.Pointer) error {
 	switch named := barrier.Digest(h.cfg.Baseline); {
 	case named == "":
@@ -74,7 +76,8 @@ func (h *Host) judgeBaseline(c barrier.Pointer) error {
 	return nil
 }
 
-// lookAtBaseline is judgeBaseline for a member that has taken part before: whatever comes of it, it goes on.
+// lookAtBaseline checks the baseline for a returning member. Failures are logged and do not prevent
+// startup.
 func (h *Host) lookAtBaseline(ctx context.Context) {
 	r := h.cfg.Rollouts
 	call, cancel := context.WithTimeout(ctx, r.callTimeout())

@@ -14,18 +14,18 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// cohort is this member's part in the cohort: what the barrier drives.
+// cohort connects this member to the rollout barrier. It implements barrier.Host.
 type cohort struct {
 	h      *Host
 	member *barrier.Member
 	stop   context.CancelFunc
 	done   sync.WaitGroup
-	ended  chan error // receives why the member takes part no more
+	ended  chan error // receives the error that stopped the member
 }
 
 var _ barrier.Host = (*cohort)(nil)
 
-// callTimeout bounds one call to the rollout store that the host makes itself.
+// callTimeout returns the timeout for the host's own calls to the rollout store.
 func (r *Rollouts) callTimeout() time.Duration {
 	if r.Timing.CallTimeout > 0 {
 		return r.Timing.CallTimeout
@@ -33,8 +33,8 @@ func (r *Rollouts) callTimeout() time.Duration {
 	return barrier.DefaultTiming.CallTimeout
 }
 
-// join begins to take part. d is what the source holds, nil when that is not valid; a member that has taken part before boots
-// what it has confirmed, and follows what is committed.
+// join starts the barrier member and coordinator. d is the source's document, or nil if that is
+// invalid. A returning member boots its last confirmed document and then follows the committed one.
 func (h *Host) join(ctx context.Context, d *document.Document) error {
 	r := h.cfg.Rollouts
 	memory, err := r.Slots.Load(ctx)
@@ -64,16 +64,17 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	coordinator := barrier.NewCoordinator(barrier.CoordinatorOptions{
 		Store: r.Store, Leases: r.Leases, Holder: string(id), Lease: r.Lease, Poll: timing.Poll, CallTimeout: timing.CallTimeout, Logger: h.cfg.Logger,
 	})
-	running, stop := context.WithCancel(context.WithoutCancel(ctx)) // leaveCohort ends it, before what runs is stopped
+	// leaveCohort cancels this before the runner stops
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	h.mu.Lock()
 	h.cohort, h.phase, h.problem = c, Starting, "waits for what the cohort has committed"
 	if h.rung = RungOf(d); !h.rung.cohort() {
-		h.rung = Coordinated // until what is committed says more
+		h.rung = Coordinated // until the committed document is known
 	}
 	h.want = d
 	h.mu.Unlock()
-	c.done.Go(func() { // what it runs first may be there at once, and is told over the above
+	c.done.Go(func() { // start last: an immediate swap must overwrite the state set above
 		if err := c.member.Run(running); err != nil {
 			c.ended <- fmt.Errorf("another process has taken this member's place: %w", err)
 		}
@@ -82,7 +83,8 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	return nil
 }
 
-// enter brings a member that has never taken part into the cohort: its roster is the document's, and something is committed.
+// enter joins a new member to the cohort. It ensures that the stored roster matches d and that a
+// document is committed.
 func (h *Host) enter(ctx context.Context, d *document.Document) error {
 	r := h.cfg.Rollouts
 	call, cancel := context.WithTimeout(ctx, 5*r.callTimeout())
@@ -96,7 +98,7 @@ func (h *Host) enter(ctx context.Context, d *document.Document) error {
 		members[i] = barrier.MemberID(m)
 	}
 	if row.Roster.Revision == 0 {
-		// Others may do the same at this moment: what counts is what stands then.
+		// Other members may set the roster concurrently, so read it back afterwards.
 		if _, err := r.Store.SetRoster(call, 0, members); err != nil && !errors.Is(err, barrier.ErrRoster) {
 			return fmt.Errorf("set the cohort's roster: %w", err)
 		}
@@ -118,7 +120,7 @@ func names(members []barrier.MemberID) string {
 	return strings.Join(out, ", ")
 }
 
-// leaveCohort ends taking part; what runs goes on running.
+// leaveCohort stops participating in rollouts. The current document keeps running.
 func (h *Host) leaveCohort() error {
 	h.mu.Lock()
 	c := h.cohort
@@ -132,7 +134,7 @@ func (h *Host) leaveCohort() error {
 	return nil
 }
 
-// Digest implements barrier.Host: artefacts are normal forms.
+// Digest implements barrier.Host. An artefact is a canonically encoded document.
 func (c *cohort) Digest(artefact []byte) (barrier.Digest, error) {
 	return barrier.Digest(document.DigestOf(artefact)), nil
 }
@@ -146,7 +148,7 @@ func (c *cohort) Classify(_ context.Context, _ barrier.Pointer, artefact []byte)
 	return classify(c.h.Running(), d), nil
 }
 
-// classify is the class of a change as the barrier has it.
+// classify returns the barrier class of the change from running to next.
 func classify(running, next *document.Document) barrier.Class {
 	change := document.Compare(running, next)
 	if change.Class != document.Replacement {
@@ -183,8 +185,8 @@ type prepared struct {
 	inner bridge.Prepared
 }
 
-// BuildDigest implements barrier.Prepared: what this build understands of the artefact. Builds that understand it differently do not
-// commit it.
+// BuildDigest implements barrier.Prepared. It hashes the document as parsed by this binary, so
+// members that interpret an artefact differently cannot commit it.
 func (p *prepared) BuildDigest() string { return string(p.doc.Digest()) }
 
 // Swap implements barrier.Prepared.
@@ -210,7 +212,7 @@ func (c *cohort) Converged(context.Context) (barrier.Health, error) {
 	return converged(running.Digest(), c.h.cfg.Runner.Status()), nil
 }
 
-// converged judges what a runner says of itself.
+// converged derives the member's health from the runner's status.
 func converged(want document.Digest, s bridge.Status) barrier.Health {
 	if s.Digest != want {
 		return barrier.Health{Detail: "what runs is not what was swapped to"}

@@ -1,15 +1,16 @@
-// Package host runs a bridge's document on one member: it follows the source, and takes changes over as the document's rung of the ladder
-// allows.
+// Package host manages the configuration of one bridge member. It watches the configuration source
+// and applies changes according to the deployment mode (see Rung).
 //
-// # The ladder
+// # Deployment modes
 //
-//	standalone   a valid change is taken over while the process runs
-//	refuse       no change is: the cohort is replaced
-//	coordinated  a live-safe change is put to the cohort through the barrier; everything else is refused before
-//	window       the same, and the cohort takes back what does not connect
+//	standalone   valid changes are applied while the process runs
+//	refuse       changes require restarting the whole cohort
+//	coordinated  live-safe changes roll out through the barrier; others are rejected
+//	window       like coordinated, but changes that do not converge are reverted
 //
-// A process is on the rung of the document that it first runs, for its whole life. A coordinated member runs what the cohort has
-// committed, whatever its source says: the source only proposes.
+// The first document that a process runs determines its mode, although a cohort can switch between
+// coordinated and window. A coordinated member always runs the cohort's committed document. Its
+// source only supplies proposals.
 package host
 
 import (
@@ -18,10 +19,10 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// Rung is how a bridge takes changes over.
+// Rung is a deployment mode, which determines how a bridge applies changes.
 type Rung string
 
-// The rungs. NoRung is of a process that runs nothing yet.
+// Deployment modes. NoRung means that no document is running yet.
 const (
 	NoRung      Rung = ""
 	Standalone  Rung = "standalone"
@@ -30,7 +31,7 @@ const (
 	Window      Rung = "window"
 )
 
-// RungOf is the rung that a document asks for.
+// RungOf returns the deployment mode that d configures.
 func RungOf(d *document.Document) Rung {
 	switch {
 	case d == nil:
@@ -45,14 +46,15 @@ func RungOf(d *document.Document) Rung {
 	return Window
 }
 
-// cohort tells whether r agrees through the barrier.
+// cohort reports whether r uses coordinated rollouts.
 func (r Rung) cohort() bool { return r == Coordinated || r == Window }
 
-// ErrReplace ends Run when the process must not go on and another one takes its place: the document is gone from a clustered bridge's
-// source, or it is not sure that everything has stopped.
+// ErrReplace is returned by Run when the process must exit and be replaced. This happens when a
+// clustered bridge's document is deleted from its source, or when the runner may not have stopped
+// completely.
 var ErrReplace = errors.New("this process is to be replaced by another")
 
-// How a cohort is replaced, for people.
+// Instructions for changes that require a restart.
 const (
 	standaloneMode     = "a standalone bridge does not become a member of a cohort while it runs: stop it, and start the cohort"
 	replaceRefuse      = "to take it over, stop every member and then start them all: each runs what the source holds when it starts"

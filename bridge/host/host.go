@@ -15,70 +15,73 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// Config is what a Host runs on. Source and Runner must be set; their owner closes them after Run.
+// Config configures a Host. Source and Runner are required. The caller closes them after Run
+// returns.
 type Config struct {
 	Source  source.Source
 	Runner  bridge.Runner
 	Process document.Process // RolloutStore is set from Rollouts
-	Name    string           // of the cohort, for people
+	Name    string           // cohort name, used in messages
 
-	// Rollouts is the cohort's, for a document that asks for coordinated rollouts; nil: none.
+	// Rollouts is required to run documents that use coordinated rollouts. Otherwise it may be nil.
 	Rollouts *Rollouts
-	// Initial is the document that this process creates when its source has none; nil: it never does.
+	// Initial, if not nil, is the document to create when the source has none.
 	Initial []byte
-	// Baseline is the document that the deployment names as the cohort's first; "": the first that a member finds is.
+	// Baseline is the expected digest of the cohort's first document. If it is empty, the cohort
+	// adopts the first document that a member finds.
 	Baseline document.Digest
 
-	Poll     time.Duration // of the source, and of a change that waits to be proposed; 0: source.DefaultPoll
-	Timeout  time.Duration // of one look at the source; 0: source.DefaultTimeout
-	Logger   *slog.Logger  // nil: slog.Default
+	Poll     time.Duration // source poll and proposal retry interval; default source.DefaultPoll
+	Timeout  time.Duration // per source read; default source.DefaultTimeout
+	Logger   *slog.Logger  // defaults to slog.Default
 	LogLevel *slog.LevelVar
-	Now      func() time.Time // nil: time.Now
+	Now      func() time.Time // defaults to time.Now
 }
 
-// Rollouts are the ports of the cohort's barrier.
+// Rollouts holds the stores and timing for the cohort's barrier.
 type Rollouts struct {
 	Store     barrier.Store
 	Leases    barrier.Leases
 	Artefacts barrier.Artefacts
 	Slots     barrier.Slots
-	Timing    barrier.Timing // zero fields take barrier.DefaultTiming's
-	Lease     time.Duration  // of the coordinator; 0: its default
-	// Grace and EvidenceTTL of proposals; 0: the barrier's defaults. A store without a clock of its own needs more.
+	Timing    barrier.Timing // zero fields default to barrier.DefaultTiming
+	Lease     time.Duration  // coordinator lease duration; 0 uses the default
+	// Grace and EvidenceTTL are copied into proposals. Zero selects the barrier's defaults. A store
+	// without its own clock needs larger values.
 	Grace, EvidenceTTL time.Duration
 }
 
-// Host is one member. Run is called once; all else is safe for concurrent use.
+// Host is one bridge member. Call Run once. All other methods are safe for concurrent use.
 type Host struct {
 	cfg      Config
 	observer *source.Observer
-	watched  *watched // the rollout store; nil: none
+	watched  *watched // the rollout store, or nil
 	outcomes outcomes
 
-	// work is held while the runner is driven, so that it is by one at a time.
+	// work serializes calls to the runner.
 	work sync.Mutex
 
-	mu       sync.Mutex // guards what is below, and is held for moments
+	mu       sync.Mutex // guards the fields below; held only briefly
 	phase    Phase
 	running  *document.Document
 	rung     Rung
-	ran      bool // a document was run by this process
+	ran      bool // this process has run a document
 	seen     sighting
-	want     *document.Document // the valid document that the source of a coordinated member holds
-	cohort   *cohort            // nil: none
+	want     *document.Document // the source's valid document, in coordinated modes
+	cohort   *cohort            // nil unless the member has joined a cohort
 	baseline baseline
-	problem  string // why it is idle, or what is wrong with what runs
+	problem  string // why the host is idle or degraded
 }
 
-// sighting is the last observation, judged.
+// sighting is the latest observation of the source and the action chosen for it.
 type sighting struct {
 	source.Observation
 	verb   verb
-	doc    *document.Document // of a valid one
-	reason string             // why it is not what runs
+	doc    *document.Document // nil unless the document is valid
+	reason string             // why the document is not running
 }
 
-// New returns a Host; nothing happens before Run.
+// New returns a Host. Call Run to start it.
 func New(cfg Config) (*Host, error) {
 	if cfg.Source == nil || cfg.Runner == nil {
 		return nil, errors.New("bridge: a host needs a source and a runner")
@@ -112,8 +115,9 @@ func New(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// Run follows the source until ctx ends, and then stops intake, drains and stops within the running document's timeouts: nil when all
-// of it did. It ends by itself with ErrReplace, or with barrier.ErrSuperseded when another process has this one's member id.
+// Run watches the source until ctx ends. It then stops intake, drains and shuts down within the
+// running document's timeouts, and returns nil if everything stopped. It may return early with
+// ErrReplace, or with barrier.ErrSuperseded if another process uses the same member ID.
 func (h *Host) Run(ctx context.Context) error {
 	watching, stop := context.WithCancel(ctx)
 	observations := make(chan source.Observation)
@@ -145,7 +149,8 @@ func (h *Host) Run(ctx context.Context) error {
 	}
 }
 
-// ended is told when the member takes part no more; nil when it never does.
+// ended returns a channel that receives an error if the barrier member stops. It returns nil
+// outside a cohort.
 func (h *Host) ended() <-chan error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -155,7 +160,7 @@ func (h *Host) ended() <-chan error {
 	return h.cohort.ended
 }
 
-// again does what waits for something else than the source: a change that is to be proposed, or a start that failed.
+// again retries a pending proposal or a failed start.
 func (h *Host) again(ctx context.Context) error {
 	h.mu.Lock()
 	seen, c, running := h.seen, h.cohort, h.running
@@ -169,7 +174,7 @@ func (h *Host) again(ctx context.Context) error {
 	return nil
 }
 
-// observe judges one observation and does what follows.
+// observe chooses and performs the action for one observation of the source.
 func (h *Host) observe(ctx context.Context, o source.Observation) error {
 	s := sighting{Observation: o}
 	switch o.State {
@@ -189,7 +194,7 @@ func (h *Host) observe(ctx context.Context, o source.Observation) error {
 	s.verb = judge(situation{h.running, h.rung, remembers, h.cfg.Initial != nil && !h.ran}, o.State, s.doc)
 	h.seen = s
 	if s.doc == nil {
-		h.want = nil // what the source does not say any more is not proposed
+		h.want = nil // do not propose a document that the source no longer returns
 	}
 	h.mu.Unlock()
 	return h.act(ctx, s)
@@ -213,7 +218,8 @@ func (h *Host) parseStored(stored source.Stored) (*document.Document, error) {
 	return d, nil
 }
 
-// remembers tells whether this member's disk says what its cohort has confirmed. What cannot be read is told when it is needed.
+// remembers reports whether this member is idle and has a confirmed document on disk. Read errors
+// are reported later, when the state is needed.
 func (h *Host) remembers(ctx context.Context) bool {
 	h.mu.Lock()
 	busy := h.running != nil || h.cohort != nil
@@ -225,7 +231,7 @@ func (h *Host) remembers(ctx context.Context) bool {
 	return err == nil && !m.Confirmed.IsZero()
 }
 
-// act does what a sighting asks for. The error ends Run.
+// act performs the action chosen for s. An error ends Run.
 func (h *Host) act(ctx context.Context, s sighting) error {
 	log := h.cfg.Logger.With("source", h.cfg.Source.String(), "observed", s.State, "verb", s.verb)
 	var err error
@@ -239,7 +245,7 @@ func (h *Host) act(ctx context.Context, s sighting) error {
 		reason = h.create(ctx)
 	case activate, resume:
 		if reason, err = h.start(ctx, s.doc); reason == "" && s.doc == nil {
-			reason = s.reason // it runs, and the source is as bad as before
+			reason = s.reason // resumed, but the source still has a problem
 		}
 	case stand:
 		h.setVersion(h.Running(), s.doc.Version)
@@ -286,8 +292,9 @@ func (h *Host) act(ctx context.Context, s sighting) error {
 	return err
 }
 
-// create puts the initial document into the source before the cohort's first activation, and never after it: whoever takes the document
-// away wants nothing to run, and a process that starts anew must not bring it back. It says what was done, or why nothing was.
+// create saves the initial document to the source, unless the cohort has already run a document.
+// Deleting the document is how an operator stops the bridge, so a restart must not recreate it. The
+// result describes the outcome.
 func (h *Host) create(ctx context.Context) (reason string) {
 	const missing = "the source has no document"
 	if r := h.cfg.Rollouts; r != nil {
@@ -298,7 +305,7 @@ func (h *Host) create(ctx context.Context) (reason string) {
 			return fmt.Sprintf("%s, and none is created: the member's memory cannot be read: %v", missing, err)
 		}
 		had := !memory.Confirmed.IsZero()
-		if !had && h.cfg.Source.Shared() { // in a file of its own another member's first document never was
+		if !had && h.cfg.Source.Shared() { // other members cannot have initialized an unshared source
 			row, err := r.Store.Current(call)
 			if err != nil {
 				return fmt.Sprintf("%s, and none is created: the rollout store does not say whether the cohort has run one: %v", missing, err)
@@ -307,7 +314,7 @@ func (h *Host) create(ctx context.Context) (reason string) {
 		}
 		if had {
 			h.mu.Lock()
-			h.seen.verb = stayIdle // that does not change
+			h.seen.verb = stayIdle // permanent, so do not retry
 			h.mu.Unlock()
 			return fmt.Sprintf("%s, and the initial one is not created: cohort %s has run one, and somebody has taken it away. To begin anew put a document into the source", missing, h.cfg.Name)
 		}
@@ -319,7 +326,7 @@ func (h *Host) create(ctx context.Context) (reason string) {
 	return missing + "; creates it"
 }
 
-// setVersion notes that running is saved under another version, if it still is what runs.
+// setVersion updates the version of running, if it is still the current document.
 func (h *Host) setVersion(running *document.Document, v uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -330,7 +337,7 @@ func (h *Host) setVersion(running *document.Document, v uint64) {
 	}
 }
 
-// whyRefused says why a valid change is not taken over on this rung, and what to do.
+// whyRefused explains why the deployment mode rejects a valid change, and how to apply it.
 func (h *Host) whyRefused(d *document.Document) string {
 	h.mu.Lock()
 	running, rung := h.running, h.rung
@@ -342,7 +349,7 @@ func (h *Host) whyRefused(d *document.Document) string {
 	return fmt.Sprintf("a clustered bridge with rollout: refuse takes no change over while it runs (%s): %s", summary(change), replaceRefuse)
 }
 
-// summary names what a change is about, for people.
+// summary lists the first five changed paths and counts the rest.
 func summary(c document.Change) string {
 	fields := c.Fields
 	const most = 5

@@ -5,35 +5,36 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// verb is what follows from an observation.
+// verb is the action to take after observing the source.
 type verb string
 
-// The verbs.
+// Actions.
 const (
-	stayIdle verb = "stay idle" // not ready, and says why
-	create   verb = "create"    // the initial document, if there still is none
-	activate verb = "activate"  // run the document, or what its cohort has committed
-	resume   verb = "resume"    // run what the cohort has committed; the source says nothing that could be run
-	stand    verb = "stand"     // it is what runs already
-	reload   verb = "reload"    // take the change over
-	propose  verb = "propose"   // put it to the cohort, if that is due
-	refuse   verb = "refuse"    // keep the last good; the document is told to be refused
-	keep     verb = "keep"      // keep the last good, degraded
+	stayIdle verb = "stay idle" // remain unready and report the reason
+	create   verb = "create"    // save the initial document to the empty source
+	activate verb = "activate"  // run the document, or the cohort's committed one
+	resume   verb = "resume"    // run the committed document; the source is unusable
+	stand    verb = "stand"     // the document is already running
+	reload   verb = "reload"    // apply the change
+	propose  verb = "propose"   // start a rollout if one is needed
+	refuse   verb = "refuse"    // reject the document and keep the current one
+	keep     verb = "keep"      // keep the current document and report degraded health
 	quiesce  verb = "quiesce"   // stop intake, drain, and be idle
 	leave    verb = "leave"     // stop intake, drain, and end the process
 )
 
-// situation is all that the judgement of an observation depends on.
+// situation is the host state that determines the action for an observation.
 type situation struct {
-	running *document.Document // nil: idle
+	running *document.Document // nil if idle
 	rung    Rung
-	// remembers: the cohort has had its first activation: this member's disk says what is confirmed.
+	// remembers is true if this member has a confirmed document on disk.
 	remembers bool
-	// initial: this process may create an absent document, and has not yet run one.
+	// initial is true if this process has an initial document and has not run any document yet.
 	initial bool
 }
 
-// judge says what follows from what was observed. valid is the document, nil when there is none or it is not valid.
+// judge chooses the action for an observation. valid is the source's document, or nil if it is
+// missing or invalid.
 func judge(s situation, state source.State, valid *document.Document) verb {
 	if s.running == nil && !s.rung.cohort() {
 		return judgeIdle(s, state, valid)
@@ -57,13 +58,14 @@ func judge(s situation, state source.State, valid *document.Document) verb {
 	return refuse
 }
 
-// judgeIdle is before the first activation, and after a standalone bridge's document has gone.
+// judgeIdle chooses the action before the first activation, or after a standalone bridge's document
+// was deleted.
 func judgeIdle(s situation, state source.State, valid *document.Document) verb {
 	switch {
 	case state == source.Missing && s.initial:
 		return create
 	case state == source.Missing:
-		// Nor what is on the disk: who took the document away wants nothing to run.
+		// Do not resume from disk. Deleting the document means that nothing should run.
 		return stayIdle
 	case valid != nil:
 		return activate

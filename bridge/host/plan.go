@@ -6,15 +6,16 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// Plan is what would become of a document, on the rung of what runs.
+// Plan describes the effect of saving a document in the current deployment mode.
 type Plan struct {
 	Rung   Rung            `json:"rung"`
-	Takes  bool            `json:"takes"` // whether it would be taken over while the bridge runs
-	How    string          `json:"how"`   // for people: how it would, or why not and what to do
+	Takes  bool            `json:"takes"` // the change can be applied while running
+	How    string          `json:"how"`   // how it would be applied, or why not and what to do
 	Change document.Change `json:"change"`
 }
 
-// PlanChange tells what a bridge that runs old, or nothing when old is nil, would do about next.
+// PlanChange returns the plan for changing from old to next. A nil old means that the bridge is
+// idle.
 func PlanChange(old, next *document.Document) Plan {
 	rung := RungOf(old)
 	p := Plan{Rung: rung, Takes: true, Change: document.Compare(old, next)}
@@ -43,7 +44,7 @@ func PlanChange(old, next *document.Document) Plan {
 	return p
 }
 
-// Plan tells what this member would do about a document. The error is a *document.Error.
+// Plan previews the effect of saving body on this member. Any error is a *document.Error.
 func (h *Host) Plan(body []byte) (Plan, error) {
 	next, err := document.Parse(body)
 	if err != nil {

@@ -10,32 +10,32 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// judgement is what a coordinated member does about what its source holds.
+// judgement is a coordinated member's decision about its source's document.
 type judgement string
 
-// The judgements.
+// Possible decisions.
 const (
-	inStep   judgement = "in step"  // it is what runs
-	waiting  judgement = "waits"    // for something that passes
-	underway judgement = "underway" // the cohort votes on it, or tries it
-	behind   judgement = "behind"   // the source is older than what is committed
-	rejected judgement = "refused"  // it will not be proposed as it is
+	inStep   judgement = "in step"  // the document is already running
+	waiting  judgement = "waits"    // blocked by a temporary condition
+	underway judgement = "underway" // the document is being voted on or is on trial
+	behind   judgement = "behind"   // the source is older than the cohort's document
+	rejected judgement = "refused"  // the document will not be proposed
 	due      judgement = "to be proposed"
 )
 
-// nothingCommitted is of a store in which no cohort of that name has begun.
+// nothingCommitted is the reason reported when the store has no baseline for this cohort.
 const nothingCommitted = "the rollout store has nothing committed for this cohort"
 
-// considered is all that the judgement depends on.
+// considered holds the inputs to consider.
 type considered struct {
-	want    *document.Document // the source's
-	shared  bool               // all members read this source: what it holds is never older than what they run
-	running *document.Document // nil: nothing
-	pointer barrier.Pointer    // of what runs
+	want    *document.Document // the source's document
+	shared  bool               // all members share the source, so it is never behind
+	running *document.Document // nil if idle
+	pointer barrier.Pointer    // identifies the running document
 	head    barrier.Head
 }
 
-// consider judges it; the reason is for people.
+// consider decides whether to propose the source's document, and returns a human-readable reason.
 func consider(c considered) (judgement, string) {
 	want, ro, committed := c.want, c.head.Rollout, c.head.Committed
 	digest := barrier.Digest(want.Digest())
@@ -71,7 +71,8 @@ func consider(c considered) (judgement, string) {
 	return due, ""
 }
 
-// ending is the rollout of that document that the cohort has ended badly, as far as the row remembers; nil when there is none.
+// ending returns the outcome of the current or previous rollout if it aborted or reverted the given
+// document. Otherwise it returns nil.
 func ending(h barrier.Head, digest barrier.Digest, version uint64) *barrier.Outcome {
 	var known []barrier.Outcome
 	if ro := h.Rollout; ro != nil {
@@ -88,7 +89,7 @@ func ending(h barrier.Head, digest barrier.Digest, version uint64) *barrier.Outc
 	return nil
 }
 
-// reconsider looks what is to be done about what the source holds, and proposes it when that is due.
+// reconsider evaluates the source's document and proposes it if a rollout is needed.
 func (h *Host) reconsider(ctx context.Context) {
 	h.mu.Lock()
 	want, c, running, before := h.want, h.cohort, h.running, h.seen
@@ -127,9 +128,11 @@ func (h *Host) deliberate(ctx context.Context, c *cohort, want *document.Documen
 	return h.propose(ctx, c, want)
 }
 
-// judge is consider, with the rollout that is under way. What runs is asked for after head was read, and the pointer before the document:
-// who runs by its pointer what head has committed then has the document that goes with it, or a newer one, and a newer one makes the
-// proposal stale.
+// judge calls consider and also returns the open rollout of want, if any.
+//
+// The order of reads matters: first head, then the running pointer, then the running document. If
+// the pointer matches head's commit, the document is either that commit or a newer one. A newer one
+// makes the proposal stale.
 func (h *Host) judge(c *cohort, want *document.Document, head barrier.Head) (judgement, string, *barrier.Ref) {
 	pointer := c.member.Status().Running
 	j, reason := consider(considered{want, h.cfg.Source.Shared(), h.Running(), pointer, head})
@@ -139,15 +142,16 @@ func (h *Host) judge(c *cohort, want *document.Document, head barrier.Head) (jud
 	return j, reason, &head.Rollout.Ref
 }
 
-// sighted is what the source was last seen to hold.
+// sighted returns the document last observed in the source.
 func (h *Host) sighted() source.Stored {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.seen.Stored
 }
 
-// propose puts d to the cohort, on the terms of what runs, if that is due by the row that it is proposed on: members that share a source
-// see a change at one time, and what one of them has proposed may have been decided since the other looked.
+// propose starts a rollout of d with the running document's rollout settings. It first repeats the
+// decision against the row that the proposal is based on. Members that share a source see a change
+// together, so another member's proposal may already have been decided.
 func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (judgement, string, *barrier.Ref) {
 	r := h.cfg.Rollouts
 	call, cancel := context.WithTimeout(ctx, 5*r.callTimeout())
@@ -159,13 +163,13 @@ func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (ju
 	if j, reason, ref := h.judge(c, d, row.Head); j != due {
 		return j, reason, ref
 	}
-	// What was seen up to a poll ago may be older than what others have seen, proposed and committed since: only what the source holds after
-	// the row was read is news to it.
+	// The last observation can be one poll interval old, and other members may have committed a
+	// newer document since. Read the source again after the row to avoid proposing stale content.
 	if now, err := h.cfg.Source.Read(call); err != nil || !now.Equal(h.sighted()) {
 		h.observer.Nudge()
 		return waiting, "the source is looked at again", nil
 	}
-	terms := h.Running().Bridge.Cluster // something runs: else it would not be due
+	terms := h.Running().Bridge.Cluster // not nil, because the proposal is due
 	p := barrier.Proposal{Proposer: h.cfg.Process.MemberID, Version: d.Version, Deadline: terms.Deadline}
 	if terms.ConfirmWindow > 0 {
 		p.Window, p.Soak, p.Grace, p.EvidenceTTL = terms.ConfirmWindow, terms.Soak, r.Grace, r.EvidenceTTL

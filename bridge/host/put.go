@@ -10,26 +10,29 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// Outcome is what has become of a document that was saved, so far.
+// Outcome is the latest known result of saving a document.
 type Outcome struct {
 	Version uint64          `json:"version"`
 	Digest  document.Digest `json:"digest,omitzero"`
-	// Verb is what the member does about it: reload, activate, stand, underway, refused, waits, …
+	// Verb is the member's action or decision, such as "reload", "activate", "stand", "underway",
+	// "refused" or "waits".
 	Verb    string           `json:"verb"`
 	Reason  string           `json:"reason,omitzero"`
 	Rollout *barrier.Ref     `json:"rollout,omitzero"`
-	Change  *document.Change `json:"change,omitzero"` // from what ran
+	Change  *document.Change `json:"change,omitzero"` // relative to the previously running document
 }
 
-// PutOptions say on what terms a document is saved. Exactly one of IfVersion and Create is given.
+// PutOptions sets the preconditions for Put. Exactly one of IfVersion and Create must be set.
 type PutOptions struct {
-	IfVersion *uint64 // of the document that it replaces
-	Create    bool    // only where there is none
-	// ForReplacement saves what this bridge does not take over while it runs, for the processes that will replace its cohort.
+	IfVersion *uint64 // expected version of the stored document
+	Create    bool    // save only if no document exists
+	// ForReplacement allows saving a change that cannot be applied live, for use by a replacement
+	// cohort.
 	ForReplacement bool
 }
 
-// RefusedError is of a valid document that was not saved, since this bridge does not take it over while it runs.
+// RefusedError reports that a valid document was not saved because the bridge cannot apply it while
+// running.
 type RefusedError struct {
 	Reason string
 	Change document.Change
@@ -37,16 +40,19 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return e.Reason }
 
-// Put saves a document in this member's source, and returns what comes of it: as far as it is known when ctx ends at the latest.
-// Nothing is saved unless it is valid, this bridge takes it over while it runs, and this member can build it. Errors:
-// *document.Error, *RefusedError, *barrier.OpenError, source.ErrVersion, source.ErrMissing, source.ErrExists.
+// Put saves a document to this member's source and waits for the outcome. If ctx ends first, it
+// returns the outcome known so far.
+//
+// The document must be valid. Unless o.ForReplacement is set, a running bridge must be able to
+// apply it live, and a standalone bridge must be able to build it. Errors include *document.Error,
+// *RefusedError, *barrier.OpenError, source.ErrVersion, source.ErrMissing and source.ErrExists.
 func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, error) {
 	if (o.IfVersion == nil) != o.Create {
 		return Outcome{}, fmt.Errorf("bridge: a document is saved over a version, or created")
 	}
 	parse := func(b []byte) (*document.Document, error) { return document.ParseFor(b, h.cfg.Process) }
 	if o.ForReplacement {
-		parse = document.Parse // who will run it may be others
+		parse = document.Parse // the replacement processes may have other settings
 	}
 	d, err := parse(body)
 	if err != nil {
@@ -78,7 +84,7 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 	return out, nil
 }
 
-// admit says why a change is not taken over while this bridge runs.
+// admit returns an error if the change cannot be applied to the running bridge.
 func (h *Host) admit(ctx context.Context, running, d *document.Document, c document.Change) error {
 	h.mu.Lock()
 	rung, cohort := h.rung, h.cohort
@@ -118,11 +124,11 @@ func (h *Host) admit(ctx context.Context, running, d *document.Document, c docum
 	return nil
 }
 
-// outcomes tell those who wait what became of a version.
+// outcomes broadcasts the latest Outcome to waiting Put calls.
 type outcomes struct {
 	mu   sync.Mutex
 	last Outcome
-	next chan struct{} // closed when there is another
+	next chan struct{} // closed when last changes
 }
 
 func (o *outcomes) init() { o.next = make(chan struct{}) }
@@ -135,7 +141,8 @@ func (o *outcomes) tell(out Outcome) {
 	o.next = make(chan struct{})
 }
 
-// of returns the first outcome of a version that is not that it waits, or that another was saved over it, or what is known of it when ctx ends.
+// of waits until version has an outcome other than waiting, or is superseded. If ctx ends first, it
+// returns the latest known outcome.
 func (o *outcomes) of(ctx context.Context, version uint64) Outcome {
 	known := Outcome{Version: version, Verb: string(waiting), Reason: "this member has not looked at it yet"}
 	for {

@@ -8,14 +8,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// watched is a rollout store that counts how rollouts end, as whoever reads it sees it.
+// watched wraps a rollout store and counts the rollout outcomes seen in reads.
 type watched struct {
 	barrier.Store
 
 	mu     sync.Mutex
-	first  bool              // something was read
+	first  bool              // at least one read has succeeded
 	empty  bool              // nothing was committed when the row was last read
-	last   barrier.RolloutID // that is over and was counted, or was over before this process began
+	last   barrier.RolloutID // last finished rollout that was counted or predates this process
 	counts map[barrier.Resolution]uint64
 }
 
@@ -56,14 +56,14 @@ func (w *watched) note(h barrier.Head) {
 	w.counts[ro.Resolution()]++
 }
 
-// emptied tells whether a store that was read has nothing committed.
+// emptied reports whether the last successful read found nothing committed.
 func (w *watched) emptied() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.first && w.empty
 }
 
-// Resolved are the rollouts that this process has seen end.
+// Resolved returns the number of rollouts that this process has seen finish, by resolution.
 func (h *Host) Resolved() map[barrier.Resolution]uint64 {
 	w := h.watched
 	if w == nil {

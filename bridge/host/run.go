@@ -10,28 +10,28 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// Phase is what the process is at.
+// Phase is the lifecycle state of the process.
 type Phase string
 
-// The phases.
+// Lifecycle phases.
 const (
-	Idle     Phase = "idle"     // runs nothing; the control surface answers
-	Starting Phase = "starting" // takes part in its cohort, and runs nothing yet
+	Idle     Phase = "idle"     // only the admin API is running
+	Starting Phase = "starting" // joined the cohort, but has no running document yet
 	Active   Phase = "active"
 	Stopping Phase = "stopping" // intake is stopped
 )
 
-// prepareTimeout bounds building a document on a rung that has no deadline for it; swapTimeout bounds, beside the drain timeout, the
-// exchange.
+// prepareTimeout limits building a document in modes without a rollout deadline. swapTimeout is the
+// time allowed for a swap in addition to the drain timeout.
 const (
 	prepareTimeout = time.Minute
 	swapTimeout    = 30 * time.Second
-	// leastStop is how long stopping may take at least, however long draining took.
+	// leastStop is the minimum time allowed for stopping, however long draining took.
 	leastStop = time.Second
 )
 
-// start runs d, or what its cohort has committed; d is nil when the source has none that is valid. What it returns is why nothing
-// runs yet; then it is tried again.
+// start runs d or the cohort's committed document. d is nil if the source has no valid document. A
+// non-empty reason means that the start failed and will be retried.
 func (h *Host) start(ctx context.Context, d *document.Document) (reason string, err error) {
 	if RungOf(d).cohort() || h.remembers(ctx) {
 		if err := h.join(ctx, d); err != nil {
@@ -42,12 +42,12 @@ func (h *Host) start(ctx context.Context, d *document.Document) (reason string, 
 	return h.install(ctx, d), nil
 }
 
-// reload takes a change over on the rung of a standalone bridge.
+// reload applies a change to a standalone bridge.
 func (h *Host) reload(ctx context.Context, d *document.Document) string {
 	return h.install(ctx, d)
 }
 
-// install builds d and swaps to it; what it returns is why d does not run.
+// install builds and activates d. It returns the reason for a failure, or "".
 func (h *Host) install(ctx context.Context, d *document.Document) string {
 	h.work.Lock()
 	defer h.work.Unlock()
@@ -63,17 +63,17 @@ func (h *Host) install(ctx context.Context, d *document.Document) string {
 	return ""
 }
 
-// swapper is a bridge.Prepared, or one with more around it.
+// swapper is the part of bridge.Prepared that swap needs.
 type swapper interface {
 	Swap(ctx context.Context) error
 }
 
-// swap makes d what runs. work is held.
+// swap activates d. The caller must hold h.work.
 func (h *Host) swap(ctx context.Context, p swapper, d *document.Document) error {
 	h.mu.Lock()
 	drain := d.Bridge.DrainTimeout
 	if h.running != nil {
-		drain = h.running.Bridge.DrainTimeout // of what is stopped
+		drain = h.running.Bridge.DrainTimeout // the outgoing document's timeout applies
 	}
 	h.mu.Unlock()
 	limited, cancel := context.WithTimeout(ctx, drain+swapTimeout)
@@ -96,7 +96,8 @@ func (h *Host) swap(ctx context.Context, p swapper, d *document.Document) error 
 	return nil
 }
 
-// quiesce stops intake, drains and stops, and leaves an idle process behind. The error, an ErrReplace, is of one that may not be.
+// quiesce drains and stops the runner, leaving the process idle. It returns ErrReplace if the
+// runner may not have stopped.
 func (h *Host) quiesce(ctx context.Context, why string) error {
 	if err := h.stopRunning(ctx); err != nil {
 		return fmt.Errorf("%w: %w", ErrReplace, err)
@@ -107,7 +108,8 @@ func (h *Host) quiesce(ctx context.Context, why string) error {
 	return nil
 }
 
-// stopRunning stops what runs, within its document's timeouts. The error is of what may not have stopped.
+// stopRunning drains and stops the runner within the document's timeouts. An error means that parts
+// of it may still be running.
 func (h *Host) stopRunning(ctx context.Context) error {
 	h.mu.Lock()
 	d := h.running
@@ -124,7 +126,7 @@ func (h *Host) stopRunning(ctx context.Context) error {
 	draining, cancel := context.WithTimeout(ctx, d.Bridge.DrainTimeout)
 	defer cancel()
 	if err := h.cfg.Runner.Drain(draining); err != nil {
-		// At least once: who sent it sends it again.
+		// Delivery is at least once: sources redeliver unacknowledged messages.
 		h.cfg.Logger.Warn("not everything was delivered; its sources will send it again", "error", err)
 	}
 	return h.stopRunner(ctx, time.Until(end))
@@ -139,7 +141,7 @@ func (h *Host) stopRunner(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// shutDown ends everything that Run began; its context is over.
+// shutDown stops everything that Run started. It uses a new context, because Run's may be canceled.
 func (h *Host) shutDown() error {
 	ctx := context.Background()
 	err := h.leaveCohort()
@@ -151,7 +153,7 @@ func (h *Host) shutDown() error {
 	return err
 }
 
-// abandon gives up taking part before anything ran.
+// abandon leaves the cohort before any document has run.
 func (h *Host) abandon(why string) {
 	if err := h.leaveCohort(); err != nil {
 		h.cfg.Logger.Warn("leave the cohort", "error", err)

@@ -10,37 +10,37 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// Status is what a member knows about itself, as /deephealth tells it.
+// Status describes a member's state, as served at /deephealth.
 type Status struct {
 	Member  string          `json:"member,omitzero"`
 	Rung    Rung            `json:"rung"`
 	Phase   Phase           `json:"phase"`
-	Ready   bool            `json:"ready"` // it runs a document, and intake is not stopped
+	Ready   bool            `json:"ready"` // a document is running and messages are accepted
 	Version uint64          `json:"version"`
-	Digest  document.Digest `json:"digest"` // of what runs
-	// Degraded is everything that is not as it should be, for people.
+	Digest  document.Digest `json:"digest"` // identifies the running document
+	// Degraded lists all current problems in human-readable form.
 	Degraded []string `json:"degraded"`
 
 	Source   SourceStatus           `json:"source"`
-	Rollout  *RolloutStatus         `json:"rollout,omitzero"` // of a member of a cohort
+	Rollout  *RolloutStatus         `json:"rollout,omitzero"` // nil outside a cohort
 	Sessions []bridge.SessionStatus `json:"sessions"`
 	Routes   []bridge.RouteStatus   `json:"routes"`
 }
 
-// SourceStatus is what the source holds, and what the member does about it.
+// SourceStatus describes the source's document and the member's action on it.
 type SourceStatus struct {
 	Home       string          `json:"home"`
-	State      source.State    `json:"state"` // "": not looked at yet
+	State      source.State    `json:"state"` // empty before the first read
 	Version    uint64          `json:"version"`
-	Digest     document.Digest `json:"digest,omitzero"` // of a valid document
+	Digest     document.Digest `json:"digest,omitzero"` // set if the document is valid
 	Verb       string          `json:"verb"`
 	Reason     string          `json:"reason,omitzero"`
-	Pending    bool            `json:"pending"`              // it is valid, does not run, and is not merely older than what the cohort has
+	Pending    bool            `json:"pending"`              // valid, not running and not behind the cohort
 	ObservedAt time.Time       `json:"observed_at,omitzero"` // when this was first seen
-	AnsweredAt time.Time       `json:"answered_at,omitzero"` // when the source last answered
+	AnsweredAt time.Time       `json:"answered_at,omitzero"` // when the source last responded
 }
 
-// RolloutStatus is the member's part in rollouts.
+// RolloutStatus describes the member's state in the rollout barrier.
 type RolloutStatus struct {
 	Generation         uint64                  `json:"generation"`
 	Version            uint64                  `json:"version"`
@@ -68,17 +68,17 @@ type RolloutStatus struct {
 	Waiting            string                  `json:"waiting,omitzero"`
 }
 
-// Running is the document that runs, nil when none does.
+// Running returns the running document, or nil if the host is idle.
 func (h *Host) Running() *document.Document {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.running
 }
 
-// Source is where this member's document lives.
+// Source returns this member's configuration source.
 func (h *Host) Source() source.Source { return h.cfg.Source }
 
-// Status returns what is known now; it waits for nobody.
+// Status returns the member's current status without blocking.
 func (h *Host) Status() Status {
 	h.mu.Lock()
 	s := Status{
@@ -135,7 +135,7 @@ func (h *Host) rolloutStatus(m barrier.Status, b baseline) *RolloutStatus {
 	return r
 }
 
-// degraded is what is not as it should be with the member's part in rollouts.
+// degraded lists the member's rollout problems.
 func (r *RolloutStatus) degraded() []string {
 	var all []string
 	if r.Stale {

@@ -1,13 +1,21 @@
-// Package lease has an exclusive session held by one member at a time: by the one that holds its lease, for as long as that is sure.
+// Package lease ensures that only one member at a time runs an exclusive session. A member runs the
+// session only while it is certain to hold the lease.
 //
-// # Why never by two
+// # Mutual exclusion
 //
-// A lease that a store gave or renewed in answer to a call lasts at least until its TTL after the moment before the call, by whatever clock the
-// store has. The holder counts from that moment on its own monotonic clock, and stops the session when a third of the TTL is still
-// left: that third is for the session to stop in (Stopping, at most), and for clocks that do not run at one speed, of
-// which a sixth of the TTL remains. Nobody else is given the lease before its end. What can break it is a store whose clock is set forward
-// by more than that sixth while the holder cannot reach it, and a machine that sleeps with its connections alive: its monotonic clock stands
-// still. There the broker itself, which knows one connection for each client id, is the last to decide.
+// A granted or renewed lease is valid for at least one TTL from the start of the store call. The
+// store grants it to no other member in that time. The holder measures from the same moment on its
+// monotonic clock, and stops the session when a third of the TTL remains. Half of that margin is
+// for stopping the session (see Stopping), and half is for clock drift.
+//
+// Two events can break the guarantee:
+//
+//   - The store's clock jumps forward by more than a sixth of the TTL while the holder cannot reach
+//     the store.
+//   - The holder's machine is suspended, which stops its monotonic clock, and its connections
+//     survive.
+//
+// The broker is then the last safeguard, because it allows one connection per client ID.
 package lease
 
 import (
@@ -22,17 +30,17 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// DefaultTTL is how long a lease lasts that is not renewed.
+// DefaultTTL is the default time after which a lease expires unless it is renewed.
 const DefaultTTL = 15 * time.Second
 
-// Stopping is how long a session may take to stop: what runs under a Keeper keeps to it.
+// Stopping returns the time within which a session run by a Keeper must stop.
 func Stopping(ttl time.Duration) time.Duration { return ttl / 6 }
 
-// Keeper holds one lease for one member.
+// Keeper acquires and renews one lease on behalf of a member.
 type Keeper struct {
-	Open   func() (barrier.Leases, error) // called once, and again after it failed
+	Open   func() (barrier.Leases, error) // retried until it succeeds once
 	Member string
-	TTL    time.Duration // 0: DefaultTTL; at least barrier.MinLease
+	TTL    time.Duration // at least barrier.MinLease; defaults to DefaultTTL
 	Log    interface {
 		Info(msg string, args ...any)
 		Warn(msg string, args ...any)
@@ -44,14 +52,14 @@ type Keeper struct {
 	standing Standing
 }
 
-// Standing is where a member stands with a lease.
+// Standing is the state of a lease as seen by one member.
 type Standing struct {
 	Held   bool
 	Holder string // another member that holds it, if known
-	Err    string // why nothing is known
+	Err    string // why the lease state is unknown
 }
 
-// Standing returns where the member stands.
+// Standing returns the last known state of the lease.
 func (k *Keeper) Standing() Standing {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -75,8 +83,9 @@ func (k *Keeper) ttl() time.Duration {
 	return k.TTL
 }
 
-// Run holds the lease whenever it can, until ctx ends, and calls hold while it does: hold's context ends when the lease ends or ctx does, and
-// hold returns soon after, within Stopping. Then the lease is given back. Run has waited for hold when it returns.
+// Run competes for the lease until ctx ends, and calls hold each time it acquires it. The context
+// passed to hold is canceled when the lease or ctx ends, and hold must then return within Stopping.
+// Run waits for hold before it releases the lease or returns.
 func (k *Keeper) Run(ctx context.Context, hold func(ctx context.Context)) {
 	holder := k.Member + "." + rand.Text()
 	var leases barrier.Leases
@@ -122,7 +131,7 @@ func wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// term is one holding of the lease.
+// term acquires the lease and runs hold until the lease is lost or ctx ends.
 func (k *Keeper) term(ctx context.Context, leases barrier.Leases, holder string, hold func(ctx context.Context)) error {
 	ttl := k.ttl()
 	asked := time.Now()
@@ -134,7 +143,7 @@ func (k *Keeper) term(ctx context.Context, leases barrier.Leases, holder string,
 	}
 	holding, stop := context.WithCancel(ctx)
 	defer stop()
-	// The fence does not wait for the store: a call that hangs does not keep the session alive.
+	// The fence is an independent timer, so a hung store call cannot keep the session running.
 	fence := time.AfterFunc(time.Until(asked.Add(ttl-ttl/3)), stop)
 	defer fence.Stop()
 	k.set(Standing{Held: true})
@@ -158,7 +167,8 @@ func (k *Keeper) term(ctx context.Context, leases barrier.Leases, holder string,
 	return nil
 }
 
-// renew holds the lease until holding ends, by the fence or its parent, or the lease is lost; then it says why.
+// renew renews the lease until it is lost or holding is canceled. It returns the error of the last
+// renewal, if any.
 func (k *Keeper) renew(holding context.Context, leases barrier.Leases, l barrier.Lease, fence *time.Timer) error {
 	var last error
 	for {
@@ -172,7 +182,7 @@ func (k *Keeper) renew(holding context.Context, leases barrier.Leases, l barrier
 		case err == nil && fence.Reset(time.Until(asked.Add(l.TTL-l.TTL/3))):
 			last = nil
 		case err == nil:
-			// The fence was reached while the store answered: holding has ended, whatever it said.
+			// The fence fired during the call, so the session is stopping despite the renewal.
 			return errors.New("the store was too slow")
 		case errors.Is(err, barrier.ErrLost):
 			return err

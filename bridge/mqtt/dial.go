@@ -54,11 +54,12 @@ func (d dialer) webSocket(ctx context.Context) (net.Conn, error) {
 		return nil, errors.Join(errors.New("the server does not speak MQTT over WebSocket"), c.CloseNow())
 	}
 	c.SetReadLimit(session.MaxMessageBytes + 16)
-	// The connection outlives the context of its making; Close ends it.
+	// The connection must outlive the dial context. Only Close ends it.
 	return webSocketConn{websocket.NetConn(context.WithoutCancel(ctx), c, websocket.MessageBinary), c}, nil
 }
 
-// tlsConn closes within disconnectTimeout: by itself TLS gives a broker that reads nothing five seconds for its last alert.
+// tlsConn limits Close to disconnectTimeout. Otherwise crypto/tls waits five seconds to send its
+// closing alert to a broker that has stopped reading.
 type tlsConn struct{ *tls.Conn }
 
 func (t tlsConn) Close() error {
@@ -67,8 +68,8 @@ func (t tlsConn) Close() error {
 	return t.Conn.Close()
 }
 
-// webSocketConn closes at once, as TCP does: a closing handshake would wait for a broker that may be gone, and keep a session that has lost its
-// lease from ending in time.
+// webSocketConn skips the WebSocket closing handshake. Waiting for an unreachable broker could keep
+// a session from stopping in time after it loses its lease.
 type webSocketConn struct {
 	net.Conn
 	c *websocket.Conn

@@ -6,14 +6,16 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// inbox is what was taken and is not acknowledged.
+// inbox tracks received messages that have not been acknowledged.
 type inbox struct {
 	byID map[uint16]*incoming
-	// order is how messages came on this connection: acknowledgements go out in it (MQTT 5.0 §4.6).
+	// order is the arrival order on this connection, which acknowledgements must follow (MQTT 5.0
+	// §4.6).
 	order []*incoming
-	// received are messages of QoS 2 that were acknowledged by PUBREC and not released yet: one of them again is no new message.
+	// received holds the IDs of QoS 2 messages between PUBREC and PUBREL. A PUBLISH with one of
+	// these IDs is a duplicate.
 	received map[uint16]bool
-	held     int // deliveries that are not settled, of every QoS
+	held     int // number of unsettled messages at any QoS
 	freed    chan struct{}
 }
 
@@ -30,7 +32,8 @@ func newInbox() inbox {
 	return inbox{byID: map[uint16]*incoming{}, received: map[uint16]bool{}, freed: make(chan struct{}, 1)}
 }
 
-// resume begins a new connection. When the broker has kept the session it delivers again what was not acknowledged.
+// resume resets the inbox for a new connection. If the session is present, the broker will
+// redeliver unacknowledged messages, so their state is retained.
 func (in *inbox) resume(present bool) {
 	in.order = nil
 	if !present {
@@ -39,7 +42,8 @@ func (in *inbox) resume(present bool) {
 	}
 }
 
-// again finds the message that p repeats: one that is under way still, or whose acknowledgement was lost.
+// again returns the message that p duplicates, or nil. That message is still in flight, or its
+// acknowledgement was lost.
 func (in *inbox) again(p packet) *incoming {
 	m := in.byID[p.id]
 	if m != nil && p.dup && m.qos == p.msg.QoS && m.topic == p.msg.Topic && bytes.Equal(m.payload, p.msg.Payload) {
@@ -48,7 +52,8 @@ func (in *inbox) again(p packet) *incoming {
 	return nil
 }
 
-// awaitRoom waits, where a session may stop reading, until few enough are unsettled; false when the connection is lost before.
+// awaitRoom blocks while too many messages are unsettled, unless the session also publishes. It
+// returns false if the connection is lost first.
 func (s *Session) awaitRoom(l *link) bool {
 	for {
 		s.mu.Lock()
@@ -65,7 +70,7 @@ func (s *Session) awaitRoom(l *link) bool {
 	}
 }
 
-// take delivers one message to the routes that it is for.
+// take delivers an incoming message to the matching routes.
 func (s *Session) take(l *link, p packet) {
 	s.delivering.Lock()
 	defer s.delivering.Unlock()
@@ -101,7 +106,7 @@ func (s *Session) take(l *link, p packet) {
 		s.cfg.Log.Warn("a message came that no route takes; it is acknowledged", "session", s.cfg.Session.ID, "topic", p.msg.Topic)
 		return
 	}
-	settle := func() { // for each sink once
+	settle := func() { // called once per sink
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if left--; left > 0 {
@@ -122,10 +127,10 @@ func (s *Session) take(l *link, p packet) {
 	}
 }
 
-// acknowledge sends what is due: in the order in which messages came. mu is held.
+// acknowledge acknowledges settled messages in arrival order. The caller must hold s.mu.
 func (s *Session) acknowledge() {
 	if s.link == nil {
-		return // what is settled is acknowledged when it comes again
+		return // settled messages are acknowledged on redelivery
 	}
 	n := 0
 	for _, m := range s.in.order {

@@ -12,7 +12,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 )
 
-// The kinds of packets that are spoken of outside the codecs.
+// Packet types used outside the codecs.
 const (
 	connack    = packets.CONNACK
 	publish    = packets.PUBLISH
@@ -26,17 +26,17 @@ const (
 	disconnect = packets.DISCONNECT
 )
 
-// readBuffer is how much is read at once; keepBuffer is the most that a write's buffer keeps for the next.
+// readBuffer is the size of the read buffer. keepBuffer is the largest write buffer that is reused.
 const (
 	readBuffer = 32 << 10
 	keepBuffer = 1 << 20
 )
 
-// link is one connection. Its buffer is the session's mutex's; who writes into it signals.
+// link is one connection to the broker. Session.mu guards buf. Call signal after writing to it.
 type link struct {
 	nc   net.Conn
 	r    *bufio.Reader
-	buf  bytes.Buffer // to be written
+	buf  bytes.Buffer // pending output
 	wake chan struct{}
 	done chan struct{} // closed when the connection is lost
 	once sync.Once
@@ -46,9 +46,9 @@ type link struct {
 
 	leaving bool
 	old     bool        // MQTT 3.1.1
-	flushed []*outgoing // of QoS 0, in buf
+	flushed []*outgoing // QoS 0 messages currently in buf
 
-	// What the broker allows.
+	// Limits announced by the broker.
 	receiveMaximum int
 	maximumQoS     int
 	noRetain       bool
@@ -61,7 +61,8 @@ func newLink(nc net.Conn, window int, keepAlive time.Duration) *link {
 	return l
 }
 
-// deadlineReader gives up on a broker that has been silent for one and a half of the keep alive, within which it is pinged.
+// deadlineReader times out a read after 1.5 times the keep-alive interval. A healthy broker
+// responds to a ping within that time.
 type deadlineReader struct{ l *link }
 
 func (d *deadlineReader) Read(p []byte) (int, error) {
@@ -73,7 +74,7 @@ func (d *deadlineReader) Read(p []byte) (int, error) {
 	return d.l.nc.Read(p)
 }
 
-// signal has what is in the buffer written.
+// signal wakes the writer to flush the buffer.
 func (l *link) signal() {
 	select {
 	case l.wake <- struct{}{}:
@@ -84,7 +85,7 @@ func (l *link) signal() {
 func (l *link) close() {
 	l.once.Do(func() {
 		close(l.done)
-		_ = l.nc.Close() // the reader and the writer say what was wrong
+		_ = l.nc.Close() // the reader and writer report any error
 	})
 }
 
@@ -97,7 +98,7 @@ func (l *link) closed() bool {
 	}
 }
 
-// write writes what others put into the buffer, as much at once as there is, until the connection is lost or has been left.
+// write flushes the buffer in batches until the connection is lost or closed.
 func (s *Session) write(l *link) error {
 	var spare bytes.Buffer
 	for {
@@ -114,7 +115,7 @@ func (s *Session) write(l *link) error {
 		s.mu.Unlock()
 		if spare.Len() > 0 {
 			if !leaving {
-				_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // Write tells when the connection is gone
+				_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // Write reports a closed connection
 			}
 			if _, err := l.nc.Write(spare.Bytes()); err != nil {
 				return fmt.Errorf("write: %w", err)
@@ -133,7 +134,7 @@ func (s *Session) write(l *link) error {
 	}
 }
 
-// ping asks the broker for a sign of life.
+// ping sends periodic PINGREQ packets until the connection ends.
 func (s *Session) ping(l *link) {
 	if l.keepAlive <= 0 {
 		return
@@ -153,10 +154,10 @@ func (s *Session) ping(l *link) {
 	}
 }
 
-// errLeft is of a connection that was closed on purpose.
+// errLeft indicates that the connection was closed locally.
 var errLeft = errors.New("it was left")
 
-// read serves what comes until the connection is lost.
+// read handles incoming packets until the connection is lost.
 func (s *Session) read(l *link) error {
 	for {
 		if !s.awaitRoom(l) {

@@ -10,17 +10,18 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// outbox is what is to be sent, and what was sent and is not confirmed, in the order of Send.
+// outbox holds queued and unconfirmed messages in the order of the Send calls.
 type outbox struct {
-	queue  []*outgoing // not on the wire
-	sent   []*outgoing // on the wire; those that are finished are taken off lazily
+	queue  []*outgoing // waiting to be written
+	sent   []*outgoing // written; finished entries are removed lazily
 	byID   map[uint16]*outgoing
-	flying int    // messages that are on the wire, with an identifier
-	last   uint16 // identifier that was given last
+	flying int    // number of in-flight messages with a packet ID
+	last   uint16 // most recently assigned packet ID
 	maxID  uint16 // highest identifier
-	// suspects is how many messages go one by one, since the broker ended the connection over one of them.
+	// suspects is the number of messages to send one at a time, because one of them may have caused
+	// a disconnect.
 	suspects int
-	paused   bool // the broker has no quota; a timer goes on
+	paused   bool // backing off after a rejection, until a timer fires
 
 	seq        uint64 // of the latest Send
 	flyingQoS2 int    // how many of flying use QoS 2
@@ -33,10 +34,10 @@ type outbox struct {
 // outgoing is one message in the outbox.
 type outgoing struct {
 	*session.Outgoing
-	id       uint16 // 0: none yet, or of QoS 0
-	dup      bool   // it was on the wire in this session
-	flying   bool   // it is on the wire, with an identifier
-	received bool   // of QoS 2: the broker has said PUBREC. It passes the message on at PUBREL, so that only PUBCOMP confirms it
+	id       uint16 // 0 if unassigned or QoS 0
+	dup      bool   // already sent once in this MQTT session
+	flying   bool   // in flight with a packet ID
+	received bool   // got PUBREC; the broker forwards on PUBREL, so wait for PUBCOMP
 	tries    int
 	ends     int // connections that ended while it was there alone
 	finished bool
@@ -68,7 +69,7 @@ func (s *Session) Send(o *session.Outgoing) {
 	s.pump(&done)
 }
 
-// pump writes what the broker has room for. mu is held.
+// pump writes queued messages up to the broker's in-flight limit. The caller must hold s.mu.
 func (s *Session) pump(done *after) {
 	l := s.link
 	if l == nil || s.out.paused || l.leaving {
@@ -169,7 +170,7 @@ func (o *outgoing) forget(out *outbox) {
 	o.id, o.dup, o.received = 0, false, false
 }
 
-// refuses says why a broker, by what it said of itself, would not take the message.
+// refuses returns why m cannot be sent within the broker's announced limits, or "" if it can.
 func (l *link) refuses(m *session.Message) string {
 	size := uint32(len(m.Topic) + len(m.Payload) + publish5Size(m) + 16)
 	switch {
@@ -183,13 +184,14 @@ func (l *link) refuses(m *session.Message) string {
 	return l.unspeakable(m)
 }
 
-// unspeakable says what of the message MQTT cannot say. A broker that is sent it ends the connection (MQTT 5.0 §1.5.4).
+// unspeakable returns why m is not valid in MQTT, or "" if it is. Sending an invalid message makes
+// the broker disconnect (MQTT 5.0 §1.5.4).
 func (l *link) unspeakable(m *session.Message) string {
 	if fault := session.TextFault(m.Topic); fault != "" {
 		return "the topic cannot be sent: " + fault
 	}
 	if l.old {
-		return "" // the rest stays behind
+		return "" // MQTT 3.1.1 does not send properties
 	}
 	for _, t := range [...]struct{ name, text string }{{"content type", m.ContentType}, {"response topic", m.ResponseTopic}} {
 		if fault := session.TextFault(t.text); fault != "" {
@@ -214,7 +216,7 @@ func (l *link) unspeakable(m *session.Message) string {
 	return ""
 }
 
-// newID returns an identifier that is not in use. There are more of them than can be, by the receive maximum.
+// newID returns an unused packet identifier. It relies on the receive maximum to leave one free.
 func (s *Session) newID() uint16 {
 	for {
 		s.out.last = s.out.last%(s.out.maxID-s.reservedIDs()) + 1
@@ -225,7 +227,7 @@ func (s *Session) newID() uint16 {
 	}
 }
 
-// wrote finishes messages of QoS 0: nobody confirms them.
+// wrote completes QoS 0 messages once they are written, because brokers do not acknowledge them.
 func (s *Session) wrote(flushed []*outgoing) {
 	s.mu.Lock()
 	var done after
@@ -239,7 +241,7 @@ func (s *Session) wrote(flushed []*outgoing) {
 	done.run()
 }
 
-// confirmed takes a PUBACK, PUBREC or PUBCOMP.
+// confirmed handles a PUBACK, PUBREC or PUBCOMP.
 func (s *Session) confirmed(l *link, p packet) {
 	var done after
 	defer done.run()
@@ -285,7 +287,7 @@ func (out *outbox) land(o *outgoing) {
 	out.suspects = max(out.suspects-1, 0)
 }
 
-// lost puts what was on the wire back, in its order.
+// lost requeues unacknowledged messages in their original order.
 func (out *outbox) lost() {
 	queue := make([]*outgoing, 0, len(out.sent)+len(out.queue))
 	out.flying, out.flyingQoS2 = 0, 0
@@ -298,7 +300,8 @@ func (out *outbox) lost() {
 	out.queue, out.sent = append(queue, out.queue...), nil
 }
 
-// resume begins a new connection. When the broker knows nothing of the session, nor do the packet identifiers mean anything.
+// resume prepares the outbox for a new connection. It discards the packet identifiers if the broker
+// has no session state.
 func (out *outbox) resume(present bool) {
 	if present {
 		return
@@ -310,7 +313,7 @@ func (out *outbox) resume(present bool) {
 	clear(out.orphans.pending)
 }
 
-// tidy takes finished messages off.
+// tidy removes finished messages from the front of sent.
 func (out *outbox) tidy() {
 	n := 0
 	for n < len(out.sent) && out.sent[n].finished {
@@ -322,7 +325,7 @@ func (out *outbox) tidy() {
 	}
 }
 
-// drop empties the outbox and returns what was in it.
+// drop empties the outbox and returns its messages.
 func (out *outbox) drop() []*outgoing {
 	out.lost()
 	left := append(out.held.Release(), out.queue...)

@@ -27,11 +27,12 @@ type Session struct {
 	dial        func(context.Context) (net.Conn, error)
 	credentials session.Credentials
 
-	// delivering is held while a sink is called, so that Unsubscribe can wait for it. It is taken before mu.
+	// delivering is held while a sink is called, so that Unsubscribe can wait for the call. Lock it
+	// before mu.
 	delivering sync.Mutex
 
-	mu       sync.Mutex // of all that follows, and of the link's buffer
-	link     *link      // nil: not connected
+	mu       sync.Mutex // guards the fields below and link.buf
+	link     *link      // nil while disconnected
 	state    bridge.SessionState
 	since    time.Time
 	err      string
@@ -44,7 +45,7 @@ type Session struct {
 
 var _ session.Session = (*Session)(nil)
 
-// New reads the session's credentials and certificates; it opens no connection.
+// New creates a session and loads its credentials and certificates. It does not connect.
 func New(cfg session.Config) (*Session, error) {
 	d := cfg.Session
 	u, err := url.Parse(d.URL)
@@ -72,7 +73,7 @@ func (s *Session) Run(ctx context.Context) {
 	s.cfg.Keep(ctx, s.connection, s.note)
 }
 
-// note sets the state; err is kept until the next one.
+// note updates the session state. A nil err leaves the last error unchanged.
 func (s *Session) note(state bridge.SessionState, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,7 +85,8 @@ func (s *Session) note(state bridge.SessionState, err error) {
 	}
 }
 
-// connection connects once, and serves until the connection is lost or ctx ends. It tells how long that was.
+// connection connects once and handles packets until the connection is lost or ctx ends. It returns
+// how long the connection lasted.
 func (s *Session) connection(ctx context.Context) (held time.Duration, err error) {
 	l, ack, err := s.open(ctx)
 	if err != nil {
@@ -115,7 +117,7 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	return s.cfg.Now().Sub(began), err
 }
 
-// handshake dials, says CONNECT and hears CONNACK.
+// handshake dials the broker, sends CONNECT and reads CONNACK.
 func (s *Session) handshake(ctx context.Context, clean bool) (*link, packet, error) {
 	limited, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
@@ -164,7 +166,8 @@ func (s *Session) introduce(l *link) (packet, error) {
 	return ack, nil
 }
 
-// resume takes the session up on a new connection: what is unconfirmed is sent again, what was subscribed is asked for.
+// resume continues the session on a new connection. It resubscribes and resends unconfirmed
+// messages.
 func (s *Session) resume(l *link, ack packet) {
 	var done after
 	defer done.run()
@@ -183,7 +186,8 @@ func (s *Session) resume(l *link, ack packet) {
 		s.release(id)
 	}
 	for _, sub := range s.subs.all {
-		// A broker that has no retain handling would send its retained messages at each connection anew.
+		// MQTT 3.1.1 has no retain handling option, so resubscribing would replay retained
+		// messages.
 		if present && sub.granted >= 0 && s.cfg.Session.Protocol == document.MQTT311 {
 			continue
 		}
@@ -193,7 +197,7 @@ func (s *Session) resume(l *link, ack packet) {
 	l.signal()
 }
 
-// lose forgets the connection. What was sent and not confirmed goes out again on the next one.
+// lose closes the connection and requeues unconfirmed messages for the next one.
 func (s *Session) lose(l *link, err error) {
 	var done after
 	defer done.run()
@@ -214,7 +218,7 @@ func (s *Session) lose(l *link, err error) {
 	}
 }
 
-// leave says goodbye; the connection is closed behind it.
+// leave queues a DISCONNECT. The writer closes the connection after sending it.
 func (s *Session) leave(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -267,7 +271,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	return st
 }
 
-// after are calls that are made when no lock is held.
+// after collects callbacks to run once the locks are released.
 type after []func()
 
 func (a *after) add(f func()) { *a = append(*a, f) }

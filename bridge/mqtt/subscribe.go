@@ -14,20 +14,21 @@ import (
 // maxIdentifier is the largest subscription identifier (MQTT 5.0 §3.8.2.1.2).
 const maxIdentifier = 268435455
 
-// subscriptions are what routes take. Routes with the same filter and group share one.
+// subscriptions tracks the session's subscriptions. Routes with the same filter and group share
+// one.
 type subscriptions struct {
-	all     []*subscription // sorted by what the broker is told
+	all     []*subscription // sorted by wire
 	asked   map[uint16]*subscription
 	leaving map[uint16]chan struct{}
 }
 
-// subscription is one that the broker is asked for.
+// subscription is one broker subscription and the routes that use it.
 type subscription struct {
 	session.Subscription
-	wire       string // as the broker is told: with the group
+	wire       string // the filter as sent, including any $share prefix
 	identifier int
 	routes     []routeSink
-	granted    int // -1: not yet, or refused
+	granted    int // granted QoS; -1 if pending or rejected
 	err        string
 }
 
@@ -56,7 +57,7 @@ func (s *Session) Subscribe(route string, sub session.Subscription, sink session
 	defer s.mu.Unlock()
 	name := wire(sub)
 	if have := s.subs.find(route); have != nil && have.wire != name {
-		s.subs.remove(route) // a subscription that nobody has any more is Unsubscribe's to end
+		s.subs.remove(route) // only Unsubscribe ends a subscription at the broker
 	}
 	at, found := slices.BinarySearchFunc(s.subs.all, name, func(a *subscription, b string) int { return strings.Compare(a.wire, b) })
 	r := routeSink{route, sub.QoS, sink}
@@ -74,7 +75,7 @@ func (s *Session) Subscribe(route string, sub session.Subscription, sink session
 	s.ask(added)
 }
 
-// most is the highest QoS that a route asks for.
+// most returns the highest QoS requested by the subscription's routes.
 func (b *subscription) most() int {
 	q := 0
 	for _, r := range b.routes {
@@ -83,8 +84,8 @@ func (b *subscription) most() int {
 	return q
 }
 
-// identify returns an identifier that no other has. It depends on the name, so that messages which a broker kept for a process before this
-// one are told by it too.
+// identify returns an unused subscription identifier. It is derived from the name, so it also
+// matches messages that the broker queued before a restart.
 func (b *subscriptions) identify(name string) int {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(name))
@@ -95,7 +96,7 @@ func (b *subscriptions) identify(name string) int {
 	return id
 }
 
-// ask sends a SUBSCRIBE, if there is a connection. mu is held.
+// ask sends a SUBSCRIBE if the session is connected. The caller must hold s.mu.
 func (s *Session) ask(sub *subscription) {
 	sub.granted, sub.err = -1, ""
 	if s.link == nil {
@@ -107,7 +108,7 @@ func (s *Session) ask(sub *subscription) {
 	s.link.signal()
 }
 
-// granted takes a SUBACK.
+// granted handles a SUBACK.
 func (s *Session) granted(p packet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +144,7 @@ func (s *Session) Unsubscribe(ctx context.Context, route string) {
 	s.codec.unsubscribe(&s.link.buf, id, sub.wire)
 	s.link.signal()
 	s.mu.Unlock()
-	s.delivering.Unlock() // what came before the broker's answer is the route's still
+	s.delivering.Unlock() // the route still receives messages until UNSUBACK
 	limited, cancel := context.WithTimeout(ctx, subscribeTimeout)
 	defer cancel()
 	select {
@@ -167,7 +168,7 @@ func (b *subscriptions) find(route string) *subscription {
 	return nil
 }
 
-// remove takes a route off; a subscription without one is not asked for again.
+// remove detaches a route. A subscription without routes is not renewed on reconnect.
 func (b *subscriptions) remove(route string) {
 	sub := b.find(route)
 	if sub == nil {
@@ -179,7 +180,7 @@ func (b *subscriptions) remove(route string) {
 	}
 }
 
-// gone takes an UNSUBACK.
+// gone handles an UNSUBACK.
 func (b *subscriptions) gone(id uint16) {
 	if c := b.leaving[id]; c != nil {
 		delete(b.leaving, id)
@@ -187,10 +188,10 @@ func (b *subscriptions) gone(id uint16) {
 	}
 }
 
-// uses tells whether an answer by that packet identifier is outstanding.
+// uses reports whether a SUBACK or UNSUBACK is pending for the packet identifier.
 func (b *subscriptions) uses(id uint16) bool { return b.asked[id] != nil || b.leaving[id] != nil }
 
-// lost forgets what was asked on a connection that is lost.
+// lost discards pending requests after a disconnect.
 func (b *subscriptions) lost() {
 	clear(b.asked)
 	for id := range b.leaving {
@@ -198,8 +199,8 @@ func (b *subscriptions) lost() {
 	}
 }
 
-// sinksOf are those that a message is for: by the identifiers of the subscriptions it came by, where the broker names them, else
-// by their filters.
+// sinksOf returns the sinks for a message. It matches by subscription identifier if possible, and
+// otherwise by topic filter.
 func (b *subscriptions) sinksOf(p packet) []session.Sink {
 	var sinks []session.Sink
 	add := func(sub *subscription) {
@@ -225,7 +226,7 @@ func (b *subscriptions) sinksOf(p packet) []session.Sink {
 	return sinks
 }
 
-// status is sorted as the subscriptions are.
+// status returns the status of each subscription, sorted by filter.
 func (b *subscriptions) status() []bridge.SubscriptionStatus {
 	out := make([]bridge.SubscriptionStatus, len(b.all))
 	for i, sub := range b.all {

@@ -14,21 +14,22 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// packet is what was read: those fields are set that its kind has. Kinds are those of both versions (MQTT 5.0 §2.1.2).
+// packet is a decoded packet of either MQTT version. Only the fields for its type (MQTT 5.0 §2.1.2)
+// are set.
 type packet struct {
 	kind   byte
 	id     uint16
 	reason byte
-	text   string // the reason, in the broker's words
+	text   string // the broker's reason string
 
-	// Of PUBLISH.
+	// PUBLISH fields.
 	msg           session.Message
 	dup           bool
-	subscriptions []int // identifiers of those it came by; none: unknown
+	subscriptions []int // subscription identifiers, if the broker sent any
 
-	granted []byte // of SUBACK
+	granted []byte // SUBACK reason codes
 
-	// Of CONNACK.
+	// CONNACK fields.
 	present        bool
 	receiveMaximum uint16
 	maximumQoS     byte
@@ -45,13 +46,14 @@ type codec interface {
 	subscribe(w *bytes.Buffer, id uint16, filter string, qos byte, identifier int)
 	unsubscribe(w *bytes.Buffer, id uint16, filter string)
 	disconnect(w *bytes.Buffer)
-	// final tells whether the reason of a PUBACK or PUBREC means that the message will never be taken.
+	// refused reports whether a PUBACK or PUBREC reason code is a rejection, and whether it is
+	// permanent.
 	refused(reason byte) (refused, final bool)
-	// why is what a reason of a CONNACK, SUBACK or DISCONNECT means.
+	// why describes a reason code for the given packet type.
 	why(kind, reason byte, text string) string
 }
 
-// connect is what CONNECT says.
+// connect holds the fields of a CONNECT packet.
 type connect struct {
 	clientID       string
 	clean          bool
@@ -63,7 +65,7 @@ type connect struct {
 
 var errMalformed = errors.New("the broker sent a malformed packet")
 
-// header reads a packet's fixed header; the length is bounded.
+// header reads a packet's fixed header. It rejects lengths above session.MaxMessageBytes.
 func header(r *bufio.Reader) (first byte, length int, err error) {
 	if first, err = r.ReadByte(); err != nil {
 		return 0, 0, err
@@ -85,7 +87,7 @@ func header(r *bufio.Reader) (first byte, length int, err error) {
 	}
 }
 
-// unexpected is err of a packet that has begun.
+// unexpected converts an io.EOF in the middle of a packet to io.ErrUnexpectedEOF.
 func unexpected(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
@@ -93,7 +95,7 @@ func unexpected(err error) error {
 	return err
 }
 
-// whole reads a packet: the first byte of its fixed header, and what follows that header.
+// whole reads one packet and returns its first byte and the bytes after the fixed header.
 func whole(r *bufio.Reader) (first byte, b []byte, err error) {
 	first, length, err := header(r)
 	if err != nil {
@@ -106,7 +108,8 @@ func whole(r *bufio.Reader) (first byte, b []byte, err error) {
 	return first, b, nil
 }
 
-// readPublish reads what both versions share; rest is what follows the topic and the packet identifier.
+// readPublish decodes the PUBLISH fields common to both versions. rest holds the bytes after the
+// topic and packet identifier.
 func readPublish(first byte, b []byte) (p packet, rest []byte, err error) {
 	p = packet{kind: packets.PUBLISH, dup: first&8 != 0}
 	p.msg.QoS, p.msg.Retain = int(first>>1&3), first&1 != 0
@@ -130,13 +133,13 @@ func readPublish(first byte, b []byte) (p packet, rest []byte, err error) {
 	return p, rest, nil
 }
 
-// textUTF8 takes a string off b; one that is none makes the packet malformed (MQTT 5.0 §1.5.4).
+// textUTF8 is like text, but fails unless the value is a valid MQTT string (MQTT 5.0 §1.5.4).
 func textUTF8(b []byte) (string, []byte, bool) {
 	s, rest, ok := text(b)
 	return s, rest, ok && session.TextFault(s) == ""
 }
 
-// text takes a string that is not looked at, or binary data, off b.
+// text decodes a length-prefixed value without validating it, and returns the rest of b.
 func text(b []byte) (string, []byte, bool) {
 	if len(b) < 2 {
 		return "", nil, false
@@ -148,7 +151,7 @@ func text(b []byte) (string, []byte, bool) {
 	return string(b[2 : 2+n]), b[2+n:], true
 }
 
-// varint takes a variable byte integer (MQTT 5.0 §1.5.5) off b.
+// varint decodes a variable byte integer (MQTT 5.0 §1.5.5) and returns the rest of b.
 func varint(b []byte) (int, []byte, bool) {
 	v := 0
 	for i := 0; i < 4 && i < len(b); i++ {
@@ -181,7 +184,8 @@ func putText[T ~string | ~[]byte](w *bytes.Buffer, s T) {
 	_, _ = w.WriteString(string(s))
 }
 
-// putPublish writes a PUBLISH up to its payload; properties are as long as sized, with their length.
+// putPublish writes a PUBLISH up to its properties. sized is the size of the properties, including
+// their length prefix.
 func putPublish(w *bytes.Buffer, id uint16, dup bool, m *session.Message, sized int) {
 	first := packets.PUBLISH<<4 | byte(m.QoS)<<1
 	if dup {

@@ -13,7 +13,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// codec311 is MQTT 3.1.1. It has no properties, and its acknowledgements no reasons.
+// codec311 implements codec for MQTT 3.1.1, which has no properties or acknowledgement reason
+// codes.
 type codec311 struct{}
 
 func (codec311) read(r *bufio.Reader, _ func() time.Time) (packet, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// codec5 is MQTT 5.0.
+// codec5 implements codec for MQTT 5.0.
 type codec5 struct{}
 
 func (codec5) read(r *bufio.Reader, now func() time.Time) (packet, error) {
@@ -46,7 +46,7 @@ func (codec5) read(r *bufio.Reader, now func() time.Time) (packet, error) {
 	return other5(p, b)
 }
 
-// other5 reads what is rare.
+// other5 decodes the infrequent packet types with Paho.
 func other5(p packet, b []byte) (packet, error) {
 	control := packets.NewControlPacket(p.kind)
 	if control == nil {
@@ -142,7 +142,7 @@ func publish5(first byte, b []byte, now func() time.Time) (packet, error) {
 	return p, nil
 }
 
-// publish5Size is how long m's properties are.
+// publish5Size returns the encoded size of m's properties.
 func publish5Size(m *session.Message) int {
 	n := 0
 	if m.Text {
@@ -170,7 +170,7 @@ func (codec5) publish(w *bytes.Buffer, id uint16, dup bool, m *session.Message, 
 		_, _ = w.Write([]byte{packets.PropPayloadFormat, 1})
 	}
 	if !m.Expires.IsZero() {
-		// The time that it waited here is taken off (MQTT 5.0 §3.3.2.3.3).
+		// Subtract the time that the message spent in the bridge (MQTT 5.0 §3.3.2.3.3).
 		left := max(m.Expires.Sub(now)/time.Second, 1)
 		w.WriteByte(packets.PropMessageExpiry)
 		_, _ = w.Write(binary.BigEndian.AppendUint32(w.AvailableBuffer(), uint32(left)))
@@ -195,7 +195,7 @@ func (codec5) publish(w *bytes.Buffer, id uint16, dup bool, m *session.Message, 
 	_, _ = w.Write(m.Payload)
 }
 
-// put writes what is rare.
+// put encodes the infrequent packet types with Paho.
 func put(w *bytes.Buffer, kind byte, content packets.Packet) {
 	control := packets.ControlPacket{FixedHeader: packets.FixedHeader{Type: kind}, Content: content}
 	if kind == packets.SUBSCRIBE || kind == packets.UNSUBSCRIBE {
@@ -214,7 +214,8 @@ func (codec5) connect(w *bytes.Buffer, c connect) {
 	})
 }
 
-// subscribe asks for retained messages only when the broker has no such subscription yet, and for their flag as it was set.
+// subscribe writes a SUBSCRIBE that preserves retain flags and requests retained messages only if
+// the subscription is new.
 func (codec5) subscribe(w *bytes.Buffer, id uint16, filter string, qos byte, identifier int) {
 	put(w, packets.SUBSCRIBE, &packets.Subscribe{
 		PacketID: id, Properties: &packets.Properties{SubscriptionIdentifier: &identifier},
@@ -230,7 +231,8 @@ func (codec5) disconnect(w *bytes.Buffer) {
 	put(w, packets.DISCONNECT, &packets.Disconnect{Properties: &packets.Properties{}})
 }
 
-// refused: a quota may be free again later, and so may what the broker does not specify or has of its own; the rest is of the message.
+// refused treats quota, identifier-in-use, unspecified and implementation-specific errors as
+// temporary. All other errors are permanent.
 func (codec5) refused(reason byte) (refused, final bool) {
 	switch reason {
 	case packets.PubackUnspecifiedError, packets.PubackImplementationSpecificError, packets.PubackPacketIdentifierInUse, packets.PubackQuotaExceeded:

@@ -9,18 +9,18 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// What a message's reply subject is told (JetStream's ack protocol).
+// JetStream acknowledgement payloads, sent to a message's reply subject.
 const (
 	ackDone  = "+ACK"
 	ackBack  = "-NAK"
 	ackGoing = "+WPI"
 )
 
-// ack is what a reply subject is to be told.
+// ack is a pending acknowledgement: a reply subject and its payload.
 type ack struct{ reply, how string }
 
-// acknowledge sends acknowledgements as they come, those too that a connection before has not sent, until ctx ends. A target's confirmation
-// does not wait for the source's server.
+// acknowledge sends queued acknowledgements until ctx ends, including any left from an earlier
+// connection. The queue keeps a target's confirmation from blocking on the source server.
 func (s *Session) acknowledge(ctx context.Context, nc *nats.Conn) {
 	for {
 		s.mu.Lock()
@@ -43,7 +43,8 @@ func (s *Session) acknowledge(ctx context.Context, nc *nats.Conn) {
 	}
 }
 
-// renew keeps the server from delivering again what is under way.
+// renew periodically marks in-flight messages as in progress, so that the server does not redeliver
+// them.
 func (s *Session) renew(ctx context.Context, nc *nats.Conn) {
 	t := time.NewTicker(s.ackWait / 3)
 	defer t.Stop()
@@ -61,7 +62,8 @@ func (s *Session) renew(ctx context.Context, nc *nats.Conn) {
 	}
 }
 
-// underWay are the reply subjects of what is not settled, in the order of the streams; with taking it is forgotten.
+// underWay returns the reply subjects of unsettled messages in stream order. If taking is true, it
+// also stops tracking them.
 func (s *Session) underWay(taking bool) []string {
 	type one struct {
 		place
@@ -95,14 +97,15 @@ func (s *Session) underWay(taking bool) []string {
 	return replies
 }
 
-// handBack acknowledges what is settled and gives back what is not, so that others, or the next process, need not wait for it.
+// handBack acknowledges settled messages and sends a NAK for the rest. Another member or the next
+// process can then receive them without waiting for ackWait.
 func (s *Session) handBack(ctx context.Context, nc *nats.Conn) {
 	s.mu.Lock()
 	acks := s.acks
 	s.acks = nil
 	s.mu.Unlock()
 	for _, a := range acks {
-		_ = nc.Publish(a.reply, []byte(a.how)) // what is not told is delivered again
+		_ = nc.Publish(a.reply, []byte(a.how)) // on failure, the server redelivers
 	}
 	for _, reply := range s.underWay(true) {
 		_ = nc.Publish(reply, []byte(ackBack))

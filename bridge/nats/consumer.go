@@ -14,31 +14,32 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// consumer takes for one route.
+// consumer receives messages for one route.
 type consumer struct {
 	route string
 	sub   session.Subscription
-	prior <-chan struct{}    // closed when what took for the route before takes no more; nil: nothing did
-	stop  context.CancelFunc // nil: it does not run
+	prior <-chan struct{}    // closed when the previous consumer stops; may be nil
+	stop  context.CancelFunc // nil until started
 	done  chan struct{}
 
-	// Of the session's mutex.
+	// Guarded by Session.mu.
 	ready bool
 	err   string
 	open  map[place]*taken
 
-	delivering sync.Mutex // while the sink is called
+	delivering sync.Mutex // held while calling sink
 	sink       session.Sink
 }
 
-// place is where a message is in its stream. A stream that was made anew counts from 1 again.
+// place identifies a message in its stream. It includes the timestamp because a recreated stream
+// restarts at sequence 1.
 type place struct {
 	sequence uint64
 	at       time.Time
 }
 
-// taken is a message that is not settled.
-type taken struct{ reply string } // where its acknowledgement goes: to the newest delivery of it
+// taken is a received message that has not been settled.
+type taken struct{ reply string } // reply subject of the latest delivery
 
 // Subscribe implements session.Session.
 func (s *Session) Subscribe(route string, sub session.Subscription, sink session.Sink) {
@@ -47,7 +48,7 @@ func (s *Session) Subscribe(route string, sub session.Subscription, sink session
 	s.mu.Unlock()
 	if have != nil {
 		have.delivering.Lock()
-		have.sink = sink // also of what a consumer that is replaced still delivers
+		have.sink = sink // also receives the replaced consumer's last messages
 		have.delivering.Unlock()
 		if have.sub.Filter.String() == sub.Filter.String() && have.sub.Stream == sub.Stream && have.sub.InFlight == sub.InFlight {
 			return
@@ -67,7 +68,7 @@ func (s *Session) Subscribe(route string, sub session.Subscription, sink session
 	s.begin(c)
 }
 
-// Unsubscribe implements session.Session. What was taken and is not settled is the route's still.
+// Unsubscribe implements session.Session. The route can still settle messages that it has received.
 func (s *Session) Unsubscribe(ctx context.Context, route string) {
 	s.mu.Lock()
 	c := s.subs[route]
@@ -88,14 +89,15 @@ func (s *Session) Unsubscribe(ctx context.Context, route string) {
 	s.forget(c)
 }
 
-// forget lets go of a consumer whose route is gone and that has nothing under way. mu is held.
+// forget drops a removed route's consumer once it has no unsettled messages. The caller must hold
+// s.mu.
 func (s *Session) forget(c *consumer) {
 	if len(c.open) == 0 {
 		delete(s.former, c)
 	}
 }
 
-// sorted are the consumers by their routes. mu is held.
+// sorted returns the consumers ordered by route ID. The caller must hold s.mu.
 func (s *Session) sorted() []*consumer {
 	var all []*consumer
 	for _, route := range slices.Sorted(maps.Keys(s.subs)) {
@@ -104,7 +106,7 @@ func (s *Session) sorted() []*consumer {
 	return all
 }
 
-// begin runs c, if there is a connection. mu is held.
+// begin starts c if the session is connected. The caller must hold s.mu.
 func (s *Session) begin(c *consumer) {
 	on := s.conn
 	if on == nil {
@@ -117,7 +119,7 @@ func (s *Session) begin(c *consumer) {
 		defer close(done)
 		defer stop()
 		if prior != nil {
-			<-prior // it ends with its context
+			<-prior // its context is already canceled
 		}
 		for attempt := 1; ctx.Err() == nil; attempt++ {
 			if err := s.consume(ctx, on, c); err != nil && ctx.Err() == nil {
@@ -139,7 +141,7 @@ func (s *Session) consumes(c *consumer, ready bool, err error) {
 	}
 }
 
-// durable is a name that JetStream takes.
+// durable converts name into a valid JetStream consumer name.
 func durable(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '.' || r == '*' || r == '>' || r <= ' ' || r == '/' || r == '\\' {
@@ -149,7 +151,8 @@ func durable(name string) string {
 	}, name)
 }
 
-// streamOf finds the stream that has the subjects. Where several have some of them, one of them alone would leave the rest out.
+// streamOf returns the stream that covers subjects. It fails if several match, because reading only
+// one would miss messages.
 func streamOf(ctx context.Context, js jetstream.JetStream, subjects string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -170,7 +173,8 @@ func streamOf(ctx context.Context, js jetstream.JetStream, subjects string) (str
 	return all[0], nil
 }
 
-// consume takes until ctx ends or the server ends it.
+// consume creates or updates the durable consumer and reads from it until ctx ends or an error
+// occurs.
 func (s *Session) consume(ctx context.Context, on *connection, c *consumer) error {
 	filter, stream := c.sub.Filter.String(), c.sub.Stream
 	if stream == "" {
@@ -193,11 +197,12 @@ func (s *Session) consume(ctx context.Context, on *connection, c *consumer) erro
 	return s.pull(ctx, on.nc, stream, c)
 }
 
-// holdPoll is how often a session that holds asks whether it need any longer.
+// holdPoll is the interval at which hold checks for pending acknowledgements.
 const holdPoll = 250 * time.Millisecond
 
-// hold waits, where nobody else takes from the consumer, until what was delivered before and is not held here is due to be delivered again. The
-// server would deliver what is new meanwhile, and the order would be lost.
+// hold delays an unshared consumer until unacknowledged messages that this session does not hold
+// are due for redelivery. Otherwise the server would deliver newer messages first and break the
+// order.
 func (s *Session) hold(ctx context.Context, at jetstream.Consumer, c *consumer) error {
 	if s.cfg.Shared {
 		return nil

@@ -17,12 +17,12 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-// outbox is what is to be sent, and what was sent and is not confirmed, in the order of Send.
+// outbox holds queued and unconfirmed messages in the order of the Send calls.
 type outbox struct {
 	queue []*outgoing
 	sent  []*outgoing
 	wake  chan struct{}
-	id    string // that message ids begin with: streams take each one once
+	id    string // prefix of the message IDs that streams deduplicate by
 	last  uint64
 
 	evidence retry.Evidence
@@ -32,9 +32,9 @@ type outbox struct {
 // outgoing is one message in the outbox.
 type outgoing struct {
 	*session.Outgoing
-	id     string // the same at each attempt
+	id     string // message ID, unchanged across retries
 	future jetstream.PubAckFuture
-	err    error // what was heard of this attempt: a future says it once
+	err    error // this attempt's error, which future yields only once
 	denied bool  // the server does not allow its subject
 
 	seq        uint64
@@ -66,15 +66,15 @@ func (b *outbox) signal() {
 	}
 }
 
-// drop empties the outbox and returns what was in it.
+// drop empties the outbox and returns its messages.
 func (b *outbox) drop() []*outgoing {
 	left := slices.Concat(b.held.Release(), b.sent, b.queue)
 	b.sent, b.queue = nil, nil
 	return left
 }
 
-// publish sends what is queued and hears, in the order of sending, what became of it. After a failure everything that was under way is heard
-// first, and what has failed goes out again, in its order, after a while.
+// publish sends queued messages and processes their results in send order. After a failure it
+// collects all outstanding results, backs off and resends the failed messages in order.
 func (s *Session) publish(ctx context.Context, js jetstream.JetStream) {
 	for attempt := 1; ; {
 		stuck := s.put(ctx, js)
@@ -106,8 +106,9 @@ func (s *Session) publish(ctx context.Context, js jetstream.JetStream) {
 	}
 }
 
-// put sends what is queued, and refuses what cannot be sent at all. It is stuck when the connection takes nothing. No lock is held while it is
-// written, for that may take until the server reads.
+// put publishes queued messages and rejects those that can never be sent. It returns true if the
+// connection failed to accept a message. It writes without the lock, because a write can block
+// until the server reads.
 func (s *Session) put(ctx context.Context, js jetstream.JetStream) (stuck bool) {
 	for ctx.Err() == nil {
 		s.mu.Lock()
@@ -123,7 +124,7 @@ func (s *Session) put(ctx context.Context, js jetstream.JetStream) (stuck bool) 
 			continue
 		}
 		s.out.evidence.Begin(&o.history, o.Topic)
-		s.out.sent = append(s.out.sent, o) // before it is: what the server says of it may come at once
+		s.out.sent = append(s.out.sent, o) // record it first: the response may be immediate
 		o.future, o.err, o.denied = nil, nil, false
 		s.mu.Unlock()
 		fault := unspeakable(&o.Message)
@@ -152,7 +153,8 @@ func (s *Session) put(ctx context.Context, js jetstream.JetStream) (stuck bool) 
 	return false
 }
 
-// hear waits for the answer to the message that was sent first, or for more to send; false when the message is to be sent again.
+// hear waits for the result of o, the oldest sent message, or for more messages to send. It returns
+// false if o must be resent.
 func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing) bool {
 	var err error
 	s.mu.Lock()
@@ -166,7 +168,7 @@ func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing)
 		case <-o.future.Ok():
 		case err = <-o.future.Err():
 		case <-s.out.wake:
-			return true // there is more to send meanwhile, or this one is denied
+			return true // more messages are queued, or o was denied
 		case <-ctx.Done():
 			return false
 		}
@@ -197,7 +199,7 @@ func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing)
 	return true
 }
 
-// answer waits for a stream's word.
+// answer waits for the result of an asynchronous publish.
 func answer(ctx context.Context, future jetstream.PubAckFuture) error {
 	select {
 	case <-future.Ok():
@@ -209,7 +211,7 @@ func answer(ctx context.Context, future jetstream.PubAckFuture) error {
 	}
 }
 
-// again hears everything that is under way and queues what has failed, before what waits.
+// again waits for all outstanding results and puts failed messages at the front of the queue.
 func (s *Session) again(ctx context.Context, js jetstream.JetStream) {
 	s.mu.Lock()
 	sent := s.out.sent
@@ -238,10 +240,10 @@ func (s *Session) again(ctx context.Context, js jetstream.JetStream) {
 	}
 }
 
-// headersTooLarge is the error of a stream that is given more than 64 KiB of headers.
+// headersTooLarge is the JetStream error code for headers larger than 64 KiB.
 const headersTooLarge jetstream.ErrorCode = 10097
 
-// final says why a stream will never take the message, "" when it may.
+// final returns the reason if err is a permanent rejection, or "" if a retry may succeed.
 func (s *Session) final(ctx context.Context, js jetstream.JetStream, o *outgoing, err error) string {
 	var api *jetstream.APIError
 	switch {
@@ -252,7 +254,8 @@ func (s *Session) final(ctx context.Context, js jetstream.JetStream, o *outgoing
 	case errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamMessageExceedsMaximum || api.ErrorCode == headersTooLarge):
 		return api.Description
 	case noResponse(err):
-		// No stream has the subject, or the one that has it is away at this moment: the server knows which.
+		// Either no stream covers the subject, or its stream is temporarily unavailable. Query the
+		// server to find out.
 		ask, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		if _, err := js.StreamNameBySubject(ask, o.Topic); errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -266,12 +269,12 @@ func noResponse(err error) bool {
 	return errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, nats.ErrNoResponders)
 }
 
-// message is o as NATS has it. Properties whose names cannot be those of headers stay behind.
+// message converts o to a NATS message. It omits properties whose names are not allowed as headers.
 func (o *outgoing) message() *nats.Msg {
 	m := nats.NewMsg(o.Topic)
 	m.Data = o.Payload
 	for _, p := range o.Properties {
-		// An empty message with a status is taken for a server's own by clients.
+		// Clients mistake an empty message with a Status header for a server control message.
 		if carried(p.Name) && !(len(o.Payload) == 0 && strings.EqualFold(p.Name, "Status")) {
 			m.Header.Add(p.Name, p.Value)
 		}
@@ -282,18 +285,20 @@ func (o *outgoing) message() *nats.Msg {
 	return m
 }
 
-// carried tells whether a property may be a header, by its name: by NATS's rule for them, and because it is not one that the server takes for its own.
+// carried reports whether name is a valid NATS header name that the server does not reserve.
 func carried(name string) bool {
 	return name != "" && !strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r >= 0x7f || r == ':' }) && !owned(name)
 }
 
-// owned tells of the headers by which JetStream is commanded, as to drop all that a stream has (Nats-Rollup), and by which it tells of messages.
+// owned reports whether name is reserved for JetStream metadata and commands. For example,
+// Nats-Rollup can purge a stream.
 func owned(name string) bool {
 	const prefix = "Nats-"
 	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }
 
-// unspeakable says what of the message NATS cannot say: its subjects have no spaces and control characters, its headers one line each.
+// unspeakable returns why m is not valid in NATS, or "" if it is. Subjects cannot contain spaces or
+// control characters, and headers cannot contain line breaks.
 func unspeakable(m *session.Message) string {
 	if err := topic.CheckTopic(topic.NATS, m.Topic); err != nil {
 		return "the subject cannot be sent: " + err.Error()

@@ -14,29 +14,32 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// How messages are asked for: a request stands at the server, which answers by messages and, meanwhile, by signs of life.
+// Pull request settings. A request stays open at the server, which sends messages, or heartbeats
+// while idle.
 const (
-	pullBatch     = 10000 // messages of one request; how many come before they are acknowledged is the consumer's to bound
+	pullBatch     = 10000 // messages per request; MaxAckPending limits those in flight
 	pullExpires   = 30 * time.Second
 	pullHeartbeat = 5 * time.Second
 )
 
-// ackPrefix begins the reply subject of a message of a stream. The server's own words have none; what they look like else, anybody can write into
-// the headers of an empty message, and the client library takes such a message for them and keeps it for ever.
+// ackPrefix starts the reply subject of every stream message, which distinguishes it from a server
+// control message. Headers are not a reliable test, because any publisher can imitate them in an
+// empty message. The client library would treat that as a control message and never deliver it.
 const ackPrefix = "$JS.ACK."
 
-// pull takes from a consumer until ctx ends and what has come is the route's, or the server ends it.
+// pull reads from a consumer until ctx ends or the server reports an error. When ctx ends, it first
+// passes buffered messages to the route.
 func (s *Session) pull(ctx context.Context, nc *nats.Conn, stream string, c *consumer) error {
 	inbox, done := nc.NewInbox(), make(chan struct{})
 	words, used := make(chan *nats.Msg, 16), make(chan struct{}, 1)
-	var left atomic.Int64 // messages that the request is good for
-	var heard atomic.Bool // since it was last looked
+	var left atomic.Int64 // messages remaining in the current request
+	var heard atomic.Bool // traffic arrived since the last heartbeat check
 	sub, err := nc.Subscribe(inbox, func(m *nats.Msg) {
 		heard.Store(true)
 		if !strings.HasPrefix(m.Reply, ackPrefix) {
 			select {
 			case words <- m:
-			default: // there are some that say as much
+			default: // equivalent control messages are already queued
 			}
 			return
 		}
@@ -49,17 +52,17 @@ func (s *Session) pull(ctx context.Context, nc *nats.Conn, stream string, c *con
 		return err
 	}
 	sub.SetClosedHandler(func(string) { close(done) })
-	if !sub.IsValid() { // it was closed before it could say so
+	if !sub.IsValid() { // closed before the handler was installed
 		return nats.ErrConnectionClosed
 	}
 	defer func() {
-		_ = sub.Unsubscribe() // unless it is drained, or the connection is lost
+		_ = sub.Unsubscribe() // fails if already drained or disconnected
 		<-done
 	}()
-	if err := sub.SetPendingLimits(-1, -1); err != nil { // the consumer's MaxAckPending is the bound
+	if err := sub.SetPendingLimits(-1, -1); err != nil { // MaxAckPending already limits the buffer
 		return err
 	}
-	// What has come is the route's: else it would come again only behind what is new.
+	// Drain buffered messages to the route. Otherwise they would be redelivered after newer ones.
 	leave := context.AfterFunc(ctx, func() { _ = sub.Drain() })
 	defer leave()
 	request := fmt.Appendf(nil, `{"batch":%d,"expires":%d,"idle_heartbeat":%d}`, pullBatch, pullExpires, pullHeartbeat)
@@ -98,13 +101,14 @@ func (s *Session) pull(ctx context.Context, nc *nats.Conn, stream string, c *con
 	}
 }
 
-// ended tells of the server's own word whether the request is over, and its error whether the consumer is.
+// ended reports whether a control message ends the pull request. An error means that the consumer
+// must restart.
 func ended(m *nats.Msg) (bool, error) {
 	code, text := m.Header.Get("Status"), m.Header.Get("Description")
 	switch code {
-	case "100": // a sign of life
+	case "100": // heartbeat
 		return false, nil
-	case "404", "408": // it has expired
+	case "404", "408": // the request expired
 		return true, nil
 	case "409":
 		if strings.EqualFold(text, "batch completed") {
@@ -114,7 +118,7 @@ func ended(m *nats.Msg) (bool, error) {
 	return true, fmt.Errorf("the server says: %s (%s)", text, code)
 }
 
-// deliver gives one message to the route.
+// deliver passes one message to the route.
 func (s *Session) deliver(c *consumer, m *nats.Msg) {
 	meta, err := m.Metadata()
 	if err != nil {
@@ -124,7 +128,7 @@ func (s *Session) deliver(c *consumer, m *nats.Msg) {
 	at, t := place{meta.Sequence.Stream, meta.Timestamp}, &taken{m.Reply}
 	s.mu.Lock()
 	if again := c.open[at]; again != nil {
-		again.reply = t.reply // the route has it
+		again.reply = t.reply // redelivered while still in flight
 		s.mu.Unlock()
 		return
 	}
@@ -147,7 +151,7 @@ func (s *Session) deliver(c *consumer, m *nats.Msg) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if c.open[at] != t {
-				return // it was handed back
+				return // already returned to the server
 			}
 			delete(c.open, at)
 			s.forget(c)

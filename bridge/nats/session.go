@@ -1,20 +1,25 @@
-// Package nats is the session with NATS JetStream: it takes messages by a durable consumer, which keeps its place, and sends them to
-// streams, which confirm them.
+// Package nats implements bridge sessions for NATS JetStream. It receives messages through durable
+// consumers and publishes them to streams.
 //
-// A consumer is named after the bridge and the route, the same on all members, which share its messages among them; it begins with what the
-// stream holds. It stays when its route is removed, so that a route that is taken back goes on where it was. Without JetStream, or for
-// subjects that no stream has, there is nothing that could confirm a message, and it is refused.
+// Each consumer is named after the bridge and the route, so all members share it and divide its
+// messages. A new consumer starts at the beginning of the stream. It outlives its route, so a
+// restored route resumes where it stopped. Publishing requires JetStream and a stream that covers
+// the subject, because nothing else can confirm a message.
 //
-// Each connection is made here, and again when it is lost: the client library's own way back gives up for good after two refusals, and does
-// not end while it dials.
+// The package handles reconnection itself. The client library's reconnect logic gives up after two
+// rejections and cannot be interrupted while dialing.
 //
 // # Order
 //
-// The server delivers again what was not acknowledged only after a while (ackWait), and meanwhile what is new. Where a session takes alone, it
-// therefore waits, when a connection begins, until what the one before had under way is due, so that this comes first; see consume.
+// The server redelivers unacknowledged messages only after ackWait, and delivers new ones until
+// then. To preserve order, an unshared session waits after connecting until the previous
+// connection's messages are due for redelivery.
 //
-// Bounds: of each consumer in_flight messages are taken and not acknowledged (its MaxAckPending); what is sent and not confirmed is bounded
-// by the routes that send. Goroutines: three, and one for each route from the session, beside those of nats.go.
+// # Limits
+//
+// Each consumer has at most in_flight unacknowledged messages (MaxAckPending). The sending routes
+// limit unconfirmed publishes. A session uses three goroutines plus one per consuming route, in
+// addition to those of nats.go.
 package nats
 
 import (
@@ -36,15 +41,15 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// Times that a session keeps to.
+// Session timeouts.
 const (
-	connectTimeout = 10 * time.Second // to dial, and to be told yes or no
-	callTimeout    = 5 * time.Second  // of a question to the server
-	ackWait        = 15 * time.Second // after which the server delivers again what was not acknowledged; renewed while it is under way
+	connectTimeout = 10 * time.Second // to dial and complete the handshake
+	callTimeout    = 5 * time.Second  // for a JetStream API request
+	ackWait        = 15 * time.Second // redelivery delay; extended while in flight
 	publishTimeout = 10 * time.Second // for a stream to confirm
-	pingInterval   = 15 * time.Second // of which two unanswered ones end the connection
-	writeTimeout   = 30 * time.Second // for the server to take what is written
-	lastWords      = time.Second      // to hand back what is under way, when the session ends
+	pingInterval   = 15 * time.Second // two missed pings close the connection
+	writeTimeout   = 30 * time.Second // for one write
+	lastWords      = time.Second      // to return in-flight messages at shutdown
 )
 
 // Session is one session with a NATS server. It implements session.Session.
@@ -60,25 +65,25 @@ type Session struct {
 	err      string
 	connects uint64
 	closed   bool
-	conn     *connection // nil: not connected
+	conn     *connection // nil while disconnected
 	subs     map[string]*consumer
-	former   map[*consumer]bool // whose routes are gone, with messages that are not settled
-	acks     []ack              // that are not sent yet
+	former   map[*consumer]bool // consumers of removed routes with unsettled messages
+	acks     []ack              // waiting to be sent
 	ackWake  chan struct{}
 	out      outbox
 }
 
-// connection is one with the server.
+// connection is one connection to the server.
 type connection struct {
 	nc   *nats.Conn
 	js   jetstream.JetStream
-	ctx  context.Context // ends with it
-	work sync.WaitGroup  // what it has begun
+	ctx  context.Context // canceled when the connection ends
+	work sync.WaitGroup  // the connection's goroutines
 }
 
 var _ session.Session = (*Session)(nil)
 
-// New reads the session's credentials and certificates; it opens no connection.
+// New creates a session and loads its credentials and certificates. It does not connect.
 func New(cfg session.Config) (*Session, error) {
 	d := cfg.Session
 	credentials, err := cfg.Secrets.Credentials(d)
@@ -114,7 +119,8 @@ func (s *Session) Run(ctx context.Context) {
 	s.cfg.Keep(ctx, s.connection, s.becomes)
 }
 
-// dialer opens the connections of one nats.Connect, and ends the last one with ctx until stop is called.
+// dialer makes one nats.Connect call cancelable. Until stop is called, canceling ctx closes the
+// latest connection.
 type dialer struct {
 	ctx  context.Context
 	conn net.Conn
@@ -133,7 +139,8 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	return conn, nil
 }
 
-// connection connects once, and takes and sends until the connection is lost or ctx ends. It tells how long that was.
+// connection connects once and transfers messages until the connection is lost or ctx ends. It
+// returns how long the connection lasted.
 func (s *Session) connection(ctx context.Context) (held time.Duration, err error) {
 	lost, d := make(chan struct{}), &dialer{ctx: ctx}
 	nc, err := nats.Connect(s.cfg.Session.URL, append(s.options, nats.SetCustomDialer(d), nats.ClosedHandler(func(*nats.Conn) { close(lost) }))...)
@@ -142,9 +149,9 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	}
 	defer nc.Close()
 	if !d.stop() {
-		return 0, ctx.Err() // and so is the connection
+		return 0, ctx.Err() // the dialer has closed the connection
 	}
-	// What routes may send and not have confirmed is their bound; one that is met here would block.
+	// Routes already limit unconfirmed messages. Disable the library's limit, which would block.
 	js, err := jetstream.New(nc, jetstream.WithPublishAsyncTimeout(publishTimeout), jetstream.WithDefaultTimeout(callTimeout), jetstream.WithPublishAsyncMaxPending(math.MaxInt32))
 	if err != nil {
 		return 0, err
@@ -161,11 +168,11 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	case <-lost:
 	case <-ctx.Done():
 	}
-	// A server that takes nothing any more does not keep the session from ending.
+	// Force the socket closed so that a server that has stopped reading cannot block shutdown.
 	force := time.AfterFunc(lastWords, func() { _ = d.conn.Close() })
 	defer force.Stop()
 	s.mu.Lock()
-	s.conn = nil // nothing begins any more
+	s.conn = nil // prevent new consumers from starting
 	s.mu.Unlock()
 	stop()
 	c.work.Wait()
@@ -178,7 +185,7 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	return s.cfg.Now().Sub(began), err
 }
 
-// begins takes the session up on a new connection.
+// begins marks the session as connected and starts its consumers.
 func (s *Session) begins(c *connection) {
 	s.cfg.Log.Info("session is connected", "session", s.cfg.Session.ID, "name", s.name)
 	s.mu.Lock()
@@ -190,7 +197,7 @@ func (s *Session) begins(c *connection) {
 	}
 }
 
-// becomes sets the state; err is kept until the next one.
+// becomes updates the session state. A nil err leaves the last error unchanged.
 func (s *Session) becomes(state bridge.SessionState, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,10 +209,11 @@ func (s *Session) becomes(state bridge.SessionState, err error) {
 	}
 }
 
-// denied is how a server says that a subject may not be published to.
+// denied matches the server's error for a publish permission violation.
 var denied = regexp.MustCompile(`(?i)permissions violation for publish to "([^"]+)"`)
 
-// heard takes what the server says outside of answers. It answers a message that may not be published by this alone.
+// heard handles asynchronous server errors. They are the only way that the server reports a denied
+// publish.
 func (s *Session) heard(err error) {
 	if err == nil {
 		return

@@ -16,11 +16,11 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
-// Properties that a dead letter says by why it is one.
+// Properties added to a dead letter to record its cause and origin.
 const (
 	ReasonProperty = "gdn-reason"
 	RouteProperty  = "gdn-route"
-	TopicProperty  = "gdn-topic" // that the message came by
+	TopicProperty  = "gdn-topic" // the original topic
 )
 
 // letter is a line of a dead-letter file.
@@ -35,12 +35,13 @@ type letter struct {
 	Content    string      `json:"content_type,omitzero"`
 	Text       *string     `json:"text,omitzero"`
 	Base64     []byte      `json:"base64,omitzero"`
-	// Escaped: topic, properties and content type are written by session.Escape, for one of them is no text that JSON could have as it is.
+	// Escaped means that Topic, Properties and Content were passed through session.Escape, because
+	// one of them is not valid UTF-8.
 	Escaped bool   `json:"escaped,omitzero"`
-	done    func() // called when it is on the disk, or the file is closed
+	done    func() // called once the letter is on disk
 }
 
-// letterOf makes a letter. It can be written whatever bytes are in the message.
+// letterOf builds a dead letter that can be encoded as JSON whatever bytes the message contains.
 func (r *Route) letterOf(d *session.Delivery, reason string) letter {
 	l := letter{
 		Time: r.cfg.Now().UTC(), Route: r.cfg.Route.ID, Reason: strings.ToValidUTF8(reason, "\uFFFD"), Topic: d.Topic, QoS: d.QoS, Retain: d.Retain, Content: d.ContentType,
@@ -65,7 +66,7 @@ func (r *Route) letterOf(d *session.Delivery, reason string) letter {
 	return l
 }
 
-// refuse ends a message that the target will never take.
+// refuse counts a permanently rejected message and dead-letters it.
 func (r *Route) refuse(w *work, why error) {
 	r.mu.Lock()
 	r.counts.refused++
@@ -73,7 +74,8 @@ func (r *Route) refuse(w *work, why error) {
 	r.bury(w, why)
 }
 
-// bury ends a message that goes nowhere else: it goes where dead letters go, and is settled when it is there.
+// bury sends an undeliverable message to the dead-letter destination and settles it once it is
+// stored. Without a destination, the message is dropped.
 func (r *Route) bury(w *work, why error) {
 	reason := why.Error()
 	r.mu.Lock()
@@ -113,7 +115,8 @@ func (r *Route) bury(w *work, why error) {
 	}
 }
 
-// harmless makes of a message that was refused one that is not refused, or ends a connection, for the same text again.
+// harmless sanitizes a rejected message, so that the same invalid text cannot cause a rejection or
+// disconnect at the dead-letter destination.
 func harmless(m *session.Message) {
 	properties := make([]session.Property, 0, len(m.Properties)+4)
 	for _, p := range m.Properties {
@@ -134,7 +137,7 @@ func isRefusal(err error) bool {
 	return errors.As(err, &r)
 }
 
-// unwritten notes that dead letters wait, or, without an error, that they do no more.
+// unwritten records a failure to write dead letters, or the recovery if err is nil.
 func (r *Route) unwritten(letters int, err error) {
 	r.mu.Lock()
 	if r.stuck = ""; err != nil {
@@ -148,7 +151,8 @@ func (r *Route) unwritten(letters int, err error) {
 	r.cfg.Log.Warn("dead letters cannot be written; it is tried again", "route", r.cfg.Route.ID, "letters", letters, "error", err)
 }
 
-// mended tells of a last line of the dead-letter file that a crash, a power cut or a full disk has left unfinished.
+// mended logs the repair of an incomplete last line in the dead-letter file. A crash, power failure
+// or full disk can leave one.
 func (r *Route) mended(torn durable.Torn) {
 	text := "a dead-letter file ended in part of a letter, which is cut off: its message was not acknowledged, and its source delivers it again"
 	if !torn.Cut {
@@ -157,7 +161,7 @@ func (r *Route) mended(torn durable.Torn) {
 	r.cfg.Log.Warn(text, "route", r.cfg.Route.ID, "file", r.cfg.Route.DeadLetter.File, "bytes", torn.Size, "begins", session.Escape(torn.Begin))
 }
 
-// lost ends a message that not even the place for dead letters takes.
+// lost drops a message that the dead-letter destination also rejected.
 func (r *Route) lost(w *work, reason string, err error) {
 	r.cfg.Log.Warn("a message is refused for good, its place for dead letters refuses it too, and it is dropped",
 		"route", r.cfg.Route.ID, "topic", w.d.Topic, "bytes", len(w.d.Payload), "reason", reason, "error", err)
@@ -167,7 +171,7 @@ func (r *Route) lost(w *work, reason string, err error) {
 	r.drop(w, reason+"; dead letter: "+err.Error())
 }
 
-// Abandon refuses what a route that is gone has left: nobody will deliver it any more.
+// Abandon logs and drops the messages left by a removed route.
 func (r *Route) Abandon(left []*session.Delivery) {
 	for _, d := range left {
 		r.cfg.Log.Warn("a message was not confirmed when its route was removed; it is dropped", "route", r.cfg.Route.ID, "topic", d.Topic)
@@ -175,15 +179,16 @@ func (r *Route) Abandon(left []*session.Delivery) {
 	}
 }
 
-// letterMark is what the line of a letter begins with.
+// letterMark is the prefix of every record in a dead-letter file.
 const letterMark = `{"time":"`
 
-// letterFile appends lines to a file, each one synced before its message is settled. Its goroutine ends with close.
+// letterFile appends dead letters to a file, and syncs each before its message is settled. Call
+// close to stop its goroutine.
 type letterFile struct {
 	lines   durable.Lines
 	backoff session.Backoff
-	failed  func(letters int, err error) // told of every attempt that was for nothing, and with nil of the one after those that was not
-	torn    func(durable.Torn)           // told of what was left of a line
+	failed  func(letters int, err error) // called on each failure, and with nil on recovery
+	torn    func(durable.Torn)           // called after repairing an incomplete line
 	stop    context.CancelFunc
 	work    sync.WaitGroup
 
@@ -213,7 +218,8 @@ func (f *letterFile) add(l letter) {
 }
 
 func (f *letterFile) run(ctx context.Context) {
-	// Who reads the file need not wait for the next letter to find only whole ones. What is wrong with it, or that it is not there, matters to that.
+	// Repair the file now, so that readers see only complete records. Errors, including a missing
+	// file, are left to the next append.
 	if torn, err := f.lines.Mend(ctx); err == nil {
 		f.tell(torn)
 	}
@@ -254,11 +260,11 @@ func (f *letterFile) tell(torn durable.Torn) {
 	}
 }
 
-// append writes whole lines, and is sure of them before it returns.
+// append writes the batch as complete lines and syncs the file.
 func (f *letterFile) append(ctx context.Context, batch []letter) error {
 	var lines []byte
 	for _, l := range batch {
-		line, err := json.Marshal(l) // what it cannot have is escaped
+		line, err := json.Marshal(l) // letterOf escaped any invalid UTF-8
 		if err != nil {
 			return fmt.Errorf("dead letter: %w", err)
 		}

@@ -1,20 +1,23 @@
-// Package route moves messages from one session to another: filtered, transformed, in order, and settled with the source only when the target
-// has confirmed.
+// Package route filters, transforms and forwards messages from one session to another. A message is
+// settled (acknowledged to its source) only after the target confirms it.
 //
 // # Order
 //
-// Messages of one source topic go out in the order in which they came. A target that keeps the order of several unconfirmed messages by itself
-// (MQTT, MQTT 5.0 §4.6) is sent up to in_flight at once; for others, those of one topic go one by one. A message that the target
-// refuses for a time may arrive behind those that were under way with it: in_flight 1 rules that out.
+// Messages with the same source topic are sent in arrival order. A target that preserves order,
+// such as MQTT (MQTT 5.0 §4.6), receives up to in_flight messages at once. Other targets receive
+// one message per topic at a time. A temporarily rejected message can be overtaken by others in
+// flight. Set in_flight to 1 to prevent that.
 //
-// # Bounds
+// # Limits
 //
-// Taken and not settled: in_flight. What comes beyond that waits, unsettled, for as long as the source's session allows; of QoS 0, which no
-// source bounds, maxWaiting messages wait, and what is more is refused. Dead letters on their way count as in flight.
+// A route processes at most in_flight messages at a time, including pending dead letters. Further
+// messages wait unsettled, limited by the source's flow control. QoS 0 has no flow control, so such
+// messages are dropped when the queue is full (see maxWaiting).
 package route
 
-// maxWaiting bounds messages of QoS 0 that wait, beside four times in_flight.
+// maxWaiting is the queue length at which QoS 0 messages are dropped, unless four times in_flight
+// is larger.
 const maxWaiting = 1024
 
-// maxHops is how many times a message may pass bridges.
+// maxHops limits how many times bridges may forward one message.
 const maxHops = 16

@@ -41,7 +41,8 @@ func pathOf(d *document.Document, r document.Route, origin, machine string) path
 	return p
 }
 
-// broker stands for a broker, the same on all bridges that name its host alike.
+// broker returns a short hash that identifies the session's broker. Bridges that use the same host
+// and port get the same value.
 func broker(s document.Session) string {
 	at := s.Endpoint()
 	if at == "" {
@@ -82,7 +83,8 @@ func shortHash(parts ...string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// passed tells whether a message with these properties has been here.
+// passed reports whether forwarding a message with these properties would form a loop or exceed
+// maxHops.
 func (p path) passed(properties []session.Property) bool {
 	hops := 0
 	for _, h := range properties {

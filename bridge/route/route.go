@@ -14,24 +14,24 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// Config is what a route is made of.
+// Config configures a Route.
 type Config struct {
 	Document *document.Document
 	Route    document.Route
 	Source   session.Session
 	Target   session.Session
-	Dead     session.Session // nil: letters go into a file, or only to the log
-	Secrets  session.Secrets // that a dead-letter file is below
+	Dead     session.Session // dead-letter session; nil for a file or none
+	Secrets  session.Secrets // base directory for a relative dead-letter path
 	Origin   string          // the bridge's name, the same on all members
-	Share    float64         // of messages that the route's predecessor refused
-	Inactive bool            // the target is not this member's to send by; see SetActive
+	Share    float64         // rejection rate of the route that this one replaces
+	Inactive bool            // this member does not hold the target; see SetActive
 	Backoff  session.Backoff
 	Log      session.Logger
 	Now      func() time.Time
 }
 
-// Route is one route. It has no goroutine beside that of its dead-letter file: messages are worked on by the goroutine that brings them,
-// or by the one that brings a confirmation.
+// Route forwards messages from a source session to a target. Its work runs on the goroutines that
+// deliver messages and confirmations. It starts a goroutine only for a dead-letter file.
 type Route struct {
 	cfg    Config
 	path   path
@@ -46,24 +46,24 @@ type Route struct {
 	mu       sync.Mutex
 	waiting  []*session.Delivery
 	open     map[*work]bool   // in flight
-	lanes    map[string]*lane // of a target that keeps no order
+	lanes    map[string]*lane // per-topic queues, if the target is unordered
 	seq      uint64
 	pumping  bool
 	paused   bool
-	active   bool // the target is this member's to send by
-	starting bool // its predecessor may still have messages that go before
+	active   bool // this member may send to the target
+	starting bool // waiting for the previous route's unsettled messages
 	stopped  bool
 	quiet    chan struct{} // closed and replaced when nothing is in flight; see idle
 	counts   counts
-	marked   counts // at the last swap
+	marked   counts // counts at the last swap
 	share    float64
 	err      string
-	stuck    string // why dead letters wait; "": they do not
+	stuck    string // current dead-letter write error, if any
 
 	loopLogged time.Time
 }
 
-// counts are since the route started.
+// counts holds message totals since the route started.
 type counts struct{ taken, filtered, failed, delivered, refused, looped uint64 }
 
 // work is one message in flight.
@@ -74,10 +74,10 @@ type work struct {
 	seq      uint64
 }
 
-// lane are messages of one topic, the first of them on its way.
+// lane queues the messages of one topic behind the one being sent.
 type lane struct{ waiting []*work }
 
-// New makes a route, which takes nothing before Start.
+// New creates a route. It receives no messages until Start is called.
 func New(cfg Config) *Route {
 	r := &Route{
 		cfg: cfg, since: cfg.Now(), open: map[*work]bool{}, quiet: make(chan struct{}), share: cfg.Share, active: !cfg.Inactive,
@@ -95,15 +95,16 @@ func New(cfg Config) *Route {
 	return r
 }
 
-// SubscriptionOf is what a route asks its source for.
+// SubscriptionOf returns the subscription that r needs from its source.
 func SubscriptionOf(r document.Route, origin string) session.Subscription {
 	return session.Subscription{
 		Filter: r.From.Topic, Share: r.From.Share, QoS: r.From.QoS, Stream: r.From.Stream, Name: "gdn-" + origin + "-" + r.ID, InFlight: r.InFlight,
 	}
 }
 
-// Start takes messages. prior, which may be nil, is called when they come here already: it ends the route's predecessor and returns what that has
-// not settled, which goes before all else.
+// Start subscribes to the source and begins forwarding. If prior is not nil, Start calls it after
+// subscribing. It must stop the route being replaced and return that route's unsettled messages,
+// which are forwarded first.
 func (r *Route) Start(prior func() []*session.Delivery) {
 	r.mu.Lock()
 	takes := r.active || r.durable()
@@ -126,14 +127,15 @@ func (r *Route) subscribe() {
 	r.cfg.Source.Subscribe(r.cfg.Route.ID, SubscriptionOf(r.cfg.Route, r.cfg.Origin), r.take)
 }
 
-// Pause stops intake: what comes waits, unsettled.
+// Pause stops processing new messages. They stay queued and unsettled.
 func (r *Route) Pause() { r.set(func() { r.paused = true }) }
 
-// Resume takes again.
+// Resume continues processing after Pause.
 func (r *Route) Resume() { r.set(func() { r.paused = false }) }
 
-// SetActive says whether this member may send by the target. While it may not the route takes nothing; with a source that keeps no
-// messages for this member its subscription ends, so that others of its group take them.
+// SetActive sets whether this member may send to the target. An inactive route processes no
+// messages. Unless its source is durable, it also unsubscribes, so that other members of the group
+// receive them.
 func (r *Route) SetActive(ctx context.Context, active bool) {
 	r.mu.Lock()
 	changed := r.active != active && !r.stopped
@@ -150,14 +152,14 @@ func (r *Route) SetActive(ctx context.Context, active bool) {
 	r.pump()
 }
 
-// durable tells whether the source keeps messages for this member alone while it takes none.
+// durable reports whether the source session is durable.
 func (r *Route) durable() bool {
 	s, _ := r.cfg.Document.Session(r.cfg.Route.From.Session)
 	return s.Durable()
 }
 
-// giveBack has others deliver what this member may not, as far as the source takes it back. What the target has been given, it may still confirm: then
-// it has it twice.
+// giveBack returns unsettled messages to a source that supports it, so that another member can
+// deliver them. Messages already sent to the target may arrive twice.
 func (r *Route) giveBack() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -188,7 +190,7 @@ func (r *Route) set(f func()) {
 	r.pump()
 }
 
-// take is the route's sink.
+// take queues an incoming message. It is the route's session.Sink.
 func (r *Route) take(d *session.Delivery) {
 	r.mu.Lock()
 	if r.stopped || d.QoS == 0 && len(r.waiting) >= max(maxWaiting, 4*r.cfg.Route.InFlight) {
@@ -208,8 +210,8 @@ func (r *Route) take(d *session.Delivery) {
 	r.pump()
 }
 
-// pump works on what waits, as far as in_flight allows. One goroutine at a time does, so that the order is kept; those who come meanwhile leave
-// it to it.
+// pump processes queued messages up to the in_flight limit. To preserve order, only one goroutine
+// pumps at a time. Concurrent calls return immediately.
 func (r *Route) pump() {
 	r.mu.Lock()
 	if r.pumping {
@@ -234,7 +236,7 @@ func (r *Route) pump() {
 	r.mu.Unlock()
 }
 
-// work sends a message on, or ends it here.
+// work forwards, discards or dead-letters one message.
 func (r *Route) work(w *work) {
 	verdict, err := r.prepare(w)
 	switch verdict {
@@ -260,7 +262,8 @@ func (r *Route) work(w *work) {
 	}
 }
 
-// mayGo tells whether nothing of w's topic is on its way; else w waits in its lane.
+// mayGo reports whether w can be sent now. If not, it queues w behind the in-flight message with
+// the same topic.
 func (r *Route) mayGo(w *work) bool {
 	if r.lanes == nil {
 		return true
@@ -275,7 +278,7 @@ func (r *Route) mayGo(w *work) bool {
 	return true
 }
 
-// next sends what waits behind w in its lane.
+// next sends the next queued message with the same topic as w.
 func (r *Route) next(w *work) {
 	if r.lanes == nil || w.out == nil {
 		return
@@ -297,7 +300,7 @@ func (r *Route) next(w *work) {
 	r.cfg.Target.Send(following.out)
 }
 
-// answered is the target's word on w.
+// answered handles the target's result for w.
 func (r *Route) answered(w *work, err error) {
 	var refusal *session.Refusal
 	switch {
@@ -309,19 +312,19 @@ func (r *Route) answered(w *work, err error) {
 	case errors.As(err, &refusal) && !r.withdrawn.Load():
 		r.refuse(w, err)
 	default:
-		return // it stays open: Stop hands it on, or its source delivers it again
+		return // still unsettled: Stop returns it, or the source redelivers it
 	}
 	r.next(w)
 	r.pump()
 }
 
-// settle ends w.
+// settle acknowledges w to its source and frees its in-flight slot.
 func (r *Route) settle(w *work) {
 	w.d.Settle()
 	r.end(w)
 }
 
-// drop ends w, which goes nowhere.
+// drop settles w as undelivered and frees its in-flight slot.
 func (r *Route) drop(w *work, reason string) {
 	w.d.Drop(reason)
 	r.end(w)
@@ -337,12 +340,13 @@ func (r *Route) end(w *work) {
 	}
 }
 
-// idle tells whether everything that was to be worked on is done. mu is held.
+// idle reports whether no message is in flight or ready to process. The caller must hold r.mu.
 func (r *Route) idle() bool {
 	return len(r.open) == 0 && (r.paused || !r.active || len(r.waiting) == 0)
 }
 
-// Wait waits until nothing is in flight, and nothing waits unless intake is paused. The error, at ctx's end, says how much is left.
+// Wait blocks until no message is in flight and, unless the route is paused or inactive, the queue
+// is empty. If ctx ends first, the error gives the number of unconfirmed messages.
 func (r *Route) Wait(ctx context.Context) error {
 	for {
 		r.mu.Lock()
@@ -360,10 +364,11 @@ func (r *Route) Wait(ctx context.Context) error {
 	}
 }
 
-// Unsubscribe ends intake at the source; what has come is worked on.
+// Unsubscribe ends the subscription. Messages already received are still processed.
 func (r *Route) Unsubscribe(ctx context.Context) { r.cfg.Source.Unsubscribe(ctx, r.cfg.Route.ID) }
 
-// Stop ends the route and returns what is not settled, in its order. What the target confirms later is settled still.
+// Stop stops the route and returns its unsettled messages in order. A message that the target
+// confirms later is still settled.
 func (r *Route) Stop() []*session.Delivery {
 	r.mu.Lock()
 	r.stopped = true
@@ -389,7 +394,7 @@ func (r *Route) Stop() []*session.Delivery {
 	return left
 }
 
-// Mark begins a trial: health is judged by what is refused from now on.
+// Mark starts a new health measurement period. The rejection rate so far becomes the baseline.
 func (r *Route) Mark() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -399,7 +404,8 @@ func (r *Route) Mark() {
 	r.marked = r.counts
 }
 
-// Share is the share of messages that were refused since the last Mark.
+// Share returns the fraction of messages rejected since the last Mark, or the baseline if none have
+// arrived.
 func (r *Route) Share() float64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -416,7 +422,7 @@ func share(now, then counts) float64 {
 	return float64(now.refused-then.refused) / float64(now.taken-then.taken)
 }
 
-// Status is how the route does, its sessions aside.
+// Status returns the route's counters and health, without considering its sessions.
 func (r *Route) Status() bridge.RouteStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()

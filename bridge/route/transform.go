@@ -10,18 +10,18 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-// verdict is what becomes of a message.
+// verdict is the result of filtering and transforming a message.
 type verdict int
 
 const (
 	send   verdict = iota
-	drop           // it does not pass the filter
-	fail           // the filter cannot tell
-	loop           // it has been here before
-	refuse         // it has no form that the target could take
+	drop           // excluded by the filter
+	fail           // filter evaluation failed
+	loop           // forwarding loop detected
+	refuse         // cannot be converted for the target
 )
 
-// styles are how topics are written at the route's sessions.
+// styles holds the topic syntax of each of the route's sessions.
 type styles struct{ from, to, dead topic.Style }
 
 func stylesOf(d *document.Document, r document.Route) styles {
@@ -32,12 +32,12 @@ func stylesOf(d *document.Document, r document.Route) styles {
 	return styles{of(r.From.Session), of(r.To.Session), of(r.DeadLetter.Session)}
 }
 
-// prepare makes of what came what goes out. The error says why not.
+// prepare filters and transforms a message into w.out. The error explains a fail or refuse verdict.
 func (r *Route) prepare(w *work) (verdict, error) {
 	d, route := w.d, &r.cfg.Route
 	captures, ok := route.From.Topic.Match(d.Topic)
 	if !ok {
-		return drop, nil // it came by an older subscription of the session
+		return drop, nil // delivered through an earlier subscription
 	}
 	w.captures = captures
 	if r.path.passed(d.Properties) {
@@ -79,7 +79,7 @@ func (r *Route) prepare(w *work) (verdict, error) {
 	return send, nil
 }
 
-// properties are those of the message that goes out: without what is removed, with what is set, and with the hop.
+// properties applies the route's property transform and appends its origin property.
 func (r *Route) properties(d *session.Delivery, captures [][]string) []session.Property {
 	t := &r.cfg.Route.Transform
 	out := make([]session.Property, 0, len(d.Properties)+len(t.Set)+1)

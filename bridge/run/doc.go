@@ -1,5 +1,5 @@
-// Package run runs a bridge's document on one member: its sessions, held by lease where they are exclusive, and its routes, and from one
-// document to the next only what differs.
+// Package run runs a bridge document's sessions and routes on one member. It holds leases for
+// exclusive sessions. When the document changes, it restarts only the affected sessions and routes.
 package run
 
 import (
@@ -10,19 +10,20 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// Options are what a Runner needs beside documents. The zero value runs a standalone bridge.
+// Options configures a Runner. The zero value runs a standalone bridge.
 type Options struct {
-	// Member stands for {member}, and names who holds a lease.
+	// Member is the member ID. It replaces {member} in client IDs and identifies the lease holder.
 	Member string
-	// Origin is the bridge's name, the same on all members and at every start: what has passed it is known by it, and NATS keeps places
-	// under it. "": "bridge".
+	// Origin names the bridge in loop detection and NATS consumer names. It must be the same on all
+	// members and across restarts. The default is "bridge".
 	Origin  string
 	Secrets session.Secrets
-	// Leases are of exclusive sessions. Nil: nobody else runs the document, and they are held without.
+	// Leases coordinates exclusive sessions. If it is nil, they run without a lease, so no other
+	// process may run the document.
 	Leases  bridge.Leases
-	Lease   time.Duration   // how long one lasts; 0: lease.DefaultTTL
-	Backoff session.Backoff // between attempts to connect, and to send; zero: session.DefaultBackoff
-	Logger  *slog.Logger    // nil: none
+	Lease   time.Duration   // lease TTL; defaults to lease.DefaultTTL
+	Backoff session.Backoff // for connect and send retries; default session.DefaultBackoff
+	Logger  *slog.Logger    // nil disables logging
 	Now     func() time.Time
 }
 

@@ -17,12 +17,12 @@ import (
 type Runner struct {
 	o Options
 
-	// balancing is held while routes are told whether their targets are this member's. It is taken before mu.
+	// balancing serializes activating and deactivating routes. Lock it before mu.
 	balancing sync.Mutex
-	turns     sync.WaitGroup // of wake
+	turns     sync.WaitGroup // background balance calls
 
 	mu       sync.Mutex
-	doc      *document.Document // nil: nothing runs
+	doc      *document.Document // nil if idle
 	digest   document.Digest
 	sessions map[string]*unit
 	routes   map[string]*route.Route
@@ -33,7 +33,7 @@ type Runner struct {
 
 var _ bridge.Runner = (*Runner)(nil)
 
-// New returns a Runner that runs nothing.
+// New returns an idle Runner.
 func New(o Options) *Runner {
 	r := &Runner{o: o.withDefaults(), sessions: map[string]*unit{}, routes: map[string]*route.Route{}}
 	r.ctx, r.stop = context.WithCancel(context.Background())
@@ -92,7 +92,8 @@ func (r *Runner) Status() bridge.Status {
 	return s
 }
 
-// wake has the routes to a session told that its lease was won or lost. It does not wait for it: who calls is to hold or to stop the session.
+// wake calls balance in the background after a lease is won or lost. It must not block, because the
+// caller has to start or stop the session.
 func (r *Runner) wake(*unit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,8 +102,8 @@ func (r *Runner) wake(*unit) {
 	}
 }
 
-// balance tells every route whether this member may send by its target. Subscriptions of those that may not end, so that others of their
-// group take the messages.
+// balance activates the routes whose destinations this member holds, and deactivates the rest so
+// that other members receive their messages.
 func (r *Runner) balance(ctx context.Context) {
 	r.balancing.Lock()
 	defer r.balancing.Unlock()
@@ -123,7 +124,8 @@ func (r *Runner) balance(ctx context.Context) {
 	}
 }
 
-// mayTake tells whether what the route leads to is this member's. mu is held.
+// mayTake reports whether this member may use the route's target and dead-letter sessions. The
+// caller must hold r.mu.
 func (r *Runner) mayTake(d document.Route) bool {
 	for _, id := range []string{d.To.Session, d.DeadLetter.Session} {
 		if u := r.sessions[id]; u != nil && !u.held() {
@@ -145,7 +147,7 @@ func (r *Runner) Drain(ctx context.Context) error {
 	return waitAll(ctx, all)
 }
 
-// waitAll waits for routes at the same time.
+// waitAll waits concurrently for all routes to become idle.
 func waitAll(ctx context.Context, all []*route.Route) error {
 	errs := make([]error, len(all))
 	var work sync.WaitGroup
@@ -159,7 +161,7 @@ func waitAll(ctx context.Context, all []*route.Route) error {
 // Stop implements bridge.Runner.
 func (r *Runner) Stop(ctx context.Context) error {
 	r.mu.Lock()
-	r.stop() // what waits for a source's answer need not
+	r.stop() // interrupt pending Unsubscribe calls
 	r.mu.Unlock()
 	r.turns.Wait()
 	r.mu.Lock()
@@ -168,7 +170,7 @@ func (r *Runner) Stop(ctx context.Context) error {
 	r.sessions, r.routes = map[string]*unit{}, map[string]*route.Route{}
 	r.mu.Unlock()
 	for _, x := range routes {
-		x.Stop() // its sources deliver again what is not settled
+		x.Stop() // the source redelivers unsettled messages
 	}
 	err := endAll(ctx, sessions)
 	r.mu.Lock()
@@ -177,7 +179,7 @@ func (r *Runner) Stop(ctx context.Context) error {
 	return err
 }
 
-// endAll ends sessions at the same time.
+// endAll stops the sessions concurrently.
 func endAll(ctx context.Context, all []*unit) error {
 	errs := make([]error, len(all))
 	var work sync.WaitGroup

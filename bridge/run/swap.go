@@ -11,13 +11,13 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// prepared is what a document needs beyond what runs.
+// prepared implements bridge.Prepared.
 type prepared struct {
 	r      *Runner
-	old    *document.Document // nil: nothing runs
+	old    *document.Document // nil if the runner is idle
 	next   *document.Document
 	change document.Change
-	units  map[string]*unit // by id: sessions that start, or take the place of another
+	units  map[string]*unit // new and replacement sessions, by ID
 }
 
 // Discard implements bridge.Prepared.
@@ -28,19 +28,22 @@ func (p *prepared) Discard() {
 	p.units = nil
 }
 
-// going is a route that ends, with what comes after it.
+// going is a route that a swap removes or replaces.
 type going struct {
 	id    string
 	route *route.Route
-	next  *document.Route // nil: none
-	// moved: its subscription ends, at a source that stays. What has come is worked on before.
+	next  *document.Route // the replacement, or nil
+	// moved is true if the subscription ends while its session keeps running. Messages already
+	// received are processed first.
 	moved bool
-	// stays: its source does, so that what it leaves can be handed on.
+	// stays is true if the source session keeps running, so unsettled messages can pass to the
+	// replacement.
 	stays bool
 }
 
-// Swap implements bridge.Prepared. What the old document's routes have taken is confirmed first, within its drain timeout; then they end. It
-// gives no error: what can fail is connecting, which it does not wait for.
+// Swap implements bridge.Prepared. It drains the outgoing routes within the old document's drain
+// timeout and then stops them. It always returns nil: only connecting can fail, and Swap does not
+// wait for that.
 func (p *prepared) Swap(ctx context.Context) error {
 	r := p.r
 	r.balancing.Lock()
@@ -51,11 +54,11 @@ func (p *prepared) Swap(ctx context.Context) error {
 	for _, g := range leaving {
 		shares[g.id] = g.route.Share()
 		switch {
-		case !g.stays: // its source delivers again what is not settled
+		case !g.stays: // the source redelivers unsettled messages
 			g.route.Stop()
 		case g.next == nil:
 			g.route.Abandon(g.route.Stop())
-		default: // it goes on taking until its successor does
+		default: // keep receiving until the replacement subscribes
 			priors[g.id] = func() []*session.Delivery {
 				taken, lost := divide(g.route.Stop(), *g.next)
 				g.route.Abandon(lost)
@@ -64,14 +67,15 @@ func (p *prepared) Swap(ctx context.Context) error {
 		}
 	}
 	if err := p.endSessions(ctx); err != nil {
-		// The broker has the last word between two of one client id, and a lease that is still held keeps the new one waiting.
+		// Continuing is safe. The broker allows one connection per client ID, and a lease that is
+		// still held makes the new session wait.
 		r.o.Logger.Warn("what takes a session's place starts beside it", "error", err)
 	}
 	p.install(priors, shares)
 	return nil
 }
 
-// divide tells what the route's filter takes of deliveries from what it does not.
+// divide splits deliveries by whether they match next's topic filter.
 func divide(all []*session.Delivery, next document.Route) (taken, rest []*session.Delivery) {
 	for _, d := range all {
 		if _, ok := next.From.Topic.Match(d.Topic); ok {
@@ -83,7 +87,7 @@ func divide(all []*session.Delivery, next document.Route) (taken, rest []*sessio
 	return taken, rest
 }
 
-// leaving are the routes that the new document lacks or changes.
+// leaving returns the routes that the new document removes or restarts.
 func (p *prepared) leaving() []going {
 	if p.old == nil {
 		return nil
@@ -100,20 +104,21 @@ func (p *prepared) leaving() []going {
 		}
 		g.moved = g.stays && (g.next == nil || !sameSource(was, *g.next))
 		if g.moved && g.next != nil && g.next.From.Session != was.From.Session {
-			g.next = nil // what is left could not be acknowledged by what follows
+			g.next = nil // a route on another session cannot acknowledge these messages
 		}
 		all = append(all, g)
 	}
 	return all
 }
 
-// sameSource tells whether two routes ask the same source for the same.
+// sameSource reports whether two routes use the same subscription on the same session.
 func sameSource(a, b document.Route) bool {
 	x, y := a.From, b.From
 	return x.Session == y.Session && x.Topic.String() == y.Topic.String() && x.QoS == y.QoS && x.Share == y.Share && x.Stream == y.Stream
 }
 
-// drain ends the intake of what leaves and waits, within the old document's drain timeout, for what was taken.
+// drain stops intake on the outgoing routes and waits for their in-flight messages, up to the old
+// document's drain timeout.
 func (p *prepared) drain(ctx context.Context, leaving []going) {
 	if len(leaving) == 0 {
 		return
@@ -136,7 +141,7 @@ func (p *prepared) drain(ctx context.Context, leaving []going) {
 	work.Wait()
 }
 
-// endSessions stops what the new document lacks or changes.
+// endSessions stops the sessions that the new document removes or changes.
 func (p *prepared) endSessions(ctx context.Context) error {
 	r := p.r
 	r.mu.Lock()
@@ -148,7 +153,7 @@ func (p *prepared) endSessions(ctx context.Context) error {
 	return endAll(ctx, ending)
 }
 
-// install makes the new document what runs.
+// install makes the new document current and starts its new routes and sessions.
 func (p *prepared) install(priors map[string]func() []*session.Delivery, shares map[string]float64) {
 	r := p.r
 	r.mu.Lock()
@@ -174,16 +179,16 @@ func (p *prepared) install(priors map[string]func() []*session.Delivery, shares 
 		r.routes[d.ID] = r.route(p.next, d, shares[d.ID])
 	}
 	for _, id := range fresh {
-		r.routes[id].Start(priors[id]) // before its sessions: they connect knowing what to ask for
+		r.routes[id].Start(priors[id]) // first, so that sessions subscribe as they connect
 	}
 	for _, u := range p.units {
 		u.start()
 	}
 	p.units = nil
-	r.turns.Go(func() { r.balance(r.ctx) }) // what was won or lost meanwhile
+	r.turns.Go(func() { r.balance(r.ctx) }) // leases may have changed during the swap
 }
 
-// route makes one of the document's routes. mu is held.
+// route creates the route described by d. The caller must hold r.mu.
 func (r *Runner) route(doc *document.Document, d document.Route, share float64) *route.Route {
 	c := route.Config{
 		Document: doc, Route: d, Source: r.sessions[d.From.Session].s, Target: r.sessions[d.To.Session].s, Secrets: r.o.Secrets,

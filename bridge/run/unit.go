@@ -17,21 +17,21 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/webhook"
 )
 
-// unit is a session that runs, or is about to.
+// unit is a prepared or running session, together with its lease.
 type unit struct {
 	doc    document.Session
 	s      session.Session
-	keeper *lease.Keeper // nil: it is held without
-	window atomic.Int64  // the in_flight of all routes from it
-	target atomic.Bool   // routes send by it
+	keeper *lease.Keeper // nil if no lease is needed
+	window atomic.Int64  // total in_flight of the routes that read from it
+	target atomic.Bool   // at least one route sends to it
 	qos2   atomic.Bool   // a route publishes through it at QoS 2
 	since  time.Time
 
-	stop context.CancelFunc // nil: not started
+	stop context.CancelFunc // nil until started
 	done chan struct{}
 }
 
-// build makes a session's unit, without a connection.
+// build creates the unit for a session without connecting.
 func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 	u := &unit{doc: d, done: make(chan struct{}), since: r.o.Now()}
 	cfg := session.Config{
@@ -62,10 +62,10 @@ func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 	return u, nil
 }
 
-// held tells whether this member may use the session.
+// held reports whether this member may use the session.
 func (u *unit) held() bool { return u.keeper == nil || u.keeper.Standing().Held }
 
-// start runs the session until end.
+// start runs the session in the background until end is called.
 func (u *unit) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	u.stop = stop
@@ -79,7 +79,8 @@ func (u *unit) start() {
 	}()
 }
 
-// end stops the session, if it was started, and answers what it has not confirmed. The error is of one that does not stop.
+// end stops the session and fails its unconfirmed messages. It returns an error if ctx ends before
+// the session stops.
 func (u *unit) end(ctx context.Context) error {
 	if u.stop != nil {
 		u.stop()
@@ -93,7 +94,7 @@ func (u *unit) end(ctx context.Context) error {
 	return nil
 }
 
-// fit sets what depends on the document's routes.
+// fit updates window and target from the routes in d.
 func (u *unit) fit(d *document.Document) {
 	window, target, qos2 := 0, false, false
 	for _, r := range d.Routes {
@@ -108,7 +109,7 @@ func (u *unit) fit(d *document.Document) {
 	u.target.Store(target)
 }
 
-// status is the session's, with what its lease says.
+// status returns the session's status combined with its lease state.
 func (u *unit) status() bridge.SessionStatus {
 	s := u.s.Status()
 	s.Exclusive = u.doc.Exclusive

@@ -6,19 +6,20 @@ import (
 	"time"
 )
 
-// Logger is how sessions tell of what they do: slog.Logger has it.
+// Logger is the subset of slog.Logger that sessions use.
 type Logger interface {
 	Info(msg string, args ...any)
 	Warn(msg string, args ...any)
 }
 
-// Backoff is how long is waited between attempts: from Min, doubled each time up to Max, of it a random half to whole.
+// Backoff is an exponential retry delay that starts at Min and doubles up to Max. Jitter picks a
+// random 50% to 100% of each delay.
 type Backoff struct{ Min, Max time.Duration }
 
-// DefaultBackoff is what a zero Backoff stands for.
+// DefaultBackoff is used in place of a zero or invalid Backoff.
 var DefaultBackoff = Backoff{100 * time.Millisecond, 10 * time.Second}
 
-// Delay is the wait after attempt, from 1.
+// Delay returns the wait after the given attempt. Attempts are numbered from 1.
 func (b Backoff) Delay(attempt int) time.Duration {
 	b = b.orDefault()
 	d := b.Max
@@ -35,11 +36,11 @@ func (b Backoff) orDefault() Backoff {
 	return b
 }
 
-// Held tells whether a connection of this length counts as one that works, so that waits begin anew: it was longer than the longest wait.
-// One that is ended as soon as it is made, over and over, is waited for longer each time.
+// Held reports whether a connection lasted longer than Max, which resets the backoff. Connections
+// that keep dropping immediately therefore get increasing delays.
 func (b Backoff) Held(connected time.Duration) bool { return connected > b.orDefault().Max }
 
-// Wait waits after attempt; false when ctx ended before.
+// Wait sleeps for the delay of the given attempt. It returns false if ctx ends first.
 func (b Backoff) Wait(ctx context.Context, attempt int) bool {
 	t := time.NewTimer(b.Delay(attempt))
 	defer t.Stop()

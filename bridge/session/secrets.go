@@ -14,13 +14,14 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/strictyaml"
 )
 
-// MaxSecretBytes bounds a file of credentials or certificates.
+// MaxSecretBytes is the maximum size of a credentials or certificate file.
 const MaxSecretBytes = 1 << 20
 
-// Secrets is the directory that a document's relative files are below; "" is the working directory.
+// Secrets is the base directory for relative paths in a document. An empty value means the working
+// directory.
 type Secrets string
 
-// Path is where a file is.
+// Path resolves f against the secrets directory.
 func (s Secrets) Path(f document.File) string {
 	if p := string(f); filepath.IsAbs(p) {
 		return p
@@ -41,22 +42,24 @@ func (s Secrets) read(f document.File) ([]byte, error) {
 	return data, err
 }
 
-// Credentials are what a session proves itself with, or asks of those who come.
+// Credentials authenticate a session to its server, or clients to a listening session.
 type Credentials struct {
 	Username string `json:"username"`
 	Password string `json:"password"`
-	Token    string `json:"token"` // of http: a bearer token; of nats: its token
-	// File is the path of a NATS credentials file, a JWT and its seed; the rest is empty then.
+	Token    string `json:"token"` // HTTP bearer token or NATS token
+	// File is the path of a NATS credentials file (a JWT and its seed). If it is set, the other
+	// fields are empty.
 	File string `json:"-"`
 }
 
-// IsZero tells whether there are none.
+// IsZero reports whether c is empty.
 func (c Credentials) IsZero() bool { return c == Credentials{} }
 
 // natsMark begins a NATS credentials file.
 var natsMark = []byte("-----BEGIN NATS USER JWT-----")
 
-// Credentials reads a session's credentials, the zero value when it has none. The error names the file, and nothing that is in it.
+// Credentials loads a session's credentials, or returns the zero value if it has none. Errors
+// include the file's path but never its contents.
 func (s Secrets) Credentials(session document.Session) (Credentials, error) {
 	var c Credentials
 	if session.Credentials == "" {
@@ -91,8 +94,8 @@ func (s Secrets) Credentials(session document.Session) (Credentials, error) {
 	return c, nil
 }
 
-// TLS reads a session's certificates, and returns what it speaks TLS with. For a session that listens it is the server's side: with a
-// CA, clients must prove themselves by it.
+// TLS loads a session's certificates and returns its TLS configuration. A listening session gets a
+// server configuration, which requires client certificates if a CA is set.
 func (s Secrets) TLS(session document.Session) (*tls.Config, error) {
 	t := session.TLS
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
@@ -118,7 +121,9 @@ func (s Secrets) TLS(session document.Session) (*tls.Config, error) {
 			var pair tls.Certificate
 			if pair, err = tls.X509KeyPair(certificate, key); err == nil {
 				c.Certificates = []tls.Certificate{pair}
-				// A broker that does not know who signed it is to say that, rather than that it was given none: by itself TLS would send none.
+				// Always send the certificate. By default, crypto/tls omits it if the broker does
+				// not list its issuer, and the broker then reports a misleading missing
+				// certificate.
 				c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 			}
 		}

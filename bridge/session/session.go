@@ -1,4 +1,5 @@
-// Package session has what a route sees of the sessions that it takes messages from and gives them to, whatever they speak.
+// Package session defines the protocol-independent interface through which routes receive and send
+// messages.
 package session
 
 import (
@@ -12,47 +13,52 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-// MaxMessageBytes bounds one message with its properties, taken or sent; a larger one from a broker ends the connection.
+// MaxMessageBytes is the maximum size of a received or sent message, including its properties. A
+// larger message from a broker closes the connection.
 const MaxMessageBytes = 16 << 20
 
-// Message is one message. Who has it may change its fields, but not what they point to.
+// Message is a protocol-independent message. Its holder may reassign fields, but must not modify
+// the contents of the slices.
 type Message struct {
 	Topic      string
 	Payload    []byte
-	Properties []Property // user properties or headers, as they came
-	QoS        int        // by which it came, or is to go
+	Properties []Property // user properties or headers, as received
+	QoS        int        // incoming or outgoing QoS
 	Retain     bool
 
-	// Of MQTT 5 (§3.3.2.3); other kinds carry them as far as they can.
+	// MQTT 5 properties (§3.3.2.3). Other protocols carry them where possible.
 	ContentType   string
 	ResponseTopic string
 	Correlation   []byte
-	Text          bool      // the payload is UTF-8, by its format indicator
-	Expires       time.Time // zero: never
+	Text          bool      // the payload format indicator declares UTF-8
+	Expires       time.Time // zero if the message never expires
 }
 
 // Property is a user property (MQTT 5.0 §3.3.2.3.7) or a header.
 type Property struct{ Name, Value string }
 
-// Delivery is a message that a session has taken for one subscription.
+// Delivery is a message received for one subscription. Settling it lets the session acknowledge it
+// to the source.
 type Delivery struct {
 	Message
 	settled atomic.Bool
 	settle  func()
-	back    func() // nil: the source takes nothing back
+	back    func() // nil if the source does not support Return
 	dropped string
 }
 
-// NewDelivery returns a delivery of m; settle is called once, when every target has confirmed it or it goes nowhere.
+// NewDelivery returns a delivery of m. settle is called once, when the message has been confirmed
+// or discarded.
 func NewDelivery(m Message, settle func()) *Delivery { return &Delivery{Message: m, settle: settle} }
 
-// NewReturnable is NewDelivery of a message that its source takes back, for others.
+// NewReturnable is like NewDelivery for a source that can redeliver to another consumer. Return
+// calls back.
 func NewReturnable(m Message, settle, back func()) *Delivery {
 	return &Delivery{Message: m, settle: settle, back: back}
 }
 
-// Return gives the message back to its source, which delivers it to another; false when that does not take it back, or it is settled. To settle it
-// later does nothing.
+// Return releases the message for redelivery to another consumer, after which Settle does nothing.
+// It returns false if the source does not support this or the message is already settled.
 func (d *Delivery) Return() bool {
 	if d.back == nil || !d.settled.CompareAndSwap(false, true) {
 		return false
@@ -61,14 +67,15 @@ func (d *Delivery) Return() bool {
 	return true
 }
 
-// Settle has the source acknowledge the message, if its connection is still the one it came by. Calls after the first do nothing.
+// Settle acknowledges the message to its source, provided that its connection is still open. Only
+// the first call has an effect.
 func (d *Delivery) Settle() {
 	if d.settled.CompareAndSwap(false, true) {
 		d.settle()
 	}
 }
 
-// Drop is Settle of a message that goes nowhere, for a reason, which is for people.
+// Drop settles an undelivered message and records a human-readable reason.
 func (d *Delivery) Drop(reason string) {
 	if d.settled.CompareAndSwap(false, true) {
 		d.dropped = reason
@@ -76,29 +83,32 @@ func (d *Delivery) Drop(reason string) {
 	}
 }
 
-// Dropped is why the message went nowhere, "" when it did not. It is asked while it is settled, or later.
+// Dropped returns the reason given to Drop, or "". Call it only during or after the settle
+// callback.
 func (d *Delivery) Dropped() string { return d.dropped }
 
-// Subscription is what a session asks its source for.
+// Subscription describes the messages that a route wants from its source.
 type Subscription struct {
 	Filter topic.Filter
-	Share  string // of mqtt: the group; "": none
-	QoS    int    // of mqtt: the most that is asked for
-	Stream string // of nats
-	// Name is the same for the subscription on all members of the cohort: the name that nats keeps its place under.
+	Share  string // MQTT shared subscription group, if any
+	QoS    int    // maximum MQTT QoS requested
+	Stream string // JetStream stream name
+	// Name is the NATS durable consumer name. It is the same on all members of the cohort.
 	Name string
-	// InFlight is how many messages may be taken and not settled.
+	// InFlight is the maximum number of unsettled messages.
 	InFlight int
 }
 
-// Sink takes deliveries, in order, from one goroutine; it does not block. Each is settled later, or never.
+// Sink receives deliveries in order, from one goroutine at a time. It must not block. It may settle
+// a delivery later or not at all.
 type Sink func(*Delivery)
 
-// Outgoing is one message on its way to a target.
+// Outgoing is a message being sent to a target.
 type Outgoing struct {
 	Message
-	// Done is called once, from any goroutine, also before Send returns: with nil when the target has the message for good; with a
-	// *Refusal when it never will; with ErrStopped when the session stopped before that is known.
+	// Done is called once, from any goroutine, possibly before Send returns. It receives nil if the
+	// target confirmed the message, a *Refusal if the message was permanently rejected, or
+	// ErrStopped if the session stopped first.
 	Done func(error)
 	// Retries counts attempts that were not confirmed. It may be nil.
 	Retries *atomic.Uint64
@@ -120,52 +130,58 @@ func (o *Outgoing) Retried() {
 	}
 }
 
-// Session is one connection, made again whenever it breaks. Its methods may be called from any goroutine, also while it does not run.
+// Session is a connection that reconnects automatically. Its methods are safe for concurrent use
+// and may be called while Run is not active.
 type Session interface {
-	// Run connects, and again after each loss, until ctx ends; then it disconnects and waits for everything that it has begun. What it sends
-	// and has no confirmation for stays with it until the next Run or Close. It runs once at a time.
+	// Run connects and reconnects until ctx ends. It then disconnects and waits for its goroutines.
+	// Unconfirmed messages stay queued until the next Run or Close. Calls to Run must not overlap.
 	Run(ctx context.Context)
 
-	// Close answers everything that is unconfirmed with ErrStopped, as it does with every Send that follows. Run has ended.
+	// Close fails all unconfirmed messages and later Send calls with ErrStopped. Run must have
+	// returned.
 	Close()
 
-	// Subscribe has route take what s describes, from now on and after each new connection. A route has one subscription: another sink takes
-	// the place of the one before, and nothing that comes goes to neither. What others ask for already is not asked for anew.
+	// Subscribe delivers messages that match s to sink, across reconnects. Each route has one
+	// subscription, and a second call replaces its sink without losing messages. A subscription
+	// that another route already has is not requested again.
 	Subscribe(route string, s Subscription, sink Sink)
 
-	// Unsubscribe ends a route's subscription and, when it was the last with it, tells the source. It waits, within ctx, until nothing comes by it
-	// any more; what does until then goes to the sink.
+	// Unsubscribe ends a route's subscription, and notifies the source if no other route shares it.
+	// It waits until deliveries stop or ctx ends. Until then, messages still go to the sink.
 	Unsubscribe(ctx context.Context, route string)
 
-	// Send sends in order. What it may hold is bounded by the routes that call it.
+	// Send queues o for sending in call order. Callers must limit the number of unconfirmed
+	// messages.
 	Send(o *Outgoing)
 
-	// Ordered tells whether the session itself keeps the order of messages while several are unconfirmed. If not, a route sends those of
-	// one topic one by one.
+	// Ordered reports whether the session preserves order with several messages in flight. If not,
+	// routes send one message per topic at a time.
 	Ordered() bool
 
-	// Status tells how it does; Exclusive and Holder are not its to say.
+	// Status returns the session's status. The caller fills in Exclusive and Holder.
 	Status() bridge.SessionStatus
 }
 
-// Refusal is why a message will never be taken. It is for people.
+// Refusal reports that a message was permanently rejected, with a human-readable reason.
 type Refusal struct{ Reason string }
 
 func (r *Refusal) Error() string { return "refused: " + r.Reason }
 
-// ErrStopped is of a message whose session stopped before it was confirmed.
+// ErrStopped reports that the session stopped before a message was confirmed.
 var ErrStopped = errors.New("the session was stopped before the target confirmed")
 
-// Config is what every kind of session is made from.
+// Config holds the settings common to all session kinds.
 type Config struct {
 	Session document.Session
-	Member  string // that stands for {member}
+	Member  string // replaces {member} in the client ID
 	Secrets Secrets
-	// Window is how many messages all routes from the session may have unsettled together, at least 1.
+	// Window returns the combined limit on unsettled messages for all routes that read from the
+	// session. It is at least 1.
 	Window func() int
-	// Shared: other members of the cohort take from the same source at the same time, so that there is no order to be kept between messages.
+	// Shared is true if other members consume the same source concurrently, so message order need
+	// not be preserved.
 	Shared bool
-	// IsTarget tells whether routes send by the session too.
+	// IsTarget reports whether any route sends to the session.
 	IsTarget func() bool
 	// SendsQoS2 reports whether any route publishes through the session at QoS 2. It may be nil.
 	SendsQoS2 func() bool
@@ -174,8 +190,9 @@ type Config struct {
 	Now       func() time.Time
 }
 
-// Keep is a session's Run: it connects by connection, which tells how long it held and why it ended, and again after each loss, until ctx ends.
-// note is told of the states, and of why there is no connection.
+// Keep is the reconnect loop for implementations of Session.Run. It calls connection with backoff
+// until ctx ends. Each call returns how long the connection lasted and why it ended. note receives
+// state changes and connection errors.
 func (c *Config) Keep(ctx context.Context, connection func(context.Context) (held time.Duration, err error), note func(bridge.SessionState, error)) {
 	note(bridge.Connecting, nil)
 	for attempt := 1; ctx.Err() == nil; attempt++ {

@@ -7,10 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// MaxTextBytes bounds a topic, and a property's name or value, of MQTT: their length has two bytes (MQTT 5.0 §1.5.4).
+// MaxTextBytes is the maximum size of an MQTT topic, property name or property value. Each has a
+// two-byte length prefix (MQTT 5.0 §1.5.4).
 const MaxTextBytes = 65535
 
-// TextFault says why s cannot be said as a UTF-8 encoded string of MQTT (5.0 §1.5.4), "" when it can.
+// TextFault returns why s is not a valid MQTT string (MQTT 5.0 §1.5.4), or "" if it is valid.
 func TextFault(s string) string {
 	switch {
 	case len(s) > MaxTextBytes:
@@ -23,7 +24,8 @@ func TextFault(s string) string {
 	return ""
 }
 
-// StrictTextFault is TextFault that also finds what a receiver may take for malformed: control characters and non-characters.
+// StrictTextFault is like TextFault, but also rejects control characters and Unicode noncharacters,
+// which receivers may treat as malformed.
 func StrictTextFault(s string) string {
 	if fault := TextFault(s); fault != "" {
 		return fault
@@ -35,13 +37,14 @@ func StrictTextFault(s string) string {
 	return ""
 }
 
-// disputed tells of what brokers may end a connection over.
+// disputed reports whether r is a character that may cause a broker to disconnect.
 func disputed(r rune) bool {
 	return unicode.IsControl(r) || r >= 0xFDD0 && r <= 0xFDEF || r&0xFFFE == 0xFFFE
 }
 
-// Escape makes any bytes text that every target can be told: what StrictTextFault finds becomes \x and two digits for each byte, and a backslash
-// two. What has no fault stays as it is. More than MaxTextBytes is cut.
+// Escape converts arbitrary bytes into text that every target accepts. A string that passes
+// StrictTextFault is returned unchanged. Otherwise each offending byte becomes \xNN, backslashes
+// are doubled, and the result is truncated to MaxTextBytes.
 func Escape(s string) string {
 	if StrictTextFault(s) == "" {
 		return s

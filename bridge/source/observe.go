@@ -9,48 +9,50 @@ import (
 	"time"
 )
 
-// State is what was observed.
+// State is the outcome of reading a source.
 type State string
 
-// The states.
+// Source states.
 const (
 	Present State = "present"
-	Missing State = "missing"    // for certain
-	Failed  State = "read error" // nothing is known
+	Missing State = "missing"    // the document definitely does not exist
+	Failed  State = "read error" // the document's state is unknown
 )
 
-// Observation is one look at a source that showed something else than the one before.
+// Observation is the result of a source read that differs from the previous one.
 type Observation struct {
 	State  State
-	Stored Stored // of Present
-	Err    error  // of Failed
+	Stored Stored // set if State is Present
+	Err    error  // set if State is Failed
 	At     time.Time
 }
 
-// DefaultPoll is between looks, DefaultTimeout bounds one.
+// DefaultPoll is the default interval between reads. DefaultTimeout is the default timeout for one
+// read.
 const (
 	DefaultPoll    = time.Second
 	DefaultTimeout = 10 * time.Second
 )
 
-// Observer looks at a source and tells what it sees in order, nothing merged: what follows is not looked for before what came
-// was taken. A document that was deleted and created again between two looks is told as missing and present when the source can tell.
+// Observer polls a source and reports changes in order. It does not poll again until the last
+// observation has been received, so observations are never merged. If the source tracks lineage, a
+// document deleted and recreated between polls is reported as Missing and then Present.
 type Observer struct {
 	Source  Source
-	Poll    time.Duration    // 0: DefaultPoll
-	Timeout time.Duration    // 0: DefaultTimeout
-	Now     func() time.Time // nil: time.Now
+	Poll    time.Duration    // defaults to DefaultPoll
+	Timeout time.Duration    // defaults to DefaultTimeout
+	Now     func() time.Time // defaults to time.Now
 
 	once  sync.Once
 	nudge chan struct{}
 
 	mu   sync.Mutex
-	last time.Time // of the last answer
+	last time.Time // when the source last responded
 }
 
 func (o *Observer) start() { o.once.Do(func() { o.nudge = make(chan struct{}, 1) }) }
 
-// Nudge makes the next look come at once.
+// Nudge triggers an immediate poll.
 func (o *Observer) Nudge() {
 	o.start()
 	select {
@@ -59,14 +61,15 @@ func (o *Observer) Nudge() {
 	}
 }
 
-// Answered is when the source last answered, be it that nothing is there; zero before.
+// Answered returns when the source last reported the document as present or missing, or the zero
+// time if it never has.
 func (o *Observer) Answered() time.Time {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.last
 }
 
-// Run tells observations to out, which it closes at its end, until ctx ends. It must be called once.
+// Run sends observations to out until ctx ends, and then closes out. Call it only once.
 func (o *Observer) Run(ctx context.Context, out chan<- Observation) {
 	defer close(out)
 	o.start()
@@ -95,7 +98,7 @@ func (o *Observer) Run(ctx context.Context, out chan<- Observation) {
 	}
 }
 
-// look returns what is to be told after seen.
+// look reads the source and returns the changes since seen.
 func (o *Observer) look(ctx context.Context, seen Observation, now func() time.Time) []Observation {
 	limited, cancel := context.WithTimeout(ctx, cmp.Or(o.Timeout, DefaultTimeout))
 	defer cancel()
@@ -126,7 +129,7 @@ func (o *Observer) look(ctx context.Context, seen Observation, now func() time.T
 	return []Observation{next}
 }
 
-// Equal tells whether nobody has written between two looks that saw s and t, as far as the source can tell.
+// Equal reports whether s and t have the same version, lineage and body.
 func (s Stored) Equal(t Stored) bool {
 	return s.Version == t.Version && s.Lineage == t.Lineage && bytes.Equal(s.Body, t.Body)
 }

@@ -1,4 +1,4 @@
-// Package source says where a bridge's document lives, and watches it.
+// Package source defines the storage interface for bridge documents and polls it for changes.
 package source
 
 import (
@@ -7,51 +7,54 @@ import (
 	"fmt"
 )
 
-// The named errors of the port. Any other error of Read is a read error, from which nothing follows; any other error of a write
-// says nothing about whether it took effect: read again.
+// Errors returned by a Source. Any other error from Read leaves the document's state unknown. After
+// any other error from a write, read again to learn whether the write took effect.
 var (
-	ErrMissing = errors.New("there is no document")                    // for certain
+	ErrMissing = errors.New("there is no document")                    // confirmed absent
 	ErrExists  = errors.New("there is a document already")             // CreateIfAbsent
 	ErrVersion = errors.New("the document has another version by now") // SaveIfVersion; see VersionError
 )
 
-// VersionError is an ErrVersion that tells the version.
+// VersionError is an ErrVersion that includes the stored version.
 type VersionError struct{ Have uint64 }
 
 func (e *VersionError) Error() string { return fmt.Sprintf("%v: %d", ErrVersion, e.Have) }
 
-// Unwrap makes it an ErrVersion.
+// Unwrap returns ErrVersion.
 func (e *VersionError) Unwrap() error { return ErrVersion }
 
-// Stored is a document as its home holds it.
+// Stored is an unparsed document read from a source.
 type Stored struct {
-	Body    []byte // valid or not
-	Version uint64 // 0 when the body does not say, in a home that keeps none of its own
-	// Lineage is another one when the document was deleted and created again; "" in a home that cannot tell.
+	Body    []byte // may be invalid
+	Version uint64 // 0 if neither the source nor the body records a version
+	// Lineage changes when the document is deleted and recreated. It is empty if the source does
+	// not track that.
 	Lineage string
 }
 
-// Source is the home of one document. It is safe for concurrent use. Writes are durable and compared and set in one step when
-// they return nil; they need a body in which document.VersionOf finds a version or none.
+// Source stores one document. It is safe for concurrent use. A successful write is durable and
+// atomic with its precondition check. Writes require a body that document.VersionOf accepts.
 type Source interface {
-	// Read returns what is there, no older than any write that ended before the call. ErrMissing only when it is certain that there is
-	// no document: a directory, a database or a table that cannot be looked at is another error.
+	// Read returns the document, reflecting every write that completed before the call. It returns
+	// ErrMissing only if the document definitely does not exist. An unreadable directory, database
+	// or table is a different error.
 	Read(ctx context.Context) (Stored, error)
 
-	// SaveIfVersion puts body, with its version changed to the next one, in place of the document if its version is the one given.
-	// Errors: *VersionError, ErrMissing.
+	// SaveIfVersion replaces the document with body if the stored version matches, and sets the
+	// version to version+1. Otherwise it returns a *VersionError or ErrMissing.
 	SaveIfVersion(ctx context.Context, version uint64, body []byte) (Stored, error)
 
-	// CreateIfAbsent puts body there, with its version changed to 1, if nothing is; whatever is there is left as it is, valid or
-	// not: ErrExists.
+	// CreateIfAbsent stores body as version 1. If a document exists, even an invalid one, it
+	// changes nothing and returns ErrExists.
 	CreateIfAbsent(ctx context.Context, body []byte) (Stored, error)
 
-	// Shared tells whether all members read this one home, so that none is ever behind.
+	// Shared reports whether all members read the same copy, so that no member's source can be out
+	// of date.
 	Shared() bool
 
-	// String names the home for people, without secrets.
+	// String describes the source's location without revealing secrets.
 	String() string
 
-	// Close gives up what it holds. Calls after it fail.
+	// Close releases the source's resources. The source must not be used afterwards.
 	Close() error
 }

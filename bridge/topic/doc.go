@@ -1,32 +1,36 @@
-// Package topic is the language of topics in routes: filters with wildcards and what they capture, templates that say where a message
-// goes, and whether a route could feed itself.
+// Package topic implements the topic filters and destination templates of routes, and detects
+// overlap between them.
 //
-// MQTT and HTTP topics have levels that '/' separates; in filters '+' stands for one level and '#', at the end, for any number
-// of them (MQTT 5.0 §4.7). NATS subjects have tokens that '.' separates, with '*' and '>' for one and for one or more. A
-// filter captures what each wildcard stood for, numbered from 1; a template names it as {1}, and the whole topic as {topic}.
+// MQTT and HTTP topics consist of levels separated by '/'. In a filter, '+' matches one level and a
+// final '#' matches any number (MQTT 5.0 §4.7). NATS subjects consist of tokens separated by '.',
+// where '*' matches one token and '>' matches one or more.
+//
+// A filter captures the text matched by each wildcard. A template refers to the captures as {1},
+// {2} and so on, and to the whole topic as {topic}.
 package topic
 
-// Style is how topics of a kind of session are written.
+// Style describes the topic syntax of a protocol.
 type Style struct {
 	Separator string // between levels
-	One       string // stands for exactly one level
-	Rest      string // stands for all that follows; only at the end
-	// RestMayBeEmpty: Rest also stands for no level at all, so that "a/#" matches "a".
+	One       string // wildcard for exactly one level
+	Rest      string // wildcard for all remaining levels; must be last
+	// RestMayBeEmpty lets Rest match zero levels, so that "a/#" matches "a".
 	RestMayBeEmpty bool
-	// Hidden: what begins with it is not matched by a wildcard in the first level (MQTT 5.0 §4.7.2); empty: nothing is hidden.
+	// Hidden, if set, is the prefix of topics that a leading wildcard does not match (MQTT 5.0
+	// §4.7.2).
 	Hidden string
-	// EmptyLevels: two separators in a row are a topic too.
+	// EmptyLevels allows empty levels, as in "a//b".
 	EmptyLevels bool
 }
 
-// The styles. HTTP paths are written as MQTT topics, without the leading slash.
+// Supported topic styles. HTTP paths use the MQTT style, without the leading slash.
 var (
 	MQTT = Style{Separator: "/", One: "+", Rest: "#", RestMayBeEmpty: true, Hidden: "$", EmptyLevels: true}
 	NATS = Style{Separator: ".", One: "*", Rest: ">"}
 )
 
-// MaxBytes bounds a topic, a filter and a template (MQTT 5.0 §1.5.4).
+// MaxBytes is the maximum size of a topic, filter or template (MQTT 5.0 §1.5.4).
 const MaxBytes = 65535
 
-// MaxLevels bounds the levels of each.
+// MaxLevels is the maximum number of levels in a topic, filter or template.
 const MaxLevels = 128

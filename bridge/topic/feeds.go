@@ -5,23 +5,25 @@ import (
 	"strings"
 )
 
-// Reach is the topics that a template can make of what comes by one filter. The zero Reach meets what takes the empty topic.
+// Reach is the set of topics that a template can produce from the topics matching a filter. The
+// zero value represents the empty topic.
 type Reach struct {
 	levels []string
 	style  Style
 }
 
-// Reach is t's, of what comes by from, which its captures are of, at a broker whose topics are written in style to.
+// Reach returns the topics that t can produce in the style to, given messages that match the filter
+// from.
 func (t Template) Reach(from Filter, to Style) Reach { return Reach{t.shape(from, to), to} }
 
-// Meets tells whether one of the topics could be taken by a filter of the same style. It is told from the texts alone, so it may be true
-// where no message ever would.
+// Meets reports whether f, which must have the same style, could match a topic in r. It compares
+// only patterns, so false positives are possible.
 func (r Reach) Meets(f Filter) bool { return overlap(r.levels, f.levels, r.style) }
 
-// Feeds tells whether what comes by from, and is sent on by t, could be taken by next.
+// Feeds reports whether next could match a topic that t produces for a message matching from.
 func (t Template) Feeds(from, next Filter) bool { return t.Reach(from, next.style).Meets(next) }
 
-// shape is t with wildcards where text comes from a message.
+// shape returns the levels of t with its placeholders replaced by wildcards.
 func (t Template) shape(from Filter, to Style) []string {
 	var b strings.Builder
 	for _, p := range t.parts {
@@ -40,7 +42,7 @@ func (t Template) shape(from Filter, to Style) []string {
 		case strings.Contains(l, to.Rest):
 			return append(slices.Clone(levels[:i]), to.Rest)
 		case strings.Contains(l, to.One):
-			levels[i] = to.One // text around a capture could be anything that the level may be
+			levels[i] = to.One // a level that contains a capture may match anything
 		}
 	}
 	return levels
@@ -61,7 +63,7 @@ func (f Filter) in(to Style) string {
 	return strings.Join(levels, to.Separator)
 }
 
-// wildcard returns what the n-th one is in another style.
+// wildcard returns the filter's n-th wildcard in the given style.
 func (f Filter) wildcard(n int, to Style) string {
 	for _, l := range f.levels {
 		if l != f.style.One && l != f.style.Rest {
@@ -74,7 +76,8 @@ func (f Filter) wildcard(n int, to Style) string {
 	return to.One
 }
 
-// overlap tells whether a topic matches both. Rest is taken to stand for no level too, which errs to the side of yes.
+// overlap reports whether some topic matches both a and b. It conservatively lets Rest match zero
+// levels in every style.
 func overlap(a, b []string, s Style) bool {
 	if len(a) > 0 && len(b) > 0 && s.Hidden != "" {
 		for _, pair := range [][2]string{{a[0], b[0]}, {b[0], a[0]}} {

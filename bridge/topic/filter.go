@@ -9,14 +9,14 @@ import (
 	"unicode/utf8"
 )
 
-// Filter says which topics are taken. The zero Filter matches nothing; make one with ParseFilter. It is immutable.
+// Filter is an immutable topic pattern created by ParseFilter. The zero value matches nothing.
 type Filter struct {
 	style  Style
 	text   string
 	levels []string
 }
 
-// ParseFilter reads a filter in its style. A shared subscription's group is not part of it.
+// ParseFilter parses a filter in style s. The text must not include a shared subscription prefix.
 func ParseFilter(s Style, text string) (Filter, error) {
 	levels, err := split(s, text)
 	if err != nil {
@@ -37,7 +37,8 @@ func ParseFilter(s Style, text string) (Filter, error) {
 	return Filter{style: s, text: text, levels: levels}, nil
 }
 
-// CheckTopic says what is wrong with a topic, which has no wildcards.
+// CheckTopic returns an error if text is not a valid topic to publish to. Wildcards are not
+// allowed.
 func CheckTopic(s Style, text string) error {
 	levels, err := split(s, text)
 	if err != nil {
@@ -54,7 +55,8 @@ func CheckTopic(s Style, text string) error {
 	return nil
 }
 
-// commands begin the subjects by which NATS servers, JetStream and those who wait for an answer are spoken to. No stream has them.
+// commands lists the subject prefixes reserved for JetStream, the NATS server and replies. No
+// stream covers them.
 var commands = []string{"$JS", "$SYS", "_INBOX"}
 
 func split(s Style, text string) ([]string, error) {
@@ -83,10 +85,10 @@ func split(s Style, text string) ([]string, error) {
 // String returns the filter as it was written.
 func (f Filter) String() string { return f.text }
 
-// Style returns what it is written in.
+// Style returns the filter's topic syntax.
 func (f Filter) Style() Style { return f.style }
 
-// Captures is how many wildcards it has: a template may name {1} to {Captures()}.
+// Captures returns the number of wildcards, which is the highest capture that a template may use.
 func (f Filter) Captures() int {
 	n := 0
 	for _, l := range f.levels {
@@ -97,7 +99,7 @@ func (f Filter) Captures() int {
 	return n
 }
 
-// Match tells whether the topic is taken, and what each wildcard stood for: one level, or for the last one any number of them.
+// Match reports whether the topic matches, and returns the levels captured by each wildcard.
 func (f Filter) Match(text string) (captures [][]string, ok bool) {
 	if len(f.levels) == 0 || text == "" {
 		return nil, false

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// Template is text with {1}, {2}, … for what a filter's wildcards stood for and {topic} for the topic that came. "{{" and "}}" are
-// the braces themselves. The zero Template is the empty text. It is immutable.
+// Template is an immutable text with placeholders. {1}, {2} and so on expand to a filter's
+// captures, and {topic} to the incoming topic. "{{" and "}}" are literal braces. The zero value is
+// the empty text.
 type Template struct {
 	text  string
 	parts []part
@@ -17,12 +18,12 @@ type Template struct {
 // part is literal text, or a capture.
 type part struct {
 	literal string
-	capture int // 1 and up; 0: literal; wholeTopic: the topic
+	capture int // 1-based capture number, 0 for a literal, or wholeTopic
 }
 
 const wholeTopic = -1
 
-// ParseTemplate reads a template that may name captures of 1 to captures.
+// ParseTemplate parses a template for a filter with the given number of captures.
 func ParseTemplate(text string, captures int) (Template, error) {
 	if len(text) > MaxBytes {
 		return Template{}, fmt.Errorf("it has %d bytes, more than %d", len(text), MaxBytes)
@@ -83,16 +84,16 @@ func captureOf(name string, captures int) (int, error) {
 // String returns the template as it was written.
 func (t Template) String() string { return t.text }
 
-// IsZero tells whether t is empty text.
+// IsZero reports whether t is empty.
 func (t Template) IsZero() bool { return t.text == "" }
 
-// Text expands t as plain text; captured levels are joined as they came.
+// Text expands t as plain text, joining captured levels with the source's separator.
 func (t Template) Text(from Style, topic string, captures [][]string) string {
 	return t.expand(topic, captures, from.Separator)
 }
 
-// Topic expands t to a topic of the target's style: captured levels are joined by its separator. The error says why what
-// comes out is none, for example because a level has the target's separator in it.
+// Topic expands t to a topic, joining captured levels with the target's separator. It fails if the
+// result is invalid, for example because a captured level contains that separator.
 func (t Template) Topic(from, to Style, topic string, captures [][]string) (string, error) {
 	if from != to {
 		for _, p := range t.parts {
@@ -112,7 +113,7 @@ func (t Template) Topic(from, to Style, topic string, captures [][]string) (stri
 	return out, nil
 }
 
-// begins is the capture that what t expands to begins with, as part has it: the one of the first part that is not empty.
+// begins returns part.capture for the first part of t that expands to non-empty text.
 func (t Template) begins(captures [][]string) int {
 	for _, p := range t.parts {
 		if p.capture <= 0 || p.capture <= len(captures) && strings.Join(captures[p.capture-1], "") != "" {
@@ -122,7 +123,8 @@ func (t Template) begins(captures [][]string) int {
 	return 0
 }
 
-// crosses says why what a part stands for cannot be written in another style: a level would become several.
+// crosses returns an error if a level that p inserts contains the target's separator and would
+// split into several levels.
 func (p part) crosses(from, to Style, topic string, captures [][]string) error {
 	var levels []string
 	switch {
@@ -154,7 +156,8 @@ func (t Template) expand(topic string, captures [][]string, separator string) st
 	return b.String()
 }
 
-// Check says what is wrong with every topic of the style that t could make, as wildcards in its own text.
+// Check returns an error if t can never produce a valid topic in the given style, for example
+// because it contains a literal wildcard.
 func (t Template) Check(to Style) error {
 	captures := make([][]string, MaxLevels)
 	for i := range captures {

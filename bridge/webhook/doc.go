@@ -32,9 +32,9 @@ const (
 	maxRequests    = 256
 	maxWatchers    = 256
 	maxEvents      = 1024
-	requestTimeout = 30 * time.Second // for an answer to a POST
-	answerTimeout  = 25 * time.Second // for a POST that comes to be settled
-	headerTimeout  = 10 * time.Second // for a request's header to come
+	requestTimeout = 30 * time.Second // for the response to an outgoing POST
+	answerTimeout  = 25 * time.Second // to settle an incoming POST
+	headerTimeout  = 10 * time.Second // to read request headers
 	retryAfter     = "5"              // seconds
-	maxRetryAfter  = time.Minute      // that a server may ask for
+	maxRetryAfter  = time.Minute      // cap on a server's Retry-After
 )

@@ -14,16 +14,16 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-// events are the last messages that were sent to a session that listens, for those who watch.
+// events buffers a listening session's recent messages for event stream clients.
 type events struct {
 	mu       sync.Mutex
-	ring     []event // at most maxEvents; the last one has number last
+	ring     []event // at most maxEvents; the newest has the ID in last
 	last     uint64
 	more     chan struct{} // closed and replaced with each event
 	watchers int
 }
 
-// event is one message as watchers see it.
+// event is one message, encoded for the event stream.
 type event struct {
 	topic string
 	data  []byte
@@ -66,13 +66,13 @@ func (e *events) add(m *session.Message) {
 	e.more = make(chan struct{})
 }
 
-// after returns the events behind number n, the number of the last one, and what is closed when there are more; false when some
-// of them are gone.
+// after returns the events after ID n, the latest ID, and a channel that is closed on the next
+// event. It returns false if some of those events have been evicted.
 func (e *events) after(n uint64) ([]event, uint64, <-chan struct{}, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if n > e.last {
-		n = e.last // of another process
+		n = e.last // the ID came from another process
 	}
 	missing := e.last - n
 	if missing > uint64(len(e.ring)) {
@@ -97,7 +97,7 @@ func (e *events) leave() {
 	e.watchers--
 }
 
-// serve streams events to one watcher until it goes.
+// serve streams events to one client until it disconnects.
 func (e *events) serve(w http.ResponseWriter, r *http.Request) {
 	text := r.URL.Query().Get("topic")
 	if text == "" {
@@ -129,7 +129,7 @@ func (e *events) serve(w http.ResponseWriter, r *http.Request) {
 	for {
 		list, last, more, ok := e.after(at)
 		if !ok {
-			fmt.Fprint(w, "event: lost\ndata: events are gone that were not seen\n\n") // and goes on with what is new
+			fmt.Fprint(w, "event: lost\ndata: events are gone that were not seen\n\n") // then continue with new events
 			list = nil
 		}
 		for i, ev := range list {

@@ -22,7 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// listener takes what is POSTed, and serves events.
+// listener is a session that accepts POSTed messages and serves an event stream.
 type listener struct {
 	cfg         session.Config
 	credentials session.Credentials
@@ -40,11 +40,11 @@ type listener struct {
 	closed bool
 }
 
-// taker is a route that takes from the session.
+// taker is one route's subscription to the listener.
 type taker struct {
 	sub        session.Subscription
 	delivering sync.Mutex
-	sink       session.Sink // nil: it has gone
+	sink       session.Sink // nil after Unsubscribe
 }
 
 func newListener(cfg session.Config, c session.Credentials, t *tls.Config) *listener {
@@ -84,7 +84,7 @@ func (l *listener) note(state bridge.SessionState, err error) {
 	}
 }
 
-// serve listens until ctx ends; requests that are under way are told to come again.
+// serve runs the HTTP server until ctx ends. Pending POSTs then receive 503, so that clients retry.
 func (l *listener) serve(ctx context.Context) error {
 	var config net.ListenConfig
 	on, err := config.Listen(ctx, localhost.Network(l.cfg.Session.Listen), l.cfg.Session.Listen)
@@ -122,7 +122,7 @@ func (l *listener) serve(ctx context.Context) error {
 	return err
 }
 
-// ServeHTTP answers a POST or a GET.
+// ServeHTTP accepts a message (POST) or streams events (GET).
 func (l *listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !l.allowed(r) {
 		w.Header().Set("WWW-Authenticate", map[bool]string{true: "Bearer", false: `Basic realm="bridge"`}[l.credentials.Token != ""])
@@ -140,7 +140,7 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// allowed compares in a time that tells nothing.
+// allowed checks the request's credentials using constant-time comparisons.
 func (l *listener) allowed(r *http.Request) bool {
 	same := func(a, b string) bool {
 		x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
@@ -158,7 +158,7 @@ func (l *listener) allowed(r *http.Request) bool {
 	}
 }
 
-// post takes one message and waits until it is settled.
+// post accepts one message and waits until it is settled.
 func (l *listener) post(w http.ResponseWriter, r *http.Request) {
 	again := func(why string) {
 		w.Header().Set("Retry-After", retryAfter)
@@ -224,8 +224,9 @@ func (l *listener) post(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// properties are those that a request's headers become. The fault is of a topic or header that brokers end connections over: whoever may
-// POST a message must not have a say in that.
+// properties converts request headers to message properties. It returns a fault for a topic or
+// header that a broker may treat as malformed, so that HTTP clients cannot get the bridge
+// disconnected.
 func properties(topic string, header http.Header) (all []session.Property, fault string) {
 	if fault := session.StrictTextFault(topic); fault != "" {
 		return nil, "the topic, which is the path, cannot be taken: " + fault
@@ -247,7 +248,8 @@ func properties(topic string, header http.Header) (all []session.Property, fault
 	return all, ""
 }
 
-// forwarded tells whether a header becomes a property: those that are of the request or its connection do not.
+// forwarded reports whether a header becomes a message property. Headers that describe the HTTP
+// request or connection do not.
 func forwarded(name string) bool {
 	switch name {
 	case "Accept", "Accept-Encoding", "Accept-Language", "User-Agent", "Origin", "Referer", "Via", "Forwarded", "Idempotency-Key":
@@ -271,7 +273,7 @@ func (l *listener) takers(topic string) []*taker {
 func (t *taker) deliver(d *session.Delivery) {
 	t.delivering.Lock()
 	defer t.delivering.Unlock()
-	if t.sink != nil { // else who sends is told to come again
+	if t.sink != nil { // otherwise the request times out with 503
 		t.sink(d)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
-// New reads the session's credentials and certificates; it opens no connection and binds no address.
+// New creates a session and loads its credentials and certificates. It does not connect or listen.
 func New(cfg session.Config) (session.Session, error) {
 	credentials, err := cfg.Secrets.Credentials(cfg.Session)
 	config, tlsErr := cfg.Secrets.TLS(cfg.Session)
@@ -57,17 +57,17 @@ type poster struct {
 	client      *http.Client
 
 	mu      sync.Mutex
-	queue   []*posting // what is under way is not in it
+	queue   []*posting // excludes messages in flight
 	wake    chan struct{}
 	running bool
 	closed  bool
 	since   time.Time
-	err     string // of the last attempt; "": it was answered
+	err     string // the last attempt's retryable error, if any
 
 	evidence retry.Evidence
 }
 
-// posting is one message, with the key by which a server knows it again.
+// posting is an outgoing message and its idempotency key.
 type posting struct {
 	*session.Outgoing
 	key     string
@@ -115,7 +115,7 @@ func (p *poster) set(running bool) {
 	p.running, p.since = running, p.cfg.Now()
 }
 
-// back keeps a message for the next Run.
+// back requeues a message for the next Run.
 func (p *poster) back(o *posting) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -138,7 +138,7 @@ func (p *poster) Send(o *session.Outgoing) {
 	}
 }
 
-// deliver POSTs one message until there is a last word on it.
+// deliver POSTs a message until it is confirmed or permanently rejected, or ctx ends.
 func (p *poster) deliver(ctx context.Context, o *posting) {
 	for attempt := 1; ; attempt++ {
 		p.mu.Lock()
@@ -168,7 +168,8 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// post makes one attempt. The error is a *session.Refusal if the message cannot be sent; wait is what the server asks for.
+// post makes one attempt. The error is a *session.Refusal if the message cannot be sent; wait is
+// what the server asks for.
 func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err error) {
 	if fault := unspeakable(&o.Message); fault != "" {
 		return 0, &session.Refusal{Reason: fault}
@@ -198,7 +199,7 @@ func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err 
 		return 0, err
 	}
 	defer response.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // so that the connection is of use again
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // reading the body allows connection reuse
 	switch code := response.StatusCode; {
 	case code >= 200 && code < 300:
 		return 0, nil
@@ -215,7 +216,7 @@ func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err 
 	return 0, &rejection{response.StatusCode, strings.ToValidUTF8(reason, "")}
 }
 
-// carried tells whether a property may be a header: by its name, and because it is not one that HTTP or the session uses itself.
+// carried reports whether name is a valid header name that neither HTTP nor the session reserves.
 func carried(name string) bool {
 	if !httpguts.ValidHeaderFieldName(name) {
 		return false
@@ -228,7 +229,8 @@ func carried(name string) bool {
 	return true
 }
 
-// unspeakable says what of the message no request can say: a header of several lines or with control characters, or a path that leads out of the URL.
+// unspeakable returns why m cannot be sent over HTTP, or "" if it can. Headers cannot contain line
+// breaks or control characters, and the topic must not escape the base URL.
 func unspeakable(m *session.Message) string {
 	for level := range strings.SplitSeq(m.Topic, "/") {
 		if level == "." || level == ".." {
@@ -274,13 +276,15 @@ func (p *poster) Close() {
 // Ordered implements session.Session.
 func (*poster) Ordered() bool { return false }
 
-// Subscribe implements session.Session. A document has no route from such a session.
+// Subscribe implements session.Session. It does nothing, because a poster cannot be a route's
+// source.
 func (*poster) Subscribe(string, session.Subscription, session.Sink) {}
 
 // Unsubscribe implements session.Session.
 func (*poster) Unsubscribe(context.Context, string) {}
 
-// Status implements session.Session. There is no connection to wait for: it counts as connected unless the last attempt failed.
+// Status implements session.Session. There is no connection to wait for: it counts as connected
+// unless the last attempt failed.
 func (p *poster) Status() bridge.SessionStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,9 +1,11 @@
-// Package dynamosource keeps bridges' documents in an Amazon DynamoDB table, one item for each.
+// Package dynamosource stores bridge documents in an Amazon DynamoDB table, one per item.
 //
-// The table has the keys of a rollout store's (pk and sk, both strings), and may be the same one. A document is the item (pk
-// "BRIDGE#name", sk "DOCUMENT") with the attributes version, body, lineage (another one when it was deleted and created
-// again) and nonce (the random name of the write that made it what it is). A person may change an item by hand: body and version
-// together, the version upward.
+// The table has the same string keys as a rollout store (pk and sk), so the two can share a table.
+// A document has pk "BRIDGE#name", sk "DOCUMENT" and the attributes version, body, lineage and
+// nonce. The lineage changes when the document is deleted and recreated. The nonce is a random ID
+// of the last write.
+//
+// To edit an item manually, change body and increase version in the same write.
 package dynamosource
 
 import (
@@ -22,7 +24,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// Source is one document. All members read the same item, with strong consistency.
+// Source is a document stored in DynamoDB. All members read the same item, with strong consistency.
 type Source struct {
 	client *dynamodb.Client
 	table  string
@@ -33,8 +35,8 @@ var _ source.Source = (*Source)(nil)
 
 type item = map[string]types.AttributeValue
 
-// Open returns the document of that name in a table that dynamo.CreateTable made, after it has looked that the table is one
-// linearizable home: the error is a dynamo.ErrTable else.
+// Open returns the source for the named document in a table created by dynamo.CreateTable. It
+// returns dynamo.ErrTable if the table cannot provide linearizable access.
 func Open(ctx context.Context, client *dynamodb.Client, table, name string) (*Source, error) {
 	if err := dynamo.CheckTable(ctx, client, table); err != nil {
 		return nil, fmt.Errorf("open the source: %w", err)
@@ -142,11 +144,12 @@ func (s *Source) CreateIfAbsent(ctx context.Context, body []byte) (source.Stored
 	return source.Stored{}, s.wrap(err)
 }
 
-// errOther is of an item that is there and is no document.
+// errOther reports that the item exists but is not a document.
 var errOther = errors.New("something else is there")
 
-// failed looks at what kept a conditional write from being done: the client sends one again whose answer was lost, and the second
-// finds what the first has written, by its nonce.
+// failed returns the item that made a conditional write fail. The SDK retries a write whose
+// response was lost, so a write can conflict with its own first attempt. A matching nonce reveals
+// this, and mine is then true.
 func (s *Source) failed(err error, nonce string) (there source.Stored, mine bool, _ error) {
 	var condition *types.ConditionalCheckFailedException
 	if !errors.As(err, &condition) {

@@ -1,4 +1,5 @@
-// Package filesource keeps a bridge's document in a file, which people and programs may replace.
+// Package filesource stores a bridge document in a file that users and other programs may edit or
+// replace.
 package filesource
 
 import (
@@ -21,26 +22,26 @@ import (
 )
 
 const (
-	// DefaultSettle is how long what is in the file, or that it is gone, must stay the same before it counts: who writes it in
-	// place, or moves it away to write it anew, is halfway through until then.
+	// DefaultSettle is how long the file must stay unchanged, or absent, before Read reports its
+	// state. The delay avoids reading while an editor is rewriting or replacing the file.
 	DefaultSettle = 250 * time.Millisecond
-	// maxSettles is after how many changes in a row a Read gives up.
+	// maxSettles is the number of consecutive changes after which Read gives up.
 	maxSettles = 20
 )
 
-// Source is a document in a file. Every member has a file of its own, so one can be behind: Shared is false. The version is
-// the one that the document names.
+// Source is a document stored in a file. Each member has its own file, which may be out of date, so
+// Shared returns false. The version comes from the document's version field.
 type Source struct {
 	path   string
 	settle time.Duration
 
-	mu   sync.Mutex // guards last and is held by one Read at a time
-	last *look      // that settled
+	mu   sync.Mutex // guards last and serializes Read calls
+	last *look      // the last stable state
 }
 
 var _ source.Source = (*Source)(nil)
 
-// look is what was found.
+// look is the result of reading the file once.
 type look struct {
 	body []byte
 	gone bool
@@ -48,7 +49,7 @@ type look struct {
 
 func (l look) equal(m look) bool { return l.gone == m.gone && bytes.Equal(l.body, m.body) }
 
-// New returns the source of the file at path; settle of 0 is DefaultSettle.
+// New returns a source for the file at path. A zero settle selects DefaultSettle.
 func New(path string, settle time.Duration) *Source {
 	if settle == 0 {
 		settle = DefaultSettle
@@ -56,8 +57,9 @@ func New(path string, settle time.Duration) *Source {
 	return &Source{path: path, settle: settle}
 }
 
-// Read returns what has not changed for the settling time; at the first call, and when something is new, it takes that long.
-// The file is missing only when its directory can be read and has no such entry.
+// Read returns the file's contents once they have been stable for the settling time. The first
+// call, and any call that sees a change, blocks for at least that long. The file counts as missing
+// only if its directory is readable and has no such entry.
 func (s *Source) Read(ctx context.Context) (source.Stored, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +92,7 @@ func (l look) stored(path string) (source.Stored, error) {
 	}
 	version, err := document.VersionOf(l.body)
 	if err != nil {
-		version = 0 // it is for who parses the document to say what is wrong with it
+		version = 0 // the caller reports the problem when it parses the document
 	}
 	return source.Stored{Body: l.body, Version: version}, nil
 }
@@ -112,7 +114,7 @@ func (s *Source) look() (look, error) {
 	return look{body: body}, nil
 }
 
-// reallyGone is nil when the directory is there and has no such entry.
+// reallyGone returns nil if the directory is readable and has no entry for the file.
 func (s *Source) reallyGone() error {
 	dir := filepath.Dir(s.path)
 	if _, err := os.ReadDir(dir); err != nil {
@@ -126,7 +128,8 @@ func (s *Source) reallyGone() error {
 	return nil
 }
 
-// SaveIfVersion implements source.Source. Two that do it at once, in whatever processes of this machine, do it in turn.
+// SaveIfVersion implements source.Source. Writes are serialized across all processes on this
+// machine.
 func (s *Source) SaveIfVersion(_ context.Context, version uint64, body []byte) (source.Stored, error) {
 	return s.write(version+1, body, func(path string, now look, body []byte) error {
 		if now.gone {
@@ -161,7 +164,7 @@ func (s *Source) CreateIfAbsent(_ context.Context, body []byte) (source.Stored, 
 	})
 }
 
-// write has put write body, at its new version, while no other does the same.
+// write sets the version in body and calls put while holding a lock on the directory.
 func (s *Source) write(version uint64, body []byte, put func(path string, now look, body []byte) error) (source.Stored, error) {
 	body, err := document.WithVersion(body, version)
 	if err != nil {
@@ -178,7 +181,7 @@ func (s *Source) write(version uint64, body []byte, put func(path string, now lo
 	if err != nil {
 		return source.Stored{}, err
 	}
-	defer dir.Close() // and with it the lock
+	defer dir.Close() // also releases the lock
 	if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX); err != nil {
 		return source.Stored{}, fmt.Errorf("lock %s: %w", dir.Name(), err)
 	}
@@ -190,7 +193,7 @@ func (s *Source) write(version uint64, body []byte, put func(path string, now lo
 		return source.Stored{}, fmt.Errorf("%s: %w", s.path, err)
 	}
 	s.mu.Lock()
-	s.last = &look{body: body} // written whole: nothing is left to settle
+	s.last = &look{body: body} // the write was atomic, so no settling is needed
 	s.mu.Unlock()
 	return source.Stored{Body: body, Version: version}, nil
 }

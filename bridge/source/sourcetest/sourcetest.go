@@ -1,4 +1,4 @@
-// Package sourcetest is what every source.Source must pass.
+// Package sourcetest is a conformance suite for implementations of source.Source.
 package sourcetest
 
 import (
@@ -14,22 +14,24 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// Home is where one document of the test's own is, empty at first. Everything but Open is what people or misfortune do behind the
-// source's back, and ends the test when it fails.
+// Home is the initially empty storage for one test's document. Write, Delete and Break bypass the
+// source to simulate manual edits and outages. They end the test if they fail.
 type Home struct {
-	// Open returns another source of it, as another process has one. The suite closes it.
+	// Open returns an independent source for the storage, as a separate process would have. The
+	// suite closes it.
 	Open func(testing.TB) source.Source
-	// Write puts text there, at the version that a home keeps apart from it.
+	// Write stores body directly. version applies to backends that store the version separately.
 	Write func(t testing.TB, version uint64, body string)
-	// Delete takes the document away.
+	// Delete removes the document.
 	Delete func(testing.TB)
-	// Break makes reads fail, until mend is called, although the document is untouched.
+	// Break makes reads fail until the returned function is called. It does not modify the
+	// document.
 	Break func(testing.TB) (mend func())
 }
 
 const text = "# ours\nversion: 40\nbridge: {log_level: warn}\n"
 
-// Run runs the suite; home makes a new one for each test.
+// Run runs the suite, calling home to create fresh storage for each test.
 func Run(t *testing.T, home func(testing.TB) Home) {
 	for _, c := range []struct {
 		name string
@@ -65,7 +67,7 @@ func open(t testing.TB, h Home) source.Source {
 	return s
 }
 
-// has fails the test unless s holds body at the version.
+// has fails the test unless s holds body at the given version.
 func has(t testing.TB, s source.Source, version uint64, body string) source.Stored {
 	t.Helper()
 	got, err := s.Read(t.Context())
@@ -78,7 +80,7 @@ func has(t testing.TB, s source.Source, version uint64, body string) source.Stor
 	return got
 }
 
-// at is text with its version.
+// at returns the test document with the given version.
 func at(version uint64) string {
 	return strings.Replace(text, "version: 40", fmt.Sprintf("version: %d", version), 1)
 }
@@ -161,7 +163,8 @@ func savedMissing(t testing.TB, h Home) {
 	missing(t, h)
 }
 
-// many calls f in several goroutines, each with a source of its own, and returns how many succeeded. Others fail with refused.
+// many calls f concurrently with separate sources and returns the number of successes. All other
+// calls must fail with refused.
 func many(t testing.TB, h Home, refused error, f func(source.Source) error) int {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -254,7 +257,7 @@ func broken(t testing.TB, h Home) {
 	}
 }
 
-// watch returns what is observed next, or "" when ten looks showed nothing new.
+// watch starts an Observer on s. next waits for the next observation and describes it.
 func watch(t testing.TB, s source.Source) (next func() string, nudge func()) {
 	o := &source.Observer{Source: s}
 	out := make(chan source.Observation)
@@ -314,14 +317,14 @@ func recreated(t testing.TB, h Home) {
 	expect(t, next, "present 2")
 	h.Delete(t)
 	if !s.Shared() {
-		expect(t, next, "missing") // it must be seen to be missing
+		expect(t, next, "missing") // without lineage, a poll must see the deletion
 	}
 	got := must(t)(open(t, h).CreateIfAbsent(t.Context(), []byte(text)))
 	if !bytes.Equal(got.Body, []byte(at(1))) {
 		t.Errorf("created %q", got.Body)
 	}
 	if s.Shared() {
-		expect(t, next, "missing") // it is told although nobody looked meanwhile
+		expect(t, next, "missing") // reported even if no poll saw the deletion
 	}
 	expect(t, next, "present 1")
 }

@@ -1,7 +1,7 @@
-// Package sqlsource keeps bridges' documents in a table of a Postgres database.
+// Package sqlsource stores bridge documents in PostgreSQL, one per row of the bridge.document
+// table.
 //
-// The table is bridge.document, one row for each document. A person may change a row by hand: body and version together, the
-// version upward.
+// To edit a row manually, change body and increase version in the same statement.
 package sqlsource
 
 import (
@@ -25,13 +25,13 @@ import (
 //go:embed migrations
 var migrationFiles embed.FS
 
-// migrationLock is the key of the Postgres advisory lock under which one process migrates: "bridge" in ASCII.
+// migrationLock is the advisory lock key that serializes migrations. It is "bridge" in ASCII.
 const migrationLock int64 = 0x627269646765
 
-// maxConns bounds a source's connections.
+// maxConns limits a source's database connections.
 const maxConns = 2
 
-// Source is one document. All members read the same row.
+// Source is a document stored in PostgreSQL. All members read the same row.
 type Source struct {
 	db   *sql.DB
 	name string
@@ -40,8 +40,8 @@ type Source struct {
 
 var _ source.Source = (*Source)(nil)
 
-// Open returns the document of that name (letters, digits, '.', '_' and '-') in the database that rawURL names. It changes no
-// schema; Migrate does.
+// Open returns the source for the named document in the database at rawURL. A name consists of
+// letters, digits, '.', '_' and '-'. Call Migrate first to create the schema.
 func Open(ctx context.Context, rawURL, name string) (*Source, error) {
 	db, cfg, err := sqlconn.Postgres(ctx, rawURL, sqlconn.PostgresOptions{MaxConns: maxConns, Name: "guardyn-bridge"})
 	if err != nil {
@@ -63,8 +63,8 @@ func Open(ctx context.Context, rawURL, name string) (*Source, error) {
 	return s, nil
 }
 
-// Migrate makes the table in the database that rawURL names, or brings it to this build's version. Several processes may call
-// it at once.
+// Migrate creates or upgrades the schema in the database at rawURL. Several processes may call it
+// concurrently.
 func Migrate(ctx context.Context, rawURL string) (err error) {
 	db, _, err := sqlconn.Postgres(ctx, rawURL, sqlconn.PostgresOptions{MaxConns: maxConns, Name: "guardyn-bridge"})
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *Source) CreateIfAbsent(ctx context.Context, body []byte) (source.Stored
 	return out, s.wrap(err)
 }
 
-// prepare is the text that is stored.
+// prepare checks that body can be stored as text and sets its version.
 func prepare(body []byte, version uint64) ([]byte, error) {
 	if !utf8.Valid(body) || strings.Contains(string(body), "\x00") {
 		return nil, errors.New("the document is not text: it is no UTF-8, or has NUL characters")
