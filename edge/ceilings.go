@@ -7,8 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// withinCeilings judges again what the build judged: a snapshot that has more than its own ceilings allow is one that no
-// sound control plane built, and a node must not take it for being signed. The error joins all that z is over.
+// withinCeilings returns an error listing every ceiling that z exceeds. The control plane checks
+// these too, but a valid signature does not prove that a snapshot was built correctly.
 func withinCeilings(z *zone.Zone) error {
 	var problems []error
 	for _, e := range z.Exceeded() {

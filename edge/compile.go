@@ -21,37 +21,39 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Options of Compile.
+// Options configures Compile.
 type Options struct {
-	// ServiceAddresses are the node's own, answered for proxied names: at most MaxServiceAddresses of each family. A family
-	// without any answers NODATA.
+	// ServiceAddresses are the node addresses returned in DNS answers for proxied names, at most
+	// MaxServiceAddresses per family. Queries for a family with no address get NODATA.
 	ServiceAddresses []netip.Addr
-	// Epoch of the activation; 0 reads as 1.
+	// Epoch is the activation's epoch. Zero is treated as 1.
 	Epoch uint64
-	// Programs is where rules of different zones share compiled expressions; nil takes the old view's, or a
-	// new cache of the default size.
+	// Programs caches compiled expressions across zones. If nil, Compile reuses the old view's
+	// cache or creates one of the default size.
 	Programs *rules.Programs
-	// Monitor takes notice of what becomes of origins; nil takes the old view's, or none.
+	// Monitor records origin events. If nil, Compile reuses the old view's monitor, if any.
 	Monitor *pool.Monitor
-	// Secrets opens the private keys of TLS hosts; nil takes the old view's, or none: a zone with a TLS host does not
-	// compile then, unless it shares the host with the old view.
+	// Secrets decrypts the private keys of TLS hosts. If nil, Compile reuses the old view's.
+	// Without Secrets, a TLS host compiles only if it is unchanged from the old view.
 	Secrets Secrets
-	// Functions compiles and runs the functions of zones; nil takes the old view's, or a new engine with the defaults.
+	// Functions compiles and runs zone functions. If nil, Compile reuses the old view's engine or
+	// creates a default one.
 	Functions *function.Engine
 	// IsolateTLSHosts lets Compile succeed when the key of a TLS host cannot be loaded. The host
 	// keeps its certificate from the old view, if it had one, and appears in View.TLSFailures.
 	IsolateTLSHosts bool
 }
 
-// MaxServiceAddresses bounds Options.ServiceAddresses of one family, so that they fit one UDP answer without EDNS.
+// MaxServiceAddresses limits Options.ServiceAddresses per address family, so that they fit in one
+// UDP answer without EDNS.
 const MaxServiceAddresses = 16
 
-// maxErrors bounds how many zones the error of Compile names.
+// maxErrors limits the number of zones listed in a Compile error.
 const maxErrors = 20
 
-// Compile makes the view of s under an activation's generation. old is the view served now, nil for the
-// first: a zone that s shares with old's snapshot keeps its compiled zone, and the cost follows the
-// difference, not the platform. When zones do not compile the error names them and there is no view.
+// Compile builds the view of s for the given generation. old is the live view, or nil on the first
+// call. Unchanged zones are reused from old, so the cost is proportional to the change. If any
+// zones fail to compile, Compile returns no view and an error naming them.
 func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*View, error) {
 	if s == nil {
 		return nil, errors.New("compile: there is no snapshot")
@@ -102,7 +104,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 		}
 	}
 	if old != nil && prev.ContentHash() == s.ContentHash() {
-		v.index = before // the same content under another generation
+		v.index = before // same content, new generation
 		v.tlsFailures = old.tlsFailures
 		return v, nil
 	}
@@ -135,8 +137,8 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 	return v, nil
 }
 
-// compileZones compiles zones for v on all processors, which unseals private keys beside each other. before holds the zones of the
-// old view.
+// compileZones compiles zones for v in parallel, including private key decryption. before holds the
+// old view's zones.
 func compileZones(before *index, zones []*zone.Zone, v *View) ([]*Zone, error) {
 	out := make([]*Zone, len(zones))
 	failed := make([]error, len(zones))
@@ -172,8 +174,8 @@ func compileZones(before *index, zones []*zone.Zone, v *View) ([]*Zone, error) {
 	return out, errors.Join(problems...)
 }
 
-// compileZone compiles z. old, which may be nil, is the zone of that apex in the old view: its pools keep
-// what they learnt, and what z shares with it is not compiled again.
+// compileZone compiles z. old is the zone with the same apex in the old view, or nil. Its pool
+// state and unchanged parts are reused.
 func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, error) {
 	if old != nil && old.Config == z {
 		return old, nil
@@ -186,7 +188,7 @@ func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, er
 	var oldRules *rules.Set
 	var oldPools *pool.Set
 	var oldTLS *TLS
-	var same *Zone // old, when it is this zone as it was before
+	var same *Zone // old, if it has the same zone ID
 	if old != nil && old.Config.ID == z.ID {
 		oldRules, out.Requests, out.Handling = old.Rules, old.Requests, old.Handling
 		oldPools, oldTLS = old.Pools, &old.TLS
@@ -227,7 +229,7 @@ func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, er
 	return out, nil
 }
 
-// CompilePrefixes returns a table of prefixes, nil for none.
+// CompilePrefixes builds a lookup table of IP prefixes. It returns nil if items is empty.
 func CompilePrefixes(items []string) (*bart.Lite, error) {
 	if len(items) == 0 {
 		return nil, nil

@@ -10,7 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// compileFunctions returns the functions of z by name, nil for none. What the old zone, which may be nil, has in the same form is shared.
+// compileFunctions returns z's compiled functions by name, or nil if it has none. It reuses
+// unchanged functions from old, which may be nil.
 func compileFunctions(z *zone.Zone, old *Zone, engine *function.Engine) (map[string]*function.Function, error) {
 	if len(z.Functions) == 0 {
 		return nil, nil
@@ -36,7 +37,7 @@ func compileFunctions(z *zone.Zone, old *Zone, engine *function.Engine) (map[str
 	return out, errors.Join(problems...)
 }
 
-// sameFunction reports whether two functions run the same under their ceilings.
+// sameFunction reports whether a and b have the same module, environment and effective limits.
 func sameFunction(a zone.Function, aCeilings zone.Ceilings, b zone.Function, bCeilings zone.Ceilings) bool {
 	return function.LimitsOf(a, aCeilings) == function.LimitsOf(b, bCeilings) && maps.Equal(a.Environment, b.Environment) && bytes.Equal(a.Module, b.Module)
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// fanout is how many buckets an index has: a one-zone change copies the bucket heads (24 KiB) and one
-// bucket, of 1,000 zones on a platform of a million.
+// fanout is the number of index buckets. Changing one zone copies the bucket array (24 KiB) and one
+// bucket, which holds about a thousandth of the zones.
 const fanout = 1 << fanoutBits
 
 const fanoutBits = 10
 
-// index finds zones by apex. It is persistent: with returns a changed copy that shares the buckets it does
-// not touch, so an index once made never changes.
+// index is an immutable map from apex to zone. Its with method returns a modified copy that shares
+// unchanged buckets.
 type index struct {
 	seed    maphash.Seed
 	buckets *[fanout][]indexEntry
 	n       int
 }
 
-// indexEntry is a zone under the hash of its apex. A bucket is sorted by hash.
+// indexEntry pairs a zone with the hash of its apex. Buckets are sorted by hash.
 type indexEntry struct {
 	hash uint64
 	zone *Zone
@@ -31,8 +31,8 @@ type indexEntry struct {
 
 func bucketOf(hash uint64) int { return int(hash >> (64 - fanoutBits)) }
 
-// with returns the index without the zones of removed and with those of added, which replace zones of the
-// same apex. A removed zone that is not in the index is passed over.
+// with returns a copy of x with the given zones removed and added. An added zone replaces one with
+// the same apex. Removing an absent zone has no effect.
 func (x index) with(removed, added []*Zone) index {
 	out := index{seed: x.seed, buckets: new([fanout][]indexEntry), n: x.n}
 	if x.buckets == nil {
@@ -40,7 +40,7 @@ func (x index) with(removed, added []*Zone) index {
 	} else {
 		*out.buckets = *x.buckets
 	}
-	// A bucket is copied by its first change only.
+	// Copy each bucket only on its first modification.
 	var copied [fanout]bool
 	own := func(i, more int) {
 		if !copied[i] {
@@ -80,8 +80,8 @@ func (x index) with(removed, added []*Zone) index {
 	return out
 }
 
-// find returns the zone with the longest apex at or above a lower-case name in wire format, and where the
-// apex begins in it. The name must be well formed.
+// find returns the closest enclosing zone of name and the offset of its apex in name. The name must
+// be in valid lower-case wire format.
 func (x *index) find(name []byte) (z *Zone, offset int) {
 	if x.buckets == nil {
 		return nil, 0
@@ -94,14 +94,14 @@ func (x *index) find(name []byte) (z *Zone, offset int) {
 	return nil, 0
 }
 
-// get returns the zone with exactly that apex.
+// get returns the zone with exactly the given apex, or nil.
 func (x *index) get(apex []byte) *Zone {
 	h := maphash.Bytes(x.seed, apex)
 	b := x.buckets[bucketOf(h)]
 	if len(b) == 0 {
 		return nil
 	}
-	// Hashes are uniform, so the place of one is near its share of what the bucket spans.
+	// Hashes are uniformly distributed, so interpolate to estimate the position.
 	at := int((h << fanoutBits >> 32) * uint64(len(b)) >> 32)
 	for at > 0 && b[at-1].hash >= h {
 		at--
@@ -117,7 +117,7 @@ func (x *index) get(apex []byte) *Zone {
 	return nil
 }
 
-// of returns the zone with z's name, nil when there is none.
+// of returns the compiled zone with z's name, or nil.
 func (x *index) of(z *zone.Zone) *Zone {
 	if x.buckets == nil {
 		return nil
@@ -130,8 +130,8 @@ func (x *index) of(z *zone.Zone) *Zone {
 	return x.get(apex)
 }
 
-// changed calls f for each zone that is in x or in old and not in both as the same value, with what each has
-// under its apex. Buckets that both share are passed over.
+// changed calls f for each zone that was added, removed or replaced since old. It skips shared
+// buckets.
 func (x *index) changed(old *index, f func(before, after *Zone)) {
 	var none [fanout][]indexEntry
 	was, is := &none, &none
@@ -163,7 +163,7 @@ func (x *index) changed(old *index, f func(before, after *Zone)) {
 		if len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) {
 			continue
 		}
-		// Both are sorted by hash; of one hash there are few.
+		// Both buckets are sorted by hash, and collisions are rare.
 		for _, e := range a {
 			if after := inBucket(b, e); after != e.zone {
 				f(e.zone, after)
@@ -177,7 +177,7 @@ func (x *index) changed(old *index, f func(before, after *Zone)) {
 	}
 }
 
-// inBucket returns the zone of e's apex in b, nil when there is none.
+// inBucket returns the zone in b with the same apex as e, or nil.
 func inBucket(b []indexEntry, e indexEntry) *Zone {
 	at, _ := slices.BinarySearchFunc(b, e.hash, func(e indexEntry, h uint64) int { return cmp.Compare(e.hash, h) })
 	for ; at < len(b) && b[at].hash == e.hash; at++ {

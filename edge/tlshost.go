@@ -15,14 +15,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Secrets opens what was sealed to the fleet. It is used by several goroutines at once.
+// Secrets decrypts data encrypted for the nodes. Implementations must be safe for concurrent use.
 type Secrets interface {
-	// Unseal returns what an armoured age file holds. Its error tells nothing of the content.
+	// Unseal decrypts an ASCII-armoured age file. Errors must not reveal the plaintext.
 	Unseal(armoured string) ([]byte, error)
 }
 
-// TLSHost is a host name or a wildcard with its certificate and private key. It must not be changed. Views share the hosts
-// whose certificate and key did not change between them.
+// TLSHost holds the certificate and private key for a host name or wildcard. Views share unchanged
+// hosts, so it must not be modified.
 type TLSHost struct {
 	// Certificate holds the chain, leaf first, and the private key; its Leaf is parsed.
 	Certificate *tls.Certificate
@@ -30,18 +30,18 @@ type TLSHost struct {
 	config zone.TLSHost
 }
 
-// Leaf is the certificate itself.
+// Leaf returns the parsed leaf certificate.
 func (h *TLSHost) Leaf() *x509.Certificate { return h.Certificate.Leaf }
 
-// SameCertificate reports whether both have one leaf, byte for byte.
+// SameCertificate reports whether h and o have identical leaf certificates.
 func (h *TLSHost) SameCertificate(o *TLSHost) bool {
 	return h == o || h != nil && o != nil && bytes.Equal(h.Certificate.Certificate[0], o.Certificate.Certificate[0])
 }
 
-// TLS is what a zone has for connections over TLS. It must not be changed.
+// TLS holds a zone's compiled TLS settings and hosts. It must not be modified.
 type TLS struct {
-	// MinVersion is tls.VersionTLS12 or above. Ciphers are the suites of TLS 1.2 by the setting tls_ciphers, nil for the
-	// node's default.
+	// MinVersion is at least tls.VersionTLS12. Ciphers lists the TLS 1.2 suites from tls_ciphers,
+	// or is nil for the node's default.
 	MinVersion uint16
 	Ciphers    []uint16
 	// HSTS is the value of Strict-Transport-Security (RFC 6797 §6.1), empty for none.
@@ -51,9 +51,10 @@ type TLS struct {
 	failures []TLSFailure
 }
 
-// Certificate returns the host that serves serverName and the zone that it is of: by exact name, then by the wildcard one level
-// up (RFC 9525 §6.3); nil when there is none. serverName is as for [View.ZoneFor]. It is of the zone with the longest apex
-// alone. It does not allocate for exact names.
+// Certificate returns the TLS host and zone for serverName, which has the form required by
+// [View.ZoneFor]. It searches only the closest enclosing zone: first for the exact name, then for a
+// single-label wildcard (RFC 9525 §6.3). The host is nil if neither exists. Exact matches do not
+// allocate.
 func (v *View) Certificate(serverName string) (*TLSHost, *Zone) {
 	z := v.ZoneFor(serverName)
 	if z == nil {
@@ -62,7 +63,7 @@ func (v *View) Certificate(serverName string) (*TLSHost, *Zone) {
 	return z.TLS.Host(serverName), z
 }
 
-// Host returns the TLS host that serves a name of the zone, nil when there is none.
+// Host returns the TLS host that covers name, or nil.
 func (t *TLS) Host(name string) *TLSHost {
 	if len(t.hosts) == 0 {
 		return nil
@@ -76,8 +77,8 @@ func (t *TLS) Host(name string) *TLSHost {
 	return nil
 }
 
-// compileTLS makes what z has for TLS. old, nil for none, is the same of the zone before: hosts that did not change keep their
-// unsealed keys.
+// compileTLS compiles z's TLS settings and hosts. Unchanged hosts reuse their decrypted keys from
+// old, which may be nil.
 func compileTLS(z *zone.Zone, old *TLS, secrets Secrets, isolate bool) (TLS, error) {
 	t := TLS{MinVersion: tls.VersionTLS12, HSTS: hsts(&z.Settings)}
 	if z.Settings.TLSMinVersion == "1.3" {
@@ -151,10 +152,11 @@ func hsts(s *zone.Settings) string {
 	return value
 }
 
-// Hosts yields the TLS hosts of one zone by name, in no order.
+// Hosts yields the name and value of each of the zone's TLS hosts, in unspecified order.
 func (t *TLS) Hosts() iter.Seq2[string, *TLSHost] { return maps.All(t.hosts) }
 
-// TLSHosts calls f for each TLS host of v, in no order, until f returns false. It passes over all zones.
+// TLSHosts calls f for each TLS host in unspecified order until f returns false. It scans every
+// zone.
 func (v *View) TLSHosts(f func(name string, h *TLSHost) bool) {
 	if v.index.buckets == nil {
 		return

@@ -1,5 +1,5 @@
-// Package edge compiles a verified snapshot into the immutable view that a node serves from, sharing with
-// the view before it whatever did not change.
+// Package edge compiles a verified snapshot into the immutable view that a node serves from. Each
+// view shares unchanged data with the previous one.
 package edge
 
 import (
@@ -17,9 +17,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// View is everything that serving reads, compiled from one snapshot. It is immutable and safe for
-// concurrent use; only Compile makes one. A request or query takes the view once, from [Live], and uses it
-// to its end.
+// View is the compiled form of a snapshot, created by Compile. It is immutable and safe for
+// concurrent use. Each request or query loads one view from [Live] and uses it throughout.
 type View struct {
 	snapshot   *snapshot.Snapshot
 	generation uint64
@@ -35,39 +34,40 @@ type View struct {
 	tlsFailures *[]TLSFailure
 }
 
-// Live holds the view that is served. The zero Live holds none. It is safe for concurrent use.
+// Live holds the current view. The zero value is empty. It is safe for concurrent use.
 type Live struct{ view atomic.Pointer[View] }
 
-// Load returns the view to serve from, nil before the first Store.
+// Load returns the current view, or nil before the first Store.
 func (l *Live) Load() *View { return l.view.Load() }
 
-// Store makes v what every later Load returns. Users of the view before it keep it until they end.
+// Store makes v the current view. Requests in progress continue with the previous one.
 func (l *Live) Store(v *View) { l.view.Store(v) }
 
-// Version is the snapshot's version.
+// Version returns the snapshot's version.
 func (v *View) Version() uint64 { return v.snapshot.Meta().Version }
 
-// Generation is that of the activation that v serves.
+// Generation returns the generation of the activation that v serves.
 func (v *View) Generation() uint64 { return v.generation }
 
-// Serial is that of every SOA: the generation, and 2^24 more for each epoch after the first, so that it rises
-// (RFC 1982) over a recovery too, which may take the generation back.
+// Serial returns the SOA serial for all zones: the generation plus 2^24 for each epoch after the
+// first. The serial therefore increases (RFC 1982) even when a database restore lowers the
+// generation.
 func (v *View) Serial() uint32 {
 	return uint32(v.generation + (max(v.epoch, 1)-1)<<24)
 }
 
-// ContentHash is the snapshot's: 64 lower-case hexadecimal digits.
+// ContentHash returns the snapshot's content hash as 64 lower-case hex digits.
 func (v *View) ContentHash() string { return v.snapshot.ContentHash() }
 
-// Snapshot returns what v was compiled from: what the next snapshot is parsed against.
+// Snapshot returns the snapshot that v was compiled from. It is the base for parsing the next one.
 func (v *View) Snapshot() *snapshot.Snapshot { return v.snapshot }
 
-// Len is how many zones v holds.
+// Len returns the number of zones.
 func (v *View) Len() int { return v.index.n }
 
-// Changed calls f for each zone that v does not share with old, with the zone of that apex in each; one of them
-// is nil for a zone that only the other has. old may be nil. It costs what differs, and a pass over what a few
-// thousandths of the zones are found by.
+// Changed calls f for each zone that differs between old and v. before is nil for an added zone and
+// after is nil for a removed one. old may be nil. Only index buckets that changed are scanned, each
+// holding about a thousandth of the zones.
 func (v *View) Changed(old *View, f func(before, after *Zone)) {
 	var before index
 	if old != nil {
@@ -76,11 +76,11 @@ func (v *View) Changed(old *View, f func(before, after *Zone)) {
 	v.index.changed(&before, f)
 }
 
-// Service returns the node's own addresses, packed as answers of proxied names.
+// Service returns the node's service addresses as DNS records for proxied names.
 func (v *View) Service() *rrset.Addresses { return &v.service }
 
-// ZoneFor returns the zone with the longest apex that name is at or below, nil when there is none. name is
-// lower-case, A-labels, without the trailing dot. It does not allocate.
+// ZoneFor returns the closest enclosing zone of name, or nil. The name must be lower case, use
+// A-labels and have no trailing dot. ZoneFor does not allocate.
 func (v *View) ZoneFor(name string) *Zone {
 	var buf [rrset.MaxName]byte
 	wire, ok := rrset.AppendWire(buf[:0], name)
@@ -91,53 +91,52 @@ func (v *View) ZoneFor(name string) *Zone {
 	return z
 }
 
-// Host returns the zone that serves HTTP for host: the same as ZoneFor.
+// Host returns the zone that serves HTTP for host. It is equivalent to ZoneFor.
 func (v *View) Host(host string) *Zone { return v.ZoneFor(host) }
 
-// ZoneForWire is ZoneFor for a lower-case name in wire format (RFC 1035 §3.1), the root label included.
-// offset is where the zone's apex begins in name.
+// ZoneForWire is like ZoneFor for a lower-case wire-format name, including the root label (RFC 1035
+// §3.1). offset is where the zone's apex begins in name.
 func (v *View) ZoneForWire(name []byte) (z *Zone, offset int) { return v.index.find(name) }
 
-// Zone is one zone compiled. Its fields must not be changed. Views share the zones that did not change
-// between them.
+// Zone is a compiled zone. Views share unchanged zones, so its fields must not be modified.
 type Zone struct {
-	// Config is the snapshot's value.
+	// Config is the zone's configuration from the snapshot.
 	Config *zone.Zone
-	// Records is what DNS answers from.
+	// Records holds the compiled DNS data.
 	Records *rrset.Zone
 	// Rules is nil when the zone has no rules and no lists.
 	Rules *rules.Set
-	// MaxBody is the ceiling request_body in bytes, Rate the ceiling request_rate.
+	// MaxBody is the request_body ceiling in bytes. Rate is the request_rate ceiling.
 	MaxBody int64
 	Rate    ratelimit.Rate
-	// Requests counts requests against the ceiling request_rate. Views share it for as long as they have the zone.
+	// Requests enforces the request_rate ceiling. All views that contain the zone share it.
 	Requests *ratelimit.Meter
-	// Handling is how many requests are being handled. Views share it as they do Requests.
+	// Handling counts the zone's in-flight requests. Like Requests, it is shared between views.
 	Handling *atomic.Int64
 	// Pools is nil when the zone has no pools.
 	Pools *pool.Set
-	// TrustedProxies holds the prefixes of the setting trusted_proxies; nil when there are none.
+	// TrustedProxies holds the trusted_proxies prefixes. It is nil if the setting is empty.
 	TrustedProxies *bart.Lite
-	// Cache is the zone's policy of the cache, before rules; nil when the zone's cache is turned off.
+	// Cache is the cache policy before rules are applied, or nil if caching is disabled.
 	Cache *cache.Policy
-	// TLS holds certificates and the settings of connections over TLS.
+	// TLS holds the zone's certificates and TLS settings.
 	TLS TLS
-	// Functions holds the zone's by name; nil when there are none.
+	// Functions maps names to compiled functions. It is nil if the zone has none.
 	Functions map[string]*function.Function
 
 	apex string // wire format
 }
 
-// Apex is the zone's name in wire format.
+// Apex returns the zone's name in wire format.
 func (z *Zone) Apex() string { return z.apex }
 
-// Origin is where the records of a proxied name point: what serves as its origin when no load balancer or
-// rule says otherwise.
+// Origin is the target of a proxied name's records. It receives the name's requests unless a load
+// balancer or rule overrides it.
 type Origin = rrset.Origin
 
-// ProxiedOrigin returns the origin of a proxied name: of the record set with exactly that name, or else of
-// the wildcard that covers it (RFC 4592). ok is false when the name is not proxied, does not exist or is
-// delegated. name is as for [View.ZoneFor] and in the zone. It does not allocate.
+// ProxiedOrigin returns the origin of a proxied name, matched exactly or by wildcard (RFC 4592). ok
+// is false if the name is not proxied, does not exist or is delegated. name must be in the zone and
+// have the form required by [View.ZoneFor]. It does not allocate.
 func (z *Zone) ProxiedOrigin(name string) (o Origin, ok bool) {
 	var buf [rrset.MaxName]byte
 	wire, ok := rrset.AppendWire(buf[:0], name)

@@ -12,26 +12,28 @@ import (
 )
 
 const (
-	// DefaultMemory is how many octets a cache takes when its maker says nothing, MinMemory the least that makes sense.
+	// DefaultMemory is the default cache size in bytes. MinMemory is the smallest size.
 	DefaultMemory = 256 << 20
 	MinMemory     = 4 << 20
-	// MaxObject is the most octets that one object has, whatever the memory; else it is a sixteenth of that.
+	// MaxObject is the maximum object size in bytes. Objects are also limited to a sixteenth of the
+	// cache size.
 	MaxObject = 64 << 20
-	// maxVariants bounds the objects of one key that one pool or function answered when it was asked alike, maxObjects all of a key; the oldest makes room.
+	// maxVariants limits the objects under one key that share a source (see sameAnswerer).
+	// maxObjects limits all objects under one key. The oldest is evicted first.
 	maxVariants = 16
 	maxObjects  = 64
-	// passFor is how long requests for a key whose answer could not be stored go to the origin each by itself.
+	// passFor is how long request collapsing is disabled for a key after an uncacheable response.
 	passFor = 2 * time.Minute
 )
 
-// Cache holds objects in memory, at most as many octets as it was made for: keys, fields, bodies, what the store takes for each and
-// the answers that are on their way into it. Which objects stay is W-TinyLFU's choice, so that those which are asked for once push no
-// others out. It is safe for concurrent use.
+// Cache is an in-memory HTTP cache. Its size limit covers keys, headers, bodies, per-entry overhead
+// and responses still being fetched. Eviction uses W-TinyLFU, so objects requested only once do not
+// displace others. It is safe for concurrent use.
 type Cache struct {
 	seed      maphash.Seed
 	objects   *otter.Cache[uint64, *entry]
 	maxObject int64
-	maxFills  int64 // octets of answers on their way
+	maxFills  int64 // byte limit for in-flight responses
 	fills     atomic.Int64
 	flights   [flightShards]flightShard
 	purges    purges
@@ -39,22 +41,23 @@ type Cache struct {
 	counters  counters
 }
 
-// Close waits until what was purged is out of memory.
+// Close waits until purged objects have been removed from memory.
 func (c *Cache) Close() { c.sweeping.Wait() }
 
-// entry is what is stored under one key. It is replaced, not changed.
+// entry holds the objects stored under one key. Updates replace the whole entry.
 type entry struct {
 	key      Key
 	variants []*Object // newest first
-	pass     time.Time // until when requests do not wait for one another
+	pass     time.Time // request collapsing is disabled until this time
 	weight   uint32
 	used     atomic.Bool // served since it was stored
 }
 
-// entryOverhead is what an entry takes beside its key and objects.
+// entryOverhead is the size of an entry in bytes, excluding its key and objects.
 const entryOverhead = 300
 
-// New returns an empty cache of at most memory octets, MinMemory at least; 0 takes DefaultMemory.
+// New returns an empty cache limited to memory bytes. Zero selects DefaultMemory, and other values
+// below MinMemory are raised to it.
 func New(memory int64) *Cache {
 	if memory == 0 {
 		memory = DefaultMemory
@@ -67,10 +70,10 @@ func New(memory int64) *Cache {
 	c.purges.init()
 	c.objects = otter.Must(&otter.Options[uint64, *entry]{
 		MaximumWeight: uint64(memory - c.maxFills),
-		// An estimate of how many keys there will be, from which on it counts who is asked for how often.
+		// The estimated number of keys sizes the access frequency counters.
 		InitialCapacity: int(memory / (8 << 10)),
 		Weigher:         func(_ uint64, e *entry) uint32 { return e.weight },
-		// Who writes makes room, so that the bound holds when the write is done and nobody has to be waited for.
+		// Evict synchronously so that the size limit holds as soon as a write returns.
 		Executor: func(f func()) { f() },
 		OnAtomicDeletion: func(e otter.DeletionEvent[uint64, *entry]) {
 			if e.Cause == otter.CauseOverflow {
@@ -81,35 +84,35 @@ func New(memory int64) *Cache {
 	return c
 }
 
-// Outcome is what looking for an object came to.
+// Outcome is the result of a cache lookup.
 type Outcome uint8
 
-// The outcomes.
+// Lookup outcomes.
 const (
-	// Missing: there is nothing under the key, or what there is was stored under another policy.
+	// Missing means that the key has no object stored under the request's policy.
 	Missing Outcome = iota
-	// Unselected: there is something, but for other values of the fields in Vary.
+	// Unselected means that objects exist, but their Vary headers do not match the request.
 	Unselected
 	// Unshared: there is something, but not for requests with cookies or credentials.
 	Unshared
-	// Passing: the answer could not be stored a moment ago.
+	// Passing means that a recent response for the key was uncacheable.
 	Passing
-	// Fresh and Stale: there is an object.
+	// Fresh and Stale mean that a matching object was found.
 	Fresh
 	Stale
 )
 
-// Found is what Lookup found.
+// Found is the result of Lookup.
 type Found struct {
 	Outcome Outcome
 	Object  *Object
 	hash    uint64
 	variant uint64
-	// since is how far purges were carried out before it was looked for.
+	// since is the purge position at the start of the lookup.
 	since purged
 }
 
-// Lookup looks for what is stored under a key for a request of method GET or HEAD. It does not allocate when it finds something.
+// Lookup finds the cached object for a GET or HEAD request. It does not allocate on a hit.
 func (c *Cache) Lookup(k *Key, p *Policy, a *Asked, now time.Time) Found {
 	f := Found{hash: c.hash(k), variant: c.source(p), since: c.purges.now()}
 	e, ok := c.objects.GetIfPresent(f.hash)
@@ -145,7 +148,8 @@ func (c *Cache) Lookup(k *Key, p *Policy, a *Asked, now time.Time) Found {
 	return f
 }
 
-// source tells apart what requests of one key wait for, by who answers them.
+// source hashes the pool, function and header changes in p. Only requests with the same source
+// share a flight.
 func (c *Cache) source(p *Policy) uint64 {
 	if p.Pool == "" && p.Function == "" && p.Sent == 0 {
 		return 0
@@ -164,7 +168,7 @@ func (p *Policy) sum(sum *maphash.Hash) {
 	maphash.WriteComparable(sum, p.Sent)
 }
 
-// variant is the same by the fields that select, too.
+// variant is like source but also hashes the request headers that o varies on.
 func (c *Cache) variant(p *Policy, o *Object, h http.Header) uint64 {
 	if len(o.vary) == 0 {
 		return c.source(p)
@@ -181,9 +185,10 @@ func (c *Cache) variant(p *Policy, o *Object, h http.Header) uint64 {
 	return sum.Sum64()
 }
 
-// put stores o under a key, in place of what is selected by the same values, and of all that is selected by other fields: what came before
-// the origin began to tell requests apart by those is not to be served any more (RFC 9111 §4.1). An object of a later generation stays, and
-// one by other fields that came later. It returns why o is not stored, empty when it is.
+// put stores o under k, replacing the variant with the same Vary values. It also removes variants
+// with a different Vary list, which the origin has superseded (RFC 9111 §4.1). It does not replace
+// an object from a later generation, or a newer object with a different Vary list. It returns the
+// reason o was not stored, or "" on success.
 func (c *Cache) put(k Key, o *Object) (why string) {
 	stored, hash := false, c.hash(&k)
 	c.objects.Compute(hash, func(old *entry, found bool) (*entry, otter.ComputeOp) {
@@ -224,7 +229,7 @@ func (c *Cache) put(k Key, o *Object) (why string) {
 			}
 		}
 		for _, other := range overtaken {
-			other.purged.Store(true) // for who has found it, and would serve it when the origin fails
+			other.purged.Store(true) // stop requests that hold it from serving it stale
 		}
 		return e.weighed(), otter.WriteOp
 	})
@@ -238,12 +243,13 @@ func (c *Cache) put(k Key, o *Object) (why string) {
 	return ""
 }
 
-// sameAnswerer reports whether a and b came of the same pool or function, which rules had asked alike.
+// sameAnswerer reports whether a and b came from the same pool or function, with the same rule
+// changes to the request headers.
 func sameAnswerer(a, b *Object) bool {
 	return a.policy.Pool == b.policy.Pool && a.policy.Function == b.policy.Function && a.policy.Sent == b.policy.Sent
 }
 
-// sameFields reports whether a and b are selected by the same fields, whatever their values.
+// sameFields reports whether a and b vary on the same header names.
 func sameFields(a, b *Object) bool {
 	return slices.EqualFunc(a.vary, b.vary, func(v, w varied) bool { return v.name == w.name })
 }
@@ -269,7 +275,7 @@ func sameSelection(a, b *Object) bool {
 	return true
 }
 
-// pass remembers that the answers of a key cannot be stored for now.
+// pass marks a key as uncacheable until the given time.
 func (c *Cache) pass(k *Key, hash uint64, until time.Time) {
 	c.objects.Compute(hash, func(old *entry, found bool) (*entry, otter.ComputeOp) {
 		e := &entry{key: *k, pass: until}
@@ -282,7 +288,7 @@ func (c *Cache) pass(k *Key, hash uint64, until time.Time) {
 	c.objects.CleanUp()
 }
 
-// drop takes objects out for which f is true; nil means all of the key's.
+// drop removes the key's objects for which f returns true, or all of them if f is nil.
 func (c *Cache) drop(k *Key, hash uint64, f func(*Object) bool) {
 	c.objects.ComputeIfPresent(hash, func(old *entry) (*entry, otter.ComputeOp) {
 		if old.key != *k {
@@ -295,7 +301,7 @@ func (c *Cache) drop(k *Key, hash uint64, f func(*Object) bool) {
 	})
 }
 
-// without is an entry less the objects for which f is true.
+// without returns a copy of e that omits the objects for which f returns true.
 func (e *entry) without(f func(*Object) bool) (*entry, otter.ComputeOp) {
 	n := &entry{key: e.key, pass: e.pass}
 	for _, o := range e.variants {
@@ -313,8 +319,8 @@ func (e *entry) without(f func(*Object) bool) (*entry, otter.ComputeOp) {
 	return n.weighed(), otter.WriteOp
 }
 
-// Invalidate takes out what is stored under a key, and keeps what is on its way from being stored: an unsafe method had an effect there
-// (RFC 9111 §4.4).
+// Invalidate removes the objects under k and prevents in-flight responses for k from being stored.
+// Call it after an unsafe request succeeds (RFC 9111 §4.4).
 func (c *Cache) Invalidate(k *Key) {
 	hash := c.hash(k)
 	c.spoil(hash, func(f *Flight) bool { return f.key == *k })
@@ -322,13 +328,13 @@ func (c *Cache) Invalidate(k *Key) {
 	c.counters.Invalidations.Add(1)
 }
 
-// Discard takes out one object, which an answer has overtaken.
+// Discard removes an object that a newer response has superseded.
 func (c *Cache) Discard(k *Key, o *Object) {
 	c.drop(k, c.hash(k), func(other *Object) bool { return other == o })
 }
 
-// Update brings the stored object up to what a HEAD request was answered (RFC 9111 §4.3.5), or takes it out when it is another
-// representation by now.
+// Update refreshes o from a HEAD response (RFC 9111 §4.3.5). It removes o if the representation has
+// changed.
 func (c *Cache) Update(k *Key, o *Object, p *Policy, a *Asked, h *Head) {
 	same := h.Status == o.Status && (len(h.Header["Content-Length"]) == 0 || first(h.Header["Content-Length"]) == o.length[0])
 	if same {

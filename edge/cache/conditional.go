@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// Conditions are the fields of a request that a stored answer is held against (RFC 9110 §13, §14.2).
+// Conditions holds a request's conditional and range headers (RFC 9110 §13, §14.2).
 type Conditions struct {
 	IfNoneMatch, IfModifiedSince, Range, IfRange []string
 }
 
-// ConditionsOf takes them from a request's header.
+// ConditionsOf extracts the conditional and range headers from h.
 func ConditionsOf(h http.Header) Conditions {
 	return Conditions{h["If-None-Match"], h["If-Modified-Since"], h["Range"], h["If-Range"]}
 }
 
-// Part is what of a body an answer has: the octets from Start up to, not including, End.
+// Part is the byte range [Start, End) of a body.
 type Part struct{ Start, End int64 }
 
-// Answer decides how o, whose body has size octets or -1 while nobody knows, answers a request: with 304, with 206 and a part of the
-// body, with 416, or with its own status and all of it.
+// Answer evaluates c against o and returns the status and byte range to send. The status is 304,
+// 206, 416, or o's own status with the whole body. size is the body length, or -1 if unknown.
 func (o *Object) Answer(method string, c *Conditions, size int64) (status int, part Part) {
 	part = Part{0, size}
 	if o.Status != http.StatusOK {
@@ -36,7 +36,8 @@ func (o *Object) Answer(method string, c *Conditions, size int64) (status int, p
 	return byteRange(c.Range[0], size)
 }
 
-// notModified evaluates If-None-Match and, only without it, If-Modified-Since (RFC 9110 §13.2.2, RFC 9111 §4.3.2).
+// notModified evaluates If-None-Match and, only without it, If-Modified-Since (RFC 9110 §13.2.2,
+// RFC 9111 §4.3.2).
 func (o *Object) notModified(c *Conditions) bool {
 	if len(c.IfNoneMatch) > 0 {
 		return o.listed(c.IfNoneMatch)
@@ -55,7 +56,7 @@ func (o *Object) notModified(c *Conditions) bool {
 	return !at.After(since)
 }
 
-// listed compares weakly (RFC 9110 §8.8.3.2).
+// listed reports whether values match o's ETag by weak comparison (RFC 9110 §8.8.3.2).
 func (o *Object) listed(values []string) bool {
 	for _, v := range values {
 		if strings.Trim(v, " \t") == "*" {
@@ -84,8 +85,8 @@ func weakly(etag string) string { return strings.TrimPrefix(etag, "W/") }
 
 func isWeak(etag string) bool { return strings.HasPrefix(etag, "W/") }
 
-// ifRange compares strongly (RFC 9110 §13.1.5); true without the field. A date is strong when the answer was made a second after it
-// at least (RFC 9110 §8.8.2.2).
+// ifRange reports whether If-Range is absent or matches o by strong comparison (RFC 9110 §13.1.5).
+// Last-Modified is strong if it is at least one second before Date (RFC 9110 §8.8.2.2).
 func (o *Object) ifRange(values []string) bool {
 	switch {
 	case len(values) == 0:
@@ -101,7 +102,8 @@ func (o *Object) ifRange(values []string) bool {
 	return err == nil && at.Equal(o.timing.lastModified) && o.timing.date.Sub(at) >= time.Second
 }
 
-// byteRange reads Range (RFC 9110 §14.2). A malformed one, another unit and several ranges are answered with the whole.
+// byteRange parses a Range header (RFC 9110 §14.2). Malformed values, unknown units and multiple
+// ranges select the whole body.
 func byteRange(value string, size int64) (status int, part Part) {
 	whole := Part{0, size}
 	unit, set, found := strings.Cut(value, "=")
@@ -140,7 +142,7 @@ func byteRange(value string, size int64) (status int, part Part) {
 	return http.StatusPartialContent, Part{start, end}
 }
 
-// position reads digits; what has more than an int64 takes is as far as there is.
+// position parses a decimal byte offset, clamping large values to avoid overflow.
 func position(s string) (int64, bool) {
 	if s == "" {
 		return 0, false
@@ -157,7 +159,7 @@ func position(s string) (int64, bool) {
 	return n, true
 }
 
-// ContentRange is the field's value in an answer of 206 or 416.
+// ContentRange returns the Content-Range value for a 206 or 416 response.
 func ContentRange(status int, part Part, size int64) string {
 	if status == http.StatusRequestedRangeNotSatisfiable {
 		return "bytes */" + strconv.FormatInt(size, 10)

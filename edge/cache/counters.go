@@ -2,7 +2,7 @@ package cache
 
 import "sync/atomic"
 
-// counters only rise.
+// counters holds the cumulative counts reported by Stats.
 type counters struct {
 	Hits, StaleHits, Misses, Expired, Revalidated, Bypassed atomic.Uint64
 	Collapsed, Released, TimedOut                           atomic.Uint64
@@ -22,19 +22,19 @@ func (c *counters) evicted(e *entry) {
 	}
 }
 
-// Kind of a request, as it is counted.
+// Kind classifies a request for cache statistics.
 type Kind uint8
 
-// The kinds.
+// Request kinds.
 const (
 	Hit      Kind = iota // served fresh
 	StaleHit             // served stale
-	Miss                 // nothing that could be served
-	Expire               // something stale, which was asked for again
-	Bypass               // not the cache's business, by rule or by what it is
+	Miss                 // no usable object
+	Expire               // stale object, requested again from the origin
+	Bypass               // excluded by a rule, or an uncacheable request
 )
 
-// Count counts a request.
+// Count records a request of kind k.
 func (c *Cache) Count(k Kind) {
 	switch k {
 	case Hit:
@@ -50,23 +50,27 @@ func (c *Cache) Count(k Kind) {
 	}
 }
 
-// Stats are what a cache counted since it was made, and what is in it now.
+// Stats holds a cache's cumulative counters and current size.
 type Stats struct {
-	// Of requests: served fresh, served stale, without anything to serve, with something that had to be validated, of them those whose
-	// origin said that it had not changed, and those that the cache had no part in.
+	// These fields count requests by [Kind]. Revalidated counts the stale objects that the origin
+	// confirmed as unchanged.
 	Hits, StaleHits, Misses, Expired, Revalidated, Bypassed uint64
-	// Collapsed waited for another's answer; of them Released went on since it could not be shared, TimedOut since it took too long.
+	// Collapsed counts requests that waited for another request's response. Released and TimedOut
+	// count those that stopped waiting because the response was unshareable or too slow.
 	Collapsed, Released, TimedOut uint64
-	// Stored and NotStored are answers. Evicted objects made room after they had been served, Rejected ones before they ever were.
+	// Stored and NotStored count responses. Evicted counts objects evicted after at least one hit,
+	// and Rejected those evicted before any hit.
 	Stored, NotStored, Evicted, Rejected uint64
-	// Purges that were carried out, Purged objects, and keys that unsafe methods made invalid.
+	// Purges counts applied purges and Purged the objects they removed. Invalidations counts keys
+	// invalidated by unsafe methods.
 	Purges, Purged, Invalidations uint64
-	// Objects counts keys. Bytes are all that is stored and FillBytes what is on its way, Limit the most that both may be.
+	// Objects is the number of keys. Bytes is the stored size, FillBytes the size of in-flight
+	// responses, and Limit the maximum of their sum.
 	Objects                 int
 	Bytes, FillBytes, Limit int64
 }
 
-// Stats returns the cache's counts.
+// Stats returns the current cache statistics.
 func (c *Cache) Stats() Stats {
 	n := &c.counters
 	return Stats{

@@ -9,28 +9,28 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// seconds is a delta-seconds (RFC 9111 §1.2.2) that a directive may have.
+// seconds is a directive's optional delta-seconds argument (RFC 9111 §1.2.2).
 type seconds struct {
 	value time.Duration
 	set   bool
 }
 
-// maxSeconds is what greater values, those that no integer holds too, are read as (RFC 9111 §1.2.2).
+// maxSeconds caps delta-seconds values, including those that overflow (RFC 9111 §1.2.2).
 const maxSeconds = 1 << 31
 
-// directives are those of an answer that a shared cache acts on (RFC 9111 §5.2.2, RFC 5861).
+// directives holds the response directives relevant to a shared cache (RFC 9111 §5.2.2, RFC 5861).
 type directives struct {
 	noStore, noCache, private, public bool
 	mustRevalidate, proxyRevalidate   bool
 	mustUnderstand                    bool
-	malformed                         bool // not to be read to its end: nobody knows what else it forbids
+	malformed                         bool // a syntax error may hide further restrictions
 	maxAge, sharedMaxAge              seconds
 	staleWhileRevalidate              seconds
 	staleIfError                      seconds
 }
 
-// responseDirectives reads the directives that hold for this cache: those of CDN-Cache-Control when there is a valid one (RFC 9213
-// §2.2), else of Cache-Control. targeted reports which; Expires counts only without.
+// responseDirectives parses CDN-Cache-Control if it is present and valid (RFC 9213 §2.2), and
+// Cache-Control otherwise. targeted is true in the first case, where Expires must be ignored.
 func responseDirectives(h http.Header) (d directives, targeted bool) {
 	if v := h["Cdn-Cache-Control"]; len(v) > 0 {
 		if d, ok := targetedDirectives(v); ok {
@@ -40,10 +40,11 @@ func responseDirectives(h http.Header) (d directives, targeted bool) {
 	return cacheControl(h["Cache-Control"]), false
 }
 
-// cacheControl reads Cache-Control (RFC 9111 §5.2). Names are compared without case, arguments may be tokens or quoted strings, and
-// what is unknown is passed over. A private or no-cache that names fields counts as one that names none. An age that is no number, or
-// is there twice with two values, makes the answer stale (RFC 9111 §4.2.1). A list that is none, as one with a quotation that has no end, is
-// malformed: what may stand in it must not be read as more liberal than it was meant.
+// cacheControl parses Cache-Control (RFC 9111 §5.2). Names are case-insensitive, arguments may be
+// tokens or quoted strings, and unknown directives are ignored. Qualified private and no-cache
+// directives are treated as unqualified. Invalid or conflicting ages make the response stale (RFC
+// 9111 §4.2.1). A syntax error, such as an unterminated quote, sets malformed because it may hide a
+// restriction.
 func cacheControl(values []string) (d directives) {
 	for _, v := range values {
 		for v != "" {
@@ -57,8 +58,9 @@ func cacheControl(values []string) (d directives) {
 	return d
 }
 
-// nextDirective takes the first directive of a list, an empty name being none. Commas within a quoted string part nothing. ok is false for
-// one whose name is no token, or whose quoted string has no end or something other than a comma behind it.
+// nextDirective parses the first directive in s. An empty list yields an empty name. Commas inside
+// quotes are not separators. ok is false if the name is not a token, or a quoted string is
+// unterminated or has trailing text.
 func nextDirective(s string) (name, argument, rest string, ok bool) {
 	s = strings.TrimLeft(s, " \t,")
 	end := strings.IndexAny(s, "=,")
@@ -137,7 +139,7 @@ func (d *directives) age(name string) *seconds {
 	return nil
 }
 
-// parseSeconds reads delta-seconds; what is none reads as 0, which is stale.
+// parseSeconds parses delta-seconds. Invalid input yields 0, which makes the response stale.
 func parseSeconds(s string) time.Duration {
 	if s == "" {
 		return 0
@@ -152,8 +154,9 @@ func parseSeconds(s string) time.Duration {
 	return time.Duration(n) * time.Second
 }
 
-// targetedDirectives reads a field of RFC 9213: a dictionary (RFC 9651 §3.2) whose members are the directives. ok is false for
-// one that is malformed or empty, which is as if it were not there. A member of another type than its directive's is passed over.
+// targetedDirectives parses an RFC 9213 header as a structured dictionary (RFC 9651 §3.2). ok is
+// false if the header is malformed or empty and must be ignored. Directives with a value of the
+// wrong type are skipped.
 func targetedDirectives(values []string) (d directives, ok bool) {
 	members, err := httpsfv.UnmarshalDictionary(values)
 	if err != nil || len(members.Names()) == 0 {
@@ -171,7 +174,7 @@ func targetedDirectives(values []string) (d directives, ok bool) {
 				*f = v
 			}
 		case string, httpsfv.Token:
-			// private and no-cache may name fields (RFC 9111 §5.2.2.4, §5.2.2.7).
+			// private and no-cache may list header names (RFC 9111 §5.2.2.4, §5.2.2.7).
 			if f := d.flag(name); f != nil && (f == &d.private || f == &d.noCache) {
 				*f = true
 			}

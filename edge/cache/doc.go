@@ -1,3 +1,3 @@
-// Package cache decides by RFC 9111 what a shared cache stores and serves, and keeps it in bounded memory. It knows of no server:
-// answers come in as status, fields and octets, and go out as an [Object].
+// Package cache implements a size-limited, in-memory shared HTTP cache (RFC 9111). It is
+// independent of any server: callers supply a status, headers and body, and retrieve an [Object].
 package cache

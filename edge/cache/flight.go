@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// flightShards part the flights, so that few requests wait for one lock.
+// flightShards is the number of shards in the flight table. Sharding reduces lock contention.
 const flightShards = 64
 
 type flightShard struct {
@@ -21,46 +21,48 @@ type flightKey struct{ hash, variant uint64 }
 type flightState uint8
 
 const (
-	stateAsking   flightState = iota // the head is awaited
-	stateBringing                    // the object is known, its body comes
-	stateDone                        // the object is whole
-	stateStale                       // the origin failed, and what is stale may be served
-	stateFailed                      // nobody has an answer
-	stateReleased                    // the answer is not to be shared
+	stateAsking   flightState = iota // waiting for the response headers
+	stateBringing                    // receiving the body
+	stateDone                        // the object is complete
+	stateStale                       // the origin failed; serve the stale object
+	stateFailed                      // no response is available
+	stateReleased                    // the response cannot be shared
 )
 
-// Flight is an answer on its way into the cache: one exchange brings it, and other requests for the same key wait for it. The exchange
-// calls Begin and Write and then End, or one of Complete, Stale, Fail and Release; waiters call Head and Next.
+// Flight is a cache fill in progress. One request, the leader, fetches the response while other
+// requests for the same key wait for it. The leader calls Begin, Write and End, or one of Complete,
+// Stale, Fail and Release. Waiters call Head and Next.
 type Flight struct {
 	cache  *Cache
 	key    Key
 	id     flightKey
 	policy *Policy
 	since  purged
-	// Base is the stale object that is being validated, nil for none.
+	// Base is the stale object being revalidated, or nil.
 	Base *Object
 
 	mu         sync.Mutex
 	state      flightState
-	registered bool // others may join
-	spoilt     bool // not to be joined nor stored
-	waited     bool // somebody joined
-	users      int  // who want the answer
+	registered bool // other requests may join
+	spoilt     bool // invalidated; must not be joined or stored
+	waited     bool // another request has joined
+	users      int  // requests that still need the response
 	cancel     func()
 	cancelled  bool
 	context    context.Context
 	endContext context.CancelFunc
-	changed    chan struct{} // closed at the next change, nil while nobody waits
+	changed    chan struct{} // closed on the next change; nil without waiters
 	object     *Object
 	body       []byte
-	length     int64 // of the body, -1 while it is not known
+	length     int64 // body length, or -1 if unknown
 	reserved   int64
-	status     int // of a failure, or 304 when the object was validated
+	status     int // failure status, or 304 after revalidation
 	err        error
 }
 
-// Join returns the flight that brings the answer to a request, which leads when it is new: then the caller brings the answer, and
-// must end it. The flight is nil when the one under way is of another policy or key. found is what Lookup found.
+// Join joins or starts the flight for a request, given the result of Lookup. If leads is true, the
+// caller must fetch the response and end the flight. Join returns nil if the existing flight has a
+// different policy or key.
 func (c *Cache) Join(k *Key, p *Policy, found *Found) (f *Flight, leads bool) {
 	id := flightKey{found.hash, found.variant}
 	s := &c.flights[id.hash%flightShards]
@@ -85,7 +87,7 @@ func (c *Cache) Join(k *Key, p *Policy, found *Found) (f *Flight, leads bool) {
 	return f, true
 }
 
-// Share lets another request wait for the answer that the caller brings.
+// Share registers one more request as waiting for the caller's flight.
 func (f *Flight) Share() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -93,7 +95,7 @@ func (f *Flight) Share() {
 	f.waited = true
 }
 
-// Alone returns a flight that nobody joins.
+// Alone returns a flight that other requests cannot join.
 func (c *Cache) Alone(k *Key, p *Policy, found *Found) *Flight { return c.flight(k, p, found) }
 
 func (c *Cache) flight(k *Key, p *Policy, found *Found) *Flight {
@@ -104,7 +106,7 @@ func (c *Cache) flight(k *Key, p *Policy, found *Found) *Flight {
 	}
 }
 
-// unregister lets no more requests join. mu of the flight is not held.
+// unregister prevents further requests from joining. f.mu must not be held.
 func (f *Flight) unregister() {
 	s := &f.cache.flights[f.id.hash%flightShards]
 	s.mu.Lock()
@@ -117,7 +119,7 @@ func (f *Flight) unregister() {
 	}
 }
 
-// spoil keeps flights of a hash from being joined and stored.
+// spoil prevents the matching flights with this key hash from being joined or stored.
 func (c *Cache) spoil(hash uint64, which func(*Flight) bool) {
 	s := &c.flights[hash%flightShards]
 	s.mu.Lock()
@@ -146,10 +148,11 @@ func (c *Cache) spoilAll(which func(*Flight) bool) {
 	}
 }
 
-// Policy is what the flight is judged by.
+// Policy returns the cache policy the flight started with.
 func (f *Flight) Policy() *Policy { return f.policy }
 
-// Cancels names what ends the exchange once nobody wants its answer, nil for nothing now. It is called at once when that is so already.
+// Cancels registers end to abort the fetch once no request needs the response. If that is already
+// so, end is called immediately. A nil end clears the registration.
 func (f *Flight) Cancels(end func()) {
 	f.mu.Lock()
 	f.cancel = end
@@ -160,14 +163,15 @@ func (f *Flight) Cancels(end func()) {
 	}
 }
 
-// Cancelled reports whether nobody wants the answer any more.
+// Cancelled reports whether every request has left the flight.
 func (f *Flight) Cancelled() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.cancelled
 }
 
-// Context ends when nobody wants the answer any more, and with parent, of the first call.
+// Context returns a context that is cancelled when every request has left the flight. It derives
+// from the parent passed to the first call.
 func (f *Flight) Context(parent context.Context) context.Context {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -180,7 +184,7 @@ func (f *Flight) Context(parent context.Context) context.Context {
 	return f.context
 }
 
-// Leave is called by a request that does not want the answer any more, once.
+// Leave records that a request no longer needs the response. Call it at most once per request.
 func (f *Flight) Leave() {
 	f.mu.Lock()
 	f.users--
@@ -198,7 +202,7 @@ func (f *Flight) Leave() {
 	}
 }
 
-// change wakes who waits. mu is held.
+// change wakes all waiters. f.mu must be held.
 func (f *Flight) change() {
 	if f.changed != nil {
 		close(f.changed)
@@ -206,7 +210,8 @@ func (f *Flight) change() {
 	}
 }
 
-// reserve takes memory for a body of n octets. mu is held.
+// reserve raises the flight's memory reservation to n bytes, or returns the reason it cannot. f.mu
+// must be held.
 func (f *Flight) reserve(n int64) string {
 	switch {
 	case n > f.cache.maxObject:
@@ -221,18 +226,18 @@ func (f *Flight) reserve(n int64) string {
 	return ""
 }
 
-// giveBack gives reserved memory back. mu is held.
+// giveBack releases the memory reservation. f.mu must be held.
 func (f *Flight) giveBack() {
 	f.cache.fills.Add(-f.reserved)
 	f.reserved = 0
 }
 
-// Begin tells the object, whose body follows by Write: length octets, or as many as come when it is -1. The answer is why it cannot
-// be taken, and then nothing has changed.
+// Begin starts filling o, whose body is supplied through Write. length is the body size, or -1 if
+// unknown. On failure, Begin returns the reason and leaves the flight unchanged.
 func (f *Flight) Begin(o *Object, length int64) (why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// The object's head may be known to many before it is stored, so it counts from here.
+	// Count the headers now, because waiters may hold them before the object is stored.
 	if why = f.reserve(max(length, 0) + o.size); why != "" {
 		return why
 	}
@@ -246,10 +251,10 @@ func (f *Flight) Begin(o *Object, length int64) (why string) {
 	return ""
 }
 
-// errTooLong is an origin's that sends more than it said, which framing prevents.
+// errTooLong reports excess body data. HTTP framing normally prevents it.
 var errTooLong = errors.New("the body is longer than its length")
 
-// Write takes the next octets of the body. It returns the reason why they could not be taken: then nothing of them was.
+// Write appends p to the body. If p does not fit, Write appends nothing and returns the reason.
 func (f *Flight) Write(p []byte) (why string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -276,29 +281,30 @@ func (f *Flight) Write(p []byte) (why string, err error) {
 	return "", nil
 }
 
-// Settled is what a flight's answer is stored as.
+// Settled describes how to store a flight's response once it is complete.
 type Settled struct {
-	// Discard is why it is not stored after all, empty when it is.
+	// Discard, if not empty, is the reason not to store the response.
 	Discard    string
-	Query      string // of the key
+	Query      string // query part of the cache key
 	Policy     *Policy
 	Generation uint64
 }
 
-// End tells that the body is whole, and stores the object as settled: under the view that is served now. It returns the object for
-// who asked, and why it is not stored, empty when it is.
+// End completes the body and stores the object according to settled, which reflects the live
+// configuration. It returns the object and the reason it was not stored, or "" if it was.
 func (f *Flight) End(settled Settled) (o *Object, why string) {
 	f.mu.Lock()
 	body := f.body
 	if spare := cap(body) - len(body); spare > len(body)/8+64 {
 		body = append(make([]byte, 0, len(body)), body...)
 	}
-	o = f.object.with(body) // the other one may be read by who waits
+	o = f.object.with(body) // copy, because waiters may be reading f.object
 	f.mu.Unlock()
 	return o, f.settle(o, 0, settled)
 }
 
-// Complete tells that the answer is o, as a validation found it, and stores it as settled. It returns why it is not stored, empty when it is.
+// Complete ends the flight with the revalidated object o and stores it according to settled. It
+// returns the reason o was not stored, or "" if it was.
 func (f *Flight) Complete(o *Object, settled Settled) (why string) {
 	f.cache.counters.Revalidated.Add(1)
 	return f.settle(o, http.StatusNotModified, settled)
@@ -339,22 +345,23 @@ func (f *Flight) settle(o *Object, status int, settled Settled) (why string) {
 	return why
 }
 
-// Stale tells that the origin failed with a status, and that Base may be served instead.
+// Stale ends the flight after an origin failure and lets waiters serve Base.
 func (f *Flight) Stale(status int, now time.Time) {
 	f.Base.Failed(now)
 	f.over(stateStale, status, nil)
 }
 
-// Unsettled notes that the origin did not say whether Base is its answer yet, so that it is left alone for a while as far as Base may be
-// served.
+// Unsettled records an inconclusive revalidation. Further attempts are delayed briefly, provided
+// that Base may be served stale.
 func (f *Flight) Unsettled(now time.Time) {
 	if f.Base != nil {
 		f.Base.Failed(now)
 	}
 }
 
-// Trailed tells that fields follow the whole body, which what is stored would not have: it is not stored. Who waits goes on without it, or
-// when the length was known, and the body may be with clients already, has it without the fields.
+// Trailed ends a flight whose response has trailers, which the cache cannot store. If the length
+// was known, waiters may already be streaming the body, so they get it without trailers. Otherwise
+// they are released to make their own requests.
 func (f *Flight) Trailed(now time.Time) {
 	f.mu.Lock()
 	known := f.length >= 0
@@ -366,11 +373,12 @@ func (f *Flight) Trailed(now time.Time) {
 	f.Release(now, true)
 }
 
-// Fail tells that there is no answer: waiters answer with the status of a gateway that the exchange answered with. When the body has begun it is broken off.
+// Fail ends the flight with an error. Waiters respond with the leader's gateway error status, or
+// abort if they have started sending the body.
 func (f *Flight) Fail(status int, err error) { f.over(stateFailed, status, err) }
 
-// Release tells that the answer is its own request's alone: who waits goes on without it. So do requests of the next time when lasting
-// is true, or somebody waited.
+// Release marks the response as unshareable, so waiters make their own requests. If lasting is true
+// or there were waiters, request collapsing is temporarily disabled for the key.
 func (f *Flight) Release(now time.Time, lasting bool) {
 	f.cache.counters.NotStored.Add(1)
 	f.mu.Lock()
@@ -383,7 +391,7 @@ func (f *Flight) Release(now time.Time, lasting bool) {
 	f.over(stateReleased, 0, nil)
 }
 
-// Overtaken takes what the flight was to validate out of the cache: the origin has another answer by now, which is not stored.
+// Overtaken removes Base from the cache after the origin returns a new, uncacheable response.
 func (f *Flight) Overtaken() {
 	if f.Base != nil {
 		f.cache.Discard(&f.key, f.Base)
@@ -402,14 +410,14 @@ func (f *Flight) over(state flightState, status int, err error) {
 	}
 }
 
-// Drop lets the body go of a flight that was released, once its exchange has no use for it.
+// Drop frees a released flight's body once the leader no longer needs it.
 func (f *Flight) Drop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.body = nil
 }
 
-// Close ends what the flight's context holds. A flight that was released is closed by its exchange.
+// Close cancels the flight's context. The leader must call it after Release.
 func (f *Flight) Close() { f.close() }
 
 func (f *Flight) close() {

@@ -7,13 +7,13 @@ import (
 )
 
 const (
-	// heuristicShare of the time since Last-Modified is how long an answer is fresh whose origin says nothing (RFC 9111 §4.2.2),
-	// maxHeuristic at most.
+	// The heuristic freshness lifetime is the time since Last-Modified divided by heuristicShare,
+	// capped at maxHeuristic (RFC 9111 §4.2.2).
 	heuristicShare = 10
 	maxHeuristic   = 24 * time.Hour
 )
 
-// byHeuristic reports whether an answer of that status may be stored without being told (RFC 9110 §15.1).
+// byHeuristic reports whether status is heuristically cacheable (RFC 9110 §15.1).
 func byHeuristic(status int) bool {
 	switch status {
 	case 200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 501:
@@ -22,8 +22,8 @@ func byHeuristic(status int) bool {
 	return false
 }
 
-// succeeded reports whether an answer of that status has the lifetime that a policy gives: an error of the origin's is not kept for
-// longer than it says itself.
+// succeeded reports whether a policy's TTL applies to status. A policy never extends the lifetime
+// of an error response.
 func succeeded(status int) bool {
 	switch status {
 	case 200, 203, 204, 300, 301, 308:
@@ -32,7 +32,8 @@ func succeeded(status int) bool {
 	return false
 }
 
-// understood are the statuses whose requirements on caching this cache implements (RFC 9111 §5.2.2.3).
+// understood reports whether this cache implements the caching requirements for status (RFC 9111
+// §5.2.2.3).
 func understood(status int) bool {
 	switch status {
 	case 302, 303, 307, 400, 403, 500, 502, 503, 504:
@@ -41,12 +42,12 @@ func understood(status int) bool {
 	return byHeuristic(status)
 }
 
-// gatewayError reports whether a status is one that stale-if-error speaks of (RFC 5861 §4).
+// gatewayError reports whether stale-if-error applies to status (RFC 5861 §4).
 func gatewayError(status int) bool {
 	return status == 500 || status == 502 || status == 503 || status == 504
 }
 
-// httpDate reads a field of one HTTP-date (RFC 9110 §5.6.7); ok is false without one and for what is none.
+// httpDate parses an HTTP-date header (RFC 9110 §5.6.7). ok is false if it is missing or invalid.
 func httpDate(values []string) (t time.Time, ok bool) {
 	if len(values) == 0 {
 		return time.Time{}, false
@@ -55,13 +56,13 @@ func httpDate(values []string) (t time.Time, ok bool) {
 	return t, err == nil
 }
 
-// timing is what freshness is worked out from.
+// timing holds the inputs to the freshness calculation.
 type timing struct {
-	date         time.Time     // of the origin's clock, or when the answer came
-	lastModified time.Time     // zero without
+	date         time.Time     // Date header, or the time of receipt
+	lastModified time.Time     // zero if absent
 	initialAge   time.Duration // RFC 9111 §4.2.3: corrected_initial_age
 	lifetime     time.Duration // RFC 9111 §4.2.1
-	explicit     bool          // the lifetime is the origin's or the policy's word, not a heuristic
+	explicit     bool          // lifetime was set by the origin or policy
 	implied      bool          // only the zone defaults allow reuse, not the origin or a rule
 }
 
@@ -85,14 +86,14 @@ func (p *Policy) times(h *Head, d *directives, targeted, statedOnly bool) (t tim
 	switch {
 	case p.TTL > 0 && succeeded(h.Status):
 		t.lifetime = p.TTL
-		// From now on, whatever age it came with.
+		// A rule's TTL starts now, regardless of the response's Age.
 		t.initialAge = max(0, h.Received.Sub(h.Requested))
 	case d.sharedMaxAge.set:
 		t.lifetime = d.sharedMaxAge.value
 	case d.maxAge.set:
 		t.lifetime = d.maxAge.value
 	case hasExpires:
-		// What is no date is in the past (RFC 9111 §5.3).
+		// An invalid date means already expired (RFC 9111 §5.3).
 		if at, ok := httpDate(expires); ok && len(expires) == 1 {
 			t.lifetime = max(0, at.Sub(t.date))
 		}
@@ -112,7 +113,7 @@ func (p *Policy) times(h *Head, d *directives, targeted, statedOnly bool) (t tim
 	return t
 }
 
-// ageOf reads Age: the first member of a list, 0 for what is no number (RFC 9111 §5.1).
+// ageOf parses the first Age value, returning 0 if it is invalid (RFC 9111 §5.1).
 func ageOf(values []string) time.Duration {
 	if len(values) == 0 {
 		return 0

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// maxTags bounds the tags of one answer. One with more, or with a tag longer than zone.MaxCacheTag, is not stored: purging
-	// it by a tag that was left out would do nothing.
+	// maxTags limits the cache tags per response. A response with more tags, or a tag longer than
+	// zone.MaxCacheTag, is not stored. Dropping tags instead would let it survive a purge.
 	maxTags = 128
-	// maxFields bounds the octets of the fields of an object.
+	// maxFields limits the size of an object's headers in bytes.
 	maxFields = 64 << 10
 )
 
-// Why an answer is not stored: tokens, as Cache-Status tells them.
+// Reasons for not storing a response, as reported in Cache-Status.
 const (
 	reasonStatus        = "status"
 	reasonPartial       = "partial"
@@ -31,17 +31,19 @@ const (
 	reasonStale         = "stale"
 	reasonTrailer       = "trailer"
 	reasonFields        = "fields"
-	// ReasonOvertaken is that of an answer that a purge, an unsafe method, a publication or a later answer overtook on its way; ReasonRoom: what
-	// is asked for more often did not make room for it.
+	// ReasonOvertaken means that a purge, unsafe request, configuration change or newer response
+	// superseded the response in flight. ReasonRoom means that it was rejected in favour of more
+	// frequently used objects.
 	ReasonOvertaken = "overtaken"
 	ReasonRoom      = "room"
-	// ReasonSize is that of an answer over the bound of one object; ReasonMemory: as many answers as may be are on their way.
+	// ReasonSize means that the response exceeds the object size limit. ReasonMemory means that the
+	// memory for in-flight responses is exhausted.
 	ReasonSize   = "size"
 	ReasonMemory = "memory"
 )
 
-// Judge decides whether an answer may be stored (RFC 9111 §3), and for how long it is fresh. It returns the object that is to take the
-// body, or why there is none.
+// Judge determines whether a response is cacheable (RFC 9111 §3) and computes its lifetime. It
+// returns an object without a body, or nil and the reason the response is uncacheable.
 func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	d, targeted := responseDirectives(h.Header)
 	switch {
@@ -82,7 +84,7 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	if !o.timing.explicit && !byHeuristic(h.Status) && !d.public {
 		return nil, reasonStatus
 	}
-	// What is stale when it comes is of use only if it can be validated, or may be served stale.
+	// A response that arrives stale is useful only if it can be revalidated or served stale.
 	validated := h.Status == http.StatusOK && (o.etag != "" || o.lastModified != "")
 	lasting := !o.strict && max(o.revalidate, o.onError) > 0 && o.timing.explicit
 	if o.TTL(h.Received) <= 0 && !lasting && !(validated && (o.timing.explicit || d.noCache)) {
@@ -109,8 +111,8 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	return o, ""
 }
 
-// Withheld reports whether Connection, as it came with an answer, lists a field that [Policy.Judge] reads: it was for the hop before,
-// and is not among those of the answer any more. What is left says less than the origin did, and is not to be stored.
+// Withheld reports whether a response's Connection header lists a header that [Policy.Judge] reads.
+// Such a header has been stripped as hop-by-hop, so the response cannot be stored safely.
 func Withheld(connection []string) bool {
 	for _, v := range connection {
 		for part := range strings.SplitSeq(v, ",") {
@@ -124,7 +126,8 @@ func Withheld(connection []string) bool {
 	return false
 }
 
-// window is how long an answer may be served stale: as a rule says, else the answer, else the zone.
+// window returns how long a response may be served stale. A rule takes precedence over the
+// response's directive, which takes precedence over the zone default.
 func window(own seconds, policy time.Duration, rule bool) time.Duration {
 	if own.set && !rule {
 		return own.value
@@ -155,7 +158,7 @@ func first(values []string) string {
 	return values[0]
 }
 
-// tagsOf reads Cache-Tag, sorted, each once.
+// tagsOf parses Cache-Tag into a sorted list without duplicates.
 func tagsOf(values []string) (tags []string, ok bool) {
 	for _, v := range values {
 		for part := range strings.SplitSeq(v, ",") {
@@ -173,7 +176,8 @@ func tagsOf(values []string) (tags []string, ok bool) {
 	return slices.Compact(tags), true
 }
 
-// Under returns o as another policy and generation would have stored it, or why they would not have.
+// Under re-evaluates o for another policy and generation. It returns a new object, or nil and the
+// reason that p does not allow storing it.
 func (o *Object) Under(p *Policy, generation uint64) (*Object, string) {
 	h := &Head{Status: o.Status, Header: o.header(), Requested: o.requested, Received: o.received}
 	if len(o.Tags) > 0 {
@@ -193,7 +197,7 @@ func (o *Object) Under(p *Policy, generation uint64) (*Object, string) {
 	return n, ""
 }
 
-// refreshes reports whether a 304 speaks of o (RFC 9111 §4.3.4): a validator that it has must be o's.
+// refreshes reports whether the validator in a 304 response, if any, matches o (RFC 9111 §4.3.4).
 func (o *Object) refreshes(h http.Header) bool {
 	if etag := first(h["Etag"]); etag != "" {
 		return o.etag != "" && weakly(etag) == weakly(o.etag) && (isWeak(etag) || !isWeak(o.etag))
@@ -204,8 +208,9 @@ func (o *Object) refreshes(h http.Header) bool {
 	return true
 }
 
-// Refreshed returns o with the fields of the 304 that validated it (RFC 9111 §4.3.4) in place of its own, under p. ok is false when the
-// 304 is not about o. When the answer may not be stored any longer, why says so; it may be served once.
+// Refreshed returns a copy of o updated with the headers of a 304 response and evaluated under p
+// (RFC 9111 §4.3.4). ok is false if the 304 does not match o. If why is not empty, the result may
+// be served once but not stored.
 func (o *Object) Refreshed(p *Policy, a *Asked, h *Head) (n *Object, why string, ok bool) {
 	if !o.refreshes(h.Header) {
 		return nil, "", false
@@ -213,7 +218,7 @@ func (o *Object) Refreshed(p *Policy, a *Asked, h *Head) (n *Object, why string,
 	merged := o.header()
 	for name, values := range h.Header {
 		switch name {
-		// Those that describe the body, which stays (RFC 9111 §3.2).
+		// The body is unchanged, so preserve the headers that describe it (RFC 9111 §3.2).
 		case "Content-Length", "Content-Encoding", "Content-Range", "Content-Type":
 		case "Set-Cookie":
 		default:
@@ -227,7 +232,7 @@ func (o *Object) Refreshed(p *Policy, a *Asked, h *Head) (n *Object, why string,
 		merged["Cache-Tag"] = []string{strings.Join(o.Tags, ",")}
 	}
 	if n, why = p.Judge(a, &Head{Status: o.Status, Header: merged, Requested: h.Requested, Received: h.Received}); n == nil {
-		// It is still the answer to who asked.
+		// The response is now uncacheable, but the current request still needs it.
 		n = &Object{Status: o.Status, Fields: keep(merged), policy: p, received: h.Received, etag: o.etag, lastModified: o.lastModified}
 		n.personal = a.personal()
 		n.timing = p.times(&Head{Status: o.Status, Header: merged, Requested: h.Requested, Received: h.Received}, new(directives), true, true)

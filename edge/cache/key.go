@@ -7,19 +7,22 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// MaxKey is the most octets that a key may have; what is longer is neither stored nor looked for.
+// MaxKey is the maximum key length in bytes. Requests with longer keys bypass the cache.
 const MaxKey = 8 << 10
 
-// Key is what objects are found by, beside Vary. The method is not part of it: what is stored are answers to GET.
+// Key is the primary cache key; Vary selects among its objects. It omits the method because only
+// GET responses are stored.
 type Key struct {
-	// Zone is the zone's id, so that one which was deleted and made again starts without objects; Apex its name, by which purges go.
+	// Zone is the zone ID, so a deleted and recreated zone starts with an empty cache. Apex is the
+	// zone name, which purges match against.
 	Zone zone.ID
 	Apex zone.Name
-	// Scheme, Host and Path are in the normal form that is forwarded; Query is what [QueryRule.Of] leaves of the query.
+	// Scheme, Host and Path are normalised as for forwarding. Query is the result of
+	// [QueryRule.Of].
 	Scheme, Host, Path, Query string
 }
 
-// Len is how many octets a key has.
+// Len returns the key's length in bytes.
 func (k *Key) Len() int {
 	return len(k.Zone) + len(k.Scheme) + len(k.Host) + len(k.Path) + len(k.Query)
 }
@@ -36,13 +39,14 @@ func (k *Key) clone() Key {
 	}
 }
 
-// hash is what keys are stored by. Two keys of one hash push each other out; they are never taken for each other.
+// hash returns the storage hash of k. Colliding keys evict each other but are never confused,
+// because lookups compare the full key.
 func (c *Cache) hash(k *Key) uint64 {
 	var h maphash.Hash
 	h.SetSeed(c.seed)
 	for _, s := range [...]string{string(k.Zone), k.Scheme, k.Host, k.Path, k.Query} {
 		h.WriteString(s)
-		h.WriteByte(0) // no part holds one
+		h.WriteByte(0) // separator; no component contains NUL
 	}
 	return h.Sum64()
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// matcher tells what purges of one zone name, at a cost that does not follow their number.
+// matcher indexes one zone's purges so that matching does not scan every purge.
 type matcher struct {
 	all      bool
 	tags     map[string]struct{}
 	urls     map[string][]named // by host and path
 	prefixes map[string]struct{}
-	lengths  []int // those that prefixes have
+	lengths  []int // distinct prefix lengths
 	buf      []byte
 }
 
-// named is the rest of a URL.
+// named holds the scheme and query of a purged URL.
 type named struct{ scheme, query string }
 
 func (m *matcher) add(p *zone.Purge) {
@@ -53,7 +53,7 @@ func (m *matcher) add(p *zone.Purge) {
 	}
 }
 
-// names reports whether an object is named.
+// names reports whether any purge matches the object.
 func (m *matcher) names(k *Key, o *Object) bool {
 	if m.all {
 		return true
@@ -64,13 +64,14 @@ func (m *matcher) names(k *Key, o *Object) bool {
 	return m.namesKey(k, &o.policy.Query)
 }
 
-// mayName is the same for an answer that is on its way, whose tags nobody knows yet.
+// mayName reports whether any purge could match an in-flight response, whose tags are still
+// unknown.
 func (m *matcher) mayName(f *Flight) bool {
 	return m.all || len(m.tags) > 0 || m.namesKey(&f.key, &f.policy.Query)
 }
 
-// namesKey reports whether a URL or prefix names what is stored under a key. A URL names what it would be answered with: its query is
-// reduced to what the key has of one.
+// namesKey reports whether a URL or prefix purge matches k. A purged URL's query is filtered by q,
+// as it would be for a request.
 func (m *matcher) namesKey(k *Key, q *QueryRule) bool {
 	if len(m.urls) == 0 && len(m.prefixes) == 0 {
 		return false

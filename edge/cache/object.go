@@ -8,43 +8,44 @@ import (
 	"time"
 )
 
-// Head is the head of an answer as it came from what stands behind the cache.
+// Head holds the status, headers and timing of an upstream response.
 type Head struct {
 	Status int
-	// Header is without the fields that end at this hop, names in canonical form.
+	// Header has canonical names and excludes hop-by-hop headers.
 	Header http.Header
-	// Requested is when it was asked for, Received when it came.
+	// Requested is when the request was sent, and Received when the response arrived.
 	Requested, Received time.Time
 }
 
-// Asked is what of a request decides on what may be stored and served for it.
+// Asked holds the request properties that affect caching.
 type Asked struct {
-	// Header is what the origin gets, before the cache changes it.
+	// Header holds the request headers for the origin, before the cache modifies them.
 	Header http.Header
-	// Authorized says that it has Authorization, Cookies that it has Cookie.
+	// Authorized and Cookies report whether the request has Authorization and Cookie headers.
 	Authorized, Cookies bool
 	// Credentials is set if the request has any other credential, such as an API key or a signed URL.
 	Credentials bool
-	// Generation is that of the view that treats the request.
+	// Generation is the generation of the configuration handling the request.
 	Generation uint64
 }
 
 func (a *Asked) personal() bool { return a.Authorized || a.Cookies || a.Credentials }
 
-// Field is a header field with its lines.
+// Field is a header name and its values.
 type Field struct {
 	Name   string
 	Values []string
 }
 
-// Object is a stored answer, or one on its way into the cache. It is immutable and shared: its fields must not be changed, nor appended to.
+// Object is a cached or in-flight response. It is shared, so callers must not modify or append to
+// its fields.
 type Object struct {
 	Status int
-	// Fields have no Content-Length, which is that of Body, nor Set-Cookie or Cache-Tag.
+	// Fields holds the headers, excluding Content-Length, Set-Cookie and Cache-Tag.
 	Fields []Field
-	// Body is nil while a flight brings it.
+	// Body is nil while the response is in flight.
 	Body []byte
-	// Tags are those of Cache-Tag.
+	// Tags holds the values of the Cache-Tag header.
 	Tags []string
 
 	policy     *Policy
@@ -55,21 +56,21 @@ type Object struct {
 
 	revalidate, onError time.Duration // how long it may be served stale
 	noCache             bool
-	strict              bool // never stale (RFC 9111 §4.2.4)
-	shared              bool // also for requests with Authorization (RFC 9111 §3.5)
+	strict              bool // never served stale (RFC 9111 §4.2.4)
+	shared              bool // may serve requests with Authorization (RFC 9111 §3.5)
 	personal            bool // the request had cookies or credentials
-	setCookie           bool // it came with Set-Cookie
+	setCookie           bool // the response had Set-Cookie
 	vary                []varied
 	etag, lastModified  string
 	size                int64
 
-	purged atomic.Bool  // not to be served: purged, or overtaken by one that other fields select
-	failed atomic.Int64 // when revalidation failed last, in Unix nanoseconds
+	purged atomic.Bool  // purged, or superseded by a different Vary list
+	failed atomic.Int64 // time of the last failed revalidation, in Unix nanoseconds
 	memo   atomic.Pointer[memo]
 	length []string // Content-Length
 }
 
-// memo keeps what an answer says of age for the second that it is true in.
+// memo caches the formatted Age and Cache-Status values for the current second.
 type memo struct {
 	age         int64
 	text, state []string
@@ -87,12 +88,13 @@ func (o *Object) Coalescible(a *Asked) bool {
 	return o.permits(a) && !(neverFresh && (o.personal || a.personal()))
 }
 
-// Age is how old o is (RFC 9111 §4.2.3).
+// Age returns the current age of o (RFC 9111 §4.2.3).
 func (o *Object) Age(now time.Time) time.Duration {
 	return o.timing.initialAge + max(0, now.Sub(o.received))
 }
 
-// TTL is for how long o is fresh yet; zero or less when it is stale, and whenever it must be validated.
+// TTL returns the remaining freshness lifetime. It is zero or negative if o is stale or requires
+// revalidation.
 func (o *Object) TTL(now time.Time) time.Duration {
 	if o.noCache {
 		return min(0, o.timing.lifetime-o.Age(now))
@@ -100,8 +102,8 @@ func (o *Object) TTL(now time.Time) time.Duration {
 	return o.timing.lifetime - o.Age(now)
 }
 
-// TTLSeconds is what of its lifetime is left beside what Age tells, both in whole seconds; it is not above zero for what must be
-// validated.
+// TTLSeconds returns the lifetime minus the age, each truncated to seconds. It is zero or negative
+// if o requires revalidation.
 func (o *Object) TTLSeconds(now time.Time) int64 {
 	left := int64(o.timing.lifetime/time.Second) - int64(o.Age(now)/time.Second)
 	if o.noCache {
@@ -110,36 +112,36 @@ func (o *Object) TTLSeconds(now time.Time) int64 {
 	return left
 }
 
-// WhileRevalidating reports whether o, being stale, may be served while it is validated (RFC 5861 §3).
+// WhileRevalidating reports whether o may be served stale during revalidation (RFC 5861 §3).
 func (o *Object) WhileRevalidating(now time.Time) bool {
 	return !o.strict && -o.TTL(now) < o.revalidate
 }
 
-// OnError reports whether o, being stale, may be served since the origin fails with that status (RFC 5861 §4).
+// OnError reports whether o may be served stale when the origin fails with status (RFC 5861 §4).
 func (o *Object) OnError(status int, now time.Time) bool {
 	return !o.strict && gatewayError(status) && -o.TTL(now) < o.onError && !o.purged.Load()
 }
 
-// retryAfter is how long the origin is left alone after a revalidation failed, while what is stale may be served.
+// retryAfter is the delay before retrying a failed revalidation, if the object may be served stale.
 const retryAfter = 5 * time.Second
 
-// Failed notes that the origin failed to validate o.
+// Failed records a failed revalidation of o.
 func (o *Object) Failed(now time.Time) { o.failed.Store(now.UnixNano()) }
 
-// Resting reports whether o may be served stale without asking the origin, which failed a moment ago.
+// Resting reports whether revalidation failed recently and o may be served stale without retrying.
 func (o *Object) Resting(now time.Time) bool {
 	at := o.failed.Load()
 	return at != 0 && now.Sub(time.Unix(0, at)) < retryAfter && (o.OnError(http.StatusGatewayTimeout, now) || o.WhileRevalidating(now))
 }
 
-// Validators returns what a conditional request for o says in If-None-Match and If-Modified-Since (RFC 9111 §4.3.1), empty
-// for none.
+// Validators returns the If-None-Match and If-Modified-Since values for revalidating o (RFC 9111
+// §4.3.1). Either may be empty.
 func (o *Object) Validators() (etag, lastModified string) { return o.etag, o.lastModified }
 
-// ContentLength is the field's value, as it is kept. It is nil while a flight brings the body.
+// ContentLength returns the Content-Length header value, or nil while the body is in flight.
 func (o *Object) ContentLength() []string { return o.length }
 
-// HitStatus are the values of Age and of Cache-Status (RFC 9211) of an answer from the cache.
+// HitStatus returns the Age and Cache-Status (RFC 9211) values for a cache hit.
 func (o *Object) HitStatus(now time.Time) (age, status []string) {
 	seconds := int64(o.Age(now) / time.Second)
 	m := o.memo.Load()
@@ -154,17 +156,17 @@ func (o *Object) HitStatus(now time.Time) (age, status []string) {
 	return m.text, m.state
 }
 
-// Name is what this cache is called in Cache-Status.
+// Name identifies this cache in Cache-Status.
 const Name = "guardyn"
 
 const (
-	// objectOverhead is what an object takes beside its octets, with its place in the store; fieldOverhead a field of it.
-	// TestMemoryIsAccounted compares them with the heap.
+	// objectOverhead and fieldOverhead estimate the bookkeeping bytes per stored object and per
+	// header. TestMemoryIsAccounted checks them against heap usage.
 	objectOverhead = 450
 	fieldOverhead  = 96
 )
 
-// with is o with its body, as it is stored.
+// with returns a copy of o with the given body.
 func (o *Object) with(body []byte) *Object {
 	n := &Object{
 		Status: o.Status, Fields: o.Fields, Tags: o.Tags, policy: o.policy, generation: o.generation, received: o.received, timing: o.timing,
@@ -175,14 +177,14 @@ func (o *Object) with(body []byte) *Object {
 	return n
 }
 
-// setBody ends the building of o.
+// setBody completes o by setting its body, length and size.
 func (o *Object) setBody(body []byte) {
 	o.Body = body
 	o.length = []string{strconv.Itoa(len(body))}
 	o.weigh()
 }
 
-// weigh works out how many octets o takes.
+// weigh sets o.size to the estimated memory use in bytes.
 func (o *Object) weigh() {
 	n := int64(objectOverhead + cap(o.Body))
 	for _, f := range o.Fields {
@@ -200,7 +202,8 @@ func (o *Object) weigh() {
 	o.size = n
 }
 
-// notStored are fields that are not kept (RFC 9111 §3.1): those of this hop are gone by now.
+// notStored reports whether a header is omitted from cached objects (RFC 9111 §3.1). Hop-by-hop
+// headers have already been removed.
 func notStored(name string) bool {
 	switch name {
 	case "Content-Length", "Set-Cookie", "Cache-Tag", "Trailer", "Age":
@@ -209,7 +212,7 @@ func notStored(name string) bool {
 	return false
 }
 
-// keep copies the fields of h that are stored, into memory of their own, one piece for all values.
+// keep copies the storable headers from h, packing all values into one allocation.
 func keep(h http.Header) []Field {
 	octets, lines, n := 0, 0, 0
 	for name, values := range h {
@@ -240,7 +243,7 @@ func keep(h http.Header) []Field {
 	return fields
 }
 
-// header is o's fields as a map, whose values are o's.
+// header returns o's headers as a map. The value slices are shared with o.
 func (o *Object) header() http.Header {
 	h := make(http.Header, len(o.Fields)+1)
 	for _, f := range o.Fields {

@@ -8,39 +8,42 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Policy is what a zone's cache policy and the rules that matched say of a request. Equal policies treat requests alike: an
-// object is served only under a policy that equals the one that stored it. It must not be changed once it is shared.
+// Policy combines a zone's cache policy with the rules that matched a request. An object is served
+// only under a policy equal to the one that stored it. A Policy must not be modified once shared.
 type Policy struct {
-	// Bypass: the cache neither serves nor stores.
+	// Bypass disables both lookup and storage.
 	Bypass bool
-	// TTL, of a rule, is how long an answer that succeeded or moved for good is fresh whatever its origin says; zero: that is the
-	// origin's to say. DefaultTTL is the same where the origin says nothing. MaxTTL caps all freshness; zero does not.
+	// TTL is set by a rule and overrides the origin's lifetime for successful responses and
+	// permanent redirects. DefaultTTL applies to those responses if the origin gives no lifetime.
+	// MaxTTL caps every lifetime. Zero means unset.
 	TTL, DefaultTTL, MaxTTL time.Duration
-	// StaleWhileRevalidate and StaleIfError are those of an answer that says nothing of them, or of every one when they are a
-	// rule's.
+	// StaleWhileRevalidate and StaleIfError apply to responses without those directives. When set
+	// by a rule, they override the directives.
 	StaleWhileRevalidate, StaleIfError         time.Duration
 	RuleStaleWhileRevalidate, RuleStaleIfError bool
-	// StoreSetCookie stores answers that carry Set-Cookie, without it.
+	// StoreSetCookie allows caching responses that have Set-Cookie. The header itself is not
+	// stored.
 	StoreSetCookie bool
 	// HeuristicFreshness derives a lifetime from Last-Modified when nothing else gives one.
 	HeuristicFreshness bool
-	// Pool or Function is what answers in place of the host's own origin, by rules that may choose by whatever a request has; empty:
-	// neither. Program is the function's identity, with its code.
+	// Pool and Function name the backend, if any, that a rule selected instead of the host's
+	// origin. Rules can select on any request property. Program identifies the function and its
+	// code.
 	Pool, Function, Program string
-	// Sent is what rules changed of the request's header before it goes to whoever answers.
+	// Sent identifies the changes that rules made to the request headers.
 	Sent Changes
-	// Query says which parameters of the query are part of the key.
+	// Query selects the query parameters included in the cache key.
 	Query QueryRule
 }
 
-// Changes stands for fields that rules set and removed, in their order: the same for the same, zero for none. It is a hash (FNV-1a) of what a
-// zone's own rules say, and nothing that clients choose.
+// Changes is an FNV-1a hash of the sequence of header changes made by rules, or zero for none. Its
+// input comes only from the zone's rules, never from clients.
 type Changes uint64
 
-// Set returns c and that a field was set.
+// Set returns c updated to record that a header was set.
 func (c Changes) Set(name, value string) Changes { return c.add("=", name).add(":", value) }
 
-// Remove returns c and that a field was removed.
+// Remove returns c updated to record that a header was removed.
 func (c Changes) Remove(name string) Changes { return c.add("-", name) }
 
 func (c Changes) add(kind, text string) Changes {
@@ -53,21 +56,21 @@ func (c Changes) add(kind, text string) Changes {
 			c = (c ^ Changes(s[i])) * prime
 		}
 	}
-	return (c ^ 0xff) * prime // no text has that octet at its end
+	return (c ^ 0xff) * prime // terminator; 0xff never ends valid text
 }
 
-// SameSource reports whether what p and q are of is answered by the same pool or function.
+// SameSource reports whether p and q select the same pool or function.
 func (p *Policy) SameSource(q *Policy) bool {
 	return p.Pool == q.Pool && p.Function == q.Function && p.Program == q.Program
 }
 
-// QueryRule picks the parameters of a query that are part of the key.
+// QueryRule selects the query parameters included in the cache key.
 type QueryRule struct {
 	mode  string
-	names string // each followed by a zero octet
+	names string // NUL-terminated parameter names
 }
 
-// NewPolicy is the policy of a zone, before rules. It is nil when the zone's cache is turned off.
+// NewPolicy returns a zone's policy before rules are applied, or nil if caching is disabled.
 func NewPolicy(c zone.CachePolicy) *Policy {
 	if c.Disabled {
 		return nil
@@ -84,7 +87,8 @@ func NewPolicy(c zone.CachePolicy) *Policy {
 	return p
 }
 
-// Apply lets a rule of action cache say what it names. Of several rules the last word counts, bypass too.
+// Apply merges the parameters of a cache rule into p. Later rules override earlier ones, including
+// their bypass setting.
 func (p *Policy) Apply(r *zone.Parameters) {
 	if r.Bypass {
 		p.Bypass = true
@@ -102,8 +106,8 @@ func (p *Policy) Apply(r *zone.Parameters) {
 	}
 }
 
-// Of is the part of a query in normal form that belongs to the key: the parameters that are picked, in their order, repeated ones
-// too. A parameter's name is compared decoded.
+// Of returns the part of a normalised query that belongs in the cache key. It preserves order and
+// repeated parameters. Names are decoded before comparison.
 func (q *QueryRule) Of(query string) string {
 	switch q.mode {
 	case "", "all":

@@ -11,44 +11,46 @@ import (
 )
 
 const (
-	// maxRemembered bounds the purges of one zone that answers on their way are held against; maxRememberedBytes those of all zones,
-	// by what they name. An answer that was begun before what is remembered is not stored.
+	// Recent purges are retained for checking in-flight responses. maxRemembered limits their
+	// number per zone, and maxRememberedBytes their total size. A response whose fetch began before
+	// the retained history is not stored.
 	maxRemembered      = 64
 	maxRememberedBytes = 8 << 20
 )
 
-// purges are what the control plane has said to be out of date.
+// purges tracks the purges received from the control plane.
 type purges struct {
-	// done is the sequence of the last purge that is carried out: no object that it names is in the store any more.
+	// done is the sequence number of the last fully applied purge.
 	done atomic.Uint64
-	// one holds a purge, or a batch of them, at a time.
+	// one serialises batches of purges.
 	one sync.Mutex
-	// mu is held to read while an answer is judged and stored, so that a purge, which holds it to write, finds every answer that was
-	// judged before it.
+	// mu is read-locked while a response is checked and stored. A purge takes the write lock, so it
+	// sees every response that was checked earlier.
 	mu    sync.RWMutex
 	zones map[zone.Name]*remembered
-	bytes int // of all zones' purges
-	// floor: what was begun before this sequence is not stored, nor what was begun in another era.
+	bytes int // size of the retained purges in all zones
+	// A response is not stored if its fetch began before sequence floor or in an earlier era. Each
+	// call to Floor starts a new era.
 	floor uint64
 	era   atomic.Uint64
 }
 
-// purged is how far purges were carried out at some time.
+// purged is a position in the purge history.
 type purged struct{ sequence, era uint64 }
 
 func (p *purges) now() purged { return purged{p.done.Load(), p.era.Load()} }
 
-// remembered are the last purges of a zone, in the order of their sequence.
+// remembered holds a zone's recent purges in sequence order.
 type remembered struct {
 	purges    []zone.Purge
-	forgotten uint64 // sequence of the last one that is not among them
+	forgotten uint64 // sequence number of the last discarded purge
 }
 
 func (p *purges) init() { p.zones = make(map[zone.Name]*remembered) }
 
-// Purge carries purges out, which are in the order of their sequence. When it returns nothing that they name is served, and no answer
-// that was asked for before is stored. One that was carried out already is passed over. It takes a pass over all that is stored; the
-// memory is free a little later.
+// Purge applies ps, which must be in sequence order, skipping purges already applied. After it
+// returns, matching objects are not served and matching in-flight responses are not stored. It
+// scans the whole cache and frees memory in the background.
 func (c *Cache) Purge(ps []zone.Purge) {
 	c.purges.one.Lock()
 	defer c.purges.one.Unlock()
@@ -72,12 +74,12 @@ func (c *Cache) Purge(ps []zone.Purge) {
 		m := named[k.Apex]
 		return m != nil && m.names(k, o)
 	})
-	c.spoilNamed(named) // those begun meanwhile, with an object that is gone by now
+	c.spoilNamed(named) // catch flights that began during the scan
 	c.counters.Purges.Add(uint64(len(ps)))
 	c.purges.done.Store(ps[len(ps)-1].Sequence)
 }
 
-// mark keeps stored objects from being served, and then takes them out.
+// mark flags matching objects as purged and removes them in the background.
 func (c *Cache) mark(named func(*Key, *Object) bool) {
 	var hashes []uint64
 	for hash, e := range c.objects.All() {
@@ -104,7 +106,7 @@ func (c *Cache) mark(named func(*Key, *Object) bool) {
 	})
 }
 
-// spoilNamed keeps requests from joining flights that purges may name.
+// spoilNamed prevents requests from joining flights that the purges could match.
 func (c *Cache) spoilNamed(named map[zone.Name]*matcher) {
 	c.spoilAll(func(f *Flight) bool {
 		m := named[f.key.Apex]
@@ -112,7 +114,8 @@ func (c *Cache) spoilNamed(named map[zone.Name]*matcher) {
 	})
 }
 
-// Floor drops everything that is stored or on its way: the purges up to sequence are lost, or are another control plane's.
+// Floor discards all cached and in-flight responses. Call it when the purges up to sequence were
+// missed or belong to a different control plane.
 func (c *Cache) Floor(sequence uint64) {
 	c.purges.one.Lock()
 	defer c.purges.one.Unlock()
@@ -128,7 +131,7 @@ func (c *Cache) Floor(sequence uint64) {
 	c.purges.done.Store(sequence)
 }
 
-// remember keeps purges for the answers that are on their way.
+// remember retains purges so that in-flight responses can be checked against them.
 func (p *purges) remember(ps []zone.Purge) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -145,7 +148,7 @@ func (p *purges) remember(ps []zone.Purge) {
 		}
 		r.purges = append(r.purges, ps[i])
 		p.bytes += weight(&ps[i])
-		for name, other := range p.zones { // any, of other zones first
+		for name, other := range p.zones { // evict in any order, other zones first
 			if p.bytes <= maxRememberedBytes {
 				break
 			}
@@ -156,7 +159,7 @@ func (p *purges) remember(ps []zone.Purge) {
 	}
 }
 
-// weight is how many bytes a purge takes, roughly.
+// weight returns the approximate size of p in bytes.
 func weight(p *zone.Purge) int {
 	n := 256
 	for _, v := range p.Values {
@@ -173,7 +176,8 @@ func (p *purges) forget(name zone.Name, r *remembered) {
 	delete(p.zones, name)
 }
 
-// admit stores o unless a purge since it was asked for names it, or may have. It returns why it is not stored, empty when it is.
+// admit stores o unless a purge issued since its lookup could match it. It returns the reason o was
+// not stored, or "" on success.
 func (p *purges) admit(c *Cache, k Key, o *Object, since purged) (why string) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -195,8 +199,8 @@ func (p *purges) admit(c *Cache, k Key, o *Object, since purged) (why string) {
 	return c.put(k, o)
 }
 
-// replace puts o in the place of old, which a HEAD request brought up to date, unless it was purged meanwhile. What is selected by other
-// fields goes, as with put.
+// replace swaps old for o after a HEAD refresh, unless old has been removed. Like put, it drops
+// variants with a different Vary list.
 func (p *purges) replace(k *Key, o, old *Object, c *Cache) (stored bool) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()

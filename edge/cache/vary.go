@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// maxVary bounds how many fields an answer may be selected by; one that names more is not stored.
+// maxVary is the maximum number of Vary headers in a cacheable response.
 const maxVary = 16
 
-// varied is a field that an answer was selected by, with its value in the request (RFC 9111 §4.1).
+// varied is a header listed in Vary and its value in the original request (RFC 9111 §4.1).
 type varied struct{ name, value string }
 
-// selectedBy reads Vary. ok is false for an answer that no later request can be known to select: "*", a field whose value the
-// node makes for each client, or too many fields. An answer with a coding is selected by Accept-Encoding though it forgot to say so.
+// selectedBy parses Vary. ok is false if it lists "*", too many headers, or a header that the node
+// generates per client. A response with Content-Encoding always varies on Accept-Encoding.
 func selectedBy(h http.Header) (names []string, ok bool) {
 	for _, v := range h["Vary"] {
 		for part := range strings.SplitSeq(v, ",") {
@@ -23,7 +23,7 @@ func selectedBy(h http.Header) (names []string, ok bool) {
 			case "*", "X-Forwarded-For", "Forwarded", "X-Real-Ip", "Cdn-Loop":
 				return nil, false
 			case "Host", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Guardyn-Zone":
-				// Of the key.
+				// These are already covered by the cache key.
 			default:
 				names = append(names, name)
 			}
@@ -37,7 +37,7 @@ func selectedBy(h http.Header) (names []string, ok bool) {
 	return names, len(names) <= maxVary
 }
 
-// valuesOf are the values by which a request selects.
+// valuesOf returns the normalised values of the named request headers.
 func valuesOf(names []string, h http.Header) []varied {
 	if len(names) == 0 {
 		return nil
@@ -49,15 +49,16 @@ func valuesOf(names []string, h http.Header) []varied {
 	return out
 }
 
-// selecting is a request's value of a field, as far as it matters: lines joined, no white space beside commas (RFC 9111 §4.1), and of
-// Accept-Encoding the codings that are accepted. It does not allocate for a field of one line without such white space.
+// selecting normalises a request header for Vary matching (RFC 9111 §4.1). It joins lines, trims
+// whitespace around commas and reduces Accept-Encoding to a set of codings. It does not allocate
+// for a single line that needs no trimming.
 func selecting(name string, h http.Header) string {
 	values := h[name]
 	if len(values) == 0 {
 		if name == "Accept-Encoding" {
 			return codings[0]
 		}
-		return "\x00" // other than an empty value
+		return "\x00" // distinguishes absent from empty
 	}
 	if name == "Accept-Encoding" {
 		if n, ok := acceptedCodings(values); ok {
@@ -78,7 +79,7 @@ func selecting(name string, h http.Header) string {
 	return strings.Join(parts, ",")
 }
 
-// Matches reports whether a request with that header selects o.
+// Matches reports whether the request headers h match o's Vary values.
 func (o *Object) Matches(h http.Header) bool {
 	for i := range o.vary {
 		if v := &o.vary[i]; selecting(v.name, h) != v.value {
@@ -88,7 +89,7 @@ func (o *Object) Matches(h http.Header) bool {
 	return true
 }
 
-// codings are the sets of content codings that matter, by their bits.
+// codings maps a bit set of content codings to its normalised text.
 var codings = func() (sets [16]string) {
 	for n := range sets {
 		var names []string
@@ -102,8 +103,8 @@ var codings = func() (sets [16]string) {
 	return sets
 }()
 
-// acceptedCodings reads Accept-Encoding (RFC 9110 §12.5.3) as a set. ok is false for one that asks for more than a set can say: an
-// asterisk, or identity refused.
+// acceptedCodings parses Accept-Encoding into a bit set (RFC 9110 §12.5.3). ok is false if the
+// header has "*" or rejects identity, which the set cannot represent.
 func acceptedCodings(values []string) (set int, ok bool) {
 	for _, v := range values {
 		for v != "" {
@@ -133,7 +134,7 @@ func acceptedCodings(values []string) (set int, ok bool) {
 	return set, true
 }
 
-// refused reports a weight of zero (RFC 9110 §12.4.2).
+// refused reports whether parameters specifies q=0 (RFC 9110 §12.4.2).
 func refused(parameters string) bool {
 	p := strings.Trim(parameters, " \t")
 	if len(p) < 3 || p[0]|0x20 != 'q' || p[1] != '=' {

@@ -2,37 +2,38 @@ package cache
 
 import "time"
 
-// Turn is what a flight that was waited for came to.
+// Turn is the outcome of waiting for a flight.
 type Turn uint8
 
-// The turns.
+// Wait outcomes.
 const (
-	// Served: there is an object.
+	// Served means that an object is available.
 	Served Turn = iota
-	// ServedStale: the origin failed, and what is stale may be served.
+	// ServedStale means that the origin failed and the stale object may be served.
 	ServedStale
-	// Failed: there is no answer.
+	// Failed means that no response is available.
 	Failed
-	// Released: the answer is another's alone.
+	// Released means that the response cannot be shared.
 	Released
-	// Late: it took too long.
+	// Late means that the wait timed out.
 	Late
-	// Left: the client left.
+	// Left means that the client disconnected.
 	Left
 )
 
-// Arrival is an object that a flight brought, or brings.
+// Arrival is the result of waiting for a flight. The object's body may still be arriving.
 type Arrival struct {
 	Turn   Turn
 	Object *Object
-	// Length is that of the body, -1 while it is not known.
+	// Length is the body length, or -1 if unknown.
 	Length int64
-	// Status is that of a failure; of what is served the origin's, when that is not the object's, else 0.
+	// Status is the failure status, or the origin's status if it differs from the object's.
+	// Otherwise it is 0.
 	Status int
 }
 
-// Head waits until the flight's answer is known, and for its body too when its length is not, for at most limit, and until the client has
-// left.
+// Head waits for the response headers, and also for the body if its length is unknown. It gives up
+// after limit or when left is closed.
 func (f *Flight) Head(limit time.Duration, left <-chan struct{}) Arrival {
 	var timer *time.Timer
 	for {
@@ -64,7 +65,7 @@ func (f *Flight) Head(limit time.Duration, left <-chan struct{}) Arrival {
 	}
 }
 
-// arrival is what there is to be told, if there is. mu is held.
+// arrival returns the flight's result and whether it is ready for waiters. f.mu must be held.
 func (f *Flight) arrival() (a Arrival, settled bool) {
 	switch f.state {
 	case stateDone:
@@ -81,8 +82,9 @@ func (f *Flight) arrival() (a Arrival, settled bool) {
 	return a, false
 }
 
-// Next returns what there is of the body from an offset on, in memory that must not be changed. Without any it returns a channel that is
-// closed once there may be more. ended: there is no more after what is returned, whole says whether the body is.
+// Next returns the body data available from offset, which the caller must not modify. If no data is
+// available yet, the caller should wait for more to be closed. ended reports that no data follows
+// p, and whole that the body is complete.
 func (f *Flight) Next(offset int64) (p []byte, more <-chan struct{}, ended, whole bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -107,5 +109,5 @@ func (f *Flight) Next(offset int64) (p []byte, more <-chan struct{}, ended, whol
 	return p, nil, true, false
 }
 
-// Collapse counts a request that waits for another's answer.
+// Collapse counts a request that waits for another request's response.
 func (c *Cache) Collapse() { c.counters.Collapsed.Add(1) }

@@ -1,4 +1,5 @@
-// Package cookie reads the cookies of requests (RFC 6265 §5.4) in the one way that rules, sticky sessions and origins share.
+// Package cookie parses request cookies (RFC 6265 §5.4) so that rules, sticky sessions and origins
+// all interpret them the same way.
 package cookie
 
 import (
@@ -6,8 +7,8 @@ import (
 	"strings"
 )
 
-// All yields name and value of each cookie in the values of a request's Cookie fields, in their order. Spaces and tabs around
-// both are not theirs (RFC 6265 §5.2); quotes are. What has no "=", or no name, is no cookie.
+// All yields the name and value of each cookie in the given Cookie headers, in order. It trims
+// spaces and tabs (RFC 6265 §5.2) but preserves quotes. Entries without a name or "=" are skipped.
 func All(fields []string) iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
 		for _, field := range fields {
@@ -21,7 +22,7 @@ func All(fields []string) iter.Seq2[string, string] {
 	}
 }
 
-// Get returns the value of the first cookie of that name.
+// Get returns the value of the first cookie with the given name.
 func Get(fields []string, name string) (value string, found bool) {
 	for n, v := range All(fields) {
 		if n == name {
@@ -31,8 +32,9 @@ func Get(fields []string, name string) (value string, found bool) {
 	return "", false
 }
 
-// Normalize returns one field that every server reads as All reads fields: those joined (RFC 9113 §8.2.3), without white space that
-// some take for a part of a name or value. What is no cookie stays in its place. Fields in normal form, and none, come back as they are.
+// Normalize joins Cookie headers into one (RFC 9113 §8.2.3) and removes ambiguous whitespace, so
+// that origins parse it as All does. Malformed entries stay in place. Empty or already normalised
+// input is returned unchanged.
 func Normalize(fields []string) []string {
 	if len(fields) == 0 || len(fields) == 1 && normal(fields[0]) {
 		return fields
@@ -57,10 +59,10 @@ func Normalize(fields []string) []string {
 	return []string{b.String()}
 }
 
-// normal reports whether Normalize would change nothing that a server may read in two ways: each space stands between a
-// semicolon and a name, or within a name or a value.
+// normal reports whether field has no ambiguous whitespace. Spaces are allowed between a semicolon
+// and a name, and inside a name or value.
 func normal(field string) bool {
-	named := false // the "=" of the current pair has come
+	named := false // seen the current pair's "="
 	for i := range len(field) {
 		switch field[i] {
 		case ';':

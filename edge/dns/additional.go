@@ -10,15 +10,15 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 )
 
-// maxTargets is how many names of one RRset's records the additional section has addresses of: each is compared with
-// those before it.
+// maxTargets limits the targets per RRset whose addresses go in the additional section, because
+// checking for duplicates takes quadratic time.
 const maxTargets = 32
 
-// addressTypes are the types of the additional section.
+// addressTypes are the record types included in the additional section.
 var addressTypes = [...]uint16{mdns.TypeA, mdns.TypeAAAA}
 
-// targetOffset is where in the RDATA of a type the name is whose addresses its reader will want next: RFC 1035 §3.3.9
-// and §3.3.11, RFC 2782, RFC 9460 §4.1.
+// targetOffset returns the RDATA offset of the target name for types that need additional section
+// processing (RFC 1035 §3.3.9 and §3.3.11, RFC 2782, RFC 9460 §4.1).
 func targetOffset(rrtype uint16) (offset int, ok bool) {
 	switch rrtype {
 	case mdns.TypeNS:
@@ -31,8 +31,8 @@ func targetOffset(rrtype uint16) (offset int, ok bool) {
 	return 0, false
 }
 
-// addTargets adds the addresses that the zone has for the names in an RRset, which is at an offset of the message under
-// the owner that was looked up. What does not fit is left out, without TC (RFC 2181 §9).
+// addTargets adds in-zone addresses for the targets of the RRset at message offset at. Addresses
+// that do not fit are omitted without setting TC (RFC 2181 §9).
 func (r *responder) addTargets(v *edge.View, z *edge.Zone, at, count, skip int) {
 	var before [maxTargets]int
 	seen := before[:0]
@@ -42,7 +42,7 @@ func (r *responder) addTargets(v *edge.View, z *edge.Zone, at, count, skip int) 
 		at = rdata + int(binary.BigEndian.Uint16(r.message.buf[rdata-2:]))
 		if r.message.buf[target] == 0 {
 			if r.query.qtype != mdns.TypeSVCB && r.query.qtype != mdns.TypeHTTPS {
-				continue // there is no service (RFC 2782, RFC 7505)
+				continue // "." means no service (RFC 2782, RFC 7505)
 			}
 			target = r.owner // RFC 9460 §2.5
 		}
@@ -63,13 +63,13 @@ func (r *responder) addTargets(v *edge.View, z *edge.Zone, at, count, skip int) 
 	}
 }
 
-// addGlue adds the addresses of a cut's servers, whose NS set is at an offset of the message. Those at or below the cut must
-// all fit (RFC 9471 §3.1); of the others, as many as do (§3.2).
+// addGlue adds glue for the NS set at message offset ns. All in-domain glue must fit (RFC 9471
+// §3.1). Sibling glue is added as space allows (§3.2).
 func (r *responder) addGlue(v *edge.View, z *edge.Zone, ns, owner, count int) {
 	cut := r.message.buf[owner:]
 	cut = cut[:nameLen(cut)]
 	var lower [rrset.MaxName]byte
-	if owner < r.query.end { // the question's case is the client's
+	if owner < r.query.end { // the question may be in mixed case
 		cut = lower[:copy(lower[:], r.query.name[owner-headerLen:])]
 	}
 	for _, inDomain := range [...]bool{true, false} {
@@ -101,7 +101,7 @@ func (r *responder) addGlue(v *edge.View, z *edge.Zone, ns, owner, count int) {
 	}
 }
 
-// nameAt is the name at an offset of the message, in lower case.
+// nameAt returns the lower-case name at a message offset.
 func (r *responder) nameAt(at int) []byte {
 	if at == r.owner {
 		return r.name
@@ -109,7 +109,7 @@ func (r *responder) nameAt(at int) []byte {
 	return r.message.buf[at : at+nameLen(r.message.buf[at:])]
 }
 
-// among reports whether a name is at one of the offsets.
+// among reports whether name appears at any of the message offsets.
 func (r *responder) among(offsets []int, name []byte) bool {
 	for _, at := range offsets {
 		if bytes.Equal(r.nameAt(at), name) {
@@ -119,8 +119,8 @@ func (r *responder) among(offsets []int, name []byte) bool {
 	return false
 }
 
-// reachable finds the node that has the addresses of a name: its own, or the wildcard's that covers it. What is below a cut
-// counts as glue alone.
+// reachable finds the exact or wildcard node that holds name's addresses. Names below a zone cut
+// are found only if glue is true.
 func reachable(z *edge.Zone, name []byte, glue bool) (node int, ok bool) {
 	rel, ok := under(name, z.Apex())
 	if !ok {
@@ -138,7 +138,7 @@ func reachable(z *edge.Zone, name []byte, glue bool) (node int, ok bool) {
 	return 0, false
 }
 
-// addresses is what a node answers for A or AAAA.
+// addresses returns a node's A or AAAA set, using the service addresses if it is proxied.
 func addresses(v *edge.View, z *edge.Zone, node int, rrtype uint16) (rrset.Set, bool) {
 	if z.Records.Proxied(node) {
 		return v.Service().Set(rrtype)
@@ -146,7 +146,8 @@ func addresses(v *edge.View, z *edge.Zone, node int, rrtype uint16) (rrset.Set, 
 	return z.Records.Set(node, rrtype)
 }
 
-// under returns what of a name in wire format is before the apex that it is at or below.
+// under reports whether the wire-format name is at or below apex, and returns the labels before
+// apex.
 func under[N string | []byte](name []byte, apex N) (rel []byte, ok bool) {
 	at := 0
 	for len(name)-at > len(apex) {

@@ -11,48 +11,48 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 )
 
-// maxChain is how many CNAME records one answer follows.
+// maxChain is the maximum length of a CNAME chain in one answer.
 const maxChain = 8
 
-// refusedANY answers ANY at a name with data, to be kept for an hour (RFC 8482 §4.2).
+// refusedANY is the synthetic HINFO answer to ANY queries, with a one-hour TTL (RFC 8482 §4.2).
 var refusedANY = rrset.Set{Count: 1, Data: []byte("\xc0\x0c" + "\x00\x0d" + "\x00\x01" + "\x00\x00\x0e\x10" + "\x00\x09" + "\x07RFC8482" + "\x00")}
 
-// responder answers queries, one at a time. It keeps its buffers from one to the next and does not
-// allocate.
+// responder answers one query at a time. It reuses its buffers and does not allocate.
 type responder struct {
 	query   query
 	message message
 	nsid    []byte
 
-	// name is the one that is looked up, at offset owner of the message: the question's, then the targets of
-	// the chain.
+	// name is the name being resolved: first the question name, then each CNAME target. owner is
+	// its offset in the message.
 	name    []byte
 	nameBuf [rrset.MaxName]byte
 	owner   int
-	// chain are the offsets of the targets so far.
+	// chain holds the message offsets of the CNAME targets followed so far.
 	chain []int
 	buf   [maxChain]int
-	// dnames are the DNAMEs that the answer has.
+	// dnames lists the DNAME records already in the answer.
 	dnames   []dnameOf
 	dnameBuf [maxChain]dnameOf
 
-	// zone and node tell which name was answered, for response-rate limiting: a flood of names that do not
-	// exist, or of one wildcard, is one name.
+	// zone and node identify the answer for response rate limiting. All nonexistent names in a zone
+	// count as one name, as do all matches of a wildcard.
 	zone *edge.Zone
 	node int
 }
 
-// dnameOf is the DNAME record of a zone's node.
+// dnameOf identifies a DNAME record by zone and node.
 type dnameOf struct {
 	zone *edge.Zone
 	node int
 }
 
-// resolve answers the question from one view: the algorithm of RFC 1034 §4.3.2 with RFC 4592 §3.3 and RFC 6672
-// §3.2. ANY matches a CNAME that the zone has, and goes on from one that a DNAME makes. AA speaks of the first name of the answer (RFC 1035 §4.1.1); only a referral does not set it.
+// resolve answers the question from v (RFC 1034 §4.3.2, RFC 4592 §3.3, RFC 6672 §3.2). An ANY query
+// stops at a configured CNAME but follows one synthesised from a DNAME. The AA bit applies to the
+// first name in the answer (RFC 1035 §4.1.1) and is clear for referrals.
 func (r *responder) resolve(v *edge.View) {
 	r.name, r.owner, r.chain = r.query.name, headerLen, r.buf[:0]
-	clear(r.dnames) // of zones that may be gone
+	clear(r.dnames) // drop references to old zones
 	r.dnames = r.dnameBuf[:0]
 	r.zone, r.node = nil, -1
 	for {
@@ -93,8 +93,8 @@ func (r *responder) resolve(v *edge.View) {
 	}
 }
 
-// zoneFor returns the zone that answers for the name and where its apex begins in it. DS belongs to the
-// parent's side of a cut (RFC 4035 §3.1.4.1), when the platform holds that and it has the cut.
+// zoneFor returns the authoritative zone for r.name and the offset of its apex in the name. DS
+// queries use the parent zone if it is hosted here and has the delegation (RFC 4035 §3.1.4.1).
 func (r *responder) zoneFor(v *edge.View) (z *edge.Zone, offset int) {
 	z, offset = v.ZoneForWire(r.name)
 	if z == nil || offset != 0 || r.query.qtype != mdns.TypeDS {
@@ -111,8 +111,8 @@ func (r *responder) zoneFor(v *edge.View) (z *edge.Zone, offset int) {
 	return parent, label + at
 }
 
-// answer adds what a node has for the question. It returns the offset of the target of a CNAME that has
-// to be followed, else 0.
+// answer adds the node's records for the question. It returns the message offset of a CNAME target
+// to follow, or 0.
 func (r *responder) answer(v *edge.View, z *edge.Zone, node, offset int) (target int) {
 	r.message.authoritative = true
 	qtype, records := r.query.qtype, z.Records
@@ -149,7 +149,8 @@ func (r *responder) answer(v *edge.View, z *edge.Zone, node, offset int) (target
 	return 0
 }
 
-// recordOverhead is the length of what is before the RDATA of a record with its owner at an offset.
+// recordOverhead returns the number of bytes before RDATA in a record whose owner name is at the
+// given offset.
 func recordOverhead(owner int, buf []byte) int {
 	if owner > maxPointer {
 		return nameLen(buf[owner:]) + 10
@@ -157,8 +158,8 @@ func recordOverhead(owner int, buf []byte) int {
 	return 12
 }
 
-// redirect answers a name below a DNAME (RFC 6672 §3.2): the DNAME and the CNAME that follows from it, whose
-// target it returns the offset of.
+// redirect adds a DNAME and its synthesised CNAME (RFC 6672 §3.2). It returns the message offset of
+// the target to follow, or 0.
 func (r *responder) redirect(z *edge.Zone, node, offset int) (target int) {
 	r.message.authoritative = true
 	set, ok := z.Records.Set(node, mdns.TypeDNAME)
@@ -195,8 +196,8 @@ func (r *responder) redirect(z *edge.Zone, node, offset int) (target int) {
 	return at
 }
 
-// redirected notes that the answer has the DNAME of a node, and reports whether it had it before: a chain may come by it
-// again, and an RRset is in an answer once (RFC 2181 §5).
+// redirected marks a node's DNAME as added and reports whether it already was. A chain can pass the
+// same DNAME twice, but an RRset may appear only once (RFC 2181 §5).
 func (r *responder) redirected(z *edge.Zone, node int) bool {
 	d := dnameOf{z, node}
 	if slices.Contains(r.dnames, d) {
@@ -206,8 +207,8 @@ func (r *responder) redirected(z *edge.Zone, node int) bool {
 	return false
 }
 
-// follow makes the name at an offset of the message the one to look up. It reports false when the chain
-// is long enough or has been there before.
+// follow continues resolution at the name at message offset target. It returns false if the chain
+// is too long or loops.
 func (r *responder) follow(target int) bool {
 	name := r.message.buf[target : target+nameLen(r.message.buf[target:])]
 	if target > maxPointer || len(r.chain) == maxChain-1 || bytes.Equal(name, r.query.name) {
@@ -224,8 +225,7 @@ func (r *responder) follow(target int) bool {
 	return true
 }
 
-// refer adds the NS set of a cut and the addresses of its servers that the zone knows (RFC 1034 §4.3.2
-// step 3b).
+// refer adds a delegation's NS set and glue (RFC 1034 §4.3.2 step 3b).
 func (r *responder) refer(v *edge.View, z *edge.Zone, node, offset int) {
 	set, ok := z.Records.Set(node, mdns.TypeNS)
 	if !ok {
@@ -238,7 +238,7 @@ func (r *responder) refer(v *edge.View, z *edge.Zone, node, offset int) {
 	}
 }
 
-// suffix is where, in the name that is looked up, its ancestor of a depth below the apex begins.
+// suffix returns the offset in r.name of its ancestor at the given depth below the apex.
 func (r *responder) suffix(offset, depth int) int {
 	labels := 0
 	for at := 0; at < offset; at += 1 + int(r.name[at]) {
@@ -251,11 +251,11 @@ func (r *responder) suffix(offset, depth int) int {
 	return at
 }
 
-// addSOA adds the SOA of a negative answer (RFC 2308 §3), with the TTL that it is to be kept for.
+// addSOA adds the SOA of a negative answer, with the negative caching TTL (RFC 2308 §3).
 func (r *responder) addSOA(v *edge.View, z *edge.Zone, offset int) {
 	soa := z.Records.SOA()
 	if r.addSerial(v, authoritySection, soa, r.owner+offset) {
-		// Counted from the end, it is where it is in soa.Data, whatever form the owner has.
+		// Locate the TTL from the end, because the owner name may or may not be compressed.
 		ttl := r.message.buf[len(r.message.buf)-len(soa.Data)+6:]
 		binary.BigEndian.PutUint32(ttl, z.Records.NegativeTTL())
 	}

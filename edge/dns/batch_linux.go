@@ -9,32 +9,33 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// batchSize is how many messages are received, and then answered, by one system call each.
+// batchSize is the maximum number of messages received or sent per system call.
 const batchSize = 32
 
-// batch receives messages from a socket and sends their answers, up to batchSize at a time (recvmmsg(2),
-// sendmmsg(2)). It belongs to one goroutine and does not allocate after it was made. Its buffers take 180 KiB.
+// batch receives queries and sends answers using recvmmsg(2) and sendmmsg(2). It is not safe for
+// concurrent use. It allocates only its initial 180 KiB of buffers.
 type batch struct {
 	raw syscall.RawConn
-	// control is room for each message's control messages; 0 on a socket that has one address.
+	// control is the control message buffer size, or 0 for a socket bound to a single address.
 	control int
 
 	in     [batchSize]packet
 	inHdr  [batchSize]mmsghdr
 	outHdr [batchSize]mmsghdr
 	outIov [batchSize]unix.Iovec
-	// received and queued are how many of in and of outHdr are in use.
+	// received and queued count the used elements of in and outHdr.
 	received, queued int
 
-	// onRead and onWrite are methods of the batch, made once; errno and done are what they leave.
+	// onRead and onWrite are method values, bound once to avoid allocation. They store their
+	// results in errno and done.
 	onRead, onWrite func(fd uintptr) bool
 	errno           syscall.Errno
 	done            int
 }
 
-// packet is a message as the system told it, with room for its answer.
+// packet holds a received datagram and the buffer for its answer.
 type packet struct {
-	from   unix.RawSockaddrInet6 // or of IPv4, which is shorter
+	from   unix.RawSockaddrInet6 // also large enough for an IPv4 address
 	iov    unix.Iovec
 	data   [readSize]byte
 	oob    [controlSize]byte
@@ -47,8 +48,8 @@ type mmsghdr struct {
 	length uint32
 }
 
-// newBatch returns a batch of conn. control tells that each message's own address has to be told, and answered
-// from.
+// newBatch returns a batch for conn. If control is true, each answer is sent from the address its
+// query arrived on.
 func newBatch(conn *net.UDPConn, control bool) (*batch, error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
@@ -73,7 +74,7 @@ func newBatch(conn *net.UDPConn, control bool) (*batch, error) {
 	return b, nil
 }
 
-// reset makes a header ready to be received into again: the system has written lengths over the room's.
+// reset restores the buffer lengths in header i, which the kernel overwrites on receive.
 func (b *batch) reset(i int) {
 	h := &b.inHdr[i].hdr
 	h.Namelen = unix.SizeofSockaddrInet6
@@ -83,7 +84,7 @@ func (b *batch) reset(i int) {
 	}
 }
 
-// receive waits until there is a message, and returns how many came.
+// receive waits for at least one message and returns the number received.
 func (b *batch) receive() (n int, err error) {
 	for i := range b.received {
 		b.reset(i)
@@ -99,7 +100,7 @@ func (b *batch) receive() (n int, err error) {
 	return b.received, nil
 }
 
-// tryReceive reports false when there is nothing to receive.
+// tryReceive calls recvmmsg and returns false if it would block.
 func (b *batch) tryReceive(fd uintptr) bool {
 	for {
 		n, _, errno := unix.Syscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&b.inHdr[0])), batchSize, unix.MSG_DONTWAIT, 0, 0)
@@ -110,8 +111,8 @@ func (b *batch) tryReceive(fd uintptr) bool {
 	}
 }
 
-// message returns the message i of those received and who sent it. message is nil for one that was longer
-// than what is read.
+// message returns the ith received message and its sender. message is nil if the datagram was too
+// long.
 func (b *batch) message(i int) (message []byte, from netip.Addr) {
 	p, n := &b.in[i], int(b.inHdr[i].length)
 	if n < len(p.data) {
@@ -123,10 +124,10 @@ func (b *batch) message(i int) (message []byte, from netip.Addr) {
 	return message, netip.AddrFrom16(p.from.Addr).Unmap()
 }
 
-// room is where the answer to message i is made.
+// room returns the buffer for the answer to message i.
 func (b *batch) room(i int) []byte { return b.in[i].answer[:0] }
 
-// queue makes answer, which is in room(i), one of those to send.
+// queue schedules answer for sending. It must have been built in room(i).
 func (b *batch) queue(i int, answer []byte) {
 	from, out := &b.inHdr[i].hdr, &b.outHdr[b.queued].hdr
 	iov := &b.outIov[b.queued]
@@ -144,13 +145,13 @@ func (b *batch) queue(i int, answer []byte) {
 	b.queued++
 }
 
-// send sends what is queued and returns how many answers the system did not take.
+// send sends the queued answers and returns the number that failed.
 func (b *batch) send() (failed int) {
 	for b.done = 0; b.done < b.queued; {
 		if err := b.raw.Write(b.onWrite); err != nil {
 			return failed + b.queued - b.done
 		}
-		if b.errno != 0 { // it is the next one's
+		if b.errno != 0 { // the error applies to the first unsent answer
 			failed++
 			b.done++
 		}
@@ -158,7 +159,7 @@ func (b *batch) send() (failed int) {
 	return failed
 }
 
-// trySend reports false when the socket's buffer is full.
+// trySend calls sendmmsg and returns false if it would block.
 func (b *batch) trySend(fd uintptr) bool {
 	for {
 		n, _, errno := unix.Syscall6(unix.SYS_SENDMMSG, fd, uintptr(unsafe.Pointer(&b.outHdr[b.done])), uintptr(b.queued-b.done), unix.MSG_DONTWAIT, 0, 0)

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 )
 
-// batch receives messages from a socket and sends their answers, one at a time. It belongs to one goroutine.
+// batch receives queries and sends answers one at a time. It is not safe for concurrent use.
 type batch struct {
 	conn   *net.UDPConn
 	from   netip.AddrPort
@@ -19,15 +19,14 @@ type batch struct {
 
 func newBatch(conn *net.UDPConn, _ bool) (*batch, error) { return &batch{conn: conn}, nil }
 
-// receive waits until there is a message, and returns how many came.
+// receive waits for one message and returns 1.
 func (b *batch) receive() (n int, err error) {
 	b.queued = nil
 	b.length, b.from, err = b.conn.ReadFromUDPAddrPort(b.data[:])
 	return 1, err
 }
 
-// message returns the message that was received and who sent it. message is nil for one that was longer
-// than what is read.
+// message returns the received message and its sender. message is nil if the datagram was too long.
 func (b *batch) message(int) (message []byte, from netip.Addr) {
 	if b.length < len(b.data) {
 		message = b.data[:b.length]
@@ -35,13 +34,13 @@ func (b *batch) message(int) (message []byte, from netip.Addr) {
 	return message, b.from.Addr().Unmap().WithZone("")
 }
 
-// room is where the answer is made.
+// room returns the buffer for the answer.
 func (b *batch) room(int) []byte { return b.answer[:0] }
 
-// queue makes answer the one to send.
+// queue schedules answer for sending.
 func (b *batch) queue(_ int, answer []byte) { b.queued = answer }
 
-// send sends what is queued and returns how many answers the system did not take.
+// send sends the queued answer. It returns 1 on failure and 0 otherwise.
 func (b *batch) send() (failed int) {
 	if b.queued == nil {
 		return 0

@@ -10,14 +10,14 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// listenTries is how many ports of the system's choice are tried until one is free for UDP and TCP.
+// listenTries limits the attempts to find an ephemeral port that is free for both UDP and TCP.
 const listenTries = 32
 
-// udpBuffer is what each UDP socket asks the system to buffer in each direction, in bytes.
+// udpBuffer is the requested send and receive buffer size of each UDP socket, in bytes.
 const udpBuffer = 1 << 20
 
-// Listen binds UDP and TCP. Queries that come before Serve wait in the sockets. After an error nothing is
-// bound.
+// Listen binds the UDP and TCP sockets. The kernel queues queries until Serve is called. On error,
+// no socket remains bound.
 func (s *Server) Listen() error {
 	host, port, err := net.SplitHostPort(s.config.Addr)
 	if err != nil {
@@ -34,10 +34,10 @@ func (s *Server) Listen() error {
 	}
 }
 
-// listen binds once. TCP is first: its port is nobody else's, while another server's UDP sockets that
-// share theirs would let these join.
+// listen makes one attempt to bind. It binds TCP first because that port is exclusive, whereas UDP
+// sockets could join another server's SO_REUSEPORT group.
 func (s *Server) listen(host, port string) error {
-	// To the net package 0.0.0.0 and :: are both every address of both families.
+	// Without an explicit family, package net treats 0.0.0.0 as dual-stack.
 	family := ""
 	if a, err := netip.ParseAddr(host); err == nil && a.Is4() {
 		family = "4"
@@ -69,7 +69,7 @@ func (s *Server) listen(host, port string) error {
 	return nil
 }
 
-// listenUDP opens n sockets that share addr, or as many as the system allows.
+// listenUDP opens n sockets on addr, or one if port sharing is unsupported.
 func listenUDP(network string, addr netip.AddrPort, n int) (conns []*net.UDPConn, err error) {
 	defer func() {
 		if err != nil {
@@ -79,7 +79,7 @@ func listenUDP(network string, addr netip.AddrPort, n int) (conns []*net.UDPConn
 			conns = nil
 		}
 	}()
-	// A socket that shares nothing shows whether the port is free.
+	// Bind without SO_REUSEPORT first to check that the port is free.
 	probe, err := net.ListenUDP(network, net.UDPAddrFromAddrPort(addr))
 	if err != nil {
 		return nil, err
@@ -99,7 +99,7 @@ func listenUDP(network string, addr netip.AddrPort, n int) (conns []*net.UDPConn
 			c.Close()
 			return conns, errors.New("the socket is not one of UDP")
 		}
-		// The system may grant less.
+		// The kernel may grant smaller buffers.
 		_ = conn.SetReadBuffer(udpBuffer)
 		_ = conn.SetWriteBuffer(udpBuffer)
 		conns = append(conns, conn)

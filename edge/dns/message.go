@@ -12,7 +12,7 @@ import (
 // maxPointer is the largest offset that a compression pointer can hold (RFC 1035 §4.1.4).
 const maxPointer = 0x3fff
 
-// section is a part of an answer, by its place in the header's counts.
+// section identifies a DNS message section by the index of its count in the header.
 type section int
 
 const (
@@ -21,18 +21,19 @@ const (
 	additionalSection
 )
 
-// message is an answer as it grows. Its buffer has room for all that it may hold; a record that does not
-// fit sets truncated and leaves it as it was.
+// message builds a DNS answer in a preallocated buffer. A record that does not fit is omitted and
+// sets truncated.
 type message struct {
 	buf           []byte
-	limit         int // of the records, less what the OPT will take
+	limit         int // maximum size, excluding the OPT record
 	counts        [4]uint16
 	rcode         int
 	authoritative bool
 	truncated     bool
 }
 
-// begin starts an answer in buf with the question of q, its case kept (draft-vixie-dnsext-dns0x20).
+// begin starts an answer in buf by copying q's question, preserving its case
+// (draft-vixie-dnsext-dns0x20).
 func (m *message) begin(q *query, buf []byte, limit int) {
 	m.buf = append(buf[:0], q.message[:q.end]...)
 	m.limit = limit
@@ -40,7 +41,7 @@ func (m *message) begin(q *query, buf []byte, limit int) {
 	m.rcode, m.authoritative, m.truncated = mdns.RcodeSuccess, false, false
 }
 
-// addSet adds an RRset whose owner is at an offset of the message, uncompressed up to its end.
+// addSet adds an RRset. owner is the message offset of its uncompressed owner name.
 func (m *message) addSet(s section, set rrset.Set, owner int) (ok bool) {
 	if owner > maxPointer {
 		return m.addSetUncompressed(s, set, owner)
@@ -61,7 +62,7 @@ func (m *message) addSet(s section, set rrset.Set, owner int) (ok bool) {
 	return true
 }
 
-// addOptional is addSet for what an answer is whole without: when it does not fit, nothing is truncated.
+// addOptional is like addSet but does not mark the answer truncated if the set does not fit.
 func (m *message) addOptional(s section, set rrset.Set, owner int) (ok bool) {
 	before := m.truncated
 	if ok = m.addSet(s, set, owner); !ok {
@@ -70,7 +71,8 @@ func (m *message) addOptional(s section, set rrset.Set, owner int) (ok bool) {
 	return ok
 }
 
-// addSetUncompressed is addSet for an owner that no pointer reaches, as a large answer over TCP can have.
+// addSetUncompressed is like addSet for owners beyond the range of compression pointers, which
+// occur in large TCP answers.
 func (m *message) addSetUncompressed(s section, set rrset.Set, owner int) (ok bool) {
 	name := m.buf[owner : owner+nameLen(m.buf[owner:])]
 	if len(m.buf)+len(set.Data)+set.Count*(len(name)-2) > m.limit || !m.count(s, set.Count) {
@@ -94,8 +96,8 @@ func (m *message) count(s section, n int) bool {
 	return true
 }
 
-// end writes header and OPT and returns the answer. A truncated one keeps the question alone: the client
-// comes back by TCP for all of it (RFC 2181 §9).
+// end writes the header and OPT record and returns the answer. A truncated answer drops all other
+// records, since the client will retry over TCP (RFC 2181 §9).
 func (m *message) end(q *query, nsid []byte) []byte {
 	if m.truncated {
 		m.buf = m.buf[:q.end]
@@ -128,7 +130,7 @@ func (m *message) end(q *query, nsid []byte) []byte {
 	return m.buf
 }
 
-// optSize is what end will add for q.
+// optSize returns the size of the OPT record that end adds for q.
 func optSize(q *query, nsid []byte) int {
 	switch {
 	case !q.edns:
@@ -139,7 +141,7 @@ func optSize(q *query, nsid []byte) int {
 	return optLen
 }
 
-// headerOnly is an answer of a header and nothing else, to what has no question that can be read.
+// headerOnly returns a header-only answer for a query whose question cannot be parsed.
 func headerOnly(q *query, buf []byte, rcode int) []byte {
 	buf = append(buf[:0], q.message[:headerLen]...)
 	writeHeader(buf, q, rcode)
@@ -147,17 +149,18 @@ func headerOnly(q *query, buf []byte, rcode int) []byte {
 	return buf
 }
 
-// writeHeader writes identifier and flags: QR, the query's opcode, RD and CD (RFC 4035 §3.1.6), and rcode.
+// writeHeader sets QR and rcode, and copies the ID, opcode, RD and CD (RFC 4035 §3.1.6) from q.
 func writeHeader(buf []byte, q *query, rcode int) {
 	buf[0], buf[1] = q.message[0], q.message[1]
 	buf[2] = 0x80 | q.message[2]&0x79
 	buf[3] = q.message[3]&0x10 | byte(rcode)
 }
 
-// recordLen is the length of the packed record that data begins with, whose owner is a pointer.
+// recordLen returns the length of the first record in data. Its owner must be a compression
+// pointer.
 func recordLen(data []byte) int { return 12 + int(binary.BigEndian.Uint16(data[10:])) }
 
-// nameLen is the length of the uncompressed name that data begins with.
+// nameLen returns the length of the uncompressed name at the start of data.
 func nameLen(data []byte) int {
 	n := 0
 	for data[n] != 0 {

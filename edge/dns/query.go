@@ -14,25 +14,25 @@ const (
 	optLen = 11
 )
 
-// verdict is what becomes of a message before anything is looked up.
+// verdict is the result of parsing a query.
 type verdict uint8
 
 const (
-	ignore         verdict = iota // no answer: an answer, or less than a header
+	ignore         verdict = iota // drop responses and messages shorter than a header
 	formatError                   // FORMERR, header only
 	notImplemented                // NOTIMP, header only
 	proceed
 )
 
-// query is a parsed query. It is used again for the next message.
+// query is a parsed DNS query. It is reused between messages.
 type query struct {
 	message []byte
-	// name is the question's in lower case and wire format, with the root label.
+	// name is the question name in lower-case wire format, including the root label.
 	name    []byte
 	nameBuf [rrset.MaxName]byte
 	qtype   uint16
 	qclass  uint16
-	// end is where the question ends in message.
+	// end is the offset in message just past the question.
 	end int
 
 	edns     bool
@@ -42,8 +42,8 @@ type query struct {
 	udpSize  int
 }
 
-// parse reads a message. It accepts what RFC 1035 §4.1 and RFC 6891 §6.1 allow a query to hold: exactly one
-// question, any well-formed records after it, at most one OPT, and nothing behind them.
+// parse parses a query (RFC 1035 §4.1, RFC 6891 §6.1). It requires exactly one question,
+// well-formed records with at most one OPT, and no trailing data.
 func (q *query) parse(message []byte) verdict {
 	q.message = message
 	if len(message) < headerLen || message[2]&0x80 != 0 {
@@ -70,7 +70,8 @@ func (q *query) parse(message []byte) verdict {
 	return proceed
 }
 
-// parseQuestion reads the question. Its name cannot be compressed: there is no name before it.
+// parseQuestion parses the question. It rejects compression, since there is no earlier name to
+// point to.
 func (q *query) parseQuestion() bool {
 	m, at := q.message, headerLen
 	name := q.nameBuf[:0]
@@ -104,7 +105,8 @@ func (q *query) parseQuestion() bool {
 	return true
 }
 
-// parseRecord reads the record at an offset and returns where it ends, -1 when it is malformed.
+// parseRecord parses the record at offset at. It returns the end offset, or -1 if the record is
+// malformed.
 func (q *query) parseRecord(at int, additional bool) int {
 	m := q.message
 	owner := at
@@ -142,8 +144,8 @@ func (q *query) parseRecord(at int, additional bool) int {
 	return end
 }
 
-// skipName returns where a name ends that may be compressed, -1 when it is malformed. A pointer must point
-// backwards past the header; what it points at is not read.
+// skipName returns the end offset of a possibly compressed name, or -1 if it is malformed. A
+// pointer must refer to an earlier offset after the header. It is not followed.
 func skipName(m []byte, at int) int {
 	for start := at; at < len(m); {
 		n := int(m[at])

@@ -9,31 +9,30 @@ import (
 )
 
 const (
-	// rateTableSize is how many (prefix, name) pairs the limiter knows at once: 512 KiB.
+	// rateTableSize is the number of (prefix, name) pairs tracked. The table uses 512 KiB.
 	rateTableSize = 1 << 16
-	// rateWays is how many places a pair may have in the table.
+	// rateWays is the number of table slots that can hold a given pair.
 	rateWays = 4
-	// rateTicks is how many units of time the limiter has in a second.
+	// rateTicks is the number of limiter clock ticks per second.
 	rateTicks = 100_000
-	// rateBurst is how far, in ticks, a pair may be ahead of its rate.
+	// rateBurst is the burst allowance in ticks.
 	rateBurst = rateTicks
 )
 
-// rateLimiter is response-rate limiting: each pair of a client's prefix (/24 or /64) and a name may have
-// so many answers a second, with one second's worth at once. The table is bounded; when its places for
-// a pair are taken, the one that has been quiet for longest is forgotten. It is safe for concurrent use and
-// does not lock.
+// rateLimiter implements response rate limiting per client prefix (/24 or /64) and name. It allows
+// bursts of one second's worth of answers. When a pair's slots are all in use, the least active
+// entry is evicted. It is lock-free and safe for concurrent use.
 //
-// An entry is the upper 32 bits of the pair's hash over the time, in ticks modulo 2^32, until which its
-// answers so far are worth at the rate (the generic cell rate algorithm).
+// It uses the generic cell rate algorithm. Each entry holds the top 32 bits of the pair's hash,
+// followed by the theoretical arrival time in ticks modulo 2^32.
 type rateLimiter struct {
 	seed    maphash.Seed
 	start   time.Time
-	cost    uint32 // of one answer, in ticks
+	cost    uint32 // ticks per answer
 	entries []atomic.Uint64
 }
 
-// newRateLimiter returns a limiter of perSecond answers, 1 to rateTicks.
+// newRateLimiter returns a limiter that allows perSecond answers per second, from 1 to rateTicks.
 func newRateLimiter(perSecond int, start time.Time) *rateLimiter {
 	return &rateLimiter{
 		seed: maphash.MakeSeed(), start: start,
@@ -42,11 +41,11 @@ func newRateLimiter(perSecond int, start time.Time) *rateLimiter {
 	}
 }
 
-// rateName is the name that an answer counts under.
+// rateName identifies an answer for rate limiting.
 type rateName struct {
 	apex string
 	node int
-	// class tells apart answers of no zone, by their rcode.
+	// class is the rcode for answers that belong to no zone.
 	class int
 }
 
@@ -71,7 +70,7 @@ func (l *rateLimiter) allow(client netip.Addr, name rateName, now time.Time) boo
 	}
 }
 
-// place returns the entry of tag among its places, or the one to forget for it.
+// place returns the slot holding tag, or the slot to evict for it.
 func (l *rateLimiter) place(base uint32, tag uint64, tick uint32) (place *atomic.Uint64, value uint64) {
 	var quiet *atomic.Uint64
 	var quietValue uint64
@@ -89,8 +88,8 @@ func (l *rateLimiter) place(base uint32, tag uint64, tick uint32) (place *atomic
 	return quiet, quietValue
 }
 
-// due is the later of now and the time that an entry holds. One further away than an entry can be is of an
-// earlier round of the clock.
+// due returns the later of at and tick. A time too far ahead to be valid is in the past, since the
+// clock wraps around.
 func due(at, tick uint32) uint32 {
 	if at-tick > 2*rateBurst {
 		return tick

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// udpSize is the payload size that the server advertises, and the most that it sends by UDP: what passes
-	// every path without fragments (DNS Flag Day 2020).
+	// udpSize is the advertised and maximum UDP payload size. It avoids IP fragmentation (DNS Flag
+	// Day 2020).
 	udpSize = 1232
-	// tcpSize is the most that a message over TCP holds.
+	// tcpSize is the maximum size of a DNS message over TCP.
 	tcpSize = 1<<16 - 1
 )
 
-// transport is how a message came.
+// transport is the protocol that a query arrived on.
 type transport uint8
 
 const (
@@ -24,8 +24,8 @@ const (
 	overTCP
 )
 
-// respond answers one message in buf, which must hold udpSize or tcpSize octets. It returns nil when there
-// is nothing to send. It takes the view once.
+// respond builds the answer to message in buf, which needs a capacity of udpSize or tcpSize. It
+// returns nil if there is nothing to send. The whole answer comes from a single view.
 func (r *responder) respond(c *Config, from netip.Addr, via transport, message, buf []byte) []byte {
 	q := &r.query
 	r.zone, r.node, r.message.truncated = nil, -1, false
@@ -48,7 +48,7 @@ func (r *responder) respond(c *Config, from netip.Addr, via transport, message, 
 	return r.message.end(q, r.nsid)
 }
 
-// lookUp fills the message with what the question is due.
+// lookUp sets the answer's records and rcode.
 func (r *responder) lookUp(c *Config, from netip.Addr) {
 	q := &r.query
 	view := c.Live.Load()
@@ -69,20 +69,20 @@ func (r *responder) lookUp(c *Config, from netip.Addr) {
 	}
 }
 
-// refuse turns the answer that was just made into one that tells a client to come back by TCP, without
-// records: what response-rate limiting lets slip.
+// refuse replaces the current answer with an empty, truncated one, prompting a retry over TCP.
+// Response rate limiting calls this a slip.
 func (r *responder) refuse() []byte {
 	if r.message.rcode == mdns.RcodeFormatError || r.message.rcode == mdns.RcodeNotImplemented {
-		return nil // a header has nothing to cut
+		return nil // a header-only answer cannot be truncated
 	}
 	r.message.truncated = true
 	return r.message.end(&r.query, r.nsid)
 }
 
-// versionName is the CHAOS name that tells what is served, in wire format.
+// versionName is the wire-format CHAOS name for querying the live configuration version.
 const versionName = "\x07version\x07guardyn\x00"
 
-// tellsVersion reports whether a query may know what is served.
+// tellsVersion reports whether q is a version query from an allowed client.
 func (c *Config) tellsVersion(q *query, from netip.Addr) bool {
 	return string(q.name) == versionName && contains(c.AllowVersion, from)
 }
@@ -96,7 +96,8 @@ func contains(prefixes []netip.Prefix, a netip.Addr) bool {
 	return false
 }
 
-// addVersion answers version.guardyn. with the view's version, generation and content hash, a string each.
+// addVersion answers version.guardyn. with one TXT string each for the version, generation and
+// content hash.
 func (r *responder) addVersion(v *edge.View) {
 	r.message.authoritative = true
 	if r.query.qtype != mdns.TypeTXT && r.query.qtype != mdns.TypeANY {

@@ -1,5 +1,5 @@
-// Package dns answers DNS queries over UDP and TCP, authoritatively, from the view that is live when each
-// query comes.
+// Package dns implements an authoritative DNS server over UDP and TCP. It answers each query from
+// the view that is live when the query arrives.
 package dns
 
 import (
@@ -18,42 +18,42 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 )
 
-// Config is what a server needs. Only Live and Addr must be set.
+// Config configures a Server. Live and Addr are required.
 type Config struct {
-	// Live is where each query takes its view; while it has none the answer is SERVFAIL.
+	// Live supplies the current view. Queries get SERVFAIL until it has one.
 	Live *edge.Live
-	// Addr is host:port for UDP and TCP both; port 0 is one that is free for both. An empty host is every
-	// address, of IPv4 and IPv6.
+	// Addr is the host:port for both UDP and TCP. Port 0 picks a port that is free for both. An
+	// empty host listens on all IPv4 and IPv6 addresses.
 	Addr string
-	// AllowVersion are the clients that CHAOS TXT version.guardyn. is answered to; nobody else learns it.
+	// AllowVersion lists the clients allowed to query CHAOS TXT version.guardyn.
 	AllowVersion []netip.Prefix
-	// NSID is told to clients that ask (RFC 5001), at most 128 bytes; empty tells nothing.
+	// NSID is the server identifier (RFC 5001), at most 128 bytes. If empty, none is sent.
 	NSID string
 
-	// RateLimit is how many answers a second a prefix (/24 of IPv4, /64 of IPv6) gets by UDP for one name:
-	// default 200, at most 100,000; negative limits nothing.
+	// RateLimit limits UDP answers per second for each name and client prefix (IPv4 /24, IPv6 /64).
+	// The default is 200 and the maximum 100,000. A negative value disables the limit.
 	RateLimit int
-	// RateLimitSlip makes one in so many limited answers a truncated one, so that a real client comes back
-	// by TCP; default 2, 1 is every one, negative none.
+	// RateLimitSlip sends every nth rate-limited answer truncated instead of dropping it, so that
+	// real clients retry over TCP. The default is 2. A negative value drops them all.
 	RateLimitSlip int
-	// RateLimitExempt are clients that are not limited.
+	// RateLimitExempt lists the clients exempt from rate limiting.
 	RateLimitExempt []netip.Prefix
 
-	// Sockets is how many UDP sockets share the address; default GOMAXPROCS, at most 64. Systems without
-	// SO_REUSEPORT have one.
+	// Sockets is the number of UDP sockets, at most 64. The default is GOMAXPROCS. Systems without
+	// SO_REUSEPORT use one.
 	Sockets int
-	// MaxConnections bounds TCP connections, default 1,024; MaxConnectionsPerSource those of one IPv4 address or
-	// IPv6 /64, default 32. More are closed at once.
+	// MaxConnections limits TCP connections (default 1,024). MaxConnectionsPerSource limits them
+	// per IPv4 address or IPv6 /64 (default 32). Excess connections are closed immediately.
 	MaxConnections, MaxConnectionsPerSource int
-	// IdleTimeout is how long a connection may take for each whole message, sent or received; default 10 s.
-	// ConnectionTimeout is how long it may last; default 2 min.
+	// IdleTimeout limits the time to receive and answer each TCP message (default 10s).
+	// ConnectionTimeout limits a connection's lifetime (default 2m).
 	IdleTimeout, ConnectionTimeout time.Duration
 
-	// Zones counts queries by zone, beside Stats; nil: no zone's are.
+	// Zones, if not nil, counts queries per zone.
 	Zones *perzone.Set[ZoneCounts]
-	// Logger gets faults; default: none.
+	// Logger receives errors. If nil, nothing is logged.
 	Logger *slog.Logger
-	// Now is the clock of rate limiting; default time.Now.
+	// Now is the clock used for rate limiting. The default is time.Now.
 	Now func() time.Time
 }
 
@@ -62,10 +62,10 @@ const (
 	maxSockets = 64
 )
 
-// Server answers queries on one address. Listen, then Serve; a server is used once.
+// Server answers DNS queries on one address. Call Listen and then Serve. A Server cannot be reused.
 type Server struct {
 	config  Config
-	limiter *rateLimiter // nil: no limit
+	limiter *rateLimiter // nil if rate limiting is disabled
 	udp     []udpSocket
 	tcp     tcpListener
 	addr    netip.AddrPort
@@ -74,7 +74,7 @@ type Server struct {
 	closeOnce sync.Once
 }
 
-// NewServer returns a server that does not listen yet, or says what is wrong with c.
+// NewServer validates c and returns a server that is not yet listening.
 func NewServer(c Config) (*Server, error) {
 	if c.Live == nil {
 		return nil, errors.New("dns: Live is not set")
@@ -107,12 +107,12 @@ func NewServer(c Config) (*Server, error) {
 	return s, nil
 }
 
-// Addr is the address that the server listens on, after Listen.
+// Addr returns the listening address. It is valid after Listen.
 func (s *Server) Addr() netip.AddrPort { return s.addr }
 
-// Serve answers until ctx ends or Close is called, then lets what is being answered end, for at most the
-// idle timeout, and returns nil. All that it started has ended by then. An error is that of a socket that
-// failed.
+// Serve answers queries until ctx is done or Close is called. It gives in-flight answers up to the
+// idle timeout and returns once all its goroutines have exited. It returns an error if a socket
+// fails, and nil otherwise.
 func (s *Server) Serve(ctx context.Context) error {
 	if len(s.udp) == 0 {
 		return errors.New("dns: Serve before Listen")
@@ -127,7 +127,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	sockets.Go(func() { failed <- s.serveTCP() })
 	var err error
 	for range cap(failed) {
-		// The first that ends, ends the others.
+		// When one socket stops, stop the rest.
 		if e := <-failed; err == nil {
 			err = e
 		}
@@ -137,8 +137,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// Close stops the server: no further message is read. It does not wait; Serve does. It may be called at any
-// time and more than once.
+// Close stops the server from reading further queries. It does not wait for Serve to return. It may
+// be called at any time and more than once.
 func (s *Server) Close() {
 	s.closeOnce.Do(func() {
 		close(s.closing)
@@ -159,7 +159,8 @@ func (s *Server) isClosing() bool {
 	}
 }
 
-// limited applies response-rate limiting to the answer that r has just made and returns what to send.
+// limited applies response rate limiting to r's answer. It returns the bytes to send, or nil to
+// drop it.
 func (s *Server) limited(r *responder, c *counters, from netip.Addr, now time.Time, answer []byte) []byte {
 	if s.limiter == nil || contains(s.config.RateLimitExempt, from) {
 		return answer

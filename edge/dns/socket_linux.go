@@ -8,14 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharesPort: sockets of one process may share a UDP port, and the system spreads clients over them.
+// sharesPort reports whether the kernel can balance clients across sockets on one UDP port.
 const sharesPort = true
 
-// controlSize is room for the control messages of one message.
+// controlSize is the control message buffer size per datagram.
 const controlSize = 128
 
-// udpControl sets up a socket before it is bound: shared port, the local address of each message told, and
-// no path MTU discovery, whose forged answers would make the system fragment.
+// udpControl enables port sharing and destination address reporting before a socket is bound. It
+// disables path MTU discovery, because forged ICMP messages could force fragmentation.
 func udpControl(network, _ string, c syscall.RawConn) error {
 	var failed error
 	err := c.Control(func(fd uintptr) {
@@ -36,8 +36,8 @@ func udpControl(network, _ string, c syscall.RawConn) error {
 	return errors.Join(err, failed)
 }
 
-// sourceControl keeps of a message's control messages the one that makes its answer come from the address
-// that it was sent to. It changes control in place; nil is none.
+// sourceControl returns the control message that sends an answer from its query's destination
+// address, or nil. It modifies control in place.
 func sourceControl(control []byte) []byte {
 	for rest := control; len(rest) > 0; {
 		header, data, next, err := unix.ParseOneSocketControlMessage(rest)

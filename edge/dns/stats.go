@@ -6,39 +6,38 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
 
-// rcodes bounds the response codes that are counted one by one: BADVERS (16) is the highest that is sent.
+// rcodes is the number of response codes counted. The highest code sent is BADVERS (16).
 const rcodes = 17
 
-// Stats counts since the server was made. Reading them takes no lock; the numbers of one Stats may be a few
-// messages apart.
+// Stats holds a server's cumulative counters. They are read independently, so they may differ from
+// each other by a few messages.
 type Stats struct {
-	// UDPQueries and TCPQueries are messages received, ignored ones included.
+	// UDPQueries and TCPQueries count received messages, including ignored ones.
 	UDPQueries, TCPQueries uint64
-	// Answers are those given to the system to send, by response code (RFC 6895 §2.3).
+	// Answers counts the answers submitted for sending, by response code (RFC 6895 §2.3).
 	Answers [rcodes]uint64
-	// Truncated are those of Answers with TC, slipped ones included.
+	// Truncated counts answers with TC set, including those truncated by rate limiting.
 	Truncated uint64
-	// Ignored are messages that get no answer by their form: answers, and less than a header.
+	// Ignored counts messages dropped as invalid, such as responses and incomplete headers.
 	Ignored uint64
-	// RateDropped and RateSlipped are answers that response-rate limiting did not send, or sent cut.
+	// RateDropped and RateSlipped count answers dropped and truncated by rate limiting.
 	RateDropped, RateSlipped uint64
-	// SendErrors are those of Answers that the system did not take.
+	// SendErrors counts answers that could not be sent.
 	SendErrors uint64
-	// Panics are messages whose handling failed by a fault of the server. It should be 0.
+	// Panics counts panics recovered while handling messages. It should be 0.
 	Panics uint64
-	// Connections are TCP connections accepted, OpenConnections those open now, RefusedConnections those
-	// closed at once because of a cap.
+	// Connections counts accepted TCP connections, OpenConnections those currently open, and
+	// RefusedConnections those rejected by a connection limit.
 	Connections, OpenConnections, RefusedConnections uint64
-	// UDPSeconds is how long it took from when messages were read from a socket, up to 32 at once, until the answers to all of them
-	// were given to the system.
+	// UDPSeconds measures the time from reading a batch of up to 32 queries to sending all their
+	// answers.
 	UDPSeconds pool.HistogramValues
 }
 
-// ZoneCounts are the queries of one zone. The zero value is ready.
+// ZoneCounts counts one zone's queries. The zero value is ready to use.
 type ZoneCounts struct{ queries [rcodes]atomic.Uint64 }
 
-// Queries are those that were answered from the zone, by the response code that was made for them, whether it was sent or rate
-// limiting held it back.
+// Queries returns the zone's query counts by response code, including rate-limited queries.
 func (z *ZoneCounts) Queries() (n [rcodes]uint64) {
 	for i := range n {
 		n[i] = z.queries[i].Load()
@@ -46,7 +45,7 @@ func (z *ZoneCounts) Queries() (n [rcodes]uint64) {
 	return n
 }
 
-// countZone counts the message that r has just answered for the zone that its question is in.
+// countZone records r's current query against its zone.
 func (c *Config) countZone(r *responder) {
 	if c.Zones == nil {
 		return
@@ -58,14 +57,14 @@ func (c *Config) countZone(r *responder) {
 	c.Zones.Of(name).queries[min(r.message.rcode, rcodes-1)].Add(1)
 }
 
-// counters are one socket's, or one connection's share of a set that TCP spreads its own over.
+// counters holds the counts for one UDP socket, or for all TCP connections.
 type counters struct {
 	queries, ignored, truncated, dropped, slipped, sendErrors, panics atomic.Uint64
 	answers                                                           [rcodes]atomic.Uint64
-	_                                                                 [64]byte // of another socket's cache line
+	_                                                                 [64]byte // padding to prevent false sharing
 }
 
-// addTo adds all but queries.
+// addTo adds every counter except queries to s.
 func (c *counters) addTo(s *Stats) {
 	s.Ignored += c.ignored.Load()
 	s.Truncated += c.truncated.Load()
@@ -78,7 +77,8 @@ func (c *counters) addTo(s *Stats) {
 	}
 }
 
-// made counts an answer, before it is sent: who has it finds it counted.
+// made counts an answer. It runs before sending, so Stats includes every answer a client has
+// received.
 func (c *counters) made(m *message) {
 	c.answers[min(m.rcode, rcodes-1)].Add(1)
 	if m.truncated {

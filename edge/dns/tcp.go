@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// bufferSize is what a connection has for reading and for writing. A longer query is read as it comes, so
-	// that a length alone costs no memory.
+	// bufferSize is the size of each connection's read and write buffers. Longer queries are read
+	// incrementally, so a length prefix alone cannot force an allocation.
 	bufferSize = 4096
-	// errorPause is how long a socket rests after an error, as when the system is out of descriptors.
+	// errorPause is the retry delay after a socket error, such as running out of file descriptors.
 	errorPause = 50 * time.Millisecond
 )
 
@@ -34,15 +34,15 @@ type tcpListener struct {
 	closed    bool
 }
 
-// tcpBuffers is what one connection uses at a time.
+// tcpBuffers holds the reusable buffers for one connection.
 type tcpBuffers struct {
 	reader *bufio.Reader
 	writer *bufio.Writer
-	answer []byte // its length, then the answer; made for the first
+	answer []byte // length prefix and answer; allocated on first use
 	r      responder
 }
 
-// serveTCP accepts until the server closes, then waits for the connections.
+// serveTCP accepts connections until the server closes, then waits for them to finish.
 func (s *Server) serveTCP() error {
 	var conns sync.WaitGroup
 	defer conns.Wait()
@@ -84,7 +84,7 @@ func (s *Server) serveTCP() error {
 	}
 }
 
-// pause rests after an error of a socket, or until the server closes.
+// pause waits for errorPause or until the server closes.
 func (s *Server) pause() {
 	t := time.NewTimer(errorPause)
 	defer t.Stop()
@@ -94,8 +94,8 @@ func (s *Server) pause() {
 	}
 }
 
-// serveConn answers the messages of one connection in their order (RFC 7766 §6.2.1). Answers to messages that
-// came together go out together.
+// serveConn answers a connection's queries in order (RFC 7766 §6.2.1). Answers to pipelined queries
+// are flushed together.
 func (s *Server) serveConn(conn net.Conn, b *tcpBuffers) {
 	b.reader.Reset(conn)
 	b.writer.Reset(conn)
@@ -107,7 +107,8 @@ func (s *Server) serveConn(conn net.Conn, b *tcpBuffers) {
 		if err := conn.SetDeadline(earlier(time.Now().Add(s.config.IdleTimeout), end)); err != nil {
 			return
 		}
-		// Close wakes a reader by a deadline in the past, which the line above may just have undone.
+		// Check again: SetDeadline may have overwritten the expired deadline that Close uses to
+		// wake readers.
 		if s.isClosing() {
 			return
 		}
@@ -138,7 +139,7 @@ func (s *Server) serveConn(conn net.Conn, b *tcpBuffers) {
 	b.writer.Flush()
 }
 
-// readMessage reads a message after its length. It is valid until the next read.
+// readMessage reads a length-prefixed message. The result is valid until the next read.
 func readMessage(r *bufio.Reader) ([]byte, error) {
 	prefix, err := r.Peek(2)
 	if err != nil {
@@ -159,11 +160,11 @@ func readMessage(r *bufio.Reader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = r.Discard(2 + n) // what is buffered cannot fail, and stays in place
+	_, err = r.Discard(2 + n) // discarding buffered bytes cannot fail or move them
 	return message[2:], err
 }
 
-// holdsMessage reports whether the next message has come whole.
+// holdsMessage reports whether a complete message is buffered.
 func holdsMessage(r *bufio.Reader) bool {
 	if r.Buffered() < 2 {
 		return false
@@ -172,7 +173,7 @@ func holdsMessage(r *bufio.Reader) bool {
 	return err == nil && r.Buffered() >= 2+int(binary.BigEndian.Uint16(prefix))
 }
 
-// add takes a connection on, unless a cap is reached.
+// add registers conn. It returns false if the listener is closed or a connection limit is reached.
 func (t *tcpListener) add(conn net.Conn, source netip.Addr, c *Config) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -186,7 +187,8 @@ func (t *tcpListener) add(conn net.Conn, source netip.Addr, c *Config) bool {
 	return true
 }
 
-// remove forgets a connection and closes it, in this order: a client that sees the end has room for another.
+// remove unregisters conn before closing it, so a client that sees the close can reconnect within
+// its limit.
 func (t *tcpListener) remove(conn net.Conn, source netip.Addr) {
 	defer conn.Close()
 	t.mu.Lock()
@@ -203,8 +205,8 @@ func (t *tcpListener) open() int {
 	return len(t.conns)
 }
 
-// close stops accepting and wakes every connection that waits for a message; one that is being answered ends
-// after its answer.
+// close stops accepting and wakes idle connections. Busy connections close after their current
+// answer.
 func (t *tcpListener) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -219,7 +221,7 @@ func (t *tcpListener) close() {
 	}
 }
 
-// sourceOf is what the cap per source counts by: the IPv4 address, or the /64.
+// sourceOf returns the key for the per-source limit: the IPv4 address or IPv6 /64.
 func sourceOf(conn net.Conn) netip.Addr {
 	a := clientOf(conn)
 	if a.Is6() {

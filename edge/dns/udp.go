@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
 
-// readSize is how much of a UDP message is read. A query that fills it is ignored.
+// readSize is the UDP read buffer size. A query that fills the buffer is ignored.
 const readSize = 4096
 
 // udpSocket is one of the sockets that share the address, read by one goroutine.
@@ -21,7 +21,7 @@ type udpSocket struct {
 	seconds  pool.Histogram
 }
 
-// serveUDP answers what comes on u until the server closes.
+// serveUDP answers queries on u until the server closes.
 func (s *Server) serveUDP(u *udpSocket) error {
 	for {
 		err := s.readUDP(u)
@@ -37,7 +37,7 @@ func (s *Server) serveUDP(u *udpSocket) error {
 	}
 }
 
-// readUDP answers until reading fails; it returns that error.
+// readUDP answers queries until a read fails, and returns that error.
 func (s *Server) readUDP(u *udpSocket) error {
 	b, err := newBatch(u.conn, s.addr.Addr().IsUnspecified())
 	if err != nil {
@@ -64,8 +64,8 @@ func (s *Server) readUDP(u *udpSocket) error {
 	}
 }
 
-// answerUDP answers one message in buf, nil when there is nothing to send. The answer is counted. A fault takes neither
-// the node down nor other messages' answers with it.
+// answerUDP builds and counts one answer in buf, returning nil if there is nothing to send. It
+// recovers from panics to protect the node and the rest of the batch.
 func (s *Server) answerUDP(r *responder, c *counters, client netip.Addr, now time.Time, message, buf []byte) (answer []byte) {
 	defer s.recoverPanic(c)
 	if message != nil {
@@ -82,7 +82,7 @@ func (s *Server) answerUDP(r *responder, c *counters, client netip.Addr, now tim
 	return buf
 }
 
-// clientAddr is the address that prefixes are matched with.
+// clientAddr normalises a client address for prefix matching.
 func clientAddr(from netip.AddrPort) netip.Addr { return from.Addr().Unmap().WithZone("") }
 
 // recoverPanic counts and logs a panic, with its stack.

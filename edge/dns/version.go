@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 )
 
-// versionSet packs what v is as one TXT record of class CHAOS with TTL 0.
+// versionSet encodes v's version, generation and content hash as a CHAOS TXT record with TTL 0.
 func versionSet(v *edge.View) rrset.Set {
 	var text []byte
 	for _, s := range []string{

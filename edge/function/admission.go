@@ -2,7 +2,7 @@ package function
 
 import "sync"
 
-// admission bounds the calls under way, over all and of each function, and those in line.
+// admission limits running and queued calls, both in total and per function.
 type admission struct {
 	most, perFunction           int
 	mostWaiting, waitingPerFunc int
@@ -12,13 +12,13 @@ type admission struct {
 	waiting fair
 }
 
-// place is what admission knows of one function. The zero place is of one that is not called.
+// place is one function's admission state. The zero value represents an idle function.
 type place struct {
 	line
 	running int
 }
 
-// enter takes a place, waiting for one until done; false: there is none.
+// enter acquires a call slot. It returns false if the queue is full or done's channel closes first.
 func (a *admission) enter(p *place, done func() <-chan struct{}) bool {
 	a.mu.Lock()
 	if a.running < a.most && p.running < a.perFunction && len(p.waiters) == 0 {
@@ -53,7 +53,7 @@ func (a *admission) leave(p *place) {
 	}
 }
 
-// admit gives the next of a line its place, when its function may have one.
+// admit assigns a slot to the next waiter in l if its function is below its limit.
 func (a *admission) admit(l *line) bool {
 	if l.owner.running >= a.perFunction {
 		return false
@@ -63,7 +63,7 @@ func (a *admission) admit(l *line) bool {
 	return true
 }
 
-// counts returns the calls under way and those in line.
+// counts returns the number of running and queued calls.
 func (a *admission) counts() (running, waiting int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

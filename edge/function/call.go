@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	// prefetch is how much of a request's body is waited for before the call takes a place.
+	// prefetch is the number of request body bytes read before acquiring a call slot.
 	prefetch = 64 << 10
-	// maxStderr is what is kept of standard error.
+	// maxStderr is the number of bytes of standard error retained.
 	maxStderr = 4 << 10
-	// attendAfter is how long a call computes before it attends to its client.
+	// attendAfter is how long a call runs before it starts watching for client disconnection.
 	attendAfter = 10 * time.Millisecond
-	// stackShare is what is counted for the frames of a call, beside its memory.
+	// stackShare is the memory charged for a call's stack, in addition to its linear memory.
 	stackShare = 256 << 10
 )
 
-// call is one on its way. It is the context of all that its instance does.
+// call is a function invocation in progress. It also serves as the instance's context.
 type call struct {
-	context.Context // of the request, until the call's time is over
+	context.Context // request context with the call's deadline
 	cancel          context.CancelFunc
 
 	f        *Function
@@ -37,33 +37,33 @@ type call struct {
 	turn     turn
 	memory   linear
 
-	environ  []byte   // variables, each ended by a zero byte
-	offsets  []uint32 // where they begin
+	environ  []byte   // NUL-terminated variables
+	offsets  []uint32 // start of each variable in environ
 	body     io.Reader
-	first    []byte // of the body, before what the reader brings
+	first    []byte // prefetched body bytes
 	bodyErr  error
-	stdin    bool // it may be read still
+	stdin    bool // body has not reached EOF
 	stop     func()
-	stopping *time.Timer   // stops the reading of the body at the deadline
-	stopped  chan struct{} // closed when it has
+	stopping *time.Timer   // interrupts body reads at the deadline
+	stopped  chan struct{} // closed after the interrupt
 
 	out    []byte
 	stderr []byte
-	random int   // bytes given
-	work   int   // of the host for the instance, since others were let have their turn, in instructions
-	held   int64 // bytes that are counted of the node's memory, beside those of memory
+	random int   // random bytes supplied so far
+	work   int   // host work since the last yield, in instructions
+	held   int64 // reserved bytes, excluding linear memory
 
-	attend func() // nil once it was called
+	attend func() // set to nil once called
 
-	ended Kind // why the host ended it; Answered while it did not
+	ended Kind // why the host aborted the call, or Answered
 }
 
-// Value implements context.Context for those of the runtime and for finding the call.
+// Value implements context.Context. It returns c for callKey and nil for any other key.
 func (c *call) Value(key any) any {
 	if _, ok := key.(callKey); ok {
 		return c
 	}
-	return nil // the request's values are none of a function's business
+	return nil // hide the request's context values
 }
 
 type callKey struct{}
@@ -76,7 +76,8 @@ func callOf(ctx context.Context) *call {
 	return ctx.Value(callKey{}).(*call)
 }
 
-// Call answers a request by an instance of its own. The error is an *Error. The answer's body belongs to the caller.
+// Call runs the function in a new instance to handle r. Errors are of type *Error. The caller owns
+// the response and must close it.
 func (f *Function) Call(ctx context.Context, r *Request) (*Response, error) {
 	begun := time.Now()
 	c := &call{f: f, begun: begun, deadline: begun.Add(f.timeout), body: r.Body, stop: r.Interrupt, stdin: r.Body != nil, attend: r.Attend}
@@ -132,7 +133,7 @@ func (c *call) answer(r *Request) (*Response, *Error) {
 	return resp, nil
 }
 
-// waits is called before the call waits for something, and returns what is closed when it is over.
+// waits starts watching for client disconnection and returns c.Done(). Call it before blocking.
 func (c *call) waits() <-chan struct{} {
 	if c.attend != nil {
 		c.attend()
@@ -141,7 +142,7 @@ func (c *call) waits() <-chan struct{} {
 	return c.Done()
 }
 
-// hold counts n more bytes; false: the node has no more for functions.
+// hold reserves n more bytes. It returns false if the engine's memory limit is reached.
 func (c *call) hold(n int) bool {
 	if !c.f.engine.memories.reserveBytes(int64(n)) {
 		return false
@@ -150,13 +151,13 @@ func (c *call) hold(n int) bool {
 	return true
 }
 
-// letGo gives back what hold has counted.
+// letGo releases the bytes reserved by hold.
 func (c *call) letGo() {
 	c.f.engine.memories.used.Add(-c.held)
 	c.held = 0
 }
 
-// over is the error of a call that waited for something until its client left or its time was over.
+// over returns the error for a failed wait: Left if the client disconnected, and Busy otherwise.
 func (c *call) over(what string) *Error {
 	if err := c.Err(); errors.Is(err, context.Canceled) {
 		return c.fail(Left, "the client left")
@@ -164,7 +165,8 @@ func (c *call) over(what string) *Error {
 	return c.fail(Busy, "%s", what)
 }
 
-// readAhead waits for the body, or as much of it as is waited for, so that a client that takes its time takes no place.
+// readAhead buffers up to prefetch bytes of the body, so that a slow client does not occupy a call
+// slot.
 func (c *call) readAhead() *Error {
 	if !c.stdin {
 		return nil
@@ -192,7 +194,7 @@ func (c *call) readAhead() *Error {
 	return nil
 }
 
-// watchBody has the reading of the body stopped at the deadline.
+// watchBody arranges for body reads to be interrupted at the deadline.
 func (c *call) watchBody() {
 	if c.stopping == nil && c.stop != nil {
 		c.stopped = make(chan struct{})
@@ -213,7 +215,7 @@ func (c *call) bodyFailed(err error) *Error {
 
 func (c *call) late() bool { return !time.Now().Before(c.deadline) }
 
-// run makes an instance and runs it to its end.
+// run instantiates the module and runs it to completion.
 func (c *call) run() *Error {
 	e, p := c.f.engine, c.f.program
 	if !e.memories.reserveBytes(stackShare) {
@@ -233,16 +235,17 @@ func (c *call) run() *Error {
 	m, err := e.runtime.InstantiateModule(ctx, p.compiled, instanceConfig)
 	if err == nil {
 		_, err = m.ExportedFunction("_start").Call(c)
-		_ = m.Close(c) // it holds nothing but its memory
+		_ = m.Close(c) // memory is its only resource
 	}
 	return c.outcome(err)
 }
 
-// instanceConfig has _start not be called by the runtime, and instances not be known by a name. The source of randomness is for the
-// runtime's own WASI, which no instance has, and given because to seed the default one takes longer than all else of an instance.
+// instanceConfig creates anonymous instances without running _start. The random source is unused,
+// because instances do not use wazero's WASI. It is set because seeding the default source would
+// dominate instantiation time.
 var instanceConfig = wazero.NewModuleConfig().WithName("").WithStartFunctions().WithRandSource(http.NoBody)
 
-// outcome is the error of a call whose instance has ended in err.
+// outcome converts the instance's exit error to an *Error, or nil on success.
 func (c *call) outcome(err error) *Error {
 	var exit *sys.ExitError
 	switch {
@@ -275,13 +278,13 @@ func (c *call) outcome(err error) *Error {
 	return c.fail(Trapped, "%s", strings.TrimPrefix(text, "wasm error: "))
 }
 
-// end unwinds the instance, from within a host function.
+// end aborts the instance by panicking. It must be called from a host function.
 func (c *call) end(k Kind) {
 	c.ended = k
 	panic(sys.NewExitError(1))
 }
 
-// check ends a call whose time is over or whose client has left.
+// check aborts the call if its deadline has passed or its client has disconnected.
 func (c *call) check(now time.Time) {
 	if !now.Before(c.deadline) {
 		c.end(TimeOver)
@@ -291,7 +294,7 @@ func (c *call) check(now time.Time) {
 	}
 }
 
-// expired ends a call whose context is over.
+// expired aborts a call whose context is done.
 func (c *call) expired() {
 	if errors.Is(c.Err(), context.Canceled) {
 		c.end(Left)
@@ -299,7 +302,8 @@ func (c *call) expired() {
 	c.end(TimeOver)
 }
 
-// compute is called while the instance computes, every now and then.
+// compute is called periodically by a running instance to check its deadline and yield the
+// processor.
 func (c *call) compute() {
 	now := time.Now()
 	c.check(now)
@@ -312,7 +316,7 @@ func (c *call) compute() {
 	runtime.Gosched()
 }
 
-// wait gives the processor back while f waits for something.
+// wait releases the processor while f blocks.
 func (c *call) wait(f func()) {
 	p := c.f.engine.processors
 	p.give(&c.turn)

@@ -14,12 +14,12 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
-// disk is the directory of machine code. The runtime names the files there by a hash of its own; beside them stands, for each
-// program, a file <key>.code with the name of its file and the BLAKE3-256 of what was written there. The runtime believes most of what it reads,
-// so a file is given to it only while that is still what it wrote.
+// disk manages the on-disk compilation cache. wazero names its cache files by its own hash and
+// barely validates them. Each program therefore has a sidecar file, <key>.code, holding the cache
+// file's name and BLAKE3-256 hash. A cache file is used only if that hash matches.
 type disk struct {
 	dir   string
-	known map[string]bool // paths of the runtime's files, below dir
+	known map[string]bool // cache file paths, relative to dir
 }
 
 const codeSuffix = ".code"
@@ -35,7 +35,7 @@ func openDisk(dir string) (*disk, error) {
 	})
 }
 
-// files calls f for the path, below dir, of each file of the runtime's.
+// files calls f with the path of each cache file, relative to dir.
 func (d *disk) files(f func(path string) error) error {
 	return filepath.WalkDir(d.dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || strings.HasSuffix(path, codeSuffix) {
@@ -52,7 +52,8 @@ func (d *disk) notePath(key [32]byte) string {
 	return filepath.Join(d.dir, hex.EncodeToString(key[:])+codeSuffix)
 }
 
-// read returns the path and the hash of a program's file; ok is false when there is none that is known.
+// read returns the path and hash from a program's sidecar file. ok is false if it is missing or
+// invalid.
 func (d *disk) read(key [32]byte) (path, hash string, ok bool) {
 	text, err := os.ReadFile(d.notePath(key))
 	if err != nil {
@@ -74,7 +75,7 @@ func (d *disk) hash(path string) (string, error) {
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// check reports whether the runtime will find a program's file and may read it. What it must not read is taken away.
+// check reports whether a program's cache file exists and is intact. It deletes the file otherwise.
 func (d *disk) check(key [32]byte) bool {
 	path, want, ok := d.read(key)
 	if ok {
@@ -86,10 +87,11 @@ func (d *disk) check(key [32]byte) bool {
 	return false
 }
 
-// drop takes a program's file away. When it is not known which one that is, every one without a note goes: it may be any of them.
+// drop deletes a program's cache file. If the file's name is unknown, drop deletes every cache file
+// that has no sidecar.
 func (d *disk) drop(key [32]byte) {
 	path, _, ok := d.read(key)
-	_ = os.Remove(d.notePath(key)) // what cannot be removed is not read for its hash
+	_ = os.Remove(d.notePath(key)) // best effort; check verifies the hash again
 	if ok {
 		_ = os.Remove(filepath.Join(d.dir, path))
 		delete(d.known, path)
@@ -98,8 +100,8 @@ func (d *disk) drop(key [32]byte) {
 	_ = d.prune(func([32]byte) bool { return true })
 }
 
-// note writes down which file the runtime has just written, in place of one that it could not use. written is false when it wrote none: it read the
-// file that is known, or still had the program.
+// note writes the sidecar for the cache file that wazero just created, and deletes the file it
+// replaces. written is false if wazero reused code from disk or memory.
 func (d *disk) note(key [32]byte) (written bool, err error) {
 	var fresh []string
 	err = d.files(func(path string) error {
@@ -116,7 +118,7 @@ func (d *disk) note(key [32]byte) (written bool, err error) {
 		return true, fmt.Errorf("%d files are new in %s, where one was expected", len(fresh), d.dir)
 	}
 	if before, _, ok := d.read(key); ok && before != fresh[0] {
-		_ = os.Remove(filepath.Join(d.dir, before)) // of another version of the runtime, or another processor; pruned else
+		_ = os.Remove(filepath.Join(d.dir, before)) // built for another runtime or CPU; prune retries
 		delete(d.known, before)
 	}
 	hash, err := d.hash(fresh[0])
@@ -126,7 +128,7 @@ func (d *disk) note(key [32]byte) (written bool, err error) {
 	return true, durable.WriteFile(d.notePath(key), []byte(fresh[0]+" "+hash+"\n"), 0o600)
 }
 
-// prune removes the files of programs that are not live, and those that no note names.
+// prune deletes the files of unused programs and cache files without a sidecar.
 func (d *disk) prune(live func(key [32]byte) bool) error {
 	notes, err := filepath.Glob(filepath.Join(d.dir, "*"+codeSuffix))
 	if err != nil {

@@ -1,28 +1,32 @@
-// Package function runs the WebAssembly functions of zones: each request in an instance of its own, within limits that hold.
+// Package function runs zones' WebAssembly functions. Each request gets its own instance with
+// enforced resource limits.
 //
-// A module is a command of WASI preview 1 in the WAGI convention. It gets the request as CGI has it (RFC 3875): variables in its
-// environment, the body on standard input; and answers on standard output with header lines, an empty line and a body. It has
-// no files, no sockets, one argument, which is its name, a clock of one millisecond and random bytes.
+// A module is a WASI preview 1 command that follows the WAGI convention. It receives the request as
+// in CGI (RFC 3875): metadata in environment variables and the body on standard input. It writes
+// headers, a blank line and a body to standard output. It has no files or sockets. It gets its name
+// as its only argument, a clock with millisecond resolution, and random bytes.
 //
-// # How a call is stopped
+// # Timeouts
 //
-// A module is rewritten before it is compiled (see package metering), so that it calls its host every some tens of microseconds of
-// computing, wherever it is, and every other call of the host is short. There the time is looked at, other goroutines get the
-// processor, and the collector of garbage finds the call stopped. Waiting for the client's body or for a time to pass ends with the
-// call's time.
+// Package metering rewrites each module to call the host every few tens of microseconds. The host
+// then checks the deadline and yields to other goroutines and the garbage collector. Other host
+// calls are short, except body reads and sleeps, which end at the deadline.
 //
-// # How calls share a node
+// # Scheduling
 //
-// At most [Config].Calls are under way, and [Config].CallsPerFunction of one function; others wait in line by function, and beyond
-// [Config].Waiting and [Config].WaitingPerFunction they are refused. Of those under way as many compute at once as there are
-// processors, and those that have computed for longer than [lightTime] one fewer, in turns of [slice] by function: a function that
-// computes without end has one processor less than there are, and gives it to who has not computed yet.
+// At most [Config].Calls calls run concurrently, and at most [Config].CallsPerFunction per
+// function. Further calls wait in per-function queues. Calls beyond [Config].Waiting or
+// [Config].WaitingPerFunction are rejected.
 //
-// Memory is counted while it is held, that of a body that is waited for and of an answer until it is closed too: a call gets no more when
-// [Config].Memory is reached.
+// Only one call executes per processor. Calls that have executed for longer than [lightTime] share
+// all but one of the processors, rotating between functions every [slice]. They also yield to new
+// calls, so an infinite loop cannot starve other functions.
 //
-// # What is kept
+// [Config].Memory limits the memory held by all calls, including buffered request bodies and
+// responses that have not been closed.
 //
-// Machine code is shared by all functions with the same module and bound of memory, for as long as a view has one, and kept in a
-// directory for the next start.
+// # Compilation cache
+//
+// Functions with the same module and memory limit share compiled code for as long as a view uses
+// it. Compiled code is also cached on disk across restarts.
 package function

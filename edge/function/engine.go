@@ -19,20 +19,22 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Config of an Engine. Zero fields take the default that is told.
+// Config configures an Engine. Zero values select the documented defaults.
 type Config struct {
-	// Dir keeps machine code for the next start; empty: there is none. No other process uses it.
+	// Dir caches compiled code across restarts. If empty, the disk cache is disabled. The directory
+	// must not be shared with another process.
 	Dir string
-	// Memory is how many bytes all calls together may hold, default 1 GiB: a call that would need more is refused it.
+	// Memory limits the total bytes held by all calls (default 1 GiB). Allocations beyond it fail.
 	Memory int64
-	// Calls under way over all, default 1,024, and of one function, default 64. Waiting for a place are at most so many over all,
-	// default 4,096, and of one function, default 256.
+	// Calls (default 1,024) and CallsPerFunction (default 64) limit concurrent calls. Waiting
+	// (default 4,096) and WaitingPerFunction (default 256) limit queued calls.
 	Calls, CallsPerFunction, Waiting, WaitingPerFunction int
-	// Processors that calls compute on at once, default as many as Go uses.
+	// Processors is the number of calls that may execute simultaneously. The default is GOMAXPROCS.
 	Processors int
-	// Logger takes what an operator must know; nil: nothing is logged.
+	// Logger receives warnings and errors. If nil, nothing is logged.
 	Logger *slog.Logger
-	// Now is the clock that functions see, cut to milliseconds; nil: time.Now.
+	// Now is the wall clock exposed to functions, truncated to milliseconds. The default is
+	// time.Now.
 	Now func() time.Time
 }
 
@@ -44,7 +46,7 @@ type Engine struct {
 	memories   memories
 	disk       *disk // nil without Config.Dir
 
-	mu       sync.Mutex // of what follows, and held while one compiles
+	mu       sync.Mutex // guards the fields below; held during compilation
 	runtime  wazero.Runtime
 	cache    wazero.CompilationCache
 	programs map[[32]byte]weak.Pointer[program]
@@ -53,7 +55,7 @@ type Engine struct {
 	counts counters
 }
 
-// New returns an engine. The error is of its directory.
+// New returns an Engine. It fails if c.Dir cannot be created or read.
 func New(c Config) (*Engine, error) {
 	for _, n := range []struct {
 		v     *int
@@ -94,14 +96,14 @@ func New(c Config) (*Engine, error) {
 	return e, nil
 }
 
-// program is a module's machine code. It is let go when no function has it.
+// program is a compiled module. It is freed when no Function refers to it.
 type program struct {
 	key         [32]byte
 	compiled    wazero.CompiledModule
-	least, most int64 // bytes of memory that it begins with and may ask for
+	least, most int64 // initial and maximum memory in bytes
 }
 
-// start makes the runtime, with what modules may import. The caller holds the lock.
+// start creates the runtime and its host modules on first use. e.mu must be held.
 func (e *Engine) start(ctx context.Context) error {
 	if e.closed {
 		return errors.New("the engine is closed")
@@ -113,7 +115,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if e.disk != nil {
 		cache, err := wazero.NewCompilationCacheWithDir(e.disk.dir)
 		if err != nil {
-			// Its absence costs time, and no request.
+			// Without the disk cache, startup is slower but requests are unaffected.
 			e.config.Logger.Warn("machine code of functions is not kept for the next start", "error", err)
 			e.disk = nil
 		} else {
@@ -129,7 +131,8 @@ func (e *Engine) start(ctx context.Context) error {
 	return nil
 }
 
-// program returns the machine code of a module that may have so many bytes of memory, compiling it when nobody has it.
+// program returns the compiled form of module for the given memory limit, compiling it if
+// necessary.
 func (e *Engine) program(module []byte, memory int64) (*program, error) {
 	rewritten, err := metering.Rewrite(module, memory)
 	if err != nil {
@@ -160,7 +163,7 @@ func (e *Engine) program(module []byte, memory int64) (*program, error) {
 	return p, nil
 }
 
-// compile makes machine code of a rewritten module, or reads it from the directory. The caller holds the lock.
+// compile compiles a rewritten module or loads it from the disk cache. e.mu must be held.
 func (e *Engine) compile(ctx context.Context, key [32]byte, rewritten []byte) (m wazero.CompiledModule, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -175,15 +178,15 @@ func (e *Engine) compile(ctx context.Context, key [32]byte, rewritten []byte) (m
 	}
 	kept := e.disk.check(key)
 	if m, err = e.runtime.CompileModule(ctx, rewritten); err != nil && kept {
-		// What is on disk is of no use to this build.
+		// This build cannot use the cached file.
 		e.disk.drop(key)
 		kept = false
 		m, err = e.runtime.CompileModule(ctx, rewritten)
 	}
 	unwritten := err
 	if err != nil {
-		// What compiled and could not be written, as on a disk that is full, the runtime has by now, and counts as given to somebody, whom
-		// it was not given to.
+		// If only the cache write failed, for example on a full disk, wazero has the code in memory
+		// and a retry succeeds. Close drops the reference leaked by the failed attempt.
 		if m, err = e.runtime.CompileModule(ctx, rewritten); err != nil {
 			return nil, err
 		}
@@ -209,7 +212,7 @@ type forgotten struct {
 	compiled wazero.CompiledModule
 }
 
-// forget lets the machine code of a program go that nobody has.
+// forget frees the compiled code of a garbage-collected program.
 func (e *Engine) forget(f forgotten) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -217,12 +220,12 @@ func (e *Engine) forget(f forgotten) {
 		delete(e.programs, f.key)
 	}
 	if !e.closed {
-		_ = f.compiled.Close(context.Background()) // it has nothing to fail with
+		_ = f.compiled.Close(context.Background()) // cannot fail
 	}
 }
 
-// Prune takes machine code out of the directory that no function has. A node calls it once it serves what it was started with and after it
-// has installed something else.
+// Prune deletes unused compiled code from the disk cache. A node calls it after startup and after
+// each configuration change.
 func (e *Engine) Prune() error {
 	if e.disk == nil {
 		return nil
@@ -232,7 +235,7 @@ func (e *Engine) Prune() error {
 	return e.disk.prune(func(key [32]byte) bool { return e.programs[key].Value() != nil })
 }
 
-// Close lets everything go. No call is under way, and none may follow.
+// Close releases the engine's resources. No call may be in progress or start afterwards.
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -252,7 +255,7 @@ func (e *Engine) Close() error {
 	return err
 }
 
-// Function is one function of a zone, compiled, with its limits. It is safe for concurrent use.
+// Function is a compiled zone function and its limits. It is safe for concurrent use.
 type Function struct {
 	name        string
 	engine      *Engine
@@ -267,15 +270,15 @@ type Function struct {
 
 type variable struct{ name, value string }
 
-// state is what stays of a function when another module takes its place.
+// state holds the queues and counters that survive replacement of a function's module.
 type state struct {
 	place       place
-	light, long line // for a processor
+	light, long line // processor queues
 	counts      Counts
 }
 
-// Compile returns a zone's function under its plan's ceilings. old is what went by the name before, nil for nothing: counts go
-// on, and calls of both count against the same bounds.
+// Compile compiles f under the workspace plan's ceilings. old is the previous function with this
+// name, or nil. The two share counters and concurrency limits.
 func (e *Engine) Compile(name string, f zone.Function, ceilings zone.Ceilings, old *Function) (*Function, error) {
 	limits := LimitsOf(f, ceilings)
 	p, err := e.program(f.Module, int64(limits.Memory))
@@ -294,13 +297,13 @@ func (e *Engine) Compile(name string, f zone.Function, ceilings zone.Ceilings, o
 	return out, nil
 }
 
-// Limits of one call.
+// Limits holds the resource limits for one call.
 type Limits struct {
 	Memory, Output zone.Size
 	Timeout        zone.Duration
 }
 
-// LimitsOf returns what a function asks for, and of what it does not ask for what its plan allows.
+// LimitsOf returns f's limits, capped by ceilings. Unset limits default to the ceiling.
 func LimitsOf(f zone.Function, ceilings zone.Ceilings) Limits {
 	c := ceilings.Effective()
 	l := Limits{c.FunctionMemory, c.FunctionOutput, c.FunctionTime}
@@ -316,10 +319,10 @@ func LimitsOf(f zone.Function, ceilings zone.Ceilings) Limits {
 	return l
 }
 
-// Name is the function's in its zone.
+// Name returns the function's name within its zone.
 func (f *Function) Name() string { return f.name }
 
-// Identity is the same for functions that answer alike: a digest of code, limits and environment.
+// Identity returns a digest of the function's code, limits and environment.
 func (f *Function) Identity() string { return f.identity }
 
 func (f *Function) digest() string {

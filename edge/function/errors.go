@@ -2,22 +2,22 @@ package function
 
 import "fmt"
 
-// Kind says what became of a call.
+// Kind is the outcome of a call.
 type Kind uint8
 
-// The kinds. All but Answered are of an [Error].
+// Call outcomes. All except Answered are reported through an [Error].
 const (
 	Answered   Kind = iota
-	Busy            // there was no place, nor one in the line, in time
-	TimeOver        // it took longer than it may
-	MemoryOver      // it failed after it was refused memory
-	OutputOver      // it wrote more than it may
-	StackOver       // it called itself too deep
-	Trapped         // it did what WebAssembly ends a program for, or could not begin
-	Exited          // it ended with another status than 0
-	BadAnswer       // what it wrote is no answer
-	BodyFailed      // the request's body did not come to its end, in time or at all
-	Left            // the client left
+	Busy            // no capacity was available in time
+	TimeOver        // timeout exceeded
+	MemoryOver      // failed after an allocation was denied
+	OutputOver      // output limit exceeded
+	StackOver       // stack overflow
+	Trapped         // WebAssembly trap or instantiation failure
+	Exited          // non-zero exit status
+	BadAnswer       // output is not a valid response
+	BodyFailed      // reading the request body failed
+	Left            // the client disconnected
 	kinds
 )
 
@@ -30,22 +30,22 @@ func Kinds() []Kind {
 	return all
 }
 
-// String is the kind's name in metrics and logs.
+// String returns the name used in metrics and logs.
 func (k Kind) String() string {
 	return [kinds]string{"answered", "busy", "time", "memory", "output", "stack", "trap", "exit", "answer", "body", "left"}[k]
 }
 
-// Overrun reports whether a limit ended the call.
+// Overrun reports whether the call exceeded a resource limit.
 func (k Kind) Overrun() bool { return TimeOver <= k && k <= StackOver }
 
-// Error is a call without an answer.
+// Error describes a call that produced no response.
 type Error struct {
 	Kind Kind
-	// Function is its name in its zone.
+	// Function is the function's name within its zone.
 	Function string
 	Reason   string
 	Usage    Usage
-	// Cause is what reading the body ended in, for BodyFailed.
+	// Cause is the body read error when Kind is BodyFailed.
 	Cause error
 }
 

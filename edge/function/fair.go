@@ -2,22 +2,22 @@ package function
 
 import "slices"
 
-// waiter is a call in a line. granted is closed when its turn has come.
+// waiter is a queued call. granted is closed when it may proceed.
 type waiter struct {
 	line    *line
 	granted chan struct{}
 }
 
-// line holds the waiters of one function, first come first.
+// line is a FIFO queue of one function's waiters.
 type line struct {
 	waiters []*waiter
-	owner   *place // of an admission's line
+	owner   *place // set only for admission queues
 }
 
-// fair gives turns to the functions that wait, one after another.
+// fair serves per-function queues in round-robin order.
 type fair struct {
-	lines []*line // those that have waiters, next first
-	n     int     // waiters
+	lines []*line // non-empty queues in service order
+	n     int     // total waiters
 }
 
 func (f *fair) push(l *line) *waiter {
@@ -30,7 +30,8 @@ func (f *fair) push(l *line) *waiter {
 	return w
 }
 
-// pop grants the first waiter of the next line that may; false when there is none.
+// pop wakes the first waiter of the next eligible queue and reports whether it found one. The
+// optional may callback decides eligibility.
 func (f *fair) pop(may func(*line) bool) bool {
 	for i, l := range f.lines {
 		if may != nil && !may(l) {
@@ -49,7 +50,7 @@ func (f *fair) pop(may func(*line) bool) bool {
 	return false
 }
 
-// remove takes w out; false: its turn has come.
+// remove dequeues w. It returns false if w has already been granted.
 func (f *fair) remove(w *waiter) bool {
 	i := slices.Index(w.line.waiters, w)
 	if i < 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/metering"
 )
 
-// instantiateHost makes what rewritten modules call.
+// instantiateHost registers the yield function that metered modules import.
 func instantiateHost(ctx context.Context, r wazero.Runtime) error {
 	_, err := r.NewHostModuleBuilder(metering.Module).NewFunctionBuilder().
 		WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, stack []uint64) {
@@ -24,10 +24,10 @@ func instantiateHost(ctx context.Context, r wazero.Runtime) error {
 	return err
 }
 
-// hostFunction is one of WASI: it gets the call, the instance's memory and the arguments.
+// hostFunction implements a WASI function, given the call, the instance's memory and the arguments.
 type hostFunction func(c *call, m api.Memory, a []uint64) errno
 
-// instantiateWASI makes all functions of WASI preview 1; those that need what no function has answer that.
+// instantiateWASI registers all of WASI preview 1. File and socket functions return EBADF.
 func instantiateWASI(ctx context.Context, r wazero.Runtime) error {
 	b := r.NewHostModuleBuilder(metering.WASI)
 	known := wasiFunctions()
@@ -44,12 +44,12 @@ func instantiateWASI(ctx context.Context, r wazero.Runtime) error {
 		b = b.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, m api.Module, stack []uint64) {
 			c := callOf(ctx)
 			for i, t := range params {
-				if t == api.ValueTypeI32 { // what stands above it means nothing
+				if t == api.ValueTypeI32 { // the upper 32 bits are undefined
 					stack[i] = uint64(uint32(stack[i]))
 				}
 			}
 			var memory api.Memory
-			if c.f.program.most > 0 { // else what the runtime returns is a nil pointer
+			if c.f.program.most > 0 { // otherwise Memory returns a typed nil
 				memory = m.Memory()
 			}
 			number := f(c, memory, stack)

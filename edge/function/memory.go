@@ -7,29 +7,29 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 )
 
-// smallMemory is up to what size memory that was used is overwritten with zeros rather than given back to the system: that is
-// cheaper than to get its pages anew.
+// smallMemory is the size up to which used memory is zeroed instead of returned to the OS. Zeroing
+// is cheaper than faulting the pages in again.
 const smallMemory = 256 << 10
 
-// maxIdleRegions bounds the regions that are kept for later calls. They hold smallMemory each at most.
+// maxIdleRegions limits the regions pooled for reuse. Each has at most smallMemory bytes resident.
 const maxIdleRegions = 256
 
-// memories is where calls have their memory from, and what it counts.
+// memories allocates and accounts for the memory used by calls.
 type memories struct {
-	limit int64 // bytes over all
+	limit int64 // total limit in bytes
 	used  atomic.Int64
 
 	mu   sync.Mutex
 	idle map[int][]*region // by size
-	n    int               // idle
+	n    int               // number of idle regions
 }
 
-// region is a range of addresses, all zero while it is idle.
+// region is a reserved address range. It is zeroed while idle.
 type region struct {
-	bytes []byte // as many as a call may have; the system gives those that are touched
+	bytes []byte // sized to the call's limit; pages are allocated on first use
 }
 
-// take returns a region of so many bytes.
+// take returns a zeroed region of size bytes.
 func (m *memories) take(size int) (*region, error) {
 	m.mu.Lock()
 	if list := m.idle[size]; len(list) > 0 {
@@ -44,7 +44,7 @@ func (m *memories) take(size int) (*region, error) {
 	return &region{b}, err
 }
 
-// give takes a region back of which the first used bytes may not be zero.
+// give returns r to the pool after zeroing its first used bytes.
 func (m *memories) give(r *region, used int) {
 	zero := true
 	if used <= smallMemory {
@@ -67,7 +67,7 @@ func (m *memories) give(r *region, used int) {
 	}
 }
 
-// reserveBytes counts n more bytes; false: the node has no more for functions.
+// reserveBytes reserves n bytes. It returns false if that would exceed the limit.
 func (m *memories) reserveBytes(n int64) bool {
 	if m.used.Add(n) > m.limit {
 		m.used.Add(-n)
@@ -76,15 +76,17 @@ func (m *memories) reserveBytes(n int64) bool {
 	return true
 }
 
-// linear is the memory of one instance. It implements experimental.MemoryAllocator for that and experimental.LinearMemory.
+// linear is one instance's linear memory. It implements experimental.MemoryAllocator and
+// experimental.LinearMemory.
 type linear struct {
 	m       *memories
 	region  *region
-	size    int64 // that the instance has
-	refused bool  // more was asked for than the instance or the node may have
+	size    int64 // current size in bytes
+	refused bool  // growth was denied by the instance or node limit
 }
 
-// instance gives l the memory of one instance, of size bytes at first; false: the node has no more for functions.
+// instance initialises l with size bytes, growable to most. It returns false if the engine's memory
+// limit is reached.
 func (m *memories) instance(l *linear, size, most int64) (bool, error) {
 	if !m.reserveBytes(size) {
 		return false, nil
@@ -101,7 +103,7 @@ func (m *memories) instance(l *linear, size, most int64) (bool, error) {
 // Allocate implements experimental.MemoryAllocator.
 func (l *linear) Allocate(_, _ uint64) experimental.LinearMemory { return l }
 
-// Reallocate implements experimental.LinearMemory; nil: there is no more.
+// Reallocate implements experimental.LinearMemory. It returns nil if size exceeds a limit.
 func (l *linear) Reallocate(size uint64) []byte {
 	if size > uint64(len(l.region.bytes)) || !l.m.reserveBytes(int64(size)-l.size) {
 		l.refused = true
@@ -121,7 +123,7 @@ func (l *linear) Free() {
 	l.region = nil
 }
 
-// close gives idle regions back to the system.
+// close returns idle regions to the OS.
 func (m *memories) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

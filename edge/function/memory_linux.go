@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// reserve returns addresses of zeros that take memory once they are touched.
+// reserve maps size zeroed bytes. Pages are allocated on first use.
 func reserve(size int) ([]byte, error) {
 	if size == 0 {
 		return nil, nil
@@ -17,13 +17,13 @@ func reserve(size int) ([]byte, error) {
 	return b, nil
 }
 
-// discard gives pages back, so that they are zero; false: they may not be.
+// discard returns b's pages to the OS and reports whether b now reads as zero.
 func discard(b []byte) bool {
 	return len(b) == 0 || syscall.Madvise(b, syscall.MADV_DONTNEED) == nil
 }
 
 func release(b []byte) {
 	if len(b) > 0 {
-		_ = syscall.Munmap(b) // of what reserve returned, which does not fail
+		_ = syscall.Munmap(b) // cannot fail for a mapping from reserve
 	}
 }

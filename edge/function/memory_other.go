@@ -2,10 +2,10 @@
 
 package function
 
-// reserve returns zeros.
+// reserve allocates size zeroed bytes.
 func reserve(size int) ([]byte, error) { return make([]byte, size), nil }
 
-// discard makes them zero.
+// discard zeroes b.
 func discard(b []byte) bool {
 	clear(b)
 	return true

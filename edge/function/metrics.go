@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// counters only rise.
+// counters holds an engine's cumulative counts.
 type counters struct {
 	compiled, loaded, shared atomic.Uint64
 	compileTime              atomic.Int64
 	calls                    Counts
 }
 
-// Counts are of one function, or of all.
+// Counts accumulates call statistics for one function or a whole engine.
 type Counts struct {
 	results [kinds]atomic.Uint64
 	nanos   atomic.Int64
@@ -30,11 +30,12 @@ func (c *Counts) add(k Kind, took time.Duration, memory int64) {
 	}
 }
 
-// Snapshot is what was counted up to a moment.
+// Snapshot is a point-in-time copy of Counts.
 type Snapshot struct {
-	// Results counts calls by what became of them.
+	// Results counts calls by Kind.
 	Results [kinds]uint64
-	// Time is how long all of them took, waiting included. Memory is the most bytes that one had.
+	// Time is the total call duration, including waiting. Memory is the peak size of any one call
+	// in bytes.
 	Time   time.Duration
 	Memory int64
 }
@@ -47,10 +48,10 @@ func (c *Counts) snapshot() Snapshot {
 	return s
 }
 
-// Counts returns what was counted of the function since its zone has it.
+// Counts returns the function's statistics since it was added to its zone.
 func (f *Function) Counts() Snapshot { return f.state.counts.snapshot() }
 
-// Running is how many calls of the function are under way.
+// Running returns the number of calls to f in progress.
 func (f *Function) Running() int {
 	a := &f.engine.admission
 	a.mu.Lock()
@@ -58,14 +59,15 @@ func (f *Function) Running() int {
 	return f.state.place.running
 }
 
-// Metrics are what an engine counted since it was made, and what is in it now.
+// Metrics holds an engine's cumulative counters and current load.
 type Metrics struct {
 	Calls Snapshot
-	// Compiled counts modules that machine code was made of, Loaded those whose code was on disk, Shared those that had it already.
+	// Compiled, Loaded and Shared count modules that were compiled, loaded from disk and reused
+	// from memory.
 	Compiled, Loaded, Shared uint64
-	// CompileTime is what the first two took.
+	// CompileTime is the total time spent compiling and loading modules.
 	CompileTime time.Duration
-	// Running calls and Waiting ones; Memory is how many bytes the running ones hold.
+	// Running and Waiting count current calls. Memory is the number of bytes they hold.
 	Running, Waiting int
 	Memory           int64
 }

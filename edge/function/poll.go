@@ -16,7 +16,8 @@ const (
 	pollWrite        = 2
 )
 
-// pollOneoff waits until one of the times has come; descriptors are always ready: reading from standard input waits by itself.
+// pollOneoff implements poll_oneoff by waiting for the earliest timer. Descriptors are always
+// reported ready, because reads from standard input block.
 func pollOneoff(c *call, m api.Memory, a []uint64) errno {
 	n := a[2]
 	if n == 0 || n > maxVectors {
@@ -28,7 +29,7 @@ func pollOneoff(c *call, m api.Memory, a []uint64) errno {
 		return fault
 	}
 	c.worked(eventWork * int(n))
-	// What they say, before events are written over it.
+	// Copy the subscriptions first, because the output buffer may overlap them.
 	type subscription struct {
 		user  uint64
 		kind  byte
@@ -79,7 +80,7 @@ func pollOneoff(c *call, m api.Memory, a []uint64) errno {
 	return ok(put32(m, a[3], events))
 }
 
-// timeout reads the time of a subscription, as what is left until then in whole steps of the clock.
+// timeout returns the time remaining for a clock subscription, rounded up to clockStep.
 func (c *call) timeout(raw []byte) (time.Duration, errno) {
 	clock := binary.LittleEndian.Uint32(raw[16:])
 	left := binary.LittleEndian.Uint64(raw[24:])
@@ -98,7 +99,7 @@ func (c *call) timeout(raw []byte) (time.Duration, errno) {
 	return (d + clockStep - 1) / clockStep * clockStep, success
 }
 
-// sleep lets time pass, until the call's is over at most.
+// sleep waits for d or until the call's context is done.
 func (c *call) sleep(d time.Duration) {
 	c.wait(func() {
 		if d <= 0 {

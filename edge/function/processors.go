@@ -6,34 +6,34 @@ import (
 )
 
 const (
-	// lightTime is how long a call may compute before it is a heavy one.
+	// lightTime is the execution time after which a call is classed as heavy.
 	lightTime = time.Millisecond
-	// slice is how long a heavy one computes before another one's turn.
+	// slice is the time slice of a heavy call.
 	slice = 2 * time.Millisecond
 )
 
-// processors are what calls compute on. Calls that have computed for long have one fewer, so that there is always one for those that have
-// not, for the network and for all else that a node does.
+// processors schedules calls onto CPUs. With more than one CPU, heavy calls leave one free for
+// short calls, network I/O and the node's other work.
 type processors struct {
 	slots, heavySlots int
 
 	mu             sync.Mutex
-	running, heavy int // heavy of the running ones
+	running, heavy int // heavy is a subset of running
 	light, long    fair
 }
 
 func newProcessors(n int) *processors { return &processors{slots: n, heavySlots: max(n-1, 1)} }
 
-// turn is a call's part in processors.
+// turn is one call's scheduling state.
 type turn struct {
-	light, long *line // of its function
+	light, long *line // the function's queues
 	heavy       bool
 	holds       bool
-	since       time.Time     // it holds one
-	used        time.Duration // before that
+	since       time.Time     // when the processor was acquired
+	used        time.Duration // execution time in earlier turns
 }
 
-// take waits for a processor until done; false: it is over.
+// take acquires a processor. It returns false if done's channel closes first.
 func (p *processors) take(t *turn, done func() <-chan struct{}) bool {
 	p.mu.Lock()
 	if p.free(t) {
@@ -82,12 +82,12 @@ func (p *processors) await(t *turn, w *waiter, done func() <-chan struct{}) bool
 	gone := queue.remove(w)
 	p.mu.Unlock()
 	if !gone {
-		t.begin() // it came at the same time, and is given back by who called
+		t.begin() // granted concurrently; the caller releases it
 	}
 	return false
 }
 
-// give gives the processor back.
+// give releases t's processor, if it holds one.
 func (p *processors) give(t *turn) {
 	if !t.holds {
 		return
@@ -103,7 +103,7 @@ func (p *processors) give(t *turn) {
 	p.mu.Unlock()
 }
 
-// next grants what is free to those that wait, those that have not computed for long first.
+// next assigns free processors to waiters, serving light calls first.
 func (p *processors) next() {
 	for p.running < p.slots && p.light.pop(nil) {
 		p.running++
@@ -114,8 +114,8 @@ func (p *processors) next() {
 	}
 }
 
-// pass is called by who computes, every now and then: it passes the processor on when another one's turn has come, and waits for
-// its own until done; false: it is over.
+// pass is called periodically by a running call. If another call is due, it yields the processor
+// and waits to reacquire one. It returns false if done's channel closes first.
 func (p *processors) pass(t *turn, now time.Time, done func() <-chan struct{}) bool {
 	held := now.Sub(t.since)
 	p.mu.Lock()

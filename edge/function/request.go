@@ -10,22 +10,25 @@ import (
 	"strings"
 )
 
-// Request is what a function is asked.
+// Request is the HTTP request passed to a function.
 type Request struct {
 	Method string
-	// Scheme is http or https, Host in normal form. Path is escaped, Query as well and without its "?".
+	// Scheme is http or https, and Host is normalised. Path and Query are escaped. Query omits the
+	// "?".
 	Scheme, Host, Path, Query string
-	// Client is who asks.
+	// Client is the client's IP address.
 	Client netip.Addr
-	// Header has no fields that end at this hop or that are the node's.
+	// Header excludes hop-by-hop headers and those reserved for the node.
 	Header http.Header
-	// Body is nil for none. Length is its length in bytes, negative when nobody knows. Interrupt ends a Read that waits; it may be
-	// called from another goroutine, once, and after the call has ended not at all.
+	// Body is nil if the request has none. Length is its size in bytes, or negative if unknown.
+	// Interrupt unblocks a pending Read. It is called at most once, from another goroutine, and
+	// never after Call returns.
 	Body      interface{ Read([]byte) (int, error) }
 	Length    int64
 	Interrupt func()
-	// Attend, which may be nil, is called by the goroutine that calls the function, before it waits for something other than
-	// the body and once it has taken a while: from then on the context tells that the client leaves.
+	// Attend, if not nil, starts watching for client disconnection, which must then cancel the
+	// context. Call invokes it on the caller's goroutine, either before blocking on anything but
+	// the body or after running for a while.
 	Attend func()
 }
 
@@ -37,10 +40,12 @@ func sortedVariables(m map[string]string) []variable {
 	return out
 }
 
-// appendEnvironment appends the variables of RFC 3875 §4.1 and some that servers are known for, each ended by a zero byte, and returns
-// where each begins. What the request says wins over the function's own. A field whose name has anything but letters, digits and "-" has no
-// variable: two of them could be one. Nor has Proxy, in which programs see the address of a proxy to use. Protocol and port are those of the
-// form that is forwarded, whatever the client spoke and named: an answer may be kept for others, by a key that has neither.
+// appendEnvironment appends the CGI variables (RFC 3875 §4.1) and common extensions as
+// NUL-terminated strings, and returns their offsets. Request variables override the function's own.
+//
+// Headers with characters other than letters, digits and "-" in their names are omitted, because
+// they could collide. Proxy is omitted because programs treat HTTP_PROXY as a proxy address. The
+// protocol and port do not reflect what the client sent, because neither is part of the cache key.
 func appendEnvironment(b []byte, own []variable, r *Request) ([]byte, []uint32) {
 	offsets := make([]uint32, 0, 20+len(own)+len(r.Header))
 	add := func(name, value string) {
@@ -122,8 +127,8 @@ func appendEnvironment(b []byte, own []variable, r *Request) ([]byte, []uint32) 
 	return b, offsets
 }
 
-// given reports whether the request has set a variable, or would set it in another request: a function's own must not be taken for what
-// a client said.
+// given reports whether name is set by this request or reserved for request data. A function's own
+// variables must not be mistaken for client input.
 func given(b []byte, offsets []uint32, name string) bool {
 	if strings.HasPrefix(name, "HTTP_") {
 		return true

@@ -13,11 +13,12 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// Response is what a function answered.
+// Response is the HTTP response produced by a function.
 type Response struct {
 	// Status is from 200 to 599.
 	Status int
-	// Header has what the function said, but for Status and Content-Length. Fields that end at this hop may be among it.
+	// Header holds the function's headers except Status and Content-Length. It may include
+	// hop-by-hop headers.
 	Header http.Header
 	Body   []byte
 	Usage  Usage
@@ -25,19 +26,19 @@ type Response struct {
 	release func()
 }
 
-// Close gives back what the body counts of the node's memory. It is called once, when nobody needs the body any more.
+// Close releases the memory reserved for the body. Call it once, when the body is no longer needed.
 func (r *Response) Close() { r.release() }
 
-// Usage is what a call took.
+// Usage reports the resources used by a call.
 type Usage struct {
-	Time   time.Duration // waiting included
-	Memory int64         // bytes, at its end
+	Time   time.Duration // includes waiting
+	Memory int64         // final memory size in bytes
 	Output int           // bytes on standard output
-	// Stderr is the end of what the function wrote to standard error, at most 4 KiB.
+	// Stderr holds the last 4 KiB written to standard error.
 	Stderr []byte
 }
 
-// Bounds of the head of an answer.
+// Limits on the response header section.
 const (
 	maxHead   = 64 << 10
 	maxFields = 256
@@ -45,7 +46,8 @@ const (
 
 var errNoHead = errors.New("its output does not begin with header lines and an empty line, with Status, Content-Type or Location among them")
 
-// parseAnswer reads what a function wrote, by RFC 3875 §6: lines end in LF or CRLF. It keeps out.
+// parseAnswer parses a CGI response (RFC 3875 §6) with LF or CRLF line endings. The returned body
+// aliases out.
 func parseAnswer(out []byte) (*Response, error) {
 	r := &Response{Header: make(http.Header, 4)}
 	cgi, fields := false, 0
@@ -85,7 +87,7 @@ func parseAnswer(out []byte) (*Response, error) {
 			r.Status, cgi = status, true
 			continue
 		case "Content-Length":
-			continue // it is what there is
+			continue // the actual body length is used instead
 		case "Content-Type", "Location":
 			if len(r.Header[name]) > 0 {
 				return nil, fmt.Errorf("it gives %s twice", name)

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/metering"
 )
 
-// errno is WASI's.
+// errno is a WASI error number.
 type errno uint32
 
 const (
@@ -27,24 +27,24 @@ const (
 )
 
 const (
-	// maxVectors bounds the buffers of one fd_read or fd_write, and the subscriptions of one poll_oneoff.
+	// maxVectors limits the buffers per fd_read or fd_write, and the subscriptions per poll_oneoff.
 	maxVectors = 1024
-	// maxRandom bounds what a call gets from random_get, in bytes.
+	// maxRandom limits the total bytes that a call can get from random_get.
 	maxRandom = 1 << 20
-	// clockStep is how precise the clocks are.
+	// clockStep is the clock resolution.
 	clockStep = time.Millisecond
 )
 
-// What the host works for an instance is counted in instructions, as what the instance computes is. A call of the host is paid with a few
-// hundred of them; these are for what takes longer.
+// Host work is metered in instructions, like guest code. Every host call costs a few hundred. These
+// constants are the additional costs of larger operations.
 const (
-	vectorWork = 20 // a buffer of a list, or the place of a variable
-	eventWork  = 50 // a subscription
-	bytesOfOne = 8  // bytes that are moved for one; random ones are one each
+	vectorWork = 20 // per I/O vector or environment pointer
+	eventWork  = 50 // per subscription
+	bytesOfOne = 8  // bytes copied per instruction; random bytes cost one each
 )
 
-// worked is called before the host does what takes that many instructions. It lets others have their turn, or ends a call whose time is over,
-// as often as while the instance computes: a tenth of a second of the host's must not hide behind some hundred instructions.
+// worked charges for host work about to be done. It yields and checks the deadline as often as
+// guest code does, so expensive host calls cannot evade metering.
 func (c *call) worked(instructions int) {
 	if c.work += instructions; c.work >= metering.Quantum {
 		c.work = 0
@@ -52,7 +52,7 @@ func (c *call) worked(instructions int) {
 	}
 }
 
-// wasiFunctions are those that do something. Every one is short, or waits until the call's time is over at most.
+// wasiFunctions returns the implemented WASI functions. None blocks beyond the call's deadline.
 func wasiFunctions() map[string]hostFunction {
 	return map[string]hostFunction{
 		"args_get": argsGet, "args_sizes_get": argsSizesGet, "environ_get": environGet, "environ_sizes_get": environSizesGet,
@@ -63,17 +63,17 @@ func wasiFunctions() map[string]hostFunction {
 	}
 }
 
-// absent answers for what needs a file or a socket: a function has none.
+// absent implements the file and socket calls, which always fail with EBADF.
 func absent(*call, api.Memory, []uint64) errno { return badf }
 
 func unsupported(*call, api.Memory, []uint64) errno { return nosys }
 
-// noMemory is what a module without memory gets written to.
+// put32 writes a 32-bit value to m. It returns false if m is nil or at is out of bounds.
 func put32(m api.Memory, at, v uint64) bool {
 	return m != nil && m.WriteUint32Le(uint32(at), uint32(v))
 }
 
-// view returns a range of memory; false: it is not in there.
+// view returns n bytes of m at offset at, or false if the range is out of bounds.
 func view(m api.Memory, at, n uint64) ([]byte, bool) {
 	if m == nil {
 		return nil, false
@@ -119,7 +119,8 @@ func environGet(c *call, m api.Memory, a []uint64) errno {
 	return success
 }
 
-// Clocks of WASI: 0 is of the day, 1 goes on evenly; 2 and 3, of the processor's time, are the same as 1 here.
+// clockResGet implements clock_res_get. Clock 0 is the wall clock and clock 1 is monotonic. The CPU
+// time clocks, 2 and 3, are aliases of clock 1.
 func clockResGet(_ *call, m api.Memory, a []uint64) errno {
 	if a[0] > 3 {
 		return inval
@@ -133,7 +134,7 @@ func clockTimeGet(c *call, m api.Memory, a []uint64) errno {
 	case a[0] == 0:
 		now = c.f.engine.config.Now().UnixNano()
 	case a[0] <= 3:
-		now = int64(time.Second + time.Since(c.begun)) // programs take zero for none
+		now = int64(time.Second + time.Since(c.begun)) // programs treat zero as unset
 	default:
 		return inval
 	}
@@ -150,11 +151,11 @@ func randomGet(c *call, m api.Memory, a []uint64) errno {
 		return ioErr
 	}
 	c.worked(len(to))
-	_, _ = rand.Read(to) // it does not fail
+	_, _ = rand.Read(to) // never fails
 	return success
 }
 
-// vectors calls f for each buffer of a list, until it returns false.
+// vectors calls f for each non-empty buffer in an iovec array until f returns false.
 func (c *call) vectors(m api.Memory, at, n uint64, f func([]byte) bool) errno {
 	if n > maxVectors {
 		return inval
@@ -260,7 +261,7 @@ func fdClose(_ *call, _ api.Memory, a []uint64) errno {
 	return success
 }
 
-// Rights of a descriptor.
+// WASI file descriptor rights.
 const (
 	rightRead  = 1 << 1
 	rightWrite = 1 << 6
@@ -275,7 +276,7 @@ func fdStat(_ *call, m api.Memory, a []uint64) errno {
 	if !in {
 		return fault
 	}
-	clear(to) // of a kind that is not known: no terminal, no file
+	clear(to) // file type unknown: neither a terminal nor a file
 	rights := uint64(rightWrite | rightPoll)
 	if a[0] == 0 {
 		rights = rightRead | rightPoll

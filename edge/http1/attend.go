@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// Gone reports whether the client was seen to have left, or to have ended its side: by Attend, or by a read or write of its request's
-// body or answer.
+// Gone reports whether Attend, a body read or a response write found the connection closed or
+// half-closed by the client.
 func (c *Conn) Gone() bool { return c.gone.Load() }
 
-// OnLeave has f called once when the client is seen to have left, at once when it was already; nil: nothing is any more. f is called
-// on another goroutine than the handler's, maybe after OnLeave(nil) has returned when both are at the same time.
+// OnLeave registers f to be called once when the client disconnects, or immediately if it already
+// has. A nil f clears the registration. f may run on another goroutine, even after a concurrent
+// OnLeave(nil) returns.
 func (c *Conn) OnLeave(f *func()) {
 	c.leave.Store(f)
 	if f != nil && c.gone.Load() && c.leave.CompareAndSwap(f, nil) {
@@ -18,9 +19,10 @@ func (c *Conn) OnLeave(f *func()) {
 	}
 }
 
-// Attend begins to notice that the client leaves, until the handler returns; during a request with a body, once that was read to its
-// end. What the client sends meanwhile is the beginning of its next request. A handler has its client attended when it begins to wait
-// for something: of an answer that is there at once nobody needs to know that, and a read costs a tenth of what a request does.
+// Attend watches for client disconnection until the handler returns. If the request has a body,
+// watching starts after it is fully read. Data that arrives is buffered for the next request. Call
+// Attend only before blocking, because the background read adds about a tenth to the cost of a
+// request.
 func (c *Conn) Attend() {
 	c.attend.Lock()
 	defer c.attend.Unlock()
@@ -30,7 +32,8 @@ func (c *Conn) Attend() {
 	}
 }
 
-// bodyEnded is told that nothing else reads from the connection any more.
+// bodyEnded records that the body is fully read and starts the background read if Attend requested
+// it.
 func (c *Conn) bodyEnded() {
 	c.body.ended.Store(true)
 	c.attend.Lock()
@@ -40,7 +43,8 @@ func (c *Conn) bodyEnded() {
 	}
 }
 
-// listen reads ahead. A client whose next requests fill the buffer is there. The caller holds attend.
+// listen starts a background read to detect disconnection. If the buffer is full, the client is
+// assumed to be connected. c.attend must be held.
 func (c *Conn) listen() {
 	if c.reading != nil || c.gone.Load() || c.taken {
 		return
@@ -62,7 +66,7 @@ func (c *Conn) listen() {
 	}()
 }
 
-// unattend ends what Attend began.
+// unattend stops the background read started by Attend.
 func (c *Conn) unattend() {
 	c.attend.Lock()
 	defer c.attend.Unlock()
@@ -79,7 +83,7 @@ func (c *Conn) unattend() {
 	}
 }
 
-// lost takes note of an error of reading or writing. One of a deadline tells nothing of the client.
+// lost marks the client as disconnected after an I/O error other than a timeout.
 func (c *Conn) lost(err error) {
 	if t, ok := err.(net.Error); ok && t.Timeout() {
 		return

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// MaxChunkLine bounds the line before a chunk: size, extension and CRLF.
+	// MaxChunkLine is the maximum length of a chunk-size line, including extensions and CRLF.
 	MaxChunkLine = 256
-	// maxChunkDigits bounds the digits of a chunk's size.
+	// maxChunkDigits limits the digits in a chunk size.
 	maxChunkDigits = 16
-	// maxFraming bounds the octets that frame a body's chunks, beyond 8 for each octet in them, which a chunk of one octet needs.
+	// maxFraming limits chunk framing overhead in bytes. Each content byte allows 8 more, which is
+	// enough for one-byte chunks.
 	maxFraming = 16 << 10
-	// maxTrailer bounds the trailer section of a request, which ends here.
+	// maxTrailer limits the size of request trailers, which are discarded.
 	maxTrailer = 4000
 )
 
@@ -31,21 +32,22 @@ const (
 	bodyFailed
 )
 
-// ErrBody is the error of a body whose framing is refused.
+// ErrBody reports invalid framing in a request body.
 var ErrBody = errors.New("the framing of the request's body is malformed")
 
-// body is that of the request at hand. One goroutine at a time reads it, the handler's or another's.
+// body reads the current request's body. Any goroutine may read it, but only one at a time.
 type body struct {
 	conn    *Conn
 	state   bodyState
-	left    int64 // of the body, or of the chunk
-	trailer int   // octets of the trailer section
-	// lines and content count the octets that frame chunks, and that are in them.
+	left    int64 // bytes remaining in the body or chunk
+	trailer int   // trailer bytes read
+	// lines counts chunk framing bytes, and content counts chunk data bytes.
 	lines, content int64
-	err            error // of bodyFailed
-	// ended is set once the end was read: from then on nobody reads.
+	err            error // set in state bodyFailed
+	// ended is set at the end of the body, after which body no longer reads from the connection.
 	ended atomic.Bool
-	// expects says that the client waits to be told to send the body, continued that it was, or sent some unasked.
+	// expects reports that the client sent Expect: 100-continue. continued reports that 100
+	// Continue was sent or the client started without it.
 	expects   bool
 	continued atomic.Bool
 }
@@ -61,8 +63,8 @@ func (b *body) begin(state bodyState, length int64) {
 	b.ended.Store(false)
 }
 
-// Read implements io.Reader. The error is io.EOF together with the last octets, [ErrBody] for framing that is refused, and
-// io.ErrUnexpectedEOF when the client has ended its side before.
+// Read implements io.Reader. It may return io.EOF with the final bytes. It returns [ErrBody] for
+// invalid framing and io.ErrUnexpectedEOF if the client closes early.
 func (b *body) Read(p []byte) (int, error) {
 	if b.state == bodyEnded {
 		return 0, io.EOF
@@ -101,7 +103,7 @@ func (b *body) Read(p []byte) (int, error) {
 	}
 	b.state = bodyChunkEnd
 	if b.conn.start < b.conn.end {
-		// What is here already may be the body's end.
+		// The final chunk may already be buffered.
 		for b.state != bodyChunk && b.lineHere() {
 			if err := b.framing(); err != nil {
 				return n, b.fail(err)
@@ -125,10 +127,10 @@ func (b *body) fail(err error) error {
 	return err
 }
 
-// Close implements io.Closer. What is left of a body is the connection's.
+// Close implements io.Closer. It does nothing, because the connection handles any unread data.
 func (b *body) Close() error { return nil }
 
-// take brings octets of the body.
+// take reads body bytes from the buffer, or from the connection if the buffer is empty.
 func (b *body) take(p []byte) (int, error) {
 	c := b.conn
 	if c.start < c.end {
@@ -140,13 +142,13 @@ func (b *body) take(p []byte) (int, error) {
 	if err != nil {
 		c.lost(err)
 		if n > 0 {
-			return n, nil // the error comes again
+			return n, nil // the next read returns the error again
 		}
 	}
 	return n, err
 }
 
-// framing reads a line of what stands between chunks (RFC 9112 §7.1).
+// framing reads one line of chunked framing (RFC 9112 §7.1).
 func (b *body) framing() error {
 	switch b.state {
 	case bodyChunkEnd:
@@ -193,8 +195,8 @@ func (b *body) framing() error {
 	return nil
 }
 
-// ChunkSize reads the line before a chunk, without its CRLF; extensions (RFC 9112 §7.1.1) are passed over. padded lets white space stand
-// behind the size, which some servers write and no client does.
+// ChunkSize parses a chunk-size line without its CRLF, ignoring extensions (RFC 9112 §7.1.1).
+// padded allows trailing whitespace, which some servers send.
 func ChunkSize(line []byte, padded bool) (size int64, ok bool) {
 	digits := line
 	if i := bytes.IndexAny(line, "; \t"); i >= 0 {
@@ -212,19 +214,19 @@ func ChunkSize(line []byte, padded bool) (size int64, ok bool) {
 	if len(digits) > maxChunkDigits {
 		return 0, false
 	}
-	// ParseUint would take a sign of neither kind, nor underscores at base 16.
+	// With base 16, ParseUint rejects signs and underscores.
 	n, err := strconv.ParseUint(string(digits), 16, 62)
 	return int64(n), err == nil
 }
 
-// lineHere reports whether the next line has come as a whole, or as far as to be refused.
+// lineHere reports whether the buffer contains a line ending.
 func (b *body) lineHere() bool {
 	in := b.conn.in[b.conn.start:b.conn.end]
 	return bytes.IndexByte(in, '\n') >= 0
 }
 
-// line takes the next line, of at most limit octets with its CRLF, and returns it without that, in memory that is good until the next
-// read.
+// line reads a line of at most limit bytes, including CRLF, and returns it without the CRLF. The
+// result is valid until the next read.
 func (b *body) line(limit int) ([]byte, error) {
 	c := b.conn
 	for at := 0; ; {
@@ -253,7 +255,8 @@ func (b *body) line(limit int) ([]byte, error) {
 	}
 }
 
-// buffered takes what is left of the body, if all of it has come.
+// buffered discards the rest of a fixed-length body if it is all buffered, and reports whether it
+// did.
 func (b *body) buffered() bool {
 	c := b.conn
 	if b.state == bodyCounted && b.left <= int64(c.end-c.start) {

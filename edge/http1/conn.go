@@ -13,40 +13,42 @@ import (
 	"time"
 )
 
-// Of Conn.wait.
+// Special values of Conn.wait.
 const (
 	waitNone      int64 = 0
 	waitExpired   int64 = -1
 	waitDismissed int64 = -2
 )
 
-// Conn is a client's connection. It is a [net.Conn] for who took it over, and until then belongs to the goroutine that serves it.
+// Conn is a client connection, owned by the goroutine that serves it. After [Response.Hijack], the
+// caller can use it as a [net.Conn].
 type Conn struct {
 	server *Server
 	nc     net.Conn
-	tcp    *net.TCPConn         // of nc, nil when something is between
+	tcp    *net.TCPConn         // underlying socket; nil if it cannot be written directly
 	tls    *tls.ConnectionState // nil without TLS
 	peer   netip.Addr
 	remote string
 
-	in         []byte // read into
-	start, end int    // what of it is not taken
-	// wait is until when a head may be waited for, in nanoseconds of the server's clock times two, plus one once it has begun; or one of the
-	// constants. Who waits and who ends the waiting agree by it.
+	in         []byte // read buffer
+	start, end int    // in[start:end] is unread
+	// wait coordinates a blocked header read with the goroutines that interrupt it. It holds a wait
+	// constant, or the deadline in server-clock nanoseconds shifted left by one. The low bit is set
+	// once the request has started to arrive.
 	wait      atomic.Int64
-	headUntil int64 // the same for all of a head, 0 before it has begun
+	headUntil int64 // header deadline, encoded like wait; 0 before the first byte
 
 	request  http.Request
 	header   http.Header
-	host     string // the value of Host
+	host     string // Host header value
 	body     body
 	response Response
-	closes   bool // the request is the last one
-	fresh    bool // no request has come yet
-	taken    bool // by who took it over
-	// broken is set once reading was interrupted: no other request can be read.
+	closes   bool // close after this request
+	fresh    bool // no request received yet
+	taken    bool // hijacked
+	// broken is set when a read is interrupted. The connection cannot be reused afterwards.
 	broken     atomic.Bool
-	writeUntil atomic.Int64 // write deadline that is set, in nanoseconds of the server's clock
+	writeUntil atomic.Int64 // current write deadline in server-clock nanoseconds
 	attention
 }
 
@@ -72,16 +74,17 @@ func newConn(s *Server, nc net.Conn) *Conn {
 	return c
 }
 
-// Peer is the address that the connection comes from, the zero Addr when that is none.
+// Peer returns the remote IP address, or the zero Addr for a non-IP connection.
 func (c *Conn) Peer() netip.Addr { return c.peer }
 
 // NetConn returns the connection that was passed to [Server.ServeConn].
 func (c *Conn) NetConn() net.Conn { return c.nc }
 
-// HostField is the value of the request's Host field. [http.Request.Host] is what its target says, if that names a host.
+// HostField returns the request's Host header. It can differ from [http.Request.Host], which
+// prefers the host in an absolute-form target.
 func (c *Conn) HostField() string { return c.host }
 
-// serve handles one request after the other.
+// serve handles requests in sequence until the connection ends.
 func (c *Conn) serve() {
 	defer func() {
 		if !c.taken {
@@ -103,7 +106,8 @@ func (c *Conn) serve() {
 	}
 }
 
-// next reads the next request's head. status is with what it is refused, 0 for not at all; an error says that there is none.
+// next reads the next request line and headers. A non-zero status is the error response to send. A
+// non-nil err means that no request arrived.
 func (c *Conn) next() (status int, err error) {
 	if c.start == c.end {
 		c.start, c.end = 0, 0
@@ -121,7 +125,7 @@ func (c *Conn) next() (status int, err error) {
 		if n > 0 {
 			head := string(c.in[c.start+scan.skip : c.start+n])
 			if c.start += n; c.start == c.end && len(c.in) > readSize {
-				c.in, c.start, c.end = make([]byte, readSize), 0, 0 // an origin's answer may be long in coming
+				c.in, c.start, c.end = make([]byte, readSize), 0, 0 // free the large buffer before a slow response
 			}
 			c.fresh = false
 			return c.parse(head), nil
@@ -139,7 +143,7 @@ func (c *Conn) next() (status int, err error) {
 	}
 }
 
-// await reads more of a head.
+// await reads more header bytes, subject to the header or idle timeout.
 func (c *Conn) await(begun bool) error {
 	if c.end == len(c.in) {
 		if c.start > 0 {
@@ -167,7 +171,7 @@ func (c *Conn) await(begun bool) error {
 	n, err := c.nc.Read(c.in[c.end:])
 	c.end += n
 	if !c.wait.CompareAndSwap(until, waitNone) {
-		// Who ended the waiting has set a deadline once it has let go of the lock.
+		// The interrupter sets its deadline under the lock, so take the lock before clearing it.
 		c.attend.Lock()
 		expired := c.wait.Swap(waitNone) == waitExpired
 		c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // of a connection that is closed the next read says so
@@ -175,7 +179,7 @@ func (c *Conn) await(begun bool) error {
 		if expired {
 			return os.ErrDeadlineExceeded
 		}
-		// It was dismissed, and may have something to say yet.
+		// The server is shutting down, but a final request may have arrived.
 	}
 	if n > 0 {
 		return nil
@@ -183,7 +187,7 @@ func (c *Conn) await(begun bool) error {
 	return err
 }
 
-// expire ends the waiting for a head that lasts longer than it may.
+// expire interrupts a blocked read if the header or idle timeout has elapsed.
 func (c *Conn) expire(now int64) {
 	if until := c.wait.Load(); until <= 0 || until>>1 >= now {
 		return
@@ -195,7 +199,7 @@ func (c *Conn) expire(now int64) {
 	}
 }
 
-// dismiss ends the waiting for a next request soon.
+// dismiss shortens an idle connection's read deadline during shutdown.
 func (c *Conn) dismiss() {
 	c.attend.Lock()
 	defer c.attend.Unlock()
@@ -204,7 +208,7 @@ func (c *Conn) dismiss() {
 	}
 }
 
-// handle answers the request that was read. false: it was the connection's last one.
+// handle serves the current request and reports whether the connection can be reused.
 func (c *Conn) handle() (more bool) {
 	w := &c.response
 	w.begin()
@@ -230,8 +234,8 @@ func (c *Conn) handle() (more bool) {
 	return true
 }
 
-// forget lets go of what the request and its answer hold, which may be a hundred times what a connection needs that waits for the next
-// one, or for its client to read.
+// forget drops references to the request and response. They can hold a hundred times more memory
+// than an idle or lingering connection needs.
 func (c *Conn) forget() {
 	c.header, c.response.header = emptied(c.header), emptied(c.response.header)
 	c.request, c.host = http.Request{}, ""
@@ -239,7 +243,7 @@ func (c *Conn) forget() {
 	c.response.trailers = nil
 }
 
-// emptied is h without fields, or another where h has grown.
+// emptied clears and returns h, or returns a new map if h has grown large.
 func emptied(h http.Header) http.Header {
 	if len(h) > fewFields {
 		return make(http.Header, 8)
@@ -248,7 +252,7 @@ func emptied(h http.Header) http.Header {
 	return h
 }
 
-// run calls the handler. aborted: it broke its answer off.
+// run calls the handler and reports whether it aborted by panicking.
 func (c *Conn) run() (aborted bool) {
 	defer func() {
 		if aborted {
@@ -261,7 +265,7 @@ func (c *Conn) run() (aborted bool) {
 	return false
 }
 
-// drain reads what is left of the body, if that is not too much.
+// drain discards up to maxDrain bytes of unread body and reports whether it reached the end.
 func (c *Conn) drain() (whole bool) {
 	if c.body.expects && !c.body.continued.Load() {
 		return false
@@ -284,12 +288,13 @@ func (c *Conn) drain() (whole bool) {
 	return false
 }
 
-// linger ends this side and reads what the client still sends, so that it can read the answer before the connection goes.
+// linger half-closes the connection and discards further input, so that a TCP reset does not
+// destroy the response.
 func (c *Conn) linger() {
 	if c.gone.Load() || c.CloseWrite() != nil || c.nc.SetReadDeadline(time.Now().Add(c.server.config.Linger)) != nil {
 		return
 	}
-	c.wait.Store((c.server.now.Load() + int64(2*c.server.config.Linger)) << 1) // what ends it is its own deadline, or a shutdown
+	c.wait.Store((c.server.now.Load() + int64(2*c.server.config.Linger)) << 1) // lets Shutdown interrupt the read
 	if c.server.closing.Load() {
 		c.dismiss()
 	}
@@ -303,7 +308,7 @@ func (c *Conn) linger() {
 	}
 }
 
-// refuse answers a head that is none.
+// refuse sends an error response to an invalid request.
 func (c *Conn) refuse(status int) {
 	if c.server.config.Refused != nil {
 		c.server.config.Refused(c, status)
@@ -319,7 +324,7 @@ func (c *Conn) refuse(status int) {
 	}
 }
 
-// Read implements [net.Conn] for who took the connection over: what the client sent before comes first.
+// Read implements [net.Conn] for a hijacked connection. Buffered data is returned first.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.start < c.end {
 		n := copy(p, c.in[c.start:c.end])
@@ -331,7 +336,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return c.nc.Read(p)
 }
 
-// Write implements [net.Conn]. A client that takes nothing for Config.WriteStall loses the connection.
+// Write implements [net.Conn]. It fails if the client stalls for Config.WriteStall.
 func (c *Conn) Write(p []byte) (int, error) {
 	if err := c.stall(); err != nil {
 		return 0, err
@@ -339,7 +344,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.nc.Write(p)
 }
 
-// stall sets the deadline for a write, when the one that is set is near.
+// stall extends the write deadline if less than half of WriteStall remains.
 func (c *Conn) stall() error {
 	now := c.server.now.Load()
 	if c.writeUntil.Load()-now >= int64(c.server.config.WriteStall/2) {
@@ -350,7 +355,7 @@ func (c *Conn) stall() error {
 	return c.nc.SetWriteDeadline(until)
 }
 
-// CloseWrite ends this side.
+// CloseWrite shuts down the writing side of the connection.
 func (c *Conn) CloseWrite() error {
 	if t, ok := c.nc.(interface{ CloseWrite() error }); ok {
 		return t.CloseWrite()
@@ -382,18 +387,19 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 	return c.nc.SetWriteDeadline(t)
 }
 
-// InterruptRead ends a read of the request's body that waits, from any goroutine. The connection carries no other request.
+// InterruptRead unblocks a pending body read and prevents reuse of the connection. It may be called
+// from any goroutine.
 func (c *Conn) InterruptRead() {
 	c.broken.Store(true)
 	c.nc.SetReadDeadline(time.Unix(1, 0)) //nolint:errcheck // a closed connection ends the read too
 }
 
-// attention is how a handler learns that its client has left.
+// attention holds the state for detecting client disconnection.
 type attention struct {
 	gone  atomic.Bool
 	leave atomic.Pointer[func()]
 
 	attend  sync.Mutex
-	wanted  bool          // once the body has ended
-	reading chan struct{} // closed once the read is over; nil when there is none
+	wanted  bool          // start watching when the body ends
+	reading chan struct{} // closed when the background read ends; nil if none
 }

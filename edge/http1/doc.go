@@ -1,30 +1,37 @@
-// Package http1 serves HTTP/1.1 to clients: it reads requests so that no two readers can take them for different ones, and sends
-// answers with one write where it can.
+// Package http1 implements the data plane's HTTP/1.1 server. It parses strictly to prevent request
+// smuggling and sends each response in a single write where possible.
 //
-// It takes the place of net/http's server on the connections of the data plane, and keeps its types: a handler gets an [http.Request],
-// and a [Response] that is an [http.ResponseWriter]. A connection is one goroutine. Nothing reads from it while a request is handled,
-// unless the handler has the client attended ([Conn.Attend]); there is no timer for each connection, but one goroutine that looks at
-// all of them.
+// It replaces the net/http server but uses its types: a handler receives an [http.Request] and a
+// [Response], which implements [http.ResponseWriter]. Each connection has one goroutine. There is
+// no background read unless the handler calls [Conn.Attend]. One shared goroutine enforces timeouts
+// for all connections.
 //
-// # What is refused
+// # Rejected requests
 //
-// Beyond the grammar of RFC 9112, whose leniencies two servers may use differently (§11.2): a line ended by LF alone, CR within a line,
-// a continued line (obs-fold, §5.2), white space before the colon (§5.1), a control character in a field's value (RFC 9110 §5.5), Host
-// missing under HTTP/1.1 or given twice (§3.2), Content-Length of more than one field or other than digits, or beside
-// Transfer-Encoding, and Transfer-Encoding twice, other than chunked, or below HTTP/1.1 (§6.1, §6.3); of a chunked body a size that is
-// not 1 to 16 hexadecimal digits, a line before a chunk longer than 256 octets, a chunk that is not followed by CRLF, and a trailer
-// section of more than 4,000 octets (§7.1), framing that is far more than what it frames, and more than 256 fields.
+// Servers disagree on the leniencies that RFC 9112 permits (§11.2), so this package rejects:
 //
-// The path and query of a target are left to the handler, in [http.Request.RequestURI]; [http.Request.URL] has what an absolute form
-// (RFC 9112 §3.2.2) says, and nothing of other forms.
+//   - bare LF line endings, CR within a line, and obs-fold (§5.2)
+//   - whitespace before a header's colon (§5.1)
+//   - control characters in header values (RFC 9110 §5.5)
+//   - a repeated Host header, or a missing one in HTTP/1.1 (§3.2)
+//   - Content-Length that is repeated, non-numeric or combined with Transfer-Encoding
+//   - Transfer-Encoding that is repeated, not chunked or used with HTTP/1.0 (§6.1, §6.3)
+//   - chunk sizes that are not 1 to 16 hex digits, and chunk-size lines over 256 bytes
+//   - chunks not followed by CRLF, and trailers over 4,000 bytes (§7.1)
+//   - chunk framing that is far larger than the content
+//   - more than 256 headers
 //
-// A head that is refused is answered in its turn among pipelined requests, and is the connection's last: 400, 417, 431 or 505. A body
-// that is refused ends in an error, which the handler answers.
+// The handler must parse the path and query from [http.Request.RequestURI]. [http.Request.URL] is
+// populated only for absolute-form targets (RFC 9112 §3.2.2).
 //
-// # What comes after an answer
+// An invalid header section gets 400, 417, 431 or 505 in pipeline order, and the connection closes.
+// An invalid body causes a read error, to which the handler must respond.
 //
-// An answer is sent when it is there, whether or not the request's body has come. What is left of the body is read and thrown away
-// then, up to 256 KiB within Config.Linger; the connection closes where more is left, or where the client was to be told to send it
-// (Expect, RFC 9110 §10.1.1) and was not. Before it closes with something unread it ends its own side and reads on for as long, lest the
-// client lose the answer to a reset (RFC 9112 §9.6).
+// # Unread request bodies
+//
+// A response does not wait for the request body. Afterwards, the server discards up to 256 KiB of
+// unread body within Config.Linger. It closes the connection if more remains, or if the client is
+// still waiting for 100 Continue (RFC 9110 §10.1.1). Before closing with unread data, it
+// half-closes and reads for up to Config.Linger, so that a TCP reset does not destroy the response
+// (RFC 9112 §9.6).
 package http1

@@ -7,16 +7,17 @@ import (
 	"strings"
 )
 
-// headScan finds the end of a head among octets that arrive in parts.
+// headScan incrementally finds the end of a request's header section.
 type headScan struct {
-	skip   int // octets of an empty line before
+	skip   int // length of a leading empty line
 	line   int // where the current line begins
-	at     int // what was looked at
-	fields int // that were seen
+	at     int // bytes scanned
+	fields int // headers seen
 }
 
-// scan returns the length of the head that b begins with, with the empty line behind it and the one that may be before it, or 0 when
-// more must come. b has what it had at the last call, and more. status is with what the head is refused, 0 for not at all.
+// scan returns the length of the request line and headers at the start of b, including surrounding
+// empty lines. It returns 0 if more data is needed; the next call must pass an extension of b. A
+// non-zero status rejects the request.
 func (s *headScan) scan(b []byte) (n, status int) {
 	for {
 		i := bytes.IndexByte(b[s.at:], '\n')
@@ -33,7 +34,7 @@ func (s *headScan) scan(b []byte) (n, status int) {
 		}
 		switch line := b[s.line : end-1]; {
 		case len(line) == 0 && s.line == 0:
-			s.skip = end + 1 // RFC 9112 §2.2: of a client that ends a body with one
+			s.skip = end + 1 // some clients send CRLF after a body (RFC 9112 §2.2)
 		case len(line) == 0 && s.line == s.skip, bytes.IndexByte(line, '\r') >= 0:
 			return 0, http.StatusBadRequest
 		case len(line) == 0:
@@ -49,13 +50,14 @@ func (s *headScan) scan(b []byte) (n, status int) {
 	}
 }
 
-// badLine reports whether a line cannot be a field's, as far as that is to be seen before the head's end.
+// badLine is an early check for a header line with no name, or with whitespace around its name.
 func badLine(line []byte) bool {
 	colon := bytes.IndexByte(line, ':')
 	return colon <= 0 || line[colon-1] == ' ' || line[colon-1] == '\t' || line[0] == ' ' || line[0] == '\t'
 }
 
-// parse reads a whole head as headScan found it. It returns with what it is refused, 0 for not at all.
+// parse parses a complete request line and header section. It returns an error status, or 0 on
+// success.
 func (c *Conn) parse(head string) (status int) {
 	line, rest, _ := strings.Cut(head, "\r\n")
 	r := &c.request
@@ -76,7 +78,7 @@ func (c *Conn) parse(head string) (status int) {
 	return c.frame()
 }
 
-// parseRequestLine reads RFC 9112 §3.
+// parseRequestLine parses the request line (RFC 9112 §3).
 func (c *Conn) parseRequestLine(line string) (status int) {
 	method, rest, found := strings.Cut(line, " ")
 	at := strings.LastIndexByte(rest, ' ')
@@ -113,10 +115,10 @@ func (c *Conn) parseRequestLine(line string) (status int) {
 	return 0
 }
 
-// noURL is that of a target which is a path, or none: [http.Request.RequestURI] has it. Nothing changes it.
+// noURL is the shared, read-only URL of requests without an absolute-form target.
 var noURL = &url.URL{}
 
-// parseFields reads field lines (RFC 9112 §5) up to the empty line that s ends with.
+// parseFields parses the header lines in s, which ends with an empty line (RFC 9112 §5).
 func (c *Conn) parseFields(s string) (status int) {
 	c.host = ""
 	values := make([]string, strings.Count(s, "\n")-1)
@@ -152,7 +154,7 @@ func (c *Conn) parseFields(s string) (status int) {
 	return 0
 }
 
-// frame reads what the fields say of the body's length (RFC 9112 §6) and of the connection (§9).
+// frame determines the body length (RFC 9112 §6) and connection persistence (§9) from the headers.
 func (c *Conn) frame() (status int) {
 	r, h := &c.request, c.header
 	c.body.none()
@@ -197,7 +199,7 @@ var chunked = []string{"chunked"}
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// hostBytes are those of a host and port (RFC 3986 §3.2.2).
+// hostBytes marks the bytes allowed in a host and port (RFC 3986 §3.2.2).
 var hostBytes = func() (t [256]bool) {
 	for c := range t {
 		b := byte(c)
@@ -206,7 +208,8 @@ var hostBytes = func() (t [256]bool) {
 	return t
 }()
 
-// isHost reports whether s may be a host, which is not to say that it is one.
+// isHost reports whether s contains only valid host characters. It does not check the syntax
+// further.
 func isHost(s string) bool {
 	for i := range len(s) {
 		if !hostBytes[s[i]] {

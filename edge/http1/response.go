@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// writeSize is what an answer is gathered in before it is sent. A larger piece of a body is sent from where it is.
+// writeSize is the size of the response buffer. Larger writes bypass it.
 const writeSize = 8 << 10
 
 func (s *Server) buffer() *[writeSize]byte {
@@ -20,31 +20,32 @@ func (s *Server) buffer() *[writeSize]byte {
 	return new([writeSize]byte)
 }
 
-// Response is the answer to a request. It is an [http.ResponseWriter] and [http.Flusher] with two differences to net/http's: an answer
-// without Content-Length goes in chunks however short it is, and no Content-Type is guessed.
+// Response implements [http.ResponseWriter] and [http.Flusher]. Unlike net/http, it uses chunked
+// encoding even for short bodies without Content-Length, and it never sniffs Content-Type.
 type Response struct {
 	conn   *Conn
 	header http.Header
 	mem    *[writeSize]byte
-	out    []byte // to be sent, within mem
+	out    []byte // pending output, backed by mem
 	pair   [2][]byte
 	pieces net.Buffers
 	keys   []string
 
-	status   int // of the final head, 0 before
+	status   int // final status, or 0 until it is written
 	length   int64
 	written  int64
-	bodyless bool // whatever is written is thrown away
+	bodyless bool // body writes are discarded
 	chunked  bool
 	closes   bool
-	trailers []string // that were announced
-	err      error    // of the first write that failed
-	// Whose request's body may be read on another goroutine: whether it is too late to tell the client to send it.
+	trailers []string // names declared in the Trailer header
+	err      error    // first write error
+	// telling guards late, which is set once it is too late to send 100 Continue. The lock is
+	// needed because another goroutine may read the body.
 	telling sync.Mutex
 	late    bool
 }
 
-// begin makes w the answer to the connection's request.
+// begin resets w for the connection's current request.
 func (w *Response) begin() {
 	w.mem = w.conn.server.buffer()
 	w.out = w.mem[:0]
@@ -57,14 +58,16 @@ func (w *Response) release() {
 	w.mem, w.out = nil, nil
 }
 
-// Conn is the connection that the request came by.
+// Conn returns the connection that the request arrived on.
 func (w *Response) Conn() *Conn { return w.conn }
 
-// Header implements [http.ResponseWriter]. It is the server's again once the handler has returned.
+// Header implements [http.ResponseWriter]. The map must not be used after the handler returns.
 func (w *Response) Header() http.Header { return w.header }
 
-// WriteHeader implements [http.ResponseWriter]: an interim status but 101 is sent at once, for 100 when the client waits for it; of
-// others the first one counts, and waits for the body, [Response.Flush] or the handler's end.
+// WriteHeader implements [http.ResponseWriter]. A 1xx status is sent immediately, but 100 only if
+// the client expects it. To switch protocols, use [Response.Hijack] instead of 101. The first final
+// status is buffered until the body is sent, [Response.Flush] is called or the handler returns.
+// Later calls are ignored.
 func (w *Response) WriteHeader(status int) {
 	if w.status != 0 {
 		return
@@ -85,7 +88,7 @@ func (w *Response) WriteHeader(status int) {
 	w.head(status)
 }
 
-// head gathers the final head.
+// head buffers the final status line and headers.
 func (w *Response) head(status int) {
 	c, r := w.conn, &w.conn.request
 	w.statusLine(status)
@@ -160,7 +163,8 @@ func (w *Response) statusLine(status int) {
 	w.out = append(append(w.out, http.StatusText(status)...), "\r\n"...)
 }
 
-// fields gathers the header, in the order of its names, but for what the server tells of the connection and the framing itself.
+// fields buffers the headers in name order, omitting the connection and framing headers that the
+// server manages.
 func (w *Response) fields(interim bool) {
 	keys := w.keys[:0]
 	for name, values := range w.header {
@@ -181,8 +185,8 @@ func (w *Response) fields(interim bool) {
 	w.keys = keys
 }
 
-// field gathers the lines of one field. Ends of lines within a value become spaces: what a rule or a function made of a value does not
-// end the head.
+// field buffers one header's lines. It replaces CR, LF and NUL with spaces, so that rules and
+// functions cannot split the response.
 func (w *Response) field(name string, values []string) {
 	for _, v := range values {
 		w.out = append(append(w.out, name...), ": "...)
@@ -228,17 +232,17 @@ func (w *Response) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// tail is what is kept free behind a piece for what frames it.
+// tail is the buffer space reserved for chunk framing.
 const tail = 64
 
-// piece gathers a piece, or sends it behind what was gathered when there is no room.
+// piece buffers p. If p does not fit, it is sent along with the buffered data.
 func (w *Response) piece(p []byte) error {
 	if len(w.out)+len(p) <= writeSize-tail {
 		w.out = append(w.out, p...)
 		return nil
 	}
 	if w.conn.tcp == nil {
-		// Over TLS each write is a record or more: they are filled.
+		// Each TLS write produces at least one record, so fill the buffer first.
 		n := copy(w.out[len(w.out):max(len(w.out), writeSize-tail)], p)
 		w.out = w.out[:len(w.out)+n]
 		p = p[n:]
@@ -287,7 +291,8 @@ func (w *Response) failed(err error) {
 	w.conn.lost(err)
 }
 
-// proceed tells the client to send its body, when it waits for that. false: the answer has begun, or the client left.
+// proceed sends 100 Continue if the client expects it. It returns false if the final response has
+// started or the write fails.
 func (w *Response) proceed() bool {
 	b := &w.conn.body
 	if !b.expects {
@@ -308,7 +313,7 @@ func (w *Response) proceed() bool {
 
 var continues = []byte("HTTP/1.1 100 Continue\r\n\r\n")
 
-// finish ends the answer and sends it.
+// finish completes and flushes the response.
 func (w *Response) finish() {
 	if w.status == 0 {
 		if len(w.header["Content-Length"]) == 0 {
@@ -323,11 +328,11 @@ func (w *Response) finish() {
 	}
 	w.Flush()
 	if w.length > w.written && !w.bodyless {
-		w.closes = true // it was not ended
+		w.closes = true // the body is shorter than Content-Length
 	}
 }
 
-// trailer gathers the fields behind the body: those that were announced, and those under [http.TrailerPrefix].
+// trailer buffers the declared trailers and those set with [http.TrailerPrefix].
 func (w *Response) trailer() {
 	for _, name := range w.trailers {
 		w.field(name, w.header[name])
@@ -339,7 +344,7 @@ func (w *Response) trailer() {
 	}
 }
 
-// refused sends the answer to a head that is none.
+// refused sends a plain-text error response to an invalid request.
 func (w *Response) refused(status int) {
 	text := strconv.Itoa(status) + " " + http.StatusText(status) + "\n"
 	w.closes = true
@@ -351,10 +356,12 @@ func (w *Response) refused(status int) {
 	w.Flush()
 }
 
-// EnableFullDuplex implements what [http.ResponseController] asks for: an answer never waits for the request's body.
+// EnableFullDuplex supports [http.ResponseController]. It does nothing, because responses never
+// wait for the request body.
 func (w *Response) EnableFullDuplex() error { return nil }
 
-// Hijack gives the connection away, of which no answer was begun. What the client has sent behind its request is read first. The server does not know it any more.
+// Hijack transfers the connection to the caller, and the server stops tracking it. It must be
+// called before writing a response. Reads return any buffered client data first.
 func (w *Response) Hijack() *Conn {
 	c := w.conn
 	c.unattend()

@@ -11,46 +11,52 @@ import (
 	"time"
 )
 
-// MaxHead bounds the head of a request, its empty line included: 431 beyond.
+// MaxHead is the maximum size of the request line and headers, including the final empty line.
+// Larger requests get 431.
 const MaxHead = 64 << 10
 
-// MaxFields bounds the fields of a head: 431 beyond. What a field takes beside its octets is ten times a short one.
+// MaxFields is the maximum number of request headers. Requests with more get 431. The count matters
+// because a short header uses about ten times its size in memory.
 const MaxFields = 256
 
 const (
-	// readSize is what a connection reads into while it has no more to hold; a larger head has a larger buffer until it is handled.
+	// readSize is the normal read buffer size. The buffer grows temporarily for large header
+	// sections.
 	readSize = 4 << 10
-	// fewFields is how many a header may have that is kept for the next request.
+	// fewFields is the size of the largest header map that is reused for the next request.
 	fewFields = 32
-	// maxDrain bounds what is read and thrown away of a body that no handler wanted, or before a connection closes, in octets.
+	// maxDrain limits the bytes discarded from an unread body or during a lingering close.
 	maxDrain = 256 << 10
-	// farewell is how long an idle connection may still bring a request that is on its way when the server shuts down.
+	// farewell is how long an idle connection waits for an in-flight request during shutdown.
 	farewell = 50 * time.Millisecond
 )
 
-// Config of a Server. All is required but Logger and Refused.
+// Config configures a Server. All fields except Logger and Refused are required.
 type Config struct {
-	// Handler answers a request. It may use the request, its header and the response until it returns, and what it took out of them
-	// beyond: values, not the maps. It may panic with [http.ErrAbortHandler] to break its answer off.
+	// Handler serves a request. It must not retain w, r or their header maps, but may retain header
+	// values. It can panic with [http.ErrAbortHandler] to abort the response.
 	Handler func(w *Response, r *http.Request)
-	// Refused is told of a head that was refused, and with which status; nil: nobody is. It must not wait.
+	// Refused, if not nil, is called with the status of each request rejected before reaching
+	// Handler. It must not block.
 	Refused func(c *Conn, status int)
-	// HeaderTimeout is how long the head of a request may take from its first octet on (408), and how long the first one may not come;
-	// IdleTimeout how long the next may not.
-	// Both are kept to an eighth of the shorter, at most 250 ms.
+	// HeaderTimeout limits the time from a request's first byte to the end of its headers; slower
+	// requests get 408. It also limits the wait for a connection's first request. IdleTimeout
+	// limits the wait for later requests. Both are checked at intervals of an eighth of the shorter
+	// timeout, at most 250ms.
 	HeaderTimeout, IdleTimeout time.Duration
-	// WriteStall is how long a client may take nothing of an answer, to an accuracy of half of it.
+	// WriteStall is the write timeout. A blocked write fails after between half and all of this
+	// time.
 	WriteStall time.Duration
-	// Linger is for how long what nobody wanted of a body, or what comes before a connection closes, is read and thrown away.
+	// Linger limits the time spent discarding an unread body or input on a closing connection.
 	Linger time.Duration
-	// Logger takes a handler's panic, nil: nobody does.
+	// Logger, if not nil, records handler panics.
 	Logger *slog.Logger
 }
 
-// Server serves HTTP/1.1 on connections that it is given.
+// Server serves HTTP/1.1 on connections passed to ServeConn.
 type Server struct {
 	config  Config
-	base    http.Request // what every request begins as, with its context
+	base    http.Request // template for new requests, carrying the context
 	writers sync.Pool    // of *[writeSize]byte
 
 	epoch   time.Time
@@ -60,18 +66,18 @@ type Server struct {
 
 	mu      sync.Mutex
 	conns   map[*Conn]struct{}
-	quit    chan struct{}  // ends the tick; nil while there is none, which is while there are no connections
-	closed  bool           // no connection is served any more
-	running sync.WaitGroup // of connections and of the tick
+	quit    chan struct{}  // stops the ticker; nil while there are no connections
+	closed  bool           // Close was called
+	running sync.WaitGroup // connection and ticker goroutines
 }
 
-// NewServer returns a server. ctx is that of every request.
+// NewServer returns a Server that uses ctx as the context of every request.
 func NewServer(ctx context.Context, c Config) *Server {
 	return &Server{config: c, base: *(&http.Request{}).WithContext(ctx), epoch: time.Now(), conns: make(map[*Conn]struct{})}
 }
 
-// ServeConn serves one connection until it ends, and closes it, or gives it away ([Response.Hijack]). One over TLS is a *tls.Conn whose
-// handshake is done.
+// ServeConn serves nc and then closes it, unless a handler calls [Response.Hijack]. For TLS, nc
+// must be a *tls.Conn that has completed its handshake.
 func (s *Server) ServeConn(nc net.Conn) {
 	c := newConn(s, nc)
 	if !s.add(c) {
@@ -86,7 +92,7 @@ func (s *Server) ServeConn(nc net.Conn) {
 	c.serve()
 }
 
-// add counts c among those that are served, false when the server is closed.
+// add registers c. It returns false if the server is shutting down.
 func (s *Server) add(c *Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -114,7 +120,7 @@ func (s *Server) remove(c *Conn) {
 	s.running.Done()
 }
 
-// read looks at the clocks.
+// read refreshes the cached clock and Date header value.
 func (s *Server) read() {
 	now := time.Now()
 	s.now.Store(int64(now.Sub(s.epoch)))
@@ -124,7 +130,7 @@ func (s *Server) read() {
 	}
 }
 
-// tick looks at every connection's deadline from time to time.
+// tick periodically updates the clock and expires timed-out connections.
 func (s *Server) tick(quit <-chan struct{}) {
 	every := min(max(min(s.config.HeaderTimeout, s.config.IdleTimeout)/8, time.Millisecond), 250*time.Millisecond)
 	t := time.NewTicker(every)
@@ -145,8 +151,8 @@ func (s *Server) tick(quit <-chan struct{}) {
 	}
 }
 
-// Shutdown lets requests end, and connections with none of them, until ctx does. It returns nil once no connection is left. None is
-// served from then on.
+// Shutdown rejects new connections, closes idle ones and waits for active requests to finish. It
+// returns ctx's error if ctx is done first.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.closing.Store(true)
@@ -167,7 +173,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Close closes every connection at once, but for those that were given away. It does not wait for handlers.
+// Close immediately closes all connections except hijacked ones. It does not wait for handlers.
 func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,7 +16,7 @@ func ParseLength(s string) (n int64, ok bool) {
 	return n, true
 }
 
-// tokenBytes are those of a token (RFC 9110 §5.6.2).
+// tokenBytes marks the bytes allowed in a token (RFC 9110 §5.6.2).
 var tokenBytes = func() (t [256]bool) {
 	for c := range t {
 		b := byte(c)
@@ -25,7 +25,7 @@ var tokenBytes = func() (t [256]bool) {
 	return t
 }()
 
-// IsToken reports whether s is one.
+// IsToken reports whether s is an HTTP token (RFC 9110 §5.6.2).
 func IsToken(s string) bool {
 	for i := range len(s) {
 		if !tokenBytes[s[i]] {
@@ -35,7 +35,7 @@ func IsToken(s string) bool {
 	return s != ""
 }
 
-// Trim takes SP and HTAB from both ends.
+// Trim removes leading and trailing spaces and tabs.
 func Trim(s string) string {
 	for len(s) > 0 && (s[0] == ' ' || s[0] == '\t') {
 		s = s[1:]
@@ -46,10 +46,11 @@ func Trim(s string) string {
 	return s
 }
 
-// EqualFold compares with a word of ASCII, as strings.EqualFold does not: other letters fold to some of its own.
+// EqualFold reports whether s equals the ASCII string word, ignoring case. Unlike
+// strings.EqualFold, it does not match Unicode letters that fold to ASCII.
 func EqualFold(s, word string) bool { return len(s) == len(word) && strings.EqualFold(s, word) }
 
-// Lists reports whether one of the comma-separated lists has a token, in any case.
+// Lists reports whether any of the comma-separated values contains token, ignoring case.
 func Lists(values []string, token string) bool {
 	for _, v := range values {
 		if v == token {

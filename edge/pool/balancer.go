@@ -12,24 +12,24 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Client is who a request comes from.
+// Client identifies the sender of a request.
 type Client struct {
 	Addr netip.Addr
-	// Sticky returns the value of the request's cookie of that name, empty when it has none. It is called only
-	// for balancers with sticky sessions; nil is a client without cookies.
+	// Sticky returns the value of the named request cookie, or "" if it is absent. It is called
+	// only for sticky sessions and may be nil.
 	Sticky func(cookie string) string
 }
 
-// Balancer is one load balancer compiled. A nil Balancer picks nothing.
+// Balancer is a compiled load balancer. A nil Balancer selects no origin.
 type Balancer struct {
 	pools    []*pool
 	fallback *pool
 	sticky   *Sticky
 }
 
-// Sticky is what keeps clients on one origin.
+// Sticky holds a load balancer's cookie-based session affinity settings.
 type Sticky struct {
-	// Cookie is the name, TTL whole seconds that it lives.
+	// Cookie is the cookie name. TTL is its lifetime, a whole number of seconds.
 	Cookie string
 	TTL    time.Duration
 
@@ -37,11 +37,12 @@ type Sticky struct {
 	origins map[string]*Origin
 }
 
-// Value of the cookie that keeps a client on o. It is the same on each node and tells nothing of o to who does
-// not know the zone's id. Empty when o is not of the balancer's pools, or of its fallback alone.
+// Value returns the cookie value that pins a client to o. It is the same on every node and reveals
+// nothing about o without the zone ID. It is empty unless o is in one of the balancer's
+// non-fallback pools.
 func (s *Sticky) Value(o *Origin) string { return s.values[o] }
 
-// Sticky is nil when the balancer keeps nobody on an origin.
+// Sticky returns the session affinity settings, or nil if sticky sessions are disabled.
 func (b *Balancer) Sticky() *Sticky {
 	if b == nil {
 		return nil
@@ -49,9 +50,13 @@ func (b *Balancer) Sticky() *Sticky {
 	return b.sticky
 }
 
-// Pick chooses an origin: the client's own when that is usable; else a usable one of the first pool that has
-// one, in order; else one of the fallback pool, however that does; else, without a fallback, any of the
-// first pool, since a check that is wrong must not turn away who could be served. nil: there is no origin.
+// Pick selects an origin, or returns nil if all pools are empty. The order of preference is:
+//
+//  1. The client's sticky origin, if usable.
+//  2. A usable origin from the first pool that has one.
+//  3. An origin from the fallback pool, even if unhealthy.
+//  4. Any origin from the first non-empty pool, so that a faulty health check cannot cause an
+//     outage.
 func (b *Balancer) Pick(c Client) *Origin {
 	if b == nil {
 		return nil
@@ -90,8 +95,8 @@ func (p *pool) pickOrAny(client netip.Addr, tried []*Origin) *Origin {
 	return p.pickAny(client, tried)
 }
 
-// balancer returns the load balancer of a host in normal form: the one of exactly that name, else that of the
-// nearest wildcard above it (as a DNS wildcard covers every depth, RFC 4592); nil when there is none.
+// balancer returns the load balancer for a normalised host, or nil. It prefers an exact match, then
+// the closest wildcard at any depth, as in DNS (RFC 4592).
 func (s *Set) balancer(host string) *Balancer {
 	b, ok := s.balancers[host]
 	for parent := host; !ok && len(s.wildcards) > 0; {
@@ -104,7 +109,7 @@ func (s *Set) balancer(host string) *Balancer {
 	return b
 }
 
-// Balancer returns the load balancer of a host in normal form, nil when there is none.
+// Balancer returns the load balancer for a normalised host, or nil.
 func (s *Set) Balancer(host string) *Balancer {
 	if s == nil {
 		return nil
@@ -112,11 +117,12 @@ func (s *Set) Balancer(host string) *Balancer {
 	return s.balancer(host)
 }
 
-// Pick chooses an origin for a host by its load balancer, nil when there is none.
+// Pick selects an origin using host's load balancer. It returns nil if host has no balancer or
+// origin.
 func (s *Set) Pick(host string, c Client) *Origin { return s.Balancer(host).Pick(c) }
 
-// PickPool chooses an origin of the pool of that name, a usable one if there is one; nil when the pool has
-// none or does not exist.
+// PickPool selects an origin from the named pool, preferring usable ones. It returns nil if the
+// pool is empty or does not exist.
 func (s *Set) PickPool(name string, c Client) *Origin {
 	if s == nil {
 		return nil
@@ -127,12 +133,12 @@ func (s *Set) PickPool(name string, c Client) *Origin {
 	return nil
 }
 
-// MaxRetries is how many more origins a request is offered to when a connection to the one that was picked could not be opened.
+// MaxRetries is the number of additional origins tried after a failure to connect.
 const MaxRetries = 2
 
-// Next chooses where a request for host goes that the origins of tried, the newest last, did not take: no
-// connection could be opened, so none has seen it. It is another usable origin of the same pool, or what the
-// host's balancer has beside it when that has this pool. It is nil after MaxRetries, and when nothing is left.
+// Next selects another origin after connections to all of tried have failed. tried is ordered
+// oldest first. Next prefers a usable origin in the same pool, then other pools if host's balancer
+// includes that pool. It returns nil after MaxRetries or when no origin remains.
 func (s *Set) Next(host string, c Client, tried []*Origin) *Origin {
 	if s == nil || len(tried) == 0 || len(tried) > MaxRetries {
 		return nil
@@ -151,8 +157,8 @@ func (s *Set) Next(host string, c Client, tried []*Origin) *Origin {
 	return o
 }
 
-// compileSticky gives each origin of b the value of its cookie. Those of the fallback pool have none: nobody is to stay there once
-// the others are well.
+// compileSticky assigns a cookie value to each origin. Fallback origins get none, so that clients
+// move back when the other pools recover.
 func (b *Balancer) compileSticky(id zone.ID, config *zone.Sticky) {
 	e := config.Effective()
 	s := &Sticky{Cookie: e.Cookie, TTL: time.Duration(e.TTL), values: make(map[*Origin]string), origins: make(map[string]*Origin)}
@@ -160,7 +166,7 @@ func (b *Balancer) compileSticky(id zone.ID, config *zone.Sticky) {
 		for _, o := range p.origins {
 			v := stickyValue(id, o)
 			s.values[o] = v
-			if s.origins[v] == nil { // two origins may be one server
+			if s.origins[v] == nil { // two origins may refer to the same server
 				s.origins[v] = o
 			}
 		}
@@ -168,8 +174,8 @@ func (b *Balancer) compileSticky(id zone.ID, config *zone.Sticky) {
 	b.sticky = s
 }
 
-// stickyValue is 128 bits of what the origin is, keyed with the zone's id: the space of addresses is too small
-// for a bare hash to hide one.
+// stickyValue returns a 128-bit HMAC of o's identity, keyed with the zone ID. An unkeyed hash of an
+// address could be reversed by brute force.
 func stickyValue(id zone.ID, o *Origin) string {
 	h := hmac.New(sha256.New, append([]byte("guardyn sticky origin 1\x00"), id...))
 	for _, s := range []string{o.Pool, string(o.Scheme), o.Address, o.HostHeader, o.SNI} {

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Histogram counts durations in buckets whose upper bounds double from 250 µs to 65.536 s. Observe takes no lock and does not
-// allocate. It is safe for concurrent use; the zero Histogram is empty.
+// Histogram counts durations in buckets whose upper bounds double from 250 µs to 65.536 s. Observe
+// takes no lock and does not allocate. It is safe for concurrent use; the zero Histogram is empty.
 type Histogram struct {
-	buckets [histogramBuckets + 1]atomic.Uint64 // the last: longer than all bounds
+	buckets [histogramBuckets + 1]atomic.Uint64 // the last bucket counts overflow
 	sum     atomic.Int64                        // nanoseconds
 }
 
@@ -18,21 +18,21 @@ const (
 	shortestBucket   = 250 * time.Microsecond
 )
 
-// Observe counts d.
+// Observe records the duration d.
 func (h *Histogram) Observe(d time.Duration) { h.ObserveEach(d, 1) }
 
-// ObserveEach counts n durations of d.
+// ObserveEach records n observations of d.
 func (h *Histogram) ObserveEach(d time.Duration, n int) {
 	d = max(d, 0)
 	i := 0
 	if d > shortestBucket {
-		i = bits.Len64(uint64((d - 1) / shortestBucket)) // the least i with d ≤ 2^i of the shortest
+		i = bits.Len64(uint64((d - 1) / shortestBucket)) // smallest i with d <= shortestBucket<<i
 	}
 	h.buckets[min(i, histogramBuckets)].Add(uint64(n))
 	h.sum.Add(int64(d) * int64(n))
 }
 
-// Count is how many were observed.
+// Count returns the number of observations.
 func (h *Histogram) Count() (n uint64) {
 	for i := range h.buckets {
 		n += h.buckets[i].Load()
@@ -40,17 +40,17 @@ func (h *Histogram) Count() (n uint64) {
 	return n
 }
 
-// HistogramValues is a Histogram at one moment, in the form of Prometheus.
+// HistogramValues is a snapshot of a Histogram in Prometheus form.
 type HistogramValues struct {
 	Count   uint64
 	Sum     float64            // seconds
-	Buckets map[float64]uint64 // by upper bound in seconds, each with what the lower ones count
+	Buckets map[float64]uint64 // cumulative counts by upper bound in seconds
 }
 
-// Values returns what was observed.
+// Values returns a snapshot of h.
 func (h *Histogram) Values() HistogramValues { return Values(h) }
 
-// Values returns what several histograms observed together.
+// Values returns a combined snapshot of several histograms.
 func Values(all ...*Histogram) HistogramValues {
 	v := HistogramValues{Buckets: make(map[float64]uint64, histogramBuckets)}
 	var sum time.Duration

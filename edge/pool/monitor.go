@@ -11,35 +11,36 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Monitor is what a node knows of the origins of all its zones, over every view: which do not take their full
-// share, and counts. It is safe for concurrent use; a nil Monitor keeps nothing.
+// Monitor tracks impaired origins and request statistics for all zones, across configuration
+// changes. It is safe for concurrent use. A nil Monitor records nothing.
 type Monitor struct {
 	results   [kinds]atomic.Uint64
 	ejections atomic.Uint64
 	retries   atomic.Uint64
 	latency   Histogram
 
-	// changes rises whenever what Impaired returns may have changed.
+	// changes is incremented whenever the result of Impaired may have changed.
 	changes atomic.Uint64
 
 	mu       sync.Mutex
-	impaired map[*originState]*Origin // bounded by the origins of the views that are served
+	impaired map[*originState]*Origin // holds only origins of live views
 }
 
-// NewMonitor returns a Monitor that knows nothing yet.
+// NewMonitor returns an empty Monitor.
 func NewMonitor() *Monitor { return &Monitor{impaired: make(map[*originState]*Origin)} }
 
-// Counts only rise.
+// Counts holds cumulative statistics for origin requests.
 type Counts struct {
-	// Results of requests to origins, by Kind.
+	// Results counts origin requests by Kind.
 	Results map[Kind]uint64
-	// Ejections of origins, and requests that went on to another origin since none had taken them.
+	// Ejections counts outlier ejections. Retries counts requests sent to another origin after a
+	// failure to connect.
 	Ejections, Retries uint64
-	// Latency of results but Canceled.
+	// Latency covers all results except Canceled.
 	Latency HistogramValues
 }
 
-// Counts returns what was counted since the Monitor was made.
+// Counts returns the statistics since the Monitor was created.
 func (m *Monitor) Counts() Counts {
 	c := Counts{Results: make(map[Kind]uint64, kinds), Ejections: m.ejections.Load(), Retries: m.retries.Load(), Latency: m.latency.Values()}
 	for k := range kinds {
@@ -70,7 +71,7 @@ func (m *Monitor) retried() {
 	}
 }
 
-// note takes notice of a change of o's state. The caller may hold the state's lock.
+// note records a change in o's state. The caller may hold o.state.mu.
 func (m *Monitor) note(o *Origin) {
 	if m == nil {
 		return
@@ -80,7 +81,7 @@ func (m *Monitor) note(o *Origin) {
 	m.enter(o)
 }
 
-// enter lists o, or lists it no more. The caller holds mu.
+// enter adds o to the impaired set or removes it, according to its state. m.mu must be held.
 func (m *Monitor) enter(o *Origin) {
 	_, listed := m.impaired[o.state]
 	switch {
@@ -94,8 +95,8 @@ func (m *Monitor) enter(o *Origin) {
 	m.changes.Add(1)
 }
 
-// Swapped tells that after is served in the place of before, for one zone; either may be nil. Origins that
-// only before has are known no more.
+// Swapped records that a zone's pools changed from before to after, and stops tracking removed
+// origins. Either argument may be nil.
 func (m *Monitor) Swapped(before, after *Set) {
 	if m == nil || before == after {
 		return
@@ -114,24 +115,24 @@ func (m *Monitor) Swapped(before, after *Set) {
 	})
 }
 
-// Changes rises whenever what Impaired returns may have changed.
+// Changes returns a counter that increases whenever the result of Impaired may have changed.
 func (m *Monitor) Changes() uint64 { return m.changes.Load() }
 
-// Impairment is an origin that does not take its full share of requests.
+// Impairment describes an origin that is unhealthy, ejected or in slow start.
 type Impairment struct {
 	Zone         zone.ID
 	Pool, Origin string
-	Unhealthy    bool // by its health checks
-	Ejected      bool // for failures of requests
-	// Reason is the newest error, one line of at most 200 bytes; Since when the origin takes no requests. Both are
-	// zero for one that is only in its slow start.
+	Unhealthy    bool // failed its health checks
+	Ejected      bool // ejected after request failures
+	// Reason is the latest error, truncated to 200 bytes. Since is when the origin became unusable.
+	// Both are zero during slow start.
 	Reason string
 	Since  time.Time
 	// Until is when the ejection ends.
 	Until time.Time
 }
 
-// Impaired lists the origins that do not take their full share, by zone, pool and name.
+// Impaired returns the impaired origins, sorted by zone, pool and name.
 func (m *Monitor) Impaired() []Impairment {
 	m.mu.Lock()
 	origins := make([]*Origin, 0, len(m.impaired))

@@ -9,28 +9,27 @@ import (
 
 // Origin is one server of a pool. Its fields are set by Compile and never change.
 type Origin struct {
-	// Zone, Pool and Name say which origin it is.
+	// Zone, Pool and Name identify the origin.
 	Zone       zone.ID
 	Pool, Name string
 	Scheme     zone.Scheme
-	// Address is host:port, the port always written.
+	// Address is host:port, with an explicit port.
 	Address string
-	// HostHeader and SNI are as in zone.Origin; empty means the default that is told there.
+	// HostHeader and SNI have the same meaning and defaults as in zone.Origin.
 	HostHeader, SNI string
 	// Weight is at least 1.
 	Weight int
 
 	seed uint64
 	pool *pool
-	// state outlives this value when the next snapshot has an origin that speaks to the same server in
-	// the same way.
+	// state is shared with origins of the same identity in later snapshots.
 	state *originState
 }
 
-// Begin counts a request towards o until End, which the caller must call once for each Begin.
+// Begin records the start of a request to o. Each call must be paired with a call to End.
 func (o *Origin) Begin() { o.state.inflight.Add(1) }
 
-// End is the counterpart of Begin and tells how the request went. A run of failures ejects o.
+// End records the result of a request. Consecutive failures can eject o.
 func (o *Origin) End(r Result) {
 	o.state.inflight.Add(-1)
 	kind := r.Kind()
@@ -46,11 +45,12 @@ func (o *Origin) End(r Result) {
 	}
 }
 
-// Inflight is how many requests are between Begin and End, those under earlier snapshots included.
+// Inflight returns the number of requests in progress, including those started under earlier
+// snapshots.
 func (o *Origin) Inflight() int64 { return o.state.inflight.Load() }
 
-// identity is what makes two origins of one pool the same server, spoken to in the same way. Weight and
-// name are not part of it.
+// identity identifies an origin by its pool, address and connection settings. It excludes the name
+// and weight.
 type identity struct {
 	pool            string
 	scheme          zone.Scheme
@@ -62,14 +62,14 @@ func (o *Origin) identity() identity {
 	return identity{o.Pool, o.Scheme, o.Address, o.HostHeader, o.SNI}
 }
 
-// Key tells servers apart: it is the same for an origin of an earlier and of a later snapshot when these speak to the same
-// server in the same way.
+// Key identifies an origin across snapshots. It stays the same while the pool, address and
+// connection settings are unchanged.
 type Key struct{ state *originState }
 
-// Key returns o's.
+// Key returns o's identity across snapshots.
 func (o *Origin) Key() Key { return Key{o.state} }
 
-// newOrigin resolves the defaults of c. Its pool and state are the caller's to give.
+// newOrigin builds an Origin from c, applying defaults. The caller must set its pool and state.
 func newOrigin(id zone.ID, pool string, c zone.Origin) *Origin {
 	o := &Origin{
 		Zone: id, Pool: pool, Name: c.Name, Scheme: c.Scheme, Address: c.Address,

@@ -24,20 +24,20 @@ type pool struct {
 	shared    *sharedPool
 	all       choice // every origin at its full weight
 
-	turn atomic.Uint64 // where an even rotation, or a comparison of equals, goes on
+	turn atomic.Uint64 // position for unweighted round robin and tie-breaking
 
-	mu      sync.Mutex // of current
-	current []int64    // accounts of an uneven rotation, by place
+	mu      sync.Mutex // guards current
+	current []int64    // weighted round robin credits, by origin index
 
 	random func(n int64) int64 // in [0, n)
 }
 
-// sharedPool is what the pools of one name share over snapshots.
+// sharedPool holds the pool state that persists across snapshots.
 type sharedPool struct {
-	ejecting sync.Mutex // one ejection at a time sees how many there are
+	ejecting sync.Mutex // serialises ejections to enforce their limit
 }
 
-// choice is what a policy chooses from.
+// choice is the set of candidates for a load balancing policy.
 type choice struct {
 	candidates []candidate
 	even       bool // all weights are equal
@@ -45,9 +45,9 @@ type choice struct {
 
 type candidate struct {
 	*Origin
-	at     int   // place in the pool
-	weight int64 // in thousandths of the configured unit, so that shares of it are exact
-	sum    int64 // of the weights up to and with this one
+	at     int   // index in the pool
+	weight int64 // scaled by 1000 to represent slow-start fractions
+	sum    int64 // cumulative weight, including this candidate
 }
 
 func (c *choice) add(o *Origin, at int, weight int64) {
@@ -61,7 +61,7 @@ func (c *choice) add(o *Origin, at int, weight int64) {
 
 func (c *choice) total() int64 { return c.candidates[len(c.candidates)-1].sum }
 
-// seal makes p ready for use once it has its origins.
+// seal finishes initialising p after its origins are added.
 func (p *pool) seal() {
 	p.all = choice{candidates: make([]candidate, 0, len(p.origins)), even: true}
 	for i, o := range p.origins {
@@ -72,7 +72,7 @@ func (p *pool) seal() {
 	p.random = rand.Int64N
 }
 
-// pick chooses a usable origin that is not of tried, nil when there is none.
+// pick selects a usable origin not in tried, or returns nil.
 func (p *pool) pick(client netip.Addr, tried []*Origin) *Origin {
 	if len(tried) == 0 && p.unimpaired() {
 		return p.choose(&p.all, client)
@@ -95,7 +95,7 @@ func (p *pool) pick(client netip.Addr, tried []*Origin) *Origin {
 	return p.choose(&c, client)
 }
 
-// pickAny is pick among all origins, as if each were well.
+// pickAny is like pick but ignores health and ejection.
 func (p *pool) pickAny(client netip.Addr, tried []*Origin) *Origin {
 	if len(tried) == 0 {
 		return p.choose(&p.all, client)
@@ -119,7 +119,7 @@ func (p *pool) unimpaired() bool {
 	return true
 }
 
-// choose asks the policy.
+// choose selects a candidate using the pool's policy.
 func (p *pool) choose(c *choice, client netip.Addr) *Origin {
 	switch len(c.candidates) {
 	case 0:
@@ -139,8 +139,8 @@ func (p *pool) choose(c *choice, client netip.Addr) *Origin {
 	}
 }
 
-// roundRobin gives each origin as many turns of a cycle as its weight says, spread over the cycle: each turn
-// adds every weight to its origin's account, the richest serves and pays the sum of the weights.
+// roundRobin implements smooth weighted round robin. Each call adds every origin's weight to its
+// credit, selects the origin with the most credit and subtracts the total weight from it.
 func (p *pool) roundRobin(c *choice) *Origin {
 	if c.even {
 		return c.candidates[(p.turn.Add(1)-1)%uint64(len(c.candidates))].Origin
@@ -159,8 +159,8 @@ func (p *pool) roundRobin(c *choice) *Origin {
 	return c.candidates[best].Origin
 }
 
-// leastConnections compares requests in flight per weight, beginning at a place that moves on so that equal
-// origins share.
+// leastConnections selects the origin with the fewest in-flight requests per unit of weight. It
+// rotates the starting index to spread ties.
 func (p *pool) leastConnections(c *choice) *Origin {
 	n := uint64(len(c.candidates))
 	start := p.turn.Add(1) - 1
@@ -173,7 +173,7 @@ func (p *pool) leastConnections(c *choice) *Origin {
 	return best.Origin
 }
 
-// randomTwo draws two different origins by weight and takes the lighter one.
+// randomTwo draws two distinct origins by weight and selects the less loaded one.
 func (p *pool) randomTwo(c *choice) *Origin {
 	i := p.draw(c, -1)
 	j := p.draw(c, i)
@@ -183,7 +183,7 @@ func (p *pool) randomTwo(c *choice) *Origin {
 	return c.candidates[i].Origin
 }
 
-// draw returns the index of a random candidate by weight, never not.
+// draw returns a weighted random candidate index. The not argument is an index to exclude, or -1.
 func (p *pool) draw(c *choice, not int) int {
 	total := c.total()
 	skipFrom, skip := total, int64(0)
@@ -209,8 +209,8 @@ func (a *candidate) lighter(b *candidate) bool {
 	return (a.Inflight()+1)*b.weight < (b.Inflight()+1)*a.weight
 }
 
-// clientHash is weighted rendezvous hashing: a client stays with its origin on every node, and an origin
-// that goes or comes moves only the clients that were or will be its own.
+// clientHash uses weighted rendezvous hashing, so every node maps a client to the same origin.
+// Adding or removing an origin moves only that origin's clients.
 func clientHash(c *choice, client netip.Addr) *Origin {
 	b := client.Unmap().As16()
 	key := mix(binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:])

@@ -11,19 +11,19 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Set is the compiled pools and load balancers of one zone. Its configuration is immutable; what choosing needs
-// to know of origins is safe for concurrent use. A nil Set has no pools.
+// Set holds one zone's compiled pools and load balancers. Its configuration is immutable, and it is
+// safe for concurrent use. A nil Set has no pools.
 type Set struct {
 	pools     map[string]*pool
 	balancers map[string]*Balancer // by name
-	wildcards map[string]*Balancer // by name less its "*."
-	// states are the origins' states by what they are, for the next Compile.
+	wildcards map[string]*Balancer // by name without the leading "*."
+	// states lets the next Compile reuse the state of unchanged origins.
 	states map[identity]*originState
 }
 
-// Compile compiles z's pools and load balancers. Pools and origins that are unchanged since old (may be nil)
-// keep what is known of them, shared with old: requests still running under it count, and an origin that is unhealthy
-// or ejected stays so. m, which may be nil, takes notice of what becomes of the origins.
+// Compile compiles z's pools and load balancers. Unchanged origins share their state with old,
+// including in-flight requests, health and ejection. m records origin events. Both old and m may be
+// nil.
 func Compile(z *zone.Zone, old *Set, m *Monitor) (*Set, error) {
 	if len(z.Pools) == 0 && len(z.LoadBalancers) == 0 {
 		return nil, nil
@@ -93,7 +93,7 @@ func (s *Set) compilePool(id zone.ID, name string, config zone.Pool, old *Set, m
 		}
 		o := newOrigin(id, name, c)
 		key := o.identity()
-		state := s.states[key] // two origins of a pool may be one server
+		state := s.states[key] // two origins may refer to the same server
 		if state == nil && old != nil {
 			state = old.states[key]
 		}
@@ -117,7 +117,7 @@ func newOutlier(config *zone.OutlierDetection) outlier {
 	}
 }
 
-// Checked is a pool whose origins are to be checked.
+// Checked describes a pool that has a health check.
 type Checked struct {
 	Name string
 	// Check has its defaults filled in.
@@ -139,7 +139,8 @@ func (s *Set) Checked() []Checked {
 	return list
 }
 
-// Pool returns the origins of the pool of that name, nil when there is none. They must not be changed.
+// Pool returns the origins of the named pool, or nil if it does not exist. The caller must not
+// modify them.
 func (s *Set) Pool(name string) []*Origin {
 	if s == nil || s.pools[name] == nil {
 		return nil

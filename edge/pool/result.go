@@ -8,32 +8,33 @@ import (
 	"time"
 )
 
-// Result is how one request to an origin went.
+// Result is the outcome of one request to an origin.
 type Result struct {
-	// Status of the final answer, 0 when there was none.
+	// Status is the final response status, or 0 if there was no response.
 	Status int
-	// Err is why there was no answer, or none to its end. Without an error and a status, or with
-	// context.Canceled, the client left first: that says nothing of the origin.
+	// Err explains a missing or incomplete response. context.Canceled, or a nil Err with no Status,
+	// means that the client disconnected. That does not count against the origin.
 	Err error
-	// Latency is from the request to the head of the answer, or to the failure.
+	// Latency is the time until the response headers arrived or the request failed.
 	Latency time.Duration
 }
 
-// Kind sorts results.
+// Kind classifies a Result.
 type Kind int
 
-// The kinds of results. NoAnswer and TimedOut are failures that eject an origin; of an answer to its end its pool says by the status.
+// Result kinds. NoAnswer and TimedOut always count towards ejection. A 5xx response counts if the
+// pool lists its status as a failure.
 const (
-	Answered     Kind = iota // any status but those below
-	ServerError              // 5xx but a gateway error
+	Answered     Kind = iota // status below 500
+	ServerError              // 5xx other than a gateway error
 	GatewayError             // 502, 503 or 504
 	NoAnswer                 // the connection failed or broke
-	TimedOut                 // no answer in time
-	Canceled                 // the client left first
+	TimedOut                 // the origin timed out
+	Canceled                 // the client disconnected
 	kinds
 )
 
-// String is the value of the label result in metrics.
+// String returns the value of the "result" metric label.
 func (k Kind) String() string {
 	switch k {
 	case Answered:
@@ -53,7 +54,7 @@ func (k Kind) String() string {
 	}
 }
 
-// Kind sorts r.
+// Kind classifies r.
 func (r Result) Kind() Kind {
 	switch left := r.Err == nil || errors.Is(r.Err, context.Canceled); {
 	case !left && timedOut(r.Err):
@@ -76,7 +77,7 @@ func timedOut(err error) bool {
 	return errors.As(err, &t) && t.Timeout() || errors.Is(err, context.DeadlineExceeded)
 }
 
-// reason tells people why r counts as a failure.
+// reason returns a readable description of the failure.
 func (r Result) reason() string {
 	if r.Err != nil {
 		return r.Err.Error()

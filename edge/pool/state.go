@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// Health is what health checks found out about an origin.
+// Health is an origin's health check status.
 type Health int
 
-// The verdicts. An origin takes traffic unless it is Unhealthy.
+// Health states. An origin receives traffic unless it is Unhealthy.
 const (
-	Unchecked Health = iota // no check has ended yet, or none is made
+	Unchecked Health = iota // no check has completed, or none is configured
 	Healthy
 	Unhealthy
 )
 
-// String is the verdict as the API and metrics have it.
+// String returns the name used in the API and metrics.
 func (h Health) String() string {
 	switch h {
 	case Healthy:
@@ -30,40 +30,41 @@ func (h Health) String() string {
 	}
 }
 
-// What keeps an origin from its full share.
+// Flags for originState.impaired.
 const (
 	unhealthy uint32 = 1 << iota
 	ejected
-	ramping // in its slow start
+	ramping // in slow start
 )
 
-// maxReason bounds in bytes what is kept of an error.
+// maxReason is the maximum length of a stored error message in bytes.
 const maxReason = 200
 
-// maxEjectionTime bounds how long an origin is ejected at once, unless its base time is longer.
+// maxEjectionTime caps the length of one ejection, unless the base ejection time is longer.
 const maxEjectionTime = 5 * time.Minute
 
-// originState is what a node learns about an origin while it serves.
+// originState holds an origin's runtime state.
 type originState struct {
 	inflight atomic.Int64
-	failures atomic.Int32 // in a row
-	// impaired holds flags; 0: it takes its full share. Written with mu held, so that what is below agrees.
+	failures atomic.Int32 // consecutive failures
+	// impaired holds the unhealthy, ejected and ramping flags. It is written under mu to stay
+	// consistent with the fields below.
 	impaired atomic.Uint32
 
 	mu           sync.Mutex
 	health       Health
-	reason       string    // why it is unhealthy, or was ejected last
+	reason       string    // cause of the failed check or last ejection
 	since        time.Time // when it became unhealthy or ejected, whichever came first
 	ejectedFor   time.Duration
 	ejectedUntil time.Time
-	ejections    int       // that count for the length of the next
-	rampFrom     time.Time // while ramping
+	ejections    int       // recent ejections; scales the next duration
+	rampFrom     time.Time // when slow start began
 
-	retired bool // no view that is served has it; guarded by Monitor.mu
+	retired bool // no longer in a live view; guarded by Monitor.mu
 }
 
-// SetHealth records a verdict of o's health checks and, for Unhealthy, why. Coming back from Unhealthy begins
-// the pool's slow start.
+// SetHealth records o's health, with a reason if it is Unhealthy. Recovery begins the pool's slow
+// start.
 func (o *Origin) SetHealth(h Health, reason string) {
 	s := o.state
 	s.mu.Lock()
@@ -87,14 +88,14 @@ func (o *Origin) SetHealth(h Health, reason string) {
 	o.pool.monitor.note(o)
 }
 
-// Health is the newest verdict of o's health checks.
+// Health returns o's latest health check status.
 func (o *Origin) Health() Health {
 	o.state.mu.Lock()
 	defer o.state.mu.Unlock()
 	return o.state.health
 }
 
-// Usable reports whether o is to get requests: it is neither unhealthy nor ejected.
+// Usable reports whether o is neither unhealthy nor ejected.
 func (o *Origin) Usable() bool {
 	flags := o.state.impaired.Load()
 	if flags&ejected != 0 {
@@ -103,7 +104,7 @@ func (o *Origin) Usable() bool {
 	return flags&(unhealthy|ejected) == 0
 }
 
-// set raises flags. The caller holds mu, as for clear and ramp.
+// set sets flags and cancels slow start. Like clear and ramp, it requires s.mu.
 func (s *originState) set(flags uint32, now time.Time) {
 	if s.impaired.Load()&(unhealthy|ejected) == 0 {
 		s.since = now
@@ -113,7 +114,7 @@ func (s *originState) set(flags uint32, now time.Time) {
 
 func (s *originState) clear(flags uint32) { s.impaired.Store(s.impaired.Load() &^ flags) }
 
-// ramp begins the slow start of an origin that is usable again.
+// ramp begins slow start for a recovered origin.
 func (s *originState) ramp(p *pool, now time.Time) {
 	if p.slowStart > 0 && s.impaired.Load()&(unhealthy|ejected) == 0 {
 		s.rampFrom = now
@@ -121,8 +122,8 @@ func (s *originState) ramp(p *pool, now time.Time) {
 	}
 }
 
-// refresh ends what has had its time, and returns what is left and the share of its weight that o takes, in
-// thousandths.
+// refresh ends an expired ejection or slow start. It returns the remaining flags and o's share of
+// its configured weight, in thousandths.
 func (o *Origin) refresh(now time.Time) (flags uint32, share int64) {
 	s := o.state
 	s.mu.Lock()
@@ -149,8 +150,7 @@ func (o *Origin) refresh(now time.Time) (flags uint32, share int64) {
 	return flags, share
 }
 
-// full is the share of an origin in thousandths that takes all of its weight, leastShare of one whose slow
-// start has just begun.
+// Weight shares in thousandths. Slow start rises from leastShare to full.
 const (
 	full       = 1000
 	leastShare = 100
@@ -160,12 +160,12 @@ const (
 type outlier struct {
 	on       bool
 	failures int
-	statuses []int // of an origin's answer that are failures
+	statuses []int // response statuses that count as failures
 	base     time.Duration
 	percent  int
 }
 
-// fails reports whether a result says that its origin does not work.
+// fails reports whether a result counts towards ejection.
 func (d *outlier) fails(kind Kind, status int) bool {
 	switch kind {
 	case NoAnswer, TimedOut:
@@ -177,7 +177,8 @@ func (d *outlier) fails(kind Kind, status int) bool {
 	}
 }
 
-// eject takes o out of its pool for a while, unless that would be too many or the last.
+// eject temporarily removes o from rotation, unless it is the last usable origin or the ejection
+// limit is reached.
 func (p *pool) eject(o *Origin, r Result) {
 	p.shared.ejecting.Lock()
 	defer p.shared.ejecting.Unlock()
@@ -204,7 +205,7 @@ func (p *pool) eject(o *Origin, r Result) {
 	if s.impaired.Load()&ejected != 0 {
 		return
 	}
-	// Each base time that passed since the last ejection ended makes up for one.
+	// Forgive one ejection for each base period since the last one ended.
 	if s.ejections > 0 {
 		s.ejections = max(0, s.ejections-int(now.Sub(s.ejectedUntil)/p.outlier.base))
 	}
@@ -219,7 +220,7 @@ func (p *pool) eject(o *Origin, r Result) {
 	p.monitor.note(o)
 }
 
-// clip bounds what is kept of an error, on one line.
+// clip truncates reason to at most maxReason bytes of valid UTF-8.
 func clip(reason string) string {
 	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// reachable is address as this process reaches it: an unspecified host is its own loopback.
+// reachable converts a listen address to a dial address, replacing an unspecified host with
+// loopback.
 func reachable(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -36,8 +37,8 @@ func reachable(address string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// askZone asks the node's DNS for the SOA of a zone: it must be the answer of the view that is served. Over UDP first, and over TCP when
-// nothing comes, since a datagram may be lost and rate limiting may hold one back.
+// askZone queries the node for a zone's SOA and checks that it matches the live view. It falls back
+// to TCP, because a UDP answer may be lost or rate limited.
 func (p *Prober) askZone(ctx context.Context, apex string) error {
 	view := p.c.Live()
 	if view == nil {
@@ -53,7 +54,7 @@ func (p *Prober) askZone(ctx context.Context, apex string) error {
 		}
 	}
 	if now := p.c.Live(); now != nil && now != view {
-		return nil // swapped meanwhile: the next judgement tells
+		return nil // the view changed; defer to the next check
 	}
 	return fmt.Errorf("zone %s: %w, %w", apex, errs[0], errs[1])
 }
@@ -77,11 +78,11 @@ func (p *Prober) askSOA(ctx context.Context, network, apex string, serial uint32
 	return nil
 }
 
-// userAgent names these questions in origins' logs.
+// userAgent identifies probes in origin logs.
 const userAgent = "guardyn-probe"
 
-// askHost asks the node for the front page of a host, by HTTP and, when the view has a certificate for it, over TLS. Whatever the
-// host answers is its own business, but for a failure.
+// askHost requests "/" for host through the node over HTTP, and also over HTTPS if the host has a
+// certificate. Any status below 500 passes.
 func (p *Prober) askHost(ctx context.Context, host string) error {
 	if err := p.get(ctx, "http", p.c.HTTP, host, nil); err != nil {
 		return err
@@ -95,8 +96,8 @@ func (p *Prober) askHost(ctx context.Context, host string) error {
 		return nil
 	}
 	err := p.get(ctx, "https", p.c.HTTPS, host, &tls.Config{
-		// Nobody's trust is asked here: the certificate must be the one that was published. Its dates and name are the build's
-		// to judge.
+		// Compare against the published certificate instead of verifying the chain. The snapshot
+		// build checks its dates and names.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if !bytes.Equal(state.PeerCertificates[0].Raw, want.Certificate.Certificate[0]) {
@@ -106,12 +107,12 @@ func (p *Prober) askHost(ctx context.Context, host string) error {
 		},
 	})
 	if now := p.c.Live(); err != nil && now != nil && now != view {
-		return nil // swapped meanwhile: the next judgement tells
+		return nil // the view changed; defer to the next check
 	}
 	return err
 }
 
-// get asks address for the front page of a host.
+// get requests "/" for host from address.
 func (p *Prober) get(ctx context.Context, scheme, address, host string, config *tls.Config) error {
 	var dialer net.Dialer
 	transport := &http.Transport{
@@ -139,17 +140,18 @@ func (p *Prober) get(ctx context.Context, scheme, address, host string, config *
 	return nil
 }
 
-// counter counts this package's own requests that were answered, which are no clients'. One that was not waited for is not counted by
-// the node either.
+// counter counts completed probe requests so that they can be excluded from client traffic. The
+// node does not count abandoned probes, so neither does this.
 type counter struct{ all, failed atomic.Uint64 }
 
-// requests is what the node has answered to clients; a few of its own less while it is still counting those.
+// requests returns the node's request counts minus probes. The result can be slightly low until the
+// node has counted the latest probes.
 func (p *Prober) requests() Requests {
 	own := Requests{All: p.own.all.Load(), Failed: p.own.failed.Load()}
 	return p.c.Requests().less(own)
 }
 
-// less is r without those of old, never below nothing.
+// less returns r minus old, clamped at zero.
 func (r Requests) less(old Requests) Requests {
 	return Requests{All: r.All - min(old.All, r.All), Failed: r.Failed - min(old.Failed, r.Failed)}
 }

@@ -11,28 +11,28 @@ import (
 	"time"
 )
 
-// trial is a change that is judged. What changes in it is guarded by Prober.checking.
+// trial is a change under evaluation. Its mutable state is guarded by Prober.checking.
 type trial struct {
 	questions []question
 	margin    int      // in hundredths of a percentage point
-	base      Requests // at the swap
-	before    float64  // share of failures before the swap
+	base      Requests // request counts when the change was applied
+	before    float64  // 5xx ratio before the change
 
-	judged   Report // the last that was whole
+	judged   Report // last complete report
 	judgedAt time.Time
 }
 
-// question is about one zone, host or pool, with the newest answer.
+// question is a probe of one zone, host or pool, with its latest result.
 type question struct {
 	kind    string
 	ask     func(context.Context) error
 	excused bool // it failed before the change too
 
-	at  time.Time // of the answer; zero: none yet
+	at  time.Time // time of the result, or zero
 	err error
 }
 
-// questions are all that is asked of ch.
+// questions returns the probes for ch.
 func (p *Prober) questions(ch *change) []question {
 	var qs []question
 	for _, z := range ch.zones {
@@ -47,8 +47,8 @@ func (p *Prober) questions(ch *change) []question {
 	return qs
 }
 
-// ask asks all questions, those first whose answer is the oldest. What fails is asked once more: one packet that was lost must not
-// take a whole cohort back.
+// ask runs all probes, starting with the oldest results. It retries each failure once, so that a
+// lost packet cannot revert a rollout.
 func (t *trial) ask(ctx context.Context, now func() time.Time) {
 	order := make([]*question, len(t.questions))
 	for i := range t.questions {
@@ -80,12 +80,13 @@ func (t *trial) ask(ctx context.Context, now func() time.Time) {
 	}
 }
 
-// errUnasked is why a question has no answer: there was no time for one.
+// errUnasked means that the context ended before a probe completed.
 var errUnasked = errors.New("not asked")
 
 func unasked(err error) bool { return errors.Is(err, errUnasked) }
 
-// each asks n questions, some at once, and returns their errors: errUnasked when ctx ended before an answer came.
+// each runs n probes with limited concurrency and returns their errors. Probes cut short by ctx get
+// errUnasked.
 func each(ctx context.Context, n int, ask func(ctx context.Context, i int) error) []error {
 	errs := make([]error, n)
 	var (
@@ -111,7 +112,7 @@ func each(ctx context.Context, n int, ask func(ctx context.Context, i int) error
 	return errs
 }
 
-// judge makes a report of the newest answers; whole when there is one to each question.
+// judge builds a report from the latest results. whole is true if every probe has a recent result.
 func (t *trial) judge(now Requests, at time.Time) (r Report, whole bool) {
 	var seen, failed []string
 	waiting := 0
@@ -156,10 +157,11 @@ func (t *trial) judge(now Requests, at time.Time) (r Report, whole bool) {
 	return r, waiting == 0
 }
 
-// rounding is less than any difference of two shares that a million requests can make.
+// rounding is the floating-point tolerance for comparing ratios. It is far below one request in a
+// million.
 const rounding = 1e-9
 
-// clip keeps the beginning of what failed, and how much did.
+// clip truncates a long failure description and appends the total number of failures.
 func clip(detail string, n int) string {
 	if len(detail) <= maxDetail {
 		return detail

@@ -14,17 +14,18 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// originClient asks origins as the data plane would, within the same guard.
+// originClient probes origins with the same address restrictions as the proxy.
 type originClient struct{ health *health.Client }
 
 func newOriginClient(allowed []netip.Prefix, roots *x509.CertPool) *originClient {
 	return &originClient{health.NewClient(health.ClientConfig{AllowedOrigins: allowed, Roots: roots, UserAgent: userAgent})}
 }
 
-// originsAtOnce is how many of a pool's origins are asked at once; a pool with more takes turns within the time of one question.
+// originsAtOnce limits concurrent probes per pool. Larger pools are probed in batches that share
+// one timeout.
 const originsAtOnce = 8
 
-// check returns nil when the pool has an origin that works: the first that does ends it.
+// check returns nil as soon as any origin in the pool passes its probe.
 func (c *originClient) check(ctx context.Context, r poolRef) error {
 	var failed []string
 	turns := (len(r.pool.Origins) + originsAtOnce - 1) / originsAtOnce
@@ -44,7 +45,7 @@ func (c *originClient) check(ctx context.Context, r poolRef) error {
 		for range some {
 			if err := <-errs; err == nil {
 				works = true
-				cancel() // the others
+				cancel() // stop the other probes
 			} else {
 				failed = append(failed, err.Error())
 			}
@@ -55,12 +56,12 @@ func (c *originClient) check(ctx context.Context, r poolRef) error {
 		}
 	}
 	if len(failed) == 0 {
-		return nil // a pool without origins serves nobody, before and after
+		return nil // an empty pool has nothing to probe
 	}
 	return fmt.Errorf("%s has no healthy origin: %s", r, strings.Join(failed, ", "))
 }
 
-// ask makes the check that the node makes of an origin, or connects when it has none.
+// ask runs health check h against o, or only connects if h is nil.
 func (c *originClient) ask(ctx context.Context, h *zone.HealthCheck, o *zone.Origin) error {
 	return c.health.Check(ctx, h, health.Target{
 		Scheme: o.Scheme, Address: o.Address, Host: cmp.Or(o.HostHeader, o.Address), SNI: o.SNI,

@@ -9,7 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
 
-// askPool returns nil when the pool has an origin that works and that the node would send a request to.
+// askPool returns nil if the pool has a working origin and the node does not consider all its
+// origins down.
 func (p *Prober) askPool(ctx context.Context, r poolRef) error {
 	if p.allDown(r) {
 		return fmt.Errorf("%s has no healthy origin: health checks failed, or requests did", r)
@@ -17,8 +18,8 @@ func (p *Prober) askPool(ctx context.Context, r poolRef) error {
 	return p.origin.check(ctx, r)
 }
 
-// allDown reports whether the served view has the pool as r says, and each origin of it is unhealthy or ejected. What was found out
-// takes several checks; what is newer than that, asking tells.
+// allDown reports whether the live view has pool r and all its origins are unhealthy or ejected.
+// That state lags by several checks, so askPool also probes directly.
 func (p *Prober) allDown(r poolRef) bool {
 	v := p.c.Live()
 	if v == nil {

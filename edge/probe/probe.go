@@ -1,5 +1,5 @@
-// Package probe judges whether what a node serves since its last swap works: it asks the node's own sockets, and the origins
-// behind them, about what the change concerned.
+// Package probe checks that a node works after a configuration change. It probes the affected
+// zones, hosts and pools through the node's own listeners and at their origins.
 package probe
 
 import (
@@ -13,62 +13,65 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Bounds of one judgement.
+// Limits for one evaluation.
 const (
-	// MaxZones, MaxHosts and MaxPools are how many of each are asked; of more, those that come first by name.
+	// MaxZones, MaxHosts and MaxPools limit how many of each are probed. They are selected in name
+	// order.
 	MaxZones = 200
 	MaxHosts = 200
 	MaxPools = 500
-	// MinRequests is how many requests since the swap it takes to compare shares of failures.
+	// MinRequests is the number of requests needed after a change before error rates are compared.
 	MinRequests = 100
 
-	timeout    = time.Second // of one question
-	atOnce     = 64          // questions under way
-	recheck    = time.Second // a judgement that is younger is given again
+	timeout    = time.Second // per probe
+	atOnce     = 64          // concurrent probes
+	recheck    = time.Second // how long a report is reused
 	tooOld     = 15 * time.Second
 	maxDetail  = 900 // bytes
-	shareLen   = 30  // samples of the share before
+	shareLen   = 30  // samples in the baseline error rate
 	shareEvery = 10 * time.Second
 )
 
-// Requests are what the node's HTTP server has answered since it started.
-type Requests struct{ All, Failed uint64 } // Failed: with a status of 500 to 599
+// Requests counts the HTTP requests that the node has served since it started.
+type Requests struct{ All, Failed uint64 } // Failed counts 5xx responses
 
-// Config is what a Prober asks. All but HTTPS, OriginRoots and Now must be set.
+// Config configures a Prober. Live, DNS, HTTP and Requests are required.
 type Config struct {
 	Live func() *edge.View
-	// DNS and HTTP are what the node listens on, host:port; an unspecified host is asked on loopback.
+	// DNS and HTTP are the node's listen addresses as host:port. An unspecified host is probed on
+	// loopback.
 	DNS, HTTP string
-	// HTTPS is the same for TLS; empty: certificates are not looked at.
+	// HTTPS is the TLS listen address. If empty, certificates are not checked.
 	HTTPS    string
 	Requests func() Requests
-	// AllowedOrigins are as for the data plane: an origin that it would not connect to is not asked here.
+	// AllowedOrigins must match the proxy's setting, so that probes reach only origins that the
+	// proxy would.
 	AllowedOrigins []netip.Prefix
-	OriginRoots    *x509.CertPool   // nil: the system's
-	Now            func() time.Time // nil: time.Now
+	OriginRoots    *x509.CertPool   // defaults to the system roots
+	Now            func() time.Time // defaults to time.Now
 }
 
-// Report is a judgement.
+// Report is the result of Check.
 type Report struct {
 	Converged bool
-	Detail    string // what was seen, at most 900 bytes and a count of what was left out
+	Detail    string // summary; cut at 900 bytes, followed by the failure count
 }
 
-// Prober judges one change at a time. It is safe for concurrent use.
+// Prober evaluates one configuration change at a time. It is safe for concurrent use.
 type Prober struct {
 	c      Config
 	origin *originClient
 	share  shares
 	own    counter
 
-	checking sync.Mutex // one judgement at a time
+	checking sync.Mutex // serialises Check
 
 	mu    sync.Mutex
-	next  *change // that Prepare was told of
-	trial *trial  // that Begin was told of
+	next  *change // set by Prepare
+	trial *trial  // set by Begin
 }
 
-// New returns a Prober that has nothing to judge yet.
+// New returns a Prober with no change to evaluate.
 func New(c Config) *Prober {
 	if c.Now == nil {
 		c.Now = time.Now
@@ -76,7 +79,8 @@ func New(c Config) *Prober {
 	return &Prober{c: c, origin: newOriginClient(c.AllowedOrigins, c.OriginRoots)}
 }
 
-// Run samples the share of failures that later ones are compared with, over the last five minutes, until ctx ends.
+// Run samples request counts until ctx is done. The last five minutes of samples form the baseline
+// error rate.
 func (p *Prober) Run(ctx context.Context) {
 	tick := time.NewTicker(shareEvery)
 	defer tick.Stop()
@@ -90,17 +94,17 @@ func (p *Prober) Run(ctx context.Context) {
 	}
 }
 
-// change is from one content to another, with how things were before it.
+// change describes a transition between snapshots and the node's health beforehand.
 type change struct {
 	before, after string // content hashes
 	subjects
-	failing map[string]bool // hosts that failed before it
-	healthy []poolRef       // pools that had a healthy origin before it, less those that the change touches
+	failing map[string]bool // hosts that were already failing
+	healthy []poolRef       // unchanged pools that had a healthy origin
 }
 
-// Prepare notes how what the change concerns does before it: which hosts fail anyway, which pools have a healthy origin. It is
-// called while before is served (nil: nothing), and takes seconds when much is concerned; what was not asked when ctx ends is taken for
-// a host that works and for a pool that does not.
+// Prepare records which hosts already fail and which pools are healthy before a change. Call it
+// while before is live; before may be nil. It can take seconds for a large change. If ctx ends
+// first, unprobed hosts are assumed to work and unprobed pools to be unhealthy.
 func (p *Prober) Prepare(ctx context.Context, before, after *snapshot.Snapshot) {
 	ch := newChange(before, after)
 	others := untouchedPools(before, after, ch.subjects)
@@ -136,9 +140,10 @@ func (ch *change) is(before, after *snapshot.Snapshot) bool {
 	return ch != nil && ch.before == had && ch.after == after.ContentHash()
 }
 
-// Begin is called just before the swap from before (nil: nothing) to after: failures are counted from now on. margin is by how much
-// their share may rise, in hundredths of a percentage point. Of a change that Prepare was not told of last, all that it concerns must
-// work, however it did before, and no other pool is looked at.
+// Begin starts counting failures. Call it just before after replaces before, which may be nil.
+// margin is the allowed increase in the error rate, in hundredths of a percentage point. If the
+// last Prepare was for a different change, existing failures are not excused and unchanged pools
+// are not probed.
 func (p *Prober) Begin(before, after *snapshot.Snapshot, margin int) {
 	now := p.requests()
 	p.mu.Lock()
@@ -151,8 +156,9 @@ func (p *Prober) Begin(before, after *snapshot.Snapshot, margin int) {
 	p.trial = &trial{questions: p.questions(ch), margin: margin, base: now, before: p.share.until(now)}
 }
 
-// Check judges what is served since Begin; nothing has converged before its first call. A judgement of less than a second ago is
-// given again. What there was no time for before ctx ended is as the judgement before found it.
+// Check evaluates the change passed to Begin. It never reports convergence before Begin is called.
+// A report less than a second old is reused. Probes that do not finish before ctx ends keep their
+// previous result.
 func (p *Prober) Check(ctx context.Context) Report {
 	p.checking.Lock()
 	defer p.checking.Unlock()

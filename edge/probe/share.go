@@ -2,7 +2,7 @@ package probe
 
 import "sync"
 
-// shares remembers what was answered over the last five minutes.
+// shares holds request count samples for the last five minutes.
 type shares struct {
 	mu      sync.Mutex
 	samples []Requests // oldest first, at most shareLen
@@ -18,7 +18,7 @@ func (s *shares) add(r Requests) {
 	s.samples = append(s.samples, r)
 }
 
-// until is the share of failures from the oldest sample to now. 0 when nothing was asked.
+// until returns the 5xx ratio between the oldest sample and now, or 0 if there were no requests.
 func (s *shares) until(now Requests) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,15 +10,15 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// subjects are what a change concerns.
+// subjects lists the zones, hosts and pools affected by a change.
 type subjects struct {
 	zones []string  // apexes of zones that are new or different
-	hosts []string  // host names that answer by HTTP and are new or may answer otherwise
-	known []string  // of these, those that were there before
-	pools []poolRef // new or different
+	hosts []string  // HTTP hosts that are new or may behave differently
+	known []string  // subset of hosts that existed before
+	pools []poolRef // new or changed pools
 }
 
-// poolRef is a pool as a zone has it.
+// poolRef identifies a zone's pool and holds its configuration.
 type poolRef struct {
 	zone zone.ID
 	apex string
@@ -28,7 +28,8 @@ type poolRef struct {
 
 func (r poolRef) String() string { return "pool " + r.name + " of " + r.apex }
 
-// subjectsOf compares two snapshots; before may be nil.
+// subjectsOf returns the zones, hosts and pools that differ between two snapshots. before may be
+// nil.
 func subjectsOf(before, after *snapshot.Snapshot) subjects {
 	var s subjects
 	for _, z := range after.Delta(before).Changed {
@@ -62,7 +63,8 @@ func subjectsOf(before, after *snapshot.Snapshot) subjects {
 	return s
 }
 
-// untouchedPools are the pools of before that after still has and s does not name.
+// untouchedPools returns the pools that are identical in before and after, up to the capacity that
+// s leaves under MaxPools.
 func untouchedPools(before, after *snapshot.Snapshot, s subjects) []poolRef {
 	if before == nil {
 		return nil
@@ -89,8 +91,8 @@ func sortPools(refs []poolRef) {
 	})
 }
 
-// hostsOf returns the host names of a zone that HTTP is answered for, sorted: proxied names and those of load balancers, without
-// wildcards and other names that no client asks for.
+// hostsOf returns the sorted names of a zone's proxied records and load balancers. It omits
+// wildcards and names that are not valid in a URL.
 func hostsOf(z *zone.Zone) []string {
 	if z == nil {
 		return nil
@@ -110,14 +112,14 @@ func hostsOf(z *zone.Zone) []string {
 	return slices.Compact(hosts)
 }
 
-// isHost tells whether a URL can have the name.
+// isHost reports whether name is valid as a URL host.
 func isHost(name zone.Name) bool {
 	return !name.IsWildcard() && !strings.ContainsFunc(name.String(), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' && r != '_' && r != '.'
 	})
 }
 
-// changed tells whether host may be answered otherwise: its records differ, or anything of the zone but records does.
+// changed reports whether host's records or any of the zone's non-record configuration changed.
 func changed(old, z *zone.Zone, host string) bool {
 	if old == nil {
 		return true

@@ -1,20 +1,22 @@
-// Package ratelimit counts requests by key against limits, in memory of a fixed size, by the generic cell rate
-// algorithm.
+// Package ratelimit implements keyed rate limiting in fixed memory, using the generic cell rate
+// algorithm (GCRA).
 //
 // # Algorithm
 //
-// A key has one number: the time at which its count will be forgotten. Each admitted request moves it on by
-// period/limit; a request is refused when it is period less period/limit or more ahead. So a key that keeps to its limit in
-// every period is never refused, limit requests at once are admitted exactly, and no more than
-// limit + limit·t/period in any time t. A refused request is not counted. period/limit is rounded down to a
-// nanosecond.
+// Each key stores a theoretical arrival time, at which its full allowance is restored. An admitted
+// request advances it by period/limit, rounded down to a nanosecond. A request is rejected, and not
+// counted, if that time is more than period - period/limit ahead. A key that stays within its limit
+// in every period is never rejected. Exactly limit requests can be admitted at once, and at most
+// limit + limit*t/period in any interval t.
 //
-// # Bounds
+// # Memory and eviction
 //
-// A [Limiter] holds 24 bytes an entry and never more entries than it was made for; nothing of a key is kept but
-// 64 bits of a hash with a secret of the process. Keys hash to sets of 8 entries. Where a set is full of counts that still matter,
-// the zone with most entries in it gives one up, the one that used least of its limit. Who is at his limit and floods the
-// table with new keys therefore makes them push out one another; to be forgotten himself he has to bring others of
-// his set, which he cannot know, as near to their limits. One zone's flood leaves another its three most used
-// counts of a set.
+// A [Limiter] has a fixed number of 24-byte entries. It stores only a 64-bit, secretly seeded hash
+// of each key. Keys map to sets of 8 entries. When a set is full of active entries, the zone with
+// the most entries loses its least used one.
+//
+// A limited client therefore cannot reset its count by flooding the table, because the new keys
+// evict each other. It would have to bring other keys in its set equally close to their limits, and
+// it cannot tell which keys those are. A flood in one zone leaves another zone its three most used
+// entries in each set.
 package ratelimit

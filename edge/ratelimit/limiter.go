@@ -7,38 +7,39 @@ import (
 	"time"
 )
 
-// DefaultEntries of a Limiter: 12 MiB, of which memory is taken as it is used.
+// DefaultEntries is the default Limiter capacity. It needs 12 MiB, committed as entries are used.
 const DefaultEntries = 1 << 19
 
 const (
-	ways   = 8    // entries of a set
+	ways   = 8    // entries per set
 	shards = 1024 // locks
 )
 
-// entry is the count of one key.
+// entry holds the state of one key.
 type entry struct {
-	hash  uint64 // 0: free
-	count int64  // when it will be forgotten, nanoseconds
-	// period in seconds, and the zone, by a hash.
+	hash  uint64 // 0 if unused
+	count int64  // theoretical arrival time in nanoseconds
+	// period is the rule's period in seconds. zone is a hash of the zone ID.
 	period, zone uint32
 }
 
 type set [ways]entry
 
-// Limiter holds counts by rule and key. It is safe for concurrent use and outlives the views whose rules it counts
-// for.
+// Limiter tracks request rates by rule and key, across configuration changes. It is safe for
+// concurrent use.
 type Limiter struct {
 	seed maphash.Seed
 	base time.Time
-	n    uint64 // sets
+	n    uint64 // number of sets
 
 	made  sync.Once
 	sets  []set
 	locks [shards]sync.Mutex
 }
 
-// New returns a limiter of at most entries counts, rounded down to sets of 8 and at least one set; 0 or less reads
-// as DefaultEntries. It takes memory with the first count. now is the time of no later count.
+// New returns a Limiter with the given capacity, rounded down to a multiple of 8 and at least 8.
+// Zero or less selects DefaultEntries. The table is allocated on first use. Times passed to Take
+// must not precede now.
 func New(entries int, now time.Time) *Limiter {
 	if entries <= 0 {
 		entries = DefaultEntries
@@ -46,7 +47,8 @@ func New(entries int, now time.Time) *Limiter {
 	return &Limiter{seed: maphash.MakeSeed(), base: now, n: uint64(max(entries/ways, 1))}
 }
 
-// Take counts a request for key at now and returns 0, or how long to wait for one to be admitted; it is not counted then.
+// Take admits a request for key and returns 0, or rejects it and returns the time to wait. Rejected
+// requests are not counted.
 func (l *Limiter) Take(r *Rule, key string, now time.Time) time.Duration {
 	var h maphash.Hash
 	h.SetSeed(l.seed)
@@ -55,7 +57,8 @@ func (l *Limiter) Take(r *Rule, key string, now time.Time) time.Duration {
 	return l.take(r, h.Sum64(), now)
 }
 
-// TakeAddr is Take with the address as the key: an IPv6 address counts as its /64, since that is what one client has.
+// TakeAddr is like Take with an IP address as the key. IPv6 addresses are grouped by /64, the usual
+// allocation for one client.
 func (l *Limiter) TakeAddr(r *Rule, a netip.Addr, now time.Time) time.Duration {
 	a = a.Unmap()
 	key := a.As16()
@@ -102,8 +105,8 @@ func (s *set) find(hash uint64) *entry {
 	return nil
 }
 
-// room returns the entry that a new key takes: one that is free or whose count is forgotten, or else that of the
-// zone with most entries which used least of its limit.
+// room returns the entry for a new key. It prefers a free or expired entry, then the least used
+// entry of the zone that has the most.
 func (s *set) room(now int64) *entry {
 	var held [ways]int
 	most := 0
@@ -124,7 +127,7 @@ func (s *set) room(now int64) *entry {
 		if held[i] < most {
 			continue
 		}
-		// The share that is used: how far ahead the count is, of a period.
+		// Usage is how far the arrival time is ahead, relative to the period.
 		if used := float64(s[i].count-now) / float64(s[i].period); out == nil || used < least {
 			out, least = &s[i], used
 		}

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// Rate is how many requests a period admits. The zero Rate admits everything.
+// Rate is a limit on requests per period. The zero Rate admits everything.
 type Rate struct {
-	interval int64 // between requests, nanoseconds
-	ahead    int64 // how far a count may be ahead of now for a request to be admitted
+	interval int64 // nanoseconds between requests
+	ahead    int64 // burst tolerance in nanoseconds
 	period   int64
 }
 
-// NewRate returns the rate of limit requests a period. A limit or period below 1 gives the zero Rate; intervals are
-// at least a nanosecond, so that more than 1e9 a second are not told apart.
+// NewRate returns a rate of limit requests per period, or the zero Rate if either is below 1. Rates
+// above 1e9 per second are capped at that value.
 func NewRate(limit uint32, period time.Duration) Rate {
 	if limit < 1 || period < 1 {
 		return Rate{}
@@ -24,9 +24,9 @@ func NewRate(limit uint32, period time.Duration) Rate {
 	return Rate{interval: interval, ahead: interval * (int64(limit) - 1), period: int64(period)}
 }
 
-// admit returns the count after a request at now, or how long to wait for one to be admitted.
+// admit returns the new theoretical arrival time and, if the request is rejected, the time to wait.
 func (r Rate) admit(count, now int64) (next int64, wait time.Duration) {
-	// No count is further ahead than this, but for a clock that was set back.
+	// Clamp the arrival time in case the clock moved backwards.
 	count = min(max(count, now), now+r.ahead+r.interval)
 	if over := count - now - r.ahead; over > 0 {
 		return count, time.Duration(over)
@@ -34,14 +34,14 @@ func (r Rate) admit(count, now int64) (next int64, wait time.Duration) {
 	return count + r.interval, 0
 }
 
-// Rule is what a Limiter counts by: a rate, and what tells its keys from those of others.
+// Rule is a Rate with its own key space in a Limiter.
 type Rule struct {
 	Rate
 	id   [16]byte
 	zone uint32
 }
 
-// NewRule returns the rule that identity, which is the same as long as its counts shall last, names within a zone.
+// NewRule returns a Rule. Rules with the same zone and identity share their counts.
 func NewRule(zone, identity string, limit uint32, period time.Duration) *Rule {
 	r := &Rule{Rate: NewRate(limit, period)}
 	whole := sha256.Sum256([]byte(zone + "\x00" + identity))
@@ -51,11 +51,12 @@ func NewRule(zone, identity string, limit uint32, period time.Duration) *Rule {
 	return r
 }
 
-// Meter is one count that is never given up. The zero Meter has counted nothing. It is safe for concurrent use.
-// A clock that is set back costs a request no more than the wait between two.
+// Meter is a rate limiter for a single key that is never evicted. The zero value is ready to use,
+// and it is safe for concurrent use. If the clock moves backwards, the returned wait is at most one
+// request interval.
 type Meter struct{ count atomic.Int64 }
 
-// Take counts a request at now and returns 0, or how long to wait for one to be admitted.
+// Take admits a request and returns 0, or rejects it and returns the time to wait.
 func (m *Meter) Take(r Rate, now time.Time) time.Duration {
 	if r.interval == 0 {
 		return 0

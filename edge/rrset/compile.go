@@ -16,12 +16,12 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Compiler compiles zones one after another and keeps its scratch space between them. The zero value works.
-// It is not safe for concurrent use.
+// Compiler compiles zones, reusing its scratch buffers. The zero value is ready to use. It is not
+// safe for concurrent use.
 type Compiler struct {
 	keys    []byte
 	entries []entry
-	open    []int32 // the node that was added last and its ancestors, from the apex
+	open    []int32 // path from the apex to the last node added
 	nodes   []node
 	sets    []set
 	data    []byte
@@ -29,18 +29,18 @@ type Compiler struct {
 	pack    []byte
 }
 
-// entry is one record in the order of the tree.
+// entry is a record with its tree-order sort key.
 type entry struct {
 	record   *zone.Record
 	key      uint32 // offset in keys
 	keyLen   uint8
-	position int32 // in the zone's records
+	position int32 // index in the zone's records
 }
 
-// Compile compiles z's records, which are in normal form. An error names the record.
+// Compile compiles z's records, which must be normalised. Errors identify the invalid record.
 func Compile(z *zone.Zone) (*Zone, error) { return new(Compiler).Compile(z) }
 
-// Compile is as the function of that name. The zone it returns shares nothing with c.
+// Compile is like the package-level [Compile]. The result shares no memory with c.
 func (c *Compiler) Compile(z *zone.Zone) (*Zone, error) {
 	if err := c.sort(z); err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (c *Compiler) Compile(z *zone.Zone) (*Zone, error) {
 	return out, nil
 }
 
-// sort fills entries with z's records in the order of the tree, and by type within a name.
+// sort fills c.entries with z's records, sorted in tree order and then by type.
 func (c *Compiler) sort(z *zone.Zone) error {
 	apex := z.Name.String()
 	c.keys, c.entries = c.keys[:0], c.entries[:0]
@@ -108,7 +108,7 @@ func (c *Compiler) sort(z *zone.Zone) error {
 
 func (c *Compiler) entryKey(e *entry) []byte { return c.keys[e.key:][:e.keyLen] }
 
-// addName adds a name with all of its records, and the empty non-terminals above it that are not there yet.
+// addName adds a name, its records and any missing empty non-terminals above it.
 func (c *Compiler) addName(key []byte, entries []entry) error {
 	if len(key) > 0 {
 		for !bytes.HasPrefix(key, c.nodeKey(c.open[len(c.open)-1])) {
@@ -153,7 +153,7 @@ func proxiable(rrtype uint16) bool {
 	return rrtype == dns.TypeA || rrtype == dns.TypeAAAA || rrtype == dns.TypeCNAME
 }
 
-// addNode adds a node below the last open one. Nodes are added in the order of their keys.
+// addNode adds a child of the last node in c.open. Nodes must be added in key order.
 func (c *Compiler) addNode(key []byte, entries []entry) {
 	at := int32(len(c.nodes))
 	n := node{
@@ -199,7 +199,7 @@ func (c *Compiler) addSet(rrtype uint16, count, start, end int) {
 	c.nodes[c.open[len(c.open)-1]].setsLen++
 }
 
-// addOrigin keeps where the proxied records of a name point.
+// addOrigin stores the targets of a name's proxied records.
 func (c *Compiler) addOrigin(node int32, entries []entry) error {
 	var o Origin
 	for i := range entries {
@@ -276,7 +276,7 @@ func (c *Compiler) packSOA(z *zone.Zone) (negativeTTL uint32, err error) {
 	return min(s.TTL, s.Minimum), nil
 }
 
-// appendTarget is AppendWire for a name that may be written with escapes, as one in RDATA may be.
+// appendTarget is like AppendWire but accepts escape sequences, which can occur in RDATA names.
 func appendTarget(dst []byte, name string) (wire []byte, ok bool) {
 	name = strings.TrimSuffix(name, ".")
 	if strings.IndexByte(name, '\\') < 0 {

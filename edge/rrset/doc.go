@@ -1,3 +1,3 @@
-// Package rrset holds one zone's DNS data compiled for answering: its names in the order of a tree, with
-// what delegates or redirects them, and its RRsets in wire format.
+// Package rrset compiles a zone's DNS data for fast lookup. It stores names in tree order, with
+// their delegations and DNAMEs, and RRsets in wire format.
 package rrset

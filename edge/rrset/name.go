@@ -8,9 +8,9 @@ const MaxName = 255
 // maxLabel is the length of the longest label.
 const maxLabel = 63
 
-// AppendWire appends the wire format of a name to dst: text without the trailing dot and without escapes,
-// its case kept. ok is false, with dst unchanged, for a name that is empty or too long, and for a label that
-// is.
+// AppendWire appends the wire format of a name to dst, preserving case. text must have no trailing
+// dot or escapes. If the name or a label is empty or too long, AppendWire returns dst unchanged and
+// false.
 func AppendWire(dst []byte, text string) (wire []byte, ok bool) {
 	if text == "" || len(text) > MaxName-2 {
 		return dst, false
@@ -40,10 +40,10 @@ func AppendWire(dst []byte, text string) (wire []byte, ok bool) {
 	return append(dst, 0), true
 }
 
-// appendKey appends the key that orders names as a tree: the labels of rel (wire format, without the root)
-// from the last to the first, each followed by a zero octet. A name's key is a prefix of the keys of the names
-// below it, and those follow it without a gap. Zero octets inside a label become ones: names of zones
-// hold neither, so such a name equals none of them, and no name below it.
+// appendKey appends the tree-order sort key of rel, a wire-format name without the root label. The
+// key is the labels in reverse order, each followed by 0x00. A name's descendants have its key as a
+// prefix and sort directly after it. A 0x00 within a label becomes 0x01, which cannot cause a false
+// match because configured names contain neither byte.
 func appendKey(dst, rel []byte) []byte {
 	var heads [MaxName/2 + 1]uint8
 	n := 0
@@ -65,7 +65,7 @@ func appendKey(dst, rel []byte) []byte {
 	return dst
 }
 
-// appendTextKey is appendKey for text that AppendWire takes.
+// appendTextKey is like appendKey for a name in the text form that AppendWire accepts.
 func appendTextKey(dst []byte, text string) []byte {
 	for end := len(text); end > 0; {
 		i := end - 1

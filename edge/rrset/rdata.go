@@ -11,10 +11,10 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// headerLen is the length of a packed record less its RDATA, with the owner as a compression pointer.
+// headerLen is the length of a packed record before RDATA, when its owner is a compression pointer.
 const headerLen = 12
 
-// appendHeader appends all of a packed record that is before its RDATA, class IN.
+// appendHeader appends a record's owner pointer, type, class IN, TTL and RDLENGTH.
 func appendHeader(dst []byte, rrtype uint16, ttl uint32, rdlength int) []byte {
 	dst = append(dst, 0xc0, 12)
 	dst = binary.BigEndian.AppendUint16(dst, rrtype)
@@ -23,8 +23,8 @@ func appendHeader(dst []byte, rrtype uint16, ttl uint32, rdlength int) []byte {
 	return binary.BigEndian.AppendUint16(dst, uint16(rdlength))
 }
 
-// appendRDATA appends a record's RDATA without compression. The types that zones have most of are packed
-// here, the others, and whatever of those is not plain, by the DNS library.
+// appendRDATA appends a record's uncompressed RDATA. It packs simple values of common types
+// directly and uses the DNS library for the rest.
 func (c *Compiler) appendRDATA(dst []byte, r *zone.Record) ([]byte, error) {
 	switch uint16(r.Type) {
 	case dns.TypeA:
@@ -62,7 +62,7 @@ func (c *Compiler) appendRDATA(dst []byte, r *zone.Record) ([]byte, error) {
 	return c.appendPacked(dst, rr)
 }
 
-// appendStrings appends s as character-strings (RFC 1035 §3.3.14) of up to 255 octets, one at least.
+// appendStrings appends s as one or more character-strings of up to 255 bytes (RFC 1035 §3.3.14).
 func appendStrings(dst []byte, s string) []byte {
 	for {
 		n := min(len(s), 255)
@@ -73,7 +73,7 @@ func appendStrings(dst []byte, s string) []byte {
 	}
 }
 
-// plainName reports whether AppendWire packs a name that is written in its normal form.
+// plainName reports whether AppendWire can encode the normalised name s.
 func plainName(s string) bool {
 	return s != "." && strings.IndexByte(s, '\\') < 0 && strings.IndexByte(s, ' ') < 0
 }
@@ -88,6 +88,6 @@ func (c *Compiler) appendPacked(dst []byte, rr dns.RR) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	// The root as owner is one octet where a pointer has two.
+	// The root owner name is one byte shorter than a compression pointer.
 	return append(dst, c.pack[headerLen-1:n]...), nil
 }

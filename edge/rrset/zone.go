@@ -8,23 +8,23 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Zone is one zone's compiled DNS data, immutable and safe for concurrent use. It holds no pointer for each
-// name or record, so a platform of many zones costs the collector little.
+// Zone is one zone's compiled DNS data. It is immutable and safe for concurrent use. It avoids
+// per-name and per-record pointers to reduce garbage collection work.
 type Zone struct {
 	// nodes are the zone's names, empty non-terminals included, sorted by key; the first is the apex.
 	nodes []node
-	// sets are the RRsets of the nodes, each node's together, sorted by type.
+	// sets holds the RRsets, grouped by node and sorted by type.
 	sets []set
 	// data holds the keys and the packed RRsets.
 	data []byte
-	// origins are where the proxied nodes point.
+	// origins holds the targets of proxied names.
 	origins []Origin
 	soa     Set
-	// negativeTTL is that of the SOA in negative answers (RFC 2308 §5), in seconds.
+	// negativeTTL is the SOA TTL in negative answers, in seconds (RFC 2308 §5).
 	negativeTTL uint32
 }
 
-// none is the index of no node.
+// none marks an absent index.
 const none = -1
 
 // node is one name of a zone.
@@ -32,7 +32,7 @@ type node struct {
 	key     uint32 // offset in data
 	sets    uint32 // index of the first set
 	parent  int32
-	barrier int32 // topmost node, this or above, that hides the zone's own data: a cut, or a DNAME above
+	barrier int32 // topmost zone cut at or above this node, or DNAME above it
 	wild    int32 // the child "*"
 	origin  int32 // index in origins, none when the name is not proxied
 	setsLen uint16
@@ -53,49 +53,50 @@ type set struct {
 	count  uint16
 }
 
-// Set is one RRset packed (RFC 1035 §3.2.1): Count records, whose owner is a compression pointer to offset
-// 12, where a message has its question. Names in RDATA are not compressed. All have the set's lowest
-// TTL (RFC 2181 §5.2). Data must not be changed.
+// Set is an RRset of Count records in wire format (RFC 1035 §3.2.1). Each owner is a compression
+// pointer to the question at offset 12. Names in RDATA are uncompressed. All records use the set's
+// lowest TTL (RFC 2181 §5.2). Data must not be modified.
 type Set struct {
 	Data  []byte
 	Count int
 }
 
-// Origin is where the records of a proxied name point. Either Addresses or Target is set.
+// Origin is the target of a proxied name. Either Addresses or Target is set.
 type Origin struct {
-	// Addresses are the contents of the name's proxied A and AAAA records, in the order of the normal form.
+	// Addresses holds the values of the proxied A and AAAA records, in normalised order.
 	Addresses []netip.Addr
-	// Target is the content of the name's proxied CNAME, a host name in normal form.
+	// Target is the normalised host name in the proxied CNAME record.
 	Target string
 }
 
-// Kind is how a name stands to a zone.
+// Kind describes how a name matches a zone's data.
 type Kind uint8
 
 // The kinds of match.
 const (
-	// NXDomain: neither the name nor a wildcard that covers it exists. Node is the closest encloser.
+	// NXDomain means that neither the name nor a covering wildcard exists. Node is the closest
+	// encloser.
 	NXDomain Kind = iota
-	// Exact: Node is the name, perhaps an empty non-terminal.
+	// Exact means that Node is the name itself, possibly an empty non-terminal.
 	Exact
-	// Wildcard: Node is the wildcard from which the name is synthesised (RFC 4592 §3.3).
+	// Wildcard means that the answer is synthesised from the wildcard at Node (RFC 4592 §3.3).
 	Wildcard
-	// Referral: Node is the cut at or above the name, with an NS set.
+	// Referral means that Node is a delegation at or above the name.
 	Referral
-	// Redirect: Node, above the name, has a DNAME (RFC 6672 §2.2).
+	// Redirect means that Node is an ancestor with a DNAME (RFC 6672 §2.2).
 	Redirect
 )
 
-// Match is what a zone says of a name.
+// Match is the result of looking up a name in a zone.
 type Match struct {
 	Kind Kind
-	// At tells of a Referral that the name is the cut itself.
+	// At reports, for a Referral, whether the name is the delegation point itself.
 	At   bool
 	Node int
 }
 
-// Match finds the name rel: in wire format, lower-case, less the apex and the root label; empty for the apex
-// itself. It does not allocate.
+// Match looks up rel, a lower-case wire-format name relative to the apex. An empty rel is the apex
+// itself. Match does not allocate.
 func (z *Zone) Match(rel []byte) Match {
 	at, found := z.find(rel)
 	n := &z.nodes[at]
@@ -116,14 +117,15 @@ func (z *Zone) Match(rel []byte) Match {
 	return Match{Kind: NXDomain, Node: at}
 }
 
-// Lookup finds exactly the name rel, whatever cut is above it: how glue is found (RFC 1034 §4.2.1).
+// Lookup finds the exact name rel, ignoring zone cuts. It is used to find glue (RFC 1034 §4.2.1).
 func (z *Zone) Lookup(rel []byte) (node int, ok bool) { return z.find(rel) }
 
 // find returns the node of rel, or of its closest encloser.
 func (z *Zone) find(rel []byte) (at int, found bool) {
 	var buf [MaxName + 1]byte
 	key := appendKey(buf[:0], rel)
-	// The last node that is not after the name: the name itself, its closest encloser, or a node below that.
+	// Find the last node that sorts at or before the name. It is the name, its closest encloser, or
+	// a descendant of that encloser.
 	lo, hi := 0, len(z.nodes)
 	for lo+1 < hi {
 		mid := int(uint(lo+hi) >> 1)
@@ -144,7 +146,7 @@ func (z *Zone) key(node int) []byte {
 	return z.data[n.key:][:n.keyLen]
 }
 
-// Set returns a node's RRset of a type. A proxied node has none of A, AAAA and CNAME.
+// Set returns a node's RRset of the given type. Proxied nodes have no A, AAAA or CNAME set.
 func (z *Zone) Set(node int, rrtype uint16) (s Set, ok bool) {
 	n := &z.nodes[node]
 	sets := z.sets[n.sets:][:n.setsLen]
@@ -166,13 +168,13 @@ func (z *Zone) Empty(node int) bool {
 	return node != 0 && n.setsLen == 0 && n.origin == none
 }
 
-// Depth is how many labels a node's name has below the apex.
+// Depth returns the number of labels between a node and the apex.
 func (z *Zone) Depth(node int) int { return int(z.nodes[node].depth) }
 
-// Proxied reports whether a node answers with the node's own addresses.
+// Proxied reports whether the name resolves to the edge's service addresses.
 func (z *Zone) Proxied(node int) bool { return z.nodes[node].origin != none }
 
-// Origin returns where a proxied node points.
+// Origin returns the target of a proxied name.
 func (z *Zone) Origin(node int) (o Origin, ok bool) {
 	if i := z.nodes[node].origin; i != none {
 		return z.origins[i], true
@@ -180,23 +182,23 @@ func (z *Zone) Origin(node int) (o Origin, ok bool) {
 	return Origin{}, false
 }
 
-// SOA returns the zone's SOA with serial 0; [SetSerial] puts one into a copy.
+// SOA returns the zone's SOA with serial 0. Use [SetSerial] on a copy to set the serial.
 func (z *Zone) SOA() Set { return z.soa }
 
-// NegativeTTL is the TTL in seconds of the SOA in a negative answer: the lower of its own and its minimum
+// NegativeTTL returns the negative caching TTL in seconds: the lower of the SOA's TTL and MINIMUM
 // field (RFC 2308 §5).
 func (z *Zone) NegativeTTL() uint32 { return z.negativeTTL }
 
-// SetSerial writes the serial into a packed SOA record, which its five numbers end.
+// SetSerial sets the serial of the packed SOA record at the end of soa.
 func SetSerial(soa []byte, serial uint32) {
 	b := soa[len(soa)-20:]
 	b[0], b[1], b[2], b[3] = byte(serial>>24), byte(serial>>16), byte(serial>>8), byte(serial)
 }
 
-// Addresses are the RRsets that proxied names answer with.
+// Addresses holds the A and AAAA sets returned for proxied names.
 type Addresses struct{ a, aaaa Set }
 
-// Set returns the RRset of a type; there is one for A and AAAA, unless the node has no address of the family.
+// Set returns the A or AAAA set. ok is false for other types or if the set is empty.
 func (a *Addresses) Set(rrtype uint16) (s Set, ok bool) {
 	switch rrtype {
 	case dns.TypeA:
@@ -210,7 +212,7 @@ func (a *Addresses) Set(rrtype uint16) (s Set, ok bool) {
 // ProxiedTTL is the TTL in seconds of a proxied name's addresses.
 const ProxiedTTL = 300
 
-// PackAddresses packs addresses by family, in their order.
+// PackAddresses packs addresses into A and AAAA sets, preserving their order.
 func PackAddresses(addresses []netip.Addr) Addresses {
 	var out Addresses
 	for _, address := range addresses {

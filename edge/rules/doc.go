@@ -1,6 +1,6 @@
-// Package rules evaluates a zone's rulesets against requests: expressions compiled ahead, lists as sets whose
-// lookup cost does not follow their size, and no I/O.
+// Package rules evaluates a zone's rulesets against requests. Expressions are precompiled, list
+// lookups take time independent of list size, and evaluation performs no I/O.
 //
-// The language is that of internal/expr. A rule whose expression errs on a request does not match it, and
-// the request counts the error.
+// Package internal/expr defines the expression language. A rule that fails to evaluate does not
+// match, and the error is counted in [Request].Errors.
 package rules

@@ -9,9 +9,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/expr"
 )
 
-// index tells, from a request's host, method and path, which rules of a phase cannot match. Each table maps a value
-// to the rules, one bit each, that the value alone does not rule out. A rule names at most expr.MaxNeed values of a
-// variable, so a phase of n rules takes at most 3·64·n sets of n bits; what a rule cannot be told by is in every set.
+// index skips the rules of a phase that cannot match a request's host, method and path. Each table
+// maps a value to a bit set of candidate rules. A rule that does not constrain a variable appears
+// in all of that table's sets. A rule contributes at most expr.MaxNeed values per variable, so n
+// rules need at most 3*64*n sets of n bits.
 type index struct {
 	n                  int
 	host, method, path table
@@ -21,22 +22,23 @@ type index struct {
 type bitset []uint64
 
 type table struct {
-	// any are the rules that do not ask for this variable: what a value that no rule names gets.
+	// any holds the rules that do not constrain this variable. It is the result for unlisted
+	// values.
 	any bitset
-	// exact has the rules of a value by itself and those of its prefixes and any.
+	// exact maps a value to its rules, including those of its prefixes and those in any.
 	exact    map[string]bitset
 	prefixes []prefix // sorted
 }
 
 type prefix struct {
 	text string
-	// parent is the longest other prefix that text begins with, -1 for none.
+	// parent is the index of the longest proper prefix of text, or -1.
 	parent int
-	// rules have those of parent and any too.
+	// rules includes the parent's rules and table.any.
 	rules bitset
 }
 
-// newIndex returns nil when no rule can be told by what its request is.
+// newIndex builds an index. It returns nil if no rule constrains the host, method or path.
 func newIndex(needs []expr.Need) *index {
 	if !slices.ContainsFunc(needs, func(n expr.Need) bool { return n.Host.Some || n.Method.Some || n.Path.Some }) {
 		return nil
@@ -95,7 +97,7 @@ func add(to map[string]bitset, value string, words, rule int) {
 	b.set(rule)
 }
 
-// of returns the rules that value does not rule out.
+// of returns the rules that could match value.
 func (t *table) of(value string) bitset {
 	if len(t.exact) > 0 {
 		if b, ok := t.exact[value]; ok {
@@ -105,12 +107,13 @@ func (t *table) of(value string) bitset {
 	return t.beginning(value)
 }
 
-// beginning returns the rules of the longest prefix of value, which has those of all others.
+// beginning returns the rules for the longest prefix of value, which include those of shorter
+// prefixes.
 func (t *table) beginning(value string) bitset {
 	if len(t.prefixes) == 0 {
 		return t.any
 	}
-	// The last prefix that is not after value begins like the longest one that value begins with.
+	// The longest match is the last prefix that sorts at or before value, or one of its parents.
 	at := sort.Search(len(t.prefixes), func(i int) bool { return t.prefixes[i].text > value }) - 1
 	for ; at >= 0; at = t.prefixes[at].parent {
 		if strings.HasPrefix(value, t.prefixes[at].text) {
@@ -128,7 +131,7 @@ func (b bitset) or(other bitset) {
 	}
 }
 
-// candidates are the rules of an index that one request, as it is now, does not rule out.
+// candidates holds the rules that could match a request in its current state.
 type candidates struct {
 	x                  *index
 	host, method, path bitset
@@ -139,7 +142,7 @@ func (x *index) candidates(r *Request) candidates {
 	return candidates{x, x.host.of(r.seen.Host), x.method.of(r.seen.Method), x.path.of(r.seen.Path), r.rewrites}
 }
 
-// next returns the first candidate at or after i, or a number that is no rule's.
+// next returns the first candidate at or after i, or the number of rules if no candidate remains.
 func (c *candidates) next(r *Request, i int) int {
 	if c.rewrites != r.rewrites {
 		c.path, c.rewrites = c.x.path.of(r.seen.Path), r.rewrites

@@ -12,8 +12,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// limit fills what a rule of action rate_limit counts by. Its identity is what it matches and how it counts, not how
-// it answers nor its place, so that its counts outlive other edits; equal rules of a zone are told apart by their order.
+// limit initialises a rate_limit rule. Its identity covers the phase, expression, key, period and
+// limit, so counts survive reordering and changes to the response. Identical rules are
+// distinguished by their relative order.
 func (rule *Rule) limit(z *zone.Zone, r zone.Rule, programs *Programs, twins map[string]int) error {
 	p := r.Parameters.Effective(r.Action, rule.Phase)
 	if r.Parameters.Key != "" && r.Parameters.Key != (zone.Parameters{}).Effective(r.Action, rule.Phase).Key {
@@ -32,8 +33,8 @@ func (rule *Rule) limit(z *zone.Zone, r zone.Rule, programs *Programs, twins map
 	return nil
 }
 
-// Take counts r against the rule's limit at now and returns 0, or how long to wait. A key that errs is counted as an
-// error and limits nothing.
+// Take applies the rule's rate limit to r and returns 0 or the time to wait. If the key fails to
+// evaluate, Take counts an error and admits the request.
 func (rule *Rule) Take(l *ratelimit.Limiter, r *Request, now time.Time) time.Duration {
 	if rule.key == nil {
 		return l.TakeAddr(rule.Limit, r.Client, now)
@@ -55,8 +56,8 @@ func (rule *Rule) keyOf(r *Request) (string, bool) {
 	return string(s), true
 }
 
-// Key returns what the rule counts r by: the value of its key or the client's address, an IPv6 one as its /64. ok is
-// false when the key errs.
+// Key returns r's rate limit key: the value of the key expression, or else the client's IPv4
+// address or IPv6 /64. ok is false if evaluation fails.
 func (rule *Rule) Key(r *Request) (key string, ok bool) {
 	if rule.key != nil {
 		return rule.keyOf(r)

@@ -12,20 +12,20 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// lists are a zone's lists as sets.
+// lists holds a zone's lists, compiled into sets.
 type lists struct {
 	addresses map[string]*bart.Lite
 	strings   map[string]map[string]struct{}
 	hosts     map[string]*hostSet
-	from      map[string]zone.List // what they were made of
+	from      map[string]zone.List // source configuration
 }
 
-// hostSet holds host names: exact ones, and wildcards less their "*.".
+// hostSet holds exact host names and wildcards, the latter without the leading "*.".
 type hostSet struct{ exact, wild map[string]struct{} }
 
-// compileLists makes sets of lists. What in has like old, which may be nil, is shared with it: telling so takes one
-// comparison of the items. An address costs about 40 bytes in its set, a string or host name a map's entry of 24
-// bytes; their text is that of the first snapshot which had the list.
+// compileLists compiles lists into sets, reusing those whose items are unchanged from old, which
+// may be nil. An address takes about 40 bytes, and a string or host name 24. Strings share their
+// text with the first snapshot that contained the list.
 func compileLists(in map[string]zone.List, old *lists) (lists, error) {
 	l := lists{
 		from:      in,
@@ -73,7 +73,7 @@ func compileLists(in map[string]zone.List, old *lists) (lists, error) {
 	return l, errors.Join(problems...)
 }
 
-// share takes a list from old, when it is the same there.
+// share reuses old's compiled list if it is unchanged, and reports whether it did.
 func (l *lists) share(name string, list zone.List, old *lists) bool {
 	if old == nil {
 		return false
@@ -103,8 +103,8 @@ func (l *lists) ContainsAddr(name string, a netip.Addr) (in, known bool) {
 	return t.Contains(a), true
 }
 
-// ContainsString implements expr.Lists. A list of host names folds s (case, trailing dot, U-labels), and its
-// wildcards hold names of every depth below them.
+// ContainsString implements expr.Lists. Host name lists first normalise the case, trailing dot and
+// U-labels of s. Their wildcards match at any depth.
 func (l *lists) ContainsString(name, s string) (in, known bool) {
 	if set, ok := l.strings[name]; ok {
 		_, in := set[s]
@@ -146,8 +146,8 @@ func (h *hostSet) contains(s string) bool {
 	}
 }
 
-// folded reports whether s can be told without zone.ParseName to be as it would return it, or no name at
-// all that a list could hold.
+// folded reports whether s can skip zone.ParseName because it is lower-case ASCII without a
+// trailing dot.
 func folded(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; 'A' <= c && c <= 'Z' || c >= 0x80 {

@@ -8,18 +8,17 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/expr"
 )
 
-// DefaultPrograms is how many programs a cache keeps when its maker says nothing.
+// DefaultPrograms is the default capacity of a Programs cache.
 const DefaultPrograms = 16384
 
-// Programs is a bounded cache of compiled expressions by their text; the oldest makes room. Programs hold no
-// zone's state. It is safe for concurrent use and owned by its caller, who keeps it from one Compile to the
-// next.
+// Programs is a fixed-capacity FIFO cache of compiled expressions, keyed by source text. It holds
+// no zone state, so callers can reuse it across calls to Compile. It is safe for concurrent use.
 type Programs struct {
 	max int
 
 	mu     sync.RWMutex
 	byText map[string]compiled
-	oldest []string // ring of the texts, in the order they came, once it is full
+	oldest []string // ring buffer of keys in insertion order
 	next   int
 }
 
@@ -27,13 +26,13 @@ type Programs struct {
 type compiled struct {
 	kind     expr.Kind
 	program  cel.Program
-	direct   expr.Direct // nil: there is none
+	direct   expr.Direct // optional fast path
 	lists    []expr.ListRef
 	constant *bool
 	need     expr.Need
 }
 
-// NewPrograms returns a cache of at most max programs; max below 1 reads as DefaultPrograms.
+// NewPrograms returns a cache of at most max programs, or DefaultPrograms if max is below 1.
 func NewPrograms(max int) *Programs {
 	if max < 1 {
 		max = DefaultPrograms
@@ -41,8 +40,8 @@ func NewPrograms(max int) *Programs {
 	return &Programs{max: max, byText: make(map[string]compiled)}
 }
 
-// compile returns the program of an expression, whose text stands for one type alone: the key of a rate limit is a string
-// and no rule's expression is.
+// compile returns the cached program for text, compiling it if needed. The text alone is a
+// sufficient key, because an expression has only one result type.
 func (p *Programs) compile(text string, want expr.Kind) (compiled, error) {
 	p.mu.RLock()
 	c, ok := p.byText[text]
@@ -65,7 +64,7 @@ func (p *Programs) compile(text string, want expr.Kind) (compiled, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if other, ok := p.byText[text]; ok && other.kind == want {
-		return other, nil // made by another goroutine meanwhile
+		return other, nil // compiled concurrently by another goroutine
 	}
 	if len(p.oldest) < p.max {
 		p.oldest = append(p.oldest, text)

@@ -11,27 +11,27 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/expr"
 )
 
-// Request is what expressions read of one request. The owner fills the exported fields before the first
-// evaluation; what changes later goes through Rewrite. It must not be copied.
+// Request holds the request data visible to expressions. Set its exported fields before the first
+// evaluation and use Rewrite for later changes. It must not be copied.
 type Request struct {
-	// Host, Path and Query are in the normal form that is forwarded; Query is without "?".
+	// Host, Path and Query are normalised as for forwarding. Query omits the "?".
 	Host, Method, Path, Query string
 	// Scheme is "http" or "https", Version "1.0", "1.1" or "2".
 	Scheme, Version string
-	// Header is read at each evaluation; Host is added to it.
+	// Header is read at each evaluation. Expressions also see Host as a header.
 	Header          http.Header
 	Client          netip.Addr
 	SNI, TLSVersion string
 	// Zone is the apex.
 	Zone string
-	// Errors counts expressions that erred.
+	// Errors counts evaluation errors.
 	Errors int
 
 	seen  expr.Request
 	ready bool
-	// rewrites counts calls of Rewrite, for what was derived from the path.
+	// rewrites counts calls to Rewrite, to invalidate values derived from the path.
 	rewrites int
-	values   [variables]any // boxed once, by variable
+	values   [variables]any // cached CEL values, by variable
 }
 
 const (
@@ -43,7 +43,7 @@ const (
 	varHeaders
 	varCookies
 	varSource
-	varLists // whatever name expr gives it: no expression can spell it
+	varLists // internal variable that expressions cannot name
 	variables
 )
 
@@ -55,7 +55,7 @@ func (r *Request) Rewrite(path, query string) {
 	r.rewrites++
 }
 
-// lists binds the lists of the zone and, the first time, fills what expressions see.
+// lists binds the zone's lists. The first call also initialises the expression variables.
 func (r *Request) lists(l *lists) {
 	if r.seen.Lists != expr.Lists(l) {
 		r.seen.Lists, r.values[varLists] = l, nil
@@ -70,7 +70,7 @@ func (r *Request) lists(l *lists) {
 	s.Headers, s.Cookies = (*headerFields)(r), (*cookieFields)(r)
 }
 
-// ResolveName implements cel.Activation; it keeps the values that many rules ask for.
+// ResolveName implements cel.Activation. It caches commonly used values.
 func (r *Request) ResolveName(name string) (any, bool) {
 	var v int
 	switch name {
@@ -105,7 +105,7 @@ func (r *Request) ResolveName(name string) (any, bool) {
 // Parent implements cel.Activation.
 func (r *Request) Parent() cel.Activation { return nil }
 
-// headerFields are a request's header fields, names in lower case.
+// headerFields exposes request headers by lower-case name.
 type headerFields Request
 
 // Get implements expr.Fields.
@@ -139,7 +139,7 @@ func (f *headerFields) Names() []string {
 	return names
 }
 
-// cookieFields are a request's cookies, values as they are sent.
+// cookieFields exposes request cookies without decoding their values.
 type cookieFields Request
 
 // Get implements expr.Fields.

@@ -15,25 +15,23 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Options of Compile. The zero value works.
+// Options configures Compile. The zero value is valid.
 type Options struct {
-	// Programs, when not nil, is where equal expressions of different zones share one program.
+	// Programs, if not nil, shares compiled expressions between zones.
 	Programs *Programs
-	// Old, which may be nil, is the set of the same zone before: lists that did not change are taken from it, and the count
-	// of errors goes on.
+	// Old is the zone's previous Set, or nil. Its unchanged lists and error counter are reused.
 	Old *Set
 }
 
-// Set is the compiled rulesets and lists of one zone, immutable and safe for concurrent use. A nil Set has
-// no rules.
+// Set is the compiled rulesets and lists of one zone, immutable and safe for concurrent use. A nil
+// Set has no rules.
 type Set struct {
 	phases map[zone.Phase]ruleset
 	lists  lists
-	errors *atomic.Uint64 // lasts from one set of a zone to the next
+	errors *atomic.Uint64 // shared with the zone's later sets
 }
 
-// ruleset are the rules of one phase that can match, in order, and what tells which cannot match a request; index is
-// nil when nothing does.
+// ruleset holds a phase's active rules in order. index is nil if no rule can be indexed.
 type ruleset struct {
 	rules []Rule
 	index *index
@@ -42,24 +40,24 @@ type ruleset struct {
 // Rule is one compiled rule. It must not be changed.
 type Rule struct {
 	Phase zone.Phase
-	// Index of the rule in its phase, from 0.
+	// Index is the rule's zero-based position in its phase.
 	Index      int
 	Action     zone.Action
 	Parameters zone.Parameters
 
-	// Limit is what a rule of action rate_limit counts by, else nil.
+	// Limit is the limit of a rate_limit rule, or nil for other actions.
 	Limit *ratelimit.Rule
 
-	// program is nil for a rule that matches every request. direct, which is nil for some, is asked before it.
+	// program is nil if the rule matches every request. direct is an optional fast path that is
+	// tried first.
 	program cel.Program
 	direct  expr.Direct
-	key     cel.Program // nil: the client's address
+	key     cel.Program // rate limit key; nil means the client address
 	errors  *atomic.Uint64
 }
 
-// Compile compiles z's rulesets and lists; it returns nil when there are neither. Rules that are disabled
-// or can never match are left out. The error joins one error for each rule or list that does not compile,
-// naming it.
+// Compile compiles z's rulesets and lists, returning nil if it has neither. It omits rules that are
+// disabled or can never match. The error names every rule and list that fails to compile.
 func Compile(z *zone.Zone, o Options) (*Set, error) {
 	if len(z.Rulesets) == 0 && len(z.Lists) == 0 {
 		return nil, nil
@@ -123,7 +121,7 @@ func Compile(z *zone.Zone, o Options) (*Set, error) {
 	return s, nil
 }
 
-// compileRule returns what an expression compiles to and checks that its lists are in the zone.
+// compileRule compiles r's expression and checks that the lists it uses exist.
 func compileRule(r zone.Rule, programs *Programs, in map[string]zone.List) (compiled, error) {
 	return compileWith(r.Expression, expr.Bool, programs, in)
 }
@@ -153,10 +151,11 @@ func (s *Set) Len(phase zone.Phase) int {
 	return len(s.phases[phase].rules)
 }
 
-// Matching yields the rules of phase that match r, in order, each evaluated when its turn comes, so that
-// what the caller changes in r is seen by the rules after it.
+// Matching yields the rules of phase that match r, in order. Evaluation is lazy, so later rules see
+// the caller's changes to r.
 func (s *Set) Matching(phase zone.Phase, r *Request) iter.Seq[*Rule] {
-	// It is inlined, so that neither this function nor the body of the caller's loop is on the heap.
+	// Keep this small enough to inline, so that neither the closure nor the caller's loop body
+	// escapes to the heap.
 	return func(yield func(*Rule) bool) { s.match(phase, r, yield) }
 }
 
@@ -185,8 +184,8 @@ func (s *Set) match(phase zone.Phase, r *Request, yield func(*Rule) bool) {
 	}
 }
 
-// Errors counts the expressions of the zone that erred and the rules that could not do what they say, since the first
-// set that Options.Old led to.
+// Errors returns the number of failed expressions and actions, including those of earlier sets
+// linked through Options.Old.
 func (s *Set) Errors() uint64 {
 	if s == nil {
 		return 0
@@ -211,7 +210,7 @@ func (rule *Rule) matches(r *Request) bool {
 	return v == types.True
 }
 
-// Failed counts that the rule could not do what it says.
+// Failed records an error in the rule's expression or action.
 func (rule *Rule) Failed(r *Request) {
 	r.Errors++
 	rule.errors.Add(1)

@@ -2,8 +2,8 @@ package rules
 
 import "github.com/guardyn-edge/guardyn/internal/expr"
 
-// Why evaluates an expression as a rule of the set would be, with its lists, and tells which parts made it false. The
-// error is that the expression does not compile or erred; a rule that errs does not match.
+// Why evaluates expression against r using the set's lists, and reports which parts made it false.
+// It returns an error if compilation or evaluation fails, in which case a rule would not match.
 func (s *Set) Why(r *Request, expression string) (matches bool, why []string, err error) {
 	c, err := expr.Check(expression, expr.Bool)
 	if err != nil {

@@ -2,13 +2,14 @@ package web
 
 import "net/http"
 
-// busy answers a request for which there is no slot, of the node's or of its zone's share of them.
+// busy responds with 503 when the node or zone has reached its concurrent request limit.
 func (x *exchange) busy() {
 	x.server.counters.shed.Add(1)
 	h := x.w.Header()
 	h.Set("Retry-After", "1")
 	if x.r.ProtoMajor > 1 {
-		// Without a body, which a client that gives no window would let wait where no slot bounds it.
+		// Omit the body. Otherwise a client could block the write through flow control without
+		// counting against the limit.
 		h.Set("Cache-Control", "no-store")
 		x.w.WriteHeader(http.StatusServiceUnavailable)
 		return
@@ -16,8 +17,8 @@ func (x *exchange) busy() {
 	x.fail(http.StatusServiceUnavailable, "This node is busy.")
 }
 
-// enter counts the request among those of its zone that are being handled; false: there are too many, and it is answered. The
-// caller calls leave in either case.
+// enter counts the request against its zone's concurrency limit. If the limit is exceeded, it
+// responds with 503 and returns false. The caller must call leave in either case.
 func (x *exchange) enter() bool {
 	if x.zone.Handling.Add(1) <= int64(x.server.config.MaxRequestsPerZone) {
 		return true

@@ -10,23 +10,24 @@ import (
 
 const bodyTooLarge = "The request's body is larger than this site accepts."
 
-// requestBody is a client's body under the zone's ceiling. A client that brings nothing for a while ends it.
+// requestBody enforces the zone's size limit and a read timeout on a request body.
 type requestBody struct {
 	io.ReadCloser
 	stall   time.Duration
 	timer   *time.Timer
 	stalled atomic.Bool
-	ended   atomic.Bool // it was read to its end
-	// interrupt ends a Read that waits; the connection carries no other request of HTTP/1.1 then.
+	ended   atomic.Bool // EOF was reached
+	// interrupt unblocks a pending Read. An HTTP/1.1 connection cannot be reused afterwards.
 	interrupt func()
 
 	mu      sync.Mutex
 	err     error
 	reading bool
-	idle    *idleClock // once it is one direction of a stream
+	idle    *idleClock // set once the exchange is a bidirectional stream
 }
 
-// limitBody puts the request's body under limit bytes. When it returns false the request is answered.
+// limitBody limits the request body to limit bytes. If Content-Length exceeds it, limitBody
+// responds with 413 and returns false.
 func (x *exchange) limitBody(limit int64) bool {
 	r := x.r
 	if r.ContentLength > limit {
@@ -76,7 +77,7 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// late ends a Read that has waited for too long.
+// late interrupts a Read that has timed out.
 func (b *requestBody) late() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -93,8 +94,8 @@ func (b *requestBody) late() {
 	b.interrupt()
 }
 
-// stream says that the answer has begun before the body's end: from here on what passes in the answer's direction keeps the
-// body's open, too.
+// stream switches to a shared idle timeout when the response starts before the request body ends.
+// Traffic in either direction then resets the timeout.
 func (b *requestBody) stream(idle *idleClock) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,7 +105,7 @@ func (b *requestBody) stream(idle *idleClock) {
 	}
 }
 
-// failure is what reading the body ended in, nil while it did not fail.
+// failure returns the body's read error, if any.
 func (b *requestBody) failure() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -113,14 +114,14 @@ func (b *requestBody) failure() error {
 
 func (b *requestBody) stop() { b.timer.Stop() }
 
-// failBody is fail for a request whose body will not be read to its end.
+// failBody sends an error response and prevents connection reuse, because the body is unread.
 func (x *exchange) failBody(status int, text string) {
 	x.closeConnection()
 	x.fail(status, text)
 }
 
-// closeConnection makes this answer the connection's last one, which cannot carry another request with a body half
-// read. By HTTP/2 only the stream ends.
+// closeConnection closes an HTTP/1.1 connection after this response, as required when the body is
+// partly read. It has no effect on HTTP/2.
 func (x *exchange) closeConnection() {
 	if x.r.ProtoMajor < 2 {
 		x.w.Header().Set("Connection", "close")

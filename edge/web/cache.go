@@ -13,42 +13,43 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// caching is an exchange's part in the cache. The zero value has none.
+// caching holds an exchange's cache state. The zero value means that the cache is not used.
 type caching struct {
-	on         bool // the zone caches
-	background bool // no client waits for the exchange itself
+	on         bool // caching is enabled for the zone
+	background bool // background fetch without a client
 	policy     cache.Policy
-	sent       cache.Changes // by rules of transform_request
-	skips      skips         // before the phase
+	sent       cache.Changes // header changes made by transform_request rules
+	skips      skips         // phases skipped by earlier rules
 	asked      cache.Asked
 	key        cache.Key
 	found      cache.Found
-	// conditions are the client's, which the origin does not get when the answer is to be stored.
+	// conditions holds the client's conditional headers, which are withheld from the origin when
+	// filling the cache.
 	conditions cache.Conditions
-	// forwarded is why the request goes to the origin, as Cache-Status tells it.
+	// forwarded is the fwd reason reported in Cache-Status.
 	forwarded string
 	begun     time.Time
 	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
 	ruleCredentials []string
 
-	flight      *cache.Flight // that this exchange brings, nil for none
-	validating  bool          // the origin is asked whether flight.Base is its answer yet
-	again       bool          // it said something of another answer: it is asked anew
-	conditional bool          // the client asked with conditions, which the origin did not get
-	over        bool          // the flight has ended, or its answer is this request's alone
-	whole       bool          // the body came with its head
-	object      *cache.Object // that the flight brings
-	setCookie   []string      // of the answer, which the object does not have
-	served      bool          // the client has its whole answer
-	waited      bool          // for an answer of another request that was not for this one
-	told        told          // what Cache-Status says, when it is no hit
-	stream      *clientStream // brings the client what the flight has, nil when none does
-	unhook      func()        // ends the watch over the client
-	outcome     string        // of the access log
+	flight      *cache.Flight // cache fill led by this exchange, or nil
+	validating  bool          // revalidating flight.Base
+	again       bool          // the 304 did not match; retry without validators
+	conditional bool          // the client's conditional headers were removed
+	over        bool          // the flight has ended or was released
+	whole       bool          // the whole body arrived with the headers
+	object      *cache.Object // object being filled
+	setCookie   []string      // Set-Cookie values, which are not cached
+	served      bool          // the client's response is complete
+	waited      bool          // waited for a response that it could not use
+	told        told          // Cache-Status details, unless a hit
+	stream      *clientStream // copies the flight to the client, or nil
+	unhook      func()        // stops watching for client disconnection
+	outcome     string        // cache result for the access log
 }
 
-// cachePhase answers from the cache, or decides what becomes of the origin's answer. Rules that match refine the zone's policy in
-// their order.
+// cachePhase applies matching cache rules to the zone's policy, then serves from the cache or
+// prepares to fill it. It reports whether it sent a response.
 func (x *exchange) cachePhase(name zone.Phase) bool {
 	x.findPin()
 	s := x.server
@@ -97,9 +98,8 @@ func (x *exchange) cachePhase(name zone.Phase) bool {
 	return false
 }
 
-// notCached tells why the cache has no part in a request by what it is: a body, which is not part of the key, a connection that
-// leaves HTTP, conditions that only an origin can judge, or a field by which origins let a client choose another method, path or host
-// than the key has. Empty: it has.
+// notCached returns the reason the request must bypass the cache, or "". A request bypasses it if
+// it has a body, an oversized key or a header rejected by Uncacheable.
 func (x *exchange) notCached() string {
 	r := x.r
 	if x.body != nil || r.ContentLength != 0 {
@@ -117,7 +117,9 @@ func (x *exchange) notCached() string {
 // reasonConnectionAuth is the Cache-Status detail for a client that uses NTLM or Negotiate.
 const reasonConnectionAuth = "connection-auth"
 
-// Uncacheable tells why the cache has no part in a request with such a header, empty: it has.
+// Uncacheable returns the reason a request with headers h must bypass the cache, or "". Such
+// headers are Upgrade, Expect, conditions that only the origin can evaluate, and overrides of the
+// method, path or host.
 func Uncacheable(h http.Header) string {
 	for name := range h {
 		switch name[0] {
@@ -146,7 +148,8 @@ func Uncacheable(h http.Header) string {
 	return ""
 }
 
-// override reports whether origins take a field, or what they may read it as, for another method, path, host, scheme or form of an answer.
+// override reports whether an origin might treat the header, under any spelling, as overriding the
+// method, path, host, scheme or response format.
 func override(name string) bool {
 	name = fieldname.Read(name)
 	switch name {
@@ -157,17 +160,18 @@ func override(name string) bool {
 	}
 	for _, prefix := range [...]string{"X-Http-", "X-Invoke-", "X-Middleware-", "X-Original-", "X-Override-", "X-Rewrite-"} {
 		if strings.HasPrefix(name, prefix) {
-			return !fieldname.AddressClaim(name) // which a trusted proxy in front may add to all that it sends
+			return !fieldname.AddressClaim(name) // a trusted proxy may add these to every request
 		}
 	}
 	return false
 }
 
-// maxRounds bounds how often a request waits for another's answer: one that then is not for it, by Vary, makes it look again.
+// maxRounds limits how many flights a request waits for. It tries again when the shared response
+// does not match its Vary headers.
 const maxRounds = 3
 
-// fromCache answers from what is stored or on its way. When it returns false the origin is to be asked, and flight is what its answer
-// goes into.
+// fromCache serves a cached or in-flight response. If it returns false, the caller must forward the
+// request. The response then fills x.cache.flight, if set.
 func (x *exchange) fromCache() (answered bool) {
 	s, c := x.server, &x.cache
 	store := s.config.Cache
@@ -220,7 +224,8 @@ func (x *exchange) fromCache() (answered bool) {
 			x.lead(flight)
 			return false
 		case leads:
-			// A part is served from the whole, which is fetched beside the request: what came of it decides.
+			// For a range request, fetch the whole object in the background and wait for that
+			// flight.
 			flight.Share()
 			if !x.fetch(flight) {
 				flight.Release(now, false)
@@ -251,8 +256,8 @@ func (x *exchange) countMiss() {
 	x.cache.outcome = "miss"
 }
 
-// invalidate makes invalid what an unsafe method that succeeded may have changed: its target, and what Location and Content-Location
-// name of the same host (RFC 9111 §4.4), by either scheme.
+// invalidate evicts the target of a successful unsafe request, and same-host URLs in Location and
+// Content-Location (RFC 9111 §4.4). It covers both http and https.
 func (x *exchange) invalidate(h http.Header) {
 	x.invalidateTarget(x.rule.Path, x.rule.Query)
 	for _, name := range [...]string{"Location", "Content-Location"} {

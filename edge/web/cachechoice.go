@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// skips are the phases that decide what is stored and served and were skipped by rules of earlier ones.
+// skips records which of the phases that affect caching were skipped by earlier rules.
 type skips struct{ cache, origin, function bool }
 
 func (s *skips) of(name zone.Phase) *bool {
@@ -25,8 +25,9 @@ func (s *skips) of(name zone.Phase) *bool {
 	return new(bool)
 }
 
-// choose runs the phases that come after the cache's before anything is looked for: what is stored is served only to requests that
-// the same pool or function would answer, whatever it was that their rules chose by. true: the request is answered.
+// choose runs the origin and function phases before the cache lookup. This ensures that an object
+// is served only to requests routed to the same pool or function. It reports whether it sent a
+// response.
 func (x *exchange) choose() bool {
 	c := &x.cache
 	if x.zone.Rules == nil {
@@ -45,7 +46,7 @@ func (x *exchange) choose() bool {
 	return false
 }
 
-// sentWith is what rules changed of a request, and what one more did.
+// sentWith returns c updated with one rule's header change.
 func sentWith(c cache.Changes, action zone.Action, p *zone.Parameters) cache.Changes {
 	name := http.CanonicalHeaderKey(p.Name)
 	if action == zone.ActionSetHeader {
@@ -54,7 +55,7 @@ func sentWith(c cache.Changes, action zone.Action, p *zone.Parameters) cache.Cha
 	return c.Remove(name)
 }
 
-// chosen keeps the phases that choose has run from being run again.
+// chosen marks the phases run by choose so that they do not run twice.
 func (x *exchange) chosen() {
 	if x.zone.Rules == nil {
 		return
@@ -65,11 +66,11 @@ func (x *exchange) chosen() {
 	x.skipped[zone.PhaseOrigin], x.skipped[zone.PhaseFunction] = true, true
 }
 
-// policyUnder is the policy that another view of the zone has for the request, with what would answer it there. It has no effect on
-// the request.
+// policyUnder computes the request's cache policy, including its pool or function, under z from a
+// different view. It does not modify the request.
 func (x *exchange) policyUnder(z *edge.Zone) cache.Policy {
 	policy, skipped := *z.Cache, x.cache.skips
-	policy.Sent = x.cache.policy.Sent // as it was asked, whatever rules say now
+	policy.Sent = x.cache.policy.Sent // the headers were sent under the old rules
 	for rule := range x.under(z, zone.PhaseCache, &skipped) {
 		if rule.Action == zone.ActionCache {
 			policy.Apply(&rule.Parameters)
@@ -93,7 +94,7 @@ func (x *exchange) policyUnder(z *edge.Zone) cache.Policy {
 	return policy
 }
 
-// under goes over the rules of a phase that match in another view, up to one that ends the phase.
+// under yields z's matching rules for a phase, stopping at a rule that ends the phase.
 func (x *exchange) under(z *edge.Zone, name zone.Phase, skipped *skips) iter.Seq[*rules.Rule] {
 	return func(yield func(*rules.Rule) bool) {
 		if *skipped.of(name) {

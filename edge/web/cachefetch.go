@@ -10,11 +10,12 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
 
-// maxFetches bounds the exchanges that no client waits for: those that validate what was served stale, and that fetch the whole of
-// which a part was asked for.
+// maxFetches limits concurrent background fetches, which revalidate stale objects and fill the
+// cache for range requests.
 const maxFetches = 256
 
-// refresh validates the stale object that is being served, unless somebody does already or as many as may be are under way.
+// refresh revalidates the stale object in the background, unless that is already in progress or
+// maxFetches is reached.
 func (x *exchange) refresh() {
 	c := &x.cache
 	f, leads := x.server.config.Cache.Join(&c.key, &c.policy, &c.found)
@@ -28,7 +29,8 @@ func (x *exchange) refresh() {
 	}
 }
 
-// fetch has a flight brought by an exchange of its own, as this one's client would ask for it. false: too many are under way.
+// fetch fills f in the background using a copy of this request. It returns false if maxFetches is
+// reached.
 func (x *exchange) fetch(f *cache.Flight) bool {
 	s := x.server
 	select {
@@ -65,7 +67,7 @@ func (x *exchange) fetch(f *cache.Flight) bool {
 	return true
 }
 
-// bring runs an exchange that no client waits for.
+// bring runs a background fetch.
 func (x *exchange) bring() {
 	defer func() {
 		if r := recover(); r != nil && r != http.ErrAbortHandler && x.server.config.Logger != nil {
@@ -74,11 +76,12 @@ func (x *exchange) bring() {
 	}()
 	defer x.closeCache()
 	x.cache.begun = x.server.config.Now()
-	x.produce() // by what was chosen already
+	x.produce() // the pool or function is already selected
 	x.endCache()
 }
 
-// produce has the function or an origin answer, once more when a 304 was of another answer than the one that is stored.
+// produce gets a response from the function or origin. If a 304 does not match the cached object,
+// it retries without validators.
 func (x *exchange) produce() {
 	if x.function == nil && !x.chooseTarget() {
 		return
@@ -95,7 +98,7 @@ func (x *exchange) produce() {
 	x.fulfil()
 }
 
-// fulfil answers by the function or the origin that was chosen.
+// fulfil sends the request to the selected function or origin.
 func (x *exchange) fulfil() {
 	if x.function != nil {
 		x.callFunction()
@@ -104,7 +107,7 @@ func (x *exchange) fulfil() {
 	x.forward()
 }
 
-// nowhere is the client of an exchange that none waits for.
+// nowhere is a ResponseWriter that discards the output of a background fetch.
 type nowhere struct{ header http.Header }
 
 func (n *nowhere) Header() http.Header         { return n.header }

@@ -11,7 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// lead makes the exchange bring a flight: the origin is asked for the whole answer, or whether the stale one is its answer yet.
+// lead makes x the leader of f. It replaces the client's conditional and range headers with the
+// stale object's validators, if any.
 func (x *exchange) lead(f *cache.Flight) {
 	c := &x.cache
 	c.flight = f
@@ -35,7 +36,7 @@ func (x *exchange) lead(f *cache.Flight) {
 	c.validating = etag != "" || lastModified != ""
 }
 
-// alone makes the exchange bring an answer that nobody waits for. The origin gets the request as it is.
+// alone starts an unshared flight. The request headers are forwarded unchanged.
 func (x *exchange) alone() {
 	c := &x.cache
 	c.flight = x.server.config.Cache.Alone(&c.key, &c.policy, &c.found)
@@ -43,7 +44,7 @@ func (x *exchange) alone() {
 	x.hook()
 }
 
-// hook lets a client that leaves leave its flight, until the exchange ends.
+// hook arranges to leave the flight if the client disconnects during the exchange.
 func (x *exchange) hook() {
 	c := &x.cache
 	if c.unhook != nil || c.background {
@@ -60,8 +61,9 @@ func (x *exchange) hook() {
 	conn.OnLeave(&leave)
 }
 
-// cacheAnswer decides what becomes of an origin's answer, whose header is in the client's. When it returns true the cache has it:
-// the client is answered from there, and the body goes there.
+// cacheAnswer offers an upstream response to the cache. Its headers must already be in
+// x.w.Header(). If it returns true, the cache responds to the client and body writes go to
+// x.w.sink.
 func (x *exchange) cacheAnswer(status int) bool {
 	c := &x.cache
 	h := x.w.Header()
@@ -106,7 +108,7 @@ func (x *exchange) cacheAnswer(status int) bool {
 	}
 	if why != "" {
 		if status >= 502 && status <= 504 {
-			// It says nothing of the request, and who waits would find the same.
+			// A gateway error is not specific to this request, so fail the waiters too.
 			c.flight.Fail(status, nil)
 		} else {
 			c.flight.Release(now, c.conditional || c.background || why == cache.ReasonSize)
@@ -128,19 +130,19 @@ func (x *exchange) cacheAnswer(status int) bool {
 	c.object, c.setCookie = o, h["Set-Cookie"]
 	clear(h)
 	x.w.sink = (*filling)(x)
-	x.tell("miss", told{forwarded: c.forwarded}.fresh(o.TTLSeconds(now))) // whether it is stored shows at its end
+	x.tell("miss", told{forwarded: c.forwarded}.fresh(o.TTLSeconds(now))) // "stored" is unknown until the body ends
 	if !c.background && !c.whole {
 		x.beginClient(length)
 	}
 	return true
 }
 
-// reasonConnection is why an answer is not stored whose origin says in Connection of a field that decides on storing that it is for
-// this hop alone: it is gone by now, and its absence must not make more storable than it would (RFC 9110 §7.6.1).
+// reasonConnection marks a response as uncacheable because Connection listed a header that affects
+// caching. Stripping that header (RFC 9110 §7.6.1) must not make the response more cacheable.
 const reasonConnection = "connection"
 
-// overrules reports whether an answer tells that what is stored of its key is not suitable any more (RFC 9111 §4.3.3), with a validator or
-// without: not an error of the server's, nor what speaks of the client's own copy or range.
+// overrules reports whether a response with this status supersedes the cached object (RFC 9111
+// §4.3.3). Server errors and responses to the client's own conditions or range do not.
 func overrules(status int) bool {
 	switch status {
 	case http.StatusPartialContent, http.StatusNotModified, http.StatusPreconditionFailed, http.StatusRequestedRangeNotSatisfiable:
@@ -149,7 +151,7 @@ func overrules(status int) bool {
 	return status < 500
 }
 
-// bodyLength is the length of an answer's body as its head tells it, -1 when it does not.
+// bodyLength returns the body length implied by the status and headers, or -1 if unknown.
 func bodyLength(status int, h http.Header) int64 {
 	if status == http.StatusNoContent {
 		return 0
@@ -162,7 +164,7 @@ func bodyLength(status int, h http.Header) int64 {
 	return -1
 }
 
-// validated takes a 304 to a question whether the stale object is the answer yet.
+// validated handles a 304 response to a revalidation request.
 func (x *exchange) validated(head *cache.Head) bool {
 	c := &x.cache
 	o, why, ok := c.flight.Base.Refreshed(c.flight.Policy(), &c.asked, head)
@@ -191,7 +193,7 @@ func (x *exchange) validated(head *cache.Head) bool {
 	return true
 }
 
-// overWithStale answers everybody with what is stale, since the origin failed with a status.
+// overWithStale serves the stale object to the client and all waiters after an origin failure.
 func (x *exchange) overWithStale(status int) {
 	c := &x.cache
 	now := x.server.config.Now()
@@ -204,7 +206,8 @@ func (x *exchange) overWithStale(status int) {
 	x.w.sink = new(refusing)
 }
 
-// failing is told that the request is about to be answered with an error of the node's own. When it returns true it is answered.
+// failing updates the flight before the node sends its own error response. It returns true if it
+// served a stale object instead.
 func (x *exchange) failing(status int) bool {
 	c := &x.cache
 	if c.flight == nil {
@@ -232,10 +235,11 @@ func (x *exchange) failing(status int) bool {
 	return false
 }
 
-// filling takes the body of an answer into its flight.
+// filling is an io.Writer that writes the response body to the exchange's flight.
 type filling exchange
 
-// Write implements io.Writer. What becomes too long, or more than may be on its way, goes on to the client that asked, alone.
+// Write implements io.Writer. If the body exceeds a cache limit, it releases the flight and streams
+// the rest only to the leader's client.
 func (f *filling) Write(p []byte) (int, error) {
 	x := (*exchange)(f)
 	c := &x.cache
@@ -263,12 +267,13 @@ func (f *filling) Write(p []byte) (int, error) {
 	return x.w.Write(p)
 }
 
-// trailed is told that a trailer follows the body that was taken into the flight: the answer is not stored, for what is stored has none, and
-// the client that asked has its body. toClient: the trailer can follow it. left: the client is not there any more.
+// trailed abandons a cache fill because the response has trailers, and finishes sending the body to
+// the client. toClient reports whether the trailers may be forwarded, and left whether the client
+// has disconnected.
 func (x *exchange) trailed() (toClient, left bool) {
 	c := &x.cache
 	if c.object == nil || c.over {
-		return false, false // an answer that nobody wants
+		return false, false // the response is being discarded
 	}
 	if overrules(c.object.Status) {
 		c.flight.Overtaken()
@@ -288,12 +293,12 @@ func (x *exchange) trailed() (toClient, left bool) {
 	return x.w.status != http.StatusPartialContent, false
 }
 
-// maxRefused bounds how much of an answer that nobody wants is read, so that its connection can be used again.
+// maxRefused limits the bytes drained from an unwanted response in order to reuse its connection.
 const maxRefused = 64 << 10
 
 var errNobody = errors.New("nobody wants the rest of the answer")
 
-// refusing takes an answer that nobody wants, as far as that is worth it.
+// refusing discards up to maxRefused bytes and then fails.
 type refusing struct{ n int }
 
 // Write implements io.Writer.
@@ -304,14 +309,15 @@ func (r *refusing) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// clientStream sends the client what its flight brings, beside the exchange that brings it: a client that is slow holds up nobody else.
+// clientStream copies a flight to the leader's client on a separate goroutine, so that a slow
+// client does not delay waiters.
 type clientStream struct {
 	recorder
 	done chan struct{}
 	err  error
 }
 
-// beginClient sends the client the head, and begins to send the body.
+// beginClient sends the response headers and starts streaming the body to the client.
 func (x *exchange) beginClient(length int64) {
 	c := &x.cache
 	part, body := x.clientHead(length)
@@ -326,11 +332,11 @@ func (x *exchange) beginClient(length int64) {
 	go func() {
 		defer close(s.done)
 		s.err = copyFlight(&s.recorder, flight, part, nil)
-		s.flush() // of an answer that has no end too
+		s.flush() // even if the response is incomplete
 	}()
 }
 
-// clientHead sends the client that asked the head of the answer.
+// clientHead sends the response headers to the leader's client.
 func (x *exchange) clientHead(length int64) (part cache.Part, body bool) {
 	c := &x.cache
 	if len(c.setCookie) > 0 {
@@ -338,13 +344,13 @@ func (x *exchange) clientHead(length int64) (part cache.Part, body bool) {
 	}
 	x.tellAge(c.object, x.server.config.Now())
 	sink := x.w.sink
-	x.w.sink = nil // what is answered here is the client's
+	x.w.sink = nil // write to the client, not the flight
 	part, body = x.serveHead(c.object, &c.conditions, length)
 	x.w.sink = sink
 	return part, body
 }
 
-// joinClient waits until the client has what the flight brought.
+// joinClient waits for the client stream, if any, to finish.
 func (x *exchange) joinClient() error {
 	s := x.cache.stream
 	if s == nil {
@@ -356,7 +362,8 @@ func (x *exchange) joinClient() error {
 	return s.err
 }
 
-// settle is how the answer is stored under the view that is served now, which may not be the one that it was asked for under.
+// settle determines how to store the response under the live view, which may have changed since the
+// request began.
 func (x *exchange) settle() cache.Settled {
 	c := &x.cache
 	settled := cache.Settled{Policy: c.flight.Policy(), Query: c.key.Query, Generation: x.view.Generation()}
@@ -381,7 +388,7 @@ func (x *exchange) settle() cache.Settled {
 	return settled
 }
 
-// kept is t of an answer o that came to its end: it is stored, or why says why not, and then no lifetime is told of it.
+// kept completes t with the stored flag and o's TTL, or with why if o was not stored.
 func (x *exchange) kept(t told, o *cache.Object, why string, now time.Time) told {
 	if why != "" {
 		t.detail = why
@@ -391,7 +398,7 @@ func (x *exchange) kept(t told, o *cache.Object, why string, now time.Time) told
 	return t.fresh(o.TTLSeconds(now))
 }
 
-// endCache stores an answer that came to its end, and lets the client have what it has not yet.
+// endCache stores a completed response and finishes sending it to the client.
 func (x *exchange) endCache() {
 	c := &x.cache
 	if c.flight == nil {
@@ -404,7 +411,7 @@ func (x *exchange) endCache() {
 		switch {
 		case c.stream != nil:
 			if x.joinClient() != nil {
-				panic(http.ErrAbortHandler) // the client left
+				panic(http.ErrAbortHandler) // the client disconnected
 			}
 		case !c.served && !c.background:
 			c.served = true
@@ -417,17 +424,18 @@ func (x *exchange) endCache() {
 	x.closeCache()
 }
 
-// abandon ends an exchange whose answer has no end. A client that has all of its own answer is not concerned.
+// abandon handles an incomplete upstream response. It aborts the handler unless the client's
+// response is already complete.
 func (x *exchange) abandon() {
 	c := &x.cache
 	served := c.served
 	x.closeCache()
 	if !served {
-		panic(http.ErrAbortHandler) // as net/http asks of a handler that cannot end its answer
+		panic(http.ErrAbortHandler) // the net/http convention for aborting a response
 	}
 }
 
-// closeCache gives a flight up that has not ended.
+// closeCache cleans up the flight, failing it if it has not ended.
 func (x *exchange) closeCache() {
 	c := &x.cache
 	f := c.flight
@@ -438,7 +446,7 @@ func (x *exchange) closeCache() {
 	if !c.over {
 		c.over = true
 		if c.background {
-			f.Unsettled(x.server.config.Now()) // of a client's own, it may be the client that left
+			f.Unsettled(x.server.config.Now()) // with a client, a disconnect could be the cause
 		}
 		f.Fail(http.StatusBadGateway, nil)
 	}

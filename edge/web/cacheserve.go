@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cache"
 )
 
-// hit answers with o, which is stored.
+// hit serves the cached object o.
 func (x *exchange) hit(o *cache.Object, now time.Time, kind cache.Kind) {
 	x.server.config.Cache.Count(kind)
 	x.cache.outcome = "hit"
@@ -24,7 +24,7 @@ func (x *exchange) hit(o *cache.Object, now time.Time, kind cache.Kind) {
 	x.serve(o, &conditions)
 }
 
-// serve answers with an object whose body is there.
+// serve responds with an object whose body is complete.
 func (x *exchange) serve(o *cache.Object, conditions *cache.Conditions) {
 	x.cache.served = true
 	if part, body := x.serveHead(o, conditions, int64(len(o.Body))); body {
@@ -32,8 +32,8 @@ func (x *exchange) serve(o *cache.Object, conditions *cache.Conditions) {
 	}
 }
 
-// serveHead sends the head of an answer with o, whose body has size octets, -1 while nobody knows, and returns what of the body is to
-// follow, if any is.
+// serveHead sends o's status and headers. It returns the byte range to send and whether a body
+// follows. size is the body length, or -1 if unknown.
 func (x *exchange) serveHead(o *cache.Object, conditions *cache.Conditions, size int64) (part cache.Part, body bool) {
 	h := x.w.Header()
 	status, part := o.Answer(x.r.Method, conditions, size)
@@ -64,7 +64,8 @@ func (x *exchange) serveHead(o *cache.Object, conditions *cache.Conditions, size
 	return part, x.r.Method != http.MethodHead && size != 0
 }
 
-// ofBody reports whether a field describes a body that a 304 does not have (RFC 9110 §15.4.5).
+// ofBody reports whether a header describes the body and must be omitted from a 304 (RFC 9110
+// §15.4.5).
 func ofBody(name string) bool {
 	switch name {
 	case "Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Content-Md5", "Content-Digest", "Repr-Digest":
@@ -73,8 +74,9 @@ func ofBody(name string) bool {
 	return false
 }
 
-// await waits for a flight that another exchange brings and answers with what it brought. again: that is not for this request, which
-// is to look anew; neither: it goes to the origin by itself. own: the other exchange is one for this request, of which a part was asked for.
+// await waits for another exchange's flight and serves its result. If again is true, the result did
+// not match and the caller should repeat the lookup. If both results are false, the caller should
+// contact the origin. own indicates a background fetch started for this range request.
 func (x *exchange) await(f *cache.Flight, own bool) (answered, again bool) {
 	s, c := x.server, &x.cache
 	outcome := "miss"
@@ -107,7 +109,7 @@ func (x *exchange) await(f *cache.Flight, own bool) (answered, again bool) {
 		if part, body := x.serveHead(a.Object, &conditions, a.Length); body {
 			if err := copyFlight(x.w, f, part, left); err != nil {
 				x.w.flush()
-				panic(http.ErrAbortHandler) // the answer has begun and has no end
+				panic(http.ErrAbortHandler) // the response cannot be completed
 			}
 		}
 		return true, false
@@ -129,7 +131,8 @@ func (x *exchange) await(f *cache.Flight, own bool) (answered, again bool) {
 	return false, false
 }
 
-// serveStale answers with o, since the origin failed with a status, for another request when collapsed is true.
+// serveStale serves o after the origin failed with status. collapsed indicates that another request
+// saw the failure.
 func (x *exchange) serveStale(o *cache.Object, status int, collapsed bool, now time.Time) {
 	x.server.config.Cache.Count(cache.StaleHit)
 	x.tell("stale", told{forwarded: forwardedStale, status: status, collapsed: collapsed, detail: "stale-if-error"}.fresh(o.TTLSeconds(now)))
@@ -141,14 +144,15 @@ func (x *exchange) serveStale(o *cache.Object, status int, collapsed bool, now t
 	x.serve(o, &conditions)
 }
 
-// tellAge adds Age to an answer that is not new.
+// tellAge sets the Age header if o is at least one second old.
 func (x *exchange) tellAge(o *cache.Object, now time.Time) {
 	if age := o.Age(now); age >= time.Second {
 		x.w.Header()["Age"] = []string{strconv.FormatInt(int64(age/time.Second), 10)}
 	}
 }
 
-// leaving returns a channel that is closed when the client leaves, until unhook.
+// leaving returns a channel that is closed when the client disconnects. Call unhook to stop
+// watching.
 func (x *exchange) leaving() (left <-chan struct{}, unhook func()) {
 	conn := x.w.conn
 	if conn == nil {
@@ -163,7 +167,8 @@ func (x *exchange) leaving() (left <-chan struct{}, unhook func()) {
 
 var errFlight = errors.New("the answer on its way has no end")
 
-// copyFlight sends a part of what a flight brings as it comes; of a body whose length nobody knows, all.
+// copyFlight streams a byte range of f to w as it arrives. If the length is unknown, it streams the
+// whole body.
 func copyFlight(w *recorder, f *cache.Flight, part cache.Part, left <-chan struct{}) error {
 	for at := part.Start; part.End < 0 || at < part.End; {
 		p, more, ended, whole := f.Next(at)

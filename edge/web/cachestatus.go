@@ -8,22 +8,23 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cache"
 )
 
-// Why a request went forward (RFC 9211 §2.2).
+// Values of the Cache-Status fwd parameter (RFC 9211 §2.2).
 const (
-	forwardedBypass   = "bypass"    // the cache had no part, by a rule or by what the request is
-	forwardedMethod   = "method"    // by its method
-	forwardedURIMiss  = "uri-miss"  // there is nothing under the key
-	forwardedVaryMiss = "vary-miss" // there is, for other values of the fields in Vary
+	forwardedBypass   = "bypass"    // excluded by a rule, or an uncacheable request
+	forwardedMethod   = "method"    // the method is not cacheable
+	forwardedURIMiss  = "uri-miss"  // no object has this key
+	forwardedVaryMiss = "vary-miss" // no object matches the Vary headers
 	forwardedStale    = "stale"
 	forwardedRequest  = "request" // what there is may not be served to a request with credentials
 )
 
-// told is what Cache-Status (RFC 9211 §2) says of an answer that is no hit.
+// told holds the Cache-Status parameters for a response that is not a hit (RFC 9211 §2).
 type told struct {
-	forwarded string // empty: it did not go forward, nor is it a hit
-	// status is what the origin answered with where the client is answered with another, else 0.
+	forwarded string // empty if the request was not forwarded
+	// status is the origin's status if it differs from the one sent to the client, or 0.
 	status int
-	// collapsed: the answer is what another request brought, or notUsed, was waited for in vain.
+	// collapsed means that another request's response was reused. notUsed means that the request
+	// waited for one but could not use it.
 	collapsed, notUsed bool
 	stored             bool
 	detail             string
@@ -31,7 +32,7 @@ type told struct {
 	ttl                int64 // seconds
 }
 
-// fresh is t with what is left of o's lifetime.
+// fresh returns t with its ttl parameter set.
 func (t told) fresh(seconds int64) told {
 	t.ttl, t.hasTTL = seconds, true
 	return t
@@ -64,7 +65,7 @@ func (t *told) String() string {
 	return b.String()
 }
 
-// tell notes what the access log and Cache-Status say of the cache's part.
+// tell records the cache result for the access log and Cache-Status.
 func (x *exchange) tell(outcome string, t told) {
 	c := &x.cache
 	if t.forwarded != "" && !t.collapsed {
@@ -74,8 +75,8 @@ func (x *exchange) tell(outcome string, t told) {
 	x.w.cacheStatus = []string{t.String()}
 }
 
-// tellOrigins notes that the origin answered with another status than the client is answered with, who without a word takes it for the
-// same (RFC 9211 §2.3).
+// tellOrigins adds fwd-status if the origin's status differs from the one sent to the client (RFC
+// 9211 §2.3).
 func (x *exchange) tellOrigins(status, client int) {
 	t := &x.cache.told
 	if t.forwarded == "" || t.status != 0 || status == client {
@@ -85,7 +86,7 @@ func (x *exchange) tellOrigins(status, client int) {
 	x.w.cacheStatus = []string{t.String()}
 }
 
-// tellMethod notes that a method is none that the cache answers.
+// tellMethod reports fwd=method for methods other than GET and HEAD.
 func (x *exchange) tellMethod() {
 	if m := x.r.Method; m != http.MethodGet && m != http.MethodHead {
 		x.w.cacheStatus = []string{cache.Name + "; fwd=" + forwardedMethod}

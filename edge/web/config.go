@@ -14,71 +14,81 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 )
 
-// maxHeaderBytes bounds the head of a request by HTTP/2 (431 beyond; net/http reads a little more before it says so) and of an
-// origin's response (502 beyond). That by HTTP/1.1 is bounded by http1.MaxHead.
+// maxHeaderBytes limits the headers of HTTP/2 requests (431, with some slack in net/http) and
+// origin responses (502). HTTP/1.1 requests use http1.MaxHead.
 const maxHeaderBytes = 64 << 10
 
-// Config of a Server. Zero fields take the default that is told; a negative duration or number is as zero.
+// Config configures a Server. Zero or negative values select the documented defaults.
 type Config struct {
-	// View returns the view to serve from, nil when there is none yet: requests are answered 503 then.
+	// View returns the live view. Requests get 503 while it returns nil.
 	View func() *edge.View
-	// Addr is host:port to listen on by TCP; port 0 takes a free one.
+	// Addr is the host:port for plain HTTP. Port 0 picks a free port.
 	Addr string
-	// TLSAddr is the same for TLS, with HTTP/2 and HTTP/1.1 by ALPN; empty: TLS is not served. All bounds are those of both
-	// addresses together.
+	// TLSAddr is the host:port for HTTPS, which offers HTTP/2 and HTTP/1.1 through ALPN. If empty,
+	// TLS is disabled. All limits apply to both listeners combined.
 	TLSAddr string
-	// AllowedOrigins are ranges that origins may be in although they are private, loopback or the like.
+	// AllowedOrigins permits origins in ranges that are otherwise blocked, such as private and
+	// loopback addresses.
 	AllowedOrigins []netip.Prefix
-	// Logger takes what an operator must know; nil: nothing is logged.
+	// Logger receives warnings and errors. If nil, nothing is logged.
 	Logger *slog.Logger
-	// AccessLog takes one record per request that the zone's log_sampling picks; nil: no access log.
+	// AccessLog, if not nil, receives a record for each request sampled by its zone's log_sampling.
 	AccessLog *slog.Logger
-	// Trace takes the trace of each request that is picked by its zone's trace_sampling, or by a trusted proxy before the node, once
-	// the request has ended, a WebSocket once the connection has switched. What it is given is its own. It must not wait. nil: no request
-	// is traced.
+	// Trace, if not nil, receives the traces of requests sampled by trace_sampling or by a trusted
+	// proxy. It is called when a request ends or a WebSocket upgrade completes. It owns its
+	// argument and must not block.
 	Trace func(*Trace)
-	// Zones counts requests by zone, beside Metrics; nil: no zone's are.
+	// Zones, if not nil, counts requests per zone.
 	Zones *perzone.Set[ZoneCounts]
-	// Cache is where answers are kept, beyond the server too; nil: nothing is cached.
+	// Cache stores responses and may outlive the server. If nil, caching is disabled.
 	Cache *cache.Cache
-	// CacheWait is how long a request waits for the answer that another one of the same key brings, default 10s, before it asks the
-	// origin itself. MaxRequestsPerZone bounds how many wait.
+	// CacheWait is how long a collapsed request waits before contacting the origin itself (default
+	// 10s). MaxRequestsPerZone limits the number of waiters.
 	CacheWait time.Duration
-	// Resolver of origin host names; nil: the system's.
+	// Resolver resolves origin host names. If nil, the system resolver is used.
 	Resolver *net.Resolver
-	// OriginRoots are the authorities that origins' certificates are verified against; nil: the system's.
+	// OriginRoots holds the CAs for verifying origin certificates. If nil, the system roots are
+	// used.
 	OriginRoots *x509.CertPool
-	// Now is the clock of access log records, traces and how long requests took; nil: time.Now.
+	// Now is the clock for access logs, traces, request durations and the cache. The default is
+	// time.Now.
 	Now func() time.Time
 
-	// MaxConnections of clients, default 16,384: others wait in the kernel's accept queue.
+	// MaxConnections limits client connections (default 16,384). Further connections wait in the
+	// kernel's accept queue.
 	MaxConnections int
-	// MaxRequests being handled, WebSockets included, default 8,192: others are answered 503.
+	// MaxRequests limits concurrent requests, including WebSockets (default 8,192). Further
+	// requests get 503.
 	MaxRequests int
-	// MaxRequestsPerZone of them, default three quarters of MaxRequests: others of that zone are answered 503, and what one zone's
-	// slow origins hold up is not all that the node has.
+	// MaxRequestsPerZone limits one zone's concurrent requests, so that its slow origins cannot
+	// exhaust the node. Further requests get 503. The default is three quarters of MaxRequests.
 	MaxRequestsPerZone int
-	// MaxHandshakes of TLS that are worked on at once, default 1,024: what another one has sent waits. One that waits for its client is
-	// none of them. HandshakeTimeout bounds each, default 10s.
+	// MaxHandshakes limits the TLS handshakes being processed at once (default 1,024); others are
+	// queued. Handshakes waiting for the client do not count. HandshakeTimeout limits each
+	// handshake (default 10s).
 	MaxHandshakes    int
 	HandshakeTimeout time.Duration
-	// HeaderTimeout for reading a request's head, default 10s. IdleTimeout between requests, default 75s.
+	// HeaderTimeout limits the time to read request headers (default 10s). IdleTimeout limits the
+	// time between requests (default 75s).
 	HeaderTimeout, IdleTimeout time.Duration
-	// BodyStall is how long a request's body may bring nothing (408), default 30s; WriteStall how long a
-	// client, or an origin that a body is sent to (504), may take nothing, default 60s.
+	// BodyStall is how long a request body read may block before a 408 (default 30s). WriteStall is
+	// how long a write to a client or origin may block (default 60s). A stalled origin causes a
+	// 504.
 	BodyStall, WriteStall time.Duration
-	// DialTimeout for reaching an origin, and again for TLS with it, default 5s.
+	// DialTimeout limits connecting to an origin and, separately, the TLS handshake (default 5s).
 	DialTimeout time.Duration
-	// OriginHeaderTimeout is how long an origin may think after it got the request (504), default 60s.
+	// OriginHeaderTimeout limits the wait for response headers after a request is sent (default
+	// 60s). Exceeding it causes a 504.
 	OriginHeaderTimeout time.Duration
-	// StreamIdleTimeout is how long nothing may pass either way over an answer that has begun, a stream of both directions or a
-	// WebSocket, default 5 min.
+	// StreamIdleTimeout closes a response body, bidirectional stream or WebSocket that has no
+	// traffic in either direction (default 5m).
 	StreamIdleTimeout time.Duration
-	// OriginIdleTimeout closes an idle connection to an origin, default 90s. MaxIdleOriginConns are kept over
-	// all, default 4,096, and MaxIdleConnsPerOrigin for one origin of one zone, default 256.
+	// OriginIdleTimeout closes idle origin connections (default 90s). MaxIdleOriginConns limits
+	// their total number (default 4,096), and MaxIdleConnsPerOrigin their number per zone and
+	// origin (default 256).
 	OriginIdleTimeout                         time.Duration
 	MaxIdleOriginConns, MaxIdleConnsPerOrigin int
-	// Grace is how long requests may take to end once serving stops, default 10s.
+	// Grace is how long in-flight requests may run during shutdown (default 10s).
 	Grace time.Duration
 }
 
@@ -126,7 +136,8 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// stdLogger is what net/http's own complaints (a handler's panic, an accept that failed) go to.
+// stdLogger returns the logger for net/http's own errors, such as handler panics and accept
+// failures.
 func (c *Config) stdLogger() *log.Logger {
 	if c.Logger == nil {
 		return log.New(io.Discard, "", 0)

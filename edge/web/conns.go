@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// connSet bounds the connections of clients over all listeners and keeps them, so that those which have left their server's care can be
-// closed too.
+// connSet limits client connections across all listeners. It tracks them so that shutdown can also
+// close hijacked ones.
 type connSet struct {
 	slots chan struct{}
 
@@ -18,7 +18,7 @@ func newConnSet(limit int) *connSet {
 	return &connSet{slots: make(chan struct{}, limit), conns: make(map[net.Conn]struct{})}
 }
 
-// accept accepts a connection of l, once there is a slot for it. done closed ends the waiting.
+// accept waits for a free slot and then accepts a connection from l. Closing done cancels the wait.
 func (s *connSet) accept(l net.Listener, done <-chan struct{}) (*clientConn, error) {
 	select {
 	case s.slots <- struct{}{}:
@@ -37,7 +37,7 @@ func (s *connSet) accept(l net.Listener, done <-chan struct{}) (*clientConn, err
 	return c, nil
 }
 
-// closeAll closes every connection that is still open, without a word.
+// closeAll closes all open connections without a graceful shutdown.
 func (s *connSet) closeAll() {
 	s.mu.Lock()
 	open := make([]net.Conn, 0, len(s.conns))
@@ -56,7 +56,7 @@ func (s *connSet) len() int {
 	return len(s.conns)
 }
 
-// clientConn is a client's connection as it was accepted. Its slot is free once it is closed.
+// clientConn is an accepted connection that releases its slot when closed.
 type clientConn struct {
 	net.Conn
 	set  *connSet
@@ -64,10 +64,10 @@ type clientConn struct {
 	pins pinSet
 }
 
-// NetConn is the connection as the system has it.
+// NetConn returns the underlying connection.
 func (c *clientConn) NetConn() net.Conn { return c.Conn }
 
-// CloseWrite ends this side.
+// CloseWrite shuts down the writing side of the connection.
 func (c *clientConn) CloseWrite() error {
 	if t, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return t.CloseWrite()

@@ -17,20 +17,20 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// target is where one request goes. Two targets of equal key are reached by the same connections.
+// target is the upstream destination of a request. Targets with equal keys share connections.
 type target struct {
 	scheme zone.Scheme
-	// addresses are tried in turn; else host is resolved at each dial.
+	// addresses lists the IP addresses to try. If it is empty, host is resolved on each dial.
 	addresses []netip.AddrPort
 	host      string // host:port
 	// sni is the TLS server name.
 	sni        string
 	hostHeader string
 	key        originKey
-	origin     *pool.Origin // nil for a record's own content
+	origin     *pool.Origin // nil if the target comes from a proxied record
 }
 
-// poolTarget makes the target a pool's origin.
+// poolTarget returns the target for pool origin o, reusing x.to.
 func (x *exchange) poolTarget(o *pool.Origin) *target {
 	z, host, t := x.zone.Config, x.rule.Host, &x.to
 	*t = target{scheme: o.Scheme, host: o.Address, hostHeader: host, origin: o}
@@ -51,7 +51,7 @@ func (x *exchange) poolTarget(o *pool.Origin) *target {
 	return t
 }
 
-// recordTarget is the target of a proxied record's own content, by plain HTTP on port 80.
+// recordTarget returns the target for a proxied record, using plain HTTP on port 80.
 func recordTarget(z *zone.Zone, o edge.Origin, host string) *target {
 	t := &target{scheme: zone.SchemeHTTP, hostHeader: host}
 	t.key = originKey{zone: z.ID, scheme: t.scheme}
@@ -76,18 +76,20 @@ func recordTarget(z *zone.Zone, o edge.Origin, host string) *target {
 	return t
 }
 
-// secure reports whether the target is spoken to by TLS.
+// secure reports whether the target uses TLS.
 func (t *target) secure() bool { return t.scheme == zone.SchemeHTTPS }
 
-// dialer opens connections to origins, each address judged after resolution and just before it is used.
+// dialer connects to origins. The origin guard checks each resolved address immediately before
+// connecting.
 type dialer struct {
 	net  net.Dialer
 	tls  *tls.Config
-	wait time.Duration // of the TLS handshake
-	turn atomic.Uint32 // where the next dial begins among several addresses
+	wait time.Duration // TLS handshake timeout
+	turn atomic.Uint32 // rotates the first address tried
 }
 
-// newDialer counts in refused the connections that the guard stopped.
+// newDialer returns a dialer that increments refused for each connection blocked by the origin
+// guard.
 func newDialer(c *Config, refused *atomic.Uint64) *dialer {
 	guard := originguard.Control(c.AllowedOrigins)
 	return &dialer{
@@ -120,7 +122,7 @@ func (d *dialer) dialTarget(ctx context.Context, t *target) (net.Conn, error) {
 	start := int(d.turn.Add(1))
 	for i := range t.addresses {
 		a := t.addresses[(start+i)%len(t.addresses)]
-		// A name with several addresses stays within the dial timeout that one of a name would have.
+		// Divide the dial timeout among the addresses.
 		one, cancel := context.WithTimeout(ctx, d.net.Timeout/time.Duration(len(t.addresses)))
 		conn, err := d.net.DialContext(one, "tcp", a.String())
 		cancel()

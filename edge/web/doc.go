@@ -1,39 +1,39 @@
-// Package web is the node's HTTP proxy: it answers each request from the view that it takes once, by the
-// zone's rules, pools and records.
+// Package web implements the node's HTTP proxy. Each request is handled under a single view,
+// according to its zone's rules, pools and records.
 //
-// # Which origin serves
+// # Origin selection
 //
-// The first of these that there is:
+// A request goes to the first of these that exists:
 //
-//  1. the pool that a route rule of the origin phase names;
-//  2. the load balancer of the host, by its exact name, then by the nearest wildcard: of its pools in order the
-//     first with an enabled origin, then its fallback;
-//  3. the zone's pool named "default", for proxied names;
-//  4. the content of the host's proxied record: its addresses on port 80, or its CNAME target, resolved when the
-//     connection is opened.
+//  1. The pool named by a route rule in the origin phase.
+//  2. The host's load balancer, matched exactly or by the closest wildcard. It uses the first
+//     pool with a usable origin, then its fallback.
+//  3. The zone's "default" pool, if the name is proxied.
+//  4. The host's proxied record: its addresses or CNAME target, on port 80. A CNAME target is
+//     resolved when connecting.
 //
-// A function that a rule of the function phase names answers in place of all of them.
+// A function selected in the function phase overrides all of these. A host with none of them, or
+// with no zone, gets 404.
 //
-// A host without any of them answers 404, as does a host of no zone.
+// # Forwarding
 //
-// # What ends here
+// Hop-by-hop headers, including all those listed in Connection, are removed in both directions.
+// This also applies to 1xx responses and trailers. WebSocket is the only supported upgrade. Request
+// trailers and their Trailer header are dropped (RFC 9110 §6.5.1). Response trailers are forwarded,
+// except framing headers and those reserved for the node.
 //
-// Fields that Connection lists, in any case and on any line, and the other hop-by-hop fields go in both
-// directions, from interim answers and trailers too; WebSocket is the only upgrade. Trailers of a request end
-// here with their announcement (RFC 9110 §6.5.1); those of an answer pass, but for fields that frame a message
-// or are the node's.
+// Package edge/http1 serves HTTP/1.1 clients, and net/http serves HTTP/2 clients.
 //
-// Clients are served by edge/http1, and by net/http where they speak HTTP/2.
+// Origin requests use HTTP/1.1, with two exceptions that use HTTP/2: h2c origins, and gRPC requests
+// to https origins that negotiate it. Ambiguous responses are rejected more strictly than in
+// net/http.
 //
-// Requests go out by HTTP/1.1, or by HTTP/2 to origins of scheme h2c and for gRPC to those of https that agree. An
-// answer that two readers may understand differently is refused, more strictly than net/http would.
+// If an origin fails before completing its headers, the client gets 502. If it fails later, the
+// client gets the partial response and the connection closes before the body is complete. The
+// failure is logged and counted as an origin error.
 //
-// An answer that the origin breaks off reaches the client as far as it came, status and fields at least, and
-// then the connection closes before its length or its last chunk. It counts as an origin's error and is told
-// in the access log. 502 is for origins that did not bring a whole head.
+// # Limits
 //
-// # Bounds
-//
-// See [Config] for what is bounded and by how much. Whatever comes over a bound is answered 503 or waits in
-// the kernel's accept queue; nothing grows.
+// [Config] documents the limits. Excess requests get 503, and excess connections wait in the
+// kernel's accept queue.
 package web

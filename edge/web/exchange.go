@@ -14,57 +14,58 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// exchange is one request on its way, under one view. It is used for another request once this one's handler has
-// returned: nothing may keep it longer.
+// exchange holds the state of one request. Exchanges are pooled and must not be retained after the
+// handler returns.
 type exchange struct {
 	server *Server
 	view   *edge.View
-	zone   *edge.Zone // nil until the host is known to be of one
+	zone   *edge.Zone // nil until the host is matched to a zone
 	w      *recorder
-	rec    recorder // what w points to
+	rec    recorder // storage for w
 	r      *http.Request
 
-	peer   netip.Addr    // who connected
-	chain  []netip.Addr  // who the request came through, nearest first
-	near   [4]netip.Addr // what chain begins in
-	scheme string        // of the connection, or what a trusted peer told
-	rule   rules.Request // what rules see; its path and query are what is forwarded
+	peer   netip.Addr    // remote address of the connection
+	chain  []netip.Addr  // forwarding chain, nearest hop first
+	near   [4]netip.Addr // initial storage for chain
+	scheme string        // from the connection or a trusted proxy
+	rule   rules.Request // input to rules; its path and query are forwarded
 
 	skipped map[zone.Phase]bool
-	pool    string // of a route rule
-	// function answers in place of the origin; nil when none does.
+	pool    string // selected by a route rule
+	// function, if not nil, handles the request instead of an origin.
 	function *function.Function
 	target   *target
 	pin      *pin           // nil unless the client uses connection-bound authentication
 	balanced string         // the host whose load balancer applies; empty if a rule chose the pool
-	to       target         // what target points to for a pool's origin
-	tried    []*pool.Origin // that no connection could be opened to
-	sticky   string         // Set-Cookie that goes with the origin's answer
-	result   pool.Result    // of the origin
-	sent     time.Time      // when the target was asked
-	asked    time.Time      // when the request's head went over a connection
+	to       target         // storage for a pool target
+	tried    []*pool.Origin // origins that could not be connected to
+	sticky   string         // Set-Cookie value for session affinity
+	result   pool.Result    // outcome of the origin request
+	sent     time.Time      // start of the origin attempt
+	asked    time.Time      // when the request headers were sent
 	body     *requestBody   // nil without a body
-	pump     *pump          // sends the body on, nil when none is at work
-	// stopBody ends the reading of a body that goes on beside the exchange, and waits for it; nil when none does.
+	pump     *pump          // streams the body to the origin, or nil
+	// stopBody, if not nil, stops the goroutine reading the body and waits for it.
 	stopBody func()
-	// stopWatch ends the watch over the client by its context; nil when its connection tells.
+	// stopWatch unregisters the context cancellation callback. It is nil if Conn.OnLeave is used
+	// instead.
 	stopWatch func() bool
-	early     bool // the origin answered before the client had sent all
-	// connection is what the origin's answer has in Connection.
+	early     bool // the origin responded before the request body ended
+	// connection holds the response's Connection header.
 	connection []string
 
 	trace  *requestTrace // nil for a request that is not traced
-	meters *meters       // the share of the server's that this value counts in, whatever request it is used for
+	meters *meters       // metrics shard, retained when the exchange is reused
 
 	cache caching
 
-	// Of the access log.
-	logged    []string // rules of action log, and what ended the request early
+	// Access log data.
+	logged    []string // matched log rules and the rule that ended the request
 	originErr error
-	ended     bool // the handler was not left by a panic
+	ended     bool // the handler returned without panicking
 }
 
-// exchange returns one for r, whose connection is nil when others share it.
+// exchange returns a pooled exchange for r. conn is nil for HTTP/2 and background fetches.
 func (s *Server) exchange(w http.ResponseWriter, r *http.Request, conn *http1.Conn) *exchange {
 	x, ok := s.exchanges.Get().(*exchange)
 	if !ok {
@@ -80,7 +81,7 @@ func (s *Server) recycle(x *exchange) {
 	s.exchanges.Put(x)
 }
 
-// watch releases c when the client leaves, until unwatch.
+// watch arranges to close c if the response is no longer needed. unwatch cancels it.
 func (x *exchange) watch(c *originConn) {
 	if f := x.cache.flight; f != nil {
 		f.Cancels(c.release)
@@ -97,7 +98,8 @@ func (x *exchange) watch(c *originConn) {
 	conn.OnLeave(&c.release)
 }
 
-// unwatch reports whether the client has stayed; else the connection to the origin is closed or about to be.
+// unwatch cancels watch and reports whether the response is still needed. If not, the origin
+// connection is closed or about to be.
 func (x *exchange) unwatch() bool {
 	if f := x.cache.flight; f != nil {
 		f.Cancels(nil)
@@ -110,7 +112,7 @@ func (x *exchange) unwatch() bool {
 	return !x.w.conn.Gone()
 }
 
-// left reports whether the client has left, and nobody else waits for the answer.
+// left reports whether the client has disconnected and no other request needs the response.
 func (x *exchange) left() bool {
 	if f := x.cache.flight; f != nil {
 		return f.Cancelled() || x.server.life.Err() != nil

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// forward sends the request to its target and the answer back.
+// forward proxies the request to its target.
 func (x *exchange) forward() {
 	if o := x.target.origin; o != nil {
 		o.Begin()
@@ -28,7 +28,7 @@ func (x *exchange) forward() {
 	x.forwardHTTP1(nil)
 }
 
-// forwardHTTP1 is forward by HTTP/1.1, at first over c if that is not nil.
+// forwardHTTP1 proxies the request over HTTP/1.1. If c is not nil, it is tried first.
 func (x *exchange) forwardHTTP1(c *originConn) {
 	t := x.server.origins.transit()
 	pumped, ok := x.prepare(t)
@@ -80,8 +80,9 @@ func (x *exchange) forwardHTTP1(c *originConn) {
 	x.server.origins.done(t)
 }
 
-// prepare writes the request's head, and its body when that is small and the client was not told to wait, so that one
-// write sends both. Else the body is to be pumped. When it returns false the request is answered.
+// prepare serialises the request headers into t. It appends a small body, unless Expect is set, so
+// that one write sends both. pumped reports that the body must be streamed instead. If ok is false,
+// an error response has been sent.
 func (x *exchange) prepare(t *transit) (pumped, ok bool) {
 	r := x.r
 	t.small = 0
@@ -114,11 +115,11 @@ func (x *exchange) prepare(t *transit) (pumped, ok bool) {
 	return false, true
 }
 
-// errOtherProtocol says that the next origin of a pool is spoken to by HTTP/2.
+// errOtherProtocol means that failover selected an HTTP/2 origin.
 var errOtherProtocol = errors.New("the next origin speaks HTTP/2")
 
-// ask sends the request over a connection, and returns that with the answer's head in t, the watch over the client
-// being on. An origin that no connection can be opened to passes the request on to the next of its pool.
+// ask sends the request and reads the response headers into t. It returns the connection with watch
+// still active. If connecting fails, it tries the pool's next origin.
 func (x *exchange) ask(t *transit, c *originConn, pumped bool) (_ *originConn, err error) {
 	fresh := false
 	for {
@@ -145,7 +146,7 @@ func (x *exchange) ask(t *transit, c *originConn, pumped bool) (_ *originConn, e
 		}
 		stayed := x.unwatch()
 		c.Close()
-		// The origin hung up while the connection was idle, most likely, which says nothing of the request.
+		// The origin probably closed the idle connection, so retry a safe request on a new one.
 		if again := c.reused && !came && !fresh && stayed && x.body == nil && safe(x.r.Method) && !timedOut(err); !again {
 			return nil, err
 		}
@@ -158,7 +159,8 @@ func (x *exchange) ask(t *transit, c *originConn, pumped bool) (_ *originConn, e
 	}
 }
 
-// originConn returns a connection to the target that speaks HTTP/1.1: an idle one unless fresh is asked for, or a new one.
+// originConn returns an HTTP/1.1 connection to the target. It reuses an idle one unless fresh is
+// true.
 func (x *exchange) originConn(fresh bool) (*originConn, error) {
 	if !fresh {
 		if c := x.server.origins.idle.get(x.target.key); c != nil {
@@ -171,21 +173,21 @@ func (x *exchange) originConn(fresh bool) (*originConn, error) {
 	return c, err
 }
 
-// readdress writes the head again, for another target.
+// readdress rebuilds the serialised request for a new attempt.
 func (x *exchange) readdress(t *transit) {
 	small := bytes.Clone(t.out[len(t.out)-t.small:])
 	t.out = append(x.appendRequest(t.out[:0], t.length), small...)
 }
 
-// send writes what t has of the request and reads the head of the answer. came reports whether anything of an answer
-// has come.
+// send writes the request in t and reads the response headers. came reports whether any response
+// bytes arrived.
 func (x *exchange) send(t *transit, c *originConn, pumped bool) (came bool, err error) {
 	if _, err := c.Write(t.out); err != nil {
 		return false, err
 	}
 	x.asked = time.Now()
 	if pumped {
-		// What is left of the exchange before must not end the wait while the body is still on its way.
+		// Clear the previous request's deadline so that it cannot expire during the upload.
 		if err := c.SetReadDeadline(time.Time{}); err != nil {
 			return false, err
 		}
@@ -200,10 +202,10 @@ func (x *exchange) send(t *transit, c *originConn, pumped bool) (came bool, err 
 	return came, err
 }
 
-// maxInterim bounds the interim answers to one request.
+// maxInterim limits the number of 1xx responses per request.
 const maxInterim = 16
 
-// readHead reads until the head of the final answer, or of one that switches protocols, and passes interim ones on.
+// readHead reads the headers of the final or 101 response, forwarding other 1xx responses.
 func (x *exchange) readHead(t *transit, c *originConn) (came bool, err error) {
 	in := t.in[:0]
 	for range maxInterim {
@@ -261,7 +263,8 @@ func (x *exchange) readHead(t *transit, c *originConn) (came bool, err error) {
 	return true, headError("too many interim answers")
 }
 
-// waitsOn attends to the client once the origin has been waited for a little, which err tells, and says whether to wait on.
+// waitsOn handles the short initial read timeout. It starts watching for client disconnection,
+// extends the deadline and reports whether to continue reading.
 func (x *exchange) waitsOn(c *originConn, err error) bool {
 	conn := x.w.conn
 	left := x.server.origins.headerTimeout - time.Since(x.asked)
@@ -274,7 +277,8 @@ func (x *exchange) waitsOn(c *originConn, err error) bool {
 	return c.SetReadDeadline(time.Now().Add(left)) == nil
 }
 
-// originFailed answers for an origin that did not. What the client is to blame for, or its leaving, is no error of the origin's.
+// originFailed sends the error response for a failed origin request. Client errors and
+// disconnections do not count against the origin.
 func (x *exchange) originFailed(err error) {
 	x.result.Latency = time.Since(x.sent)
 	unread, awaited := false, false
@@ -282,7 +286,7 @@ func (x *exchange) originFailed(err error) {
 		failure, stalled := b.failure(), b.stalled.Load()
 		awaited = b.awaited()
 		if x.stopBody != nil {
-			x.stopBody() // an answer must not wait for the client's body
+			x.stopBody() // do not delay the response for the request body
 		}
 		unread = !b.ended.Load()
 		if x.bodyFailed(failure, stalled) {
@@ -295,9 +299,9 @@ func (x *exchange) originFailed(err error) {
 	x.originErr = err
 	switch {
 	case refusedStream(err):
-		x.result.Status = http.StatusServiceUnavailable // what it would have said by HTTP/1.1
+		x.result.Status = http.StatusServiceUnavailable // the HTTP/1.1 equivalent of REFUSED_STREAM
 	case !awaited:
-		x.result.Err = err // else whoever sends a body slowly could have origins ejected that do not wait for it
+		x.result.Err = err // slow uploads are excluded so that clients cannot eject origins
 	}
 	x.tryFailed(err)
 	x.server.counters.originErrors.Add(1)
@@ -311,14 +315,15 @@ func (x *exchange) originFailed(err error) {
 	x.fail(http.StatusBadGateway, "The site's server could not be reached.")
 }
 
-// awaited reports whether more of the body is waited for.
+// awaited reports whether a Read is in progress.
 func (b *requestBody) awaited() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.reading
 }
 
-// bodyFailed answers for a body that did not come to its end; false: it did not fail, or the client left.
+// bodyFailed sends the error response for a failed request body. It returns false if the body did
+// not fail or the client disconnected.
 func (x *exchange) bodyFailed(failure error, stalled bool) bool {
 	var tooLarge *http.MaxBytesError
 	switch {
@@ -334,7 +339,7 @@ func (x *exchange) bodyFailed(failure error, stalled bool) bool {
 	return true
 }
 
-// clientLeft ends the exchange without an answer; at the handler's end an empty 200 would be written.
+// clientLeft aborts the handler without a response. Returning normally would send an empty 200.
 func (x *exchange) clientLeft() {
 	x.w.status = statusClientGone
 	panic(http.ErrAbortHandler)

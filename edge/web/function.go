@@ -12,7 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// chooseFunction notes the function that the first rule names, to be called in place of the origin.
+// chooseFunction selects the function named by the first matching rule, to run instead of the
+// origin.
 func (x *exchange) chooseFunction(name zone.Phase) bool {
 	for rule := range x.zone.Rules.Matching(name, &x.rule) {
 		if x.common(rule) {
@@ -21,7 +22,8 @@ func (x *exchange) chooseFunction(name zone.Phase) bool {
 		if rule.Action == zone.ActionFunction {
 			x.note(rule)
 			if x.function = x.zone.Functions[rule.Parameters.Function]; x.function == nil {
-				x.fail(http.StatusServiceUnavailable, "The site has no function for this request.") // as no sound build publishes it
+				// not possible in a valid snapshot
+				x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
 				return true
 			}
 			return false
@@ -30,7 +32,7 @@ func (x *exchange) chooseFunction(name zone.Phase) bool {
 	return false
 }
 
-// callFunction answers by the function that was chosen.
+// callFunction runs the selected function and sends its response.
 func (x *exchange) callFunction() {
 	if x.body != nil {
 		defer x.body.stop()
@@ -64,8 +66,9 @@ func (x *exchange) callFunction() {
 	}
 }
 
-// FunctionAnswer puts into h what a client gets of a function's header: not what ends at this hop or is the node's to say. It takes
-// the body away where a status has none, and reports whether one may be there, however short.
+// FunctionAnswer copies resp's headers to h, except hop-by-hop headers and those reserved for the
+// node. It removes the body if the status forbids one. hasBody reports whether the response carries
+// a body, even an empty one.
 func FunctionAnswer(h http.Header, resp *function.Response) (hasBody bool) {
 	connection := resp.Header["Connection"]
 	for name, values := range resp.Header {
@@ -84,7 +87,7 @@ func FunctionAnswer(h http.Header, resp *function.Response) (hasBody bool) {
 	return true
 }
 
-// functionUsage is what a call took.
+// functionUsage returns the resource usage of a successful or failed call.
 func functionUsage(resp *function.Response, err error) function.Usage {
 	var failed *function.Error
 	switch {
@@ -97,8 +100,9 @@ func functionUsage(resp *function.Response, err error) function.Usage {
 	}
 }
 
-// functionContext is the context of a call, which is done once nobody wants its answer. attend is called when the call begins to
-// wait for something or takes long: to learn of a client that leaves costs more than most calls.
+// functionContext returns a context that is cancelled when the response is no longer needed. Call
+// attend only when the function blocks or runs long, because watching for disconnection costs more
+// than most calls.
 func (x *exchange) functionContext() (ctx context.Context, attend, release func()) {
 	conn := x.w.conn
 	if conn == nil || x.cache.flight != nil {
@@ -109,7 +113,8 @@ func (x *exchange) functionContext() (ctx context.Context, attend, release func(
 	return ctx, conn.Attend, release
 }
 
-// functionRequest is the request as a function sees it: the form that rules saw, and the fields that an origin would get.
+// functionRequest builds a function's input from the normalised request and the headers an origin
+// would receive.
 func (x *exchange) functionRequest() *function.Request {
 	r := &function.Request{
 		Method: x.r.Method, Scheme: x.scheme, Host: x.rule.Host, Path: x.rule.Path, Query: x.rule.Query,
@@ -121,10 +126,11 @@ func (x *exchange) functionRequest() *function.Request {
 	return r
 }
 
-// maxTold bounds what the access log tells of a function's standard error, in bytes.
+// maxTold limits the bytes of a function's standard error included in the access log.
 const maxTold = 256
 
-// functionFailed answers for a function that did not: 502 when it failed by itself, 503 when a limit ended it or there was no place.
+// functionFailed responds to a failed call: 503 if it exceeded a limit or there was no capacity,
+// and 502 for other function errors.
 func (x *exchange) functionFailed(err error) {
 	var failed *function.Error
 	if !errors.As(err, &failed) {

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// tooManyFields reports whether a header has more of them than a head by HTTP/1.1 may have.
+// tooManyFields reports whether h has more than http1.MaxFields header lines.
 func tooManyFields(h http.Header) bool {
 	n := 0
 	for _, values := range h {
@@ -16,13 +16,13 @@ func tooManyFields(h http.Header) bool {
 	return n > http1.MaxFields
 }
 
-// refusedHTTP2 judges what net/http lets pass of a request by HTTP/2 and what an origin that is spoken to by HTTP/1.1 may read
-// otherwise. text is empty when there is nothing; else the request is answered 400.
+// refusedHTTP2 checks for HTTP/2 requests that net/http accepts but an HTTP/1.1 origin could
+// misinterpret. It returns the text for a 400 response, or "" if the request is valid.
 func refusedHTTP2(r *http.Request) (text string) {
-	if !http1.IsToken(r.Method) { // it would go on in the origin's request line (RFC 9110 §9.1)
+	if !http1.IsToken(r.Method) { // it is copied into the origin request line (RFC 9110 §9.1)
 		return "The method is malformed."
 	}
-	// RFC 9113 §8.3.1: :path is a path, and a Host beside :authority names the same host.
+	// :path must be a path, and Host must agree with :authority (RFC 9113 §8.3.1).
 	if target := r.RequestURI; r.Method != http.MethodConnect && (target == "" || target[0] != '/') {
 		return "The request target is malformed."
 	}
@@ -30,19 +30,20 @@ func refusedHTTP2(r *http.Request) (text string) {
 		return "The request has two hosts."
 	}
 	if lengths := r.Header["Content-Length"]; len(lengths) > 0 {
-		// A stream that ended with its head has a ContentLength of 0.
+		// ContentLength is 0 if the HEADERS frame ended the stream.
 		if n, ok := http1.ParseLength(lengths[0]); !ok || len(lengths) > 1 || n != r.ContentLength {
 			return "The length of the request's body is malformed."
 		}
 	}
 	for _, v := range r.Header["Expect"] {
 		if !strings.EqualFold(v, "100-continue") {
-			return "The expectation is not known." // RFC 9110 §10.1.1 leaves 417 to the server; the origin would get it
+			return "The expectation is not known." // 417 is optional (RFC 9110 §10.1.1); do not forward it
 		}
 	}
 	for _, values := range r.Header {
 		for _, v := range values {
-			// RFC 9113 §8.2.1. An origin by HTTP/1.1 would take the value without it, which no rule has seen.
+			// An HTTP/1.1 origin would trim the whitespace and see a different value than the rules
+			// did (RFC 9113 §8.2.1).
 			if len(http1.Trim(v)) != len(v) {
 				return "A field's value begins or ends with white space."
 			}

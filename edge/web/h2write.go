@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// streamWriter is the answer on a stream of HTTP/2. A client gives out by its window how much it takes (RFC 9113 §5.2); one
-// that gives nothing for the stall loses the stream, as one that takes nothing of HTTP/1.1 loses its connection. Without that
-// it would hold a slot for as long as it answers pings.
+// streamWriter adds a write timeout to an HTTP/2 response. Without it, a client could hold a
+// request slot indefinitely by withholding flow control credit (RFC 9113 §5.2) while still
+// acknowledging pings.
 type streamWriter struct {
 	http.ResponseWriter
 	stall   time.Duration
-	timer   *time.Timer // armed while something is written
-	pending bool        // some of it may be in net/http's buffer
+	timer   *time.Timer // armed during writes
+	pending bool        // net/http may have buffered data
 
 	mu    sync.Mutex
-	ended bool // the stream is net/http's again
+	ended bool // the handler has returned
 }
 
 func newStreamWriter(w http.ResponseWriter, stall time.Duration) *streamWriter {
@@ -26,7 +26,7 @@ func newStreamWriter(w http.ResponseWriter, stall time.Duration) *streamWriter {
 	return s
 }
 
-// reset ends the stream.
+// reset aborts the stream by expiring its write deadline.
 func (w *streamWriter) reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -52,15 +52,15 @@ func (w *streamWriter) Flush() {
 	w.pending = false
 }
 
-// finish sends what net/http still holds, while the request has its slot: what it sends after the handler's end waits for
-// nobody then.
+// finish flushes buffered data while the request still holds its slot, so that no write can block
+// after the handler returns.
 func (w *streamWriter) finish() {
 	if w.pending {
 		w.Flush()
 	}
 }
 
-// end gives the stream back to net/http.
+// end disables the timeout before the handler returns.
 func (w *streamWriter) end() {
 	w.timer.Stop()
 	w.mu.Lock()
@@ -68,5 +68,5 @@ func (w *streamWriter) end() {
 	w.mu.Unlock()
 }
 
-// Unwrap lets http.ResponseController reach what is wrapped.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (w *streamWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -10,14 +10,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// serveHTTP2 serves a stream.
+// serveHTTP2 handles one HTTP/2 request.
 func (s *Server) serveHTTP2(w http.ResponseWriter, r *http.Request) {
 	stream := newStreamWriter(w, s.config.WriteStall)
 	defer stream.end()
 	s.serve(stream, r, nil)
 }
 
-// serve answers a request, whose connection is nil when others share it.
+// serve handles a request. conn is nil for HTTP/2.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, conn *http1.Conn) {
 	admitted := false
 	select {
@@ -39,7 +39,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, conn *http1.Conn)
 	x.ended = true
 }
 
-// handle answers the request, which came at start.
+// handle validates, routes and responds to a request that arrived at start.
 func (x *exchange) handle(start time.Time, admitted bool) {
 	s, r := x.server, x.r
 	if !admitted {
@@ -90,7 +90,8 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 		x.fail(http.StatusBadRequest, err.Error())
 		return
 	}
-	if r.RequestURI == "*" && r.Method == http.MethodOptions { // RFC 9110 §9.3.7: of the node, which takes any method but two
+	// OPTIONS * addresses the node itself (RFC 9110 §9.3.7)
+	if r.RequestURI == "*" && r.Method == http.MethodOptions {
 		x.w.Header().Set("Content-Length", "0")
 		x.w.WriteHeader(http.StatusOK)
 		return
@@ -102,7 +103,7 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	}
 	if x.zone = x.view.Host(host); x.zone == nil {
 		if r.TLS != nil {
-			x.misdirected() // what the handshake was for is served, and another name
+			x.misdirected() // the handshake was for a different host
 			return
 		}
 		x.fail(http.StatusNotFound, "No site is served at this host.")
@@ -140,7 +141,7 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	x.endCache()
 }
 
-// run passes the request through phases. true: it is answered.
+// run passes the request through phases and reports whether one sent a response.
 func (x *exchange) run(phases []phase) bool {
 	for i := range phases {
 		p := &phases[i]
@@ -151,7 +152,7 @@ func (x *exchange) run(phases []phase) bool {
 	return false
 }
 
-// peerOf is the address that the connection comes from, the zero Addr when that is none.
+// peerOf returns the remote IP address, or the zero Addr for a non-IP connection.
 func (x *exchange) peerOf() netip.Addr {
 	if x.w.conn != nil {
 		return x.w.conn.Peer()
@@ -163,7 +164,7 @@ func (x *exchange) peerOf() netip.Addr {
 	return a.Addr().Unmap().WithZone("")
 }
 
-// sameHost reports whether two authorities are of one host, whatever their ports.
+// sameHost reports whether two authorities have the same host, ignoring ports.
 func sameHost(a, b string) bool {
 	x, err := zone.NormalizeHost(a)
 	if err != nil {
@@ -173,8 +174,8 @@ func sameHost(a, b string) bool {
 	return err == nil && x == y
 }
 
-// receive learns who asks, takes from the head what a client may not say or what ends at this node, and decides whether the request
-// is traced.
+// receive determines the client address, removes reserved and hop-by-hop headers, and decides
+// whether to trace the request.
 func (x *exchange) receive(start time.Time) {
 	r, z := x.r, x.zone.Config
 	x.peer = x.peerOf()

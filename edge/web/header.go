@@ -21,19 +21,19 @@ const (
 	versionHeader = "X-Guardyn-Version"
 )
 
-// maxLoops is how many nodes of this platform a request may have passed: a site whose origin is another
-// site of the platform is one more, a site that is its own origin is endless.
+// maxLoops limits how many Guardyn nodes a request may pass through. It allows one site to proxy to
+// another while stopping infinite loops.
 const maxLoops = 4
 
 // loopToken names this platform in CDN-Loop (RFC 8586).
 const loopToken = "guardyn"
 
-// maxChain bounds how many addresses of X-Forwarded-For are believed and passed on.
+// maxChain limits the X-Forwarded-For addresses that are trusted and forwarded.
 const maxChain = 32
 
-// believe returns the client's address: the peer's, or, when the peer is a trusted proxy, the nearest address in
-// X-Forwarded-For that is not one; and whether the peer is one. It keeps what it believed as the chain to send on, and the scheme that a
-// trusted peer told.
+// believe returns the client address and whether the peer is a trusted proxy. If it is, the client
+// is the nearest untrusted address in X-Forwarded-For. believe also records the forwarding chain
+// and the scheme reported by a trusted peer.
 func (x *exchange) believe() (client netip.Addr, trustedPeer bool) {
 	x.chain = append(x.chain, x.peer)
 	trusted := x.zone.TrustedProxies
@@ -56,8 +56,9 @@ func (x *exchange) believe() (client netip.Addr, trustedPeer bool) {
 	return client, true
 }
 
-// believeScheme takes the scheme that the client spoke from X-Forwarded-Proto. Where every proxy has added its own, as to
-// X-Forwarded-For, that is the one as far from the end as the client is; else the last one, since what stands before is not the peer's.
+// believeScheme sets the scheme from X-Forwarded-Proto. If every proxy appended an entry, it uses
+// the one at the client's position. Otherwise it uses the last, since only that one is known to
+// come from the peer.
 func (x *exchange) believeScheme() {
 	at, told := 0, ""
 	for entry := range nearestFirst(x.r.Header["X-Forwarded-Proto"]) {
@@ -73,7 +74,8 @@ func (x *exchange) believeScheme() {
 	}
 }
 
-// nearestFirst yields the elements of a list that each proxy appends to, the last one first; empty ones are none (RFC 9110 §5.6.1.2).
+// nearestFirst yields the elements of a comma-separated header in reverse order, skipping empty
+// ones (RFC 9110 §5.6.1.2).
 func nearestFirst(fields []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, field := range slices.Backward(fields) {
@@ -91,7 +93,7 @@ func nearestFirst(fields []string) iter.Seq[string] {
 	}
 }
 
-// forwardedAddr reads one entry of X-Forwarded-For: an address, in some proxies' hands with a port.
+// forwardedAddr parses an X-Forwarded-For entry, which may include a port.
 func forwardedAddr(s string) (netip.Addr, bool) {
 	a, err := netip.ParseAddr(strings.Trim(s, "[]"))
 	if err != nil {
@@ -104,16 +106,21 @@ func forwardedAddr(s string) (netip.Addr, bool) {
 	return a.Unmap().WithZone(""), true
 }
 
-// cleanRequestHeader takes from r what rules and the origin must not see: hop-by-hop fields and whatever
-// Connection lists (RFC 9110 §7.6.1), fields that are the node's to set, and names that a server which
-// turns names into variables (RFC 3875 §4.1.18) takes for those. A client's address under other names passes only
-// from a trusted peer; trailers, and the announcement of them, end here. Cookies, and a WebSocket handshake (RFC 6455 §4.1), the only
-// upgrade that passes, are left in their one form.
+// cleanRequestHeader removes the headers that rules and origins must not see:
+//
+//   - hop-by-hop headers, including those listed in Connection (RFC 9110 §7.6.1)
+//   - headers reserved for the node, and names that map to the same CGI variables (RFC 3875
+//     §4.1.18)
+//   - other client address headers, unless the peer is trusted
+//   - trailers and the Trailer header
+//
+// It also normalises cookies and WebSocket handshakes (RFC 6455 §4.1). Other upgrades are dropped.
 func cleanRequestHeader(r *http.Request, trustedPeer bool) {
 	h := r.Header
 	connection := h["Connection"]
 	upgrade := r.Method == http.MethodGet && r.ProtoAtLeast(1, 1) && r.ContentLength == 0 &&
-		http1.Lists(connection, "upgrade") && http1.Lists(h["Upgrade"], "websocket") // of several the server may choose (RFC 9110 §7.8)
+		// the server may pick from a list (RFC 9110 §7.8)
+		http1.Lists(connection, "upgrade") && http1.Lists(h["Upgrade"], "websocket")
 	trailers := http1.Lists(h["Te"], "trailers")
 	dropHopByHop(h)
 	r.Trailer = nil
@@ -133,9 +140,9 @@ func cleanRequestHeader(r *http.Request, trustedPeer bool) {
 	}
 }
 
-// Receive does with a request of a zone with those settings what a node does before rules see it: it takes from the header what a client may
-// not say or what ends at the node. peer is who connects, scheme what it speaks; who asks, and by which scheme, is what the peer tells when it is
-// one of the trusted proxies. The error is of settings that no zone has.
+// Receive prepares r for rule evaluation as a node would, removing reserved and hop-by-hop headers.
+// peer and scheme describe the connection. It returns the effective client address and scheme,
+// which come from forwarding headers if peer is a trusted proxy. It fails only if s is invalid.
 func Receive(r *http.Request, s *zone.Settings, peer netip.Addr, scheme string) (client netip.Addr, spoken string, err error) {
 	trusted, err := edge.CompilePrefixes(s.TrustedProxies)
 	if err != nil {
@@ -147,7 +154,7 @@ func Receive(r *http.Request, s *zone.Settings, peer netip.Addr, scheme string) 
 	return client, x.scheme, nil
 }
 
-// dropHopByHop takes from h the fields that end at this hop, whatever Connection lists among them.
+// dropHopByHop removes hop-by-hop headers from h, including those listed in Connection.
 func dropHopByHop(h http.Header) {
 	for _, v := range h["Connection"] {
 		for name := range strings.SplitSeq(v, ",") {
@@ -163,12 +170,12 @@ func dropHopByHop(h http.Header) {
 	}
 }
 
-// safe reports whether a method asks for no effect (RFC 9110 §9.2.1).
+// safe reports whether method is a safe method (RFC 9110 §9.2.1).
 func safe(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }
 
-// loops counts this platform in the CDN-Loop fields of a request.
+// loops counts the occurrences of loopToken in CDN-Loop.
 func loops(h http.Header) int {
 	n := 0
 	for _, v := range h["Cdn-Loop"] {

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// idleClock measures how long nothing has passed, either way, over what an answer, a stream of both directions or a tunnel has
-// become. What passes in one direction keeps the other open.
+// idleClock tracks the idle timeout of a response body, bidirectional stream or tunnel. Traffic in
+// either direction resets it.
 type idleClock struct {
 	timeout atomic.Int64 // nanoseconds
-	last    atomic.Int64 // when something passed, Unix nanoseconds
+	last    atomic.Int64 // time of the last activity, in Unix nanoseconds
 }
 
 func newIdleClock(timeout time.Duration) *idleClock {
@@ -21,7 +21,7 @@ func newIdleClock(timeout time.Duration) *idleClock {
 	return c
 }
 
-// errIdle is the error of a stream that was silent for too long.
+// errIdle reports that a stream exceeded its idle timeout.
 var errIdle error = idleTimeout{}
 
 type idleTimeout struct{}
@@ -31,13 +31,13 @@ func (idleTimeout) Timeout() bool { return true }
 
 func (c *idleClock) touch(now time.Time) { c.last.Store(now.UnixNano()) }
 
-// end is when the time is up unless something passes.
+// end returns the current idle deadline.
 func (c *idleClock) end() time.Time { return time.Unix(0, c.last.Load()+c.timeout.Load()) }
 
-// read reads from conn, for as long as anything passes. until is the deadline that is set, and is moved by a quarter of the
-// timeout at least, so that most reads set none.
+// read reads from conn, subject to the idle timeout. until caches the connection's deadline. It is
+// extended in steps of at least a quarter of the timeout, so most reads do not set it.
 func (c *idleClock) read(conn net.Conn, until *time.Time, p []byte) (int, error) {
-	c.touch(time.Now()) // who reads has taken what came before
+	c.touch(time.Now()) // consuming the previous data counts as activity
 	for again := false; ; again = true {
 		if end := c.end(); again || end.Sub(*until) > time.Duration(c.timeout.Load()/4) || until.After(end) {
 			if err := conn.SetReadDeadline(end); err != nil {
@@ -59,7 +59,8 @@ func (c *idleClock) read(conn net.Conn, until *time.Time, p []byte) (int, error)
 	}
 }
 
-// guard calls end, on a goroutine of its own, once nothing has passed for the timeout, unless release was called before.
+// guard calls end on a separate goroutine when the idle timeout expires. Calling release cancels
+// it.
 func (c *idleClock) guard(end func()) (release func()) {
 	var (
 		mu    sync.Mutex

@@ -20,7 +20,8 @@ func newListener(l net.Listener, set *connSet) *listener {
 	return &listener{Listener: l, set: set, done: make(chan struct{})}
 }
 
-// run gives each connection to serve, which does not wait, until the listener is closed or fails.
+// run accepts connections until the listener closes or fails. It passes each to serve, which must
+// not block.
 func (l *listener) run(serve func(*clientConn)) error {
 	var delay time.Duration
 	for {
@@ -43,7 +44,8 @@ func (l *listener) run(serve func(*clientConn)) error {
 	}
 }
 
-// passes reports whether Accept may work again after err: for lack of descriptors or memory, or a client that left.
+// passes reports whether an Accept error is temporary, such as resource exhaustion or an aborted
+// connection.
 func passes(err error) bool {
 	for _, e := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED} {
 		if errors.Is(err, e) {

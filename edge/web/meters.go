@@ -7,26 +7,26 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
 
-// meters are one share of what a server measures of each request. Values that processors lend one another slow all of them down;
-// an exchange keeps its share, and the pool of exchanges mostly gives a processor those that it had before.
+// meters is one shard of the per-request metrics. Each pooled exchange keeps its shard and tends to
+// stay on one processor, which reduces cache line contention.
 type meters struct {
-	requests  [6]pool.Histogram // by status class; 0: no status
+	requests  [6]pool.Histogram // by status class; index 0 means no status
 	firstByte pool.Histogram
-	_         [64]byte // of another share's cache line
+	_         [64]byte // padding to prevent false sharing
 }
 
-// meterShares is the shares of one server, 20 KiB.
+// meterShares holds a server's metric shards, about 20 KiB in total.
 type meterShares struct {
 	shares [16]meters
 	turn   atomic.Uint32
 }
 
-// next returns the share of a new exchange.
+// next returns the next shard in round-robin order.
 func (m *meterShares) next() *meters {
 	return &m.shares[m.turn.Add(1)%uint32(len(m.shares))]
 }
 
-// values adds the shares up.
+// values returns the sum of all shards.
 func (m *meterShares) values() (requests [6]pool.HistogramValues, firstByte pool.HistogramValues) {
 	var of [16]*pool.Histogram
 	for class := range requests {
@@ -41,7 +41,7 @@ func (m *meterShares) values() (requests [6]pool.HistogramValues, firstByte pool
 	return requests, pool.Values(of[:]...)
 }
 
-// ZoneCounts are the requests of one zone. The zero value is ready.
+// ZoneCounts counts one zone's requests. The zero value is ready to use.
 type ZoneCounts struct {
 	requests [6]atomic.Uint64
 	seconds  pool.Histogram
@@ -52,7 +52,8 @@ func (z *ZoneCounts) count(class int, took time.Duration) {
 	z.seconds.Observe(took)
 }
 
-// Requests are those answered, by the first digit of the status; at 0 those whose client left first.
+// Requests returns request counts by status class. Index 0 counts clients that disconnected before
+// the response.
 func (z *ZoneCounts) Requests() (n [6]uint64) {
 	for class := range n {
 		n[class] = z.requests[class].Load()
@@ -60,5 +61,5 @@ func (z *ZoneCounts) Requests() (n [6]uint64) {
 	return n
 }
 
-// Seconds is how long they took.
+// Seconds returns the histogram of request durations.
 func (z *ZoneCounts) Seconds() pool.HistogramValues { return z.seconds.Values() }

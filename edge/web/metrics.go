@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// counters only rise.
+// counters holds a server's cumulative counts.
 type counters struct {
 	ruleMatches   atomic.Uint64
 	ruleErrors    atomic.Uint64
@@ -32,27 +32,30 @@ type counters struct {
 	handshakeFailures atomic.Uint64
 }
 
-// Metrics are what a server counted since it was made, and what is in it now.
+// Metrics holds a server's cumulative counters and current load.
 type Metrics struct {
-	// Requests answered, by the first digit of the status; at 0 those whose client left first.
+	// Requests counts requests by status class. Index 0 counts clients that disconnected before the
+	// response.
 	Requests [6]uint64
-	// RuleMatches counts rules that matched, RuleErrors expressions that erred and so did not.
+	// RuleMatches counts rule matches. RuleErrors counts evaluation errors, which are treated as
+	// non-matches.
 	RuleMatches, RuleErrors uint64
-	// OriginErrors counts requests answered 502 or 504 and answers that an origin broke off; OriginRefused connections that the origin guard
-	// stopped.
+	// OriginErrors counts origin failures that caused a 502, a 504 or a truncated response.
+	// OriginRefused counts connections blocked by the origin guard.
 	OriginErrors, OriginRefused uint64
-	// RequestSeconds is how long requests took, by the same digit, from when their head had come to the end of the answer; at 1 are
-	// WebSockets, to their end.
+	// RequestSeconds measures the time from receiving the request headers to completing the
+	// response, by status class. Index 1 holds WebSocket lifetimes.
 	RequestSeconds [6]pool.HistogramValues
-	// OriginConnect is how long it took to open connections to origins, name resolution and TLS included. OriginFirstByte is the
-	// time from a request's head being sent over one to the head of the final answer.
+	// OriginConnect measures origin connection time, including DNS and TLS. OriginFirstByte
+	// measures the time from sending the request headers to receiving the final response headers.
 	OriginConnect, OriginFirstByte pool.HistogramValues
-	// Shed counts requests answered 503 for lack of a slot.
+	// Shed counts requests rejected with 503 by a concurrency limit.
 	Shed uint64
-	// InFlight are requests being handled, Connections those of clients.
+	// InFlight and Connections are the current numbers of requests and client connections.
 	InFlight, Connections int
-	// HandshakesTLS12 and HandshakesTLS13 succeeded, HandshakesResumed of them with the session of one before. Of those that did not,
-	// UnknownNames asked for a name without a certificate, HandshakeTimeouts took too long, and HandshakeFailures are the others.
+	// HandshakesTLS12 and HandshakesTLS13 count successful handshakes, and HandshakesResumed those
+	// that resumed a session. Failures are counted in UnknownNames (no certificate for the name),
+	// HandshakeTimeouts or HandshakeFailures (all other causes).
 	HandshakesTLS12, HandshakesTLS13, HandshakesResumed uint64
 	UnknownNames, HandshakeTimeouts, HandshakeFailures  uint64
 }
@@ -75,7 +78,7 @@ func (s *Server) Metrics() Metrics {
 	return m
 }
 
-// note keeps a rule for the access log.
+// note records a matched rule for the access log.
 func (x *exchange) note(rule *rules.Rule) {
 	if x.server.config.AccessLog != nil && len(x.logged) < maxLogged {
 		x.logged = append(x.logged, ruleLabel(rule))
@@ -87,10 +90,11 @@ func ruleLabel(rule *rules.Rule) string {
 	return string(rule.Phase) + "/" + strconv.Itoa(rule.Index+1) + "/" + string(rule.Action)
 }
 
-// maxLogged bounds how many rules an access log record, or a trace, names.
+// maxLogged limits the rules listed in an access log record or trace.
 const maxLogged = 16
 
-// finish counts a request, hands its trace on, and writes its access log record when the sample picks it.
+// finish records a request's metrics, emits its trace and, if sampled, writes its access log
+// record.
 func (s *Server) finish(x *exchange, start time.Time) {
 	class := x.w.status / 100
 	if class > 5 || x.w.status == statusClientGone {
@@ -116,7 +120,7 @@ func (s *Server) finish(x *exchange, start time.Time) {
 		return
 	}
 	client, path := x.rule.Client, x.rule.Path
-	if !client.IsValid() { // refused before anything was made of it
+	if !client.IsValid() { // rejected before the client was determined
 		client, path = x.peerOf(), pathOf(x.r.RequestURI)
 	}
 	attrs := make([]slog.Attr, 0, 16)
@@ -127,7 +131,7 @@ func (s *Server) finish(x *exchange, start time.Time) {
 		slog.String("host", x.r.Host),
 		slog.String("method", x.r.Method),
 		slog.String("protocol", x.r.Proto),
-		slog.String("path", path), // without the query, which holds secrets too often
+		slog.String("path", path), // omit the query, which often contains secrets
 		slog.Int("status", x.w.status),
 		slog.Int64("bytes", x.w.bytes),
 	)
@@ -161,7 +165,7 @@ func (s *Server) finish(x *exchange, start time.Time) {
 	s.config.AccessLog.LogAttrs(x.r.Context(), slog.LevelInfo, "request", attrs...)
 }
 
-// pathOf is the path of a request's target that was refused, as it came.
+// pathOf extracts the unnormalised path from a rejected request's target.
 func pathOf(target string) string {
 	if target == "" || target[0] != '/' {
 		u, err := url.ParseRequestURI(target)
@@ -174,7 +178,7 @@ func pathOf(target string) string {
 	return path
 }
 
-// refusedHead counts a request whose head was not to be understood, and writes its access log record.
+// refusedHead counts and logs a request rejected by the HTTP/1.1 server.
 func (s *Server) refusedHead(c *http1.Conn, status int) {
 	s.meters.next().requests[status/100].Observe(0)
 	if s.config.AccessLog != nil {

@@ -7,12 +7,13 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// challengePath is where an authority asks over plain HTTP (RFC 8555 §8.3).
+// challengePath is the prefix for ACME HTTP-01 challenges, which use plain HTTP (RFC 8555 §8.3).
 const challengePath = "/.well-known/acme-challenge/"
 
-// overTLS judges a request over TLS under the view that it is answered from, which may be newer than that of the handshake: its
-// host must be of the zone of the handshake's name and under the same certificate (RFC 9110 §15.5.20, RFC 9113 §9.1.1), and the
-// connection such as the zone still wants. When it returns false the request is answered.
+// overTLS checks a TLS request against its view, which may be newer than the handshake's. The host
+// must share its zone and certificate with the SNI name (RFC 9110 §15.5.20, RFC 9113 §9.1.1), and
+// the TLS version must meet the zone's minimum. Otherwise overTLS responds with 421 and returns
+// false.
 func (x *exchange) overTLS(host string) bool {
 	state := x.r.TLS
 	if state == nil {
@@ -33,14 +34,14 @@ func (x *exchange) overTLS(host string) bool {
 	return ok
 }
 
-// misdirected answers a request that this connection cannot have and a new one may.
+// misdirected responds with 421 so that the client retries on a new connection.
 func (x *exchange) misdirected() {
 	x.w.Header().Set("Connection", "close")
 	x.fail(http.StatusMisdirectedRequest, "This host is not served on this connection.")
 }
 
-// toHTTPS redirects what came without TLS when the zone wants that. When it returns true the request is answered. The port is
-// that of https: a node does not know where else its clients find it.
+// toHTTPS redirects a plain HTTP request if the zone requires HTTPS, and reports whether it did. It
+// uses the default port, because the node does not know its public one.
 func (x *exchange) toHTTPS() bool {
 	status, location := ToHTTPS(&x.zone.Config.Settings, x.scheme, x.rule.Host, x.rule.Path, x.rule.Query)
 	if status == 0 {
@@ -50,7 +51,8 @@ func (x *exchange) toHTTPS() bool {
 	return true
 }
 
-// ToHTTPS is what a request of a zone with those settings is redirected with, and where to, before rules see it; status 0: it is not.
+// ToHTTPS returns the status and location of the always_https redirect, which precedes rule
+// evaluation. status is 0 if no redirect applies.
 func ToHTTPS(s *zone.Settings, scheme, host, path, query string) (status int, location string) {
 	if !s.AlwaysHTTPS || scheme == "https" || strings.HasPrefix(path, challengePath) {
 		return 0, ""

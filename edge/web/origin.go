@@ -12,11 +12,11 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
 
-// origins is the client towards origins: its connections outlive every view.
+// origins is the HTTP client for origins. Its connections persist across configuration changes.
 type origins struct {
 	dialer        *dialer
 	idle          idleConns
-	headerTimeout time.Duration // for the head of an answer once the request is sent
+	headerTimeout time.Duration // response header timeout
 	connects      pool.Histogram
 	writeStall    time.Duration
 	transits      sync.Pool // of *transit
@@ -31,14 +31,15 @@ func newOrigins(c *Config, d *dialer) *origins {
 	}
 }
 
-// close lets idle connections go; those in use are closed at their exchange's end.
+// close closes the pooled connections. HTTP/1.1 connections in use are closed when their exchange
+// ends.
 func (o *origins) close() {
 	o.idle.close()
 	o.http2.close()
 }
 
-// dial opens a connection, with a TLS handshake in the target's server name when its scheme asks for it. protocols
-// are offered in it (RFC 7301), nil for none; the origin's choice is returned, empty for none.
+// dial connects to t, performing a TLS handshake for https. It offers protocols through ALPN (RFC
+// 7301) and returns the negotiated protocol, if any.
 func (o *origins) dial(ctx context.Context, t *target, protocols []string) (c *originConn, protocol string, err error) {
 	begun := time.Now()
 	tcp, err := o.dialer.dialTarget(ctx, t)
@@ -62,22 +63,23 @@ func (o *origins) dial(ctx context.Context, t *target, protocols []string) (c *o
 	return newOriginConn(secured, tcp, t.key, o.writeStall), secured.ConnectionState().NegotiatedProtocol, nil
 }
 
-// transit is the memory that one exchange needs on its way, lent to one after another.
+// transit holds the pooled buffers for one origin request.
 type transit struct {
-	out []byte // the request's head, and its body when that is small
-	// length is that of the request's body in octets, noBody or chunkedBody; small of them stand at the end of out.
+	out []byte // request headers, followed by a small body
+	// length is the request body size in bytes, noBody or chunkedBody. small is the number of body
+	// bytes at the end of out.
 	length int64
 	small  int
-	in     []byte // the answer's head, and what comes with it
+	in     []byte // response headers and any data read with them
 	head   answerHead
 	body   originBody
 }
 
 const (
-	// smallTransit is what a transit begins with each way; headers beyond it, up to maxHeaderBytes, grow it for one
-	// exchange.
+	// smallTransit is the initial size of each transit buffer. Larger headers grow it temporarily,
+	// up to maxHeaderBytes.
 	smallTransit = 4 << 10
-	// maxSmallBody bounds what of a request's body is collected to be sent in one piece with its head.
+	// maxSmallBody is the largest request body sent in the same write as the headers.
 	maxSmallBody = 8 << 10
 )
 
@@ -88,12 +90,12 @@ func (o *origins) transit() *transit {
 	return &transit{out: make([]byte, 0, smallTransit), in: make([]byte, smallTransit)}
 }
 
-// done takes t back.
+// done returns t to the pool, unless its buffers have grown too large.
 func (o *origins) done(t *transit) {
 	if cap(t.out) > smallTransit+maxSmallBody || len(t.in) > 2*smallTransit {
 		return
 	}
-	clear(t.head.fields) // they hold the head's text
+	clear(t.head.fields) // drop references to the header text
 	clear(t.head.connection)
 	t.head = answerHead{fields: t.head.fields[:0], connection: t.head.connection[:0]}
 	t.body = originBody{}

@@ -13,11 +13,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 )
 
-// errBrokenOff begins the error of an answer that an origin did not end.
+// errBrokenOff is wrapped by errors for truncated origin responses.
 var errBrokenOff = errors.New("the origin broke off its answer")
 
-// relay sends the answer whose head is in t to the client. false: it could not be sent to its end, and the client has
-// what came of it.
+// relay sends the response in t to the client. It returns false if only part of it could be sent.
 func (x *exchange) relay(c *originConn, t *transit) bool {
 	if x.early {
 		x.closeConnection()
@@ -27,8 +26,7 @@ func (x *exchange) relay(c *originConn, t *transit) bool {
 	x.cache.whole = b.state == bodyEnded || b.state == bodyCounted && b.left <= int64(len(b.in))
 	x.respond(t.head.status)
 	if b.state == bodyToTheEnd || b.state == bodyChunkSize {
-		// Of an answer whose length nobody knows, such as a stream of events, nothing is held back while the origin
-		// is waited for.
+		// A body of unknown length may be an event stream, so flush before waiting for more data.
 		pending := true
 		b.waits = func() {
 			if pending {
@@ -41,7 +39,7 @@ func (x *exchange) relay(c *originConn, t *transit) bool {
 	return x.relayBody(b, nil)
 }
 
-// relayBody copies the body. pending is set to true for each piece that was written.
+// relayBody copies the body to the client. If pending is not nil, it is set after each write.
 func (x *exchange) relayBody(b *originBody, pending *bool) bool {
 	if b.state == bodyEnded {
 		return true
@@ -55,7 +53,7 @@ func (x *exchange) relayBody(b *originBody, pending *bool) bool {
 		p, err := b.next()
 		if len(p) > 0 {
 			if _, err := x.w.Write(p); err != nil {
-				return false // the client left
+				return false // the client disconnected
 			}
 			if pending != nil {
 				*pending = true
@@ -64,7 +62,7 @@ func (x *exchange) relayBody(b *originBody, pending *bool) bool {
 		switch {
 		case err == io.EOF:
 			if len(b.in) == 0 {
-				b.in = nil // of a buffer that goes back
+				b.in = nil // it points into the pooled buffer
 			}
 			return true
 		case err != nil:
@@ -74,8 +72,8 @@ func (x *exchange) relayBody(b *originBody, pending *bool) bool {
 	}
 }
 
-// brokenOff notes that the origin did not end its answer, unless the client left or its own body failed before, and
-// sends what came of it: what is still held back would be thrown away.
+// brokenOff records a truncated response as an origin error, unless the client caused it. It
+// flushes buffered data, which aborting would otherwise discard.
 func (x *exchange) brokenOff(err error) {
 	if !x.left() && (x.body == nil || x.body.failure() == nil) {
 		x.result.Err = err
@@ -86,8 +84,8 @@ func (x *exchange) brokenOff(err error) {
 	x.w.flush()
 }
 
-// respond is told that the head of an origin's answer is in the client's header, and sends it, unless the cache has the answer. Either way
-// the body is written to the client's writer then.
+// respond sends the origin's headers, which must already be in x.w.Header(), or hands the response
+// to the cache. Either way, the caller then writes the body to x.w.
 func (x *exchange) respond(status int) {
 	x.came(status)
 	if x.cache.on && x.cacheAnswer(status) {
@@ -96,16 +94,16 @@ func (x *exchange) respond(status int) {
 	x.begin(status)
 }
 
-// begin runs the rules of the response phases and sends the answer's head.
+// begin runs the response phase rules and writes the status and headers.
 func (x *exchange) begin(status int) {
 	x.runResponsePhases()
 	if h := x.w.Header(); len(h["Content-Type"]) == 0 {
-		h["Content-Type"] = nil // keeps net/http, by HTTP/2, from guessing one
+		h["Content-Type"] = nil // disable net/http's content sniffing on HTTP/2
 	}
 	x.w.WriteHeader(status)
 }
 
-// came notes that an origin's answer has come.
+// came records the status and latency of an origin response.
 func (x *exchange) came(status int) {
 	now := time.Now()
 	x.result.Status, x.result.Latency = status, now.Sub(x.sent)
@@ -113,7 +111,7 @@ func (x *exchange) came(status int) {
 	x.tryAnswered(status, now)
 }
 
-// runResponsePhases lets rules change the client's header.
+// runResponsePhases applies rules to the response headers and adds the sticky session cookie.
 func (x *exchange) runResponsePhases() {
 	h := x.w.Header()
 	s := x.server
@@ -127,8 +125,8 @@ func (x *exchange) runResponsePhases() {
 	}
 }
 
-// answerHeader adds the fields of an origin's answer to the client's, but for those that end at this hop or are the
-// node's, and returns the names of trailers that it announces.
+// answerHeader copies the origin's headers to the response, except hop-by-hop headers and those
+// reserved for the node. It returns the declared trailer names.
 func (x *exchange) answerHeader(a *answerHead) (announced []string) {
 	h := x.w.Header()
 	x.connection = a.connection
@@ -160,22 +158,22 @@ func (x *exchange) answerHeader(a *answerHead) (announced []string) {
 	return announced
 }
 
-// tellsUpgrade reports whether the client is told to what the server wants it to go over, and adds the option that goes with it
-// (RFC 9110 §7.8, §15.5.22).
+// tellsUpgrade reports whether to forward the Upgrade header of a 426 response. If so, it adds the
+// matching Connection option (RFC 9110 §7.8, §15.5.22).
 func (x *exchange) tellsUpgrade(status int) bool {
-	tells := status == http.StatusUpgradeRequired && x.r.ProtoMajor == 1 // HTTP/2 has no place for it (RFC 9113 §8.2.2)
+	tells := status == http.StatusUpgradeRequired && x.r.ProtoMajor == 1 // HTTP/2 forbids Upgrade (RFC 9113 §8.2.2)
 	if h := x.w.Header(); tells && !http1.Lists(h["Connection"], "upgrade") {
 		h["Connection"] = append(h["Connection"], "Upgrade")
 	}
 	return tells
 }
 
-// listed reports whether Connection lists a field, "close" and "keep-alive" being no fields.
+// listed reports whether the Connection header lists name.
 func listed(connection []string, name string) bool {
 	return len(connection) > 0 && http1.Lists(connection, name)
 }
 
-// appendAnnounced appends the names of a value of Trailer that may pass (RFC 9110 §6.6.2).
+// appendAnnounced appends the forwardable names in a Trailer header value (RFC 9110 §6.6.2).
 func (x *exchange) appendAnnounced(names []string, value string) []string {
 	for part := range strings.SplitSeq(value, ",") {
 		if name := http.CanonicalHeaderKey(http1.Trim(part)); x.trailerPasses(name) {
@@ -185,13 +183,13 @@ func (x *exchange) appendAnnounced(names []string, value string) []string {
 	return names
 }
 
-// trailerPasses reports whether a field may be said after a body: none that frames a message, is the node's or was
-// listed in Connection.
+// trailerPasses reports whether a trailer may be forwarded. Framing headers, reserved headers and
+// those listed in Connection may not.
 func (x *exchange) trailerPasses(name string) bool {
 	return fieldname.SettableInRequest(name) && !listed(x.connection, name)
 }
 
-// relayTrailer sends what came after the body.
+// relayTrailer forwards the response trailers.
 func (x *exchange) relayTrailer(trailer []field, announced []string) bool {
 	if len(trailer) == 0 && len(announced) == 0 {
 		return true
@@ -204,10 +202,10 @@ func (x *exchange) relayTrailer(trailer []field, announced []string) bool {
 			return !left
 		}
 	}
-	x.w.flush() // else net/http, by HTTP/2, gives a short body a length
+	x.w.flush() // otherwise net/http adds Content-Length to a short HTTP/2 body
 	h := x.w.Header()
 	for _, name := range announced {
-		delete(h, name) // of the header, if there was one
+		delete(h, name) // remove any header with the same name
 	}
 	for _, f := range trailer {
 		if !x.trailerPasses(f.name) {
@@ -224,10 +222,10 @@ func (x *exchange) relayTrailer(trailer []field, announced []string) bool {
 	return true
 }
 
-// interim passes an interim answer on (RFC 9110 §15.2), but for one that only concerns this hop.
+// interim forwards a 1xx response other than 100 Continue (RFC 9110 §15.2).
 func (x *exchange) interim(a *answerHead) {
 	if a.status == http.StatusContinue {
-		// The client hears it when its body is read.
+		// The client gets its own 100 Continue when the body is first read.
 		if x.pump != nil {
 			x.pump.continued()
 		}

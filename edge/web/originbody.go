@@ -15,28 +15,28 @@ type bodyState uint8
 const (
 	bodyEnded bodyState = iota
 	bodyCounted
-	bodyToTheEnd // of the connection
+	bodyToTheEnd // delimited by connection close
 	bodyChunkSize
 	bodyChunk
 	bodyChunkEnd
 	bodyTrailer
 )
 
-// originBody brings the body of an answer by HTTP/1.1 (RFC 9112 §6, §7.1), whose framing is read as strictly as the
-// head's.
+// originBody reads an HTTP/1.1 response body with strict framing checks (RFC 9112 §6, §7.1).
 type originBody struct {
 	from io.Reader
-	// buf is read into; in is what of it has come and is not taken.
+	// buf is the read buffer, and in is its unconsumed data.
 	buf, in []byte
 	state   bodyState
-	left    int64 // octets of the body or of the chunk
-	// trailer is what came after the last chunk.
+	left    int64 // bytes remaining in the body or chunk
+	// trailer holds the trailers that followed the last chunk.
 	trailer []field
-	// waits is called before a read that may wait, nil when nobody wants to know.
+	// waits, if not nil, is called before a read that may block.
 	waits func()
 }
 
-// begin says where the body of an answer to a request of method ends. in is what came behind the head, within buf.
+// begin determines the body framing from h and the request method. in is the part of buf already
+// read past the headers.
 func (b *originBody) begin(from io.Reader, h *answerHead, method string, buf, in []byte) {
 	*b = originBody{from: from, buf: buf, in: in}
 	switch {
@@ -50,8 +50,8 @@ func (b *originBody) begin(from io.Reader, h *answerHead, method string, buf, in
 	}
 }
 
-// next returns what there is of the body next, in memory that is the caller's until the next call. The error is
-// io.EOF after the body's end, and another when the body is broken off or malformed.
+// next returns the next piece of the body, valid until the following call. It returns io.EOF at the
+// end, or another error if the body is truncated or malformed.
 func (b *originBody) next() ([]byte, error) {
 	for {
 		switch b.state {
@@ -94,7 +94,7 @@ func (b *originBody) next() ([]byte, error) {
 	}
 }
 
-// framing reads what stands between chunks.
+// framing reads a chunk terminator, chunk-size line or trailer section.
 func (b *originBody) framing() error {
 	switch b.state {
 	case bodyChunkEnd:
@@ -147,7 +147,7 @@ func (b *originBody) framing() error {
 
 var errChunk = errors.New("a chunk of the origin's answer is malformed")
 
-// line takes the next line, of at most limit octets with its CRLF, and returns it without that.
+// line consumes a line of at most limit bytes, including CRLF, and returns it without the CRLF.
 func (b *originBody) line(limit int) ([]byte, error) {
 	line, err := b.lineAfter(0, limit)
 	if err == nil {
@@ -156,7 +156,7 @@ func (b *originBody) line(limit int) ([]byte, error) {
 	return line, err
 }
 
-// lineAfter returns the line that begins at an offset of in, which it leaves there.
+// lineAfter returns the line at offset in b.in without consuming it.
 func (b *originBody) lineAfter(offset, limit int) ([]byte, error) {
 	at := offset
 	for {
@@ -180,13 +180,13 @@ func (b *originBody) lineAfter(offset, limit int) ([]byte, error) {
 	}
 }
 
-// fill reads more behind what is in, moving it to the front of buf, or to a larger one when it has filled that.
+// fill moves unconsumed data to the front of the buffer, growing it if full, and reads more.
 func (b *originBody) fill() error {
 	if b.waits != nil {
 		b.waits()
 	}
 	if len(b.in) == len(b.buf) {
-		b.buf = make([]byte, max(2*len(b.buf), 4<<10)) // a trailer section, which is bounded
+		b.buf = make([]byte, max(2*len(b.buf), 4<<10)) // only for trailers, whose size is limited
 	}
 	n := copy(b.buf, b.in)
 	for {
@@ -202,7 +202,7 @@ func (b *originBody) fill() error {
 	}
 }
 
-// brokenOff is err, or what an end of the connection before the body's is.
+// brokenOff converts io.EOF to an unexpected EOF error and returns other errors unchanged.
 func brokenOff(err error) error {
 	if err == io.EOF {
 		return fmt.Errorf("the connection ended: %w", io.ErrUnexpectedEOF)

@@ -10,41 +10,44 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// originKey says which connections reach a target. The zone is part of it: a connection that one zone's traffic has
-// brought into a bad state never carries another's.
+// originKey is the connection pool key. It includes the zone, so that a connection corrupted by one
+// zone's traffic is never used for another.
 type originKey struct {
 	zone   zone.ID
 	scheme zone.Scheme
-	// host is host:port, or all the addresses when there are several; one address is in address.
+	// host is host:port or a list of several addresses. A single address is stored in address
+	// instead.
 	host    string
 	address netip.AddrPort
 	sni     string
 	pin     *pin // the only client that may use the connection, or nil
 }
 
-// originConn is a connection to an origin. One exchange at a time has it, or it is idle.
+// originConn is a connection to an origin, used by at most one exchange at a time.
 type originConn struct {
 	net.Conn
 	key originKey
-	// reused says that it has carried an exchange before.
+	// reused reports whether the connection served an earlier request.
 	reused bool
-	// release ends the connection at once, from any goroutine: what waits in Read or Write returns an error.
+	// release closes the connection, unblocking Read and Write. It may be called from any
+	// goroutine.
 	release func()
-	// idle bounds the silence of an answer that has begun, nil before; readUntil is the deadline that is set for it.
+	// idle is the idle timeout for the response body, or nil before it starts. readUntil is the
+	// current read deadline.
 	idle      *idleClock
 	readUntil time.Time
-	stall     time.Duration // how long the origin may take nothing
-	until     time.Time     // write deadline that is set
+	stall     time.Duration // write timeout
+	until     time.Time     // current write deadline
 
 	raw   syscall.RawConn
 	look  func(fd uintptr)
 	octet [1]byte
 	calm  bool
 
-	// Of idleConns.
+	// These fields are managed by idleConns.
 	expires      time.Time
-	above, below *originConn // of the same key, by when they came
-	newer, older *originConn // of all
+	above, below *originConn // per-key stack links
+	newer, older *originConn // global list links
 }
 
 // newOriginConn wraps conn, which is tcp or a TLS connection over it.
@@ -58,14 +61,14 @@ func newOriginConn(conn, tcp net.Conn, key originKey, stall time.Duration) *orig
 	return c
 }
 
-// quiet reports whether an idle connection is open and has nothing to read. An origin that says something nobody
-// asked for is not to be understood: it would be taken for the answer to the next request.
+// quiet reports whether an idle connection is open and has nothing to read. Unsolicited data would
+// be mistaken for the next response.
 func (c *originConn) quiet() bool {
 	c.calm = false
 	return c.raw == nil || c.raw.Control(c.look) == nil && c.calm
 }
 
-// stream says that the head of an answer is here.
+// stream enables the idle timeout once the response headers have arrived.
 func (c *originConn) stream(idle *idleClock) { c.idle, c.readUntil = idle, time.Time{} }
 
 // Read implements net.Conn.
@@ -76,8 +79,7 @@ func (c *originConn) Read(p []byte) (int, error) {
 	return c.idle.read(c.Conn, &c.readUntil, p)
 }
 
-// Write implements net.Conn. An origin that takes nothing for the stall, or for half of it at least, loses the
-// connection.
+// Write implements net.Conn. A blocked write fails after between half and all of c.stall.
 func (c *originConn) Write(p []byte) (int, error) {
 	if now := time.Now(); c.until.Sub(now) < c.stall/2 {
 		c.until = now.Add(c.stall)
@@ -88,7 +90,7 @@ func (c *originConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// CloseWrite ends this side of a connection that has left HTTP.
+// CloseWrite shuts down the writing side of an upgraded connection.
 func (c *originConn) CloseWrite() error {
 	if t, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return t.CloseWrite()

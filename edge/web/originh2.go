@@ -21,8 +21,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// speaksHTTP2 reports whether the target is asked by HTTP/2 (RFC 9113): one of scheme h2c always and without TLS, one
-// of scheme https for gRPC, when it agrees in the handshake.
+// speaksHTTP2 reports whether to attempt HTTP/2 (RFC 9113). It is true for h2c targets and for gRPC
+// requests to https targets, which must also negotiate it.
 func (x *exchange) speaksHTTP2() bool {
 	switch x.target.scheme {
 	case zone.SchemeH2C:
@@ -34,7 +34,7 @@ func (x *exchange) speaksHTTP2() bool {
 	}
 }
 
-// isGRPC reports whether a media type is that of gRPC over HTTP/2, which gRPC-Web is not.
+// isGRPC reports whether contentType denotes gRPC, excluding gRPC-Web.
 func isGRPC(contentType string) bool {
 	const grpc = "application/grpc"
 	if len(contentType) < len(grpc) || !strings.EqualFold(contentType[:len(grpc)], grpc) {
@@ -44,7 +44,7 @@ func isGRPC(contentType string) bool {
 	return rest == "" || rest[0] == '+' || rest[0] == ';'
 }
 
-// forwardHTTP2 is forward by HTTP/2.
+// forwardHTTP2 proxies the request over HTTP/2.
 func (x *exchange) forwardHTTP2() {
 	ctx, release := x.context()
 	defer release()
@@ -65,7 +65,7 @@ func (x *exchange) forwardHTTP2() {
 			return
 		}
 		if x.trace != nil {
-			x.tryConnected(nil, "2", reused) // the library tells no address
+			x.tryConnected(nil, "2", reused) // http2.ClientConn does not expose the address
 		}
 		if again := x.exchangeHTTP2(ctx, cc, !retried); !again {
 			return
@@ -74,7 +74,7 @@ func (x *exchange) forwardHTTP2() {
 	}
 }
 
-// errHeadLate is the error of an origin that thinks for too long.
+// errHeadLate reports a response header timeout.
 var errHeadLate error = headLate{}
 
 type headLate struct{}
@@ -82,8 +82,8 @@ type headLate struct{}
 func (headLate) Error() string { return "the origin's answer did not begin in time" }
 func (headLate) Timeout() bool { return true }
 
-// exchangeHTTP2 is one stream. again: the origin has taken nothing of the request, and it may go over another
-// connection, which only happens when mayRetry.
+// exchangeHTTP2 proxies the request over one stream. It returns true if mayRetry is set and the
+// request failed in a way that is safe to retry.
 func (x *exchange) exchangeHTTP2(ctx context.Context, cc *http2.ClientConn, mayRetry bool) (again bool) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -97,9 +97,9 @@ func (x *exchange) exchangeHTTP2(ctx context.Context, cc *http2.ClientConn, mayR
 	}).WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		Got1xxResponse: func(status int, h textproto.MIMEHeader) error { return interim.pass(x, status, http.Header(h)) },
 	}))
-	delete(r.Header, "Expect") // reading the client's body says yes to it
+	delete(r.Header, "Expect") // reading the client's body sends 100 Continue
 	if _, ok := r.Header["User-Agent"]; !ok {
-		r.Header["User-Agent"] = []string{""} // keeps the library from naming itself
+		r.Header["User-Agent"] = []string{""} // suppress the library's default User-Agent
 	}
 	var body *http2Body
 	if x.body != nil {
@@ -143,13 +143,14 @@ func (x *exchange) exchangeHTTP2(ctx context.Context, cc *http2.ClientConn, mayR
 	return false
 }
 
-// refusedStream reports whether an origin has taken nothing of a request, having too many of them (RFC 9113 §8.7).
+// refusedStream reports whether the origin sent REFUSED_STREAM, meaning that it did not process the
+// request (RFC 9113 §8.7).
 func refusedStream(err error) bool {
 	var stream http2.StreamError
 	return errors.As(err, &stream) && stream.Code == http2.ErrCodeRefusedStream
 }
 
-// urlScheme is what :scheme says.
+// urlScheme returns the value of the :scheme pseudo-header.
 func (t *target) urlScheme() string {
 	if t.secure() {
 		return "https"
@@ -157,7 +158,7 @@ func (t *target) urlScheme() string {
 	return "http"
 }
 
-// relayHTTP2 is relay for an answer by HTTP/2.
+// relayHTTP2 is like relay for an HTTP/2 response.
 func (x *exchange) relayHTTP2(ctx context.Context, res *http.Response, idle *idleClock) bool {
 	a := answerHead{status: res.StatusCode, length: res.ContentLength, chunked: true, fields: fieldsOf(res.Header)}
 	for name := range res.Trailer {
@@ -186,7 +187,7 @@ func (x *exchange) relayHTTP2(ctx context.Context, res *http.Response, idle *idl
 		if n > 0 {
 			idle.touch(time.Now())
 			if _, err := x.w.Write(buf[:n]); err != nil {
-				return false // the client left
+				return false // the client disconnected
 			}
 			if a.length < 0 {
 				x.w.flush()
@@ -217,7 +218,7 @@ func fieldsOf(h http.Header) []field {
 	return fields
 }
 
-// interimGate lets interim answers pass to the client while the final one is awaited.
+// interimGate forwards 1xx responses until the final response arrives.
 type interimGate struct {
 	mu     sync.Mutex
 	closed bool
@@ -242,10 +243,10 @@ func (g *interimGate) close() {
 	g.mu.Unlock()
 }
 
-// http2Body is a request's body as the library reads it, on a goroutine of its own, until end.
+// http2Body wraps a request body that the HTTP/2 transport reads on its own goroutine.
 type http2Body struct {
 	body     *requestBody
-	ended    func() // begins the time for the answer's head
+	ended    func() // starts the response header timeout
 	begun    atomic.Bool
 	answered atomic.Bool
 	closed   atomic.Bool
@@ -267,10 +268,10 @@ func (b *http2Body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close implements io.Closer. The client's body is the exchange's to end.
+// Close implements io.Closer. It does nothing, because the exchange owns the client's body.
 func (b *http2Body) Close() error { return nil }
 
-// end waits for a Read that is at work, which it interrupts, and lets no other begin.
+// end interrupts and waits for any pending Read. Later reads fail.
 func (b *http2Body) end() {
 	b.closed.Store(true)
 	if !b.body.ended.Load() {

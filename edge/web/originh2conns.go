@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// http2Conns keeps the connections to origins by HTTP/2, each of which carries as many exchanges at once as its origin
-// allows. A connection that idles is closed after a time, and over max of them an idle one goes for each that comes.
+// http2Conns pools HTTP/2 origin connections, each carrying as many streams as its origin allows.
+// Idle connections time out. At max connections, each new one evicts an idle one.
 type http2Conns struct {
 	transport *http2.Transport
 	max       int
@@ -20,10 +20,10 @@ type http2Conns struct {
 	closed  bool
 	n       int
 	conns   map[originKey][]*http2.ClientConn
-	opening map[originKey]chan struct{} // closed when somebody has opened one, or failed
+	opening map[originKey]chan struct{} // closed when the pending dial completes
 }
 
-// How soon an origin's connection that went silent is found dead.
+// Ping settings for detecting dead origin connections.
 const (
 	http2PingAfter   = 30 * time.Second
 	http2PingTimeout = 15 * time.Second
@@ -40,8 +40,8 @@ func newHTTP2Conns(c *Config) *http2Conns {
 	}
 }
 
-// conn returns a connection to t with a stream reserved, or plain, a connection that speaks HTTP/1.1, when that is what
-// the origin agreed to. reused tells one that was not opened for the caller.
+// conn returns a connection to t with a stream reserved. If the origin negotiates HTTP/1.1, it
+// returns plain instead. reused reports whether the connection already existed.
 func (p *http2Conns) conn(ctx context.Context, o *origins, t *target) (cc *http2.ClientConn, plain *originConn, reused bool, err error) {
 	for {
 		cc, wait := p.reserve(t.key)
@@ -60,8 +60,8 @@ func (p *http2Conns) conn(ctx context.Context, o *origins, t *target) (cc *http2
 	}
 }
 
-// reserve takes a stream of a connection that there is; without one it tells what to wait for, nil when it is the
-// caller who is to open one and to call opened.
+// reserve reserves a stream on an existing connection, or returns a channel for a pending dial. If
+// both results are nil, the caller must call open.
 func (p *http2Conns) reserve(key originKey) (*http2.ClientConn, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,7 +94,7 @@ func (p *http2Conns) keep(key originKey, all []*http2.ClientConn) {
 	p.conns[key] = all
 }
 
-// open dials for all who wait.
+// open dials t and then wakes the requests waiting for the connection.
 func (p *http2Conns) open(ctx context.Context, o *origins, t *target) (cc *http2.ClientConn, plain *originConn, err error) {
 	defer func() {
 		p.mu.Lock()
@@ -129,7 +129,7 @@ func (p *http2Conns) open(ctx context.Context, o *origins, t *target) (cc *http2
 	return cc, nil, nil
 }
 
-// closeIdle closes one connection without an exchange, if there is one. The caller holds mu.
+// closeIdle closes one idle connection, if any. p.mu must be held.
 func (p *http2Conns) closeIdle() {
 	for key, all := range p.conns {
 		for i, cc := range all {
@@ -144,7 +144,7 @@ func (p *http2Conns) closeIdle() {
 	}
 }
 
-// close closes all, and whatever is opened from now on.
+// close closes all connections, including any opened later.
 func (p *http2Conns) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

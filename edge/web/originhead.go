@@ -10,23 +10,26 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// field is one field line of a message.
+// field is one header line.
 type field struct{ name, value string }
 
-// answerHead is the head of one answer of an origin by HTTP/1.1, read so that no two readers can take it for
-// different ones. Refused beyond the grammar (RFC 9112 §2.2, §5.2, §6.1, §6.3): a line ended by LF alone, CR or
-// NUL within a line, another control character in a field (RFC 9110 §5.5), a continued line (obs-fold), Transfer-Encoding beside Content-Length, twice, below HTTP/1.1 or
-// other than chunked, and Content-Length of several values or other than digits.
+// answerHead holds the status and headers of an HTTP/1.1 origin response. To avoid ambiguous
+// parsing (RFC 9112 §2.2, §5.2, §6.1, §6.3), it rejects:
+//
+//   - bare LF line endings, CR or NUL within a line, and obs-fold
+//   - control characters in headers (RFC 9110 §5.5)
+//   - Transfer-Encoding that is repeated, not chunked, or used with Content-Length or HTTP/1.0
+//   - non-numeric or conflicting Content-Length values
 type answerHead struct {
 	status int
-	// fields are in the order that they came in, their names in canonical form.
+	// fields holds the headers in received order, with canonical names.
 	fields []field
-	// connection is the list of options in Connection, empty for none.
+	// connection holds the values of the Connection header.
 	connection []string
 	// length is the value of Content-Length, -1 without one.
 	length  int64
 	chunked bool
-	// keep says that the connection stays open after this answer (RFC 9112 §9.3).
+	// keep reports whether the connection can be reused (RFC 9112 §9.3).
 	keep bool
 }
 
@@ -34,14 +37,15 @@ var errHead = errors.New("the origin's answer is malformed")
 
 func headError(what string) error { return fmt.Errorf("%w: %s", errHead, what) }
 
-// lineScan finds the end of a head among octets that arrive in parts.
+// lineScan incrementally finds the end of a response's header section.
 type lineScan struct {
 	line int // where the current line begins
-	at   int // what was looked at
+	at   int // bytes scanned
 }
 
-// scan returns the length of the head that b begins with, the empty line included, or 0 when more must come. b has
-// what it had at the last call, and more. A line that cannot be one is an error at once, the first line too.
+// scan returns the length of the header section at the start of b, including the empty line. It
+// returns 0 if more data is needed; the next call must pass an extension of b. An invalid line
+// ending or status line fails immediately.
 func (s *lineScan) scan(b []byte) (int, error) {
 	for {
 		i := bytes.IndexByte(b[s.at:], '\n')
@@ -85,7 +89,7 @@ func parseStatusLine(line string) (status int, above10 bool, err error) {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// parse reads a whole head, as lineScan found it. The memory of h is used again.
+// parse parses a complete header section, reusing h's slices.
 func (h *answerHead) parse(head string) error {
 	line, rest, _ := strings.Cut(head, "\r\n")
 	status, above10, err := parseStatusLine(line)
@@ -102,7 +106,7 @@ func (h *answerHead) parse(head string) error {
 	return h.frame(above10)
 }
 
-// frame reads what the fields say of the body's length and of the connection.
+// frame determines the body length and connection persistence from the headers.
 func (h *answerHead) frame(above10 bool) error {
 	h.keep = above10
 	for i := range h.fields {
@@ -131,12 +135,12 @@ func (h *answerHead) frame(above10 bool) error {
 	return nil
 }
 
-// interim reports whether another head follows for the same request (RFC 9110 §15.2).
+// interim reports whether h is a 1xx response that precedes a final one (RFC 9110 §15.2).
 func (h *answerHead) interim() bool {
 	return h.status < 200 && h.status != http.StatusSwitchingProtocols
 }
 
-// get returns the first value of the field of that canonical name.
+// get returns the first value of the header with the given canonical name.
 func (h *answerHead) get(name string) string {
 	for i := range h.fields {
 		if h.fields[i].name == name {
@@ -146,7 +150,7 @@ func (h *answerHead) get(name string) string {
 	return ""
 }
 
-// parseFields appends the field lines of s, which ends with the empty line, to fields (RFC 9112 §5).
+// parseFields appends the headers in s to fields. s must end with an empty line (RFC 9112 §5).
 func parseFields(fields []field, s string) ([]field, error) {
 	for {
 		line, rest, found := strings.Cut(s, "\r\n")

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// idleConns keeps the connections to origins that no exchange has, the last that came first, at most perKey of one
-// key and max over all, each for at most timeout. Those that expired, or whose origin has hung up, are found when
-// they are asked for and by a sweep; there is no goroutine for each.
+// idleConns is a LIFO pool of idle origin connections. It holds at most perKey per key and max in
+// total, each for up to timeout. Expired and closed connections are detected by get and by a
+// periodic sweep, so no per-connection goroutine is needed.
 type idleConns struct {
 	max, perKey int
 	timeout     time.Duration
@@ -26,10 +26,10 @@ type idleStack struct {
 	n   int
 }
 
-// maxSweep bounds how many connections a sweep looks at while the others wait.
+// maxSweep limits the connections examined per sweep, which holds the lock.
 const maxSweep = 256
 
-// get takes the newest connection of key that is open and quiet, nil when there is none.
+// get removes and returns the newest usable connection for key, or nil.
 func (p *idleConns) get(key originKey) *originConn {
 	for {
 		p.mu.Lock()
@@ -48,7 +48,8 @@ func (p *idleConns) get(key originKey) *originConn {
 	}
 }
 
-// put takes c over. When the key has enough of them c is closed, and over the bound of all the oldest one.
+// put adds c to the pool. It closes c if the per-key limit is reached, or the oldest connection if
+// the total limit is.
 func (p *idleConns) put(c *originConn) {
 	c.reused, c.idle = true, nil
 	c.expires = time.Now().Add(p.timeout)
@@ -89,7 +90,7 @@ func (p *idleConns) push(c *originConn) (spare *originConn) {
 	return spare
 }
 
-// remove takes c out. The caller holds mu.
+// remove unlinks c. p.mu must be held.
 func (p *idleConns) remove(c *originConn) {
 	s := p.stacks[c.key]
 	if s.n--; s.n == 0 {
@@ -120,12 +121,12 @@ func (p *idleConns) remove(c *originConn) {
 	p.n--
 }
 
-// interval is how often to clean: a connection stays at most that much longer than timeout.
+// interval returns the time between sweeps, by which a connection may outlive its timeout.
 func (p *idleConns) interval() time.Duration {
 	return min(max(p.timeout/16, 10*time.Millisecond), 5*time.Second)
 }
 
-// clean closes what has expired or was hung up, and comes again while there are connections.
+// clean closes expired and dead connections. It reschedules itself while the pool is not empty.
 func (p *idleConns) clean() {
 	var gone []*originConn
 	p.mu.Lock()
@@ -147,7 +148,7 @@ func (p *idleConns) clean() {
 	}
 }
 
-// close closes all, and whatever is put from now on.
+// close closes all idle connections, including any added later.
 func (p *idleConns) close() {
 	p.mu.Lock()
 	p.closed = true
@@ -165,7 +166,7 @@ func (p *idleConns) close() {
 	}
 }
 
-// len is how many there are.
+// len returns the number of idle connections.
 func (p *idleConns) len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -2,5 +2,5 @@
 
 package web
 
-// peek takes every connection for open: one that is not is found out when it is used.
+// peek assumes that the connection is open. A closed one is detected on use.
 func (c *originConn) peek(uintptr) { c.calm = true }

@@ -4,12 +4,12 @@ package web
 
 import "syscall"
 
-// peek looks for what there is to read without taking it.
+// peek sets c.calm if the socket is open and has no pending data.
 func (c *originConn) peek(fd uintptr) {
 	for {
 		_, _, err := syscall.Recvfrom(int(fd), c.octet[:], syscall.MSG_PEEK)
 		if err != syscall.EINTR {
-			c.calm = err == syscall.EAGAIN // the descriptor does not block
+			c.calm = err == syscall.EAGAIN // the socket is non-blocking
 			return
 		}
 	}

@@ -9,27 +9,27 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// pump sends the body of a request on while its answer is awaited, which may come before the body's end. One goroutine
-// runs it; the exchange waits for it before it ends.
+// pump streams a request body to the origin on its own goroutine, because the response may arrive
+// before the body ends. The exchange waits for it before finishing.
 type pump struct {
 	x       *exchange
 	conn    *originConn
 	chunked bool
-	// proceed is closed when an origin that was told Expect: 100-continue (RFC 9110 §10.1.1) asks for the body; nil
-	// when it was not told.
+	// proceed is closed when the origin sends 100 Continue. It is nil without Expect: 100-continue
+	// (RFC 9110 §10.1.1).
 	proceed   chan struct{}
-	continues bool // proceed is closed; the exchange's own
+	continues bool // proceed is closed; used only by the exchange goroutine
 	stop      chan struct{}
 	done      chan struct{}
 
 	mu       sync.Mutex
-	answered bool  // the head of the answer is here
+	answered bool  // the response headers have arrived
 	err      error // sending the body failed
 
-	whole bool // the body was sent to its end; of a pump that is done
+	whole bool // the whole body was sent; valid after done is closed
 }
 
-// expectWait is how long an origin that was asked whether it wants the body may say nothing before it gets it.
+// expectWait is how long to wait for 100 Continue before sending the body anyway.
 const expectWait = time.Second
 
 func (x *exchange) startPump(c *originConn, chunked bool) {
@@ -37,7 +37,7 @@ func (x *exchange) startPump(c *originConn, chunked bool) {
 	if http1.Lists(x.r.Header["Expect"], "100-continue") {
 		p.proceed = make(chan struct{})
 	}
-	// Else net/http would read the body's rest, which is the pump's, before it sends an answer.
+	// Otherwise net/http would consume the rest of the body before sending a response.
 	http.NewResponseController(x.w.ResponseWriter).EnableFullDuplex() //nolint:errcheck // HTTP/2 always is
 	x.pump, x.stopBody = p, func() { p.end() }
 	go p.run()
@@ -56,7 +56,7 @@ func (p *pump) run() {
 			return
 		}
 	}
-	const room = 8 // for the line before a chunk
+	const room = 8 // space for the chunk-size line
 	buf := p.x.server.buffers.Get()
 	defer p.x.server.buffers.Put(buf)
 	for {
@@ -74,14 +74,15 @@ func (p *pump) run() {
 			break
 		}
 		if err != nil {
-			p.conn.release() // the origin must not take what it has for the whole
+			p.conn.release() // the origin must not treat a partial body as complete
 			return
 		}
 	}
 	p.whole = !p.chunked || p.write([]byte("0\r\n\r\n"))
 }
 
-// write sends a piece. An origin that refuses it may have said why; one that took nothing for too long is left.
+// write sends part of the body. It closes the connection only on timeout, because after other
+// errors a response may still be readable.
 func (p *pump) write(piece []byte) bool {
 	_, err := p.conn.Write(piece)
 	if err == nil {
@@ -96,14 +97,15 @@ func (p *pump) write(piece []byte) bool {
 	return false
 }
 
-// failure is why the body could not be sent, nil while it can.
+// failure returns the error from sending the body, if any.
 func (p *pump) failure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.err
 }
 
-// chunk makes n octets at room in buf a chunk (RFC 9112 §7.1). There are room octets before them and 2 after.
+// chunk frames buf[room:room+n] as a chunk in place (RFC 9112 §7.1). It uses the space before the
+// data and 2 bytes after it.
 func chunk(buf []byte, room, n int) []byte {
 	var line [16]byte
 	head := append(strconv.AppendInt(line[:0], int64(n), 16), "\r\n"...)
@@ -113,7 +115,7 @@ func chunk(buf []byte, room, n int) []byte {
 	return buf[at : room+n+2]
 }
 
-// await begins the time that the origin has for its answer.
+// await starts the response header timeout.
 func (p *pump) await() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,7 +124,7 @@ func (p *pump) await() {
 	}
 }
 
-// continued is told that the origin wants the body.
+// continued records that the origin sent 100 Continue.
 func (p *pump) continued() {
 	if p.proceed != nil && !p.continues {
 		close(p.proceed)
@@ -130,7 +132,8 @@ func (p *pump) continued() {
 	}
 }
 
-// answer is told that the head of the answer is here. early: the client has not sent all of the body yet.
+// answer records that the response headers arrived, and reports whether the request body is still
+// incomplete.
 func (p *pump) answer() (early bool) {
 	p.mu.Lock()
 	p.answered = true
@@ -138,11 +141,11 @@ func (p *pump) answer() (early bool) {
 	return !p.x.body.ended.Load()
 }
 
-// drainWait is how long an origin that has answered may take to accept the body's last piece, before its connection is
-// given up.
+// drainWait is how long an origin that has responded may take to accept the last body write before
+// its connection is closed.
 const drainWait = 50 * time.Millisecond
 
-// end waits for the pump, which it stops when the body has not been sent. It reports whether it has.
+// end stops the pump if necessary and waits for it. It reports whether the whole body was sent.
 func (p *pump) end() (whole bool) {
 	if p.x.body.ended.Load() {
 		timer := time.NewTimer(drainWait)

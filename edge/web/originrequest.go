@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// How the length of a request's body is told.
+// Special values for a request body length.
 const (
 	noBody      int64 = -1
 	chunkedBody int64 = -2
 )
 
-// appendRequest appends the head of the request that the origin gets (RFC 9112 §3). body is its body's length in
-// octets, noBody or chunkedBody. Hop-by-hop fields are gone from the client's by now, so nothing that a client lists
-// in Connection touches what is set here.
+// appendRequest appends the request line and headers for the origin (RFC 9112 §3). body is the
+// length in bytes, noBody or chunkedBody. Hop-by-hop headers were removed earlier, so a client
+// cannot use Connection to strip the headers added here.
 func (x *exchange) appendRequest(b []byte, body int64) []byte {
 	r := x.r
 	b = append(append(append(b, r.Method...), ' '), x.rule.Path...)
@@ -48,7 +48,7 @@ func (x *exchange) appendRequest(b []byte, body int64) []byte {
 	return append(b, "\r\n"...)
 }
 
-// ownField reports whether appendRequest writes the field itself.
+// ownField reports whether the proxy manages a header instead of copying it from the client.
 func ownField(name string) bool {
 	switch name {
 	case "Host", "Content-Length", "Transfer-Encoding", "Trailer":
@@ -62,8 +62,8 @@ func meansBody(method string) bool {
 	return method == http.MethodPost || method == http.MethodPut || method == http.MethodPatch
 }
 
-// appendField appends a field line. A value that would end the line, which neither a client nor a rule can have
-// brought here, is left out.
+// appendField appends a header line. As a safeguard it skips values containing CR or LF, which
+// earlier validation should have rejected.
 func appendField(b []byte, name, value string) []byte {
 	if strings.IndexByte(value, '\n') >= 0 || strings.IndexByte(value, '\r') >= 0 {
 		return b
@@ -103,7 +103,7 @@ func (x *exchange) appendForwarded(b []byte) []byte {
 	return append(append(b, ";proto="...), x.scheme...)
 }
 
-// originHeader is the header of the request that the origin gets by HTTP/2, under the same names.
+// originHeader returns the headers for an HTTP/2 origin request, matching those of appendRequest.
 func (x *exchange) originHeader() http.Header {
 	h := make(http.Header, len(x.r.Header)+8)
 	for name, values := range x.r.Header {

@@ -11,19 +11,18 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// phase is what a node does at one point of a request. Neither function: the node carries the rules of this
-// phase and does not run them.
+// phase holds the handlers for one rule phase. If both are nil, the phase's rules are not run.
 type phase struct {
 	name zone.Phase
-	// request acts before the origin; true: the request is answered.
+	// request runs before the origin is contacted and reports whether it sent a response.
 	request func(x *exchange, name zone.Phase) bool
-	always  bool // without rules, and when they are skipped, too
-	// response acts on the header of the origin's answer.
+	always  bool // run even if the rules are absent or skipped
+	// response modifies the response headers.
 	response func(x *exchange, name zone.Phase, h http.Header)
 }
 
-// phaseTable gives each phase, in the order of execution, what runs it. This is the one place that says
-// which phases this node implements.
+// phaseTable returns the handlers for each phase in execution order. It alone defines which phases
+// the node implements.
 func phaseTable(order []zone.Phase) []phase {
 	table := make([]phase, len(order))
 	for i, name := range order {
@@ -51,7 +50,8 @@ func phaseTable(order []zone.Phase) []phase {
 	return table
 }
 
-// common does the actions that every phase has. stop ends the phase.
+// common records a rule match and performs the log, allow and skip actions. It reports whether the
+// phase should stop.
 func (x *exchange) common(rule *rules.Rule) (stop bool) {
 	x.server.counters.ruleMatches.Add(1)
 	if x.trace != nil {
@@ -97,7 +97,7 @@ func (x *exchange) redirect(name zone.Phase) bool {
 	return false
 }
 
-// Location is where a rule of action redirect sends a request with that query.
+// Location returns a redirect rule's destination for a request with the given query.
 func Location(p zone.Parameters, query string) string {
 	if p.PreserveQuery && query != "" {
 		return withQuery(p.Location, query)
@@ -138,8 +138,8 @@ func (x *exchange) transformRequest(name zone.Phase) bool {
 	return false
 }
 
-// ChangeRequest does what a rule of action set_header or remove_header says with a request's header. false: the field is not a rule's to
-// change.
+// ChangeRequest applies a set_header or remove_header action to request headers. It returns false
+// if rules may not modify that header.
 func ChangeRequest(h http.Header, action zone.Action, p *zone.Parameters) bool {
 	name := http.CanonicalHeaderKey(p.Name)
 	if !fieldname.SettableInRequest(name) {
@@ -155,7 +155,8 @@ func ChangeRequest(h http.Header, action zone.Action, p *zone.Parameters) bool {
 	return true
 }
 
-// rewrite replaces path and query. What does not normalise is counted as a rule's error and left.
+// rewrite applies a rewrite rule. If the result is invalid, it counts a rule error and leaves the
+// request unchanged.
 func (x *exchange) rewrite(rule *rules.Rule) {
 	path, query, err := Rewritten(rule.Parameters, x.rule.Path, x.rule.Query)
 	if err != nil {
@@ -165,7 +166,7 @@ func (x *exchange) rewrite(rule *rules.Rule) {
 	x.rule.Rewrite(path, query)
 }
 
-// Rewritten is what a rule of action rewrite makes of a path and query, in normal form.
+// Rewritten returns the normalised path and query produced by a rewrite rule.
 func Rewritten(p zone.Parameters, path, query string) (newPath, newQuery string, err error) {
 	if p.Path != "" {
 		if path, err = zone.NormalizePath(p.Path); err != nil {
@@ -195,7 +196,8 @@ func (x *exchange) custom(name zone.Phase) bool {
 	return false
 }
 
-// refuse answers as a rule of action block or rate_limit says, or else with the zone's error page or text.
+// refuse sends the response of a block or rate_limit rule. If the rule has no body, it uses the
+// zone's error page or text.
 func (x *exchange) refuse(rule *rules.Rule, text string) {
 	p := rule.Parameters.Effective(rule.Action, rule.Phase)
 	if p.Body == "" {

@@ -8,7 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// withinRate counts the request against what the zone's plan allows this node; false: it is answered.
+// withinRate enforces the zone's per-node request_rate ceiling. If it is exceeded, withinRate
+// responds with 503 and returns false.
 func (x *exchange) withinRate(now time.Time) bool {
 	wait := x.zone.Requests.Take(x.zone.Rate, now)
 	if wait == 0 {
@@ -19,7 +20,7 @@ func (x *exchange) withinRate(now time.Time) bool {
 	return false
 }
 
-// ratelimit counts the request against every rule that matches, until one refuses it.
+// ratelimit counts the request against each matching rule, stopping at the first that rejects it.
 func (x *exchange) ratelimit(name zone.Phase) bool {
 	for rule := range x.zone.Rules.Matching(name, &x.rule) {
 		if x.common(rule) {
@@ -40,7 +41,7 @@ func (x *exchange) ratelimit(name zone.Phase) bool {
 	return false
 }
 
-// retryAfter prints a wait as RFC 9110 §10.2.3 has it: whole seconds, rounded up.
+// retryAfter formats wait as a Retry-After value, rounded up to whole seconds (RFC 9110 §10.2.3).
 func retryAfter(wait time.Duration) string {
 	return strconv.FormatInt(int64((wait+time.Second-1)/time.Second), 10)
 }

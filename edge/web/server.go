@@ -15,7 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Server proxies HTTP/1.1 and, over TLS, HTTP/2. Its connections, to clients and to origins, outlive the views that it serves from.
+// Server proxies HTTP/1.1 and, over TLS, HTTP/2. Client and origin connections persist across
+// configuration changes.
 type Server struct {
 	config    Config
 	http1     *http1.Server
@@ -28,21 +29,22 @@ type Server struct {
 	plain     *listener
 	secure    *tlsListener // nil without Config.TLSAddr
 	phases    []phase
-	limits    *ratelimit.Limiter // outlives views
-	requests  chan struct{}      // a slot for each request being handled
+	limits    *ratelimit.Limiter // persists across configuration changes
+	requests  chan struct{}      // semaphore for in-flight requests
 	drained   sync.Once
 
-	// life ends when the grace for what is under way does.
+	// life is cancelled when the shutdown grace period ends.
 	life    context.Context
 	endLife context.CancelFunc
-	// Of the cache: what runs behind it, and the exchanges that no client waits for, with a slot for each.
+	// behindCache lists the phases after the cache phase. fetches limits background fetches, and
+	// fetching tracks them.
 	behindCache []phase
 	fetches     chan struct{}
 	fetching    sync.WaitGroup
 	counters    counters
 }
 
-// lingerTime is how long what nobody wants of a request's body is waited for once it was answered.
+// lingerTime limits the time spent discarding an unread request body after the response.
 const lingerTime = 5 * time.Second
 
 // NewServer returns a server that does not listen yet.
@@ -80,7 +82,8 @@ func NewServer(c Config) *Server {
 	return s
 }
 
-// Listen binds the addresses. The error names the one that cannot be bound; none is bound then.
+// Listen binds the configured addresses. On failure, the error names the address and nothing
+// remains bound.
 func (s *Server) Listen() error {
 	l, err := net.Listen(localhost.Network(s.config.Addr), s.config.Addr)
 	if err != nil {
@@ -97,7 +100,7 @@ func (s *Server) Listen() error {
 	return nil
 }
 
-// Addr is the address that Listen bound, nil before.
+// Addr returns the HTTP listener's address, or nil before Listen.
 func (s *Server) Addr() net.Addr {
 	if s.plain == nil {
 		return nil
@@ -105,7 +108,7 @@ func (s *Server) Addr() net.Addr {
 	return s.plain.Addr()
 }
 
-// TLSAddr is the same for TLS, nil when that is not served.
+// TLSAddr returns the HTTPS listener's address, or nil before Listen or if TLS is disabled.
 func (s *Server) TLSAddr() net.Addr {
 	if s.secure == nil {
 		return nil
@@ -113,9 +116,9 @@ func (s *Server) TLSAddr() net.Addr {
 	return s.secure.Addr()
 }
 
-// Serve serves until ctx ends or Close is called, then stops accepting, lets requests end for at most
-// Config.Grace, and closes what is left, WebSockets at once. It returns when no goroutine of the server is
-// left: nil after an orderly end.
+// Serve handles requests until ctx is done or Close is called. It then stops accepting, gives
+// in-flight requests up to Config.Grace, and closes all remaining connections. It does not wait for
+// WebSockets to finish. Serve returns after its goroutines exit, with nil for a normal shutdown.
 func (s *Server) Serve(ctx context.Context) error {
 	if s.plain == nil {
 		return errors.New("serve HTTP: not listening")
@@ -150,7 +153,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// shutdown waits for requests within the grace and then closes every connection.
+// shutdown waits up to the grace period for requests and then closes every connection.
 func (s *Server) shutdown() {
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.Grace)
 	defer cancel()
@@ -170,7 +173,7 @@ func (s *Server) shutdown() {
 	s.awaitTLS(context.Background())
 }
 
-// awaitTLS waits until every handshake has ended, or ctx has.
+// awaitTLS waits until all handshakes finish or ctx is done.
 func (s *Server) awaitTLS(ctx context.Context) {
 	if s.secure == nil {
 		return
@@ -186,7 +189,7 @@ func (s *Server) awaitTLS(ctx context.Context) {
 	}
 }
 
-// Close stops listening and serving as the end of Serve's context does, without the grace.
+// Close stops the server immediately, without a grace period.
 func (s *Server) Close() error {
 	s.endLife()
 	s.http1.Close()
@@ -207,7 +210,8 @@ func (s *Server) Close() error {
 	return err
 }
 
-// drain waits until no request is handled, by taking every slot for good, and lets the origins go.
+// drain waits for all requests by permanently acquiring every slot, then closes the origin
+// connections.
 func (s *Server) drain() {
 	s.drained.Do(func() {
 		for range cap(s.requests) {
@@ -218,7 +222,7 @@ func (s *Server) drain() {
 	})
 }
 
-// bufferPool lends the buffers that bodies are copied through.
+// bufferPool pools the buffers used to copy bodies.
 type bufferPool struct{ pool sync.Pool }
 
 const bufferSize = 32 << 10

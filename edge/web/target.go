@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// chooseTarget decides which origin serves, in the order that the package comment tells. When it returns false
-// the request is answered.
+// chooseTarget selects the origin as described in the package comment. If no origin exists, it
+// sends an error response and returns false.
 func (x *exchange) chooseTarget() bool {
 	z, host := x.zone, x.rule.Host
 	client := x.client()
@@ -63,18 +63,19 @@ func (x *exchange) balance(host string, client pool.Client) *pool.Origin {
 	return o
 }
 
-// client is who a pool chooses an origin for.
+// client returns the request's identity for load balancing.
 func (x *exchange) client() pool.Client {
 	return pool.Client{Addr: x.rule.Client, Sticky: x.cookie}
 }
 
-// cookie returns the first value of the request's cookie of that name.
+// cookie returns the value of the first request cookie with the given name.
 func (x *exchange) cookie(name string) string {
 	value, _ := cookie.Get(x.r.Header["Cookie"], name)
 	return value
 }
 
-// stick notes the cookie that is to keep the client on o, unless it has that already.
+// stick prepares the Set-Cookie header that pins the client to o, unless the client already has
+// that cookie.
 func (x *exchange) stick(s *pool.Sticky, o *pool.Origin) {
 	x.sticky = ""
 	if s == nil || o == nil {
@@ -90,8 +91,8 @@ func (x *exchange) stick(s *pool.Sticky, o *pool.Origin) {
 	}
 }
 
-// next takes the request to another origin, since err kept a connection to its target from being opened:
-// nothing of it was sent. false: there is none, or it has been to enough of them.
+// next fails over to another origin after the connection error err, when nothing has been sent yet.
+// It returns false if no origin or retry remains.
 func (x *exchange) next(err error) bool {
 	failed := x.target.origin
 	if failed == nil {

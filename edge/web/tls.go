@@ -12,32 +12,32 @@ import (
 	"time"
 )
 
-// Bounds of HTTP/2. The windows of all streams of a connection fit its own, so that a request that is not read holds back no more
-// than that. A client that opens and resets streams faster than they are handled (CVE-2023-44487) is cut off once 4 ×
-// maxStreams of its handlers are waiting, and Config.MaxRequests bounds those at work over all.
+// HTTP/2 limits. connWindow caps the unread request data buffered for all streams of a connection.
+// To mitigate rapid reset (CVE-2023-44487), net/http closes a connection once 4*maxStreams handlers
+// are queued. Config.MaxRequests limits running handlers.
 const (
 	maxStreams        = 128
 	maxFrame          = 16 << 10
 	streamWindow      = 256 << 10
 	connWindow        = 1 << 20
 	maxHeaderTable    = 4 << 10
-	pingAfter         = 30 * time.Second // without a frame
+	pingAfter         = 30 * time.Second // idle time before sending a ping
 	pingTimeout       = 15 * time.Second
 	defaultHandshakes = 1024
 )
 
-// tlsListener accepts connections over TLS, shakes hands beside each other, and gives what came of it to who serves it: for HTTP/2
-// net/http, which accepts from it, for HTTP/1.1 the server's own. It owns the goroutines that shake hands.
+// tlsListener accepts connections and runs their TLS handshakes on its own goroutines. It passes
+// HTTP/2 connections to net/http through Accept, and HTTP/1.1 connections to the http1 server.
 type tlsListener struct {
 	*listener
 	server     *Server
 	config     *tls.Config
-	handshakes chan struct{} // a slot for each that is worked on
-	ready      chan net.Conn // by HTTP/2
+	handshakes chan struct{} // semaphore for handshakes being processed
+	ready      chan net.Conn // HTTP/2 connections awaiting Accept
 	running    sync.WaitGroup
 
 	mu     sync.Mutex
-	closed bool // nothing is added to running any more
+	closed bool // no new handshakes may start
 }
 
 func newTLSListener(l net.Listener, s *Server) *tlsListener {
@@ -50,7 +50,7 @@ func newTLSListener(l net.Listener, s *Server) *tlsListener {
 // run accepts until the listener is closed or fails.
 func (l *tlsListener) run() error { return l.listener.run(l.begin) }
 
-// begin serves conn on a goroutine of its own, unless the listener is closed.
+// begin serves conn on a new goroutine, unless the listener is closed.
 func (l *tlsListener) begin(conn *clientConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -61,7 +61,7 @@ func (l *tlsListener) begin(conn *clientConn) {
 	l.running.Go(func() { l.serve(conn) })
 }
 
-// serve shakes hands and hands the connection on.
+// serve performs the handshake and dispatches the connection by protocol.
 func (l *tlsListener) serve(raw *clientConn) {
 	shaking := &handshakeConn{clientConn: raw, slots: l.handshakes}
 	conn := tls.Server(shaking, l.config)
@@ -73,7 +73,7 @@ func (l *tlsListener) serve(raw *clientConn) {
 		return
 	}
 	if conn.ConnectionState().NegotiatedProtocol != protoH2 {
-		go l.server.http1.ServeConn(conn) // on a stack that no handshake has stretched
+		go l.server.http1.ServeConn(conn) // a new goroutine frees the handshake's large stack
 		return
 	}
 	select {
@@ -107,12 +107,12 @@ func (l *tlsListener) Close() error {
 	return l.listener.Close()
 }
 
-// handshakeConn is a connection while hands are shaken. It holds a slot while something is made of what its client has sent, and none
-// while that is waited for: who says nothing, or little, takes no place from who does.
+// handshakeConn limits concurrent handshake processing. It releases its slot while waiting for
+// client data, so that slow clients cannot block other handshakes.
 type handshakeConn struct {
 	*clientConn
 	slots chan struct{}
-	held  bool // the goroutine's that shakes hands
+	held  bool // holds a slot; used only by the handshake goroutine
 	over  atomic.Bool
 }
 
@@ -130,7 +130,7 @@ func (c *handshakeConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// end is called once hands are shaken, or are not.
+// end releases the slot after the handshake succeeds or fails.
 func (c *handshakeConn) end() {
 	c.over.Store(true)
 	if c.held {
@@ -138,7 +138,8 @@ func (c *handshakeConn) end() {
 	}
 }
 
-// http2Bounds are those that net/http holds a connection of HTTP/2 to; its header list and idle time are those of HTTP/1.1.
+// http2Bounds returns the HTTP/2 limits for net/http. The header size and idle timeout are the same
+// as for HTTP/1.1.
 func http2Bounds(c *Config) *http.HTTP2Config {
 	return &http.HTTP2Config{
 		MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrame, MaxDecoderHeaderTableSize: maxHeaderTable, MaxEncoderHeaderTableSize: maxHeaderTable,
@@ -147,7 +148,7 @@ func http2Bounds(c *Config) *http.HTTP2Config {
 	}
 }
 
-// handshake counts how one ended.
+// handshake counts the outcome of a TLS handshake.
 func (c *counters) handshake(conn *tls.Conn, err error) {
 	if err == nil {
 		state := conn.ConnectionState()
@@ -171,5 +172,6 @@ func (c *counters) handshake(conn *tls.Conn, err error) {
 	}
 }
 
-// noCertificate is what crypto/tls says after it answered unrecognized_name; there is no value to compare with.
+// noCertificate is the error text from crypto/tls after it sends unrecognized_name. The error value
+// is not exported.
 const noCertificate = "tls: no certificates configured"

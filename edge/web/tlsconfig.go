@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 )
 
-// defaultCiphers are the suites of TLS 1.2 without a setting: forward secret and authenticated (RFC 9325 §4.2). All are fit for
-// HTTP/2 (RFC 9113 §9.2.2).
+// defaultCiphers lists the default TLS 1.2 suites. All use forward secrecy and AEAD (RFC 9325 §4.2)
+// and are allowed in HTTP/2 (RFC 9113 §9.2.2).
 var defaultCiphers = [...]uint16{
 	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
 	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
@@ -24,8 +24,9 @@ const (
 	protoH1 = "http/1.1"
 )
 
-// tlsConfig is what every handshake begins with. Its session tickets' keys are made at random, change every day and open tickets
-// for seven (crypto/tls does both), and outlive the views that certificates come from.
+// tlsConfig returns the base configuration for all handshakes. crypto/tls generates its session
+// ticket keys, rotates them daily and accepts them for seven days. The keys persist across
+// configuration changes.
 func (s *Server) tlsConfig() *tls.Config {
 	base := &tls.Config{MinVersion: tls.VersionTLS12, Time: s.config.Now}
 	base.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -35,8 +36,8 @@ func (s *Server) tlsConfig() *tls.Config {
 		}
 		host, zone := view.Certificate(strings.ToLower(hello.ServerName))
 		if host == nil {
-			// Without a certificate crypto/tls answers unrecognized_name (RFC 6066 §3). Versions and suites are as
-			// wide as they get, so that no other alert comes before.
+			// With no certificate, crypto/tls sends unrecognized_name (RFC 6066 §3). Allow all
+			// supported versions and suites so that no other alert takes precedence.
 			return &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true}, nil
 		}
 		return configFor(base, hello, host, &zone.TLS), nil
@@ -46,7 +47,7 @@ func (s *Server) tlsConfig() *tls.Config {
 
 var errNoView = errors.New("this node has no configuration yet")
 
-// configFor is the configuration of one handshake.
+// configFor returns the TLS configuration for one handshake.
 func configFor(base *tls.Config, hello *tls.ClientHelloInfo, host *edge.TLSHost, policy *edge.TLS) *tls.Config {
 	c := &tls.Config{
 		Certificates: []tls.Certificate{*host.Certificate},
@@ -60,7 +61,7 @@ func configFor(base *tls.Config, hello *tls.ClientHelloInfo, host *edge.TLSHost,
 	} else if !offersHTTP2(hello, host.Leaf(), c.CipherSuites) {
 		c.NextProtos = []string{protoH1}
 	}
-	// A session is resumed for the name and certificate that it was made for alone (RFC 6066 §3).
+	// Allow resumption only for the session's original server name and certificate (RFC 6066 §3).
 	binding := sessionBinding(host, hello.ServerName)
 	c.WrapSession = func(cs tls.ConnectionState, ss *tls.SessionState) ([]byte, error) {
 		ss.Extra = append(ss.Extra, binding)
@@ -74,7 +75,7 @@ func configFor(base *tls.Config, hello *tls.ClientHelloInfo, host *edge.TLSHost,
 		if !slices.ContainsFunc(ss.Extra, func(e []byte) bool { return string(e) == string(binding) }) {
 			return nil, nil
 		}
-		// What is issued again gets a binding of its own.
+		// WrapSession adds a new binding when the ticket is reissued.
 		ss.Extra = nil
 		return ss, nil
 	}
@@ -88,8 +89,8 @@ func sessionBinding(host *edge.TLSHost, serverName string) []byte {
 	return h.Sum(nil)
 }
 
-// offersHTTP2 reports whether a suite that HTTP/2 forbids (RFC 9113 appendix A) cannot be the one chosen: the client speaks
-// TLS 1.3, or has a fit suite in common with the host, which crypto/tls prefers.
+// offersHTTP2 reports whether the negotiated suite will be valid for HTTP/2 (RFC 9113 appendix A).
+// That holds if the client supports TLS 1.3 or shares a permitted suite, which crypto/tls prefers.
 func offersHTTP2(hello *tls.ClientHelloInfo, leaf *x509.Certificate, suites []uint16) bool {
 	if slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
 		return true
@@ -103,7 +104,7 @@ func offersHTTP2(hello *tls.ClientHelloInfo, leaf *x509.Certificate, suites []ui
 	return false
 }
 
-// tlsVersion names a version as rules do.
+// tlsVersion returns the TLS version string used in rules.
 func tlsVersion(v uint16) string {
 	switch v {
 	case tls.VersionTLS12:

@@ -17,20 +17,20 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Trace is what a node did for one request that is traced: the server's span, and below it one for each try at an origin or the call
-// of a function.
-// Names are those of OpenTelemetry's semantic conventions for HTTP where there is one.
+// Trace records how the node handled one request. It has a server span with a child for each origin
+// attempt or function call. Names follow the OpenTelemetry HTTP semantic conventions where
+// possible.
 type Trace struct {
 	ID [16]byte
 	// State is the caller's tracestate, empty for none.
 	State string
-	Spans []Span // the server's first; at most maxSpans
+	Spans []Span // server span first; at most maxSpans
 }
 
-// SpanKind tells what a span is of: a request that was answered, one that was made, or work within the node.
+// SpanKind distinguishes incoming requests, outgoing requests and internal work.
 type SpanKind uint8
 
-// The kinds.
+// Span kinds.
 const (
 	SpanServer SpanKind = iota
 	SpanClient
@@ -39,44 +39,44 @@ const (
 
 // Span is one part of a Trace.
 type Span struct {
-	ID, Parent [8]byte // Parent is zero where the trace begins; the first span's is the caller's
+	ID, Parent [8]byte // Parent is zero for a root; the server span's parent is the caller
 	Kind       SpanKind
 	Name       string
 	Start, End time.Time
 	Failed     bool
-	Error      string // why, if that is known in words
+	Error      string // failure description, if any
 	Attributes []slog.Attr
 	Events     []SpanEvent
 }
 
-// SpanEvent is a moment in a Span.
+// SpanEvent is a timestamped event within a Span.
 type SpanEvent struct {
 	Name       string
 	At         time.Time
 	Attributes []slog.Attr
 }
 
-// Bounds of one trace. What comes beyond them is left out.
+// Trace size limits. Excess items are dropped.
 const (
 	maxSpans      = 16
 	maxAttributes = 64
 	maxEvents     = 32
 )
 
-// requestTrace is the trace of a request on its way. A request that is not traced has none; what it would cost to describe
-// something is only spent after a look at that.
+// requestTrace is a trace under construction. It is nil for untraced requests, so callers check it
+// before building attributes.
 type requestTrace struct {
 	Trace
 	flags byte
-	rules []string // that matched
-	open  bool     // the last span is a try or a call that has not ended
-	told  bool     // it was handed on
+	rules []string // matched rules
+	open  bool     // the last child span has not ended
+	told  bool     // passed to Config.Trace
 }
 
-// follow takes the caller's trace context from the request and decides whether this request is traced. The trace goes on with
-// the caller's id, whoever that is. Whether it is sampled is the caller's to say when that is a trusted proxy, since else a stranger could
-// have every request of theirs exported; by the zone's rate otherwise, at random: who makes up the id would choose, too, if it
-// were derived from that.
+// follow reads the incoming trace context and decides whether to trace the request. It continues
+// any caller's trace ID but honours the sampled flag only from trusted proxies. Other requests are
+// sampled randomly at the zone's rate. Using their flag or ID would let any client force its
+// requests to be exported.
 func (x *exchange) follow(trustedPeer bool, start time.Time) {
 	from, continued := readTraceContext(x.r.Header)
 	if x.server.config.Trace == nil {
@@ -92,7 +92,7 @@ func (x *exchange) follow(trustedPeer bool, start time.Time) {
 	x.trace = newRequestTrace(x, from, continued, start)
 }
 
-// picked picks by a share, or by otherwise when none is set.
+// picked returns true with probability *share, or with the default probability if share is nil.
 func picked(share *zone.Percent, otherwise zone.Percent) bool {
 	if share != nil {
 		otherwise = *share
@@ -121,7 +121,7 @@ func newRequestTrace(x *exchange, from traceContext, continued bool, start time.
 	server.Attributes = append(attributes,
 		slog.String("url.scheme", x.scheme),
 		slog.String("server.address", x.rule.Host),
-		slog.String("url.path", x.rule.Path), // without the query, which holds secrets too often
+		slog.String("url.path", x.rule.Path), // omit the query, which often contains secrets
 		slog.String("client.address", x.rule.Client.String()),
 		slog.String("network.protocol.version", x.rule.Version),
 		slog.String("guardyn.zone", x.rule.Zone),
@@ -142,7 +142,8 @@ func newSpanID() (id [8]byte) {
 	return id
 }
 
-// describeMethod appends the attributes of a method and returns the span's name. A client may make up any number of methods.
+// describeMethod returns the span name and appends the method attributes. Unknown methods share one
+// name to limit cardinality.
 func describeMethod(method string, attributes []slog.Attr) (string, []slog.Attr) {
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodOptions, http.MethodPatch:
@@ -151,13 +152,13 @@ func describeMethod(method string, attributes []slog.Attr) (string, []slog.Attr)
 	return "HTTP", append(attributes, slog.String("http.request.method", "_OTHER"), slog.String("http.request.method_original", method))
 }
 
-// attribute adds to the span that is open: the last try at an origin, or the server's.
+// attribute adds attributes to the open child span, or else to the server span.
 func (t *requestTrace) attribute(a ...slog.Attr) {
 	s := t.current()
 	s.Attributes = append(s.Attributes, a[:min(len(a), maxAttributes-len(s.Attributes))]...)
 }
 
-// event adds a moment to that span.
+// event adds an event to the current span.
 func (t *requestTrace) event(at time.Time, name string, a ...slog.Attr) {
 	if s := t.current(); len(s.Events) < maxEvents {
 		s.Events = append(s.Events, SpanEvent{Name: name, At: at, Attributes: a})
@@ -171,14 +172,14 @@ func (t *requestTrace) current() *Span {
 	return &t.Spans[0]
 }
 
-// matched notes a rule.
+// matched records a matched rule.
 func (t *requestTrace) matched(rule *rules.Rule) {
 	if len(t.rules) < maxLogged {
 		t.rules = append(t.rules, ruleLabel(rule))
 	}
 }
 
-// try begins a span for a try at the target and makes it the parent that the target is told.
+// try starts a span for an origin attempt and sets it as the parent in the outgoing traceparent.
 func (x *exchange) try() {
 	t := x.trace
 	if t == nil {
@@ -201,7 +202,7 @@ func (x *exchange) try() {
 	x.r.Header[traceparentField] = []string{traceContext{t.ID, s.ID, t.flags}.String()}
 }
 
-// called begins the span of a call of the function that answers; what ends a try ends it.
+// called starts a span for a function call. Like an origin attempt, it is ended by endTry.
 func (x *exchange) called() {
 	if t := x.trace; t != nil && len(t.Spans) < maxSpans {
 		t.Spans = append(t.Spans, Span{
@@ -211,7 +212,7 @@ func (x *exchange) called() {
 	}
 }
 
-// returned ends it with what the call took, or with what kept it from an answer.
+// returned ends the function span, recording its resource usage and any error.
 func (x *exchange) returned(used function.Usage, err error) {
 	t := x.trace
 	if t == nil || !t.open {
@@ -226,7 +227,7 @@ func (x *exchange) returned(used function.Usage, err error) {
 	t.endTry(x.server.config.Now())
 }
 
-// describe appends which server a target is.
+// describe appends the span attributes that identify t.
 func (t *target) describe(attributes []slog.Attr) []slog.Attr {
 	address := t.host
 	if address == "" && len(t.addresses) > 0 {
@@ -244,7 +245,7 @@ func (t *target) describe(attributes []slog.Attr) []slog.Attr {
 	return attributes
 }
 
-// tryConnected tells over which connection the try goes.
+// tryConnected records the connection used by the current attempt.
 func (x *exchange) tryConnected(remote net.Addr, version string, reused bool) {
 	if x.trace == nil {
 		return
@@ -256,7 +257,8 @@ func (x *exchange) tryConnected(remote net.Addr, version string, reused bool) {
 	}
 }
 
-// tryAnswered tells of the answer's head. An error is what the conventions have for one on the client's side.
+// tryAnswered records the response status. By OpenTelemetry convention, 400 and above fail a client
+// span.
 func (x *exchange) tryAnswered(status int, at time.Time) {
 	if x.trace == nil || !x.trace.open {
 		return
@@ -269,7 +271,7 @@ func (x *exchange) tryAnswered(status int, at time.Time) {
 	}
 }
 
-// tryFailed ends the try, if there is one, with what kept it from its end.
+// tryFailed ends the current attempt, if any, with err.
 func (x *exchange) tryFailed(err error) {
 	t := x.trace
 	if t == nil || !t.open {
@@ -301,7 +303,7 @@ func (t *requestTrace) endTry(now time.Time) {
 	}
 }
 
-// endTrace ends every span that is open and hands the trace on, once. A client that left before its answer makes no error.
+// endTrace ends all open spans and emits the trace once. A client disconnection is not an error.
 func (x *exchange) endTrace(end time.Time) {
 	t := x.trace
 	if t == nil || t.told {

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// The fields of W3C Trace Context, as net/http has their names.
+// W3C Trace Context header names in canonical form.
 const (
 	traceparentField = "Traceparent"
 	tracestateField  = "Tracestate"
@@ -15,28 +15,29 @@ const (
 
 const (
 	traceparentLen = len("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
-	// maxTracestate is how many octets of tracestate are passed on (§3.3.1.5): longer ones lose members. maxStateMembers is
-	// how many there may be, longStateMember what makes one the first to go.
+	// maxTracestate limits the forwarded tracestate in bytes (W3C Trace Context §3.3.1.5). Entries
+	// longer than longStateMember are dropped first to meet it. maxStateMembers limits the number
+	// of entries.
 	maxTracestate   = 512
 	maxStateMembers = 32
 	longStateMember = 128
 )
 
-// Flags of traceparent (§3.2.2.5); the second is of Level 2.
+// traceparent flags (W3C Trace Context §3.2.2.5). flagRandom is defined in Level 2.
 const (
 	flagSampled = 1 << iota
 	flagRandom
 )
 
-// traceContext is what a traceparent says: the trace, the caller's span in it, and flags.
+// traceContext is a parsed traceparent header.
 type traceContext struct {
 	trace  [16]byte
 	parent [8]byte
 	flags  byte
 }
 
-// parseTraceparent reads the values of traceparent (W3C Trace Context §3.2, §4.3): of version 00 in its one form, of a later
-// one what this version knows of it.
+// parseTraceparent parses traceparent (W3C Trace Context §3.2, §4.3). Version 00 must match
+// exactly. Extra fields in later versions are ignored.
 func parseTraceparent(values []string) (c traceContext, ok bool) {
 	if len(values) != 1 || len(values[0]) < traceparentLen {
 		return c, false
@@ -51,7 +52,7 @@ func parseTraceparent(values []string) (c traceContext, ok bool) {
 	return c, ok
 }
 
-// unhex reads digits, lower-case alone, two for each octet of dst.
+// unhex decodes lower-case hex digits into dst and reports whether they were valid.
 func unhex(dst []byte, digits string) bool {
 	for i := range dst {
 		high, low := hexDigit(digits[2*i]), hexDigit(digits[2*i+1])
@@ -73,7 +74,7 @@ func hexDigit(c byte) byte {
 	return 16
 }
 
-// String prints the traceparent of version 00. Flags that this version does not know are 0.
+// String formats c as a version 00 traceparent, clearing unknown flags.
 func (c traceContext) String() string {
 	b := append(make([]byte, 0, traceparentLen), "00-"...)
 	b = append(appendHex(b, c.trace[:]), '-')
@@ -89,8 +90,9 @@ func appendHex(b, octets []byte) []byte {
 	return b
 }
 
-// readTraceContext leaves in h what may be passed on of a trace context, and returns the caller's. One that is malformed is
-// dropped; a tracestate that cannot be read goes alone (§3.3.1), and one without a traceparent means nothing.
+// readTraceContext returns the caller's trace context and removes invalid trace headers from h. An
+// invalid tracestate does not affect traceparent (W3C Trace Context §3.3.1). A tracestate without a
+// valid traceparent is removed.
 func readTraceContext(h http.Header) (c traceContext, ok bool) {
 	if values, is := h[traceparentField]; is {
 		if c, ok = parseTraceparent(values); !ok {
@@ -111,7 +113,8 @@ func readTraceContext(h http.Header) (c traceContext, ok bool) {
 	return c, ok
 }
 
-// keptTracestate returns what is passed on of tracestate: values itself when that fits, nil when it is malformed or empty.
+// keptTracestate returns the tracestate to forward, truncated if necessary. It returns nil if
+// values is malformed or empty.
 func keptTracestate(values []string) []string {
 	members, size := 0, -1
 	for _, v := range values {
@@ -142,7 +145,7 @@ func keptTracestate(values []string) []string {
 			}
 		}
 	}
-	// From the end, since the newest stand in front; long ones first (§3.3.1.5).
+	// Drop long entries first, then the oldest, which are at the end (W3C Trace Context §3.3.1.5).
 	for _, longer := range []int{longStateMember, 0} {
 		for i := len(list) - 1; i >= 0 && size > maxTracestate; i-- {
 			if len(list[i]) > longer {
@@ -157,7 +160,8 @@ func keptTracestate(values []string) []string {
 	return []string{strings.Join(list, ",")}
 }
 
-// isStateMember reports whether s is key=value as §3.3.1.3 has them, in the wider form of Level 2.
+// isStateMember reports whether s is a valid tracestate entry, using the wider Level 2 syntax (W3C
+// Trace Context §3.3.1.3).
 func isStateMember(s string) bool {
 	key, value, found := strings.Cut(s, "=")
 	if !found || key == "" || len(key) > 256 || value == "" || len(value) > 256 {

@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// tunnel joins client and origin once both have left HTTP for WebSocket (RFC 6455 §4), until one of them breaks off
-// or both have ended their side. Rules of the response phases run on the answer that switches.
+// tunnel completes a WebSocket upgrade (RFC 6455 §4) and relays data until either side fails or
+// both close. Response phase rules apply to the 101 response.
 func (x *exchange) tunnel(c *originConn, t *transit) {
 	defer c.Close()
 	a := &t.head
@@ -54,12 +54,12 @@ func (x *exchange) tunnel(c *originConn, t *transit) {
 	x.join(client, c)
 }
 
-// join copies both ways until nothing has passed either way for Config.StreamIdleTimeout or, once one side is done,
-// Config.IdleTimeout.
+// join copies data in both directions, subject to Config.StreamIdleTimeout. After one side
+// half-closes, Config.IdleTimeout applies if it is shorter.
 func (x *exchange) join(client net.Conn, c *originConn) {
-	var half atomic.Bool // one of both has ended its side
+	var half atomic.Bool // one side has half-closed
 	idle := newIdleClock(x.server.config.StreamIdleTimeout)
-	c.idle = nil // this one measures both ways
+	c.idle = nil // the shared clock covers both directions
 	end := func() {
 		client.Close()
 		c.release()
@@ -85,7 +85,8 @@ func (x *exchange) join(client net.Conn, c *originConn) {
 				end()
 				return n
 			}
-			// This side is done. The other may go on for as long as it says something: it looks at the clock again.
+			// This direction is finished. Shorten the timeout and wake the other reader to apply
+			// it.
 			idle.timeout.Store(int64(min(x.server.config.IdleTimeout, x.server.config.StreamIdleTimeout)))
 			dst.SetReadDeadline(time.Unix(1, 0)) //nolint:errcheck // a closed connection ends the read too
 			if closing.CloseWrite() != nil {

@@ -7,11 +7,11 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 )
 
-// attendAfter is how long an exchange waits for the origin before it attends to its client.
+// attendAfter is how long to wait for the origin before watching for client disconnection.
 const attendAfter = 50 * time.Millisecond
 
-// context returns the request's context, which is done once the client has left, for what the exchange is about to wait for;
-// release, once that is over. The context of the request itself tells it by HTTP/2 alone.
+// context returns a context for a blocking operation, cancelled when the response is no longer
+// needed. Call release afterwards. The request's own context detects disconnection only for HTTP/2.
 func (x *exchange) context() (ctx context.Context, release func()) {
 	conn := x.w.conn
 	if f := x.cache.flight; f != nil {
@@ -28,7 +28,7 @@ func (x *exchange) context() (ctx context.Context, release func()) {
 	return ctx, release
 }
 
-// leaving returns a context that is done once conn's client is seen to have left, or release is called.
+// leaving returns a context that is cancelled when the client disconnects or release is called.
 func leaving(ctx context.Context, conn *http1.Conn) (_ context.Context, release func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	leave := func() { cancel() }
