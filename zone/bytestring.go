@@ -9,7 +9,7 @@ import (
 // A character-string holds at most 255 octets (RFC 1035 §3.3).
 const maxCharString = 255
 
-// parseByteString reads the content of TXT-like types and prints its normal form: see [ParseContent].
+// parseByteString normalises the content of TXT-like records. See [ParseContent].
 func parseByteString(s string) (string, error) {
 	if normalByteString(s) {
 		return s, nil
@@ -24,7 +24,8 @@ func parseByteString(s string) (string, error) {
 	return string(appendEscaped(nil, octets)), nil
 }
 
-// normalByteString reports whether s is plain text in normal form. Text with escapes takes the slow way.
+// normalByteString is a fast check that s is already normalised. It returns false for text with
+// escapes.
 func normalByteString(s string) bool {
 	if wireByteString(len(s)) > MaxRDATA {
 		return false
@@ -37,10 +38,10 @@ func normalByteString(s string) bool {
 	return true
 }
 
-// wireByteString returns how many octets a byte string of n octets takes as character-strings.
+// wireByteString returns the wire size of n bytes encoded as character-strings.
 func wireByteString(n int) int { return n + max(1, (n+maxCharString-1)/maxCharString) }
 
-// readByteString returns the octets that s stands for, or all of its bad escapes.
+// readByteString decodes s. The error lists every invalid escape.
 func readByteString(s string) ([]byte, error) {
 	if strings.HasPrefix(strings.TrimLeft(s, " \t\r\n"), `"`) {
 		return readCharStrings(s)
@@ -58,11 +59,11 @@ func readByteString(s string) ([]byte, error) {
 	return octets, errors.Join(errs...)
 }
 
-// readCharStrings reads quoted and bare character-strings with white space between and joins them.
+// readCharStrings decodes and concatenates whitespace-separated character-strings, quoted or not.
 func readCharStrings(s string) ([]byte, error) {
 	var errs []error
 	octets := make([]byte, 0, len(s))
-	opened := -1 // where the quote that is open stands
+	opened := -1 // offset of the open quote
 	for i := 0; i < len(s); {
 		switch c := s[i]; {
 		case c == '"':
@@ -89,8 +90,8 @@ func readCharStrings(s string) ([]byte, error) {
 	return octets, errors.Join(errs...)
 }
 
-// unescape reads one octet at the start of s, which is not empty: itself, \X or \DDD (RFC 1035 §5.1). It
-// returns how many bytes that took, and why it is wrong when it is.
+// unescape decodes the literal byte, \X or \DDD at the start of s, which must not be empty (RFC
+// 1035 §5.1). n is the number of bytes consumed. why describes an invalid escape.
 func unescape(s string) (octet byte, n int, why string) {
 	if s[0] != '\\' {
 		return s[0], 1, ""
@@ -117,7 +118,7 @@ func unescape(s string) (octet byte, n int, why string) {
 
 func digit(c byte) bool { return c >= '0' && c <= '9' }
 
-// appendEscaped prints octets as the normal form of a byte string.
+// appendEscaped appends octets in normalised, escaped form.
 func appendEscaped(b, octets []byte) []byte {
 	for _, c := range octets {
 		switch {
@@ -132,7 +133,7 @@ func appendEscaped(b, octets []byte) []byte {
 	return b
 }
 
-// charStrings cuts octets into character-strings, each escaped as the DNS library holds it; no octets are
+// charStrings splits octets into escaped character-strings for the DNS library. Empty input yields
 // one empty string.
 func charStrings(octets []byte) []string {
 	if len(octets) == 0 {

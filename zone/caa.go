@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// maxCAAValue is the most characters, escapes counted, that the DNS library packs.
+// maxCAAValue is the longest CAA value that the DNS library can pack, including escapes.
 const maxCAAValue = 1024
 
-// parseCAA reads flags, tag and value (RFC 8659 §4.1.1). Normal form: the tag in lower case, the value in
-// quotes with the escapes of a byte string.
+// parseCAA parses flags, tag and value (RFC 8659 §4.1.1). It lower-cases the tag, and quotes and
+// escapes the value.
 func parseCAA(s string) (string, error) {
 	flagText, rest, _ := strings.Cut(strings.TrimSpace(s), " ")
 	tag, value, _ := strings.Cut(strings.TrimLeft(rest, " \t"), " ")

@@ -5,29 +5,31 @@ import "slices"
 // maxQueryParameters is how many query parameters a cache policy may name.
 const maxQueryParameters = 64
 
-// CachePolicy is a zone's default for what the cache stores; rules of the cache phase refine it. The zero
-// value follows RFC 9111 alone.
+// CachePolicy holds a zone's default cache settings, which cache rules can override. The zero value
+// follows RFC 9111 unmodified.
 type CachePolicy struct {
 	// Disabled turns the cache off for the zone.
 	Disabled bool `json:"disabled,omitzero"`
-	// DefaultTTL and MaxTTL bound freshness when the origin says nothing, and at most.
+	// DefaultTTL is the freshness lifetime used when the origin specifies none. MaxTTL caps all
+	// lifetimes.
 	DefaultTTL           Duration `json:"default_ttl,omitzero"`
 	MaxTTL               Duration `json:"max_ttl,omitzero"`
 	StaleWhileRevalidate Duration `json:"stale_while_revalidate,omitzero"`
 	StaleIfError         Duration `json:"stale_if_error,omitzero"`
-	// QueryMode is all (default), none, include or exclude: which query parameters are part of the key.
-	// QueryParameters are the names that include or exclude speak of, sorted, at most 64.
+	// QueryMode selects the query parameters in the cache key: all (default), none, include or
+	// exclude. QueryParameters lists up to 64 sorted names for include or exclude.
 	QueryMode       string   `json:"query_mode,omitempty"`
 	QueryParameters []string `json:"query_parameters,omitempty"`
-	// StoreSetCookie stores answers that carry Set-Cookie, without that header.
+	// StoreSetCookie allows caching responses that have Set-Cookie. The header itself is not
+	// stored.
 	StoreSetCookie bool `json:"store_set_cookie,omitzero"`
 	// HeuristicFreshness derives a lifetime from Last-Modified for responses that state none
 	// (RFC 9111 §4.2.2). Like DefaultTTL, it never applies to credentials or event streams.
 	HeuristicFreshness bool `json:"heuristic_freshness,omitzero"`
 }
 
-// Normalize returns c in normal form, or all that is wrong with it, joined. Times are whole seconds, at
-// most 366 days.
+// Normalize returns c in normal form, or an error listing every problem. Durations must be whole
+// seconds and at most 366 days.
 func (c CachePolicy) Normalize() (CachePolicy, error) {
 	var bad problems
 	checkAge(&bad, "default_ttl", c.DefaultTTL)

@@ -1,22 +1,22 @@
 package zone
 
-// Ceilings are a plan's limits for one zone, resolved to numbers. A zero member reads as the default; no
-// ceiling is unlimited.
+// Ceilings holds a workspace plan's per-zone quotas. A zero field selects the default; there is no
+// unlimited value.
 type Ceilings struct {
 	Records        int      `json:"records,omitzero"`         // default 10,000
-	Rules          int      `json:"rules,omitzero"`           // over all phases; default 500
+	Rules          int      `json:"rules,omitzero"`           // across all phases; default 500
 	Lists          int      `json:"lists,omitzero"`           // default 50
-	ListItems      int      `json:"list_items,omitzero"`      // over all lists; default 200,000
+	ListItems      int      `json:"list_items,omitzero"`      // across all lists; default 200,000
 	Pools          int      `json:"pools,omitzero"`           // default 50
-	Origins        int      `json:"origins,omitzero"`         // over all pools; default 200
+	Origins        int      `json:"origins,omitzero"`         // across all pools; default 200
 	LoadBalancers  int      `json:"load_balancers,omitzero"`  // default 100
 	TLSHosts       int      `json:"tls_hosts,omitzero"`       // default 100
 	Functions      int      `json:"functions,omitzero"`       // default 20
-	FunctionSize   Size     `json:"function_size,omitzero"`   // of one module; default 4MiB
-	FunctionMemory Size     `json:"function_memory,omitzero"` // of one call; default 64MiB
-	FunctionTime   Duration `json:"function_time,omitzero"`   // wall time of one call; default 1s
-	FunctionOutput Size     `json:"function_output,omitzero"` // of one call; default 4MiB
-	RequestBody    Size     `json:"request_body,omitzero"`    // of one HTTP request; default 100MiB
+	FunctionSize   Size     `json:"function_size,omitzero"`   // per module; default 4MiB
+	FunctionMemory Size     `json:"function_memory,omitzero"` // per call; default 64MiB
+	FunctionTime   Duration `json:"function_time,omitzero"`   // wall time per call; default 1s
+	FunctionOutput Size     `json:"function_output,omitzero"` // per call; default 4MiB
+	RequestBody    Size     `json:"request_body,omitzero"`    // per HTTP request; default 100MiB
 	RequestRate    int      `json:"request_rate,omitzero"`    // HTTP requests/s per node; default 10,000
 }
 
@@ -26,7 +26,7 @@ type Plan struct {
 	Ceilings Ceilings `json:"ceilings,omitzero"`
 }
 
-// defaults are the ceilings of a plan that says nothing.
+// defaults returns the default ceilings.
 func defaults() Ceilings {
 	return Ceilings{
 		Records: 10_000, Rules: 500, Lists: 50, ListItems: 200_000, Pools: 50, Origins: 200, LoadBalancers: 100,
@@ -35,7 +35,7 @@ func defaults() Ceilings {
 	}
 }
 
-// Normalize returns c with defaults zero, or all that is wrong with it, joined.
+// Normalize returns c with default values set to zero, or an error listing every problem.
 func (c Ceilings) Normalize() (Ceilings, error) {
 	var bad problems
 	d := defaults()
@@ -74,7 +74,7 @@ func (c Ceilings) Normalize() (Ceilings, error) {
 	return c, nil
 }
 
-// Effective returns c with each zero member replaced by its default.
+// Effective returns c with each zero field replaced by its default.
 func (c Ceilings) Effective() Ceilings {
 	d := defaults()
 	or(&c.Records, d.Records)

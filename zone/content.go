@@ -8,35 +8,36 @@ import (
 	"strings"
 )
 
-// MaxRDATA is the most octets that the RDATA of one record may have on the wire (RFC 1035 §3.2.1).
+// MaxRDATA is the maximum wire size of a record's RDATA in bytes (RFC 1035 §3.2.1).
 const MaxRDATA = 65535
 
-// ParseContent returns the normal form of RDATA text of type t. Names in it that have no trailing dot are
-// absolute. The error joins all that is wrong with the content, positions counted in bytes from 1.
+// ParseContent returns the normal form of RDATA text for type t. Names are absolute even without a
+// trailing dot. The error lists every problem, with 1-based byte positions.
 //
-// Addresses print as RFC 5952, numbers without leading zeros, names as [Name] does (the root as "."), a
-// name that holds other octets than a Name may with those escaped (RFC 1035 §5.1). Any type may be written
-// as \# LENGTH HEX (RFC 3597 §5); a known type is read to its own form.
+// In the result, addresses follow RFC 5952 and numbers have no leading zeros. Names are formatted
+// like [Name], with "." for the root and escapes for other bytes (RFC 1035 §5.1). Any type may be
+// written as \# LENGTH HEX (RFC 3597 §5); known types are converted to their usual form.
 //
-// TXT, SPF and AVC are one byte string: printable ASCII stands for itself, except \" and \\; every other
-// octet is \DDD. Text that starts with a quote is read as RFC 1035 §5.1 character-strings, which are
-// joined; all other text is one string, spaces included, with the same escapes.
+// TXT, SPF and AVC content is a single byte string. Printable ASCII is literal except for \" and
+// \\, and other bytes are written as \DDD. Input that starts with a quote is parsed as RFC 1035
+// §5.1 character-strings and concatenated. Other input is one string, including its spaces, with
+// the same escapes.
 func ParseContent(t RRType, content string) (string, error) {
 	return parseContent(t, content, nameBase{})
 }
 
-// nameBase tells what names in RDATA are read against.
+// nameBase controls how names in RDATA are resolved.
 type nameBase struct {
-	// at is what "@" stands for; "" for nothing.
+	// at is the expansion of "@". If empty, "@" is invalid.
 	at string
-	// origin is what names without a trailing dot are relative to, without its own; "" is the root.
+	// origin is appended to relative names. It has no trailing dot, and "" is the root.
 	origin string
-	// strict refuses a name of one label without a trailing dot: whoever writes "mail" rarely means the
-	// top-level domain of that name.
+	// strict rejects single-label names without a trailing dot, since a target like "mail" rarely
+	// means a top-level domain.
 	strict bool
 }
 
-// parseContent is ParseContent with names read against in.
+// parseContent is like ParseContent but resolves names using the given nameBase.
 func parseContent(t RRType, content string, in nameBase) (string, error) {
 	if err := t.Storable(); err != nil {
 		return "", err
@@ -101,7 +102,7 @@ func parseAAAA(s string) (string, error) {
 	return printAddr(a, s), nil
 }
 
-// printAddr prints a, and gives back s when that is how it prints.
+// printAddr formats a. It returns s without allocating if the text is the same.
 func printAddr(a netip.Addr, s string) string {
 	var buf [64]byte
 	if b := a.AppendTo(buf[:0]); string(b) != s {
@@ -110,7 +111,7 @@ func printAddr(a netip.Addr, s string) string {
 	return s
 }
 
-// parseNumbersAndTarget reads 16-bit numbers, one for each of fields, and a name.
+// parseNumbersAndTarget parses one 16-bit number for each of fields, followed by a name.
 func parseNumbersAndTarget(content string, in nameBase, fields ...string) (string, error) {
 	words := strings.Fields(content)
 	if in.origin == "" && normalNumbersAndTarget(content, len(fields)) && in.admits(words[len(words)-1]) == nil {

@@ -1,8 +1,8 @@
-// Package zone is the vocabulary of a configuration: zones and everything they hold, how each is
-// parsed, its one normal form, and what makes it malformed by itself.
+// Package zone defines the configuration model: zones and the objects they contain, with their
+// parsing, normalisation and validation.
 //
-// Everything here is a plain value without I/O. A value that came out of a Parse function, or out of
-// [Zone.Normalize], is in normal form: equal meanings are equal values and print the same bytes. How
-// objects fit together (a rule naming a list that does not exist) is not judged here but by
+// The types are plain values. Parse functions and [Zone.Normalize] produce a normal form, in which
+// equivalent configurations are equal and encode to the same bytes. This package validates each
+// object in isolation. References between objects, such as from a rule to a list, are checked by
 // snapshot.Build.
 package zone

@@ -6,18 +6,19 @@ import (
 	"strconv"
 )
 
-// Exceeded is a ceiling that a zone is over.
+// Exceeded describes a ceiling that a zone exceeds.
 type Exceeded struct {
-	// Ceiling is its name, as the member of [Ceilings] has it in JSON; What people call what it counts: "list items".
+	// Ceiling is the JSON name of the [Ceilings] field. The What field describes the resource, as
+	// in "list items".
 	Ceiling, What string
-	// Function is the name of the function that is over it by itself; empty: the zone is, with all that it has.
+	// Function names the offending function. It is empty for zone-wide ceilings.
 	Function string
-	// Have is what there is and Limit the ceiling, printed.
+	// Have and Limit are the formatted actual and maximum values.
 	Have, Limit string
 }
 
-// Exceeded returns the ceilings that z is over, all of them: first those of the zone in the order of Ceilings, then those of
-// its functions by name. request_body and request_rate bound what comes at run time, and nothing that z has.
+// Exceeded returns every ceiling that z exceeds: zone-wide ones in field order, then per-function
+// ones by function name. It omits request_body and request_rate, which apply only to traffic.
 func (z *Zone) Exceeded() []Exceeded {
 	limit := z.Ceilings.Effective()
 	var rules, items, origins int

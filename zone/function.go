@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// MaxModule is the most bytes of a function's module, whatever the plan says.
+// MaxModule is the maximum size of a function module under any workspace plan.
 const MaxModule = Size(64 << 20)
 
-// Function is a WebAssembly module (WASI preview 1) that answers requests.
+// Function is a WebAssembly module (WASI preview 1) that handles HTTP requests.
 type Function struct {
 	// Module is the binary, base64 (RFC 4648 §4) in JSON.
 	Module []byte `json:"module"`
-	// Memory, Timeout and Output bound one call; zero means the plan's ceiling.
+	// Memory, Timeout and Output limit each call. Zero selects the workspace plan's ceiling.
 	Memory  Size     `json:"memory,omitzero"`
 	Timeout Duration `json:"timeout,omitzero"`
 	Output  Size     `json:"output,omitzero"`
-	// Environment adds variables that the module sees, at most 64.
+	// Environment holds up to 64 additional environment variables.
 	Environment map[string]string `json:"environment,omitempty"`
 }
 
-// Normalize returns f in normal form, or all that is wrong with it, joined. Whether the module compiles is
-// the build's to judge.
+// Normalize returns f in normal form, or an error listing every problem. The snapshot build checks
+// that the module compiles.
 func (f Function) Normalize() (Function, error) {
 	var bad problems
 	switch {

@@ -21,7 +21,7 @@ func isToken(s string) bool {
 	return s != ""
 }
 
-// checkFieldValue judges a header field's value (RFC 9110 §5.5).
+// checkFieldValue validates a header value (RFC 9110 §5.5).
 func checkFieldValue(s string, most int) error {
 	if len(s) > most {
 		return fmt.Errorf("it has %d bytes, the most is %d", len(s), most)
@@ -36,7 +36,7 @@ func checkFieldValue(s string, most int) error {
 
 const maxTarget = 8192
 
-// checkTarget judges a path, which may have a query when query is true, as it stands in a request line.
+// checkTarget validates a request path. It allows a query string if query is true.
 func checkTarget(s string, query bool) error {
 	if !strings.HasPrefix(s, "/") {
 		return fmt.Errorf("%s does not begin with /", quote(s))
@@ -57,7 +57,7 @@ func checkTarget(s string, query bool) error {
 	return nil
 }
 
-// checkPath judges a path that requests are rewritten to: one that a request may have.
+// checkPath validates the path of a rewrite rule, with the same restrictions as a request path.
 func checkPath(s string) error {
 	if err := checkTarget(s, false); err != nil {
 		return err
@@ -68,7 +68,7 @@ func checkPath(s string) error {
 	return nil
 }
 
-// checkQuery judges a query that requests are rewritten to: one that a request may have.
+// checkQuery validates the query of a rewrite rule, with the same restrictions as a request query.
 func checkQuery(s string) error {
 	if err := checkURLText(s); err != nil {
 		return err
@@ -82,7 +82,7 @@ func checkQuery(s string) error {
 	return nil
 }
 
-// checkURLText judges that s can stand in a header or request line.
+// checkURLText checks that s is safe to use in a header or request line.
 func checkURLText(s string) error {
 	if len(s) > maxTarget {
 		return fmt.Errorf("it has %d bytes, the most is %d", len(s), maxTarget)
@@ -95,7 +95,7 @@ func checkURLText(s string) error {
 	return nil
 }
 
-// checkLocation judges where a redirect leads: an http or https URL, or an absolute path.
+// checkLocation checks that a redirect destination is an http or https URL or an absolute path.
 func checkLocation(s string) error {
 	if err := checkURLText(s); err != nil {
 		return err
@@ -119,7 +119,8 @@ func checkLocation(s string) error {
 	return nil
 }
 
-// parseFieldName folds the name of a header field that a rule sets or removes in requests, or in answers.
+// parseFieldName lower-cases a header name and checks that rules may modify it. answers selects
+// response headers instead of request headers.
 func parseFieldName(s string, answers bool) (string, error) {
 	if !isToken(s) || len(s) > 256 {
 		return "", fmt.Errorf("%s is not the name of a header (RFC 9110 §5.1)", quote(s))

@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// ParseObjectName reads the name of a list, pool, origin or function: [a-z0-9][a-z0-9_-]{0,62}.
+// ParseObjectName validates the name of a list, pool, origin or function. It must match
+// [a-z0-9][a-z0-9_-]{0,62}.
 func ParseObjectName(s string) (string, error) {
 	ok := s != "" && len(s) <= 63 && s[0] != '_' && s[0] != '-'
 	for i := 0; ok && i < len(s); i++ {
@@ -21,7 +22,7 @@ func ParseObjectName(s string) (string, error) {
 	return s, nil
 }
 
-// ParseID reads a UUID in its 36-character text form and folds its case.
+// ParseID parses a 36-character UUID and converts it to lower case.
 func ParseID(s string) (ID, error) {
 	ok := len(s) == 36
 	for i := 0; ok && i < len(s); i++ {
@@ -39,8 +40,8 @@ func ParseID(s string) (ID, error) {
 	return ID(strings.ToLower(s)), nil
 }
 
-// ParsePrefix reads an address or a prefix; a bare address becomes a host prefix, a mapped one IPv4, and
-// bits beyond the length are zero.
+// ParsePrefix parses an IP address or CIDR prefix. An address becomes a single-host prefix,
+// IPv4-mapped addresses become IPv4, and host bits are cleared.
 func ParsePrefix(s string) (netip.Prefix, error) {
 	bad := func() (netip.Prefix, error) {
 		return netip.Prefix{}, fmt.Errorf("%s is not an address or a prefix such as 192.0.2.0/24 or 2001:db8::/32", quote(s))
@@ -68,7 +69,7 @@ func ParsePrefix(s string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
-// printPrefix prints a host prefix as its address and any other as itself.
+// printPrefix formats p, omitting the length for a single address.
 func printPrefix(p netip.Prefix) string {
 	if p.IsSingleIP() {
 		return p.Addr().String()
@@ -83,7 +84,7 @@ func comparePrefix(a, b netip.Prefix) int {
 	return a.Bits() - b.Bits()
 }
 
-// normalPrefixes parses, sorts by address and takes out what is there twice.
+// normalPrefixes parses, sorts and deduplicates IP prefixes.
 func normalPrefixes(items []string, what string) ([]string, error) {
 	var p problems
 	parsed := make([]netip.Prefix, 0, len(items))
@@ -119,7 +120,7 @@ func sortedUnique[T ~string](s []T) []T {
 	return slices.Compact(out)
 }
 
-// checkText judges text that is stored and shown: valid UTF-8 of at most most bytes.
+// checkText checks that s is valid UTF-8 and within the given length in bytes.
 func checkText(s, what string, most int) error {
 	switch {
 	case !utf8.ValidString(s):
@@ -130,7 +131,8 @@ func checkText(s, what string, most int) error {
 	return nil
 }
 
-// inRange judges a number that is zero for its default.
+// inRange records a problem if v is outside [least, most]. Zero means the default and is always
+// allowed.
 func inRange[T ~int | ~int64 | ~uint32](p *problems, what string, v, least, most T, text func(T) string) {
 	if v != 0 && (v < least || v > most) {
 		p.addf("%s %s is not in the range from %s to %s", what, text(v), text(least), text(most))
@@ -146,7 +148,7 @@ func zeroDefault[T comparable](v *T, def T) {
 	}
 }
 
-// zeroTrue makes a pointer to true nil, what true reads as when it is absent.
+// zeroTrue normalises an optional boolean that defaults to true, mapping true to nil.
 func zeroTrue(v *bool) *bool {
 	if v != nil && *v {
 		return nil

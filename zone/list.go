@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// ListKind is what a list's items are.
+// ListKind is the type of a list's items.
 type ListKind string
 
 // The kinds of list: addresses and prefixes, host names, or byte-exact strings.
@@ -14,17 +14,18 @@ const (
 	ListString   ListKind = "string"
 )
 
-// maxListString is the most bytes of one item of a list of strings.
+// maxListString is the maximum length of a string list item in bytes.
 const maxListString = 1024
 
-// List is a named set that rules ask for membership with in_list. Normal form: items parsed by kind,
-// sorted, without duplicates. A host prefix prints as its address.
+// List is a named set that rules query with in_list. In normal form, items are normalised for their
+// kind, sorted and unique. A single-host prefix is written as an address.
 type List struct {
 	Kind  ListKind `json:"kind"`
 	Items []string `json:"items,omitempty"`
 }
 
-// Normalize returns l in normal form, or all that is wrong with it, joined. l's items are not changed.
+// Normalize returns l in normal form, or an error listing every problem. It does not modify
+// l.Items.
 func (l List) Normalize() (List, error) {
 	var items []string
 	var p problems

@@ -8,13 +8,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Mailbox is a mail address as a domain name (RFC 1035 §8) in normal form: as a [Name], but that labels may
-// hold any octet, written with escapes: john\.doe.example.com is john.doe@example.com. The zero Mailbox is
-// "no mailbox".
+// Mailbox is an email address encoded as a domain name (RFC 1035 §8). It is normalised like a
+// [Name], but labels may contain any byte as an escape: john\.doe.example.com is
+// john.doe@example.com. The zero value means no mailbox.
 type Mailbox struct{ s string }
 
-// ParseMailbox folds a mailbox (case, one trailing dot, U-labels, needless escapes) to its normal form. The root
-// and a wildcard are none.
+// ParseMailbox parses a mailbox and normalises its case, trailing dot, U-labels and escapes. It
+// rejects the root and wildcards.
 func ParseMailbox(s string) (Mailbox, error) {
 	if local, domain, ok := strings.Cut(s, "@"); ok && local != "" && domain != "" && !strings.HasSuffix(local, `\`) {
 		return Mailbox{}, fmt.Errorf("mailbox %s: write it as a domain name, %s", quote(s),
@@ -53,7 +53,7 @@ func (m Mailbox) IsZero() bool { return m.s == "" }
 // MarshalText returns the text form.
 func (m Mailbox) MarshalText() ([]byte, error) { return []byte(m.s), nil }
 
-// UnmarshalText folds as ParseMailbox does; no text is the zero Mailbox.
+// UnmarshalText parses b like ParseMailbox. Empty input yields the zero Mailbox.
 func (m *Mailbox) UnmarshalText(b []byte) (err error) {
 	if len(b) == 0 {
 		*m = Mailbox{}

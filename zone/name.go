@@ -10,10 +10,10 @@ import (
 	"golang.org/x/net/idna"
 )
 
-// Name is a domain name in normal form: absolute, lower-case, A-labels (IDNA2008), without the trailing
-// dot, at most 253 octets in labels of at most 63 (RFC 1035 §2.3.4). The root is not a Name; the zero Name
-// is "no name". Only ParseName and its siblings make one, so a Name that is not zero is always in normal
-// form.
+// Name is a normalised domain name: absolute, lower case, in A-labels (IDNA2008) and without a
+// trailing dot. It has at most 253 bytes, and at most 63 per label (RFC 1035 §2.3.4). The zero
+// value means no name, and the root cannot be represented. Other values come only from this package
+// and are always normalised.
 type Name struct{ s string }
 
 // String returns the text form, "" for the zero Name.
@@ -25,9 +25,9 @@ func (n Name) IsZero() bool { return n.s == "" }
 // Compare orders names by their text.
 func (n Name) Compare(m Name) int { return strings.Compare(n.s, m.s) }
 
-// ParseName folds a host or domain name (case, one trailing dot, U-labels) to its normal form. Labels may
-// hold letters, digits, hyphens, underscores and, for delegations of RFC 2317, slashes; the first label
-// may be "*". A name whose last label is all digits is refused: it is an address or a slip.
+// ParseName parses a domain name and normalises its case, trailing dot and U-labels. Labels may
+// contain letters, digits, hyphens, underscores and, for RFC 2317 delegations, slashes. The first
+// label may be "*". A numeric last label is rejected as a likely IP address or typo.
 func ParseName(s string) (Name, error) {
 	if normalName(s) {
 		return Name{s}, nil
@@ -45,9 +45,8 @@ func ParseName(s string) (Name, error) {
 	return Name{t}, nil
 }
 
-// ParseNameIn reads a name as people write it inside a zone: "@" is the apex, a trailing dot or a suffix
-// equal to the zone makes it absolute, anything else is relative to the zone. A name outside the zone is
-// an error.
+// ParseNameIn parses a name within zone. "@" is the apex. A name that ends with a dot or the zone
+// name is absolute; any other is relative. A name outside the zone is an error.
 func ParseNameIn(zone Name, s string) (Name, error) {
 	if s == "@" {
 		return zone, nil
@@ -90,7 +89,7 @@ func (n Name) Under(parent Name) bool {
 	return d == 0 || n.s[d-1] == '.'
 }
 
-// Parent returns the name less its first label, the zero Name for a single label.
+// Parent returns n without its first label, or the zero Name if n has only one.
 func (n Name) Parent() Name {
 	_, p, _ := strings.Cut(n.s, ".")
 	return Name{p}
@@ -99,8 +98,8 @@ func (n Name) Parent() Name {
 // IsWildcard reports whether the first label is "*".
 func (n Name) IsWildcard() bool { return strings.HasPrefix(n.s, "*.") }
 
-// In prints n as people write it inside zone: "@" for the apex, relative below it, absolute with the
-// trailing dot elsewhere. ParseNameIn reads it back.
+// In formats n for use within zone: "@" for the apex, a relative name below it, and an absolute
+// name with a trailing dot otherwise. It is the inverse of ParseNameIn.
 func (n Name) In(zone Name) string {
 	switch {
 	case n == zone:
@@ -119,7 +118,7 @@ func (n Name) In(zone Name) string {
 // MarshalText returns the text form.
 func (n Name) MarshalText() ([]byte, error) { return []byte(n.s), nil }
 
-// UnmarshalText folds as ParseName does; no text is the zero Name.
+// UnmarshalText parses b like ParseName. Empty input yields the zero Name.
 func (n *Name) UnmarshalText(b []byte) error {
 	if len(b) == 0 {
 		*n = Name{}
@@ -161,8 +160,8 @@ const (
 	maxLabel = 63
 )
 
-// normalName reports whether s is in normal form already, without looking into A-labels: a name that has
-// one takes the slow way.
+// normalName is a fast check that s is already normalised. It returns false for A-labels, which
+// need full validation.
 func normalName(s string) bool {
 	if len(s) == 0 || len(s) > maxName {
 		return false
@@ -192,8 +191,8 @@ func normalName(s string) bool {
 	}
 }
 
-// foldName folds s to the text of a name; it may be a lone "*" or end in digits, which is for the caller
-// to judge.
+// foldName normalises the text of a name. It accepts a lone "*" and a numeric last label, which the
+// caller must check.
 func foldName(s string) (string, error) {
 	if s == "" {
 		return "", errors.New("it is empty")
@@ -219,7 +218,7 @@ func foldName(s string) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("not a name by IDNA2008: %w", inert(err))
 		}
-		t = strings.TrimSuffix(u, ".") // U+3002 at the end
+		t = strings.TrimSuffix(u, ".") // a trailing U+3002 maps to a dot
 	}
 	if len(t) > maxName {
 		return "", fmt.Errorf("it has %d octets, the most is %d", len(t), maxName)

@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// Normalize puts every object of z into normal form in place and returns all of what is malformed by
-// itself: one [*ObjectError] for each problem, joined, objects named as people do ("record www A", "pool
-// main", "rule 3 of custom", "settings"). At most a hundred problems of one collection are told. When it
-// returns an error, z is partly in normal form and must not be used.
+// Normalize validates and normalises each object in z in place. The error joins one [*ObjectError]
+// per problem, with labels such as "record www A", "pool main" or "rule 3 of custom". At most 100
+// problems are listed. After an error, z is only partly normalised and must not be used.
 func (z *Zone) Normalize() error {
 	var bad problems
 	id, err := ParseID(string(z.ID))
@@ -65,7 +64,7 @@ func (z *Zone) normalizeRecords(all *problems) {
 	all.add(bad.err())
 }
 
-// Label names r inside zone as people do: "www A", "@ MX".
+// Label returns r's relative name and type for messages, such as "www A" or "@ MX".
 func (r Record) Label(zone Name) string {
 	if r.Name.IsZero() {
 		return `"" ` + r.Type.String()
@@ -128,7 +127,7 @@ func objectName(k any) error {
 	return err
 }
 
-// hostName judges the key of what serves a host of the zone.
+// hostName checks that the map key k is a host name within z.
 func (z *Zone) hostName(k any) error {
 	n := k.(Name)
 	switch {
@@ -146,8 +145,8 @@ func sortedKeys[K ~string | Name, V any](m map[K]V) []K {
 	return slices.SortedFunc(maps.Keys(m), func(a, b K) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 }
 
-// Served returns a copy of z without what serving does not need: descriptions, disabled rules, disabled
-// origins. z is not changed; unchanged parts are shared.
+// Served returns a copy of z without descriptions, disabled rules and disabled origins. It does not
+// modify z and shares unchanged parts with it.
 func (z *Zone) Served() *Zone {
 	out := *z
 	out.Rulesets = nil

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/expr"
 )
 
-// taken lists, for each action, the parameters that it needs and then, after the bar, may have.
+// taken lists each action's parameters as "required|optional".
 var taken = map[Action]string{
 	ActionRedirect:     "location|status preserve_query",
 	ActionRewrite:      "|path query",
@@ -63,7 +63,7 @@ func (p Parameters) present() []string {
 func (p Parameters) normalize(action Action, phase Phase) (Parameters, error) {
 	takes, known := taken[action]
 	if !known {
-		return p, nil // the action is the problem
+		return p, nil // the caller reports the unknown action
 	}
 	var bad problems
 	needed, optional, _ := strings.Cut(takes, "|")
@@ -84,7 +84,7 @@ func (p Parameters) normalize(action Action, phase Phase) (Parameters, error) {
 	return p, bad.err()
 }
 
-// judge tells what is wrong with the values of p, those of the wrong action too.
+// judge validates and normalises p's values, recording problems in bad.
 func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 	switch action {
 	case ActionRedirect:
@@ -170,7 +170,7 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 	}
 }
 
-// fold makes defaults zero.
+// fold sets default values to zero and sorts Phases.
 func (p *Parameters) fold(action Action, phase Phase) {
 	switch action {
 	case ActionRedirect:
@@ -192,8 +192,8 @@ func (p *Parameters) fold(action Action, phase Phase) {
 	}
 }
 
-// Effective returns p with what the action defaults to: status and content type, the key of rate_limit,
-// and the phases of skip (phase itself).
+// Effective returns p with the action's defaults applied: the status, content type, rate limit key
+// and, for skip, the current phase.
 func (p Parameters) Effective(action Action, phase Phase) Parameters {
 	switch action {
 	case ActionRedirect:
@@ -213,7 +213,7 @@ func (p Parameters) Effective(action Action, phase Phase) Parameters {
 	return p
 }
 
-// checkAge judges a time that answers may be kept.
+// checkAge validates a cache duration.
 func checkAge(bad *problems, what string, d Duration) {
 	inRange(bad, what, d, second, 366*day, Duration.String)
 	if d%second != 0 {

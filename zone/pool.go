@@ -1,13 +1,13 @@
 package zone
 
-// DefaultPool names the pool that serves the proxied names of its zone that no rule and no load balancer
-// sends elsewhere.
+// DefaultPool is the name of the pool that serves proxied names when no rule or load balancer
+// applies.
 const DefaultPool = "default"
 
-// Scheme is how a node speaks to an origin.
+// Scheme is the protocol used to connect to an origin.
 type Scheme string
 
-// The schemes. SchemeHTTP is the default. By SchemeHTTPS a node asks for HTTP/2 when the request is gRPC.
+// Origin schemes. SchemeHTTP is the default. SchemeHTTPS offers HTTP/2 for gRPC requests.
 const (
 	SchemeHTTP  Scheme = "http"
 	SchemeHTTPS Scheme = "https"
@@ -15,70 +15,75 @@ const (
 	SchemeH2C Scheme = "h2c"
 )
 
-// Pool is a named set of origins that serve the same thing. Normal form: origins sorted by name.
+// Pool is a named set of interchangeable origins. In normal form, they are sorted by name.
 type Pool struct {
 	Origins []Origin `json:"origins,omitempty"`
-	// Health is nil for no check; an empty HealthCheck is one with all defaults.
+	// Health enables health checks if not nil. An empty HealthCheck uses the defaults.
 	Health *HealthCheck `json:"health,omitzero"`
-	// Policy by which a request picks an origin; default round_robin.
+	// Policy is the load balancing policy. The default is round_robin.
 	Policy Policy `json:"policy,omitempty"`
-	// SlowStart is over how long the weight of an origin that is back from being unhealthy or ejected rises
-	// to its own, 1s to 1h; zero: at once.
+	// SlowStart is the time a recovered origin takes to reach its full weight, from 1s to 1h. Zero
+	// disables slow start.
 	SlowStart Duration `json:"slow_start,omitzero"`
-	// OutlierDetection is nil for one with all defaults.
+	// OutlierDetection configures passive health checking. If nil, the defaults apply.
 	OutlierDetection *OutlierDetection `json:"outlier_detection,omitzero"`
 }
 
-// OutlierDetection is how a node takes an origin out of its pool for a while because requests to it fail: no
-// connection, no answer in time or none to its end, or a status of FailureStatus. The last usable origin of a pool always stays.
+// OutlierDetection temporarily ejects origins whose requests fail. Connection errors, timeouts,
+// truncated responses and the statuses in FailureStatus are failures. A pool's last usable origin
+// is never ejected.
 type OutlierDetection struct {
 	// Enabled is true when absent.
 	Enabled *bool `json:"enabled,omitempty"`
-	// ConsecutiveFailures that eject an origin, 1 to 1000, default 5.
+	// ConsecutiveFailures is the ejection threshold, from 1 to 1000 (default 5).
 	ConsecutiveFailures int `json:"consecutive_failures,omitzero"`
-	// FailureStatus lists the statuses, 500 to 599, that are failures when the origin answers them; nil means 502 and 504, empty none.
+	// FailureStatus lists the 5xx statuses that count as failures. Nil means 502 and 504; an empty
+	// slice means none.
 	FailureStatus []int `json:"failure_status,omitzero"`
-	// BaseEjectionTime times the number of ejections is how long one lasts, 1s to 1h, default 30s.
+	// BaseEjectionTime is multiplied by the number of recent ejections to give an ejection's
+	// length. It ranges from 1s to 1h (default 30s).
 	BaseEjectionTime Duration `json:"base_ejection_time,omitzero"`
-	// MaxEjectionPercent of a pool's origins may be ejected at one time, but always one; 1 to 100, default 50.
+	// MaxEjectionPercent limits the share of origins ejected at once, from 1 to 100 (default 50).
+	// It always allows at least one.
 	MaxEjectionPercent int `json:"max_ejection_percent,omitzero"`
 }
 
-// Origin is one server behind the node.
+// Origin is an upstream server that nodes forward requests to.
 type Origin struct {
 	Name string `json:"name"`
-	// Address is host:port; the host is an address (RFC 5952, IPv6 in brackets) or a host name in normal
-	// form. A missing port reads as the scheme's.
+	// Address is host:port. The host is a normalised name or an IP address (RFC 5952, with IPv6 in
+	// brackets). The port defaults to that of the scheme.
 	Address string `json:"address"`
 	Scheme  Scheme `json:"scheme,omitempty"`
-	// Weight 1 to 1000, default 1.
+	// Weight is the origin's relative share of traffic, from 1 to 1000 (default 1).
 	Weight int `json:"weight,omitzero"`
-	// Enabled is true when absent. A disabled origin stays in rows and never reaches a snapshot.
+	// Enabled defaults to true. Disabled origins are saved but omitted from snapshots.
 	Enabled *bool `json:"enabled,omitempty"`
-	// HostHeader replaces the Host that the origin sees; default: the client's.
+	// HostHeader overrides the Host header sent to the origin. The default is the request's host.
 	HostHeader string `json:"host_header,omitempty"`
-	// SNI replaces the TLS server name; default: HostHeader, then the request's host.
+	// SNI overrides the TLS server name. It defaults to HostHeader, then to the request's host.
 	SNI string `json:"sni,omitempty"`
 }
 
-// HealthCheck is how a node finds out whether an origin of a pool works.
+// HealthCheck configures active health checks for a pool's origins.
 type HealthCheck struct {
 	// Type is http (default) or tcp.
 	Type string `json:"type,omitempty"`
-	// Path asked for by http; default "/".
+	// Path is the request path for HTTP checks. The default is "/".
 	Path string `json:"path,omitempty"`
-	// Interval 1s to 1h, default 10s. Timeout 100ms to Interval, default 5s or Interval when that is less.
+	// Interval ranges from 1s to 1h (default 10s). Timeout ranges from 100ms to Interval and
+	// defaults to the lesser of 5s and Interval.
 	Interval Duration `json:"interval,omitzero"`
 	Timeout  Duration `json:"timeout,omitzero"`
-	// HealthyThreshold and UnhealthyThreshold: consecutive results that change the verdict, 1 to 10,
-	// defaults 2 and 3.
+	// HealthyThreshold (default 2) and UnhealthyThreshold (default 3) are the consecutive results
+	// needed to change an origin's health, from 1 to 10.
 	HealthyThreshold   int `json:"healthy_threshold,omitzero"`
 	UnhealthyThreshold int `json:"unhealthy_threshold,omitzero"`
 	// ExpectedStatus lists the statuses that count as healthy; empty means 200 to 399.
 	ExpectedStatus []int `json:"expected_status,omitempty"`
 }
 
-// Policy is how a request picks among origins or pools.
+// Policy is the algorithm for selecting an origin within a pool.
 type Policy string
 
 // The policies; round_robin is weighted and the default.
@@ -89,19 +94,20 @@ const (
 	PolicyClientIP   Policy = "client_ip_hash"
 )
 
-// LoadBalancer gives a host name ordered pools: the first that has a healthy origin serves.
+// LoadBalancer routes a host's requests to the first of its pools that has a healthy origin.
 type LoadBalancer struct {
 	Pools []string `json:"pools"`
-	// Fallback pool, used when no pool above has a healthy origin, whatever its own health.
+	// Fallback names the pool used, regardless of its health, when none of Pools has a healthy
+	// origin.
 	Fallback string `json:"fallback,omitempty"`
-	// Sticky sessions, when not nil.
+	// Sticky enables sticky sessions if not nil.
 	Sticky *Sticky `json:"sticky,omitzero"`
 }
 
-// Sticky keeps a client on one origin by a cookie.
+// Sticky configures cookie-based session affinity.
 type Sticky struct {
-	// Cookie name (RFC 6265 §4.1.1 token), default guardyn_origin.
+	// Cookie is the cookie name (RFC 6265 §4.1.1). The default is guardyn_origin.
 	Cookie string `json:"cookie,omitempty"`
-	// TTL of the cookie, default 1h, at most 168h.
+	// TTL is the cookie lifetime, at most 168h (default 1h).
 	TTL Duration `json:"ttl,omitzero"`
 }

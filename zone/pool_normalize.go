@@ -16,8 +16,8 @@ const (
 	day    = 24 * hour
 )
 
-// Normalize returns p in normal form (origins sorted by name, defaults zero), or all that is wrong with
-// it, joined. p's origins are not changed.
+// Normalize returns p with origins sorted by name and defaults set to zero, or an error listing
+// every problem. It does not modify p.Origins.
 func (p Pool) Normalize() (Pool, error) {
 	var bad problems
 	out := Pool{Policy: p.Policy}
@@ -63,7 +63,7 @@ func (p Pool) Normalize() (Pool, error) {
 	return out, nil
 }
 
-// Normalize returns o in normal form, or all that is wrong with it, joined.
+// Normalize returns o in normal form, or an error listing every problem.
 func (o Origin) Normalize() (Origin, error) {
 	var bad problems
 	_, err := ParseObjectName(o.Name)
@@ -102,8 +102,8 @@ func (o Origin) Normalize() (Origin, error) {
 	return o, nil
 }
 
-// parseHostPort folds a host, which may be followed by a port, and puts port where there is none; an empty
-// port leaves it out.
+// parseHostPort normalises host or host:port. If s has no port, it appends the port argument unless
+// that is empty.
 func parseHostPort(s, port string) (string, error) {
 	host := s
 	if i := strings.LastIndexByte(s, ':'); i >= 0 && (s[0] == '[' && i > 0 && s[i-1] == ']' || strings.Count(s, ":") == 1) {
@@ -153,7 +153,7 @@ const (
 	defaultUnhealthyThreshold = 3
 )
 
-// Normalize returns h in normal form, or all that is wrong with it, joined.
+// Normalize returns h in normal form, or an error listing every problem.
 func (h HealthCheck) Normalize() (HealthCheck, error) {
 	var bad problems
 	switch h.Type {
@@ -199,7 +199,7 @@ func (h HealthCheck) Normalize() (HealthCheck, error) {
 // defaultStatuses reports whether s, sorted, is every status from 200 to 399.
 func defaultStatuses(s []int) bool { return len(s) == 200 && s[0] == 200 && s[199] == 399 }
 
-// Effective returns h with each zero member but ExpectedStatus replaced by its default.
+// Effective returns h with each zero field except ExpectedStatus replaced by its default.
 func (h HealthCheck) Effective() HealthCheck {
 	or(&h.Type, "http")
 	if h.Type == "http" {
@@ -219,8 +219,8 @@ const (
 	defaultMaxEjectionPercent  = 50
 )
 
-// Normalize returns d in normal form, or all that is wrong with it, joined. Numbers of a detection that is not enabled say nothing and
-// are zero.
+// Normalize returns d in normal form, or an error listing every problem. If d is disabled, its
+// other fields are cleared.
 func (d OutlierDetection) Normalize() (OutlierDetection, error) {
 	var bad problems
 	d.Enabled = zeroTrue(d.Enabled)
@@ -249,15 +249,15 @@ func (d OutlierDetection) Normalize() (OutlierDetection, error) {
 	return d, nil
 }
 
-// defaultFailureStatus is what an origin says of servers behind it. What it says of itself, that it is asked for too much, a client may
-// have brought about.
+// defaultFailureStatus returns the statuses that indicate a failure behind the origin. It omits
+// 503, because a client could trigger that by overloading the origin.
 func defaultFailureStatus() []int { return []int{502, 504} }
 
 func (d *OutlierDetection) isZero() bool {
 	return d.Enabled == nil && d.ConsecutiveFailures == 0 && d.FailureStatus == nil && d.BaseEjectionTime == 0 && d.MaxEjectionPercent == 0
 }
 
-// Effective returns d with each member that is absent replaced by its default.
+// Effective returns d with each unset field replaced by its default.
 func (d OutlierDetection) Effective() OutlierDetection {
 	if d.Enabled == nil {
 		d.Enabled = new(true)
@@ -282,7 +282,7 @@ func or[T comparable](v *T, def T) {
 // maxBalancerPools is how many pools one load balancer may try.
 const maxBalancerPools = 16
 
-// Normalize returns b in normal form, or all that is wrong with it, joined.
+// Normalize returns b in normal form, or an error listing every problem.
 func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 	var bad problems
 	if len(b.Pools) == 0 {
@@ -324,7 +324,7 @@ func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 
 const defaultStickyCookie = "guardyn_origin"
 
-// Effective returns s with each zero member replaced by its default.
+// Effective returns s with each zero field replaced by its default.
 func (s Sticky) Effective() Sticky {
 	or(&s.Cookie, defaultStickyCookie)
 	or(&s.TTL, hour)

@@ -5,28 +5,28 @@ import (
 	"fmt"
 )
 
-// ObjectError is one thing that is malformed in one object of a zone. [Zone.Normalize] joins them.
+// ObjectError is a validation error in one object of a zone. [Zone.Normalize] returns them joined.
 type ObjectError struct {
-	// Object as people name it: "record www A", "pool main", "rule 3 of custom", "settings".
+	// Object is a readable label, such as "record www A", "pool main" or "settings".
 	Object string
 	Err    error
 }
 
 func (e *ObjectError) Error() string { return e.Object + ": " + e.Err.Error() }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying error.
 func (e *ObjectError) Unwrap() error { return e.Err }
 
-// maxProblems bounds how many problems of one collection are told; a line says how many more there are.
+// maxProblems limits the problems listed in one error. A final line counts the rest.
 const maxProblems = 100
 
-// problems collects what is wrong with an object, one error each.
+// problems collects validation errors.
 type problems struct {
 	errs []error
 	more int
 }
 
-// add takes err apart when it is joined of several; nil adds nothing.
+// add records err, flattening joined errors. It ignores nil.
 func (p *problems) add(err error) {
 	switch e := err.(type) {
 	case nil:
@@ -45,7 +45,7 @@ func (p *problems) add(err error) {
 
 func (p *problems) addf(format string, args ...any) { p.add(fmt.Errorf(format, args...)) }
 
-// in adds what is wrong with a part, under its name.
+// in records each error in err, prefixed with part.
 func (p *problems) in(part string, err error) {
 	var inner problems
 	inner.add(err)
@@ -55,7 +55,7 @@ func (p *problems) in(part string, err error) {
 	p.more += inner.more
 }
 
-// object adds what is wrong with an object of a zone.
+// object records each error in err as an ObjectError for the named object.
 func (p *problems) object(name string, err error) {
 	if err == nil {
 		return

@@ -7,48 +7,49 @@ import (
 	"time"
 )
 
-// Bounds of one purge.
+// Limits for one purge.
 const (
-	// MaxPurgeValues is how many values a purge has at most, MaxPurgeBytes how many bytes they have together.
+	// MaxPurgeValues limits the number of values, and MaxPurgeBytes their total size.
 	MaxPurgeValues = 100
 	MaxPurgeBytes  = 64 << 10
-	// MaxPurgeURL is the length in bytes of the longest URL or prefix, MaxCacheTag of the longest tag.
+	// MaxPurgeURL limits the length of a URL or prefix in bytes, and MaxCacheTag that of a tag.
 	MaxPurgeURL = 8192
 	MaxCacheTag = 256
 )
 
-// PurgeKind says what the values of a [Purge] name.
+// PurgeKind specifies how the values of a [Purge] match cached responses.
 type PurgeKind string
 
 const (
-	// PurgeURL: absolute URLs, http or https, in the normal form that a node's cache key has: host in lower case without
-	// port, path and query as they are forwarded. Both the scheme and the query are part of what is named.
+	// PurgeURL matches absolute http or https URLs, including scheme and query. They are normalised
+	// like cache keys: the host is lower case without a port, and the path and query are as
+	// forwarded.
 	PurgeURL PurgeKind = "url"
-	// PurgePrefix: host and the beginning of a path, such as www.example.com/img/, without scheme and query. Whatever begins
-	// with these bytes is named, of both schemes and with every query.
+	// PurgePrefix matches a host and path prefix, such as www.example.com/img/, under any scheme
+	// and query.
 	PurgePrefix PurgeKind = "prefix"
-	// PurgeTag: tags that the origin gave its answers in Cache-Tag. They are compared byte by byte.
+	// PurgeTag matches the tags in an origin's Cache-Tag header, byte for byte.
 	PurgeTag PurgeKind = "tag"
-	// PurgeAll: everything of the zone. It has no values.
+	// PurgeAll matches everything in the zone. It takes no values.
 	PurgeAll PurgeKind = "all"
 )
 
-// Purge says that what caches hold of one zone is out of date, whenever it was fetched up to now: what a node stored, and
-// what an exchange brings that was begun before the node heard of it. The zone is named by its name: whatever was, is or will be
-// served under that name is meant, also when the zone was deleted and made again, or an older snapshot was activated that has it by
-// another id. Purges are in the order of their sequence, which is the platform's and counts from 1 without a gap.
+// Purge invalidates a zone's cached responses, including those whose fetch began before the node
+// received the purge. It identifies the zone by name, so it also applies if the zone's ID changes
+// through recreation or rollback. Sequence numbers are global and count from 1 without gaps.
 type Purge struct {
 	Sequence uint64    `json:"sequence"`
 	Zone     Name      `json:"zone"`
 	Kind     PurgeKind `json:"kind"`
-	// Values in normal form, sorted, each once; none with PurgeAll.
+	// Values is normalised, sorted and deduplicated. It is empty for PurgeAll.
 	Values []string `json:"values,omitempty"`
-	// At is when the control plane took it, to the microsecond, UTC. Nothing is decided by it.
+	// At is when the control plane accepted the purge, in UTC with microsecond precision. It is
+	// informational only.
 	At time.Time `json:"at"`
 }
 
-// Normalize returns p, of the zone whose name is apex, with its values in normal form, or all that is wrong with it,
-// joined.
+// Normalize returns p with its values normalised for the zone named apex, or an error listing every
+// problem.
 func (p Purge) Normalize(apex Name) (Purge, error) {
 	var bad problems
 	var normal func(string) (string, error)
@@ -71,7 +72,7 @@ func (p Purge) Normalize(apex Name) (Purge, error) {
 	}
 	if len(p.Values) > MaxPurgeValues {
 		bad.addf("values: there are %d, the most is %d", len(p.Values), MaxPurgeValues)
-		normal = nil // a request of a million is not gone through
+		normal = nil // skip validating an oversized list
 	}
 	if normal != nil {
 		values, bytes := make([]string, 0, len(p.Values)), 0
@@ -94,7 +95,8 @@ func (p Purge) Normalize(apex Name) (Purge, error) {
 	return p, nil
 }
 
-// ParseCacheTag returns a tag as origins write it in Cache-Tag: 1 to MaxCacheTag visible ASCII characters but the comma.
+// ParseCacheTag validates a cache tag. It must have 1 to MaxCacheTag visible ASCII characters and
+// no comma.
 func ParseCacheTag(s string) (string, error) {
 	if s == "" || len(s) > MaxCacheTag {
 		return "", fmt.Errorf("tag %s: it has %d characters, not 1 to %d", quote(s), len(s), MaxCacheTag)
@@ -107,8 +109,7 @@ func ParseCacheTag(s string) (string, error) {
 	return s, nil
 }
 
-// normalPurgeURL is scheme, host, path and query of an absolute URL as a cache key has them. A port is taken off: what a
-// node stores has none.
+// normalPurgeURL normalises an absolute URL to match cache keys, which have no port.
 func normalPurgeURL(s string, apex Name) (string, error) {
 	if err := checkPurgeText(s, "URL"); err != nil {
 		return "", err
@@ -142,7 +143,7 @@ func normalPurgeURL(s string, apex Name) (string, error) {
 	return longPurgeText(scheme+"://"+host+path, s, "URL")
 }
 
-// normalPurgePrefix is host and beginning of a path as a cache key has them.
+// normalPurgePrefix normalises a host and path prefix to match cache keys.
 func normalPurgePrefix(s string, apex Name) (string, error) {
 	if err := checkPurgeText(s, "prefix"); err != nil {
 		return "", err
@@ -183,7 +184,7 @@ func checkPurgeText(s, what string) error {
 	return checkText(s, what+" "+quote(s), MaxPurgeURL)
 }
 
-// longPurgeText judges a normal form, which may be longer than what was written.
+// longPurgeText checks the length of a normalised value, which may be longer than the input.
 func longPurgeText(normal, written, what string) (string, error) {
 	if len(normal) > MaxPurgeURL {
 		return "", fmt.Errorf("%s %s: its normal form has %d bytes, the most is %d", what, quote(written), len(normal), MaxPurgeURL)

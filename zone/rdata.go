@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// isGeneric reports whether s is written as RFC 3597 §5.
+// isGeneric reports whether s uses the generic RDATA syntax of RFC 3597 §5.
 func isGeneric(s string) bool {
 	return strings.HasPrefix(s, `\#`) && (len(s) == 2 || s[2] == ' ' || s[2] == '\t')
 }
@@ -46,13 +46,13 @@ func printGeneric(wire []byte) string {
 	return fmt.Sprintf(`\# %d %x`, len(wire), wire)
 }
 
-// known reports whether the library has a text form of t.
+// known reports whether the DNS library supports type t.
 func known(t RRType) bool {
 	_, ok := dns.TypeToRR[uint16(t)]
 	return ok
 }
 
-// parseByLibrary reads RDATA of the types that have no reader of their own here.
+// parseByLibrary uses the DNS library to parse types that have no dedicated parser in this package.
 func parseByLibrary(t RRType, content string, in nameBase) (string, error) {
 	if !known(t) {
 		return "", errors.New(`this type has no text form here: write \# LENGTH HEX (RFC 3597 §5)`)
@@ -75,8 +75,9 @@ func parseByLibrary(t RRType, content string, in nameBase) (string, error) {
 	return printWire(t, wire)
 }
 
-// plainRDATA refuses what would not be RDATA of one record to the library, puts at for "@", and folds
-// U-labels: a bare word that is not ASCII is a name.
+// plainRDATA prepares RDATA text for the DNS library. It rejects control characters, comments and
+// unclosed quotes, and replaces "@" with at. It treats unquoted non-ASCII words as names and
+// converts them to A-labels.
 func plainRDATA(s, at string) (string, error) {
 	var b strings.Builder
 	quoted, start := false, 0
@@ -129,8 +130,8 @@ func plainRDATA(s, at string) (string, error) {
 	return b.String(), nil
 }
 
-// readRR reads RDATA text by the library, names without a trailing dot being relative to origin, which is
-// written without one.
+// readRR parses RDATA text with the DNS library. Relative names are resolved against origin, which
+// has no trailing dot.
 func readRR(t RRType, text, origin string) (dns.RR, error) {
 	p := dns.NewZoneParser(strings.NewReader(". 1 IN "+t.String()+" "+text+"\n"), origin+".", "")
 	rr, ok := p.Next()
@@ -143,7 +144,7 @@ func readRR(t RRType, text, origin string) (dns.RR, error) {
 	return rr, nil
 }
 
-// plainError puts an error of the library into words that mean something without its source line.
+// plainError removes the prefix and line position from a DNS library error.
 func plainError(err error) error {
 	s := strings.TrimPrefix(inert(err).Error(), "dns: ")
 	if i := strings.LastIndex(s, " at line: "); i >= 0 {
@@ -177,7 +178,7 @@ func unpackRDATA(t RRType, wire []byte) (dns.RR, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the octets are not RDATA of %s: %w", t, plainError(err))
 	}
-	// The library unpacks these as they are and packs them with escapes read.
+	// The DNS library unpacks these fields raw but interprets escapes when packing them.
 	switch rr := rr.(type) {
 	case *dns.CAA:
 		rr.Value = string(appendEscaped(nil, []byte(rr.Value)))
@@ -187,14 +188,14 @@ func unpackRDATA(t RRType, wire []byte) (dns.RR, error) {
 	return rr, nil
 }
 
-// printWire prints the one text form of RDATA of a known type. Where the library's print does not read
-// back to the same octets that form is RFC 3597's.
+// printWire returns the normalised text of wire-format RDATA of a known type. It uses the RFC 3597
+// form if the DNS library's text does not round-trip.
 func printWire(t RRType, wire []byte) (string, error) {
 	rr, err := unpackRDATA(t, wire)
 	if err != nil {
 		return "", err
 	}
-	// No pointers, nothing left over or left out: RDATA that stands by itself.
+	// Repack to reject compression pointers, trailing bytes and missing fields.
 	if again, err := packRDATA(rr); err != nil || !bytes.Equal(again, wire) {
 		return "", fmt.Errorf("the octets are not RDATA of %s", t)
 	}
@@ -217,7 +218,7 @@ func printWire(t RRType, wire []byte) (string, error) {
 	return printGeneric(folded), nil
 }
 
-// printOwn prints the types that parseRDATA reads by itself.
+// printOwn formats the types for which parseRDATA has a dedicated parser.
 func printOwn(rr dns.RR) (string, bool) {
 	switch rr := rr.(type) {
 	case *dns.A:
@@ -259,11 +260,11 @@ func foldNames(rr dns.RR) error {
 	return errors.Join(errs...)
 }
 
-// eachName puts what f returns in the place of every domain name in RDATA.
+// eachName replaces each domain name in a record's RDATA with the result of f.
 func eachName(v reflect.Value, f func(string) string) {
 	for i := range v.NumField() {
 		value, field := v.Field(i), v.Type().Field(i)
-		if field.Anonymous && value.Kind() == reflect.Struct { // HTTPS is an SVCB
+		if field.Anonymous && value.Kind() == reflect.Struct { // HTTPS embeds SVCB
 			eachName(value, f)
 			continue
 		}
@@ -282,7 +283,7 @@ func eachName(v reflect.Value, f func(string) string) {
 	}
 }
 
-// foldWireName folds a name as the library holds it; no name stays none.
+// foldWireName normalises a name in the DNS library's format. The root and "" are unchanged.
 func foldWireName(s string) (string, error) {
 	if s == "." || s == "" {
 		return s, nil
@@ -294,7 +295,7 @@ func foldWireName(s string) (string, error) {
 	return printLabels(labels) + ".", nil
 }
 
-// withoutFinalDots takes the dot from the end of every bare word but ".", as the normal form prints names.
+// withoutFinalDots removes the trailing dot from every unquoted word except ".".
 func withoutFinalDots(s string) string {
 	var b strings.Builder
 	quoted, start := false, 0

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// DefaultTTL is what TTL "auto" (0 in an edit) resolves to, in seconds.
+// DefaultTTL is the TTL in seconds of records whose TTL is 0 ("auto").
 const DefaultTTL uint32 = 300
 
 // MaxTTL is the largest TTL in seconds that a record may have (RFC 2181 §8).
@@ -17,15 +17,15 @@ const MaxTTL uint32 = 1<<31 - 1
 type Record struct {
 	Name Name   `json:"name"`
 	Type RRType `json:"type"`
-	// Content is the RDATA in its one printed form: addresses as RFC 5952, names absolute, lower-case and
-	// without the trailing dot, TXT as its byte string (see ParseContent), unknown types as RFC 3597 §5.
+	// Content is the RDATA in normalised text form; see [ParseContent]. Addresses follow RFC 5952,
+	// and names are absolute and lower case without a trailing dot. TXT is one byte string, and
+	// unknown types use RFC 3597 §5.
 	Content string `json:"content"`
-	// TTL in seconds, at most MaxTTL. Its normal form is 0 where it is DefaultTTL ("auto"), so that an
-	// absent one and one that is written out are the same value and the same bytes. Serve and show
-	// [Record.EffectiveTTL], never this field.
+	// TTL is in seconds, at most MaxTTL. DefaultTTL ("auto") is normalised to 0, so explicit and
+	// omitted defaults encode identically. Use [Record.EffectiveTTL] to serve or display it.
 	TTL uint32 `json:"ttl,omitzero"`
-	// Proxied names answer with the node's own addresses and send HTTP through the node. A, AAAA and
-	// CNAME only.
+	// Proxied makes the name resolve to the node's addresses, so that HTTP passes through the node.
+	// It is valid only for A, AAAA and CNAME.
 	Proxied bool `json:"proxied,omitzero"`
 }
 
@@ -37,10 +37,10 @@ func (r Record) EffectiveTTL() uint32 {
 	return r.TTL
 }
 
-// ParseRecord reads one record as people write it (name by ParseNameIn, type by mnemonic or TYPEn, content
-// by ParseContent, ttl 0 for auto) and returns it in normal form. As a target "@" is the zone, and a name of one
-// label needs its trailing dot: "mail" could mean mail in the zone as well as the top-level domain. The error joins
-// all that is wrong.
+// ParseRecord builds a normalised record from user input, following ParseNameIn, ParseRRType and
+// ParseContent. A ttl of 0 means auto. In content, "@" is the zone apex. A single-label target
+// needs a trailing dot, because "mail" could mean either a name in the zone or a top-level domain.
+// The error lists every problem.
 func ParseRecord(zone Name, name, rrtype, content string, ttl uint32, proxied bool) (Record, error) {
 	n, nerr := ParseNameIn(zone, name)
 	t, terr := ParseRRType(rrtype)
@@ -56,7 +56,7 @@ func ParseRecord(zone Name, name, rrtype, content string, ttl uint32, proxied bo
 	return r, nil
 }
 
-// Normalize returns r in normal form for zone, or all that is wrong with it, joined.
+// Normalize returns r in normal form for zone, or an error listing every problem.
 func (r Record) Normalize(zone Name) (Record, error) {
 	var nerr error
 	switch {
@@ -73,7 +73,7 @@ func (r Record) Normalize(zone Name) (Record, error) {
 	return r, nil
 }
 
-// settle judges and folds what is neither name nor content.
+// settle validates Proxied and TTL, and normalises the TTL.
 func (r *Record) settle() error {
 	var errs []error
 	if r.TTL > MaxTTL {
@@ -108,8 +108,8 @@ func (r Record) Compare(o Record) int {
 	return cmp.Compare(r.EffectiveTTL(), o.EffectiveTTL())
 }
 
-// Target returns the name that a CNAME, NS, MX, SRV, PTR or DNAME record points at, else the zero Name. It
-// reads the normal form; the root, and a target that is no [Name], give the zero Name.
+// Target returns the target of a normalised CNAME, NS, MX, SRV, PTR or DNAME record. It returns the
+// zero Name for other types, for the root, and for targets that a [Name] cannot represent.
 func (r Record) Target() Name {
 	s := r.Content
 	switch r.Type {

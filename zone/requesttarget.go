@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// The normal forms below are the only ones that rules, the cache key, purges and the origin see; each function is
-// idempotent. Of a request an error means that it is answered 400.
+// Errors from request normalisation, which result in a 400 response. The functions below are
+// idempotent. Rules, cache keys, purges and origins see only their output.
 var (
 	errHost   = errors.New("the host is malformed")
 	errTarget = errors.New("the request target is malformed")
 	errEscape = errors.New("the request target has a % that two hexadecimal digits do not follow")
 )
 
-// NormalizeHost returns the host of an authority (RFC 3986 §3.2): without port and trailing dot, lower
-// case, A-labels (IDNA2008). An address comes back as it is written there, IPv6 in brackets. User
-// information, a wildcard and an empty host are errors.
+// NormalizeHost returns the host of an authority (RFC 3986 §3.2) in lower-case A-labels (IDNA2008),
+// without a port or trailing dot. IP addresses are not reformatted, and IPv6 retains its brackets.
+// User information, wildcards and empty hosts are errors.
 func NormalizeHost(authority string) (string, error) {
 	host := authority
 	if strings.HasPrefix(host, "[") {
@@ -39,7 +39,7 @@ func NormalizeHost(authority string) (string, error) {
 	if plainHost(host) {
 		return host, nil
 	}
-	// A name may hold what a host may not, such as the slash of RFC 2317.
+	// ParseName allows characters that are invalid in a host, such as the RFC 2317 slash.
 	if strings.ContainsFunc(host, func(r rune) bool { return r < 0x80 && !hostByte(byte(r)) }) {
 		return "", errHost
 	}
@@ -50,12 +50,12 @@ func NormalizeHost(authority string) (string, error) {
 	return n.String(), nil
 }
 
-// hostByte reports whether an ASCII octet may stand in a host.
+// hostByte reports whether the ASCII byte c is valid in a host name.
 func hostByte(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || digit(c) || c == '-' || c == '_' || c == '.'
 }
 
-// plainHost reports whether host is in normal form already, by what can be seen of it quickly.
+// plainHost is a fast check that host is already normalised.
 func plainHost(host string) bool {
 	if len(host) == 0 || len(host) > 253 || strings.Contains(host, "xn--") {
 		return false
@@ -77,7 +77,7 @@ func plainHost(host string) bool {
 	return true
 }
 
-// validPort accepts "", ":" and a colon with up to five digits that are a port.
+// validPort reports whether s is "", ":" or a colon followed by a port of up to five digits.
 func validPort(s string) bool {
 	if s == "" {
 		return true
@@ -95,14 +95,16 @@ func validPort(s string) bool {
 	return port <= 65535
 }
 
-// NormalizeTarget returns path and query of a request target in origin-form or absolute-form (RFC 9112 §3.2),
-// escaped as they are forwarded.
+// NormalizeTarget returns the path and query to forward for an origin-form or absolute-form request
+// target (RFC 9112 §3.2).
 //
-// Path: dot segments removed (RFC 3986 §5.2.4), runs of "/" made one. Query: ";" escaped, since servers
-// disagree on whether it parts parameters; an empty query is none. Both: escapes of unreserved characters
-// decoded, others in upper case; bytes that RFC 3986 does not allow there escaped. A control character, a
-// space, a "#", an escaped NUL, a bad escape, and a dot segment with parameters ("..;x", which some servers
-// climb by) are errors.
+// In the path, it removes dot segments (RFC 3986 §5.2.4) and collapses repeated slashes. In the
+// query, it escapes ";", which only some servers treat as a separator. An empty query is dropped.
+// In both, it decodes escaped unreserved characters, upper-cases other escapes and escapes bytes
+// that RFC 3986 disallows.
+//
+// It rejects control characters, spaces, "#", %00 and invalid escapes. It also rejects dot segments
+// with parameters, such as "..;x", which enable path traversal on some servers.
 func NormalizeTarget(target string) (path, query string, err error) {
 	if !strings.HasPrefix(target, "/") {
 		_, rest, found := strings.Cut(target, "://")
@@ -128,7 +130,8 @@ func NormalizeTarget(target string) (path, query string, err error) {
 	return path, query, nil
 }
 
-// NormalizePath returns a path, which begins with a slash, as it is forwarded.
+// NormalizePath normalises a path for forwarding; see [NormalizeTarget]. The path must begin with a
+// slash.
 func NormalizePath(path string) (string, error) {
 	path, err := normalizeEscapes(path, pathBytes)
 	if err != nil {
@@ -174,14 +177,15 @@ func NormalizePath(path string) (string, error) {
 	return string(out), nil
 }
 
-// judgeEscapedSeparators refuses a path that an origin which takes %2F or %5C for a slash (as nginx does before it looks for a file)
-// would read as another one: with a segment of no octets, "." or ".." beside one. Rules would have seen other segments than it. Within
-// a segment they stay, as in /projects/group%2Fname. path is in normal form otherwise.
+// judgeEscapedSeparators rejects %2F or %5C next to an empty, "." or ".." segment. An origin that
+// decodes them as slashes, as nginx does for %2F, would resolve a different path than the rules
+// saw. Other uses, such as /projects/group%2Fname, are allowed. The escapes in path must already be
+// normalised.
 func judgeEscapedSeparators(path string) error {
 	if strings.IndexByte(path, '%') < 0 {
 		return nil
 	}
-	escaped := false // whether the segment began behind an escaped separator
+	escaped := false // the segment follows an escaped separator
 	for i, begun := 1, 1; i <= len(path); i++ {
 		step, now := 1, false
 		switch {
@@ -202,10 +206,10 @@ func judgeEscapedSeparators(path string) error {
 	return nil
 }
 
-// NormalizeQuery returns a query, without its "?", as it is forwarded.
+// NormalizeQuery normalises a query, given without its "?", for forwarding.
 func NormalizeQuery(query string) (string, error) { return normalizeEscapes(query, queryBytes) }
 
-// What becomes of a byte outside of escapes.
+// Treatments for an unescaped byte.
 const (
 	refuse byte = iota
 	escape

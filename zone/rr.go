@@ -11,9 +11,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// RR returns r, which is in normal form, as a record of the DNS library, class IN, TTL as served. What its
-// Pack gives is exactly r's RDATA; byte strings are cut into character-strings of 255 octets. Each call
-// makes a new value that is the caller's.
+// RR converts the normalised record r to a new dns.RR with class IN and the effective TTL. The
+// result packs to exactly r's RDATA, with byte strings split into 255-byte character-strings.
 func (r Record) RR() (dns.RR, error) {
 	h := dns.RR_Header{Name: r.Name.s + ".", Rrtype: uint16(r.Type), Class: dns.ClassINET, Ttl: r.EffectiveTTL()}
 	rr, err := r.rr(h)
@@ -74,7 +73,7 @@ func (r Record) rr(h dns.RR_Header) (dns.RR, error) {
 	}
 }
 
-// genericRR makes a record from content as RFC 3597 §5.
+// genericRR builds a dns.RR from content in the generic form of RFC 3597 §5.
 func (r Record) genericRR(h dns.RR_Header) (dns.RR, error) {
 	words := strings.Fields(r.Content)
 	wire, err := hex.DecodeString(strings.Join(words[min(2, len(words)):], ""))

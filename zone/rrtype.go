@@ -10,11 +10,11 @@ import (
 	"github.com/miekg/dns"
 )
 
-// RRType is a DNS resource record type by number (IANA "Resource Record (RR) TYPEs"). Its text form is
-// the mnemonic, or TYPEn (RFC 3597 §5) where this build knows none.
+// RRType is an IANA DNS resource record type. Its text form is the mnemonic, or TYPEn for unknown
+// types (RFC 3597 §5).
 type RRType uint16
 
-// Types that code here and in the rooms above names.
+// Commonly used record types.
 const (
 	TypeA     = RRType(dns.TypeA)
 	TypeNS    = RRType(dns.TypeNS)
@@ -34,8 +34,8 @@ const (
 	TypeCAA   = RRType(dns.TypeCAA)
 )
 
-// ParseRRType reads a mnemonic or TYPEn, in any case. It does not judge whether a zone may hold the type;
-// [RRType.Storable] does.
+// ParseRRType parses a mnemonic or TYPEn, ignoring case. Use [RRType.Storable] to check whether a
+// zone may contain the type.
 func ParseRRType(s string) (RRType, error) {
 	if t, ok := dns.StringToType[s]; ok && mnemonic(t) {
 		return RRType(t), nil
@@ -52,7 +52,7 @@ func ParseRRType(s string) (RRType, error) {
 	return 0, fmt.Errorf("record type %s is not known: write a mnemonic such as A or TXT, or TYPE with its number (RFC 3597 §5)", quote(s))
 }
 
-// mnemonic tells the names of types from the library's words for numbers that have none.
+// mnemonic returns false for the types that have only placeholder names in the DNS library.
 func mnemonic(t uint16) bool { return t != dns.TypeNone && t != dns.TypeReserved }
 
 // String returns the text form.
@@ -63,8 +63,9 @@ func (t RRType) String() string {
 	return "TYPE" + strconv.Itoa(int(t))
 }
 
-// Storable says why a zone may not hold records of type t, nil when it may: types of queries and messages
-// (RFC 6895 §3.1), types that the server makes itself (SOA, signatures and denial of existence), and NULL.
+// Storable returns an error if a zone may not contain records of type t. It rejects query and meta
+// types (RFC 6895 §3.1), NULL, and types reserved for the server: SOA, signatures and denial of
+// existence.
 func (t RRType) Storable() error {
 	switch uint16(t) {
 	case dns.TypeSOA:

@@ -1,10 +1,10 @@
 package zone
 
-// Phase names a point in the handling of an HTTP request at which a ruleset runs. The order of [Phases]
-// is the order of execution.
+// Phase names a point in the handling of an HTTP request at which a ruleset runs. The order of
+// [Phases] is the order of execution.
 type Phase string
 
-// The phases, in the order in which a request passes them.
+// Phases, in execution order.
 const (
 	PhaseRedirect          Phase = "redirect"
 	PhaseTransformRequest  Phase = "transform_request"
@@ -16,10 +16,11 @@ const (
 	PhaseTransformResponse Phase = "transform_response"
 )
 
-// Action is what a matching rule does. Which actions a phase allows is documented on [Rule.Normalize].
+// Action is what a matching rule does. Which actions a phase allows is documented on
+// [Rule.Normalize].
 type Action string
 
-// The actions.
+// Rule actions.
 const (
 	ActionRedirect     Action = "redirect"
 	ActionRewrite      Action = "rewrite"
@@ -35,53 +36,54 @@ const (
 	ActionFunction     Action = "function"
 )
 
-// Rule is one rule of a ruleset; rules of a phase run in their order.
+// Rule performs an action on requests that match an expression. The rules of a phase run in order.
 type Rule struct {
-	// Description is for people. It is kept in rows and never reaches a snapshot.
+	// Description is a free-form note. It is saved but omitted from snapshots.
 	Description string `json:"description,omitempty"`
-	// Expression is a CEL expression of type bool, printed from its syntax tree. Empty is malformed; a
-	// rule for every request says true.
+	// Expression is a boolean CEL expression, normalised by formatting its syntax tree. It must not
+	// be empty; use "true" to match every request.
 	Expression string     `json:"expression"`
 	Action     Action     `json:"action"`
 	Parameters Parameters `json:"parameters,omitzero"`
-	// Enabled is true when absent. A disabled rule stays in rows and never reaches a snapshot.
+	// Enabled defaults to true. Disabled rules are saved but omitted from snapshots.
 	Enabled *bool `json:"enabled,omitempty"`
 }
 
-// Parameters is the union of what actions take. A member that the rule's action does not take is
-// malformed; so is a missing one that it needs.
+// Parameters holds the parameters of all actions. Setting one that the action does not use, or
+// omitting a required one, is an error.
 type Parameters struct {
-	// Status: redirect 301, 302 (default), 303, 307 or 308; block 400 to 599, default 403; rate_limit
-	// 400 to 599, default 429.
+	// Status is the response status. For redirect it is 301, 302 (default), 303, 307 or 308. For
+	// block (default 403) and rate_limit (default 429) it is 400 to 599.
 	Status int `json:"status,omitzero"`
-	// Body and ContentType of the answer of block (and rate_limit). At most 64 KiB. ContentType defaults to
-	// text/plain; charset=utf-8.
+	// Body and ContentType define the response for block and rate_limit. Body is at most 64 KiB.
+	// ContentType defaults to text/plain; charset=utf-8.
 	Body        string `json:"body,omitempty"`
 	ContentType string `json:"content_type,omitempty"`
-	// Location of a redirect: an absolute URL or an absolute path.
+	// Location is the redirect destination: an absolute URL or an absolute path.
 	Location string `json:"location,omitempty"`
 	// PreserveQuery appends the request's query to Location.
 	PreserveQuery bool `json:"preserve_query,omitzero"`
-	// Path and Query replace the request's (rewrite).
+	// Path and Query are the replacement values for rewrite.
 	Path  string  `json:"path,omitempty"`
 	Query *string `json:"query,omitzero"`
-	// Name and Value of a header (set_header, remove_header).
+	// Name and Value specify the header for set_header. remove_header uses only Name.
 	Name  string `json:"name,omitempty"`
 	Value string `json:"value,omitempty"`
-	// Phases that skip passes over for this request; empty means the rest of this phase.
+	// Phases lists the phases to skip. If empty, the rest of the current phase is skipped.
 	Phases []Phase `json:"phases,omitempty"`
-	// Key, Period and Limit of rate_limit: a CEL expression of type string (default: the client's address),
-	// a whole number of seconds, and how many requests a period admits.
+	// Key, Period and Limit configure rate_limit, which allows Limit requests per Period for each
+	// key. Key is a CEL string expression and defaults to the client address. Period is in whole
+	// seconds.
 	Key    string   `json:"key,omitempty"`
 	Period Duration `json:"period,omitzero"`
 	Limit  uint32   `json:"limit,omitzero"`
-	// TTL, StaleWhileRevalidate, StaleIfError and Bypass are the settings of cache.
+	// TTL, StaleWhileRevalidate, StaleIfError and Bypass configure the cache action.
 	TTL                  Duration `json:"ttl,omitzero"`
 	StaleWhileRevalidate Duration `json:"stale_while_revalidate,omitzero"`
 	StaleIfError         Duration `json:"stale_if_error,omitzero"`
 	Bypass               bool     `json:"bypass,omitzero"`
-	// Pool that route sends the request to, by name in the same zone.
+	// Pool names the pool in this zone that the route action selects.
 	Pool string `json:"pool,omitempty"`
-	// Function that function calls, by name in the same zone.
+	// Function names the function in this zone that the function action calls.
 	Function string `json:"function,omitempty"`
 }

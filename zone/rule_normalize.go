@@ -8,12 +8,12 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/expr"
 )
 
-// Bounds of a rule.
+// Limits and defaults for rules.
 const (
 	maxDescription = 1024
 	maxBody        = 64 << 10
 	maxFieldValue  = 8 << 10
-	// clientKey is what rate_limit counts by when it has no key.
+	// clientKey is the default rate_limit key.
 	clientKey          = "string(ip.src)"
 	defaultContentType = "text/plain; charset=utf-8"
 )
@@ -57,9 +57,9 @@ func (p Phase) Actions() []Action {
 	return nil
 }
 
-// Normalize returns r, a rule of phase, in normal form (expression printed from its syntax tree, defaults
-// zero), or all that is malformed by itself, joined. Whether the expression type-checks and what it names
-// exists is the build's to judge.
+// Normalize validates r for phase and returns it with the expression reformatted and defaults set
+// to zero. The error lists every problem. The snapshot build checks expression types and references
+// to other objects.
 //
 //	phase               actions
 //	redirect            redirect, skip
@@ -71,7 +71,7 @@ func (p Phase) Actions() []Action {
 //	function            function, skip
 //	transform_response  set_header, remove_header, skip, log
 //
-//	action         needs             may have
+//	action         required          optional
 //	redirect       location          status, preserve_query
 //	rewrite        path or query     both
 //	set_header     name, value
@@ -103,8 +103,8 @@ func (r Rule) Normalize(phase Phase) (Rule, error) {
 	return r, nil
 }
 
-// Render prints a rule in one line, without its description: what rulesets are compared by. r is in normal
-// form; defaults do not show.
+// Render formats a normalised rule on one line, omitting its description and defaults. Rulesets are
+// compared by this text.
 func (r Rule) Render() string {
 	var b strings.Builder
 	if r.Enabled != nil && !*r.Enabled {

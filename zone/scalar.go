@@ -10,18 +10,20 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Duration is a span of whole milliseconds, never negative. Its text form has the fewest units: 10s,
-// 1m30s, 1h, 250ms; zero is 0s. JSON holds the text.
+// Duration is a non-negative whole number of milliseconds. It is encoded in text and JSON as a
+// string such as 10s, 1m30s, 1h or 250ms. Zero is 0s.
 type Duration time.Duration
 
-// Size is a number of bytes, 0 to 2^53. Its text form is the largest binary unit that divides it: 64KiB,
-// 4MiB, 1500B. JSON holds the text.
+// Size is a number of bytes, from 0 to 2^53. It is encoded in text and JSON using the largest exact
+// binary unit, as in 64KiB, 4MiB or 1500B.
 type Size int64
 
-// Percent is a share in hundredths of a percent, 0 to 10,000. Its text form is 1.00%. JSON holds the text.
+// Percent is a percentage in hundredths, from 0 to 10,000. It is encoded in text and JSON as a
+// string such as 1.00%.
 type Percent uint16
 
-// ParseDuration reads a duration: one or more numbers with a unit of w, d, h, m, s or ms (1h30m, 1.5h, 7d).
+// ParseDuration reads a duration: one or more numbers with a unit of w, d, h, m, s or ms (1h30m,
+// 1.5h, 7d).
 func ParseDuration(s string) (Duration, error) {
 	bad := func(why string) (Duration, error) {
 		return 0, fmt.Errorf("duration %s: %s", quote(s), why)
@@ -87,8 +89,8 @@ func (d Duration) String() string {
 	return string(b)
 }
 
-// ParseSize reads a number of bytes with a unit of B (or none), KiB, MiB, GiB, TiB, or kB, MB, GB, TB
-// (powers of 1,000), in any case.
+// ParseSize reads a number of bytes with a unit of B (or none), KiB, MiB, GiB, TiB, or kB, MB, GB,
+// TB (powers of 1,000), in any case.
 func ParseSize(s string) (Size, error) {
 	i := 0
 	for i < len(s) && s[i] >= '0' && s[i] <= '9' {
@@ -132,7 +134,8 @@ func (z Size) String() string {
 	return strconv.FormatInt(n, 10) + [...]string{"B", "KiB", "MiB", "GiB", "TiB"}[unit]
 }
 
-// ParsePercent reads a share with at most two decimals and the sign: 1%, 0.5%, 100.00%.
+// ParsePercent parses a percentage with a % sign and at most two decimals, such as 1%, 0.5% or
+// 100.00%.
 func ParsePercent(s string) (Percent, error) {
 	digits, sign := strings.CutSuffix(s, "%")
 	whole, frac, point := strings.Cut(strings.TrimSpace(digits), ".")
@@ -215,7 +218,7 @@ func unmarshalFrom[T any](to *T, dec *jsontext.Decoder, parse func(string) (T, e
 	return unmarshal(to, s, parse)
 }
 
-// parseNumber reads a decimal number without sign, from least to most.
+// parseNumber parses an unsigned decimal number in the range [least, most].
 func parseNumber(s, what string, least, most uint64) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || n < least || n > most {

@@ -18,8 +18,8 @@ const (
 	defaultSOATTL  uint32 = 3600
 )
 
-// Normalize returns s in normal form (defaults zero or nil, sets sorted), or all that is wrong with it,
-// joined.
+// Normalize returns s with defaults set to zero and lists sorted, or an error listing every
+// problem.
 func (s Settings) Normalize() (Settings, error) {
 	var bad problems
 	s.TraceSampling = normalPercent(&bad, "trace_sampling", s.TraceSampling, DefaultTraceSampling)
@@ -58,7 +58,7 @@ func (s Settings) Normalize() (Settings, error) {
 	return s, nil
 }
 
-// checkPageStatus takes three digits: 0503 beside 503 would be two pages of one status.
+// checkPageStatus requires exactly three digits, so that 503 and 0503 cannot both define a page.
 func checkPageStatus(status string) error {
 	if _, err := parseNumber(status, "status", 400, 599); err != nil || len(status) != 3 {
 		return fmt.Errorf("error_pages: status %s is not three digits from 400 to 599", quote(status))
@@ -89,7 +89,7 @@ func safeCipher(name string) bool {
 	})
 }
 
-// Normalize returns s with defaults zero, or all that is wrong with it, joined.
+// Normalize returns s with default values set to zero, or an error listing every problem.
 func (s SOA) Normalize() (SOA, error) {
 	var bad problems
 	for _, f := range s.seconds() {
@@ -121,7 +121,7 @@ func (s *SOA) seconds() []soaSeconds {
 	}
 }
 
-// EffectiveSOA returns z's SOA with every default put in. z's records are in normal form and order.
+// EffectiveSOA returns z's SOA with defaults applied. z's records must be normalised and sorted.
 func (z *Zone) EffectiveSOA() SOA {
 	s := z.Settings.SOA
 	for _, f := range s.seconds() {
@@ -140,7 +140,7 @@ func (z *Zone) EffectiveSOA() SOA {
 	return s
 }
 
-// below puts label under n, or gives n where the name would be too long.
+// below prepends label to n. It returns n if the result would be too long.
 func below(n Name, label string) Name {
 	if len(label)+1+len(n.s) > maxName {
 		return n

@@ -5,19 +5,18 @@ import (
 	"strings"
 )
 
-// byDefault is how a setting shows whose default is not one value.
+// byDefault is displayed for an unset setting that has no fixed default value.
 const byDefault = "default"
 
-// setting is one setting as people change and compare it.
+// setting describes how to display and change one setting as text.
 type setting struct {
 	key   string // the JSON name
-	label string // as plans print it
+	label string // name shown in plans
 	show  func(*Settings) string
 	set   func(*Settings, string) error
 }
 
-// settingTable lists the settings in the order of the fields of Settings, but for error pages, which are one
-// for each status.
+// settingTable lists the settings in field order. Error pages are handled separately, per status.
 func settingTable() []setting {
 	percent := func(key, label string, field func(*Settings) **Percent, def Percent) setting {
 		return setting{
@@ -149,8 +148,8 @@ func orWord(s, word string) string {
 	return s
 }
 
-// SettingKeys lists the keys that [Settings.Set] takes, in the order of the fields of Settings; for error
-// pages, which are set by status, it holds "error_pages.503" as the example.
+// SettingKeys lists the keys accepted by [Settings.Set], in field order. Error pages are
+// represented by the example key "error_pages.503".
 func SettingKeys() []string {
 	var keys []string
 	for _, t := range settingTable() {
@@ -162,9 +161,10 @@ func SettingKeys() []string {
 	return keys
 }
 
-// Set changes one setting by its key (the JSON name; soa.refresh for members, error_pages.503 for a page)
-// from text, as in KEY=VALUE of the command line. Lists are separated by commas, switches are on or off. An
-// empty value restores the default. On an error nothing is changed; else s is in normal form.
+// Set changes one setting from text, as in a KEY=VALUE argument. key is the JSON name, with dots
+// for nested fields such as soa.refresh or error_pages.503. Lists are comma-separated, and booleans
+// are on or off. An empty value restores the default. On success s is normalised; on error it is
+// unchanged.
 func (s *Settings) Set(key, value string) error {
 	next := *s
 	next.ErrorPages = nil
@@ -212,9 +212,9 @@ func (s *Settings) set(key, value string) error {
 // SettingChange is one setting that differs.
 type SettingChange struct{ Label, Old, New string }
 
-// SettingsDiff tells how b differs from a, one entry per setting, in the order of Settings' fields, with
-// values as the plan prints them ("trace sampling", "1.00%", "100.00%"). a and b are in normal form. An
-// error page shows as its size.
+// SettingsDiff returns the settings that differ between a and b, in field order. Both must be
+// normalised. Entries are formatted for a plan, as in {"trace sampling", "1.00%", "100.00%"}. Error
+// pages are shown by size.
 func SettingsDiff(a, b Settings) []SettingChange {
 	var out []SettingChange
 	for _, t := range settingTable() {

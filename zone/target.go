@@ -9,8 +9,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// foldTarget folds a name that stands in RDATA. It may be the root, and may hold octets that a [Name] may
-// not, written with escapes (RFC 1035 §5.1), as in mailboxes: first\.last.example.com.
+// foldTarget normalises a domain name in RDATA. Unlike a [Name], it may be the root or contain
+// escaped bytes (RFC 1035 §5.1), as in first\.last.example.com.
 func foldTarget(s string, in nameBase) (string, error) {
 	if s == "@" {
 		if in.at == "" {
@@ -36,29 +36,30 @@ func foldTarget(s string, in nameBase) (string, error) {
 		return "", fmt.Errorf("name %s: %w", quote(s), err)
 	}
 	t := printLabels(labels)
-	if strings.IndexByte(t, '\\') < 0 { // the escapes were of octets that a Name may hold
+	if strings.IndexByte(t, '\\') < 0 { // the escapes were unnecessary
 		n, err := ParseName(t)
 		return n.s, err
 	}
 	return t, nil
 }
 
-// admits refuses a name that is likely to mean another than it says.
+// admits rejects an ambiguous single-label name in strict mode.
 func (in nameBase) admits(s string) error {
 	if !in.strict || dns.IsFqdn(s) || s == "@" {
 		return nil
 	}
 	if labels, err := unescapeLabels(s); err != nil || len(labels) != 1 {
-		return nil // what is wrong with it is found where it is read
+		return nil // the parser reports syntax errors
 	}
 	return fmt.Errorf("target %s has no dot: write %s for the name in the zone, or %s for the top-level domain",
 		quote(s), quote(s+"."+in.at+"."), quote(s+"."))
 }
 
-// bareBase is the origin by which bareNames tells names without a trailing dot from others. RFC 6761 §6.4.
+// bareBase is a placeholder origin (RFC 6761 §6.4) that admitsNames uses to detect names without a
+// trailing dot.
 const bareBase = "bare.invalid"
 
-// admitsNames is admits for every name in the RDATA of a type that the library reads.
+// admitsNames applies admits to each name in RDATA parsed by the DNS library.
 func (in nameBase) admitsNames(t RRType, text string) error {
 	if !in.strict {
 		return nil
@@ -77,8 +78,8 @@ func (in nameBase) admitsNames(t RRType, text string) error {
 	return errors.Join(errs...)
 }
 
-// WrittenContent returns content, which is in normal form, so that ParseRecord reads it back: a name of one label
-// has its trailing dot.
+// WrittenContent converts normalised content to a form that ParseRecord accepts, adding a trailing
+// dot to single-label names.
 func WrittenContent(t RRType, content string) string {
 	if _, err := parseContent(t, content, nameBase{at: bareBase, strict: true}); err == nil {
 		return content
@@ -94,12 +95,11 @@ func WrittenContent(t RRType, content string) string {
 	return strings.TrimPrefix(rr.String(), rr.Header().String())
 }
 
-// unescapeLabels splits a name with escapes into its labels' octets, lower-case. A dot at the end is
-// dropped.
+// unescapeLabels splits a name into unescaped, lower-case labels, ignoring a trailing dot.
 func unescapeLabels(s string) ([]string, error) {
 	var labels []string
 	var label []byte
-	octets := 1 // the root's
+	octets := 1 // root label
 	end := func() error {
 		if len(label) == 0 {
 			return errors.New("a label is empty")
@@ -141,8 +141,7 @@ func unescapeLabels(s string) ([]string, error) {
 	return labels, nil
 }
 
-// printLabels prints labels as a name without the trailing dot, every octet that a [Name] may not hold
-// escaped.
+// printLabels joins labels without a trailing dot, escaping bytes that are not allowed in a [Name].
 func printLabels(labels []string) string {
 	var b strings.Builder
 	for i, label := range labels {
@@ -156,7 +155,7 @@ func printLabels(labels []string) string {
 				b.WriteByte(c)
 			case c == '*' && i == 0 && len(label) == 1 && len(labels) > 1:
 				b.WriteByte(c)
-			case c > ' ' && c < 0x7f && c != '#': // \# begins RDATA as RFC 3597 §5
+			case c > ' ' && c < 0x7f && c != '#': // \# would start generic RDATA (RFC 3597 §5)
 				b.WriteByte('\\')
 				b.WriteByte(c)
 			default:

@@ -10,7 +10,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// quote prints text from outside for an error message: quoted, control characters inert, cut at 80 bytes.
+// quote formats untrusted text for an error message. It escapes control characters and truncates at
+// 80 bytes.
 func quote(s string) string {
 	const most = 80
 	if len(s) <= most {
@@ -23,7 +24,7 @@ func quote(s string) string {
 	return strconv.Quote(s[:cut]) + fmt.Sprintf("… (%d bytes)", len(s))
 }
 
-// inert makes the control characters of an error's text harmless to a terminal. What it returns does not
+// inert escapes control characters in err's text so that it is safe to print. The result does not
 // wrap err.
 func inert(err error) error {
 	s := err.Error()
@@ -72,5 +73,5 @@ func kindWord(k jsontext.Kind) string {
 	}
 }
 
-// quoteAll prints text whole in quotes, control characters inert.
+// quoteAll is like quote but does not truncate.
 func quoteAll(s string) string { return strconv.Quote(s) }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Bounds of a TLS host.
+// Limits and format markers for TLS hosts.
 const (
 	maxChain     = 10
 	maxPEM       = 256 << 10
@@ -16,17 +16,19 @@ const (
 	ageFirstLine = "age-encryption.org/v1\n"
 )
 
-// TLSHost is a certificate for a host name or a wildcard (*.example.com). The private key is sealed to
-// the fleet before it reaches the control plane.
+// TLSHost is a certificate for a host name or wildcard (*.example.com). The private key is
+// encrypted for the nodes before it reaches the control plane.
 type TLSHost struct {
-	// Certificate is the chain, leaf first, in PEM (RFC 7468), printed one way.
+	// Certificate is the chain in normalised PEM (RFC 7468), leaf first.
 	Certificate string `json:"certificate"`
-	// SealedKey is the private key, an armoured age file (age-encryption.org/v1).
+	// SealedKey is the encrypted private key, as an ASCII-armoured age file
+	// (age-encryption.org/v1).
 	SealedKey string `json:"sealed_key"`
 }
 
-// Normalize returns t in normal form (PEM without text and headers between blocks), or all that is wrong
-// with it, joined. No error holds a part of the key. Whether certificates parse is the build's to judge.
+// Normalize returns t without PEM headers or text between blocks, or an error listing every
+// problem. Errors never include key material. The snapshot build checks that the certificates
+// parse.
 func (t TLSHost) Normalize() (TLSHost, error) {
 	var bad problems
 	chain, err := normalChain(t.Certificate)

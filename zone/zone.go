@@ -1,11 +1,11 @@
 package zone
 
-// ID identifies a zone for its whole life: a lower-case UUID in its 36-character text form (RFC 9562
-// §4). The control plane gives out version 7, so a later zone has the greater ID.
+// ID is a zone's permanent identifier: a lower-case, 36-character UUID (RFC 9562 §4). The control
+// plane issues version 7 UUIDs, so IDs sort by creation time.
 type ID string
 
-// Zone is one zone as rows hold it and, after [Zone.Served], as a snapshot holds it. Every collection
-// may be nil: nil and empty mean the same and print the same bytes.
+// Zone is a domain's saved DNS and HTTP configuration. [Zone.Served] returns the form used in
+// snapshots. Nil and empty collections are equivalent and encode identically.
 type Zone struct {
 	ID            ID                    `json:"id"`
 	Name          Name                  `json:"name"`

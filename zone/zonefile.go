@@ -5,24 +5,24 @@ import (
 	"strings"
 )
 
-// Bounds of a zone file.
+// Zone file limits.
 const (
-	// MaxFileRecords is the most records that one file may hold.
+	// MaxFileRecords is the maximum number of records in a file.
 	MaxFileRecords = 1_000_000
-	// MaxGenerated is the most records that the $GENERATE lines of one file may make together.
+	// MaxGenerated limits the total records produced by a file's $GENERATE directives.
 	MaxGenerated = 65_536
-	// MaxFileEntry is the most bytes of one entry, over all its lines.
+	// MaxFileEntry is the maximum size of an entry in bytes, across all its lines.
 	MaxFileEntry = 1 << 20
-	// MaxLineErrors is the most problems that are told of one file; a last one says how many more there are.
+	// MaxLineErrors limits the errors reported per file. A final error counts the rest.
 	MaxLineErrors = 1000
 )
 
 // proxiedComment is the comment that marks a proxied record in a zone file.
 const proxiedComment = "proxied"
 
-// A LineError is a problem at a place of a zone file.
+// A LineError is an error at a position in a zone file.
 type LineError struct {
-	Line, Column int // from 1, columns in bytes; Column 0 when unknown
+	Line, Column int // 1-based; Column counts bytes and is 0 if unknown
 	Message      string
 }
 
@@ -33,7 +33,7 @@ func (e LineError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Message)
 }
 
-// LineErrors are all problems of a file, in line order; it is an error.
+// LineErrors lists the errors in a zone file in line order.
 type LineErrors []LineError
 
 // Error prints one problem per line.
@@ -48,8 +48,8 @@ func (e LineErrors) Error() string {
 	return b.String()
 }
 
-// ZoneFile is what ReadZoneFile returns: records in file order and normal form, and the SOA's fields when
-// there was one, in normal form: what equals the default that the zone would have anyway is zero.
+// ZoneFile is the result of ReadZoneFile. Records are normalised and in file order. SOA is nil if
+// the file has none, and its fields are zero where they equal the defaults.
 type ZoneFile struct {
 	Records []Record
 	SOA     *SOA

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// generate expands $GENERATE range owner [TTL] [class] type RDATA, as BIND does: in every word $ is the
-// number, ${offset,width,base} the number shifted and printed in base d, o, x, X, n or N, and \$ or $$ a
-// dollar. It stops at the first number whose record is bad.
+// generate expands BIND's "$GENERATE range owner [TTL] [class] type RDATA" directive. In each word,
+// $ is the counter and \$ or $$ is a literal dollar sign. ${offset,width,base} formats the counter
+// plus offset in base d, o, x, X, n or N. Expansion stops at the first invalid record.
 func (f *fileReader) generate(e entry) {
 	if len(e.words) < 4 {
 		f.report(e.line, 0, "$GENERATE takes a range, an owner, a type and its content")
@@ -19,7 +19,7 @@ func (f *fileReader) generate(e entry) {
 		f.report(e.words[1].line, e.words[1].column, "%s", err)
 		return
 	}
-	// In 64 bits this cannot overflow: the numbers have 31.
+	// The operands fit in 31 bits, so this cannot overflow.
 	if count := (stop-start)/step + 1; count > int64(MaxGenerated-f.generated) {
 		f.report(e.words[1].line, e.words[1].column, "the range makes %d records; the $GENERATE lines of a file may make %d together", count, MaxGenerated)
 		return
@@ -64,7 +64,7 @@ func parseRange(s string) (start, stop, step int64, err error) {
 	return start, stop, step, nil
 }
 
-// expandNumber puts n where s says.
+// expandNumber substitutes n for the $GENERATE placeholders in s.
 func expandNumber(s string, n int64) (string, error) {
 	if strings.IndexByte(s, '$') < 0 {
 		return s, nil
@@ -101,10 +101,10 @@ func expandNumber(s string, n int64) (string, error) {
 	return b.String(), nil
 }
 
-// maxWidth bounds the width of a number; a label has no more octets.
+// maxWidth limits a formatted number's width to the maximum label length.
 const maxWidth = maxLabel
 
-// formatNumber prints n by the offset, width and base of spec.
+// formatNumber formats n according to spec, which has the form "offset,width,base".
 func formatNumber(spec string, n int64) (string, error) {
 	bad := fmt.Errorf("${%s}: write ${offset,width,base} with base d, o, x, X, n or N, and width at most %d", spec, maxWidth)
 	parts := strings.Split(spec, ",")
@@ -130,7 +130,8 @@ func formatNumber(spec string, n int64) (string, error) {
 		verb := map[string]string{"d": "%0*d", "o": "%0*o", "x": "%0*x", "X": "%0*X"}[base]
 		return fmt.Sprintf(verb, int(width), n), nil
 	case "n", "N":
-		// Nibbles, least first, dots between, as in ip6.arpa; width counts digits and dots.
+		// Write dot-separated nibbles, least significant first, as in ip6.arpa. The width includes
+		// the dots.
 		digits := strconv.FormatInt(n, 16)
 		if base == "N" {
 			digits = strings.ToUpper(digits)

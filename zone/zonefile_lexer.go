@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// word is one word of an entry, escapes as they stand in the file, quotes taken off.
+// word is a zone file token, with quotes removed and escapes intact.
 type word struct {
 	text   string
 	quoted bool
-	// glued: no white space stands before it, as between alpn= and "h2".
+	// glued is true if no whitespace precedes the word, as for "h2" in alpn="h2".
 	glued        bool
 	line, column int
 }
@@ -22,11 +22,11 @@ type word struct {
 type entry struct {
 	words []word
 	line  int
-	// indented: the first line begins with white space, so that the owner is the one before.
+	// indented is true if the entry starts with whitespace and so inherits the previous owner.
 	indented bool
 	// comment is the last comment of the entry, trimmed.
 	comment string
-	bad     bool // something in it did not read; errors has told
+	bad     bool // has a syntax error, already reported
 }
 
 // entryReader splits a zone file into entries.
@@ -50,7 +50,7 @@ func (r *entryReader) next() (entry, error) {
 	}
 }
 
-// read reads one line and, while a parenthesis is open, those after it.
+// read reads one entry, continuing across lines while a parenthesis is open.
 func (r *entryReader) read() (entry, error) {
 	var e entry
 	var open []word // parentheses not yet closed
@@ -91,7 +91,7 @@ func (r *entryReader) read() (entry, error) {
 
 var errLongEntry = errors.New("entry too long")
 
-// readLine returns a line without its end. A line of more than most bytes is read to its end and is
+// readLine returns the next line without its line ending. It consumes an oversized line and returns
 // errLongEntry.
 func (r *entryReader) readLine(most int) (string, error) {
 	var line []byte
@@ -121,9 +121,9 @@ func (r *entryReader) readLine(most int) (string, error) {
 	return string(bytes.TrimSuffix(line, []byte("\r"))), nil
 }
 
-// split takes the words of a line and returns the parentheses that are open after it.
+// split appends a line's words to e and returns the parentheses that remain open.
 func (r *entryReader) split(e *entry, line string, open []word) []word {
-	start := -1 // of the bare word that is being read
+	start := -1 // start of the current unquoted word
 	last := -1  // where the last word ended
 	add := func(w word, from, to int) {
 		w.glued, w.line, last = from == last, r.line, to
@@ -181,7 +181,7 @@ func (r *entryReader) split(e *entry, line string, open []word) []word {
 	return open
 }
 
-// closingQuote returns where the quote that ends s stands, -1 when there is none.
+// closingQuote returns the index of the first unescaped quote in s, or -1.
 func closingQuote(s string) int {
 	for i := 0; i < len(s); i++ {
 		switch s[i] {

@@ -49,17 +49,17 @@ func ReadZoneFile(r io.Reader, zone Name) (*ZoneFile, error) {
 	return f.file(), nil
 }
 
-// fileReader is the state that entries of a zone file are read in.
+// fileReader holds the zone file parser's state.
 type fileReader struct {
 	zone   Name
 	origin string // without the trailing dot, "" is the root
-	// originLost is set while a bad directive leaves open what the origin is: the names that hang on it are then
-	// neither judged nor kept, since the directive is told already. ttlLost and lastTTLLost are the same of TTLs.
+	// originLost is set after an invalid $ORIGIN. Relative names are then skipped to avoid
+	// follow-on errors. ttlLost and lastTTLLost do the same for invalid TTLs.
 	originLost, ttlLost, lastTTLLost bool
-	// owner of the last record; the zero Name when it was bad or there was none.
+	// owner is the last record's owner, or the zero Name if it was invalid or absent.
 	owner    Name
 	ownerSet bool
-	// ttl is $TTL, lastTTL the last one that a record wrote, 0 for none.
+	// ttl is the $TTL value and lastTTL the last explicit record TTL. Zero means unset.
 	ttl, lastTTL uint32
 	records      []Record
 	seen         map[recordKey]seenRecord
@@ -94,7 +94,7 @@ func (f *fileReader) report(line, column int, format string, args ...any) {
 	f.errs = append(f.errs, LineError{line, column, fmt.Sprintf(format, args...)})
 }
 
-// reportAll reports each of what is joined in err.
+// reportAll reports each error joined in err at w's position.
 func (f *fileReader) reportAll(w word, err error) {
 	var p problems
 	p.add(err)
@@ -103,7 +103,7 @@ func (f *fileReader) reportAll(w word, err error) {
 	}
 }
 
-// at is the place of an entry.
+// at returns the entry's position.
 func (e entry) at() word { return word{line: e.line} }
 
 func (f *fileReader) entry(e entry) {
@@ -142,15 +142,15 @@ func (f *fileReader) entry(e entry) {
 	case "$GENERATE":
 		f.generate(e)
 	case "$INCLUDE":
-		f.lose("$TTL") // the file may have one
+		f.lose("$TTL") // the included file might set $TTL
 		f.report(e.line, first.column, "$INCLUDE is refused: put the file's text in its place")
 	default:
-		f.lose("$TTL") // it may be meant
+		f.lose("$TTL") // it might be a misspelled $TTL
 		f.report(e.line, first.column, "directive %s is not known: there are $ORIGIN, $TTL and $GENERATE", quote(first.text))
 	}
 }
 
-// lose forgets what a directive sets, until one of its kind is good.
+// lose marks a directive's value as unknown until its next valid occurrence.
 func (f *fileReader) lose(directive string) {
 	switch strings.ToUpper(directive) {
 	case "$ORIGIN":
@@ -160,7 +160,7 @@ func (f *fileReader) lose(directive string) {
 	}
 }
 
-// lost reports whether the name that words begin with hangs on an origin that is lost.
+// lost reports whether the first word is a relative name and the origin is unknown.
 func (f *fileReader) lost(words []word) bool {
 	return f.originLost && len(words) > 0 && !dns.IsFqdn(words[0].text)
 }
@@ -172,7 +172,7 @@ func (f *fileReader) wants(e entry, words []word, n int, what string) bool {
 	return len(words) == n
 }
 
-// parseTTL reads a TTL that a record may have; 0 when it is bad.
+// parseTTL parses a record TTL. If it is invalid, parseTTL reports an error and returns 0.
 func (f *fileReader) parseTTL(w word) uint32 {
 	ttl, err := fileDuration(w.text)
 	if err == nil && ttl == 0 {
@@ -185,7 +185,7 @@ func (f *fileReader) parseTTL(w word) uint32 {
 	return ttl
 }
 
-// absolute resolves a name against the origin, "" being the root.
+// absolute resolves a name against the origin. It returns "" for the root.
 func (f *fileReader) absolute(s string) (string, error) {
 	t, err := foldTarget(s, nameBase{at: orWord(f.origin, "."), origin: f.origin})
 	if t == "." {
@@ -194,7 +194,8 @@ func (f *fileReader) absolute(s string) (string, error) {
 	return t, err
 }
 
-// takeOwner makes w the owner; a bad one is told once and leaves the records that inherit it aside.
+// takeOwner sets the current owner to w. An invalid owner is reported once, and records that
+// inherit it are skipped.
 func (f *fileReader) takeOwner(w word) {
 	f.owner, f.ownerSet = Name{}, true
 	t, err := f.absolute(w.text)
@@ -215,7 +216,8 @@ func (f *fileReader) takeOwner(w word) {
 	f.owner = n
 }
 
-// record reads an entry as a record: [owner] [TTL] [class] type RDATA, TTL and class in either order.
+// record reads an entry as a record: [owner] [TTL] [class] type RDATA, TTL and class in either
+// order.
 func (f *fileReader) record(e entry) {
 	words := e.words
 	switch {
@@ -277,7 +279,7 @@ func (f *fileReader) record(e entry) {
 	f.add(e, rec)
 }
 
-// add keeps a record that is not there yet.
+// add stores rec unless it is a duplicate.
 func (f *fileReader) add(e entry, rec Record) {
 	if err := rec.settle(); err != nil {
 		f.reportAll(e.at(), err)
@@ -299,7 +301,7 @@ func (f *fileReader) add(e entry, rec Record) {
 	f.records = append(f.records, rec)
 }
 
-// content reads RDATA words to the normal form; what is wrong is reported.
+// content parses and normalises RDATA words, reporting any errors.
 func (f *fileReader) content(t RRType, typeWord word, words []word) (string, bool) {
 	if err := t.Storable(); err != nil {
 		f.report(typeWord.line, typeWord.column, "%s", err)
@@ -345,7 +347,8 @@ func joinEntry(words []word) string {
 	return b.String()
 }
 
-// byteString joins words, each a character-string, and reports each bad escape at its place.
+// byteString concatenates words as character-strings and reports the position of each invalid
+// escape.
 func (f *fileReader) byteString(t RRType, words []word) (string, bool) {
 	var octets []byte
 	ok := true

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// takeSOA reads the SOA record: its fields but for the serial become the zone's settings. words begin with
-// the type.
+// takeSOA parses the SOA record into zone settings, discarding the serial. words starts at the
+// record type.
 func (f *fileReader) takeSOA(e entry, words []word, ttl uint32) {
 	at := words[0]
 	if !f.owner.IsZero() && f.owner != f.zone {
@@ -63,7 +63,7 @@ func (f *fileReader) takeSOA(e entry, words []word, ttl uint32) {
 	}
 }
 
-// file returns what was read, the SOA in normal form.
+// file returns the parsed records and normalised SOA.
 func (f *fileReader) file() *ZoneFile {
 	out := &ZoneFile{Records: f.records, Translated: f.translated}
 	if f.soa == nil {
@@ -71,9 +71,9 @@ func (f *fileReader) file() *ZoneFile {
 	}
 	s, err := f.soa.Normalize()
 	if err != nil {
-		s = *f.soa // every field was judged as it was read
+		s = *f.soa // the fields were validated during parsing
 	}
-	// The default of mname follows the first NS record in the order of the normal form.
+	// The default MName is the first NS target in normalised order.
 	z := Zone{Name: f.zone}
 	for _, r := range f.records {
 		if r.Type == TypeNS && r.Name == f.zone {

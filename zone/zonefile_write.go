@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// WriteZoneFile prints z's SOA and records, which are in normal form, as a zone file that ReadZoneFile
-// reads back to equal records. The serial, which follows the generation, is printed as 1; a proxied record
-// has the comment "; proxied".
+// WriteZoneFile writes the SOA and records of the normalised zone z in a form that round-trips
+// through ReadZoneFile. The serial is written as 1, since the real one depends on the generation.
+// Proxied records get a "; proxied" comment.
 func WriteZoneFile(w io.Writer, z *Zone) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	s := z.EffectiveSOA()
@@ -31,7 +31,7 @@ func WriteZoneFile(w io.Writer, z *Zone) error {
 	return out.Flush()
 }
 
-// fileContent prints RDATA as a zone file has it: names with the trailing dot, byte strings as
+// fileContent formats RDATA for a zone file, with trailing dots on names and quoted
 // character-strings.
 func (r Record) fileContent() (string, error) {
 	switch r.Type {
