@@ -1,4 +1,5 @@
-// Command gdn is Guardyn: command line, control plane, edge node and development fleet in one binary.
+// Command gdn is the Guardyn binary. It provides the command line, control plane, edge node,
+// message bridge and local demo fleet.
 package main
 
 import (
@@ -14,7 +15,8 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// A second signal ends the process at once: after the first, its default is restored.
+	// Restore default signal handling after the first signal, so that a second one exits
+	// immediately.
 	context.AfterFunc(ctx, stop)
 	code := cli.Run(ctx, os.Args[1:], cli.Env{
 		Stdin:            os.Stdin,

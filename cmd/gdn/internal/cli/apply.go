@@ -57,13 +57,13 @@ On a terminal a line shows how far the fleet is.` + rolloutHelp,
 	return cmd
 }
 
-// apply prints the plan and publishes it. With --json it prints the answer alone, or the plan when that is
-// where it stops.
+// apply prints the plan and publishes it. With --json it prints only the result, or only the plan
+// if it stops before publishing.
 func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	plan, err := c.Plan(ctx, api.PlanOptions{HoldBroken: f.HoldBroken})
-	var refusal error // of the dry run
+	var refusal error // error from the dry run
 	if f.dryRun || f.Rollout != nil && hasProblems(err) {
-		// What is wrong with the zones and with how they are to be published is told together.
+		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
 		trial.DryRun = true
 		if _, refusal = c.Apply(ctx, trial); hasProblems(refusal) {
@@ -130,13 +130,13 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned 
 	return nil
 }
 
-// hasProblems reports whether a request was refused for what is wrong with it.
+// hasProblems reports whether err is a validation failure (422).
 func hasProblems(err error) bool {
 	var problem *api.Error
 	return errors.As(err, &problem) && problem.Status == http.StatusUnprocessableEntity
 }
 
-// applyError prints the plan that a refusal came with.
+// applyError prints the plan attached to a 409 response, if any, and returns err.
 func (a *app) applyError(err error) error {
 	var problem *api.Error
 	if !errors.As(err, &problem) || problem.Status != http.StatusConflict || problem.Plan == nil || a.json {

@@ -74,7 +74,7 @@ it, gdn recover --bump-epoch is next.`,
 	}
 }
 
-// databaseError gives what databases say a hint.
+// databaseError adds a hint when the PostgreSQL client tools are missing or too old.
 func databaseError(err error) error {
 	var schema *store.SchemaError
 	var missing *store.MissingToolError

@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// defaultBridgeURL is where a bridge's control surface listens by default.
+// defaultBridgeURL is the default address of a bridge's admin API.
 const defaultBridgeURL = "http://127.0.0.1:9190"
 
 func (a *app) bridgeCommand() *cobra.Command {
@@ -22,7 +22,8 @@ func (a *app) bridgeCommand() *cobra.Command {
 	return cmd
 }
 
-// readDocument reads a bridge's document; the error lists all that is wrong with it by its lines.
+// readDocument reads and parses a bridge document. The error lists every problem with its line
+// number.
 func (a *app) readDocument(path string, parse func([]byte) (*document.Document, error)) ([]byte, *document.Document, error) {
 	data, name, err := a.readFile(path, document.MaxBytes)
 	if err != nil {
@@ -32,7 +33,7 @@ func (a *app) readDocument(path string, parse func([]byte) (*document.Document, 
 	return data, d, documentError(name, err)
 }
 
-// documentError is of a document's problems, by the lines of its file.
+// documentError formats a document's validation errors as FILE:LINE: message.
 func documentError(name string, err error) error {
 	invalid, ok := errors.AsType[*document.Error](err)
 	if !ok {
@@ -88,7 +89,7 @@ it is checked whether that member could run the document.`,
 	return cmd
 }
 
-// bridgeClient is of the member that a command asks.
+// bridgeClient returns a client for a bridge member's admin API.
 func (a *app) bridgeClient(url string) (*admin.Client, error) {
 	token := a.Getenv(envBridgeToken)
 	if a.tokenFile != "" {
@@ -100,7 +101,7 @@ func (a *app) bridgeClient(url string) (*admin.Client, error) {
 	return admin.NewClient(a.setting(url, envBridgeURL, localhost.Default(defaultBridgeURL)), token, nil)
 }
 
-// bridgeURLFlag gives cmd the flag --url.
+// bridgeURLFlag adds the --url flag to cmd.
 func bridgeURLFlag(cmd *cobra.Command, url *string) *cobra.Command {
 	cmd.Flags().StringVar(url, "url", "", "`URL` of a member's control surface (default $"+envBridgeURL+", else "+defaultBridgeURL+")")
 	return cmd
@@ -241,7 +242,7 @@ that is saved has the next. --for-replacement saves what only another cohort can
 	return cmd
 }
 
-// bridgeError says what to do next after a member's answer.
+// bridgeError adds a hint to an error from a member's admin API.
 func bridgeError(err error) error {
 	p, ok := errors.AsType[*admin.Problem](err)
 	if !ok {

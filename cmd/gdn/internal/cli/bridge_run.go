@@ -17,7 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// bridgeCloseTimeout is beyond what the document's own shutdown_timeout allows.
+// bridgeCloseTimeout is longer than any shutdown_timeout that a document can set.
 const bridgeCloseTimeout = document.MaxTimeout + stopTimeout
 
 func (a *app) bridgeRunCommand() *cobra.Command {
@@ -82,7 +82,7 @@ anything by it. docs/guide/bridge.md tells which rung of the ladder to choose.`,
 	return cmd
 }
 
-// newBridgeRunner makes the data path.
+// newBridgeRunner creates the data path that runs the bridge's sessions and routes.
 func newBridgeRunner(p host.BridgeParts) bridge.Runner {
 	return datapath.New(datapath.Options{Member: p.Member, Origin: p.Name, Secrets: session.Secrets(p.SecretsDir), Leases: p.Leases, Logger: p.Logger})
 }
@@ -95,7 +95,7 @@ func runBridge(ctx context.Context, cfg host.BridgeConfig) error {
 	cfg.Logger.Info("bridge answers", "control", b.Addr())
 	ended := make(chan struct{})
 	go func() {
-		_ = b.Wait() // Close returns the same
+		_ = b.Wait() // Close returns the same error
 		close(ended)
 	}()
 	select {

@@ -103,7 +103,7 @@ func (a *app) printBridgeRollout(line func(name, format string, args ...any), r 
 	}
 }
 
-// told is yes, or no with the reason.
+// told formats a table cell as "yes", "no" or "no: reason".
 func told(yes bool, why string) string {
 	switch {
 	case yes:

@@ -1,5 +1,5 @@
-// Package cli is the command line: it turns arguments, environment and files into calls of the control
-// plane's HTTP API, and into the processes that gdn can be.
+// Package cli implements the gdn command line. Most commands call the control plane's HTTP API.
+// Others run the control plane, an edge node or a bridge.
 package cli
 
 import (
@@ -12,15 +12,15 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Env is the world that a command runs in.
+// Env holds a command's standard streams, environment variables and terminal properties.
 type Env struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	// Environ holds the variables as KEY=VALUE.
 	Environ []string
-	// StdoutIsTerminal turns colours on, StderrIsTerminal progress.
+	// StdoutIsTerminal enables colours, and StderrIsTerminal enables progress output.
 	StdoutIsTerminal, StderrIsTerminal bool
-	// TerminalSize is how large the terminal is at the moment, 0 when that is not known; may be nil.
+	// TerminalSize returns the current terminal size, or zeros if it is unknown. It may be nil.
 	TerminalSize func() (columns, rows int)
 }
 
@@ -39,16 +39,17 @@ func (e Env) lookup(name string) (value string, ok bool) {
 	return value, ok
 }
 
-// Exit codes beside 0, and beside those of what waits for a rollout.
+// General exit codes. Commands that wait for a rollout define more.
 const (
 	exitError = 1
-	// exitUsage is for a command line that means nothing, and for gdn plan --detailed-exitcode when
-	// there are changes.
+	// exitUsage indicates an invalid command line, or pending changes for gdn plan
+	// --detailed-exitcode.
 	exitUsage = 2
 )
 
-// Run runs one command line (without the program's name) and returns its exit code: 0, 1 for an error, 2
-// for a usage error, 3 to 5 for a rollout that did not come to its good end. It returns once everything it started has stopped; cancelling ctx asks for that.
+// Run executes a command line, excluding the program name, and returns the exit code: 0 for
+// success, 1 for an error, 2 for a usage error, or 3 to 5 for an unsuccessful rollout. Cancel ctx
+// to stop the command. Run returns only after everything it started has stopped.
 func Run(ctx context.Context, args []string, env Env) int {
 	a := &app{Env: env, args: args}
 	root := a.root()
@@ -59,10 +60,10 @@ func Run(ctx context.Context, args []string, env Env) int {
 	return a.report(root.ExecuteContext(ctx))
 }
 
-// app is one run of the program: its environment and the flags that every command has.
+// app holds the environment and global flags of one invocation.
 type app struct {
 	Env
-	args      []string // as they were given
+	args      []string // unparsed command line
 	apiURL    string
 	tokenFile string
 	json      bool
@@ -98,11 +99,10 @@ func (a *app) root() *cobra.Command {
 	return root
 }
 
-// onlyGroups marks a command whose one line of usage says that it needs another.
+// onlyGroups annotates a command whose usage line already shows that it requires a subcommand.
 const onlyGroups = "onlyGroups"
 
-// group returns a command that only holds others. Called by itself, or with a name that it does not hold,
-// it is a usage error.
+// group returns a parent command. A missing or unknown subcommand is a usage error.
 func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:                   use + " COMMAND",
@@ -132,7 +132,7 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 	return err
 }
 
-// helpCommand prints the help of a command; of one that does not exist it is a usage error, as the command is.
+// helpCommand returns the help command, which treats an unknown command name as a usage error.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                   "help [COMMAND]...",
@@ -152,7 +152,7 @@ func helpCommand() *cobra.Command {
 	}
 }
 
-// flagError says what is wrong with a flag's value in the words of the command line.
+// flagError converts a flag parsing error to a usage error that describes the expected format.
 func flagError(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
@@ -168,8 +168,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	return usagef(cmd, "--%s %q: %s", invalid.GetFlag().Name, invalid.GetValue(), what)
 }
 
-// args returns an argument check of between least and most arguments whose failure is a usage error; most
-// below 0 is no limit.
+// args returns a validator that requires between least and most arguments. A negative most means no
+// upper limit.
 func args(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -182,7 +182,7 @@ func args(least, most int) cobra.PositionalArgs {
 	}
 }
 
-// jsonFlag gives cmd the flag --json.
+// jsonFlag adds the --json flag to cmd.
 func (a *app) jsonFlag(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&a.json, "json", false, "print JSON, errors too")
 	return cmd

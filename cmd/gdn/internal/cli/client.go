@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// maxToken bounds a token file in bytes.
+// maxToken is the maximum size of a token file in bytes.
 const maxToken = 4 << 10
 
 // client returns a client of the configured control plane.
@@ -50,7 +50,7 @@ func collect[T any](ctx context.Context, limit int, list func(context.Context, a
 	return items, nil
 }
 
-// explainAPI finds what to do next after an answer of the control plane.
+// explainAPI returns a hint for an API error and, optionally, a replacement message.
 func explainAPI(err error) (message, next string) {
 	var e *api.Error
 	if !errors.As(err, &e) {
@@ -91,5 +91,5 @@ func explainAPI(err error) (message, next string) {
 	return "", ""
 }
 
-// nextApply is what every edit says: editing publishes nothing.
+// nextApply is the reminder, printed after each edit, that saved changes are not yet live.
 const nextApply = "not live yet: gdn plan shows what the next apply publishes"

@@ -81,7 +81,7 @@ func (a *app) printCluster(s *api.ClusterSettings) error {
 	return nil
 }
 
-// clusterKeys set one member of the settings each; an empty text leaves it to its default.
+// clusterKeys maps each setting name to its setter. An empty value restores the default.
 var clusterKeys = map[string]func(*api.ClusterSettingsEdit, string) error{
 	"rollout": func(e *api.ClusterSettingsEdit, v string) error {
 		return setKey(&e.Rollout, v, func(v string) (string, error) {
@@ -114,7 +114,7 @@ func parseSpan(v string) (api.Duration, error) {
 
 var errRange = errors.New("out of range")
 
-// notZero is parse for what cannot be zero, which is a word of its own for those who are used to it as a default.
+// notZero wraps parse to reject zero, which users might otherwise expect to mean the default.
 func notZero[T comparable](parse func(string) (T, error)) func(string) (T, error) {
 	return func(v string) (T, error) {
 		var zero T
@@ -126,16 +126,16 @@ func notZero[T comparable](parse func(string) (T, error)) func(string) (T, error
 	}
 }
 
-// clusterRanges are what is allowed, as docs/guide/publishing.md has it.
+// clusterRanges describes the valid values of each setting, matching docs/guide/publishing.md.
 var clusterRanges = map[string]string{
 	"rollout": "direct or coordinated", "confirm_window": "0s, or at least twice the soak, up to 24h", "deadline": "100ms to 24h",
 	"soak": "1ms to 24h", "margin": marginRange,
 }
 
-// marginRange are the margins that are allowed.
+// marginRange describes the valid margins in error messages.
 const marginRange = "0.01% to 100%"
 
-// clusterEdit reads KEY=VALUE arguments; the error tells all that is wrong with them.
+// clusterEdit parses KEY=VALUE arguments and reports all errors together.
 func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEdit), error) {
 	var problems []string
 	bad := func(format string, a ...any) { problems = append(problems, fmt.Sprintf(format, a...)) }
@@ -165,7 +165,7 @@ func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEd
 	}, nil
 }
 
-// clusterAttempts bounds how often settings are read again that changed meanwhile.
+// clusterAttempts limits read-modify-write attempts when the settings change concurrently.
 const clusterAttempts = 5
 
 func changeCluster(ctx context.Context, c *api.Client, edit func(*api.ClusterSettingsEdit)) (*api.ClusterSettings, error) {

@@ -92,7 +92,8 @@ func (f *devFlags) addresses() []devAddress {
 	return list
 }
 
-// checkLoopback refuses what others could reach: gdn dev allows origins that are loopback.
+// checkLoopback rejects non-loopback listen addresses. Because gdn dev allows loopback origins,
+// exposing it would expose local services.
 func checkLoopback(address string) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -117,7 +118,7 @@ func (a *app) dev(ctx context.Context, f devFlags) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	// What an earlier run wrote is not true any more, and this run's is not yet.
+	// Remove the previous run's files so that scripts do not read stale addresses.
 	if err := removeRun(dir); err != nil {
 		return err
 	}

@@ -14,16 +14,16 @@ import (
 	"github.com/coder/websocket"
 )
 
-// Ranges of what a demo origin is asked for.
+// Upper limits for demo origin query parameters.
 const (
 	maxSlow   = time.Minute
 	maxEvents = 1000
 )
 
-// farewell is how long a WebSocket's client has to answer that it is closed.
+// farewell is how long a WebSocket client has to complete the closing handshake.
 const farewell = 500 * time.Millisecond
 
-// originHelp is what the paths of a demo origin do; answer and told hold to it.
+// originHelp documents the demo origin's paths. Keep it in sync with the answer and told methods.
 const originHelp = `  /                            says which origin it is, and who asked for what
   /headers                     the request's fields, as they reached the origin
   /status/CODE                 answers CODE, 200 to 599
@@ -36,7 +36,7 @@ const originHelp = `  /                            says which origin it is, and 
   POST /demo/slow?by=2s        every answer comes so much later
   POST /demo/mend              as it was`
 
-// answer answers a request by its path.
+// answer serves the demo content for the request path.
 func (o *demoOrigin) answer(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
 	case path == "/healthz":
@@ -77,7 +77,7 @@ func (o *demoOrigin) answer(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// told does what the paths under /demo/ say. When it returns false the request is none of them.
+// told handles the /demo/ fault injection paths and reports whether the request matched one.
 func (o *demoOrigin) told(w http.ResponseWriter, r *http.Request) bool {
 	what, ok := strings.CutPrefix(r.URL.Path, "/demo/")
 	if !ok || what != "fail" && what != "slow" && what != "mend" {
@@ -156,16 +156,17 @@ func (o *demoOrigin) events(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// webSocket sends every message back with the origin's number before it.
+// webSocket echoes each message, prefixed with the origin's number.
 func (o *demoOrigin) webSocket(w http.ResponseWriter, r *http.Request) {
 	o.streams.Add(1)
 	defer o.streams.Done()
 	c, err := websocket.Accept(w, r, nil)
 	if err != nil {
-		return // Accept has answered
+		return // Accept has written the error response
 	}
 	defer c.CloseNow() //nolint:errcheck // it may be closed
-	// A context that ends takes the connection with it, so this one goes on until the other side was told why.
+	// Cancelling the context closes the connection, so keep this one alive until the close frame is
+	// sent.
 	talk, cut := context.WithCancel(context.WithoutCancel(r.Context()))
 	defer cut()
 	closed := make(chan struct{})
@@ -193,7 +194,7 @@ func (o *demoOrigin) webSocket(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// refused answers 400 when err is not nil.
+// refused responds with 400 and returns true if err is not nil.
 func refused(w http.ResponseWriter, err error) bool {
 	if err == nil {
 		return false
@@ -210,7 +211,7 @@ func inRange(name, text string, least, most int) (int, error) {
 	return n, nil
 }
 
-// parameter reads a duration of the query.
+// parameter parses a query parameter as a duration between least and most.
 func parameter(r *http.Request, name string, fallback, least, most time.Duration) (time.Duration, error) {
 	text := r.URL.Query().Get(name)
 	if text == "" {

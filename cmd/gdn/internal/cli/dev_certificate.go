@@ -16,27 +16,29 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
-// The files of the certificate of gdn dev: the authority's, the chain, and the chain's key.
+// File names of the demo CA certificate, leaf certificate and leaf key.
 const (
 	devCAFile   = "ca.pem"
 	devCertFile = "demo.pem"
 	devKeyFile  = "demo.key"
 )
 
-// How long the certificate is good for, and how much of that must be left at a start for it to be kept. The latter is more than the days
-// for which a plan warns, so that a fleet that has just started is not warned of its own.
+// The demo certificate's lifetime and the remaining validity below which startup replaces it. The
+// threshold exceeds the plan's expiry warning period, so a newly started fleet shows no warning.
 const (
 	devCertificateLife  = 30 * 24 * time.Hour
 	devCertificateRenew = 15 * 24 * time.Hour
 )
 
-// devZones are the zones whose name, and names of one label more, the certificate covers: those of the guide.
+// devZones returns the zones used in the guides. The demo certificate covers each apex and its
+// wildcard.
 func devZones() []string {
 	return []string{"amthalgroup.com", "example.com", "example.net", "example.org"}
 }
 
-// keepCertificate makes the certificate with an authority of its own, unless dir has one that is good for a while. The authority's
-// key is forgotten at once: whoever trusts it trusts this one certificate. It leaves no mixture that a later start would keep.
+// keepCertificate creates a demo CA and certificate unless dir already has usable ones. It discards
+// the CA key, so trusting the CA trusts only this certificate. If writing is interrupted, the next
+// start detects the mismatched files and replaces them.
 func keepCertificate(dir *durable.Dir, now time.Time) error {
 	good, err := certificateGood(dir, now)
 	if err != nil || good {
@@ -91,7 +93,8 @@ func keepCertificate(dir *durable.Dir, now time.Time) error {
 	return nil
 }
 
-// certificateGood reports whether the three files belong together, are for the zones of this build, and will be for a while.
+// certificateGood reports whether the CA, certificate and key match, cover devZones and are not due
+// for renewal.
 func certificateGood(dir *durable.Dir, now time.Time) (bool, error) {
 	var texts [3][]byte
 	for i, name := range []string{devCAFile, devCertFile, devKeyFile} {

@@ -11,13 +11,14 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
-// What is true of one run of gdn dev alone. dev.env is written last, so that who waits for it finds the other.
+// Files that are valid for one run of gdn dev. dev.env is written last, so scripts that wait for it
+// also find pool.yaml.
 const (
 	devEnvFile  = "dev.env"
 	devPoolFile = "pool.yaml"
 )
 
-// What gdn dev tells a shell beside what gdn reads.
+// Variables that gdn dev exports for scripts. gdn itself does not read them.
 const (
 	envDemoOrigin  = "GUARDYN_DEMO_ORIGIN"
 	envDemoOrigin2 = "GUARDYN_DEMO_ORIGIN2"
@@ -39,7 +40,7 @@ func removeRun(dir *durable.Dir) error {
 	return errors.Join(dir.Remove(devEnvFile), dir.Remove(devPoolFile))
 }
 
-// pool is a pool of the demo origins. Its checks are quick, since somebody watches.
+// pool returns a YAML pool of the demo origins, with frequent health checks for interactive use.
 func (fl *fleet) pool() []byte {
 	text := []byte("# The demo origins of this gdn dev, to be looked at and changed: gdn pool set ZONE NAME FILE\norigins:\n")
 	for _, o := range fl.origins {
@@ -48,10 +49,10 @@ func (fl *fleet) pool() []byte {
 	return append(text, "health: {path: /healthz, interval: 1s, unhealthy_threshold: 2, healthy_threshold: 1}\n"...)
 }
 
-// shellSafe is text that stands for itself on the right of an assignment, unquoted.
+// shellSafe matches values that need no quoting in a shell assignment.
 var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_.:/\[\]-]+$`)
 
-// shellWord is text as one word of a shell.
+// shellWord quotes text for the shell if necessary.
 func shellWord(text string) string {
 	if shellSafe.MatchString(text) {
 		return text
@@ -59,7 +60,7 @@ func shellWord(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// environ is dev.env: assignments, then one line that exports them all.
+// environ returns the content of dev.env: variable assignments followed by one export line.
 func (fl *fleet) environ(dir *durable.Dir) ([]byte, error) {
 	ca, err := filepath.Abs(filepath.Join(dir.Path(), devCAFile))
 	if err != nil {
@@ -88,7 +89,7 @@ func (fl *fleet) environ(dir *durable.Dir) ([]byte, error) {
 	return []byte(text.String() + "export" + names.String() + "\n"), nil
 }
 
-// devReady tells what runs and what to try.
+// devReady returns the startup message, with listen addresses and example commands.
 func devReady(fl *fleet, dir string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "control plane  http://%s\n", fl.control.Addr())
@@ -115,7 +116,7 @@ gdn dev --help tells what else the demo origins answer. Ctrl-C stops everything.
 	return b.String()
 }
 
-// digServer writes host:port as dig takes it.
+// digServer formats host:port as dig arguments.
 func digServer(address string) string {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {

@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	// readyTimeout bounds how long everything may take to answer; readyEvery is how often it is asked.
+	// Timeout and polling interval for each component's readiness check.
 	readyTimeout = 60 * time.Second
 	readyEvery   = 20 * time.Millisecond
 	// devInterval is how often the nodes of gdn dev poll when a long poll does not wait.
 	devInterval = time.Second
 )
 
-// fleet is what gdn dev runs, as far as it was started, and what that was started with.
+// fleet holds the credentials of gdn dev and the components started so far.
 type fleet struct {
 	secrets    devSecrets
 	key        seal.SigningKey
 	trusted    seal.TrustedKeys
-	recipient  string // what private keys are sealed to
+	recipient  string // age public key for encrypting TLS keys
 	identities host.Identities
 
 	control *host.Control
@@ -41,8 +41,8 @@ type fleet struct {
 	origins []*demoOrigin
 }
 
-// parts is everything that was started, what is to be closed first last: demo origins, so that nodes need not wait for the
-// WebSockets to them.
+// parts returns the started components, which are closed in reverse order. Demo origins close first
+// so that nodes do not wait for open WebSockets.
 func (fl *fleet) parts() []running {
 	var all []running
 	if fl.control != nil {
@@ -57,12 +57,13 @@ func (fl *fleet) parts() []running {
 	return all
 }
 
-// devLoopback is where everything of gdn dev is.
+// devLoopback returns the IPv4 and IPv6 loopback ranges.
 func devLoopback() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 }
 
-// startFleet starts everything and returns when all of it answers. After an error nothing runs.
+// startFleet starts all components and waits until they are ready. On error it stops any that it
+// started.
 func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer) (_ *fleet, err error) {
 	fl := &fleet{}
 	defer func() {
@@ -74,7 +75,7 @@ func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer
 	if err := fl.readSecrets(ctx, dir); err != nil {
 		return nil, err
 	}
-	// Before the nodes: the first health check of an origin that was not there yet would take it out.
+	// Start the origins before the nodes so that they pass their first health check.
 	for i, address := range f.origins {
 		o, err := startDemoOrigin(ctx, i+1, address)
 		if err != nil {
@@ -116,7 +117,8 @@ func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer
 	return fl, nil
 }
 
-// readSecrets reads what the first start made, or is that start, and keeps the certificate good.
+// readSecrets loads the secrets, creating them on the first start, and renews the demo certificate
+// if needed.
 func (fl *fleet) readSecrets(ctx context.Context, dir *durable.Dir) (err error) {
 	if fl.secrets, err = firstStart(ctx, dir); err != nil {
 		return err
@@ -169,7 +171,7 @@ func (fl *fleet) startNode(ctx context.Context, dir *durable.Dir, name string, a
 
 func devNodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
 
-// close ends everything that was started, last first.
+// close stops the components in the reverse order of parts.
 func (fl *fleet) close(ctx context.Context) error {
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
@@ -180,7 +182,7 @@ func (fl *fleet) close(ctx context.Context) error {
 	return err
 }
 
-// await asks url until it answers 200.
+// await polls url until it returns 200 or readyTimeout elapses.
 func await(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()

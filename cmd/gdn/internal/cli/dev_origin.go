@@ -13,29 +13,29 @@ import (
 	"golang.org/x/net/netutil"
 )
 
-// Bounds of a demo origin. One message of a WebSocket has at most 32 KiB.
+// Demo origin limits. WebSocket messages are also limited to 32 KiB.
 const (
 	maxOriginConns = 1024
 	maxOriginHead  = 64 << 10
-	originWrite    = 30 * time.Second // for an answer, or an event of one; what is slow on purpose has its time on top
-	webSocketIdle  = 10 * time.Minute // without a message
+	originWrite    = 30 * time.Second // per response or event, excluding deliberate delays
+	webSocketIdle  = 10 * time.Minute // maximum time between messages
 )
 
-// demoOrigin is a web server to try nodes with. It says in each answer which one it is, answers some paths in a special way, and can
-// be told to fail or to be slow; see answer and told.
+// demoOrigin is an origin server for trying out edge nodes. It identifies itself in every response
+// and can simulate failures and delays. See originHelp for its paths.
 type demoOrigin struct {
 	number int
 	addr   string
 	server *http.Server
 
-	stop    context.CancelFunc // ends answers that stream, and WebSockets
+	stop    context.CancelFunc // stops streaming responses and WebSockets
 	streams sync.WaitGroup     // WebSockets, which the server does not wait for
 	ended   chan struct{}
 	err     error // valid once ended is closed
 
 	mu     sync.Mutex
-	status int           // what every request is answered with; 0: as its path says
-	delay  time.Duration // before every answer
+	status int           // forced response status, or 0
+	delay  time.Duration // added to every response
 
 	cacheable atomic.Uint64 // requests for /cached
 }
@@ -52,7 +52,7 @@ func startDemoOrigin(ctx context.Context, number int, address string) (*demoOrig
 		BaseContext:       func(net.Listener) context.Context { return running },
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       30 * time.Second,
-		WriteTimeout:      maxSlow + maxSlow + originWrite, // told to be slow, and asked to be
+		WriteTimeout:      maxSlow + maxSlow + originWrite, // allows for /demo/slow plus /slow
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    maxOriginHead,
 	}
@@ -65,16 +65,16 @@ func startDemoOrigin(ctx context.Context, number int, address string) (*demoOrig
 	return o, nil
 }
 
-// Addr is the address that was bound, as host:port.
+// Addr returns the listen address as host:port.
 func (o *demoOrigin) Addr() string { return o.addr }
 
-// Wait returns when the origin has ended.
+// Wait blocks until the origin has stopped.
 func (o *demoOrigin) Wait() error {
 	<-o.ended
 	return o.err
 }
 
-// Close ends streams and WebSockets, and the origin once other requests are answered, or when ctx is done.
+// Close ends streams and WebSockets, then waits for other requests to finish or for ctx to be done.
 func (o *demoOrigin) Close(ctx context.Context) error {
 	o.stop()
 	err := o.server.Shutdown(ctx)
@@ -86,7 +86,7 @@ func (o *demoOrigin) Close(ctx context.Context) error {
 	return err
 }
 
-// serve answers as the origin was told to.
+// serve applies any simulated delay or failure before handling the request.
 func (o *demoOrigin) serve(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Demo-Origin", fmt.Sprint(o.number))
@@ -107,7 +107,7 @@ func (o *demoOrigin) serve(w http.ResponseWriter, r *http.Request) {
 	o.answer(w, r)
 }
 
-// delayed waits for d. When it returns false the request was answered, or nobody waits for that.
+// delayed waits for d. If the request is cancelled first, it responds with 503 and returns false.
 func delayed(w http.ResponseWriter, r *http.Request, d time.Duration) bool {
 	if d == 0 || pause(r.Context(), d) {
 		return true

@@ -26,18 +26,19 @@ const (
 	secretsFile  = "secrets.json"
 	maxSecrets   = 1 << 20
 	databaseFile = "guardyn.db"
-	// unfinishedDatabase is the database until the token that its first operator got is kept.
+	// unfinishedDatabase is the database's temporary name until the first operator's token has been
+	// saved.
 	unfinishedDatabase = "first-start.db"
 
 	devOperator  = "you@example.com"
 	devWorkspace = "Amthal Group"
 )
 
-// devSecrets is what gdn dev makes on its first start and keeps.
+// devSecrets holds the credentials that gdn dev generates and saves on its first start.
 type devSecrets struct {
 	SigningKey     string            `json:"signing_key"`
 	OperatorToken  string            `json:"operator_token"`
-	SecretIdentity string            `json:"secret_identity,omitempty"` // age; empty in what earlier builds made
+	SecretIdentity string            `json:"secret_identity,omitempty"` // age identity; missing in older files
 	Nodes          map[string]string `json:"nodes"`                     // tokens by node name
 }
 
@@ -53,8 +54,9 @@ func databaseURL(dir *durable.Dir, name string) string {
 	return "sqlite:" + filepath.Join(dir.Path(), name)
 }
 
-// firstStart returns the secrets of a directory, and makes them with the database when there are none. A
-// crash at any point leaves what the next start completes: secrets are kept before the database has its name.
+// firstStart loads the secrets in dir, creating them and the database if necessary. It saves the
+// secrets before renaming the database into place, so the next start can recover from a crash at
+// any point.
 func firstStart(ctx context.Context, dir *durable.Dir) (devSecrets, error) {
 	var s devSecrets
 	text, err := dir.Read(secretsFile, maxSecrets)
@@ -105,7 +107,7 @@ func makeSecrets(ctx context.Context, dir *durable.Dir) (s devSecrets, err error
 	if err != nil {
 		return s, err
 	}
-	// What a start that did not come to its end left has nothing that anybody relies on.
+	// A database left by an interrupted first start has never been used and is safe to delete.
 	for _, suffix := range []string{"", "-wal", "-shm"} {
 		if err := dir.Remove(unfinishedDatabase + suffix); err != nil {
 			return s, err
@@ -127,7 +129,8 @@ func makeSecrets(ctx context.Context, dir *durable.Dir) (s devSecrets, err error
 	return s, s.save(dir)
 }
 
-// registerNodes makes the nodes that have no token yet. One whose token was lost to a crash is made again.
+// registerNodes registers each node that has no saved token. It recreates a node whose token was
+// lost in a crash.
 func (s *devSecrets) registerNodes(ctx context.Context, dir *durable.Dir, apiURL string, n int) error {
 	c, err := api.NewClient(apiURL, s.OperatorToken, nil)
 	if err != nil {

@@ -274,7 +274,7 @@ tokens, nodes, users, workspaces, recoveries. A workspace's admin sees the works
 	return cmd
 }
 
-// detailLine prints the members of an entry's detail on one line.
+// detailLine formats an audit entry's detail as sorted key=value pairs.
 func detailLine(detail jsontext.Value) string {
 	var members map[string]jsontext.Value
 	if len(detail) == 0 || json.Unmarshal(detail, &members) != nil {

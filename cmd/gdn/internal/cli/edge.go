@@ -78,7 +78,7 @@ func (a *app) edgeConfig() (host.EdgeConfig, error) {
 
 		TraceEndpoint: a.setting(a.Getenv(envOTLPEndpoint), envOTelEndpoint, ""),
 	}
-	// Everything that is wrong, together.
+	// Collect all configuration errors and report them together.
 	var errs []error
 	note := func(err error) {
 		if err != nil {
@@ -115,7 +115,7 @@ func (a *app) edgeConfig() (host.EdgeConfig, error) {
 		case err != nil:
 			note(fmt.Errorf("%s: %w", envCacheMemory, err))
 		case cfg.CacheMemory == 0:
-			cfg.CacheMemory = -1 // none
+			cfg.CacheMemory = -1 // disables the cache
 		case cfg.CacheMemory < host.MinCacheMemory:
 			note(fmt.Errorf("%s: at least %s is needed, or 0 to cache nothing", envCacheMemory, host.MinCacheMemory))
 		}
@@ -137,7 +137,7 @@ func (a *app) edgeConfig() (host.EdgeConfig, error) {
 	return cfg, errors.Join(errs...)
 }
 
-// metricsZones reads all, or a list of zones.
+// metricsZones parses "all" or a comma-separated list of zone names.
 func metricsZones(text string) (perzone.Selection, error) {
 	if strings.TrimSpace(text) == "all" {
 		return perzone.Selection{All: true}, nil
@@ -164,7 +164,7 @@ func (a *app) nodeToken() (string, error) {
 	if a.tokenFile != "" {
 		return a.fileToken()
 	}
-	// GUARDYN_TOKEN is not asked: it is a person's, whom a node does not speak for.
+	// Never fall back to GUARDYN_TOKEN, which holds a user's token.
 	token := a.Getenv(envNodeToken)
 	if token == "" {
 		return "", hint(fmt.Errorf("%s is not set", envNodeToken), "gdn node add NAME registers this node and prints its token once")

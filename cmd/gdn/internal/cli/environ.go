@@ -8,7 +8,7 @@ import (
 
 const defaultAPIURL = "http://127.0.0.1:8080"
 
-// The variables that gdn reads.
+// Environment variables read by gdn.
 const (
 	envAPIURL         = "GUARDYN_API_URL"
 	envToken          = "GUARDYN_TOKEN"
@@ -44,11 +44,11 @@ const (
 	envBridgeURL      = "GUARDYN_BRIDGE_URL"
 )
 
-// envOTelEndpoint is what programs with OpenTelemetry read; envOTLPEndpoint comes before it.
+// envOTelEndpoint is the standard OpenTelemetry variable. envOTLPEndpoint overrides it.
 const envOTelEndpoint = "OTEL_EXPORTER_OTLP_ENDPOINT"
 
-// knownEnviron is every variable with the prefix GUARDYN_ that may be set: what gdn reads, and what gdn
-// dev writes for people and scripts.
+// knownEnviron returns the permitted GUARDYN_ variables: those that gdn reads and those that gdn
+// dev exports.
 func knownEnviron() []string {
 	known := []string{
 		envAPIURL, envToken, envNodeToken, envSigningKey, envPublicKeys, envDatabaseURL, envListen, envTLSCert, envTLSKey,
@@ -64,7 +64,7 @@ func knownEnviron() []string {
 	return known
 }
 
-// checkEnviron refuses a variable that nothing reads: a misspelt one would silently do nothing.
+// checkEnviron rejects unknown GUARDYN_ variables so that a misspelling is not silently ignored.
 func (a *app) checkEnviron() error {
 	known := knownEnviron()
 	var unknown []string

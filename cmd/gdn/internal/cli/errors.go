@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
-// usageError is a command line that means nothing.
+// usageError reports an invalid command line.
 type usageError struct {
 	message string
 	hint    string
@@ -28,7 +28,7 @@ func usagef(cmd *cobra.Command, format string, args ...any) *usageError {
 	}
 }
 
-// hinted is an error with what to do next.
+// hinted is an error with a suggested fix.
 type hinted struct {
 	error
 	hint string
@@ -40,24 +40,25 @@ func hint(err error, format string, args ...any) error {
 	return &hinted{error: err, hint: fmt.Sprintf(format, args...)}
 }
 
-// exitCode ends the run with a code and no message: what there was to say is said.
+// exitCode is an error that sets the exit code without printing a message.
 type exitCode int
 
 func (e exitCode) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
-// lineErrors are the bad lines of one file, each printed on a line of its own.
+// lineErrors is a list of problems printed one per line, followed by a summary.
 type lineErrors struct {
 	summary string
 	lines   []string
 	hint    string
-	cause   error // what they were found as; nil: lines are all there is
+	cause   error // underlying error, if any
 }
 
 func (e *lineErrors) Error() string { return e.summary }
 
 func (e *lineErrors) Unwrap() error { return e.cause }
 
-// report prints err with its hint, for --json as one line of JSON, and returns the exit code that it means.
+// report prints err and its hint, and returns the exit code. With --json it prints one line of
+// JSON.
 func (a *app) report(err error) int {
 	if err == nil {
 		return 0
@@ -97,7 +98,7 @@ func (a *app) report(err error) int {
 	return exit
 }
 
-// explain finds the hint of an error and, where its own words are not for people, better ones.
+// explain returns a hint for err and, if its text is not useful to users, a replacement message.
 func (a *app) explain(err error) (message, next string) {
 	var usage *usageError
 	var withHint *hinted

@@ -10,23 +10,23 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// jsonError is an error as --json prints it.
+// jsonError is the error format used with --json.
 type jsonError struct {
 	Error string `json:"error"`
 	Hint  string `json:"hint,omitempty"`
-	// Code and Status are the control plane's, absent when it was not what refused.
+	// Code and Status come from the control plane's error response. Failed waits set only Code.
 	Code   string `json:"code,omitempty"`
 	Status int    `json:"status,omitzero"`
 	Exit   int    `json:"exit"`
-	// Problems are all that is wrong with what was given.
+	// Problems lists the validation errors in the input.
 	Problems []jsonProblem `json:"problems,omitempty"`
-	// Plan is what would be published, when that is why it was refused.
+	// Plan is set if the request was rejected because of its plan.
 	Plan *api.Plan `json:"plan,omitempty"`
-	// Rollout is the one that is in the way, or that did not come to its good end.
+	// Rollout is the rollout that blocked the request or did not succeed.
 	Rollout *api.Rollout `json:"rollout,omitempty"`
 }
 
-// jsonProblem is one problem. Line and Column are those of a file, from 1.
+// jsonProblem is one validation error. Line and Column are 1-based file positions.
 type jsonProblem struct {
 	Zone    string `json:"zone,omitempty"`
 	Object  string `json:"object,omitempty"`
@@ -36,8 +36,7 @@ type jsonProblem struct {
 	Column  int    `json:"column,omitzero"`
 }
 
-// wantsJSON reports whether the command line asks for JSON, also when it was not read to the end for a mistake
-// in it.
+// wantsJSON reports whether --json was given, even if a usage error stopped flag parsing early.
 func (a *app) wantsJSON(err error) bool {
 	var usage *usageError
 	if a.json || !errors.As(err, &usage) {
@@ -70,11 +69,11 @@ func (a *app) printJSONError(err error, message, next string, exit int) {
 		out.Code, out.Rollout = served.code, served.rollout
 	}
 	if out.Problems != nil {
-		// They follow; the first line says how many there are.
+		// The problems are listed separately, so keep only the summary line.
 		out.Error, _, _ = strings.Cut(message, "\n")
 	}
 	text, err := json.Marshal(out, json.Deterministic(true))
-	if err != nil { // text that is no UTF-8, from a file's name perhaps
+	if err != nil { // invalid UTF-8, for example in a file name
 		text, err = json.Marshal(jsonError{Error: inert(message), Hint: inert(next), Exit: exit})
 	}
 	if err == nil {
@@ -82,7 +81,7 @@ func (a *app) printJSONError(err error, message, next string, exit int) {
 	}
 }
 
-// problemsOf returns the problems that err tells of, one by one.
+// problemsOf extracts the individual validation errors from err.
 func problemsOf(err error) []jsonProblem {
 	var (
 		out     []jsonProblem

@@ -30,7 +30,7 @@ func (a *app) functionCommand() *cobra.Command {
 	return cmd
 }
 
-// functionFlags are what a function may have beside its module.
+// functionFlags holds the flags for a function's limits and environment.
 type functionFlags struct {
 	memory, timeout, output string
 	environment             []string
@@ -43,7 +43,7 @@ func (f *functionFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.environment, "env", nil, "variable that the module sees, `NAME=VALUE`; may be given several times")
 }
 
-// apply changes what the flags say of a function, and tells all that is wrong with them.
+// apply copies the given flags into a function and reports all invalid values together.
 func (f *functionFlags) apply(to *zone.Function) error {
 	var problems []error
 	set := func(flag, text string, parse func(string) error) {
@@ -71,7 +71,7 @@ func (f *functionFlags) apply(to *zone.Function) error {
 	return errors.Join(problems...)
 }
 
-// readModule reads a module and judges it as nodes do.
+// readModule reads a WebAssembly module and validates it as a node would.
 func (a *app) readModule(path string, f *zone.Function) error {
 	code, name, err := a.readFile(path, int64(zone.MaxModule))
 	if err != nil {
@@ -209,9 +209,9 @@ FILE is that of gdn rules test, with the request's body:
 	return cmd
 }
 
-// functionOutcome is what a function made of a request.
+// functionOutcome is the result printed by gdn function test.
 type functionOutcome struct {
-	Status      int         `json:"status"` // that a node answers with
+	Status      int         `json:"status"` // status that a node would return
 	Headers     http.Header `json:"headers,omitempty"`
 	Body        string      `json:"body,omitempty"`
 	Failure     string      `json:"failure,omitempty"`
@@ -222,7 +222,8 @@ type functionOutcome struct {
 	Output      int         `json:"output_bytes"`
 }
 
-// testFunction calls a function and prints what comes of it. The error is of one that did not answer.
+// testFunction calls a function and prints the result. It returns an error if the call produced no
+// response.
 func (a *app) testFunction(cmd *cobra.Command, name string, f zone.Function, r *function.Request) error {
 	engine, err := function.New(function.Config{Logger: a.logger()})
 	if err != nil {
@@ -245,8 +246,8 @@ func (a *app) testFunction(cmd *cobra.Command, name string, f zone.Function, r *
 		if web.FunctionAnswer(h, resp); r.Method == http.MethodHead {
 			resp.Body = nil
 		}
-		delete(h, "Cache-Tag")      // which the cache keeps
-		delete(h, "Content-Length") // that of the body
+		delete(h, "Cache-Tag")      // consumed by the cache
+		delete(h, "Content-Length") // implied by the body
 		o.Status, o.Headers, o.Body, usage = resp.Status, h, string(resp.Body), resp.Usage
 	case errors.As(err, &failed):
 		if o.Status, usage = http.StatusBadGateway, failed.Usage; failed.Kind.Overrun() || failed.Kind == function.Busy {

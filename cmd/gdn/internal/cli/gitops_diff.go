@@ -12,47 +12,49 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// The signs of an edit.
+// Diff markers for edits.
 const (
 	signAdd    = "+"
 	signRemove = "-"
 	signChange = "~"
 )
 
-// edit is one difference between a zone's rows and its file.
+// edit is one difference between a saved zone and its file.
 type edit struct {
 	Sign   string `json:"sign"`   // + added, - removed, ~ changed
 	Object string `json:"object"` // "dns", "pool web"
-	Text   string `json:"text"`   // what about it, for people
+	Text   string `json:"text"`   // human-readable description
 }
 
-// zoneEdits are all differences of one zone. The zone itself is made or deleted when Sign is + or -.
+// zoneEdits lists the differences in one zone. A Sign of + or - means the zone itself is created or
+// deleted.
 type zoneEdits struct {
 	Zone  string `json:"zone"`
 	Sign  string `json:"sign"`
 	Edits []edit `json:"edits,omitempty"`
-	// Records of the rows, and how many of them the sync removes; the zone's own removal takes all.
+	// Records counts the saved records, and Removed those that the sync deletes. Deleting the zone
+	// removes them all.
 	Records int `json:"records"`
 	Removed int `json:"records_removed"`
 
-	have, want *zoneState // nil: there are no rows, or no file
+	have, want *zoneState // saved zone and file; nil if absent
 	changes    recordChanges
 	deletes    bool // something is removed
 }
 
-// recordChanges counts what the records' edits come to, as the control plane counts an import.
+// recordChanges counts record edits in the same way as the control plane's import.
 type recordChanges struct{ added, updated, removed int }
 
 // any reports whether records change.
 func (c recordChanges) any() bool { return c != recordChanges{} }
 
-// massRemoval is the share of a zone's records, in percent, above which a removal needs its own consent: a
-// file that was cut short must not look like an ordinary edit.
+// massRemoval is the percentage of a zone's records that a sync may remove without --yes-delete. It
+// protects against truncated files.
 const massRemoval = 30
 
 func (z *zoneEdits) mass() bool { return z.Removed*100 > z.Records*massRemoval }
 
-// compareZones finds what makes have like want, nil when nothing does.
+// compareZones returns the edits that turn have into want, or nil if they are equal.
 func compareZones(have, want *zoneState) *zoneEdits {
 	z := &zoneEdits{Sign: signChange, have: have, want: want}
 	switch {
@@ -79,8 +81,8 @@ func (z *zoneEdits) add(sign, object, format string, args ...any) {
 	z.Edits = append(z.Edits, edit{sign, object, fmt.Sprintf(format, args...)})
 }
 
-// compareRecords pairs, within one name and type, what goes with what comes: that is a change. What goes
-// without anything in its place is a removal.
+// compareRecords diffs records by name and type. A removed record paired with an added one counts
+// as a change. Only unpaired records count as removals.
 func (z *zoneEdits) compareRecords(have, want []zone.Record) {
 	type set struct{ gone, came, updated []zone.Record }
 	sets := map[recordKey]*set{}
@@ -184,7 +186,7 @@ func (z *zoneEdits) compareObjects(k objectKind, have, want *zoneState) {
 	}
 }
 
-// compareSingle: a file without the member means the defaults.
+// compareSingle diffs a per-zone singleton such as settings. An omitted object means the defaults.
 func (z *zoneEdits) compareSingle(k objectKind, before, after []byte) {
 	if len(before) == 0 {
 		before = []byte(emptyBody)
@@ -201,7 +203,7 @@ func (z *zoneEdits) compareSingle(k objectKind, before, after []byte) {
 	}
 }
 
-// text prints the edits as a plan prints its changes.
+// text formats the edits in the style of a plan.
 func (z *zoneEdits) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "  %s %s", z.Sign, z.Zone)
@@ -219,7 +221,7 @@ func (z *zoneEdits) text() string {
 	return b.String()
 }
 
-// changedMembers names the members that differ between two JSON objects, sorted.
+// changedMembers returns the sorted names of the fields that differ between two JSON objects.
 func changedMembers(before, after []byte) []string {
 	var o, n map[string]jsontext.Value
 	if json.Unmarshal(before, &o) != nil || json.Unmarshal(after, &n) != nil {

@@ -75,7 +75,7 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 				order = append(order, module)
 			}
 		}
-		// A zone's file goes after the modules that it names.
+		// Write the zone file after the modules that it references.
 		order = append(order, path)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -95,7 +95,7 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 	return a.noteStrangers(dir, files)
 }
 
-// noteStrangers tells of zone files that this export did not write: a sync would make their zones anew.
+// noteStrangers warns about other zone files in dir, because a sync could recreate their zones.
 func (a *app) noteStrangers(dir string, files map[string][]byte) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -113,11 +113,11 @@ func (a *app) noteStrangers(dir string, files map[string][]byte) error {
 	return nil
 }
 
-// zoneFileName is the file of a zone; the slash that labels may hold (RFC 2317) is written as a tilde, which
-// none may.
+// zoneFileName returns a zone's file name. It replaces slashes (RFC 2317) with tildes, which zone
+// names cannot contain.
 func zoneFileName(zone string) string { return strings.ReplaceAll(zone, "/", "~") + ".yaml" }
 
-// writeChanged writes a file whole or not at all, unless it holds data already.
+// writeChanged writes a file atomically, unless it already has the given content.
 func writeChanged(path string, data []byte) (changed bool, err error) {
 	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, data) {
 		return false, nil

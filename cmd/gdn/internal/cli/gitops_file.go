@@ -13,14 +13,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// fileRecord is a record below its name and type, when it is more than its content.
+// fileRecord is the long YAML form of a record, used when it has a TTL or is proxied.
 type fileRecord struct {
 	Content string `json:"content"`
 	TTL     uint32 `json:"ttl,omitzero"` // seconds; absent: auto
 	Proxied bool   `json:"proxied,omitzero"`
 }
 
-// fileFunction is a function in a file: its module is base64, or stands in a file of its own.
+// fileFunction is the YAML form of a function. The module is inline base64 or a separate file.
 type fileFunction struct {
 	ModuleFile  string            `json:"module_file,omitempty"` // relative to the directory of the zone's file
 	Module      []byte            `json:"module,omitempty"`
@@ -33,8 +33,7 @@ type fileFunction struct {
 // modulesDir holds the modules of functions, each named by its BLAKE3-256.
 const modulesDir = "modules"
 
-// formatZone prints a zone as the file that a zone is kept in, with the modules that it names by their path.
-// The same zone gives the same bytes.
+// formatZone returns a zone's deterministic YAML and the modules that it references, keyed by path.
 func formatZone(s *zoneState) (text string, modules map[string][]byte, err error) {
 	var out bytes.Buffer
 	e := jsontext.NewEncoder(&out)
@@ -93,7 +92,7 @@ func splitModule(body []byte, modules map[string][]byte) ([]byte, error) {
 	return encodeBody(f)
 }
 
-// tokenWriter keeps the first error.
+// tokenWriter writes JSON tokens, stopping at the first error.
 type tokenWriter struct {
 	e   *jsontext.Encoder
 	err error
@@ -111,7 +110,8 @@ func (w *tokenWriter) value(v []byte) {
 	}
 }
 
-// records writes name → type → records. A record with automatic TTL that is not proxied is its content alone.
+// records writes the records grouped by name, then type. An unproxied record with automatic TTL is
+// written as a plain string.
 func (w *tokenWriter) records(s *zoneState) {
 	w.token(jsontext.BeginObject)
 	for group := range groups(s.records, func(r zone.Record) zone.Name { return r.Name }) {
@@ -139,7 +139,7 @@ func (w *tokenWriter) records(s *zoneState) {
 	w.token(jsontext.EndObject)
 }
 
-// groups yields the runs of items that have one key.
+// groups yields runs of consecutive items with the same key.
 func groups[T any, K comparable](items []T, key func(T) K) func(yield func([]T) bool) {
 	return func(yield func([]T) bool) {
 		for len(items) > 0 {

@@ -12,16 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// objectKind is a kind of object as zone files in YAML hold it. Bodies are the JSON of the zone type in normal
-// form, so that equal bytes are equal meaning.
+// objectKind describes how to read and sync one kind of zone object. Bodies are normalized JSON, so
+// they can be compared byte for byte.
 type objectKind struct {
-	member string // of the file: pools
-	noun   string // in edits: pool
-	single bool   // every zone has one, of defaults when it was never written
-	limit  int    // of what the API takes as one body, in bytes
+	member string // YAML key, such as "pools"
+	noun   string // display name, such as "pool"
+	single bool   // one per zone, with defaults until saved
+	limit  int    // API body size limit in bytes
 	// parse returns the normal form of a name.
 	parse func(zn zone.Name, name string) (string, error)
-	// normal reads the value of a file strictly and returns its body.
+	// normal strictly decodes a value from a file and returns its normalized JSON.
 	normal func(name string, text jsontext.Value) ([]byte, error)
 	names  func(ctx context.Context, c *api.Client, zone string) ([]string, error)
 	get    func(ctx context.Context, c *api.Client, zone, name string) (body []byte, revision int64, err error)
@@ -30,7 +30,7 @@ type objectKind struct {
 	size   func(body []byte) string
 }
 
-// objectKinds are all kinds, in the order in which files hold them.
+// objectKinds returns all object kinds in file order.
 func objectKinds() []objectKind {
 	return []objectKind{
 		namedKind("rulesets", "ruleset", api.MaxBody, phaseName, normalRules,
@@ -59,10 +59,11 @@ func objectKinds() []objectKind {
 	}
 }
 
-// functionsMember is the kind whose modules stand in files of their own.
+// functionsMember is the YAML key for functions, whose modules are stored in separate files.
 const functionsMember = "functions"
 
-// namedKind makes a kind of named objects: T is its value in files, W in the API's messages, S in listings.
+// namedKind builds the objectKind for named objects. T is the file type, W the API type and S the
+// listing type.
 func namedKind[T, W, S any](member, noun string, limit int, parse func(zone.Name, string) (string, error),
 	normalize func(name string, v T) (T, error),
 	list func(*api.Client, context.Context, string, api.PageOptions) (*api.Page[api.Object[S]], error),
@@ -108,7 +109,7 @@ func namedKind[T, W, S any](member, noun string, limit int, parse func(zone.Name
 	}
 }
 
-// singleKind makes a kind of which every zone has one object.
+// singleKind builds the objectKind for a per-zone singleton.
 func singleKind[T any](member, noun string, normalize func(T) (T, error),
 	get func(*api.Client, context.Context, string) (*T, int64, error),
 	put func(*api.Client, context.Context, string, T, api.WriteOptions) (*T, int64, error),
@@ -144,7 +145,7 @@ func plain[T any](f func(T) (T, error)) func(string, T) (T, error) {
 	return func(_ string, v T) (T, error) { return f(v) }
 }
 
-// normalBody reads text strictly and prints its normal form.
+// normalBody strictly decodes text and returns its normalized JSON.
 func normalBody[T any](name string, text jsontext.Value, normalize func(string, T) (T, error)) ([]byte, error) {
 	var v T
 	if err := json.Unmarshal(text, &v, json.RejectUnknownMembers(true)); err != nil {
@@ -173,7 +174,8 @@ func hostName(zn zone.Name, name string) (string, error) {
 	return n.String(), err
 }
 
-// normalRules reports what is malformed in any rule, each with its place, which the file's lines are known by.
+// normalRules normalizes rules. Each error carries the rule's index so that it can be mapped to a
+// line.
 func normalRules(phase string, rules []zone.Rule) ([]zone.Rule, error) {
 	out := make([]zone.Rule, len(rules))
 	var bad []error
@@ -188,7 +190,7 @@ func normalRules(phase string, rules []zone.Rule) ([]zone.Rule, error) {
 	return out, errors.Join(bad...)
 }
 
-// placedError is an error of a part of a value.
+// placedError is an error with a JSON pointer to the invalid part of a value.
 type placedError struct {
 	at  jsontext.Pointer
 	err error

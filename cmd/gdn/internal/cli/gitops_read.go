@@ -17,29 +17,29 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Bounds of a directory of zone files: maxZoneYAML of one file in bytes, maxZoneFiles of how many.
+// Limits on the size of a zone file in bytes and on the number of files in a directory.
 const (
 	maxZoneYAML  = 64 << 20
 	maxZoneFiles = 100_000
 )
 
-// fileProblem is what is wrong in one of the files.
+// fileProblem is a validation error in a named file.
 type fileProblem struct {
 	file string
 	strictyaml.Problem
 }
 
-// directory reads the zone files of a directory and gathers everything that is wrong with any of them.
+// directory accumulates the zones and errors found in a directory of zone files.
 type directory struct {
 	root     *os.Root
 	path     string
 	zones    []*zoneState
-	files    map[zone.Name]string // by the zone they hold
+	files    map[zone.Name]string // file names by zone
 	problems []fileProblem
 }
 
-// readDirectory reads every *.yaml and *.yml of a directory, one zone each. The error lists all that is wrong
-// in all files.
+// readDirectory reads each *.yaml and *.yml file in a directory as one zone. The error lists every
+// problem in every file.
 func readDirectory(path string) ([]*zoneState, error) {
 	root, err := os.OpenRoot(path)
 	if err != nil {
@@ -117,7 +117,7 @@ func (d *directory) problem(file string, p strictyaml.Problem) {
 	d.problems = append(d.problems, fileProblem{file, p})
 }
 
-// zoneReader reads one file, part by part, so that every part's mistakes are told.
+// zoneReader decodes each section of a file separately so that it can report all errors.
 type zoneReader struct {
 	d     *directory
 	file  string
@@ -126,7 +126,7 @@ type zoneReader struct {
 	seen  map[recordKey]int // the line of each record
 }
 
-// recordKey is what makes two records the same one.
+// recordKey identifies a record, ignoring its TTL and proxied flag.
 type recordKey struct {
 	name    zone.Name
 	rrtype  zone.RRType
@@ -139,7 +139,7 @@ func (r *zoneReader) problem(at jsontext.Pointer, format string, args ...any) {
 	r.d.problem(r.file, strictyaml.Problem{Line: r.y.Line(at), Message: fmt.Sprintf(format, args...)})
 }
 
-// zone reads the document. It returns false when it cannot say of which zone it is.
+// zone decodes the document. It returns false if the zone name is missing or invalid.
 func (r *zoneReader) zone(text jsontext.Value) (*zoneState, bool) {
 	members, ok := r.mapping("", text)
 	if !ok {
@@ -173,7 +173,7 @@ func (r *zoneReader) zone(text jsontext.Value) (*zoneState, bool) {
 		case m.name == "zone":
 		case m.name != "records" && !isObject:
 			r.problem(m.at, "unknown member %q", m.name)
-		case !known: // names and contents are read in the zone
+		case !known: // relative names cannot be parsed without the zone name
 		case m.name == "records":
 			r.records(m)
 		case k.single:
@@ -199,7 +199,7 @@ func (r *zoneReader) name(m member) {
 	r.state.name = n
 }
 
-// records reads name → type → records.
+// records decodes the records, which are grouped by name, then type.
 func (r *zoneReader) records(m member) {
 	byName, _ := r.mapping(m.at, m.value)
 	for _, n := range byName {
@@ -290,7 +290,7 @@ func (r *zoneReader) object(k objectKind, name string, m member) {
 	r.state.objects[objectKey{k.member, name}] = object{body: body}
 }
 
-// joinModule reads the module that a function names by its file.
+// joinModule replaces a function's module_file with the content of that file.
 func (r *zoneReader) joinModule(m member) (jsontext.Value, bool) {
 	var f fileFunction
 	if err := json.Unmarshal(m.value, &f, json.RejectUnknownMembers(true)); err != nil {
@@ -323,7 +323,7 @@ func (r *zoneReader) joinModule(m member) (jsontext.Value, bool) {
 	return body, err == nil
 }
 
-// decodeProblem tells at its line why a value was not taken.
+// decodeProblem records a decoding error at the line of the invalid value.
 func (r *zoneReader) decodeProblem(at jsontext.Pointer, err error) {
 	var semantic *json.SemanticError
 	if !errors.As(err, &semantic) {
@@ -333,14 +333,14 @@ func (r *zoneReader) decodeProblem(at jsontext.Pointer, err error) {
 	r.problem(at+semantic.JSONPointer, "%s", strictyaml.Explain(semantic))
 }
 
-// member is one member of a mapping with its place.
+// member is a mapping entry and its JSON pointer.
 type member struct {
 	name  string
 	at    jsontext.Pointer
 	value jsontext.Value
 }
 
-// mapping takes the members of a value apart, in their order.
+// mapping returns the entries of v in document order.
 func (r *zoneReader) mapping(at jsontext.Pointer, v jsontext.Value) ([]member, bool) {
 	d := jsontext.NewDecoder(strings.NewReader(string(v)))
 	if d.PeekKind() != '{' {
@@ -390,7 +390,7 @@ func (r *zoneReader) text(at jsontext.Pointer, v jsontext.Value) (string, bool) 
 	return s, true
 }
 
-// place names a value by its members, for the start of a message.
+// place formats a JSON pointer as a dotted prefix for an error message.
 func place(at jsontext.Pointer) string {
 	if at == "" {
 		return ""

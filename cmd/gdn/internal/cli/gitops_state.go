@@ -12,33 +12,33 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// objectKey names an object of a zone; name is empty for kinds of which there is one.
+// objectKey identifies an object in a zone. The name is empty for singletons.
 type objectKey struct{ kind, name string }
 
-// object is an object's body in normal form, with the revision that it was read at (0: from a file, or never
-// written).
+// object is a normalized JSON body and its revision. The revision is 0 if the object came from a
+// file or was never saved.
 type object struct {
 	body     []byte
 	revision int64
 }
 
-// zoneState is all that a zone holds, in normal form: of the control plane, or of a file.
+// zoneState is a zone's normalized content, read from the control plane or a file.
 type zoneState struct {
 	name    zone.Name
 	records []zone.Record // sorted, without duplicates
 	objects map[objectKey]object
-	// revision of the zone that all of this is of, 0 for a file's.
+	// revision is the zone's revision when it was read, or 0 for a file.
 	revision int64
 }
 
-// emptyBody is the body of a single object that has its defaults.
+// emptyBody is the JSON of a singleton that has only default values.
 const emptyBody = "{}"
 
-// readAttempts bounds how often a zone is read anew because it was edited meanwhile.
+// readAttempts limits attempts to read a zone that is being edited concurrently.
 const readAttempts = 5
 
-// readZone reads a zone whole. What it returns is one state of the zone: its revision, which every edit
-// raises, was the same before and after.
+// readZone returns a consistent copy of a zone. It retries until the zone's revision is the same
+// before and after reading.
 func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*zoneState, error) {
 	before, err := c.Zone(ctx, name)
 	if err != nil {
@@ -50,7 +50,8 @@ func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*zoneSt
 		if err != nil && (!errors.As(err, &problem) || problem.Status != http.StatusNotFound) {
 			return nil, err
 		}
-		// What was listed and is gone now is an edit too; so is the zone's own end, which this tells.
+		// A 404 for a listed object indicates a concurrent edit. This call also detects deletion of
+		// the zone.
 		after, zoneErr := c.Zone(ctx, before.ID)
 		if zoneErr != nil {
 			return nil, zoneErr
@@ -104,7 +105,7 @@ func (a *app) readZoneOnce(ctx context.Context, c *api.Client, name string) (*zo
 	return s, nil
 }
 
-// sortRecords orders records as files hold them: the apex, then by name, type and content.
+// sortRecords sorts records by name (apex first), type and content.
 func sortRecords(records []zone.Record, apex zone.Name) {
 	slices.SortFunc(records, func(a, b zone.Record) int {
 		if a.Name != b.Name && (a.Name == apex || b.Name == apex) {

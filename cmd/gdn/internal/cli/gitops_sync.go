@@ -64,7 +64,7 @@ next one does the rest.`,
 	return cmd
 }
 
-// syncResult is what gdn sync --json prints.
+// syncResult is the output of gdn sync --json.
 type syncResult struct {
 	Zones  []*zoneEdits `json:"zones"`
 	Synced bool         `json:"synced"`
@@ -84,7 +84,7 @@ func (a *app) sync(ctx context.Context, c *api.Client, wanted []*zoneState, f sy
 		a.notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
 	}
 	result := syncResult{Zones: edits}
-	// A dry run ends as the sync would: what checks a change before it is merged relies on that.
+	// A dry run must fail here like a real sync, because pre-merge checks rely on its exit code.
 	if err := refuseSync(edits, f); err != nil {
 		if a.json {
 			return errors.Join(err, a.printJSON(result))
@@ -112,7 +112,8 @@ func (a *app) sync(ctx context.Context, c *api.Client, wanted []*zoneState, f sy
 
 func (a *app) write(text string) { _, _ = io.WriteString(a.Stdout, text) }
 
-// compareAll compares every file with its zone. unnamed are zones without a file that are left alone.
+// compareAll compares every file with its zone. unnamed are zones without a file that are left
+// alone.
 func (a *app) compareAll(ctx context.Context, c *api.Client, wanted []*zoneState, prune bool) (edits []*zoneEdits, unnamed []string, err error) {
 	rows, err := collect(ctx, 0, c.Zones)
 	if err != nil {
@@ -153,7 +154,7 @@ func (a *app) compareAll(ctx context.Context, c *api.Client, wanted []*zoneState
 	return edits, unnamed, nil
 }
 
-// refuseSync says what the edits need that was not given.
+// refuseSync returns an error if the edits require --prune or --yes-delete and the flag is missing.
 func refuseSync(edits []*zoneEdits, f syncFlags) error {
 	var removes, mass []string
 	for _, z := range edits {
@@ -178,8 +179,8 @@ func refuseSync(edits []*zoneEdits, f syncFlags) error {
 	return nil
 }
 
-// applyEdits makes the edits. New zones come first and deletions last; within a zone records go before
-// objects, of which removals come last.
+// applyEdits creates, updates and deletes zones, in that order. Within a zone it saves records,
+// saves objects, then removes objects.
 func (a *app) applyEdits(ctx context.Context, c *api.Client, edits []*zoneEdits) error {
 	for _, z := range edits {
 		if err := checkEdits(ctx, c, z); err != nil {
@@ -208,8 +209,8 @@ func interruptedSync(done []string) string {
 	return strings.Join(done, ", ") + " are synced; gdn sync --dry-run shows what is left"
 }
 
-// checkEdits asks the control plane, before anything is changed, whether it would take the records, and whether
-// they still are what the edits were printed for.
+// checkEdits runs a dry-run import to check that the records are valid and that the changes still
+// match the printed edits.
 func checkEdits(ctx context.Context, c *api.Client, z *zoneEdits) error {
 	if z.have == nil || z.want == nil || !z.changes.any() {
 		return nil
@@ -217,8 +218,8 @@ func checkEdits(ctx context.Context, c *api.Client, z *zoneEdits) error {
 	return importRecords(ctx, c, z, true)
 }
 
-// importRecords sends all records of the file: the control plane compares and changes them in one transaction.
-// Nothing is removed unless the edits removed something, and nothing is sent when they no longer fit.
+// importRecords imports the file's records in one transaction. It allows removals only if the
+// printed edits include them, and fails if the zone changed concurrently.
 func importRecords(ctx context.Context, c *api.Client, z *zoneEdits, dryRun bool) error {
 	text, err := recordText(z.want)
 	if err != nil {
@@ -242,7 +243,8 @@ func importRecords(ctx context.Context, c *api.Client, z *zoneEdits, dryRun bool
 	return nil
 }
 
-// recordText prints the records as a zone file without SOA: that is the settings' own.
+// recordText formats the records as a zone file. It omits the SOA, which is synced through the
+// settings.
 func recordText(s *zoneState) ([]byte, error) {
 	var out bytes.Buffer
 	if err := zone.WriteZoneFile(&out, &zone.Zone{Name: s.name, Records: s.records}); err != nil {
@@ -301,7 +303,7 @@ func applyZone(ctx context.Context, c *api.Client, z *zoneEdits) error {
 	return nil
 }
 
-// putObject writes an object unless it is right already, and only onto what the edits were printed for.
+// putObject saves an object if it differs, on condition that it has not changed since it was read.
 func putObject(ctx context.Context, c *api.Client, k objectKind, zoneName, name string, have, want *zoneState) error {
 	key := objectKey{k.member, name}
 	old, stands := have.objects[key]

@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxZoneFile is the largest zone file in bytes that is sent; the API takes no larger one.
+// maxZoneFile is the API's size limit for a zone file, in bytes.
 const maxZoneFile = 64 << 20
 
 func (a *app) importCommand() *cobra.Command {
@@ -48,7 +48,8 @@ them are printed as FILE:LINE: message.`,
 					return err
 				}
 				if missing {
-					// A file with bad lines must not leave an empty zone behind: it is read here first.
+					// Parse the file first so that an invalid file does not leave an empty zone
+					// behind.
 					whole, parsed, err := readWhole(file, name, args[0])
 					if err != nil {
 						return err
@@ -119,7 +120,7 @@ func isMissing(cmd *cobra.Command, c *api.Client, name string) (bool, error) {
 	return false, err
 }
 
-// readWhole reads a file of a zone that does not exist yet, and refuses it as the control plane would.
+// readWhole reads and validates a zone file locally, for a zone that does not exist yet.
 func readWhole(file io.Reader, name, zoneName string) ([]byte, *zone.ZoneFile, error) {
 	apex, err := zone.ParseName(zoneName)
 	if err != nil {
@@ -170,7 +171,7 @@ func (a *app) openZoneFile(path string) (file io.ReadCloser, name string, size i
 	return nil, "", 0, err
 }
 
-// importError prints problems that have a line as a compiler would.
+// importError formats import problems as FILE:LINE: message if they all have line numbers.
 func importError(name string, err error) error {
 	var problem *api.Error
 	if !errors.As(err, &problem) {
@@ -201,10 +202,10 @@ func badLines(name string, lines []string, cause error) error {
 // progressEvery is how often progress is printed, at most.
 const progressEvery = 200 * time.Millisecond
 
-// progress passes a file on and, on a terminal, prints how far it is.
+// progress wraps a reader and shows upload progress on a terminal.
 type progress struct {
 	io.Reader
-	w     io.Writer // nil: silent
+	w     io.Writer // nil disables output
 	name  string
 	size  int64 // -1: unknown
 	sent  int64
@@ -237,7 +238,7 @@ func (p *progress) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// done clears the line of progress.
+// done clears the progress line.
 func (p *progress) done() {
 	if p.shown {
 		fmt.Fprint(p.w, "\r\x1b[K")

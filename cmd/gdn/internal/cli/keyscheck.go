@@ -49,7 +49,7 @@ It exits 1 when a node does not trust the key, or never said.`,
 	})
 }
 
-// keyID reads a key id, or derives that of a public key.
+// keyID parses a key ID or derives one from a public key.
 func keyID(text string) (seal.KeyID, error) {
 	if len(text) == 16 && strings.Trim(text, "0123456789abcdef") == "" {
 		return seal.KeyID(text), nil
@@ -61,7 +61,7 @@ func keyID(text string) (seal.KeyID, error) {
 	return keys.IDs()[0], nil
 }
 
-// askFor turns a report into that of another key.
+// askFor recomputes r for the key with the given ID.
 func askFor(r *api.KeysReport, id seal.KeyID) {
 	r.KeyID, r.Public, r.Missing = id, "", 0
 	for i := range r.Nodes {

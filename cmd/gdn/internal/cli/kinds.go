@@ -109,7 +109,7 @@ func (a *app) cacheCommand() *cobra.Command {
 	return group("cache", "Cache policy of a zone", set, show)
 }
 
-// putRules refuses a file that does not say what the rules are: it would remove them all.
+// putRules rejects a file without a rules field, which would otherwise delete every rule.
 func putRules(c *api.Client, ctx context.Context, zone, phase string, v api.Ruleset, o api.WriteOptions) (*api.Ruleset, int64, error) {
 	if v.Rules == nil {
 		return nil, 0, hint(errors.New("the file has no member rules"), "write rules: [] to have none, or use gdn rules rm")

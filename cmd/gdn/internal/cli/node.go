@@ -137,7 +137,7 @@ func (a *app) cohortCommand(verb, short, long string, change func(*api.Client, c
 	})
 }
 
-// warnAhead tells of nodes that serve what the database does not know, and what to do about it.
+// warnAhead warns about nodes that serve an activation missing from the database.
 func (a *app) warnAhead(nodes []api.Node) {
 	var names []string
 	proven := false

@@ -11,25 +11,27 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// objects are the verbs of one kind of named object of a zone, whose value is T and whose listing shows S.
+// objects describes the commands for one kind of named zone object. T is the object type and S its
+// listing type.
 type objects[T, S any] struct {
 	verb, short string
 	noun        string // "list"
-	arg         string // what its name is called: NAME, PHASE, HOST
+	arg         string // argument placeholder: NAME, PHASE or HOST
 	put         func(c *api.Client, ctx context.Context, zone, name string, v T, o api.WriteOptions) (*T, int64, error)
 	get         func(c *api.Client, ctx context.Context, zone, name string) (*T, int64, error)
 	remove      func(c *api.Client, ctx context.Context, zone, name string, o api.WriteOptions) error
 	list        func(c *api.Client, ctx context.Context, zone string, o api.PageOptions) (*api.Page[api.Object[S]], error)
-	// size tells how much a value holds ("3 items"), summary the same of a listed one.
+	// size describes an object briefly, as in "3 items". summary does the same for a listing entry.
 	size    func(T) string
 	summary func(S) string
 }
 
-// argHost is the arg of objects that are named by a host: relative to the zone, as names of records are.
+// argHost is the placeholder for objects named by host. Like record names, hosts may be relative to
+// the zone.
 const argHost = "HOST"
 
-// absolute is host as the control plane reads it beside zoneRef, the zone's name. As it stands where that is an id, and where it is
-// malformed, which the control plane tells.
+// absolute qualifies host with the zone name zoneRef. It returns host unchanged if zoneRef is an ID
+// or either name is invalid, leaving validation to the control plane.
 func absolute(zoneRef, host string) string {
 	if _, err := zone.ParseID(zoneRef); err == nil {
 		return host

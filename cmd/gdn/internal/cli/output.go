@@ -14,19 +14,18 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// live reports whether r can change what a terminal shows beside the character itself: C0 and C1
-// controls, and the invisible characters that reorder or hide text.
+// live reports whether r is unsafe to print to a terminal: a C0 or C1 control, or an invisible
+// character that reorders or hides text.
 func live(r rune) bool {
 	return unicode.IsControl(r) || unicode.Is(unicode.Cf, r) || r == '\u2028' || r == '\u2029'
 }
 
-// inert returns s with every character that could act on a terminal, and every byte that is not UTF-8,
-// printed as an escape.
+// inert escapes terminal control characters and invalid UTF-8 in s.
 func inert(s string) string {
 	return escape(s, func(r rune) bool { return live(r) })
 }
 
-// inertLines is inert for text of several lines: line feeds stay.
+// inertLines is like inert but preserves line feeds.
 func inertLines(s string) string {
 	return escape(s, func(r rune) bool { return r != '\n' && live(r) })
 }
@@ -55,7 +54,7 @@ func escape(s string, bad func(rune) bool) string {
 	return b.String()
 }
 
-// printf prints to standard output; every string among args is made inert.
+// printf prints to standard output, escaping control characters in string arguments.
 func (a *app) printf(format string, args ...any) {
 	for i, arg := range args {
 		if s, ok := arg.(string); ok {
@@ -65,7 +64,7 @@ func (a *app) printf(format string, args ...any) {
 	fmt.Fprintf(a.Stdout, format, args...)
 }
 
-// notef is printf to standard error: words beside the result.
+// notef is like printf but writes to standard error.
 func (a *app) notef(format string, args ...any) {
 	for i, arg := range args {
 		if s, ok := arg.(string); ok {
@@ -75,7 +74,7 @@ func (a *app) notef(format string, args ...any) {
 	fmt.Fprintf(a.Stderr, format, args...)
 }
 
-// printJSON prints v indented, with what JSON leaves unescaped of live characters escaped too.
+// printJSON prints v as indented JSON with terminal control characters escaped.
 func (a *app) printJSON(v any) error {
 	text, err := json.Marshal(v, jsontext.WithIndent("  "), json.Deterministic(true))
 	if err != nil {
@@ -93,7 +92,8 @@ func (a *app) printJSONLine(v any) {
 	}
 }
 
-// escapeJSON writes live characters of JSON text, which can stand in its strings alone, as \u escapes.
+// escapeJSON replaces terminal control characters with \u escapes. In valid JSON they can occur
+// only inside strings.
 func escapeJSON(text []byte) []byte {
 	special := func(r rune) bool { return r >= 0x7f && live(r) }
 	if bytes.IndexFunc(text, special) < 0 {
@@ -113,7 +113,7 @@ func escapeJSON(text []byte) []byte {
 	return b.Bytes()
 }
 
-// table prints rows in columns under a head.
+// table holds a header row and data rows for printTable.
 type table struct {
 	head []string
 	rows [][]string
@@ -123,7 +123,7 @@ func (t *table) row(cells ...string) {
 	t.rows = append(t.rows, cells)
 }
 
-// printTable prints t, or with --json the value that it was made of.
+// printTable prints t, or prints value as JSON if --json is set.
 func (a *app) printTable(t *table, value any) error {
 	if a.json {
 		return a.printJSON(value)
@@ -145,7 +145,7 @@ func (a *app) printTable(t *table, value any) error {
 	return w.Flush()
 }
 
-// moment prints a time for a table, "" for none.
+// moment formats t in UTC. It returns "" for the zero time.
 func moment(t time.Time) string {
 	if t.IsZero() {
 		return ""

@@ -47,7 +47,7 @@ With --detailed-exitcode the exit code is 0 without changes, 2 with changes, 1 f
 	return cmd
 }
 
-// printPlan prints a plan as people read it. advice adds the line about --accept-disruption.
+// printPlan prints a plan as text. If advice is true, it includes the --accept-disruption hint.
 func (a *app) printPlan(p *api.Plan, advice bool) error {
 	if n := p.Ahead; n != nil {
 		a.notef("warning: %s; nothing is signed until gdn recover --bump-epoch\n", lostActivation(n))

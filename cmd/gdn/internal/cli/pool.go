@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 )
 
-// poolStatusEvery is how often --watch asks.
+// poolStatusEvery is the polling interval for --watch.
 const poolStatusEvery = 2 * time.Second
 
 func (a *app) poolStatusCommand() *cobra.Command {
@@ -63,7 +63,7 @@ With --watch it is shown again whenever it changes, until interrupted.`,
 	return cmd
 }
 
-// poolStatus asks for the pools that args name: one of a zone, or all.
+// poolStatus fetches the status of the named pool, or of all the zone's pools.
 func poolStatus(ctx context.Context, c *api.Client, args []string) ([]api.PoolStatus, error) {
 	if len(args) == 1 {
 		return collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.PoolStatus], error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 )
 
-// purgeEvery is how often the control plane is asked how far the nodes are.
+// purgeEvery is the polling interval for purge progress.
 const purgeEvery = 250 * time.Millisecond
 
 // purgeFlags are the flags of gdn purge.
@@ -75,7 +75,7 @@ outside of the cohort that were not heard for a minute. On a terminal a line sho
 		},
 	})
 	flags := cmd.Flags()
-	// Not slices: a comma is a character of a URL.
+	// StringSliceVar would split URLs that contain commas.
 	flags.StringArrayVar(&f.urls, "url", nil, "drop the answers to `URL`; may be given more than once")
 	flags.StringArrayVar(&f.prefixes, "prefix", nil, "drop all whose host and path begin with `PREFIX`; may be given more than once")
 	flags.StringArrayVar(&f.tags, "tag", nil, "drop what the origin gave `TAG`; may be given more than once")
@@ -86,7 +86,7 @@ outside of the cohort that were not heard for a minute. On a terminal a line sho
 	return cmd
 }
 
-// purge is what the flags ask for, which must be of one kind.
+// purge builds the request from the flags, which must select exactly one kind of purge.
 func (f *purgeFlags) purge(cmd *cobra.Command) (api.NewPurge, error) {
 	var asked []api.NewPurge
 	for _, one := range []api.NewPurge{{Kind: "url", Values: f.urls}, {Kind: "prefix", Values: f.prefixes}, {Kind: "tag", Values: f.tags}} {
@@ -103,7 +103,7 @@ func (f *purgeFlags) purge(cmd *cobra.Command) (api.NewPurge, error) {
 	return asked[0], nil
 }
 
-// purgeSubject is what a purge names, in a few words.
+// purgeSubject returns a short description of a purge's target.
 func purgeSubject(p *api.Purge) string {
 	noun := map[string]string{"url": "URL", "prefix": "prefix", "tag": "tag"}[p.Kind]
 	switch {
@@ -117,7 +117,7 @@ func purgeSubject(p *api.Purge) string {
 	return count(len(p.Values), noun)
 }
 
-// waitForPurge waits until every node that is waited for has done p.
+// waitForPurge polls until all expected nodes have applied p.
 func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *api.Purge, timeout time.Duration) (*api.Purge, error) {
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
@@ -148,7 +148,7 @@ func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *a
 			return nil, hint(fmt.Errorf("after %s %d of %s have not done it%s", timeout, p.Nodes-p.Done, count(p.Nodes, "node"), who),
 				"the purge stands: a node that was away does it when it is back")
 		}
-		// An answer that does not come is asked for again until the time is up.
+		// Retry failed requests until the timeout.
 		if now, err := c.PurgeByID(deadline, zone, p.ID); err == nil {
 			p = now
 		}
@@ -166,7 +166,7 @@ func purgeDone(p *api.Purge) string {
 	return line
 }
 
-// purgeLine is the line of progress.
+// purgeLine formats the progress line.
 func purgeLine(p *api.Purge, took time.Duration) string {
 	line := fmt.Sprintf("%d of %s  %ds", p.Done, count(p.Nodes, "node"), int(took.Seconds()))
 	if n := len(p.Waiting); n > 0 {

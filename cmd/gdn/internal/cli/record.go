@@ -149,7 +149,7 @@ func (a *app) recordRemoveCommand() *cobra.Command {
 	return cmd
 }
 
-// findRecord finds the one record of a name, a type and, when it is given, a content.
+// findRecord returns the single record that matches a name, a type and optional content.
 func (a *app) findRecord(ctx context.Context, c *api.Client, zoneName string, what []string) (*api.Record, error) {
 	found, err := a.records(ctx, c, zoneName, api.RecordFilter{Name: what[0], Type: what[1]})
 	if err != nil {
@@ -183,8 +183,8 @@ func (a *app) findRecord(ctx context.Context, c *api.Client, zoneName string, wh
 	}
 }
 
-// normalContent is content as the control plane prints it; text that is malformed stays as it is and
-// matches nothing.
+// normalContent normalizes record content as the control plane does. Invalid content is returned
+// unchanged and matches no record.
 func normalContent(rrtype, content string) string {
 	t, err := zone.ParseRRType(rrtype)
 	if err != nil {

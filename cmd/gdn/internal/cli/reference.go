@@ -45,7 +45,7 @@ func writeCommands(b *strings.Builder, parent *cobra.Command) {
 			fmt.Fprintf(b, "\nFor example:\n\n%s\n", indent(cmd.Example, "  "))
 		}
 		writeFlags(b, cmd.NonInheritedFlags())
-		writeCommands(b, cmd) // of those that do something by themselves too
+		writeCommands(b, cmd) // runnable commands can have subcommands too
 	}
 }
 

@@ -59,8 +59,8 @@ With --dry-run it stops after the plan, with an error when it would be refused, 
 	return cmd
 }
 
-// rollback prints the plan and goes back. With --json it prints the answer alone, or that of the dry run when that is
-// where it stops.
+// rollback prints the plan and performs the rollback. With --json it prints only the result, or the
+// dry run's result if it stops before publishing.
 func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) error {
 	trial := f.RollbackRequest
 	trial.DryRun = true

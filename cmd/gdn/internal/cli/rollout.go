@@ -20,7 +20,7 @@ func (a *app) rolloutCommand() *cobra.Command {
 		a.rolloutEndCommand("revert", "Revert a rollout that is on trial: every node goes back to what is live", (*api.Client).RevertRollout))
 }
 
-// rolloutID is the id that was given, or the newest rollout.
+// rolloutID returns the ID argument, defaulting to the newest rollout.
 func rolloutID(args []string) string {
 	if len(args) == 1 {
 		return args[0]
@@ -28,7 +28,7 @@ func rolloutID(args []string) string {
 	return api.CurrentRollout
 }
 
-// unknownRollout is err of a rollout that was asked for, with what to do when there is none of its id.
+// unknownRollout adds a hint if err means that no rollout has the requested ID.
 func unknownRollout(err error) error {
 	var problem *api.Error
 	if errors.As(err, &problem) && problem.Status == http.StatusNotFound && problem.Code != "no_rollout" && !problem.NothingHere() {
@@ -37,7 +37,7 @@ func unknownRollout(err error) error {
 	return err
 }
 
-// oneRollout checks the arguments of a command that takes a rollout's id, or none.
+// oneRollout validates an optional rollout ID argument.
 func oneRollout(cmd *cobra.Command, given []string) error {
 	if len(given) == 1 && given[0] == "" {
 		return usagef(cmd, "the id of a rollout is empty: leave it out for the newest")
@@ -197,7 +197,7 @@ func (a *app) rolloutHistoryCommand() *cobra.Command {
 	return cmd
 }
 
-// printProposed tells of what was put to the cohort.
+// printProposed prints a summary of a newly started rollout.
 func (a *app) printProposed(r *api.Rollout, waits bool) {
 	trial := ""
 	if r.ConfirmWindow > 0 {
@@ -210,8 +210,8 @@ func (a *app) printProposed(r *api.Rollout, waits bool) {
 	}
 }
 
-// waitForRollout follows what was proposed, then waits until its members serve it. With --json, answer prints the answer with
-// the rollout as it ended.
+// waitForRollout waits for a rollout to finish and for its members to serve it. With --json it
+// calls answer to print the result with the rollout's last known state.
 func (a *app) waitForRollout(ctx context.Context, c *api.Client, proposed *api.Rollout, how publishFlags, answer func(*api.Rollout) error) error {
 	if !a.json {
 		a.printProposed(proposed, true)

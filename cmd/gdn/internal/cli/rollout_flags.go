@@ -10,12 +10,12 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// publishFlags say how an apply or a rollback is to be published, and how long to wait for it. What is not given is as gdn cluster show has
-// it.
+// publishFlags holds the rollout and wait flags shared by apply and rollback. Unset rollout flags
+// use the cluster settings.
 type publishFlags struct {
 	wait    bool
 	timeout time.Duration
-	rollout time.Duration // how long a rollout is waited for; 0: as long as it may take
+	rollout time.Duration // rollout wait limit; 0 uses the rollout's deadlines
 
 	coordinated, direct    bool
 	window, deadline, soak time.Duration
@@ -34,7 +34,7 @@ func (f *publishFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.margin, "margin", "", "by how many percentage points the share of 5xx answers may rise on trial, as `2%` (coordinated)")
 }
 
-// options are what was given of f for the request, nil when nothing was.
+// options returns the rollout options set on the command line, or nil if no such flag was given.
 func (f *publishFlags) options(cmd *cobra.Command) (*api.RolloutOptions, error) {
 	if cmd.Flags().Changed("timeout") {
 		f.rollout = f.timeout
@@ -79,12 +79,12 @@ func (f *publishFlags) options(cmd *cobra.Command) (*api.RolloutOptions, error) 
 	return &o, nil
 }
 
-// parseMargin reads 2% and 2 alike.
+// parseMargin parses a percentage with an optional % suffix.
 func parseMargin(s string) (zone.Percent, error) {
 	return zone.ParsePercent(strings.TrimSuffix(s, "%") + "%")
 }
 
-// rolloutHelp ends the help of what may be put to the cohort.
+// rolloutHelp is appended to the help of commands that can start a coordinated rollout.
 const rolloutHelp = `
 
 With --coordinated the nodes of the cohort build it first and take it over together, or none of them does; with

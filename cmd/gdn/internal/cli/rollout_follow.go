@@ -10,24 +10,26 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 )
 
-// How a rollout is followed.
+// Timing for following a rollout.
 const (
-	followWait  = time.Second            // of one long poll: what nodes acknowledge is seen so soon, at the latest
-	followPace  = 100 * time.Millisecond // between two questions at least
-	followSlack = 30 * time.Second       // beyond the time that a rollout may take
+	followWait  = time.Second            // long-poll wait; limits the delay in seeing acks
+	followPace  = 100 * time.Millisecond // minimum time between requests
+	followSlack = 30 * time.Second       // extra wait beyond the rollout's deadlines
 )
 
-// rolloutView shows a rollout as it goes. now is shown each time that it was asked for, changed or not.
+// rolloutView displays a rollout's progress. show is called after every successful poll, even if
+// nothing changed.
 type rolloutView interface {
 	show(now *api.Rollout)
-	// lost tells that the control plane did not answer.
+	// lost reports a failed request to the control plane.
 	lost(err error)
-	// end leaves the screen to others.
+	// end finishes the display so that other output can follow.
 	end()
 }
 
-// follow shows a rollout until it is over. After timeout, or for 0 as soon as it must be over, it is an *endedError. A control
-// plane that does not answer is asked again: what is under way goes on without it, or ends by itself.
+// follow displays a rollout until it finishes. On timeout it returns an *endedError. A zero timeout
+// is derived from the rollout's deadlines. Network and server errors are retried, because the
+// rollout continues or expires regardless.
 func (a *app) follow(ctx context.Context, c *api.Client, id string, timeout time.Duration, view rolloutView) (*api.Rollout, error) {
 	defer view.end()
 	began := time.Now()
@@ -77,7 +79,7 @@ func (a *app) follow(ctx context.Context, c *api.Client, id string, timeout time
 	}
 }
 
-// waited is a time span that somebody waited, as it is told.
+// waited rounds an elapsed time for display.
 func waited(d time.Duration) time.Duration {
 	if d < 10*time.Second {
 		return d.Round(100 * time.Millisecond)
@@ -85,7 +87,7 @@ func waited(d time.Duration) time.Duration {
 	return d.Round(time.Second)
 }
 
-// timeLeft is how long a rollout that is open may still take.
+// timeLeft returns the maximum remaining duration of an open rollout.
 func timeLeft(r *api.Rollout) time.Duration {
 	if r.OnTrial {
 		return r.ConfirmDeadline.Sub(r.Now)
@@ -93,7 +95,7 @@ func timeLeft(r *api.Rollout) time.Duration {
 	return r.Deadline.Sub(r.Now) + time.Duration(r.ConfirmWindow)
 }
 
-// pause waits for d; false when ctx ended.
+// pause waits for d. It returns false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(max(d, 0))
 	defer t.Stop()
@@ -112,7 +114,7 @@ func interrupted(err error, r *api.Rollout) error {
 	return hint(fmt.Errorf("interrupted; rollout %s goes on", r.ID), "gdn rollout wait %s waits for its end, %s", r.ID, endVerb(r))
 }
 
-// endVerb tells how a rollout that is open is ended.
+// endVerb returns a hint naming the command that stops r: revert for a trial, otherwise abort.
 func endVerb(r *api.Rollout) string {
 	if r.OnTrial {
 		return fmt.Sprintf("gdn rollout revert %s takes it back", r.ID)
@@ -120,26 +122,26 @@ func endVerb(r *api.Rollout) string {
 	return fmt.Sprintf("gdn rollout abort %s ends it", r.ID)
 }
 
-// Exit codes of what waits for a rollout.
+// Exit codes of commands that wait for a rollout.
 const (
 	exitAborted  = 3
 	exitReverted = 4
 	exitOpen     = 5
 )
 
-// endedError is a rollout that did not come to what it was proposed for, or not in time.
+// endedError reports that a rollout was aborted, was reverted or did not finish in time.
 type endedError struct {
 	rollout *api.Rollout
 	exit    int
-	after   time.Duration // of exitOpen
+	after   time.Duration // time waited, for exitOpen
 }
 
-// wentLive tells whether a rollout is over and what it carried is what the fleet serves.
+// wentLive reports whether a rollout finished successfully.
 func wentLive(r *api.Rollout) bool {
 	return r.State == "confirmed" || r.State == "committed" && !r.OnTrial
 }
 
-// outcome is nil for a rollout that came to its good end.
+// outcome returns an *endedError if r was aborted or reverted, and nil otherwise.
 func outcome(r *api.Rollout) error {
 	switch r.State {
 	case "aborted":
@@ -173,7 +175,7 @@ func (e *endedError) hint() string {
 	return fmt.Sprintf("gdn rollout wait %s waits on, %s", r.ID, endVerb(r))
 }
 
-// code names the outcome in JSON.
+// code returns the error code for JSON output.
 func (e *endedError) code() string {
 	if e.exit == exitOpen {
 		return "rollout_unfinished"

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 )
 
-// stateWord is the state in words.
+// stateWord returns the state for display, showing an unconfirmed commit as "on trial".
 func stateWord(r *api.Rollout) string {
 	if r.OnTrial {
 		return "on trial"
@@ -20,7 +20,7 @@ func stateWord(r *api.Rollout) string {
 	return r.State
 }
 
-// tally counts members.
+// tally formats the number of matching members as "N of M nodes".
 func tally(r *api.Rollout, is func(api.RolloutMember) bool) string {
 	n := 0
 	for _, m := range r.Members {
@@ -33,7 +33,7 @@ func tally(r *api.Rollout, is func(api.RolloutMember) bool) string {
 
 func hasBuilt(m api.RolloutMember) bool { return m.Vote == "ack" && !m.Restarted }
 
-// span prints a time span that people wait for.
+// span formats a duration in whole seconds.
 func span(d time.Duration) string {
 	if d <= 0 {
 		return "no time"
@@ -41,7 +41,7 @@ func span(d time.Duration) string {
 	return max(d.Round(time.Second), time.Second).String()
 }
 
-// stateLine tells where a rollout is, in one line.
+// stateLine returns a one-line summary of a rollout's progress.
 func stateLine(r *api.Rollout) string {
 	decided := fmt.Sprintf("%s %s", r.State, moment(r.DecidedAt))
 	switch {
@@ -61,7 +61,7 @@ func stateLine(r *api.Rollout) string {
 	return fmt.Sprintf("%s by %s", decided, r.DecidedBy)
 }
 
-// rolloutHead is what is told of the rollout as a whole, without line ends.
+// rolloutHead returns the summary lines shown above the node table.
 func rolloutHead(r *api.Rollout) []string {
 	change := fmt.Sprintf("v%d, generation %d, %s by %s", r.Version, r.Generation, r.Kind, r.ProposedBy)
 	if r.Message != "" {
@@ -83,7 +83,7 @@ func rolloutHead(r *api.Rollout) []string {
 	return lines
 }
 
-// rolloutTable is what each node said, in columns: a head, then a line a node, without line ends.
+// rolloutTable returns the lines of the node table: a header and one row per node.
 func rolloutTable(r *api.Rollout) []string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -134,7 +134,7 @@ func convergedCell(r *api.Rollout, m api.RolloutMember) string {
 	return ""
 }
 
-// printRollout prints a rollout whole.
+// printRollout prints a rollout's summary and node table.
 func (a *app) printRollout(r *api.Rollout) {
 	lines := rolloutHead(r)
 	if len(r.Members) > 0 {
@@ -143,17 +143,19 @@ func (a *app) printRollout(r *api.Rollout) {
 	fmt.Fprintln(a.Stdout, strings.Join(lines, "\n"))
 }
 
-// change is a line about what became of a rollout, and when that was by the database's clock; zero: nobody kept it.
+// change describes a rollout event. Its time comes from the database clock and is zero if unknown.
 type change struct {
 	at   time.Time
 	text string
 }
 
-// rolloutChanges tells, one line each, what now says that before did not; before is nil at first. Lines are in the order of what they tell.
+// rolloutChanges returns the events between two states of a rollout in chronological order. On the
+// first call, before is nil.
 func rolloutChanges(before, now *api.Rollout) []change {
 	was := map[string]api.RolloutMember{}
 	state, trial := "", false
-	// What has no time of its own came up since the last answer. With none before, that may be long ago.
+	// Events without a timestamp get the time of this response. On the first response their age is
+	// unknown, so they get no time.
 	var seen time.Time
 	if before != nil {
 		state, trial, seen = before.State, before.OnTrial, now.Now
@@ -218,7 +220,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 	return inOrder(lines)
 }
 
-// inOrder sorts lines by their times; those without one stay behind what they were behind.
+// inOrder sorts events by time. An event without a time stays after its predecessor.
 func inOrder(lines []change) []change {
 	by := make([]time.Time, len(lines))
 	order := make([]int, len(lines))
@@ -237,12 +239,11 @@ func inOrder(lines []change) []change {
 	return sorted
 }
 
-// lineView prints a line for each change, with the seconds from the proposal until it happened, which are left out where nobody kept when
-// that was.
+// lineView prints one line per event, prefixed with the seconds since the proposal if known.
 type lineView struct {
 	w       io.Writer
 	before  *api.Rollout
-	silence bool // the control plane does not answer, which was told
+	silence bool // the current outage has already been reported
 }
 
 func (v *lineView) show(now *api.Rollout) {
@@ -266,7 +267,7 @@ func (v *lineView) lost(err error) {
 
 func (v *lineView) end() {}
 
-// tableView keeps the whole rollout on a terminal's screen, drawn anew at each answer.
+// tableView redraws the rollout in place on a terminal after each response.
 type tableView struct {
 	w     io.Writer
 	size  func() (columns, rows int)
@@ -283,7 +284,7 @@ func (v *tableView) lost(err error) {
 	v.draw("no answer  " + inert(err.Error()))
 }
 
-// end leaves the last drawing where it is.
+// end leaves the last frame on the screen.
 func (v *tableView) end() { v.drawn = 0 }
 
 func (v *tableView) draw(note string) {
@@ -295,7 +296,7 @@ func (v *tableView) draw(note string) {
 	if note != "" {
 		head = append(head, note)
 	}
-	// The cursor stands on a line of its own under the drawing; what does not fit could not be drawn over.
+	// Fit the table and the cursor line on the screen. Lines that scroll off cannot be redrawn.
 	if room := max(rows-len(head)-2, 2); len(body) > room {
 		body = append(body[:room-1:room-1], fmt.Sprintf("… and %d more", len(body)-room+1))
 	}
@@ -342,7 +343,7 @@ func (quietView) show(*api.Rollout) {}
 func (quietView) lost(error)        {}
 func (quietView) end()              {}
 
-// progressView is for commands whose result is something else: on standard error, and not beside JSON.
+// progressView returns a view that writes progress to standard error. It is silent with --json.
 func (a *app) progressView() rolloutView {
 	switch {
 	case a.json:
@@ -353,7 +354,7 @@ func (a *app) progressView() rolloutView {
 	return &lineView{w: a.Stderr}
 }
 
-// watchView is for commands whose result is what is shown.
+// watchView returns a view that writes to standard output, for --watch.
 func (a *app) watchView() rolloutView {
 	switch {
 	case a.json:

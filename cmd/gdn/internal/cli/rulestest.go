@@ -30,7 +30,8 @@ type testRequest struct {
 	TLSVersion string            `json:"tls_version"`
 }
 
-// request is what rules see of the file's request, in a zone with those settings; the error joins all that is wrong with it.
+// request builds the request as rules would see it in a zone with settings s. It reports all
+// validation errors together.
 func (t testRequest) request(z zone.Name, s *zone.Settings) (*rules.Request, error) {
 	var problems []error
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
@@ -109,7 +110,7 @@ func (t testRequest) request(z zone.Name, s *zone.Settings) (*rules.Request, err
 	return r, err
 }
 
-// peer is who connects.
+// peer returns the address of the connecting client.
 func (t testRequest) peer() (netip.Addr, error) {
 	a, err := netip.ParseAddr(cmp.Or(t.Client, "192.0.2.1"))
 	return a.Unmap().WithZone(""), err
@@ -174,7 +175,7 @@ nodes. FILE is YAML or JSON (- is standard input):
 	return cmd
 }
 
-// editedRules reads the rulesets, the lists, the cache policy and the settings of a zone as they are edited.
+// editedRules fetches a zone's saved rulesets, lists, cache policy and settings.
 func editedRules(ctx context.Context, c *api.Client, name string) (*zone.Zone, error) {
 	row, err := c.Zone(ctx, name)
 	if err != nil {

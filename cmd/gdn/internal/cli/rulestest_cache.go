@@ -12,21 +12,22 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// cacheOutcome is the cache's part in a request. Without is why it has none: disabled, method, rule, or what of the request keeps it
-// out; then the rest is empty.
+// cacheOutcome describes how the cache would handle a request. If the cache is bypassed, only
+// Without is set: to disabled, method, rule or the request property that prevents caching.
 type cacheOutcome struct {
 	Without string `json:"without,omitempty"`
-	// Key is the URL that answers are kept under, Pool or Function who answers; other pools' and functions' answers are apart.
+	// Key is the URL part of the cache key. The key also includes the selected Pool or Function.
 	Key      string `json:"key,omitempty"`
 	Pool     string `json:"pool,omitempty"`
 	Function string `json:"function,omitempty"`
-	// Fields are those of the request that rules set or removed: answers to requests of which they did otherwise are apart.
+	// Fields lists the request headers that rules set or removed. They are part of the cache key.
 	Fields []string `json:"fields,omitempty"`
-	// TTL is a rule's, which stands over what answers say, DefaultTTL for those that say nothing, MaxTTL for all.
+	// TTL comes from a rule and overrides the response's lifetime. DefaultTTL applies if the
+	// response has none. MaxTTL caps every lifetime.
 	TTL        zone.Duration `json:"ttl,omitzero"`
 	DefaultTTL zone.Duration `json:"default_ttl,omitzero"`
 	MaxTTL     zone.Duration `json:"max_ttl,omitzero"`
-	// For how long an answer is served stale: a rule's stands over what answers say.
+	// How long a stale response may be served. A rule's value overrides the response's.
 	StaleWhileRevalidate zone.Duration `json:"stale_while_revalidate,omitzero"`
 	StaleIfError         zone.Duration `json:"stale_if_error,omitzero"`
 	// Heuristic is set if a lifetime may be derived from Last-Modified.
@@ -35,11 +36,11 @@ type cacheOutcome struct {
 	Credentials bool `json:"credentials,omitzero"`
 }
 
-// cachePart is what the cache does for a request, once the rules have made of it what they do.
+// cachePart returns the cache outcome for a request after the rules have been applied.
 func (o *testOutcome) cachePart(z *zone.Zone, p *cache.Policy, r *rules.Request) *cacheOutcome {
 	switch why := web.Uncacheable(r.Header); {
 	case o.Status != 0:
-		return nil // it is answered before
+		return nil // the request never reaches the cache
 	case p == nil:
 		return &cacheOutcome{Without: "disabled"}
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
@@ -69,7 +70,7 @@ func (o *testOutcome) cachePart(z *zone.Zone, p *cache.Policy, r *rules.Request)
 	return out
 }
 
-// String is a line for people.
+// String returns a one-line description of the outcome.
 func (c *cacheOutcome) String() string {
 	switch c.Without {
 	case "":
@@ -118,7 +119,7 @@ func (c *cacheOutcome) String() string {
 	return b.String()
 }
 
-// cacheRule tells what a rule of action cache says.
+// cacheRule describes the effect of a cache rule.
 func cacheRule(p zone.Parameters) string {
 	if p.Bypass {
 		return "takes the cache out of the way"

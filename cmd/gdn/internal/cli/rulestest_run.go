@@ -14,20 +14,21 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ruleOutcome is what became of one rule: "matched", "not matched", "erred", "disabled", "skipped" or "not reached".
+// ruleOutcome is the result of one rule. State is "matched", "not matched", "erred", "disabled",
+// "skipped" or "not reached".
 type ruleOutcome struct {
 	Phase  zone.Phase  `json:"phase"`
-	Rule   int         `json:"rule"` // from 1
+	Rule   int         `json:"rule"` // 1-based
 	Action zone.Action `json:"action"`
 	State  string      `json:"state"`
 	Why    []string    `json:"why,omitempty"`
 	Does   string      `json:"does,omitempty"`
 }
 
-// testOutcome is what the rules make of a request. Status is 0 when it goes to the origin.
+// testOutcome is the result of simulating a request. Status is 0 if the request would be forwarded.
 type testOutcome struct {
 	Rules []ruleOutcome `json:"rules"`
-	// Client is who asks. Proxy is the trusted proxy that told, empty when nobody did.
+	// Client is the client's address. Proxy is the trusted proxy that supplied it, if any.
 	Client   string      `json:"client"`
 	Proxy    string      `json:"proxy,omitempty"`
 	Status   int         `json:"status,omitzero"`
@@ -39,14 +40,14 @@ type testOutcome struct {
 	Headers  http.Header `json:"headers,omitempty"`
 	Pool     string      `json:"pool,omitempty"`
 	Function string      `json:"function,omitempty"`
-	// Cache is nil when rules answer the request.
+	// Cache is nil if a rule generates the response.
 	Cache *cacheOutcome `json:"cache,omitempty"`
 
-	response bool     // the phase is that of the answer
-	changed  []string // fields of the request, by rules
+	response bool     // evaluating the response phase
+	changed  []string // request headers modified by rules
 }
 
-// runRules does with r what a node does, phase by phase.
+// runRules evaluates each phase against r as a node would.
 func runRules(z *zone.Zone, set *rules.Set, r *rules.Request) *testOutcome {
 	out := &testOutcome{Rules: []ruleOutcome{}, Client: r.Client.String()}
 	out.Status, out.Location = web.ToHTTPS(&z.Settings, r.Scheme, r.Host, r.Path, r.Query)
@@ -93,12 +94,13 @@ func runRules(z *zone.Zone, set *rules.Set, r *rules.Request) *testOutcome {
 	return out
 }
 
-// endsPhase reports whether no rule after one of that action runs in its phase; a skip ends it by its phases.
+// endsPhase reports whether an action stops the remaining rules in its phase. A skip does so only
+// if it lists that phase.
 func endsPhase(a zone.Action) bool {
 	return slices.Contains([]zone.Action{zone.ActionRedirect, zone.ActionBlock, zone.ActionAllow, zone.ActionRoute, zone.ActionFunction}, a)
 }
 
-// act does what a rule that matched says and tells it.
+// act applies a matched rule's action and returns a description of it.
 func (o *testOutcome) act(action zone.Action, p zone.Parameters, r *rules.Request) string {
 	name := http.CanonicalHeaderKey(p.Name)
 	switch action {

@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// stopTimeout bounds how long a process that was told to stop waits for what is under way.
+// stopTimeout is how long shutdown waits for in-flight requests.
 const stopTimeout = 15 * time.Second
 
 func (a *app) serveCommand() *cobra.Command {
@@ -82,7 +82,7 @@ func (a *app) controlConfig() (host.ControlConfig, error) {
 	return cfg, err
 }
 
-// logger logs to standard error, one line each, with control characters quoted.
+// logger returns a text logger that writes to standard error and quotes control characters.
 func (a *app) logger() *slog.Logger { return slog.New(slog.NewTextHandler(a.Stderr, nil)) }
 
 // prefixes reads a comma-separated list of addresses and prefixes from a variable.
@@ -109,13 +109,14 @@ func splitList(s string) []string {
 	return items
 }
 
-// running is a part of a process: Wait returns when it ends by itself, Close ends it.
+// running is a component of the process. Wait blocks until it stops, and Close stops it.
 type running interface {
 	Wait() error
 	Close(ctx context.Context) error
 }
 
-// waitAndClose waits until ctx is done or a part ends, then closes all of them, last first.
+// waitAndClose waits until ctx is done or any component stops, then closes all components in
+// reverse order.
 func waitAndClose(ctx context.Context, parts ...running) error {
 	ended := make(chan error, len(parts))
 	for _, p := range parts {

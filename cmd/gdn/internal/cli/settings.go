@@ -62,7 +62,7 @@ func (a *app) settingsCommand() *cobra.Command {
 	return group("settings", "Settings of a zone", set, show)
 }
 
-// settingsWrite reads what a command line or its file asks for, before anything is sent.
+// settingsWrite parses the arguments or file and returns a function that saves the settings.
 func (a *app) settingsWrite(cmd *cobra.Command, args []string, file string) (func(*api.Client) (*zone.Settings, error), error) {
 	ctx, name := cmd.Context(), args[0]
 	if file != "" {

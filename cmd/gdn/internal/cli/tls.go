@@ -21,10 +21,10 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxPEMFile bounds the files of a certificate and of a key.
+// maxPEMFile is the maximum size of a certificate or key file in bytes.
 const maxPEMFile = 256 << 10
 
-// keysIdentityCommand makes what private keys of TLS hosts are sealed to.
+// keysIdentityCommand returns the command that generates an age identity for TLS private keys.
 func (a *app) keysIdentityCommand() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
 		Use:   "identity",
@@ -133,7 +133,8 @@ func checkRecipient(recipient string, known *api.SecretRecipient) error {
 		"omit --recipient, or first add its identity to GUARDYN_SECRET_IDENTITIES on every node")
 }
 
-// readPair reads a certificate and its key and tells all that is wrong with them. plain is the key as it is to be sealed.
+// readPair reads and validates a certificate and its key. It returns the unencrypted PEM key in
+// plain.
 func readPair(host, certFile, keyFile string, now time.Time) (h zone.TLSHost, leaf *x509.Certificate, plain []byte, err error) {
 	chain, err := readBounded(certFile)
 	if err != nil {
@@ -147,7 +148,7 @@ func readPair(host, certFile, keyFile string, now time.Time) (h zone.TLSHost, le
 	if bytes.Contains(chain, []byte("PRIVATE KEY-----")) {
 		return h, nil, nil, hint(fmt.Errorf("%s: it holds a private key", certFile), "give a file with certificates alone as --cert")
 	}
-	// What follows the key in its file is nobody's business.
+	// Use only the key's PEM block so that nothing else in the file is uploaded.
 	var block *pem.Block
 	for rest := text; ; {
 		if block, rest = pem.Decode(rest); block == nil {
@@ -210,7 +211,7 @@ func parseRecipient(recipient string) (age.Recipient, error) {
 	return to, nil
 }
 
-// sealKey returns an armoured age file for recipient.
+// sealKey encrypts plain to recipient and returns an ASCII-armoured age file.
 func sealKey(plain []byte, recipient string) (string, error) {
 	to, err := parseRecipient(recipient)
 	if err != nil {
@@ -231,7 +232,7 @@ func sealKey(plain []byte, recipient string) (string, error) {
 	return out.String(), nil
 }
 
-// certificateEnd tells until when a TLS host's certificate is good, for listings.
+// certificateEnd describes the expiry date of a TLS host's certificate for listings.
 func certificateEnd(h zone.TLSHost) string {
 	block, _ := pem.Decode([]byte(h.Certificate))
 	if block == nil {

@@ -11,23 +11,24 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 )
 
-// waitEvery is how often the nodes are asked for while waiting.
+// waitEvery is the interval between polls of the node list.
 const waitEvery = 500 * time.Millisecond
 
-// published is what nodes are waited for to serve.
+// published identifies the activation that the nodes are expected to serve.
 type published struct{ version, generation uint64 }
 
-// quietAfter is how long a node outside of the cohort is waited for that is not heard: every node polls once in that time.
+// quietAfter is how long to wait for an unresponsive node outside the cohort. A healthy node polls
+// at least once in this time.
 const quietAfter = time.Minute
 
-// patience says which nodes are waited for: the members of a rollout or, with none, all that were ever heard, but those
-// outside of the cohort that fell silent, which were drained perhaps.
+// patience selects the nodes to wait for. For a rollout, these are its members. Otherwise they are
+// all nodes ever seen, except unresponsive nodes outside the cohort, which may have been drained.
 type patience struct {
-	members map[string]bool      // ids; nil: no rollout
-	heard   map[string]time.Time // when each was heard last, as of the first look
+	members map[string]bool      // member IDs; nil for a direct apply
+	heard   map[string]time.Time // each node's LastSeen at the first poll
 }
 
-// waits tells whether n is waited for, took after the beginning.
+// waits reports whether to keep waiting for n, given the elapsed time took.
 func (p *patience) waits(n *api.Node, took time.Duration) bool {
 	if p.members != nil {
 		return p.members[n.ID]
@@ -45,16 +46,17 @@ func (p *patience) waits(n *api.Node, took time.Duration) bool {
 	return took < quietAfter
 }
 
-// servedError is a version that is live and that nodes do not serve.
+// servedError reports that some nodes do not serve the live version.
 type servedError struct {
 	message, hint, code string
-	rollout             *api.Rollout // that made it live; nil: none
+	rollout             *api.Rollout // rollout that published the version, if any
 }
 
 func (e *servedError) Error() string { return e.message }
 
-// waitForNodes waits until every node that is waited for acknowledges the generation. One of them that refuses it ends the
-// waiting; of all others it is told who does not serve it. ro is the rollout that published it, nil for none.
+// waitForNodes waits until the nodes selected by patience acknowledge p, and fails as soon as one
+// rejects it. On success it lists any skipped nodes that are still behind. ro is nil for a direct
+// apply.
 func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration) error {
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
@@ -135,10 +137,10 @@ func (a *app) warnFailedHosts(nodes []api.Node) {
 	}
 }
 
-// waitNames is how many nodes the line of progress names.
+// waitNames is the maximum number of node names in the progress line.
 const waitNames = 3
 
-// waitLine is the line of progress: a bar, how many nodes are there, and who is not.
+// waitLine formats a progress bar, the number of updated nodes and the names of pending ones.
 func waitLine(all int, behind []string, version uint64, took time.Duration) string {
 	const width = 20
 	there := all - len(behind)
@@ -151,7 +153,7 @@ func waitLine(all int, behind []string, version uint64, took time.Duration) stri
 		there, count(all, "node"), int(took.Seconds()), inert(names))
 }
 
-// waitProgress replaces the line of progress on a terminal; empty text clears it.
+// waitProgress replaces the progress line on a terminal. Empty text clears it.
 func (a *app) waitProgress(text string) {
 	if a.StderrIsTerminal {
 		fmt.Fprintf(a.Stderr, "\r\x1b[K%s", text)

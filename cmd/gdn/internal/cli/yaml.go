@@ -9,10 +9,11 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/strictyaml"
 )
 
-// maxYAML bounds a file of rules, lists or other objects, in bytes.
+// maxYAML is the maximum size in bytes of a file of rules, lists or other objects.
 const maxYAML = 16 << 20
 
-// readFile reads a file of at most limit bytes; "-" is standard input. name is what errors call it.
+// readFile reads a file of at most limit bytes, or standard input for "-". It also returns the name
+// to use in errors.
 func (a *app) readFile(path string, limit int64) (data []byte, name string, err error) {
 	r, name := a.Stdin, "standard input"
 	if path != "-" {
@@ -29,7 +30,7 @@ func (a *app) readFile(path string, limit int64) (data []byte, name string, err 
 	return data, name, nil
 }
 
-// readAtMost reads all of r, which may be of at most limit bytes.
+// readAtMost reads all of r and fails if it exceeds limit bytes.
 func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err == nil && int64(len(data)) > limit {
@@ -41,8 +42,8 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// readYAML reads one YAML document strictly into v: unknown and repeated members, aliases, tags and a
-// second document are errors that name the line.
+// readYAML decodes one YAML document into v. Unknown or duplicate keys, aliases, tags and
+// additional documents are reported with line numbers.
 func (a *app) readYAML(path string, v any) error {
 	data, name, err := a.readFile(path, maxYAML)
 	if err != nil {
@@ -51,12 +52,12 @@ func (a *app) readYAML(path string, v any) error {
 	return decodeYAML(data, name, v)
 }
 
-// decodeYAML reads one document into v, a pointer, which keeps its value on an error.
+// decodeYAML decodes one document into the pointer v, which is left unchanged on error.
 func decodeYAML(data []byte, name string, v any) error {
 	return yamlError(name, strictyaml.Read(data).Decode(v))
 }
 
-// yamlError is of the problems of one file; nil without any.
+// yamlError combines a file's problems into one error. It returns nil if there are no problems.
 func yamlError(name string, problems []strictyaml.Problem) error {
 	switch len(problems) {
 	case 0:
@@ -71,7 +72,7 @@ func yamlError(name string, problems []strictyaml.Problem) error {
 	return &lineErrors{summary: fmt.Sprintf("%s: %s", name, count(len(problems), "problem")), lines: lines}
 }
 
-// count prints a number with its noun.
+// count formats n and noun, pluralizing the noun as needed.
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// printYAML prints v, by its JSON members and in their order, as YAML that readYAML reads back.
+// printYAML prints v as YAML that readYAML accepts, using its JSON field names and order.
 func (a *app) printYAML(v any) error {
 	text, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
@@ -25,7 +25,7 @@ func (a *app) printYAML(v any) error {
 	return err
 }
 
-// formatYAML turns JSON text into YAML with the same members in the same order.
+// formatYAML converts JSON to YAML, preserving field order.
 func formatYAML(text []byte) (string, error) {
 	node, err := yamlNode(jsontext.NewDecoder(bytes.NewReader(text)))
 	if err != nil {

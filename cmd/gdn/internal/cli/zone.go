@@ -76,7 +76,7 @@ func (a *app) zoneCommand() *cobra.Command {
 	return group("zone", "Zones and zone files", create, list, show, remove, a.importCommand(), a.exportCommand())
 }
 
-// zoneSummary is what gdn zone show tells.
+// zoneSummary is the output of gdn zone show.
 type zoneSummary struct {
 	*api.Zone
 	Rulesets      []string `json:"rulesets"`
@@ -140,7 +140,8 @@ func (a *app) exportCommand() *cobra.Command {
 			if output == "" || output == "-" {
 				return c.ExportZone(cmd.Context(), a.Stdout, args[0])
 			}
-			// A whole answer or no file: a cut one would read as a smaller zone.
+			// Download everything before writing. A truncated file would look like a valid, smaller
+			// zone.
 			var text bytes.Buffer
 			if err := c.ExportZone(cmd.Context(), &text, args[0]); err != nil {
 				return err

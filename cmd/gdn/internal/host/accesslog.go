@@ -11,32 +11,34 @@ import (
 )
 
 const (
-	// accessLogStdout as a destination is the standard output.
+	// accessLogStdout is the destination name that selects standard output.
 	accessLogStdout = "stdout"
-	// accessLogWaiting is how many records may wait for the destination; those beyond are dropped and counted: a pipe that nobody
-	// reads must not hold up requests.
+	// accessLogWaiting is the queue capacity in records. Excess records are dropped and counted so
+	// that a blocked destination cannot delay requests.
 	accessLogWaiting = 8192
-	// accessLogWaitingBytes bounds them together, since a client decides how long its record is.
+	// accessLogWaitingBytes limits the queue's total size, because clients control the length of a
+	// record.
 	accessLogWaitingBytes = 16 << 20
-	// accessLogBuffer is how many bytes are written at once while more are waiting.
+	// accessLogBuffer is the size of the write buffer in bytes.
 	accessLogBuffer = 64 << 10
 )
 
-// accessLog writes records, one JSON object a line, beside the requests that they tell of. It owns one goroutine.
+// accessLog writes JSON lines from a background goroutine.
 type accessLog struct {
 	to      io.WriteCloser
 	lines   chan []byte
-	bytes   atomic.Int64 // of what waits
+	bytes   atomic.Int64 // size of the queued records
 	dropped atomic.Uint64
 	failed  atomic.Uint64
 
-	mu     sync.RWMutex // guards closed, and that nothing is sent after it
+	mu     sync.RWMutex // guards closed and prevents sends on a closed channel
 	closed bool
 	ended  chan struct{}
 }
 
-// openAccessLog opens a destination: "stdout", or a file that is appended to and may be truncated or moved away by whoever
-// rotates it (moved: until the node is started again it writes into the moved one). Nil, nil for "".
+// openAccessLog opens "stdout" or a file in append mode. It returns nil, nil for an empty
+// destination. The file may be truncated for rotation. If it is renamed, the node keeps writing to
+// it until restarted.
 func openAccessLog(destination string) (*accessLog, error) {
 	switch destination {
 	case "":
@@ -51,7 +53,7 @@ func openAccessLog(destination string) (*accessLog, error) {
 	return newAccessLog(f), nil
 }
 
-// keepOpen is a destination that is not this log's to close.
+// keepOpen wraps a writer with a no-op Close.
 type keepOpen struct{ io.Writer }
 
 func (keepOpen) Close() error { return nil }
@@ -62,7 +64,7 @@ func newAccessLog(to io.WriteCloser) *accessLog {
 	return l
 }
 
-// logger returns what the data plane gives its records to; nil for a nil log.
+// logger returns a logger that writes to l, or nil if l is nil.
 func (l *accessLog) logger() *slog.Logger {
 	if l == nil {
 		return nil
@@ -70,7 +72,8 @@ func (l *accessLog) logger() *slog.Logger {
 	return slog.New(slog.NewJSONHandler(l, &slog.HandlerOptions{ReplaceAttr: withoutConstants}))
 }
 
-// withoutConstants leaves out what is the same in each record, and when it was written: "start" says when the request came.
+// withoutConstants drops slog's level, message and time attributes. The first two never vary, and
+// "start" records the request time.
 func withoutConstants(groups []string, a slog.Attr) slog.Attr {
 	if len(groups) == 0 && (a.Key == slog.TimeKey || a.Key == slog.LevelKey || a.Key == slog.MessageKey) {
 		return slog.Attr{}
@@ -78,7 +81,7 @@ func withoutConstants(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// Write implements io.Writer for one record. It does not wait.
+// Write queues one record without blocking. It drops the record if the queue is full.
 func (l *accessLog) Write(line []byte) (int, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -100,7 +103,7 @@ func (l *accessLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// run writes until the log is closed; it flushes when nothing waits.
+// run writes records until the log is closed, flushing whenever the queue is empty.
 func (l *accessLog) run() {
 	defer close(l.ended)
 	w := bufio.NewWriterSize(l.to, accessLogBuffer)
@@ -112,7 +115,7 @@ func (l *accessLog) run() {
 		}
 		if err != nil {
 			l.failed.Add(1)
-			w.Reset(l.to) // what could not be written is lost; the next may go
+			w.Reset(l.to) // discard the failed data so later writes can succeed
 		}
 	}
 	if err := w.Flush(); err != nil {
@@ -120,7 +123,7 @@ func (l *accessLog) run() {
 	}
 }
 
-// close writes what waits and closes the destination.
+// close flushes queued records and closes the destination.
 func (l *accessLog) close() error {
 	if l == nil {
 		return nil

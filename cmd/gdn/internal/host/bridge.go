@@ -20,43 +20,43 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
-// BridgeConfig are one bridge member's own settings: what is in no document.
+// BridgeConfig holds a bridge member's process settings, which are not part of the shared document.
 type BridgeConfig struct {
-	Member       string // its id; needed in a cluster
-	Name         string // of the bridge: of its document in a source that holds several, and of its leases
-	Cohort       string // in the rollout store; another one is another cohort, which has agreed on nothing yet
+	Member       string // member ID; required in a cluster
+	Name         string // identifies the bridge's document and leases
+	Cohort       string // name in the rollout store; a new name starts a new cohort
 	Source       string // file:PATH, postgres://…, dynamodb:TABLE
-	RolloutStore string // sqlite:PATH, postgres://…, dynamodb:TABLE, memory:; "": none
-	LeaseStore   string // likewise
-	Listen       string // of the control surface
-	StateDir     string // what a member of a cohort remembers is below it
-	SecretsDir   string // relative names of files in the document are below it
-	Token        string // of the control surface; "": nobody changes anything by it
-	Initial      []byte // the document that this process creates when the source has none; nil: it never does
+	RolloutStore string // optional: sqlite:PATH, postgres://…, dynamodb:TABLE, memory:
+	LeaseStore   string // same forms as RolloutStore
+	Listen       string // admin API address
+	StateDir     string // stores a cohort member's confirmed state
+	SecretsDir   string // base for relative paths in the document
+	Token        string // admin API token; empty disables changes
+	Initial      []byte // optional document to create if the source is empty
 	Baseline     document.Digest
 
-	// Runner makes the data path.
+	// Runner creates the data path.
 	Runner func(BridgeParts) bridge.Runner
 
-	Timing   barrier.Timing // zero fields take barrier.DefaultTiming's
-	Lease    time.Duration  // of the coordinator; 0: its default
-	Poll     time.Duration  // of the source; 0: its default
+	Timing   barrier.Timing // zero fields default to barrier.DefaultTiming
+	Lease    time.Duration  // coordinator lease; 0 for the default
+	Poll     time.Duration  // source polling interval; 0 for the default
 	Logger   *slog.Logger
 	LogLevel *slog.LevelVar   // set from the document; may be nil
 	Now      func() time.Time // nil: time.Now
 }
 
-// BridgeParts are what a data path is made of.
+// BridgeParts holds the dependencies passed to BridgeConfig.Runner.
 type BridgeParts struct {
 	Member     string
-	Name       string        // of the bridge
-	Leases     bridge.Leases // nil: there is no store of leases
+	Name       string        // bridge name
+	Leases     bridge.Leases // nil without a lease store
 	SecretsDir string
 	Logger     *slog.Logger
 }
 
-// Bridge is a running member of a message bridge: its host, its data path and its control surface. It owns a goroutine for each
-// and ends them in Close.
+// Bridge is a running bridge member, consisting of a host, a data path and an admin API. Close
+// stops their goroutines.
 type Bridge struct {
 	host     *bridgehost.Host
 	listener net.Listener
@@ -64,10 +64,10 @@ type Bridge struct {
 	closers  []func() error
 	stop     context.CancelFunc
 	ended    chan struct{} // closed when everything has ended
-	err      error         // how; read after ended
+	err      error         // valid once ended is closed
 }
 
-// check says all that is wrong with the settings.
+// check validates the settings and reports all errors together.
 func (c BridgeConfig) check() error {
 	var errs []error
 	for name, id := range map[string]string{"member id": c.Member, "name": c.Name, "cohort": c.Cohort} {
@@ -79,7 +79,8 @@ func (c BridgeConfig) check() error {
 		errs = append(errs, errors.New("a member of a cohort needs a member id: --member-id"))
 	}
 	if c.Initial != nil {
-		if _, err := document.ParseFor(c.Initial, c.process()); err != nil { // what this process cannot run it does not leave to others
+		// never store a document this process cannot run
+		if _, err := document.ParseFor(c.Initial, c.process()); err != nil {
 			errs = append(errs, fmt.Errorf("the initial document: %w", err))
 		}
 	}
@@ -89,13 +90,13 @@ func (c BridgeConfig) check() error {
 	return errors.Join(errs...)
 }
 
-// process is what a document may count on.
+// process returns the member ID and available stores, for validating documents.
 func (c BridgeConfig) process() document.Process {
 	return document.Process{MemberID: c.Member, RolloutStore: c.RolloutStore != "", LeaseStore: c.LeaseStore != ""}
 }
 
-// StartBridge starts a member; it returns when its control surface answers, and goes on until Close, or until it must be
-// replaced.
+// StartBridge starts a member and returns once its admin API is listening. The member runs until it
+// is closed or must be replaced.
 func StartBridge(ctx context.Context, cfg BridgeConfig) (_ *Bridge, err error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -143,7 +144,7 @@ func StartBridge(ctx context.Context, cfg BridgeConfig) (_ *Bridge, err error) {
 	return b, nil
 }
 
-// openRollouts opens the cohort's store and this member's memory.
+// openRollouts opens the rollout store and this member's local state.
 func (b *Bridge) openRollouts(ctx context.Context, cfg BridgeConfig) (*bridgehost.Rollouts, error) {
 	s, err := openCohortStore(ctx, cfg.RolloutStore, cfg.Cohort)
 	if err != nil {
@@ -160,7 +161,7 @@ func (b *Bridge) openRollouts(ctx context.Context, cfg BridgeConfig) (*bridgehos
 	}, nil
 }
 
-// run serves and follows the source; the first of them that ends by itself ends the other.
+// run starts the admin server and the host. If either stops, the other is stopped too.
 func (b *Bridge) run(ctx context.Context) {
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	b.stop = stop
@@ -180,13 +181,13 @@ func (b *Bridge) run(ctx context.Context) {
 		closing, cancel := context.WithTimeout(context.Background(), adminGrace)
 		defer cancel()
 		if b.server.Shutdown(closing) != nil {
-			_ = b.server.Close() // who asks has had its time
+			_ = b.server.Close() // the grace period has expired
 		}
 		b.err = errors.Join(err, <-served, b.closeAll())
 	}()
 }
 
-// adminGrace is how long a request to the control surface may take when the process ends.
+// adminGrace is how long shutdown waits for admin API requests.
 const adminGrace = 2 * time.Second
 
 func (b *Bridge) closeAll() error {
@@ -198,16 +199,17 @@ func (b *Bridge) closeAll() error {
 	return err
 }
 
-// Addr is where the control surface listens.
+// Addr returns the admin API's listen address.
 func (b *Bridge) Addr() string { return b.listener.Addr().String() }
 
-// Wait returns when the member has ended, and how.
+// Wait blocks until the member stops and returns its error, if any.
 func (b *Bridge) Wait() error {
 	<-b.ended
 	return b.err
 }
 
-// Close stops intake, drains and stops, within the document's timeouts, or until ctx ends.
+// Close stops accepting messages and drains in-flight ones within the document's timeouts. It
+// returns early if ctx is done.
 func (b *Bridge) Close(ctx context.Context) error {
 	b.stop()
 	select {

@@ -22,7 +22,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/dynamoconn"
 )
 
-// scheme is what a URL begins with. URLs are not told in errors: they may hold passwords.
+// scheme returns a URL's scheme. Errors must not include the full URL, which may contain a
+// password.
 func scheme(url string) string {
 	s, _, _ := strings.Cut(url, ":")
 	return s
@@ -48,16 +49,17 @@ func openSource(ctx context.Context, url, name string) (source.Source, error) {
 	return nil, errors.New("source: it is none of file:PATH, postgres://USER@HOST/DATABASE and dynamodb:TABLE")
 }
 
-// cohortStore is one cohort in a rollout store, or one lease.
+// cohortStore is a store opened for one cohort or one session lease.
 type cohortStore struct {
 	barrier.Store
 	barrier.Leases
 	barrier.Artefacts
-	evidenceTTL time.Duration // that proposals need; 0: the barrier's default
+	evidenceTTL time.Duration // health report lifetime; 0 for the barrier's default
 	close       func() error
 }
 
-// dynamoEvidenceTTL outlives the margin of a store without a clock of its own, and two polls.
+// dynamoEvidenceTTL covers two polls plus the clock skew and request timeout allowed for DynamoDB,
+// which has no server clock.
 const dynamoEvidenceTTL = dynamo.DefaultClockSkew + dynamo.DefaultRequestTimeout + 3*time.Second
 
 func openCohortStore(ctx context.Context, url, cohort string) (*cohortStore, error) {
@@ -88,11 +90,12 @@ func openCohortStore(ctx context.Context, url, cohort string) (*cohortStore, err
 	return nil, errors.New("it is none of memory:, sqlite:PATH, postgres://USER@HOST/DATABASE and dynamodb:TABLE")
 }
 
-// bridgeConns bounds the connections of one store of a bridge's member to Postgres: it speaks for one member alone.
+// bridgeConns limits PostgreSQL connections per store. A few suffice, because each store serves one
+// member.
 const bridgeConns = 4
 
-// MigrateBridge makes, or brings to this build's version, what a bridge's source and stores keep their rows in. What is empty is
-// left out, and files and memory need nothing.
+// MigrateBridge creates or upgrades the tables of a bridge's source and stores. It skips empty,
+// file and memory URLs.
 func MigrateBridge(ctx context.Context, sourceURL string, stores ...string) error {
 	var errs []error
 	switch scheme(sourceURL) {
@@ -120,11 +123,12 @@ func createTable(ctx context.Context, url string) error {
 	return dynamo.CreateTable(ctx, client, table)
 }
 
-// sessionLeases are the leases of exclusive sessions: each is a cohort of its own in the store, of which nothing but the lease is
-// used. They outlive rollout cohorts: what is replaced and what replaces it never hold a session together.
+// sessionLeases provides the leases of exclusive sessions. Each lease is stored as a separate
+// cohort, independent of the rollout cohort. An old cohort and its replacement therefore never hold
+// a session at the same time.
 type sessionLeases struct {
 	url  string
-	name string // of the bridge
+	name string // bridge name
 
 	mu   sync.Mutex
 	open map[string]*cohortStore
@@ -132,7 +136,7 @@ type sessionLeases struct {
 
 var _ bridge.Leases = (*sessionLeases)(nil)
 
-// openTimeout bounds how long opening a lease's store may take.
+// openTimeout is the timeout for opening a lease store.
 const openTimeout = 10 * time.Second
 
 // Session implements bridge.Leases.
@@ -144,7 +148,7 @@ func (l *sessionLeases) Session(id string) (barrier.Leases, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
-	sum := sha256.Sum256([]byte(l.name + "\x00" + id)) // both together may be longer than a cohort's name
+	sum := sha256.Sum256([]byte(l.name + "\x00" + id)) // hash to fit the cohort name limit
 	s, err := openCohortStore(ctx, l.url, "lease-"+hex.EncodeToString(sum[:16]))
 	if err != nil {
 		return nil, fmt.Errorf("lease store: %w", err)

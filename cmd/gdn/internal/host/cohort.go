@@ -13,14 +13,16 @@ import (
 	"github.com/guardyn-edge/guardyn/store"
 )
 
-// cohortName is what the one cohort of a platform is called in its database.
+// cohortName is the name of the edge node cohort in the database.
 const cohortName = "nodes"
 
-// decider says what the control plane's rows take over of a step of a rollout: control.Service.Decided.
+// decider maps a rollout transition to changes in the control plane's tables. It is implemented by
+// control.Service.Decided.
 type decider func(context.Context, control.DecisionFacts) (control.Decision, error)
 
-// openCohort opens the rollout store on db's connections and joins the two, so that what concerns both is one transaction. decided
-// and then trace are called within the cohort's steps, the first of which its caller takes; they need not be ready before.
+// openCohort opens the rollout store on db's connections so that both can be updated in one
+// transaction. Each rollout transition calls decided, then trace. Neither is called before the
+// caller first changes the cohort.
 func openCohort(ctx context.Context, db *store.DB, decided decider, trace func(*barrier.Rollout)) (*sqlstore.Store, error) {
 	writer, reader := db.Pools()
 	cohort, err := sqlstore.New(ctx, writer, sqlstore.Dialect(db.Kind()), cohortName, sqlstore.ReadFrom(reader),
@@ -41,16 +43,16 @@ func openCohort(ctx context.Context, db *store.DB, decided decider, trace func(*
 	return cohort, nil
 }
 
-// newCoordinator returns what decides rollouts while this process, of all control planes, holds the lease.
+// newCoordinator returns a coordinator that decides rollouts while this process holds the lease.
 func (c *Control) newCoordinator() *barrier.Coordinator {
-	const most = barrier.MaxNameBytes / 2 // something random is added
+	const most = barrier.MaxNameBytes / 2 // leave space for a random suffix
 	holder := instance(c.Addr())
 	return barrier.NewCoordinator(barrier.CoordinatorOptions{
 		Store: noting{c.cohort, &c.rollouts}, Leases: c.cohort, Holder: holder[:min(len(holder), most)], Lease: c.cfg.Lease, Logger: c.cfg.Logger,
 	})
 }
 
-// instance names this process for people: its machine, and where it listens there.
+// instance returns a readable process identifier: the host name and listen address.
 func instance(listens string) string {
 	name, err := os.Hostname()
 	if err != nil {

@@ -25,33 +25,32 @@ import (
 	"github.com/guardyn-edge/guardyn/store"
 )
 
-// Control is a running control plane: a store, the cohort in its database, the service on both, a coordinator of rollouts, and the API
-// that listens. It owns four goroutines (the service's work, the coordinator's, the listener's, the one that waits for these), one more
-// when it sends traces, and ends them in Close.
+// Control is a running control plane: the database, rollout store, service, rollout coordinator and
+// API server. Close stops all of its goroutines.
 type Control struct {
 	cfg      ControlConfig
 	db       *store.DB
 	cohort   *sqlstore.Store
 	rollouts telemetry.Rollouts
-	tracer   *telemetry.Tracer // nil: nobody takes traces
+	tracer   *telemetry.Tracer // nil if tracing is disabled
 	trace    *rolloutTrace
 	svc      *control.Service
 	listener net.Listener
 	handler  *api.Handler
 	server   *http.Server
 
-	drain    context.CancelFunc // ends long polls, and coordinating
+	drain    context.CancelFunc // stops long polls and the coordinator
 	stopWork context.CancelFunc // ends the service's background work
 	ended    chan struct{}      // closed when all goroutines are done
 	failed   chan struct{}      // closed when fault is set
 	fail     sync.Once
 	fault    error // the first failure
 	close    sync.Once
-	err      error // of Close
+	err      error // result of Close
 }
 
-// StartControl opens the database, whose schema it migrates when cfg says so or the database is SQLite,
-// listens, and serves. ctx bounds the start alone; a running Control is ended by Close.
+// StartControl opens the database and starts serving the API. It migrates the schema if cfg.Migrate
+// is set or the database is SQLite. ctx applies only to startup; call Close to stop.
 func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -68,7 +67,8 @@ func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 	if c.db, err = store.Open(ctx, cfg.DatabaseURL, store.RequirePrimary()); err != nil {
 		return nil, err
 	}
-	// The service is made on what calls it. Nothing changes the cohort before start has both.
+	// The service and the rollout store depend on each other. This callback cannot run before start
+	// has set c.svc.
 	decided := func(ctx context.Context, f control.DecisionFacts) (control.Decision, error) {
 		return c.svc.Decided(ctx, f)
 	}
@@ -171,18 +171,18 @@ func (c *Control) failWith(err error) {
 	})
 }
 
-// Addr is what the API listens on, host:port.
+// Addr returns the API's listen address as host:port.
 func (c *Control) Addr() string { return c.listener.Addr().String() }
 
-// Store is the control plane's store, for what has no route: the first operator (control.Bootstrap). Close
-// closes it.
+// Store returns the database, for operations without an API route such as control.Bootstrap. It is
+// valid until Close.
 func (c *Control) Store() control.Store { return c.db }
 
-// Service is the running control plane without HTTP.
+// Service returns the service behind the HTTP API.
 func (c *Control) Service() *control.Service { return c.svc }
 
-// Wait returns when the control plane cannot go on, with the reason, or was closed, with nil. After the former
-// the caller still calls Close.
+// Wait blocks until the control plane fails or is closed, and returns the failure, if any. The
+// caller must still call Close after a failure.
 func (c *Control) Wait() error {
 	select {
 	case <-c.failed:
@@ -197,8 +197,9 @@ func (c *Control) Wait() error {
 	}
 }
 
-// Close gives the coordinator's lease back, stops listening, answers long polls at once and other requests to their end, writes
-// what was heard of nodes, and closes the database. When ctx ends first, requests that are left are cut off.
+// Close releases the coordinator lease, stops listening, ends long polls and waits for other
+// requests. It then saves pending node reports and closes the database. If ctx is done first,
+// remaining requests are aborted.
 func (c *Control) Close(ctx context.Context) error {
 	c.close.Do(func() {
 		c.drain()
@@ -213,7 +214,7 @@ func (c *Control) Close(ctx context.Context) error {
 	return c.err
 }
 
-// release gives back what a start took, as far as it came, once nothing that it began runs.
+// release frees the resources of a complete or partial start. All goroutines must have stopped.
 func (c *Control) release() error {
 	if c.handler != nil {
 		c.handler.Close()

@@ -20,45 +20,50 @@ const (
 	DefaultLease       = 10 * time.Second
 )
 
-// ControlConfig is everything that a control plane is told. SigningKey is required.
+// ControlConfig configures a control plane. SigningKey is required.
 type ControlConfig struct {
-	// DatabaseURL (GUARDYN_DATABASE_URL) is sqlite:PATH or postgres://…; DefaultDatabaseURL when empty.
+	// DatabaseURL (GUARDYN_DATABASE_URL) is sqlite:PATH or postgres://…; DefaultDatabaseURL when
+	// empty.
 	DatabaseURL string
-	// Migrate brings a Postgres schema to this build's version at the start, which otherwise is the business
-	// of gdn migrate. A SQLite file is always migrated, and created when there is none.
+	// Migrate upgrades a PostgreSQL schema at startup instead of requiring gdn migrate. A SQLite
+	// database is always created and migrated as needed.
 	Migrate bool
-	// SigningKey (GUARDYN_CONFIG_SIGNING_KEY) seals snapshots: an Ed25519 seed, 64 hex digits.
+	// SigningKey (GUARDYN_CONFIG_SIGNING_KEY) signs snapshots. The variable holds an Ed25519 seed
+	// as 64 hex digits.
 	SigningKey seal.SigningKey
-	// TrustedKeys (GUARDYN_CONFIG_PUBLIC_KEYS) are the public keys that nodes were given, separated by
-	// commas, when this process shall know them: what is sealed must open with one. By default the signing
-	// key's own public half alone.
+	// TrustedKeys (GUARDYN_CONFIG_PUBLIC_KEYS, comma-separated) are the public keys that nodes
+	// trust. One of them must verify each new snapshot. The default is the signing key's public
+	// key.
 	TrustedKeys seal.TrustedKeys
-	// SecretRecipient (GUARDYN_SECRET_RECIPIENT) is the age recipient (age1…) that private keys are sealed to before they come here;
-	// empty: members are told that there is none.
+	// SecretRecipient (GUARDYN_SECRET_RECIPIENT) is the optional age recipient (age1…) that clients
+	// use to encrypt TLS private keys before upload.
 	SecretRecipient string
-	// Listen (GUARDYN_LISTEN) is where the API listens, host:port; DefaultListen when empty. Port 0 takes a
-	// free one.
+	// Listen (GUARDYN_LISTEN) is the API's host:port, or DefaultListen if empty. Port 0 picks a
+	// free port.
 	Listen string
-	// AllowedOrigins (GUARDYN_ALLOWED_ORIGINS) are prefixes, separated by commas, that origins may have
-	// although they are private or loopback.
+	// AllowedOrigins (GUARDYN_ALLOWED_ORIGINS, comma-separated) lists the private or loopback
+	// ranges allowed for origins.
 	AllowedOrigins []netip.Prefix
-	// TLSCert and TLSKey (GUARDYN_TLS_CERT, GUARDYN_TLS_KEY) are files in PEM, both or none; they are read
-	// at the start. Without them the API is plain HTTP, which belongs behind a proxy or on loopback.
+	// TLSCert and TLSKey (GUARDYN_TLS_CERT, GUARDYN_TLS_KEY) are PEM files read at startup. Set
+	// both or neither. Without them the API uses plain HTTP and should be behind a proxy or on
+	// loopback.
 	TLSCert, TLSKey string
-	// MaxConns bounds connections; one beyond it waits to be accepted. DefaultMaxConns when 0.
+	// MaxConns limits open connections; further ones wait to be accepted. Zero means
+	// DefaultMaxConns.
 	MaxConns int
-	// Lease is how long a coordinator of rollouts that died is waited for, and how long its successor waits again before it decides,
-	// barrier.MinLease to barrier.MaxLease; DefaultLease when 0.
+	// Lease is the rollout coordinator's lease duration, between barrier.MinLease and
+	// barrier.MaxLease. After a coordinator dies, its successor waits for the lease to expire and
+	// for one more lease period before deciding. Zero means DefaultLease.
 	Lease time.Duration
-	// TraceEndpoint (GUARDYN_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_ENDPOINT) is the base URL of an OpenTelemetry collector that takes a
-	// trace of each rollout; empty: none does.
+	// TraceEndpoint (GUARDYN_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_ENDPOINT) is the base URL of an
+	// OpenTelemetry collector for rollout traces. Empty disables tracing.
 	TraceEndpoint string
-	// Logger discards when nil. Now is time.Now when nil.
+	// A nil Logger disables logging. Now defaults to time.Now.
 	Logger *slog.Logger
 	Now    func() time.Time
 }
 
-// withDefaults checks what can be checked without the outside and fills in defaults.
+// withDefaults fills in defaults and performs the validation that needs no I/O.
 func (c ControlConfig) withDefaults() (ControlConfig, error) {
 	if c.DatabaseURL == "" {
 		c.DatabaseURL = DefaultDatabaseURL

@@ -1,2 +1,3 @@
-// Package host assembles rooms into processes: the control plane that listens, and the edge node that serves.
+// Package host wires Guardyn's packages together into a running control plane, edge node or bridge
+// member.
 package host

@@ -32,33 +32,33 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Edge is a running edge node: the agent, its part in rollouts with what judges them, and the servers that answer from what it
-// installs. It owns a goroutine for each and ends them in Close.
+// Edge is a running edge node: the configuration agent, rollout member, health checks and DNS, HTTP
+// and admin servers. Close stops all of their goroutines.
 type Edge struct {
 	cfg   EdgeConfig
 	live  edge.Live
 	state *durable.Dir
 
 	rollouts telemetry.Rollouts
-	tracer   *telemetry.Tracer // nil: nobody takes traces
+	tracer   *telemetry.Tracer // nil if tracing is disabled
 
 	source *api.NodeClient
 	remote *remote.Client
-	voter  *tracedVoter // over remote
+	voter  *tracedVoter // wraps remote
 	agent  *node.Agent
-	access *accessLog // nil: there is none
+	access *accessLog // nil if disabled
 	prober *probe.Prober
-	pools  *pool.Monitor   // of the origins of every view
-	checks *health.Checker // of the origins of the view that is served
-	// functions compiles and runs those of every view.
+	pools  *pool.Monitor   // origin state, shared across views
+	checks *health.Checker // checks the live view's origins
+	// functions compiles and runs WebAssembly functions for all views.
 	functions *function.Engine
 	dns       *dns.Server
 	web       *web.Server
-	cache     *cache.Cache // of answers; nil: there is none
-	// dnsZones and webZones are counts of single zones, nil when no metric names any.
+	cache     *cache.Cache // nil if caching is disabled
+	// dnsZones and webZones hold per-zone counters. They are nil if per-zone metrics are disabled.
 	dnsZones *perzone.Set[dns.ZoneCounts]
 	webZones *perzone.Set[web.ZoneCounts]
-	expiry   expiry // of the certificates that are served
+	expiry   expiry // earliest certificate expiry
 	admin    *http.Server
 
 	adminListener net.Listener
@@ -71,8 +71,9 @@ type Edge struct {
 	err           error
 }
 
-// StartEdge takes the state directory, listens, serves what the directory holds, and starts to poll. A control
-// plane that is away is no error. ctx bounds the start alone; a running Edge is ended by Close.
+// StartEdge locks the state directory, serves the stored configuration and starts polling. It
+// succeeds even if the control plane is unreachable. ctx applies only to startup; call Close to
+// stop.
 func StartEdge(ctx context.Context, cfg EdgeConfig) (_ *Edge, err error) {
 	if cfg, err = cfg.withDefaults(); err != nil {
 		return nil, err
@@ -111,7 +112,8 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// The disk first: no query meets an empty node that could have answered.
+	// Load the stored configuration before listening, so that the first queries do not reach an
+	// empty node.
 	if _, err := e.agent.Boot(ctx); err != nil {
 		return err
 	}
@@ -147,7 +149,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// run starts what runs until Close.
+// run starts the node's background goroutines.
 func (e *Edge) run() {
 	work, stop := context.WithCancel(context.Background())
 	e.stop = stop
@@ -187,7 +189,7 @@ func (e *Edge) failWith(err error) {
 	})
 }
 
-// Prepare implements node.Host: it compiles c, sharing with the view that is served.
+// Prepare implements node.Host. It compiles c, reusing unchanged parts of the live view.
 func (e *Edge) Prepare(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (node.Prepared, error) {
 	begun := e.cfg.Now()
 	view, err := edge.Compile(e.live.Load(), c.Snapshot(), generation, edge.Options{
@@ -219,12 +221,13 @@ func (c compiled) Swap() {
 	c.e.voter.swapped(c.generation)
 }
 
-// DNSAddr, HTTPAddr and AdminAddr are what the node listens on, host:port.
+// DNSAddr returns the DNS listen address as host:port. HTTPAddr and AdminAddr do the same for their
+// servers.
 func (e *Edge) DNSAddr() string   { return e.dns.Addr().String() }
 func (e *Edge) HTTPAddr() string  { return e.web.Addr().String() }
 func (e *Edge) AdminAddr() string { return e.adminListener.Addr().String() }
 
-// HTTPSAddr is the same for HTTPS, empty when the node does not serve it.
+// HTTPSAddr returns the HTTPS listen address, or "" if HTTPS is disabled.
 func (e *Edge) HTTPSAddr() string {
 	if a := e.web.TLSAddr(); a != nil {
 		return a.String()
@@ -232,11 +235,11 @@ func (e *Edge) HTTPSAddr() string {
 	return ""
 }
 
-// Status is what the agent does now.
+// Status returns the agent's current status.
 func (e *Edge) Status() node.Status { return e.agent.Status() }
 
-// Wait returns when the node cannot go on, with the reason, or was closed, with nil. After the former the
-// caller still calls Close.
+// Wait blocks until the node fails or is closed, and returns the failure, if any. The caller must
+// still call Close after a failure.
 func (e *Edge) Wait() error {
 	select {
 	case <-e.failed:
@@ -251,8 +254,8 @@ func (e *Edge) Wait() error {
 	}
 }
 
-// Close stops polling and listening, answers what is under way, and gives the state directory back. When ctx
-// ends first, connections that are left are cut off.
+// Close stops polling and listening, waits for in-flight requests and unlocks the state directory.
+// If ctx is done first, remaining connections are closed.
 func (e *Edge) Close(ctx context.Context) error {
 	e.close.Do(func() {
 		e.stop()
@@ -271,7 +274,7 @@ func (e *Edge) Close(ctx context.Context) error {
 	return e.err
 }
 
-// release gives back what a start took, as far as it came.
+// release frees the resources of a complete or partial start.
 func (e *Edge) release() error {
 	if e.stop == nil {
 		if e.dns != nil {

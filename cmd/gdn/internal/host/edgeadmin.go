@@ -15,7 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// deepHealth is the answer of /deephealth.
+// deepHealth is the response body of /deephealth.
 type deepHealth struct {
 	Serving     bool                `json:"serving"`
 	Version     uint64              `json:"version"`
@@ -23,8 +23,8 @@ type deepHealth struct {
 	Epoch       uint64              `json:"epoch"`
 	ContentHash string              `json:"content_hash"`
 	Zones       int                 `json:"zones"`
-	LastPoll    time.Time           `json:"last_poll,omitzero"` // that was answered
-	PollsFailed int                 `json:"polls_failed"`       // since then
+	LastPoll    time.Time           `json:"last_poll,omitzero"` // last successful poll
+	PollsFailed int                 `json:"polls_failed"`       // failures since LastPoll
 	Stale       bool                `json:"freshness_stale"`
 	Ahead       bool                `json:"ahead_of_control_plane"`
 	TrustedKeys []string            `json:"trusted_keys"`
@@ -33,11 +33,11 @@ type deepHealth struct {
 }
 
 const (
-	// maxAdminConns bounds connections to the admin address; one beyond it waits to be accepted.
+	// maxAdminConns limits admin connections. Further ones wait to be accepted.
 	maxAdminConns = 64
-	// adminWriteTimeout bounds an answer, a profile over time included.
+	// adminWriteTimeout is long enough for CPU profiles and execution traces.
 	adminWriteTimeout = 2 * time.Minute
-	// maxScrapes bounds answers of /metrics under way; others are 503.
+	// maxScrapes limits concurrent /metrics requests. Further ones get 503.
 	maxScrapes = 4
 )
 

@@ -2,7 +2,7 @@ package host
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Of the cache; all are absent without one.
+// Cache metrics, exported only if the cache is enabled.
 var (
 	descCacheRequests  = desc("cache_requests_total", "Requests to zones that cache, by what the cache did for them.", "result")
 	descCacheCollapsed = desc("cache_collapsed_total", "Requests that waited for another's answer, by what came of it.", "result")

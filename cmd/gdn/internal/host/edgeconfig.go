@@ -17,62 +17,68 @@ import (
 
 // Defaults of an EdgeConfig.
 const (
-	// DefaultPollWait is how long a node asks the control plane to hold a poll.
+	// DefaultPollWait is the default duration of a long poll.
 	DefaultPollWait = 50 * time.Second
-	// maxServiceAddresses bounds, for each family, what a proxied name answers with: that must fit into a
-	// small DNS answer.
+	// maxServiceAddresses limits the addresses per IP family for proxied names, so that they fit in
+	// a small DNS response.
 	maxServiceAddresses = 16
-	// MinCacheMemory is the least that a cache may take.
+	// MinCacheMemory is the minimum cache size.
 	MinCacheMemory zone.Size = cache.MinMemory
 )
 
-// EdgeConfig is everything that an edge node is told. APIURL, Token, PublicKeys and StateDir are required.
+// EdgeConfig configures an edge node. APIURL, Token, PublicKeys and StateDir are required.
 type EdgeConfig struct {
-	// APIURL (GUARDYN_API_URL) is the control plane, Token (GUARDYN_NODE_TOKEN) the node's own credential.
+	// APIURL (GUARDYN_API_URL) is the control plane's URL. Token (GUARDYN_NODE_TOKEN) authenticates
+	// the node.
 	APIURL, Token string
 	// PublicKeys (GUARDYN_CONFIG_PUBLIC_KEYS) are the keys that a configuration may be signed with.
 	PublicKeys seal.TrustedKeys
-	// StateDir (GUARDYN_STATE_DIR) keeps the installed configuration and what protects against replay. One
-	// process at a time uses it.
+	// StateDir (GUARDYN_STATE_DIR) stores the installed configuration and replay protection state.
+	// Only one process can use it at a time.
 	StateDir string
-	// DNSAddr (GUARDYN_DNS_LISTEN), HTTPAddr (GUARDYN_HTTP_LISTEN) and AdminAddr (GUARDYN_ADMIN_LISTEN) are
-	// host:port; port 0 takes a free one. The admin address answers anybody who reaches it: keep it on loopback
-	// or a private network.
+	// DNSAddr (GUARDYN_DNS_LISTEN), HTTPAddr (GUARDYN_HTTP_LISTEN) and AdminAddr
+	// (GUARDYN_ADMIN_LISTEN) are host:port listen addresses. Port 0 picks a free port. The admin
+	// server is unauthenticated, so keep it on loopback or a private network.
 	DNSAddr, HTTPAddr, AdminAddr string
-	// HTTPSAddr (GUARDYN_HTTPS_LISTEN) is the same for HTTPS; empty: it is not served.
+	// HTTPSAddr (GUARDYN_HTTPS_LISTEN) is the HTTPS listen address. Empty disables HTTPS.
 	HTTPSAddr string
-	// SecretIdentities (GUARDYN_SECRET_IDENTITIES) open the private keys of TLS hosts. A node refuses a configuration with a key
-	// that none of them opens.
+	// SecretIdentities (GUARDYN_SECRET_IDENTITIES) decrypt TLS private keys. The node rejects a
+	// configuration with a key that it cannot decrypt.
 	SecretIdentities Identities
-	// ServiceAddresses (GUARDYN_EDGE_ADDRESSES) are what proxied names answer with, at most 16 of a family.
+	// ServiceAddresses (GUARDYN_EDGE_ADDRESSES) are the addresses that proxied names resolve to, at
+	// most 16 per IP family.
 	ServiceAddresses []netip.Addr
-	// AllowedOrigins (GUARDYN_ALLOWED_ORIGINS) are ranges that origins may be in although they are private or
-	// loopback.
+	// AllowedOrigins (GUARDYN_ALLOWED_ORIGINS) lists the private or loopback ranges allowed for
+	// origins.
 	AllowedOrigins []netip.Prefix
-	// RateLimitExempt (GUARDYN_RATE_LIMIT_EXEMPT) are clients that DNS response-rate limiting passes over.
+	// RateLimitExempt (GUARDYN_RATE_LIMIT_EXEMPT) lists clients exempt from DNS response rate
+	// limiting.
 	RateLimitExempt []netip.Prefix
-	// NSID (GUARDYN_DNS_NSID) is what tells this node apart in DNS answers to clients that ask (RFC 5001), at most
-	// 128 bytes; empty tells nothing. VersionClients (GUARDYN_DNS_VERSION_CLIENTS) are who may ask CHAOS TXT
-	// version.guardyn. for the version that is served.
+	// NSID (GUARDYN_DNS_NSID) is an optional name server identifier (RFC 5001) of up to 128 bytes.
+	// VersionClients (GUARDYN_DNS_VERSION_CLIENTS) lists the clients allowed to query CHAOS TXT
+	// "version.guardyn." for the served version.
 	NSID           string
 	VersionClients []netip.Prefix
-	// Interval between polls, default nodeproto.DefaultInterval; Wait of a long poll, default
-	// DefaultPollWait, negative for none.
+	// Interval is the time between polls (default nodeproto.DefaultInterval). Wait is the long-poll
+	// duration (default DefaultPollWait); a negative value disables long polling.
 	Interval, Wait time.Duration
-	// FunctionMemory (GUARDYN_FUNCTION_MEMORY) is how much memory all calls of functions together may hold, default 1 GiB.
+	// FunctionMemory (GUARDYN_FUNCTION_MEMORY) limits the total memory of concurrent function
+	// calls. The default is 1 GiB.
 	FunctionMemory zone.Size
-	// CacheMemory (GUARDYN_CACHE_MEMORY) is what cached answers may take, MinCacheMemory at least; 0: cache.DefaultMemory, negative:
-	// nothing is cached.
+	// CacheMemory (GUARDYN_CACHE_MEMORY) is the cache size, at least MinCacheMemory. Zero means
+	// cache.DefaultMemory, and a negative value disables caching.
 	CacheMemory zone.Size
-	// AccessLog (GUARDYN_ACCESS_LOG) takes a JSON record of each request that the zone's log_sampling picks: "stdout", or
-	// a file that is appended to; empty: there is none.
+	// AccessLog (GUARDYN_ACCESS_LOG) is "stdout" or a file to append to. It receives a JSON record
+	// for each request sampled by the zone's log_sampling setting. Empty disables the log.
 	AccessLog string
-	// TraceEndpoint (GUARDYN_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_ENDPOINT) is the base URL of an OpenTelemetry collector that takes the
-	// node's part in the trace of each rollout, and traces of the requests that zones' trace_sampling picks; empty: none does.
+	// TraceEndpoint (GUARDYN_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_ENDPOINT) is the base URL of an
+	// OpenTelemetry collector. It receives rollout spans and the requests sampled by each zone's
+	// trace_sampling setting. Empty disables tracing.
 	TraceEndpoint string
-	// MetricsZones (GUARDYN_METRICS_ZONES) are the zones that metrics name, at most perzone.Max; the zero value: none.
+	// MetricsZones (GUARDYN_METRICS_ZONES) selects up to perzone.Max zones for per-zone metrics.
+	// The zero value selects none.
 	MetricsZones perzone.Selection
-	// Logger discards when nil. Now is time.Now when nil.
+	// A nil Logger disables logging. Now defaults to time.Now.
 	Logger *slog.Logger
 	Now    func() time.Time
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/web"
 )
 
-// pruneInterval is how often machine code goes from the disk that no function has any more.
+// pruneInterval is how often unused compiled functions are removed from disk.
 const pruneInterval = 10 * time.Minute
 
-// openFunctions makes what compiles and runs the functions of zones. Machine code is kept in the state directory.
+// openFunctions creates the function engine, which caches compiled code in the state directory.
 func (e *Edge) openFunctions() (err error) {
 	e.functions, err = function.New(function.Config{
 		Dir: filepath.Join(e.cfg.StateDir, "functions"), Memory: int64(e.cfg.FunctionMemory), Logger: e.cfg.Logger, Now: e.cfg.Now,
@@ -22,7 +22,7 @@ func (e *Edge) openFunctions() (err error) {
 	return err
 }
 
-// pruneFunctions keeps what is on disk to what is served, until ctx ends.
+// pruneFunctions periodically deletes unused compiled code until ctx is done.
 func (e *Edge) pruneFunctions(ctx context.Context) {
 	tick := time.NewTicker(pruneInterval)
 	defer tick.Stop()
@@ -33,7 +33,7 @@ func (e *Edge) pruneFunctions(ctx context.Context) {
 		case <-tick.C:
 		}
 		if e.live.Load() == nil {
-			continue // what is on disk may be what it will be given
+			continue // the first configuration may need the cached code
 		}
 		if err := e.functions.Prune(); err != nil {
 			e.cfg.Logger.Warn("machine code of functions was not removed", "error", err)
@@ -56,7 +56,8 @@ var (
 	descZoneFunctionPeak    = desc("zone_function_memory_peak_bytes", "The most memory that one call of the function had.", "zone", "function")
 )
 
-// collectFunctions sends what was counted of functions; of single ones for the zones that metrics name.
+// collectFunctions exports node-wide function metrics, and per-function metrics for the selected
+// zones.
 func (e *Edge) collectFunctions(out chan<- prometheus.Metric) {
 	send := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, kind, v, labels...)

@@ -12,7 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// edgeCollector reads the node's counters when it is scraped; serving knows nothing of Prometheus.
+// edgeCollector reads the node's counters at scrape time, so the serving code does not depend on
+// Prometheus.
 type edgeCollector struct{ e *Edge }
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -53,20 +54,20 @@ var (
 	descHTTPConns   = desc("http_connections", "Open client connections.")
 )
 
-// Of traces; absent when nobody takes them.
+// Tracing metrics, exported only if tracing is enabled.
 var (
 	descSpans     = desc("trace_spans_total", "Spans that the collector took.")
 	descSpansLost = desc("trace_spans_lost_total", "Spans that did not reach the collector: too many waited, or it did not take them.", "reason")
 )
 
-// Of single zones; absent unless the operator asks for them.
+// Per-zone metrics, exported only for the zones in GUARDYN_METRICS_ZONES.
 var (
 	descZoneHTTP    = desc("zone_http_requests_total", "HTTP requests by zone and status class.", "zone", "class")
 	descZoneSeconds = desc("zone_http_request_duration_seconds", "Time from the head of an HTTP request to the end of its answer, by zone.", "zone")
 	descZoneDNS     = desc("zone_dns_queries_total", "DNS queries by zone and response code, those whose answer rate limiting held back included.", "zone", "rcode")
 )
 
-// Of TLS.
+// TLS metrics.
 var (
 	descHandshakes     = desc("tls_handshakes_total", "TLS handshakes that succeeded, by version.", "version")
 	descResumed        = desc("tls_resumed_total", "Of them, those that resumed a session.")
@@ -74,7 +75,7 @@ var (
 	descCertEnd        = desc("tls_certificate_expires_seconds", "When the certificate that ends first does, in Unix time; absent without any.")
 )
 
-// Of the node's part in rollouts; all are absent while it takes no part.
+// Rollout metrics, exported only while the node is in the cohort.
 var (
 	descDiverged    = rolloutDesc("diverged", "1 while this node cannot follow what the cohort has decided.")
 	descTerminal    = rolloutDesc("terminal", "1 while this node has given up for now on building or serving what was decided.")
@@ -86,7 +87,7 @@ func rolloutDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("guardyn_rollout_"+name, help, labels, nil)
 }
 
-// Describe sends nothing: which metrics there are follows what was counted.
+// Describe sends no descriptors, because the set of metrics varies between scrapes.
 func (edgeCollector) Describe(chan<- *prometheus.Desc) {}
 
 func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
@@ -184,7 +185,8 @@ func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
 	c.e.collectZones(out)
 }
 
-// collectZones sends what is counted of single zones: of each at most 28 series of HTTP and one for each response code of DNS.
+// collectZones exports per-zone metrics: at most 28 HTTP series and one series per DNS response
+// code for each zone.
 func (e *Edge) collectZones(out chan<- prometheus.Metric) {
 	e.webZones.Each(func(zone string, z *web.ZoneCounts) {
 		for class, n := range z.Requests() {
@@ -207,7 +209,7 @@ func histogram(out chan<- prometheus.Metric, d *prometheus.Desc, v pool.Histogra
 	out <- prometheus.MustNewConstHistogram(d, v.Count, v.Sum, v.Buckets, labels...)
 }
 
-// statusClass names the first digit of a status.
+// statusClass returns a label such as "2xx", or "none" for class 0.
 func statusClass(class int) string {
 	if class == 0 {
 		return "none"
@@ -215,7 +217,8 @@ func statusClass(class int) string {
 	return strconv.Itoa(class) + "xx"
 }
 
-// rcodeName names a response code. 16 is BADVERS in answers of a server that speaks no TSIG (RFC 6895 §2.3).
+// rcodeName returns the name of a DNS response code. Without TSIG, 16 means BADVERS (RFC 6895
+// §2.3).
 func rcodeName(rcode int) string {
 	if rcode == mdns.RcodeBadVers {
 		return "BADVERS"

@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-// watchPools makes what checks the origins of pools and keeps what is known of them.
+// watchPools creates the origin monitor and health checker.
 func (e *Edge) watchPools() {
 	e.pools = pool.NewMonitor()
 	e.checks = health.New(health.Config{
@@ -21,8 +21,8 @@ func (e *Edge) watchPools() {
 	})
 }
 
-// tellPools has the agent acknowledge again when other origins are down than it told of, as often as it polls at
-// most, until ctx ends.
+// tellPools triggers a new acknowledgement when origin health changes, at most once per poll
+// interval. It runs until ctx is done.
 func (e *Edge) tellPools(ctx context.Context) {
 	tick := time.NewTicker(e.cfg.Interval)
 	defer tick.Stop()
@@ -33,7 +33,7 @@ func (e *Edge) tellPools(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		e.pools.Impaired() // ends ejections that have had their time
+		e.pools.Impaired() // called to clear expired ejections
 		if now := e.pools.Changes(); now != told {
 			told = now
 			e.agent.Report()
@@ -41,7 +41,7 @@ func (e *Edge) tellPools(ctx context.Context) {
 	}
 }
 
-// poolReport is what an acknowledgement says of the pools.
+// poolReport builds the origin health section of an acknowledgement.
 func (e *Edge) poolReport() *nodeproto.Pools {
 	r := &nodeproto.Pools{Checked: e.checks.Counts().Origins, Down: []nodeproto.OriginDown{}}
 	for _, i := range e.pools.Impaired() {
@@ -52,7 +52,7 @@ func (e *Edge) poolReport() *nodeproto.Pools {
 		case i.Ejected:
 			d.State = nodeproto.OriginEjected
 		default:
-			continue // in its slow start
+			continue // in slow start, not down
 		}
 		if len(r.Down) == nodeproto.MaxOriginsDown {
 			r.Omitted++
@@ -63,7 +63,8 @@ func (e *Edge) poolReport() *nodeproto.Pools {
 	return r
 }
 
-// oneLine leaves out what does not print, so that a message is as long as it looks in JSON, too.
+// oneLine replaces non-printable characters with spaces, so that JSON escaping does not inflate the
+// message.
 func oneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
@@ -84,7 +85,8 @@ var (
 	descHealthSeconds   = desc("health_check_seconds", "How long health checks took.")
 )
 
-// collectPools sends what is known of origins. No metric names one: a fleet's zones have any number of them.
+// collectPools exports aggregate origin metrics. There are no per-origin labels, because their
+// cardinality would be unbounded.
 func (e *Edge) collectPools(out chan<- prometheus.Metric) {
 	count := func(d *prometheus.Desc, v uint64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// cachePurger is the node's cache as its agent purges it.
+// cachePurger adapts the cache to node.Purger.
 type cachePurger struct{ cache *cache.Cache }
 
 // Purge implements node.Purger.
@@ -22,14 +22,15 @@ func (p cachePurger) Purge(_ context.Context, ps []zone.Purge) error {
 // Floor implements node.Purger.
 func (p cachePurger) Floor(sequence uint64) { p.cache.Floor(sequence) }
 
-// followPurges has the agent follow the log of purges when there is a cache.
+// followPurges configures the agent to follow the purge log if the cache is enabled.
 func (e *Edge) followPurges(cfg *node.Config) {
 	if e.cache != nil {
 		cfg.Purger, cfg.Purges = cachePurger{e.cache}, e.source
 	}
 }
 
-// Of purges; all are absent without a cache, and the first before the node knows its place in the log.
+// Purge metrics, exported only if the cache is enabled. The sequence is omitted until the node
+// knows its log position.
 var (
 	descPurgeSequence = desc("purge_sequence", "Number of the purge up to which this node has done all.")
 	descPurges        = desc("purges_total", "Purges that this node has done.")

@@ -14,13 +14,13 @@ import (
 	"github.com/guardyn-edge/guardyn/node"
 )
 
-// rolloutPath is where the API has the barrier for nodes.
+// rolloutPath is the API prefix of the barrier routes for nodes.
 const rolloutPath = "/v1/node/rollout"
 
-// connect makes the node's two clients of the control plane on one set of connections.
+// connect creates the configuration and rollout clients, which share a connection pool.
 func (e *Edge) connect() (err error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConnsPerHost = 4 // a poll and a watch that wait, the member's calls, an acknowledgement
+	t.MaxIdleConnsPerHost = 4 // poll, watch, rollout call and acknowledgement
 	t.MaxResponseHeaderBytes = 64 << 10
 	hc := &http.Client{Transport: t}
 	if e.source, err = api.NewNodeClient(e.cfg.APIURL, e.cfg.Token, hc); err != nil {
@@ -39,14 +39,15 @@ func (e *Edge) connect() (err error) {
 	return err
 }
 
-// newProber returns what judges trials, once the node listens.
+// newProber returns the prober that checks node health during trials. The node must already be
+// listening.
 func (e *Edge) newProber() *probe.Prober {
 	return probe.New(probe.Config{
 		Live: e.live.Load, DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr(), AllowedOrigins: e.cfg.AllowedOrigins, Now: e.cfg.Now,
 		Requests: func() probe.Requests {
 			var r probe.Requests
 			requests := e.web.Metrics().Requests
-			for _, n := range requests[1:] { // at 0 are those that nobody waited for the answer of
+			for _, n := range requests[1:] { // class 0 counts requests that the client abandoned
 				r.All += n
 			}
 			r.Failed = requests[5]
@@ -55,12 +56,12 @@ func (e *Edge) newProber() *probe.Prober {
 	})
 }
 
-// takePart takes part in rollouts until ctx ends.
+// takePart participates in rollouts until ctx is done.
 func (e *Edge) takePart(ctx context.Context) error {
 	return e.agent.RunRollouts(ctx, node.RolloutConfig{Store: e.voter, Source: e.source, Prober: judge{e.prober}})
 }
 
-// judge is a prober as the agent has it.
+// judge adapts probe.Prober to the agent's prober interface.
 type judge struct{ *probe.Prober }
 
 var _ node.Preparer = judge{}
@@ -70,30 +71,31 @@ func (j judge) Check(ctx context.Context) barrier.Health {
 	return barrier.Health{Converged: r.Converged, Detail: r.Detail}
 }
 
-// rolloutHealth is what /deephealth says of the node's part in rollouts. Of the newest that it knows: how it votes and what it
-// runs; of the store: how old that knowledge is.
+// rolloutHealth is the rollout section of /deephealth. It describes the node's state in the latest
+// known rollout and the age of that information.
 type rolloutHealth struct {
-	Cohort             bool          `json:"cohort"` // it takes part; nothing else is known of a node that does not
+	Cohort             bool          `json:"cohort"` // rollout state is reported only if true
 	Generation         uint64        `json:"generation"`
 	Version            uint64        `json:"version"`
 	State              barrier.State `json:"state"`
-	Epoch              int           `json:"epoch"` // members whose votes it takes
+	Epoch              int           `json:"epoch"` // number of voting members
 	InEpoch            bool          `json:"in_epoch"`
 	Acked              bool          `json:"acked"`
 	Nacked             bool          `json:"nacked"`
 	Converged          bool          `json:"converged"`
-	Applied            bool          `json:"applied"`         // what is decided is what it serves
-	ConfirmPending     bool          `json:"confirm_pending"` // it serves a trial
+	Applied            bool          `json:"applied"`         // serving the decided configuration
+	ConfirmPending     bool          `json:"confirm_pending"` // serving an unconfirmed trial
 	ObservedAt         time.Time     `json:"observed_at,omitzero"`
-	ObservationAge     int64         `json:"observation_age_ms"` // since it began to take part, before the first
+	ObservationAge     int64         `json:"observation_age_ms"` // time since joining, until the first read
 	Stale              bool          `json:"stale"`
-	TerminalGeneration uint64        `json:"terminal_generation"` // that it gave up on for now; 0: none
+	TerminalGeneration uint64        `json:"terminal_generation"` // generation it stopped retrying, or 0
 	TerminalReason     string        `json:"terminal_reason"`
-	// A node is told its first configuration by the control plane, never by how it is deployed.
+	// Edge nodes always skip the baseline, because the control plane supplies their first
+	// configuration.
 	BaselineOutcome barrier.BaselineOutcome `json:"baseline_outcome"`
 	BaselineReason  string                  `json:"baseline_reason"`
 
-	Trial      string `json:"trial,omitzero"` // id of the rollout on whose trial it is
+	Trial      string `json:"trial,omitzero"` // ID of the rollout on trial
 	TakenBack  string `json:"taken_back,omitzero"`
 	Flaps      uint64 `json:"flaps"`
 	Diverged   string `json:"diverged,omitzero"`

@@ -7,22 +7,23 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 )
 
-// expiry knows when the certificate of the served view that ends first does, without a pass over all zones unless that one goes. It is
-// safe for concurrent use.
+// expiry tracks the earliest certificate expiry in the live view. It rescans all zones only when
+// the earliest certificate is removed. It is safe for concurrent use.
 type expiry struct {
 	mu     sync.Mutex
 	at     time.Time
-	passes int // over all zones
+	passes int // number of full scans
 }
 
-// first is zero without any certificate.
+// first returns the earliest expiry, or the zero time if there are no certificates.
 func (x *expiry) first() time.Time {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.at
 }
 
-// swapped tells that after is served in the place of before, nil for nothing. It costs what differs.
+// swapped updates the expiry when after replaces before, which may be nil. It normally visits only
+// changed zones.
 func (x *expiry) swapped(before, after *edge.View) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -57,7 +58,7 @@ func (x *expiry) see(h *edge.TLSHost) {
 	}
 }
 
-// forgetZones gives up the counts of single zones that the node no longer has.
+// forgetZones deletes the per-zone counters of removed zones.
 func (e *Edge) forgetZones(before, after *edge.View) {
 	if e.webZones == nil {
 		return

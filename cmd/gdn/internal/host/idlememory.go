@@ -8,29 +8,30 @@ import (
 )
 
 const (
-	// idleMemoryInterval is how often an idle process looks at what memory it holds.
+	// idleMemoryInterval is the time between heap checks.
 	idleMemoryInterval = 30 * time.Second
-	// idleMemorySlack is what it may hold beyond twice what is alive, which is what it grows to by itself (GOGC=100), in octets.
+	// idleMemorySlack is the number of bytes allowed above twice the live heap, which is the normal
+	// size with GOGC=100.
 	idleMemorySlack = 64 << 20
 )
 
-// idleMemory gives back to the system what a burst of work has left behind. The runtime does that by itself only as it collects, which
-// an idle process does once in two minutes, and of memory that was full of what is dead it takes two of those.
+// idleMemory returns memory to the OS after a burst of work. The runtime would need two garbage
+// collections to do so, and an idle process collects only every two minutes.
 type idleMemory struct {
 	sample func() heapSample
 	give   func()
 }
 
-// heapSample is of one moment.
+// heapSample is a snapshot of heap statistics.
 type heapSample struct {
-	cycles uint64 // of the collector, so far
-	live   uint64 // octets that the last of them found alive
-	held   uint64 // octets that the heap has of the system
+	cycles uint64 // completed GC cycles
+	live   uint64 // live bytes after the last cycle
+	held   uint64 // heap bytes not yet returned to the OS
 }
 
 func newIdleMemory() *idleMemory { return &idleMemory{sample: sampleHeap, give: debug.FreeOSMemory} }
 
-// run looks at the memory until ctx ends.
+// run checks the heap periodically until ctx is done.
 func (m *idleMemory) run(ctx context.Context) {
 	t := time.NewTicker(idleMemoryInterval)
 	defer t.Stop()
@@ -49,7 +50,8 @@ func (m *idleMemory) run(ctx context.Context) {
 	}
 }
 
-// idleSince reports whether next to nothing was allocated: the one cycle may be that of the two minutes.
+// idleSince reports whether the process has allocated little since before. One GC cycle is allowed,
+// because the runtime forces one every two minutes.
 func (s heapSample) idleSince(before heapSample) bool { return s.cycles-before.cycles <= 1 }
 
 func sampleHeap() heapSample {

@@ -7,8 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/store"
 )
 
-// Migrate brings the tables of the control plane and those of its cohort, in the one database that rawURL names, to this
-// build's version. It can be repeated, and several processes may call it at once.
+// Migrate upgrades the control plane and rollout tables in the database at rawURL. It is idempotent
+// and safe to run from several processes at once.
 func Migrate(ctx context.Context, rawURL string) error {
 	if err := store.Migrate(ctx, rawURL); err != nil {
 		return err

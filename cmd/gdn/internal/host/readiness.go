@@ -13,21 +13,21 @@ import (
 	"github.com/guardyn-edge/guardyn/store"
 )
 
-// readiness holds the checks of /readyz beside the store's answering.
+// readiness implements the /readyz checks for schema version and signing key.
 type readiness struct {
 	db      *store.DB
-	schema  schemas // when the process started, which are the ones that it was built for
+	schema  schemas // versions at startup, which this build expects
 	own     seal.PublicKey
 	trusted seal.TrustedKeys
 
 	mu sync.Mutex
-	// The last judgement, which stands until another version is live: opening a large artefact takes time,
-	// and /readyz needs no token.
+	// The verification result is cached per live version, because verifying a large artefact is
+	// slow and /readyz is unauthenticated.
 	activation seal.SignedActivation
 	refused    string
 }
 
-// schemas are the versions of the control plane's tables and of its cohort's.
+// schemas holds the schema versions of the control plane and rollout tables.
 type schemas struct{ control, cohort int64 }
 
 func (s schemas) String() string { return fmt.Sprintf("%d.%d", s.control, s.cohort) }
@@ -65,7 +65,8 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 	return nil
 }
 
-// artefact tells why what is live does not open with this process's key or the ones that it was told to trust.
+// artefact verifies the live artefact with the trusted keys, or with this process's key if none are
+// set. It returns the reason for a failure, or "".
 func (r *readiness) artefact(ctx context.Context) (refused string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,10 +8,10 @@ import (
 
 var descResolved = rolloutDesc("resolved_total", "Rollouts that this process ended, or its database in a call of its, by outcome and kind of reason.", "outcome", "reason")
 
-// resolvedCollector tells of the rollouts that this process has ended.
+// resolvedCollector exports the number of rollouts finished by this process.
 type resolvedCollector struct{ svc *control.Service }
 
-// Describe sends nothing: before the first rollout there is nothing to tell of one.
+// Describe sends no descriptors, because no series exist before the first rollout.
 func (resolvedCollector) Describe(chan<- *prometheus.Desc) {}
 
 func (c resolvedCollector) Collect(out chan<- prometheus.Metric) {

@@ -14,7 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 )
 
-// Bounds of what is read of identities, and of what one sealed file may hold.
+// Limits on age identities and decrypted files.
 const (
 	maxIdentityFile = 64 << 10
 	maxIdentities   = 16
@@ -22,7 +22,8 @@ const (
 	identityPrefix  = "AGE-SECRET-KEY-"
 )
 
-// Identities open what was sealed to the fleet: the private keys of TLS hosts. The zero value opens nothing.
+// Identities holds the age identities that decrypt TLS private keys. The zero value cannot decrypt
+// anything.
 type Identities struct {
 	list       []age.Identity
 	recipients []string // the public halves of list
@@ -32,9 +33,9 @@ var errOtherRecipient = errors.New("it was encrypted for none of the node's iden
 
 var _ edge.Secrets = Identities{}
 
-// ParseIdentities reads GUARDYN_SECRET_IDENTITIES: X25519 identities of age (AGE-SECRET-KEY-1…), separated by commas, or the path
-// of a file with one on each line, as age-keygen writes it. The error names the position of each that is wrong and holds nothing
-// of it.
+// ParseIdentities parses GUARDYN_SECRET_IDENTITIES. The value is a comma-separated list of age
+// X25519 identities (AGE-SECRET-KEY-1…) or the path of a file in age-keygen format. Errors give the
+// position of each invalid entry but never its content.
 func ParseIdentities(setting string) (Identities, error) {
 	var items []string
 	position := "entry"
@@ -76,7 +77,7 @@ func ParseIdentities(setting string) (Identities, error) {
 func readIdentityFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		// The path is not told: it may be a secret that is written wrongly.
+		// Omit the path from the error, because it may be a mistyped secret.
 		var p *os.PathError
 		if errors.As(err, &p) {
 			err = p.Err
@@ -118,7 +119,8 @@ func (s Identities) Unseal(armoured string) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// CheckRecipient judges GUARDYN_SECRET_RECIPIENT: one X25519 recipient of age (age1…).
+// CheckRecipient validates GUARDYN_SECRET_RECIPIENT, which must be one age X25519 recipient
+// (age1…).
 func CheckRecipient(recipient string) error {
 	if _, err := age.ParseX25519Recipient(recipient); err != nil {
 		return errors.New("it is not an age recipient (age1…); gdn keys identity makes one")

@@ -12,8 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// timedStore measures the calls by which a slow database shows: the regular read, the large ones, and each
-// kind of write.
+// timedStore records the latency of representative database calls: the periodic revision check,
+// large reads and each kind of write.
 type timedStore struct {
 	control.Store
 	seconds *prometheus.HistogramVec

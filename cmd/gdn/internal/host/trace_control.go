@@ -10,16 +10,17 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 )
 
-// rolloutTrace sends the root span of each rollout that this process ended, or its database in a call of its, once it took place.
+// rolloutTrace exports the root span of each rollout finished by this process, after the final
+// transaction commits.
 type rolloutTrace struct {
 	rollouts *telemetry.Rollouts
 	tracer   *telemetry.Tracer
 
 	mu    sync.Mutex
-	ended barrier.RolloutID // that a transaction of this process would end
+	ended barrier.RolloutID // finished by a local, possibly uncommitted, transaction
 }
 
-// step is told within each step's transaction, which may still fail.
+// step is called inside each rollout transaction, which may still roll back.
 func (t *rolloutTrace) step(ro *barrier.Rollout) {
 	if ro == nil {
 		return
@@ -32,7 +33,8 @@ func (t *rolloutTrace) step(ro *barrier.Rollout) {
 	}
 }
 
-// saw is told what stands.
+// saw is called with the committed state. It exports the trace if this process finished the
+// rollout.
 func (t *rolloutTrace) saw(ro *barrier.Rollout) {
 	if ro == nil {
 		return
@@ -74,7 +76,7 @@ func (t *rolloutTrace) send(ro barrier.Rollout) {
 	}
 }
 
-// follow looks at what stands, whenever the cohort's head changes, until ctx ends.
+// follow reads the rollout state after each change until ctx is done.
 func (t *rolloutTrace) follow(ctx context.Context, cohort barrier.Reader) {
 	heads := cohort.Watch(ctx, barrier.TopicHead)
 	tick := time.NewTicker(followEvery)
@@ -95,10 +97,10 @@ func (t *rolloutTrace) follow(ctx context.Context, cohort barrier.Reader) {
 	}
 }
 
-// followEvery is how often it looks when nothing hints at a change.
+// followEvery is the fallback polling interval when no change notification arrives.
 const followEvery = 5 * time.Second
 
-// noting tells the logs which rollout a coordinator is about to decide.
+// noting wraps a store to associate log records with the rollout that the coordinator is deciding.
 type noting struct {
 	barrier.Store
 	rollouts *telemetry.Rollouts

@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 )
 
-// tracedVoter is the cohort as the node's member uses it. It watches what the member reads and says, and sends a span for each part that
-// the node takes in a rollout: build, vote, swap, converge, revert.
+// tracedVoter wraps a barrier.Voter and exports a span for each of the node's rollout stages:
+// build, vote, swap, converge and revert.
 type tracedVoter struct {
 	barrier.Voter
 	rollouts *telemetry.Rollouts
@@ -23,7 +23,8 @@ type tracedVoter struct {
 	part part
 }
 
-// part is the node's in the newest rollout of whose epoch it is. The times are those at which this process learnt or did so; zero: not yet.
+// part records when this process reached each stage of the latest rollout that includes the node. A
+// zero time means the stage has not been reached.
 type part struct {
 	barrier.Rollout
 	asked, voted, committed, swapped, judged, revert, reverted time.Time
@@ -75,7 +76,7 @@ func (v *tracedVoter) Nack(ctx context.Context, r barrier.Ref, m barrier.MemberI
 	return err
 }
 
-// build is from the first sight of the proposal to the first vote.
+// build exports the span from first seeing the proposal to the first vote.
 func (v *tracedVoter) build(r barrier.Ref, failed string) {
 	v.mu.Lock()
 	p := &v.part
@@ -106,7 +107,8 @@ func (v *tracedVoter) Withdraw(ctx context.Context, r barrier.Ref, m barrier.Mem
 	return err
 }
 
-// judged is from the swap, or the decision when there was none, to the first evidence, and again to its withdrawal.
+// judged exports a converge span on the first healthy report and again on withdrawal. The span
+// starts at the swap, or at the commit if there was no swap.
 func (v *tracedVoter) judged(r barrier.Ref, failed, detail string) {
 	v.mu.Lock()
 	p := &v.part
@@ -133,7 +135,7 @@ func (v *tracedVoter) Revert(ctx context.Context, r barrier.Ref, by barrier.Auth
 	return v.Voter.Revert(ctx, r, by, reason)
 }
 
-// swapped is told of every swap.
+// swapped is called whenever the live view is replaced.
 func (v *tracedVoter) swapped(generation uint64) {
 	v.mu.Lock()
 	p, now := &v.part, v.now()
@@ -143,7 +145,8 @@ func (v *tracedVoter) swapped(generation uint64) {
 	case generation == p.Generation && p.swapped.IsZero() && !p.committed.IsZero():
 		name, start, p.swapped = "swap", p.committed, now
 	case generation != p.Generation && !p.swapped.IsZero() && p.reverted.IsZero() && (p.OnTrial() || !p.revert.IsZero()):
-		// By guess, or by a poll that came before the member's look, it goes back before it learns that it is to.
+		// The node may revert before it reads the decision, either unilaterally or because a poll
+		// arrived first.
 		name, start, p.reverted = "revert", p.revert, now
 		if start.IsZero() {
 			start = now

@@ -5,7 +5,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 )
 
-// requestTraces returns what sends traces of requests to the collector, nil when there is none.
+// requestTraces returns a function that exports request traces, or nil if tracing is disabled.
 func (e *Edge) requestTraces() func(*web.Trace) {
 	if e.tracer == nil {
 		return nil

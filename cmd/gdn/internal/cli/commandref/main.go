@@ -1,4 +1,4 @@
-// Command commandref prints the reference of gdn's commands, for make docs.
+// Command commandref prints the gdn command reference. It is run by make docs.
 package main
 
 import (
