@@ -1,10 +1,10 @@
-// Package durable writes files that survive a crash whole, the old content or the new and never a mixture, and appends lines of which none is
-// left in part.
+// Package durable provides crash-safe file writes. A replaced file has either its old or its new
+// content. [Lines] appends lines and repairs incomplete ones.
 //
-// It is the only package that knows how. A file: write a temporary file, fsync it, rename it over the old one,
-// fsync the directory. Lines: see Lines. An error from any step means that the write did not happen; an fsync that failed
-// is never tried again on the same file, since the kernel may have dropped the pages that it could not
-// write and a second fsync would succeed without them.
+// To replace a file, the package writes a temporary file, syncs it, renames it over the target and
+// syncs the directory. Callers must treat an error in any step as a failed write. A failed fsync is
+// never retried on the same file: the kernel may have dropped the unwritten pages, so a retry could
+// succeed without them.
 package durable
 
 import (
@@ -19,35 +19,34 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Step names a durable step. A crash after a step leaves what its comment says.
+// Step identifies a stage of a durable write.
 type Step string
 
-// The steps of a write, in order.
+// The steps of a write, in order, with the state that a crash after each would leave.
 const (
-	StepTemp    Step = "temp"     // old content; a temporary file beside it, perhaps incomplete
+	StepTemp    Step = "temp"     // old content, and a possibly incomplete temporary file
 	StepSync    Step = "fsync"    // old content; the temporary file is complete on disk
-	StepRename  Step = "rename"   // new content, which a power cut may still take back
-	StepSyncDir Step = "fsyncdir" // new content for good
+	StepRename  Step = "rename"   // new content, which a power failure could still undo
+	StepSyncDir Step = "fsyncdir" // new content, permanently
 )
 
-// tempPrefix begins the name of every temporary file, so that Sweep knows them.
+// tempPrefix marks temporary files so that sweep can find them.
 const tempPrefix = ".tmp-"
 
-// ErrLocked means that another process holds the directory.
+// ErrLocked means that another process holds the lock on a directory or file.
 var ErrLocked = errors.New("is in use by another process")
 
 // Dir is a directory whose files are written durably. The zero Dir is not usable; see Open.
 type Dir struct {
 	path string
 	lock *os.File
-	// after runs behind each completed step, with the file's name; an error stops the write there. It is
-	// how tests crash a process at every step.
+	// after is the test hook set by AfterStep. Returning an error stops the write at that step.
 	after func(name string, s Step) error
 }
 
-// Open creates the directory (mode 0700) if it is missing, takes its lock for this process, and removes
-// temporary files that a crash left. The error is ErrLocked when another process, or another Dir of this
-// one, holds it. Close gives the lock back; so does the end of the process, however it ends.
+// Open creates the directory (mode 0700) if needed, locks it and removes temporary files left by a
+// crash. It returns ErrLocked if another process or Dir holds the lock. The lock is released by
+// Close or when the process exits.
 func Open(path string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("create directory: %w", err)
@@ -71,17 +70,17 @@ func Open(path string) (*Dir, error) {
 	return d, nil
 }
 
-// AfterStep has f run behind each completed step of a write; see Step. It is for tests of crashes and must be
-// called before any write.
+// AfterStep registers f to run after each [Step] of a write, for crash tests. Call it before any
+// write.
 func (d *Dir) AfterStep(f func(name string, s Step) error) { d.after = f }
 
 // Path returns the directory's path.
 func (d *Dir) Path() string { return d.path }
 
-// Close gives the lock back.
+// Close releases the lock.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// Sync makes durable what an earlier process, which ended before it could, has put in place.
+// Sync syncs the directory. This persists renames made by a process that crashed before syncing.
 func (d *Dir) Sync() error { return syncDir(d.path) }
 
 func (d *Dir) sweep() error {
@@ -99,19 +98,21 @@ func (d *Dir) sweep() error {
 	return nil
 }
 
-// Write replaces the file called name by the parts, one after another, mode 0600. When it returns nil the
-// new content is on disk; on an error the old content stands, except that a failed fsync of the directory
-// leaves it open which of the two a power cut would leave.
+// Write atomically replaces the named file with the concatenated parts, using mode 0600. On success
+// the new content is on disk. On error the old content remains, except that either version may
+// survive a failed directory sync.
 func (d *Dir) Write(name string, parts ...[]byte) (err error) {
 	return writeFile(d.path, name, 0o600, os.Rename, d.after, parts...)
 }
 
-// WriteFile writes one file durably, without a lock: for files that one process writes once.
+// WriteFile writes a file durably without locking. Use it for files that a single process writes
+// once.
 func WriteFile(path string, data []byte, mode fs.FileMode) error {
 	return writeFile(filepath.Dir(path), filepath.Base(path), mode, os.Rename, nil, data)
 }
 
-// CreateFile writes a file that is not there yet, durably; fs.ErrExist, and what is there is left alone, when it is.
+// CreateFile durably creates a file. If the file exists, it is left unchanged and the error is
+// fs.ErrExist.
 func CreateFile(path string, data []byte, mode fs.FileMode) error {
 	return writeFile(filepath.Dir(path), filepath.Base(path), mode, func(temp, path string) error {
 		// Unlike a rename, a link never replaces.
@@ -185,7 +186,8 @@ func syncDir(path string) error {
 	return f.Sync()
 }
 
-// Read returns a file of at most limit bytes; fs.ErrNotExist when there is none.
+// Read returns the content of a file of at most limit bytes. The error is fs.ErrNotExist if the
+// file is missing.
 func (d *Dir) Read(name string, limit int64) ([]byte, error) {
 	f, err := os.Open(filepath.Join(d.path, name))
 	if err != nil {
@@ -206,8 +208,8 @@ func (d *Dir) Read(name string, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// Remove deletes a file; one that is not there is no error. It is not durable: a file that comes back
-// after a power cut must do no harm.
+// Remove deletes a file if it exists. The removal is not synced, so callers must tolerate the file
+// reappearing after a power failure.
 func (d *Dir) Remove(name string) error {
 	err := os.Remove(filepath.Join(d.path, name))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -216,7 +218,7 @@ func (d *Dir) Remove(name string) error {
 	return err
 }
 
-// Names lists the files of the directory but the lock, sorted.
+// Names returns the sorted names of the directory's regular files, excluding the lock file.
 func (d *Dir) Names() ([]string, error) {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {

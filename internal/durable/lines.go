@@ -13,35 +13,41 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Bounds of a file of lines.
+// Limits for Lines.
 const (
-	// MaxLine is how far back the begin of an unfinished last line is looked for, in bytes; a longer one is ended, not cut.
+	// MaxLine is how many bytes are searched for the start of an incomplete last line. A longer
+	// line is terminated instead of removed.
 	MaxLine = 128 << 20
-	// LockPatience is how long an append waits for others to be done with the file.
+	// LockPatience is how long an append waits for the file lock.
 	LockPatience = 5 * time.Second
 	lockPoll     = 5 * time.Millisecond
 )
 
-// Lines is a file that lines are appended to, by several processes of this machine too. One goroutine at a time uses a Lines.
+// Lines appends lines to a file that may be shared by several local processes. It is not safe for
+// concurrent use.
 type Lines struct {
 	Path string
-	// Mark is what every line begins with that is appended by it: an unfinished last line that begins otherwise is somebody else's, and kept.
+	// Mark is the prefix of every line that this writer appends. An incomplete last line without it
+	// belongs to another writer and is preserved.
 	Mark string
-	// Whole tells whether a last line lacks nothing but its end. It is asked only of lines with the mark.
+	// Whole reports whether a line is complete except for its newline. It is called only for lines
+	// that start with Mark.
 	Whole func(line []byte) bool
 
-	placed bool // the directory is known to have the file, on disk
+	placed bool // the directory entry has been synced
 }
 
-// Torn is what a crash, a power cut or a full disk has left of a last line; the zero Torn is of a file whose last line is whole.
+// Torn describes an incomplete last line left by a crash, power failure or full disk. The zero
+// value means that the file was intact.
 type Torn struct {
 	Size  int64
-	Begin string // its first bytes, 64 at most
-	Cut   bool   // it is taken out; else it was ended, and is a line of its own
+	Begin string // up to 64 leading bytes
+	Cut   bool   // true if removed, false if a newline was added
 }
 
-// Mend looks at the last line of the file. One that is not ended is cut off when it is a part of one that was being appended, or zeros that a
-// power cut has left in its place, and ended when it is whole or somebody else's. fs.ErrNotExist when there is no file.
+// Mend repairs a last line that has no newline. It removes a partially appended line, or zeros left
+// by a power failure. It adds a newline to a complete line or to another writer's line. The error
+// is fs.ErrNotExist if the file is missing.
 func (l *Lines) Mend(ctx context.Context) (Torn, error) {
 	f, regular, err := l.open(ctx, 0)
 	if err != nil || !regular {
@@ -54,8 +60,8 @@ func (l *Lines) Mend(ctx context.Context) (Torn, error) {
 	return torn, errors.Join(err, closed(f))
 }
 
-// Append mends the file and appends lines, each with its end, in one write. When it returns nil they are on disk; on an error none of them is, as
-// far as they could be taken back.
+// Append repairs the file like Mend, then appends newline-terminated lines in one write. On success
+// they are on disk. If the write fails, Append tries to truncate any partial data.
 func (l *Lines) Append(ctx context.Context, lines []byte) (torn Torn, err error) {
 	f, regular, err := l.open(ctx, os.O_CREATE)
 	if err != nil {
@@ -77,8 +83,8 @@ func (l *Lines) Append(ctx context.Context, lines []byte) (torn Torn, err error)
 		err = f.Sync()
 	}
 	if err != nil {
-		// What a full disk took of them is not left there. Nor is what fsync failed for: the kernel may have dropped it, and would not write it
-		// again for another fsync.
+		// Remove partially written data. Also remove data whose fsync failed: the kernel may have
+		// dropped it, and a later fsync would not write it.
 		if info, statErr := f.Stat(); regular && statErr == nil && info.Size() > size {
 			err = errors.Join(err, f.Truncate(size))
 		}
@@ -101,10 +107,10 @@ func closed(f *os.File) error {
 	if f == nil {
 		return nil
 	}
-	return f.Close() // and with it the lock
+	return f.Close() // also releases the lock
 }
 
-// open opens the file and takes its lock, if it is a regular one.
+// open opens the file and locks it if it is a regular file.
 func (l *Lines) open(ctx context.Context, flags int) (f *os.File, regular bool, err error) {
 	if f, err = os.OpenFile(l.Path, os.O_RDWR|os.O_APPEND, 0); errors.Is(err, fs.ErrNotExist) && flags != 0 {
 		l.placed = false
@@ -120,7 +126,8 @@ func (l *Lines) open(ctx context.Context, flags int) (f *os.File, regular bool, 
 	return f, true, lock(ctx, f)
 }
 
-// lock waits for the lock of a file. Where locks are not known, as on some network file systems, there is none.
+// lock waits for an exclusive lock on f. It succeeds without locking if the file system does not
+// support locks, as with some network file systems.
 func lock(ctx context.Context, f *os.File) error {
 	ctx, cancel := context.WithTimeout(ctx, LockPatience)
 	defer cancel()
@@ -173,7 +180,8 @@ func (l *Lines) mend(f *os.File) (Torn, error) {
 	return torn, err
 }
 
-// lastLine returns where the last line begins, size when it is ended, and -1 when it has more than MaxLine bytes.
+// lastLine returns the offset of an unterminated last line. It returns size if the file ends in a
+// newline, or -1 if the line exceeds MaxLine.
 func lastLine(f *os.File, size int64) (int64, error) {
 	block := make([]byte, 64<<10)
 	for end := size; end > 0; {

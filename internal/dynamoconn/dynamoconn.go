@@ -1,4 +1,4 @@
-// Package dynamoconn makes the client of a DynamoDB table that a URL names.
+// Package dynamoconn creates a DynamoDB client from a table URL.
 package dynamoconn
 
 import (
@@ -13,8 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 )
 
-// Open returns a client and the table that rawURL names: "dynamodb:TABLE" with, behind a question mark, region=NAME and endpoint=URL.
-// What is not given there, credentials always, comes from the environment and files that the AWS SDK reads.
+// Open returns a client and table name for a URL of the form dynamodb:TABLE, with optional region
+// and endpoint query parameters. Credentials and other settings come from the AWS SDK's default
+// configuration.
 func Open(ctx context.Context, rawURL string) (client *dynamodb.Client, table string, err error) {
 	rest, ok := strings.CutPrefix(rawURL, "dynamodb:")
 	if !ok {

@@ -13,7 +13,7 @@ import (
 // Kind is the type that an expression must have.
 type Kind int
 
-// The kinds: a rule asks for a Bool, the key of a rate limit for a String.
+// Rule conditions must be Bool, and rate limit keys must be String.
 const (
 	Bool Kind = iota
 	String
@@ -26,9 +26,9 @@ func (k Kind) String() string {
 	return "bool"
 }
 
-// Normalize parses src and prints it from its syntax tree, on one line, macros as they are written. White
-// space and comments are gone, string literals are in double quotes. What it prints is its own normal
-// form. The error joins all that does not parse, each with line and column.
+// Normalize returns src in canonical form: one line with standard spacing, no comments,
+// double-quoted strings and unexpanded macros. It is idempotent. The error lists every syntax error
+// with its line and column.
 func Normalize(src string) (string, error) {
 	env, err := Env()
 	if err != nil {
@@ -53,7 +53,7 @@ func parse(env *cel.Env, src string) (*cel.Ast, string, error) {
 	if text == src {
 		return a, text, nil
 	}
-	// What is printed is what is kept, so it must read back to itself.
+	// The canonical text is stored, so it must survive a round trip through the parser.
 	b, issues := env.Parse(text)
 	if err := issuesError(issues); err != nil {
 		return nil, "", fmt.Errorf("the expression has no printed form that reads back: %w", err)
@@ -72,7 +72,7 @@ func unparse(a *cel.Ast) (string, error) {
 type Checked struct {
 	// Text is the normal form.
 	Text string
-	// Lists are the uses of in_list, once each, in the order of the text.
+	// Lists holds the distinct in_list references in source order.
 	Lists []ListRef
 	// Constant is the value of a Bool expression that is the same for every request, else nil.
 	Constant *bool
@@ -82,19 +82,20 @@ type Checked struct {
 	ast *cel.Ast
 }
 
-// ListRef is a use of a list.
+// ListRef is a reference to a list in an in_list call.
 type ListRef struct {
 	Name string
-	// IsAddr: the list is asked for an address and must be of kind ip; else for a string and must be of
-	// kind hostname or string.
+	// IsAddr is true for an address lookup, which requires an ip list. A string lookup requires a
+	// hostname or string list.
 	IsAddr bool
 }
 
-// Accepts reports whether a list of kind ("ip", "hostname", "string") answers what is asked.
+// Accepts reports whether a list of the given kind ("ip", "hostname" or "string") supports this
+// lookup.
 func (r ListRef) Accepts(kind string) bool { return (kind == "ip") == r.IsAddr }
 
-// Check type-checks src against the environment, judges its literals and its cost, and tells what it
-// refers to. The error joins all that is wrong, each with line and column.
+// Check type-checks src, validates its literals and cost, and collects its list references. The
+// error lists every problem with its line and column.
 func Check(src string, want Kind) (*Checked, error) {
 	env, err := Env()
 	if err != nil {
@@ -104,7 +105,7 @@ func Check(src string, want Kind) (*Checked, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The source itself is compiled, so that places in errors are places in it.
+	// Compile the original source so that error positions refer to it.
 	a, issues := env.Compile(src)
 	if err := issuesError(issues); err != nil {
 		return nil, err
@@ -131,8 +132,8 @@ func Check(src string, want Kind) (*Checked, error) {
 	return c, nil
 }
 
-// Program makes what evaluates the expression: see the package comment. A caller that has many equal
-// expressions keeps one program by Text.
+// Program returns a CEL program that evaluates the expression. Expressions with the same Text can
+// share a program.
 func (c *Checked) Program() (cel.Program, error) {
 	env, err := Env()
 	if err != nil {
@@ -161,7 +162,7 @@ func listRefs(a *ast.AST) []ListRef {
 	return refs
 }
 
-// constant evaluates what can be without a request.
+// constant returns the expression's value if it folds to a Boolean constant, or nil.
 func constant(env *cel.Env, a *cel.Ast) *bool {
 	folding, err := cel.NewConstantFoldingOptimizer()
 	if err != nil {
@@ -187,7 +188,7 @@ func constant(env *cel.Env, a *cel.Ast) *bool {
 	return &v
 }
 
-// issuesError joins issues as "line L, column C: what".
+// issuesError joins issues in the form "line L, column C: message".
 func issuesError(issues *cel.Issues) error {
 	if issues == nil || issues.Err() == nil {
 		return nil

@@ -6,11 +6,11 @@ import (
 	"cel.dev/cel-go/common/cost"
 )
 
-// sizes tells the estimate how large what a request brings can be.
+// sizes supplies maximum request sizes to the CEL cost estimator.
 type sizes struct{}
 
-// The largest that the node lets through: header fields and the target share 64 KiB, of which one value
-// rarely takes more than these.
+// largest holds the size assumed for each variable. Nodes allow 64 KiB for the target and headers
+// together, and a single value rarely exceeds these sizes.
 var largest = map[string]uint64{
 	"http.host":           253,
 	"http.method":         32,
@@ -30,7 +30,7 @@ var largest = map[string]uint64{
 	"zone.name":           253,
 }
 
-// EstimateSize returns the range of sizes of a variable or of what is in it.
+// EstimateSize returns the size range of a variable or its elements.
 func (sizes) EstimateSize(n cost.AstNode) *cost.SizeEstimate {
 	path := strings.Join(n.Path(), ".")
 	path = strings.Replace(path, "@values", "@items", 1)

@@ -12,19 +12,20 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// Direct evaluates a Bool expression without CEL's values, for a tenth of what the program costs. known is false where it
-// cannot tell: what the program says holds then, which else is the same value and no error. It is safe for concurrent
-// use and keeps nothing of the request.
+// Direct is a fast path that evaluates a Bool expression at about a tenth of the CEL program's
+// cost. If known is true, the program would return the same value without error. Otherwise the
+// caller must run the program. A Direct is safe for concurrent use and does not retain the request.
 type Direct func(*Request) (value, known bool)
 
-// Direct returns nil for an expression that has a part which only the program evaluates: what is not compared, matched, looked
-// up or joined in the ways that rules mostly are.
+// Direct returns a fast evaluator, or nil if the expression uses an unsupported construct. Common
+// comparisons, matches, lookups and logical operators are supported.
 func (c *Checked) Direct() Direct {
 	d := director{c.ast.NativeRep()}
 	return d.boolean(d.of.Expr())
 }
 
-// director turns what type-checks into functions. Each of its methods returns nil for what it does not know.
+// director compiles a type-checked AST to Go closures. Its methods return nil for unsupported
+// expressions.
 type director struct{ of *ast.AST }
 
 type (
@@ -74,7 +75,7 @@ func not(of Direct) Direct {
 	}
 }
 
-// two is a function of two arguments.
+// two compiles a binary operator or a two-argument function.
 func (d director) two(name string, a, b ast.Expr) Direct {
 	switch name {
 	case operators.LogicalAnd, operators.LogicalOr:
@@ -112,8 +113,8 @@ func (d director) two(name string, a, b ast.Expr) Direct {
 	return nil
 }
 
-// junction is a || b when decided is true, else a && b: the first that is decided settles it. Where one part is not known
-// the other may settle it too, which CEL says in which order.
+// junction compiles a || b if decided is true, and a && b otherwise, with short-circuit evaluation.
+// If a is unknown, the result is left to the CEL program.
 func junction(decided bool, a, b Direct) Direct {
 	if a == nil || b == nil {
 		return nil
@@ -178,10 +179,10 @@ func (d director) order(operator string, a, b ast.Expr) Direct {
 	return func(r *Request) (bool, bool) { return m(r) >= n(r), true }
 }
 
-// fewTexts is up to how many texts are compared one by one.
+// fewTexts is the longest list that is searched linearly instead of with a map.
 const fewTexts = 8
 
-// in is a text in a list of literals, or a name in a request's fields.
+// in compiles the in operator for a list of string literals, the headers or the cookies.
 func (d director) in(a, b ast.Expr) Direct {
 	s := d.text(a)
 	if s == nil {
@@ -301,7 +302,7 @@ func (d director) text(e ast.Expr) directText {
 	return nil
 }
 
-// field is the value of a field, empty when there is none.
+// field compiles a header or cookie lookup. A missing entry evaluates to "".
 func (d director) field(of ast.Expr, name directText) directText {
 	fields := d.fields(of)
 	if fields == nil {
@@ -327,7 +328,7 @@ func (d director) fields(e ast.Expr) func(*Request) Fields {
 	return nil
 }
 
-// integer is a literal, or how many code points a text has.
+// integer compiles an integer literal or the size of a string in code points.
 func (d director) integer(e ast.Expr) directInt {
 	switch e.Kind() {
 	case ast.LiteralKind:
@@ -352,7 +353,7 @@ func (d director) integer(e ast.Expr) directInt {
 
 func (d director) isSource(e ast.Expr) bool { return variable(d.of, e) == "ip.src" }
 
-// address is what a call of ip has of a literal.
+// address returns the address if e is a call to ip with a literal argument.
 func (d director) address(e ast.Expr) (netip.Addr, bool) {
 	s, ok := d.called(e, "ip")
 	if !ok {
@@ -362,7 +363,7 @@ func (d director) address(e ast.Expr) (netip.Addr, bool) {
 	return a, err == nil
 }
 
-// prefix is what a call of cidr has of a literal.
+// prefix returns the prefix if e is a call to cidr with a literal argument.
 func (d director) prefix(e ast.Expr) (netip.Prefix, bool) {
 	s, ok := d.called(e, "cidr")
 	if !ok {
@@ -372,7 +373,7 @@ func (d director) prefix(e ast.Expr) (netip.Prefix, bool) {
 	return p, err == nil
 }
 
-// called is the literal that a function is called with.
+// called returns the argument if e calls the named function with one string literal.
 func (d director) called(e ast.Expr, name string) (string, bool) {
 	if e.Kind() != ast.CallKind {
 		return "", false

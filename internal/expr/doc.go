@@ -1,46 +1,46 @@
-// Package expr is the language of rules: CEL over one environment of a request, parsed to one printed
-// form, type-checked, bounded in cost, and bound to requests and lists when it runs.
+// Package expr implements the rule expression language: CEL with variables that describe an HTTP
+// request. It normalizes, type-checks, cost-limits and evaluates expressions.
 //
 // # Variables
 //
-//	http.host     string               host asked for, a zone.Name's text: no port, no trailing dot
-//	http.method   string               upper-case as sent
-//	http.path     string               as forwarded, decoded no further, begins with "/"
-//	http.query    string               as forwarded, without "?"
-//	http.uri      string               path, and "?" with the query when there is one
+//	http.host     string               normalized host, without port or trailing dot
+//	http.method   string               request method as sent, such as "GET"
+//	http.path     string               path as forwarded, not decoded further; starts with "/"
+//	http.query    string               query as forwarded, without "?"
+//	http.uri      string               path, followed by "?" and the query if present
 //	http.scheme   string               "http" or "https"
-//	http.version  string               "1.0", "1.1", "2"
-//	http.headers  map(string, string)  names in lower case, several values joined by ", "
-//	http.cookies  map(string, string)  the first value of each name
-//	ip.src        ip                   the client's address, a mapped one as IPv4
-//	tls.sni       string               "" without TLS
-//	tls.version   string               "1.2", "1.3", "" without TLS
-//	zone.name     string               apex of the zone
+//	http.version  string               "1.0", "1.1" or "2"
+//	http.headers  map(string, string)  lowercase names; multiple values are joined with ", "
+//	http.cookies  map(string, string)  first value of each cookie
+//	ip.src        ip                   client address; IPv4-mapped addresses become IPv4
+//	tls.sni       string               server name, or "" without TLS
+//	tls.version   string               "1.2", "1.3", or "" without TLS
+//	zone.name     string               zone apex
 //
-// A header or cookie that the request lacks reads as "" by http.headers["x"] and http.headers.x; whether
-// it is there is told by "x" in http.headers and has(http.headers.x).
+// A missing header or cookie evaluates to "" in http.headers["x"] and http.headers.x. To test for
+// presence, use "x" in http.headers or has(http.headers.x).
 //
 // # Functions
 //
-//	ip(string) ip                          address; a mapped one becomes IPv4
-//	cidr(string) cidr                      address or prefix; bits beyond the length are dropped
+//	ip(string) ip                        parses an address; IPv4-mapped addresses become IPv4
+//	cidr(string) cidr                    parses an address or prefix and clears the host bits
 //	cidr.contains(ip) bool
-//	in_list(ip, "name") bool               a list of the zone, of kind ip
-//	in_list(string, "name") bool           a list of the zone, of kind hostname or string
-//	lower(string), upper(string) string    ASCII letters
-//	glob(string, string) bool              whole string; * any octets, ? one octet, \ takes the next as itself
+//	in_list(ip, "name") bool             searches one of the zone's ip lists
+//	in_list(string, "name") bool         searches one of the zone's hostname or string lists
+//	lower(string), upper(string) string  convert ASCII letters only
+//	glob(string, string) bool            full match; * is any bytes, ? is one byte, \ escapes
 //	starts_with, ends_with, contains(string, string) bool
-//	string(ip) string                      RFC 5952
+//	string(ip) string                    formats an address (RFC 5952)
 //
-// and CEL's own: operators, size, startsWith, endsWith, contains, matches (RE2), has, all, exists,
-// exists_one, map, filter and the conversions. The second argument of in_list and the pattern of matches
-// are string literals. A pattern, and an address or prefix that is a literal, is judged by [Check].
+// CEL's operators and conversions are also available, as are size, startsWith, endsWith, contains,
+// matches (RE2), has, all, exists, exists_one, map and filter. The list name of in_list and the
+// pattern of matches must be string literals. [Check] validates patterns and literal addresses and
+// prefixes.
 //
-// # Running
+// # Evaluation
 //
-// Zones share programs: nothing of a zone is compiled in. [Checked.Program] makes a cel.Program that is
-// stateless and safe for concurrent use; it is evaluated with a *[Request], which resolves the variables
-// above and gives in_list the zone's [Lists]. The result is types.Bool or types.String. An error (a number
-// out of range, a list that the Lists does not know) leaves the choice to the caller; a rule that errs
-// should not match.
+// [Checked.Program] returns a stateless cel.Program that is safe for concurrent use. It contains no
+// zone data, so zones can share it. Evaluate it with a *[Request], which supplies the variables and
+// the zone's [Lists]. The result is a types.Bool or types.String. Evaluation can fail, for example
+// on overflow or an unknown list. Callers should treat a failed rule as not matching.
 package expr

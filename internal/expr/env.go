@@ -15,26 +15,27 @@ import (
 	"cel.dev/cel-go/parser"
 )
 
-// Bounds of one expression.
+// Limits on a single expression.
 const (
-	// MaxSource is the most code points of its text.
+	// MaxSource is the maximum source length in code points.
 	MaxSource = 8192
-	// MaxNodes is the most nodes of its syntax tree, macros expanded.
+	// MaxNodes is the maximum number of syntax tree nodes after macro expansion.
 	MaxNodes = 2000
-	// MaxDepth is how deep it may nest.
+	// MaxDepth is the maximum nesting depth.
 	MaxDepth = 64
-	// MaxCost is the most that its cost, estimated for the largest request, may be. A unit is about one
-	// step of the evaluator or ten octets of a string looked at.
+	// MaxCost is the maximum estimated cost for the largest request. One unit is roughly one
+	// evaluation step or ten bytes of string scanning.
 	MaxCost = 1_000_000
 )
 
-// Names that no expression can spell: what in_list expands to.
+// Internal names used by the in_list macro. They are not valid identifiers, so expressions cannot
+// refer to them.
 const (
 	listsVariable  = "@lists"
 	inListFunction = "@in_list"
 )
 
-// The kinds of values that the environment adds to CEL's.
+// Types added to the standard CEL environment.
 var (
 	addrType   = cel.OpaqueType("ip")
 	prefixType = cel.OpaqueType("cidr")
@@ -44,10 +45,10 @@ var (
 // environment is made once and never changes.
 var environment = sync.OnceValues(func() (*cel.Env, error) { return cel.NewEnv(options()...) })
 
-// Env returns the one environment. It is immutable and shared.
+// Env returns the shared, immutable CEL environment for rules.
 func Env() (*cel.Env, error) { return environment() }
 
-// options returns what the environment is made of, beside CEL's standard library.
+// options returns the limits, variables and functions added to CEL's standard library.
 func options() []cel.EnvOption {
 	str, boolean := cel.StringType, cel.BoolType
 	fields := cel.MapType(str, str)
@@ -104,7 +105,7 @@ func options() []cel.EnvOption {
 	}
 }
 
-// expandInList puts the lists of the zone, which no expression can name, before the arguments.
+// expandInList rewrites an in_list call to pass the zone's lists as a hidden first argument.
 func expandInList(h parser.ExprHelper, _ ast.Expr, args []ast.Expr) (ast.Expr, *common.Error) {
 	name := args[1]
 	if name.Kind() != ast.LiteralKind || name.AsLiteral().Type() != types.StringType {

@@ -12,8 +12,8 @@ import (
 	"cel.dev/cel-go/parser"
 )
 
-// Explain evaluates a Bool expression and tells, when it is false, which parts made it so, each with the values of what
-// it asks. It is much slower than the program.
+// Explain evaluates a Bool expression. If the result is false, it also returns the subexpressions
+// responsible and the request values they used. It is much slower than normal evaluation.
 func (c *Checked) Explain(a cel.Activation) (value bool, why []string, err error) {
 	env, err := Env()
 	if err != nil {
@@ -41,7 +41,7 @@ type explanation struct {
 	why   []string
 }
 
-// falsehood tells why e is false.
+// falsehood records the subexpressions that made e false.
 func (x *explanation) falsehood(e ast.Expr) {
 	if e.Kind() == ast.CallKind {
 		args := e.AsCall().Args()
@@ -80,7 +80,7 @@ func (x *explanation) falsehood(e ast.Expr) {
 	x.why = append(x.why, line)
 }
 
-// asked returns the text of a variable or of one field of a header or cookie, else "".
+// asked returns the source text of e if it is a variable or an index expression, and "" otherwise.
 func (x *explanation) asked(e ast.Expr) string {
 	if e.Kind() == ast.CallKind && e.AsCall().FunctionName() == operators.Index {
 		text, err := parser.Unparse(e, x.of.SourceInfo(), parser.WrapOnColumn(1<<30))

@@ -1,10 +1,11 @@
 package expr
 
-// globMatch reports whether the whole of s matches pattern: * any octets, ? one octet, \ takes the next
-// octet as itself (a \ at the end is itself). Time is at most len(s) times len(pattern), memory constant.
+// globMatch reports whether all of s matches pattern. * matches any bytes, ? matches one byte and \
+// escapes the next byte. A trailing \ is literal. It takes O(len(s)*len(pattern)) time and constant
+// memory.
 func globMatch(s, pattern string) bool {
 	i, p := 0, 0
-	star, mark := -1, 0 // where to go on from when what follows the last * fails
+	star, mark := -1, 0 // backtracking positions for the last *
 	for i < len(s) {
 		if p < len(pattern) {
 			switch c := pattern[p]; {

@@ -10,11 +10,11 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// literalValidator judges the literals that ip, cidr and matches are given. The pattern of matches must be
-// one: a program compiles it once, and no request chooses what is compiled.
+// literalValidator validates literal arguments of ip, cidr and matches. Patterns must be literals
+// so that they are compiled once and cannot be controlled by a request.
 type literalValidator struct{}
 
-// Name tells the validator from others.
+// Name returns the validator's unique name.
 func (literalValidator) Name() string { return "guardyn.validate.literals" }
 
 // Validate reports every bad literal.
@@ -59,7 +59,7 @@ func validatePattern(e ast.Expr, issues *cel.Issues) {
 	}
 }
 
-// inert makes control characters harmless to a terminal.
+// inert escapes non-printable characters for terminal output.
 func inert(s string) string {
 	var b strings.Builder
 	for _, r := range s {

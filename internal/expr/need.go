@@ -9,24 +9,24 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// MaxNeed is the most values of one variable that Need tells of.
+// MaxNeed is the maximum number of values per variable in a Need.
 const MaxNeed = 64
 
-// Need is what a request must have for an expression not to be false: one of the values that it names of each
-// variable. A request that lacks it makes the expression false, not an error, so it need not be evaluated.
+// Need is a necessary condition on a request's host, method and path. If a request does not meet
+// it, the expression is false (never an error) and evaluation can be skipped.
 type Need struct {
 	Host, Method, Path Values
 }
 
-// Values are those of a string, of which one is needed. The zero Values is any string.
+// Values is a set of acceptable strings. The zero value accepts any string.
 type Values struct {
-	// Some says that only what is in Exact or begins with one of Prefixes will do.
+	// Some restricts the set to strings that are in Exact or start with one of Prefixes.
 	Some            bool
 	Exact, Prefixes []string
 }
 
-// Need returns what is known without evaluating: from comparisons of http.host, http.method and http.path with
-// literals, starts_with, glob and in, joined by && and ||.
+// Need derives the expression's necessary condition. It recognizes ==, in, starts_with and glob
+// applied to http.host, http.method or http.path with literals, combined by && and ||.
 func (c *Checked) Need() Need {
 	n := need(c.ast.NativeRep(), c.ast.NativeRep().Expr())
 	for _, v := range []*Values{&n.Host, &n.Method, &n.Path} {
@@ -89,10 +89,10 @@ func need(a *ast.AST, e ast.Expr) Need {
 	return Need{}
 }
 
-// about says that a variable must have v.
+// about returns a Need that restricts the variable e to v.
 func about(a *ast.AST, e ast.Expr, v Values) (n Need) {
 	if slices.Contains(v.Prefixes, "") {
-		return n // every string begins with it
+		return n // an empty prefix matches everything
 	}
 	switch variable(a, e) {
 	case "http.host":
@@ -105,7 +105,7 @@ func about(a *ast.AST, e ast.Expr, v Values) (n Need) {
 	return n
 }
 
-// variable returns the name of the variable that e is, "" when it is none.
+// variable returns the name of e if it is a variable, and "" otherwise.
 func variable(a *ast.AST, e ast.Expr) string {
 	if r, ok := a.ReferenceMap()[e.ID()]; ok && r.Name != "" && len(r.OverloadIDs) == 0 {
 		return r.Name
@@ -124,7 +124,8 @@ func literal(e ast.Expr) (string, bool) {
 	return string(s), ok
 }
 
-// and keeps one of two needs, which both are true: the one that names less, exact values before prefixes.
+// and returns the more selective of two conditions that must both hold. It prefers fewer prefixes,
+// then fewer exact values.
 func and(x, y Values) Values {
 	switch {
 	case !x.Some:
@@ -149,7 +150,8 @@ func or(x, y Values) Values {
 	return Values{Some: true, Exact: slices.Concat(x.Exact, y.Exact), Prefixes: slices.Concat(x.Prefixes, y.Prefixes)}
 }
 
-// settle sorts the values and lets too many of them be any.
+// settle sorts and deduplicates the values. It drops the restriction if there are more than
+// MaxNeed.
 func (v *Values) settle() {
 	slices.Sort(v.Exact)
 	slices.Sort(v.Prefixes)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// referenceEntry is a line of the reference, with an expression that uses it.
+// referenceEntry is one table row in the reference, including an example expression.
 type referenceEntry struct{ name, kind, text, example string }
 
 var (
@@ -41,7 +41,7 @@ var (
 	}
 )
 
-// WriteReference writes the page of the language as Markdown.
+// WriteReference writes the expression language reference as Markdown.
 func WriteReference(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# Expressions\n\nWritten by `make docs` from the language itself. An expression is [CEL](https://cel.dev) and, as a rule's, true or false; the key of a\n" +

@@ -10,8 +10,8 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 )
 
-// Request is what an expression sees: the activation that a program is evaluated with. The owner fills it
-// and may change it between evaluations, not during one.
+// Request supplies an expression's variables and implements cel.Activation. It may be modified
+// between evaluations, but not during one.
 type Request struct {
 	Host, Method, Path, Query, Scheme, Version string
 
@@ -19,16 +19,17 @@ type Request struct {
 	Source           netip.Addr
 	SNI, TLSVersion  string
 	Zone             string
-	// Lists are the zone's; nil makes every in_list an error.
+	// Lists holds the zone's lists. If nil, every in_list call fails.
 	Lists Lists
 
-	uri string // of Path and Query, empty before it is asked for
+	uri string // cached result of URI
 }
 
-// Rewrite changes Path and Query, once they have been evaluated with.
+// Rewrite sets Path and Query and clears the cached URI. Use it instead of assigning them after an
+// evaluation.
 func (r *Request) Rewrite(path, query string) { r.Path, r.Query, r.uri = path, query, "" }
 
-// URI is the path, and "?" with the query when there is one.
+// URI returns the path, followed by "?" and the query if there is one.
 func (r *Request) URI() string {
 	if r.Query == "" {
 		return r.Path
@@ -76,19 +77,20 @@ func (r *Request) ResolveName(name string) (any, bool) {
 	return nil, false
 }
 
-// Parent returns nil: there is no activation beside the request.
+// Parent returns nil, because a Request has no parent activation.
 func (r *Request) Parent() cel.Activation { return nil }
 
-// Fields are named values of a request. A nil Fields has none.
+// Fields provides access to a request's headers or cookies. A nil Fields is treated as empty.
 type Fields interface {
 	// Get returns the value of name and whether it is there.
 	Get(name string) (string, bool)
-	// Names returns every name once, in any order that does not change. The caller does not change it.
+	// Names returns the distinct names in any stable order. The caller must not modify the result.
 	Names() []string
 }
 
-// fieldsValue is Fields as a CEL map in which what is missing reads as "". It is no traits.Mapper: has()
-// and indexing would ask one Find then, and must hear different answers.
+// fieldsValue exposes Fields as a CEL map whose missing keys evaluate to "". It must not implement
+// traits.Mapper: has() and indexing would then share one Find method, but need different results
+// for a missing key.
 type fieldsValue struct{ of Fields }
 
 var _ interface {
@@ -118,7 +120,7 @@ func (f fieldsValue) Contains(key ref.Val) ref.Val {
 	return types.Bool(ok)
 }
 
-// IsSet is what has() asks.
+// IsSet implements has().
 func (f fieldsValue) IsSet(key ref.Val) ref.Val { return f.Contains(key) }
 
 func (f fieldsValue) Get(key ref.Val) ref.Val {

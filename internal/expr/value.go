@@ -12,27 +12,27 @@ import (
 // Addr is an IP address as a CEL value.
 type Addr struct{ netip.Addr }
 
-// Prefix is an IP prefix as a CEL value, its host bits zero.
+// Prefix is an IP prefix as a CEL value. Its host bits are zero.
 type Prefix struct{ netip.Prefix }
 
-// Lists answers what in_list asks of the lists of one zone. It is safe for concurrent use; its cost
-// should not follow the size of a list.
+// Lists implements in_list lookups for one zone. Implementations must be safe for concurrent use,
+// and lookup time should not grow with list size.
 type Lists interface {
-	// ContainsAddr reports whether the list called name holds a, and whether there is such a list of
-	// kind ip.
+	// ContainsAddr reports whether the named list contains a. known is false if no ip list has that
+	// name.
 	ContainsAddr(name string, a netip.Addr) (in, known bool)
-	// ContainsString reports whether the list called name holds s, and whether there is such a list of
-	// kind hostname or string. A list of host names folds s itself.
+	// ContainsString reports whether the named list contains s. known is false if no hostname or
+	// string list has that name. For hostname lists, the implementation normalizes s.
 	ContainsString(name, s string) (in, known bool)
 }
 
 // listsValue carries a zone's lists through an evaluation.
 type listsValue struct{ of Lists }
 
-// ConvertToNative gives the netip.Addr or, where a string is asked for, its text.
+// ConvertToNative converts a to a netip.Addr or a string.
 func (a Addr) ConvertToNative(t reflect.Type) (any, error) { return native(a.Addr, a.String(), t) }
 
-// ConvertToType converts to ip itself, to string and to type.
+// ConvertToType converts a to the CEL type ip, string or type.
 func (a Addr) ConvertToType(t ref.Type) ref.Val { return convert(a, a.String(), t) }
 
 // Equal compares addresses.
@@ -41,16 +41,16 @@ func (a Addr) Equal(other ref.Val) ref.Val {
 	return types.Bool(ok && a.Addr == b.Addr)
 }
 
-// Type is ip.
+// Type returns the CEL type ip.
 func (a Addr) Type() ref.Type { return addrType }
 
 // Value returns the netip.Addr.
 func (a Addr) Value() any { return a.Addr }
 
-// ConvertToNative gives the netip.Prefix or, where a string is asked for, its text.
+// ConvertToNative converts p to a netip.Prefix or a string.
 func (p Prefix) ConvertToNative(t reflect.Type) (any, error) { return native(p.Prefix, p.String(), t) }
 
-// ConvertToType converts to cidr itself, to string and to type.
+// ConvertToType converts p to the CEL type cidr, string or type.
 func (p Prefix) ConvertToType(t ref.Type) ref.Val { return convert(p, p.String(), t) }
 
 // Equal compares prefixes.
@@ -59,7 +59,7 @@ func (p Prefix) Equal(other ref.Val) ref.Val {
 	return types.Bool(ok && p.Prefix == q.Prefix)
 }
 
-// Type is cidr.
+// Type returns the CEL type cidr.
 func (p Prefix) Type() ref.Type { return prefixType }
 
 // Value returns the netip.Prefix.

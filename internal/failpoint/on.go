@@ -11,14 +11,15 @@ import (
 	"syscall"
 )
 
-// env arms one point: POINT=kill ends the process there as a power cut would, POINT=error fails the step, POINT=stop suspends the
-// process, as SIGSTOP does, until it is sent SIGCONT.
+// env names the variable that enables one failpoint. POINT=kill sends the process SIGKILL,
+// POINT=error fails the step, and POINT=stop suspends the process until it receives SIGCONT.
 const env = "GUARDYN_TEST_FAILPOINT"
 
-// errHit is the error of a step that was told to fail.
+// errHit is returned by a failpoint whose action is "error".
 var errHit = errors.New("failpoint")
 
-// Hit acts when p is armed. It says so on standard error first, which is how a test knows that p was reached.
+// Hit performs the configured action if p is enabled. It first logs to standard error so that tests
+// can see that p was reached.
 func Hit(p Point) error {
 	name, action, _ := strings.Cut(os.Getenv(env), "=")
 	if name == "" || name != p.String() {

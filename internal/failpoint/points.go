@@ -1,81 +1,82 @@
-// Package failpoint names the durable steps of the control plane and, in a build with the tag failpoint, ends
-// the process or fails the step at one of them. A build without the tag holds nothing of it.
+// Package failpoint injects crashes and errors between the control plane's storage steps, for
+// tests. Without the failpoint build tag, Hit is a no-op.
 package failpoint
 
-// A Point is a place between two durable steps. A crash there leaves what its comment says.
+// A Point is a location between two storage steps where a failure can be injected.
 type Point int
 
-// The points, in the order in which a deed comes to them.
+// The failpoints, in execution order within each operation. Each comment describes the state at
+// that point. A crash rolls back uncommitted changes.
 const (
-	VersionTaken     Point = iota // nothing: the version goes back with the transaction
-	VersionCommitted              // a version that is never used
+	VersionTaken     Point = iota // uncommitted: version number allocated
+	VersionCommitted              // committed: a crash leaves an unused version number
 
-	PublishBegin      // nothing
-	PublishAdvanced   // nothing; the cohort's committed pointer has moved in the transaction
-	PublishGeneration // nothing; the generation has moved in the transaction
-	PublishInserted   // nothing; the new snapshot stands in the transaction
-	PublishResealed   // nothing; the target has another seal in the transaction
-	PublishReplay     // nothing; the answer to a repetition is kept in the transaction
-	PublishCleared    // nothing; no row is live in the transaction
-	PublishMoved      // nothing; the new row is live in the transaction
-	PublishActivated  // nothing; the activation is written in the transaction
-	PublishAudited    // nothing; all is written, and not committed
-	PublishCommitted  // everything; nobody was answered
+	PublishBegin      // nothing written yet
+	PublishAdvanced   // uncommitted: cohort's committed pointer advanced
+	PublishGeneration // uncommitted: generation incremented
+	PublishInserted   // uncommitted: snapshot inserted
+	PublishResealed   // uncommitted: target snapshot re-signed
+	PublishReplay     // uncommitted: idempotency record stored
+	PublishCleared    // uncommitted: no snapshot is marked live
+	PublishMoved      // uncommitted: new snapshot marked live
+	PublishActivated  // uncommitted: activation written
+	PublishAudited    // uncommitted: all rows written
+	PublishCommitted  // committed: response not yet sent
 
-	AheadRecorded  // nothing; what the node proved is written, and not committed
-	AheadCommitted // signing is stopped; the node was not answered
+	AheadRecorded  // uncommitted: node's proof written
+	AheadCommitted // committed: signing blocked, response not yet sent
 
-	RecoverEpoch     // nothing; the epoch is raised in the transaction
-	RecoverLifted    // nothing; the refusal to sign is lifted in the transaction
-	RecoverVersion   // nothing but versions that are never used (PostgreSQL: a sequence does not go back)
-	RecoverAudited   // the same; all is written, and not committed
-	RecoverCommitted // everything; nobody was answered
+	RecoverEpoch     // uncommitted: epoch raised
+	RecoverLifted    // uncommitted: signing unblocked
+	RecoverVersion   // uncommitted, but PostgreSQL's version sequence stays advanced
+	RecoverAudited   // as RecoverVersion, with all rows written
+	RecoverCommitted // committed: response not yet sent
 
-	RolloutProposed  // nothing; the cohort has the proposal in the transaction
-	RolloutInserted  // nothing; the candidate stands in the transaction
-	RolloutKept      // nothing; what it carries is written in the transaction
-	RolloutAudited   // nothing; all is written, and not committed
-	RolloutCommitted // everything; nobody was answered
+	RolloutProposed  // uncommitted: proposal added to the rollout store
+	RolloutInserted  // uncommitted: candidate snapshot inserted
+	RolloutKept      // uncommitted: rollout details written
+	RolloutAudited   // uncommitted: all rows written
+	RolloutCommitted // committed: response not yet sent
 
-	DecideBegin       // nothing; the cohort's head has moved in the transaction
-	DecideProvisional // nothing; the trial's activation is written in the transaction
-	DecidePublished   // nothing; the live pointer has moved in the transaction
-	DecideAudited     // nothing; all is written, and not committed
+	DecideBegin       // uncommitted: rollout state changed
+	DecideProvisional // uncommitted: trial activation written
+	DecidePublished   // uncommitted: live pointer moved
+	DecideAudited     // uncommitted: all rows written
 
-	RosterChanged // nothing; the roster has changed in the transaction
+	RosterChanged // uncommitted: cohort membership changed
 
-	PurgeNumbered  // nothing; the number is taken in the transaction
-	PurgeInserted  // nothing; the purge stands in the transaction
-	PurgeDropped   // nothing; what is too old is gone in the transaction
-	PurgeCommitted // everything; nobody was answered, and no node has heard of it
+	PurgeNumbered  // uncommitted: sequence number allocated
+	PurgeInserted  // uncommitted: purge inserted
+	PurgeDropped   // uncommitted: expired purges deleted
+	PurgeCommitted // committed: client and nodes not yet notified
 
-	TokenInsert // nothing; the node is written in the transaction, its token is not
+	TokenInsert // uncommitted: node written, but not its token
 
-	RecordsRevised  // nothing; the zone's revision is raised in the transaction
-	RecordsDeleted  // nothing; records are gone in the transaction, others not yet there
-	RecordsInserted // nothing; the zone's count of records is the old one in the transaction
-	RecordsAudited  // nothing; all is written, and not committed
-	ObjectRevised   // nothing; the zone's revision is raised in the transaction, the object is the old one
+	RecordsRevised  // uncommitted: zone revision incremented
+	RecordsDeleted  // uncommitted: old records deleted, new ones not yet inserted
+	RecordsInserted // uncommitted: records inserted, count not yet updated
+	RecordsAudited  // uncommitted: all rows written
+	ObjectRevised   // uncommitted: zone revision incremented, object not yet written
 
-	AuditAppended // of any transaction that ends with its audit entry: nothing
+	AuditAppended // uncommitted: any transaction's final audit entry written
 
-	Migrated            // the schema; no operator
-	BootstrapPlan       // the same and a plan
-	BootstrapWorkspace  // the same and a workspace
-	BootstrapUser       // the same and a user without a role
-	BootstrapMembership // the same, with a role and without a token
+	Migrated            // schema created, no operator yet
+	BootstrapPlan       // workspace plan created
+	BootstrapWorkspace  // workspace created
+	BootstrapUser       // user created, without a role
+	BootstrapMembership // role granted, no token yet
 
-	FileWritten // a temporary file beside it
-	FileSynced  // the same, on disk
-	FileCleared // a restore into an empty SQLite file: no file of that name
-	FileLinked  // the file, which a power cut may still take back, and the temporary one
-	FileDone    // everything
-	Restored    // PostgreSQL: everything
+	FileWritten // temporary file written
+	FileSynced  // temporary file synced
+	FileCleared // empty SQLite file removed before a restore
+	FileLinked  // file linked but not yet durable; temporary file remains
+	FileDone    // file complete
+	Restored    // PostgreSQL restore complete
 
-	points // how many there are
+	points // number of points
 )
 
-// names are the points as people write them.
+// names holds the name of each point, as used in GUARDYN_TEST_FAILPOINT.
 var names = [...]string{
 	VersionTaken:     "store.version.taken",
 	VersionCommitted: "store.version.committed",
@@ -154,7 +155,7 @@ func All() []Point {
 	return all
 }
 
-// OfRollouts are the points that only a store which was joined to a cohort comes to.
+// OfRollouts returns the points that are reached only when the store has a rollout cohort.
 func OfRollouts() []Point {
 	return []Point{
 		PublishAdvanced, RolloutProposed, RolloutInserted, RolloutKept, RolloutAudited, RolloutCommitted,

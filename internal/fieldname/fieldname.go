@@ -1,4 +1,5 @@
-// Package fieldname tells by the name of an HTTP field whose it is: the connection's, the node's or anybody's.
+// Package fieldname classifies HTTP header names as hop-by-hop, reserved for the node, or available
+// to clients and rules.
 package fieldname
 
 import (
@@ -6,13 +7,13 @@ import (
 	"strings"
 )
 
-// NodePrefix begins, in lower case, the names that are the node's own in both directions.
+// NodePrefix is the lowercase prefix of request and response headers reserved for the node.
 const NodePrefix = "x-guardyn-"
 
 const forwardedPrefix = "x-forwarded-"
 
-// HopByHop reports whether a field of that canonical name ends at the next hop whatever Connection lists (RFC 9110
-// §7.6.1).
+// HopByHop reports whether a canonical header name is always hop-by-hop, even if Connection does
+// not list it (RFC 9110 §7.6.1).
 func HopByHop(name string) bool {
 	switch name {
 	case "Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection", "Te", "Trailer",
@@ -22,21 +23,23 @@ func HopByHop(name string) bool {
 	return false
 }
 
-// Node reports whether a name, in any case, is the node's own in both directions.
+// Node reports whether name starts with NodePrefix, ignoring case.
 func Node(name string) bool {
 	return len(name) >= len(NodePrefix) && strings.EqualFold(name[:len(NodePrefix)], NodePrefix)
 }
 
-// Reserved reports whether a field of a request is the node's to set: by name, in any case and not empty, or by what a
-// server that turns names into variables (RFC 3875 §4.1.18) reads it as.
+// Reserved reports whether only the node may set a request header. It ignores case and also matches
+// aliases, such as X_Real_IP, that CGI-style servers map to the same variable (RFC 3875 §4.1.18).
+// The name must not be empty.
 func Reserved(name string) bool {
 	switch name[0] {
 	case 'X', 'x', 'F', 'f':
 	case 'P', 'p':
-		// Such a server takes it for the address of a proxy to use: the variable HTTP_PROXY.
+		// CGI-style servers expose this header as HTTP_PROXY, which redirects their outgoing
+		// requests.
 		return strings.EqualFold(name, "Proxy")
 	default:
-		// Only an alias of a field that frames the message or names its host is of interest.
+		// Other names are reserved only as aliases of framing, host or credential headers.
 		return strings.ContainsFunc(name, aliasing) && framing(dashed(name))
 	}
 	folded := dashed(name)
@@ -44,13 +47,13 @@ func Reserved(name string) bool {
 		folded == "forwarded" || folded == "x-forwarded" || folded == "x-real-ip"
 }
 
-// SettableInRequest reports whether a rule may set or remove a field of that canonical name in a request: none that
-// frames the message, names its host or is the node's.
+// SettableInRequest reports whether a rule may set or remove the request header with the given
+// canonical name. Framing headers, Host and reserved headers are excluded.
 func SettableInRequest(name string) bool {
 	return name != "" && !Reserved(name) && !fixed(name)
 }
 
-// SettableInAnswer is SettableInRequest for an answer, in which the node sets fewer fields.
+// SettableInAnswer is like SettableInRequest for response headers, of which fewer are reserved.
 func SettableInAnswer(name string) bool {
 	return name != "" && !Node(name) && !fixed(name) && name != "Proxy"
 }
@@ -59,8 +62,8 @@ func fixed(name string) bool {
 	return HopByHop(name) || name == "Host" || name == "Content-Length" || name == "Cdn-Loop"
 }
 
-// AddressClaim reports whether a canonical name, or what a server may read it as, is one under which other networks tell
-// an origin who the client is.
+// AddressClaim reports whether a canonical name, or its CGI-style alias, is a header that other
+// proxies use to pass the client's IP address.
 func AddressClaim(name string) bool {
 	switch Read(name) {
 	case "Ali-Cdn-Real-Ip", "Cdn-Src-Ip", "Cf-Connecting-Ip", "Cf-Connecting-Ipv6", "Cf-Pseudo-Ipv4", "Client-Ip",
@@ -73,8 +76,8 @@ func AddressClaim(name string) bool {
 	return false
 }
 
-// Read returns the canonical name that a server which turns names into variables takes a canonical one for: itself, for
-// most.
+// Read resolves a CGI-style alias, such as X_real_ip, to its canonical header name. Other canonical
+// names are returned unchanged.
 func Read(name string) string {
 	if strings.ContainsFunc(name, aliasing) {
 		return textproto.CanonicalMIMEHeaderKey(dashed(name))
@@ -90,12 +93,12 @@ func framing(folded string) bool {
 	return false
 }
 
-// aliasing reports whether r is an octet of a name that some servers turn into the same as "-".
+// aliasing reports whether CGI-style servers may treat r as "-" in a header name.
 func aliasing(r rune) bool {
 	return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
 }
 
-// dashed folds a name as such servers do: lower case, and "-" for all that is no letter or digit.
+// dashed lowercases name and replaces every non-alphanumeric character with "-".
 func dashed(name string) string {
 	return strings.Map(func(r rune) rune {
 		if aliasing(r) {

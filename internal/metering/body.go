@@ -5,20 +5,20 @@ import (
 	"fmt"
 )
 
-// body is one function's code on its way.
+// body holds the state for rewriting one function body.
 type body struct {
 	m      *module
-	code   []byte // of the module, the final end included
+	code   []byte // original code, including the final end
 	params int
-	locals uint32 // declared, parameters not among them
-	result []byte // block type of a block that leaves the function's results
+	locals uint32 // declared locals, excluding parameters
+	result []byte // block type that matches the function's results
 
 	calls bool
-	total int   // weight of all instructions
-	loops []int // weight of the body of each, in their order
+	total int   // fuel cost of all instructions
+	loops []int // fuel cost of each loop body, in order
 }
 
-// scan learns what a rewriting must know ahead.
+// scan is the first pass. It computes fuel costs, detects calls and checks block nesting.
 func (b *body) scan() error {
 	r := reader{b: b.code}
 	type frame struct{ loop, before int }
@@ -61,29 +61,30 @@ func (b *body) scan() error {
 	return r.err
 }
 
-// maxNesting bounds blocks in each other, which compilers of machine code recurse over or keep state for.
+// maxNesting limits block depth, because the native code compiler uses stack or memory for each
+// level.
 const maxNesting = 2000
 
-// frame is the estimate of what one call takes of the stack, in bytes.
+// frame estimates the function's stack frame size in bytes.
 func (b *body) frame() int {
 	return min(32+8*(b.params+int(b.locals))+b.total, MaxStack/4)
 }
 
-// path is the longest one since a payment.
+// path tracks the most expensive execution path since the last fuel check.
 type path struct {
-	left int // more than was executed where a call returned, so that the next payment is near
-	run  int // what was executed
+	left int // like run, but raised after calls to force an early check
+	run  int // cost of the executed instructions
 }
 
 func (p path) longest(q path) path { return path{max(p.left, q.left), max(p.run, q.run)} }
 
 func (p path) plus(weight int) path { return path{p.left + weight, p.run + weight} }
 
-// label is a block that is open: where a branch to it goes on, for a loop the head.
+// label is the branch target of an open block: its end, or its start for a loop.
 type label struct {
 	loop    bool
-	arrived path // on which branches have come
-	before  path // at the head of an if, where its else goes on
+	arrived path // most expensive path that branches here
+	before  path // path at the start of an if, restored for its else
 	dead    bool
 	isIf    bool
 }
@@ -100,9 +101,9 @@ func (b *body) rewrite(out []byte) ([]byte, error) {
 	}
 	var (
 		r      = reader{b: b.code}
-		labels = append(make([]label, 0, 16), label{}) // of the function
+		labels = append(make([]label, 0, 16), label{}) // the function's own label
 		p      path
-		dead   bool // nothing comes here
+		dead   bool // the current instruction is unreachable
 		loop   int
 		branch = func(to uint32) {
 			if !dead && int(to) < len(labels) {
@@ -191,10 +192,11 @@ func (b *body) rewrite(out []byte) ([]byte, error) {
 	return out, r.err
 }
 
-// scratch is the local that was added.
+// scratch returns the index of the extra i32 local used by the inserted code.
 func (b *body) scratch() uint32 { return uint32(b.params) + b.locals }
 
-// appendEnter counts the function's frame, and calls the host when that is one too many.
+// appendEnter emits code that adds the frame to the stack counter and traps, after notifying the
+// host, if it exceeds MaxStack.
 func (b *body) appendEnter(out []byte) []byte {
 	out = append(out, opGlobalGet)
 	out = appendU32(out, b.m.stack)
@@ -213,7 +215,7 @@ func (b *body) appendEnter(out []byte) []byte {
 	return append(out, opDrop, opUnreachable, opEnd)
 }
 
-// appendLeave takes the frame off.
+// appendLeave emits code that subtracts the frame from the stack counter.
 func (b *body) appendLeave(out []byte) []byte {
 	out = append(out, opGlobalGet)
 	out = appendU32(out, b.m.stack)
@@ -223,7 +225,8 @@ func (b *body) appendLeave(out []byte) []byte {
 	return appendU32(out, b.m.stack)
 }
 
-// appendPayment pays, and calls the host when nothing is left. scratch is a local of type i32.
+// appendPayment emits code that deducts amount from the fuel and yields to the host if it runs out.
+// scratch is an i32 local.
 func (m *module) appendPayment(out []byte, scratch uint32, amount int) []byte {
 	out = append(out, opGlobalGet)
 	out = appendU32(out, m.fuel)
@@ -232,7 +235,7 @@ func (m *module) appendPayment(out []byte, scratch uint32, amount int) []byte {
 	return m.appendPaid(out, scratch)
 }
 
-// appendPaid pays the amount that is on the stack, above what there is.
+// appendPaid is like appendPayment, but expects the fuel and the amount to be on the operand stack.
 func (m *module) appendPaid(out []byte, scratch uint32) []byte {
 	out = append(out, opI32Sub, opLocalTee)
 	out = appendU32(out, scratch)

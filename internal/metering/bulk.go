@@ -1,10 +1,11 @@
 package metering
 
-// memory.fill and memory.copy become calls of these functions of (i32 destination, i32 value or source, i32 length). A length of up to
-// one piece is paid and done. More is done by pieces, unless it is out of bounds: then the instruction itself traps, with nothing
-// changed, as it must.
+// memory.fill and memory.copy are replaced by helper functions that take (destination, value or
+// source, length) as i32. Large operations run in chunks, with a fuel check for each. An
+// out-of-bounds operation runs as a single instruction, so that it traps without modifying memory,
+// as WebAssembly requires.
 
-// Their locals.
+// Local variable indices in the helper functions.
 const (
 	bulkTo = iota
 	bulkFrom
@@ -17,14 +18,14 @@ var (
 	memoryCopy = []byte{opMisc, miscMemoryCopy, 0, 0}
 )
 
-// bulkBody returns the code of the function that takes the place of an instruction, with its locals before it.
+// bulkBody returns the locals and code of the helper that replaces memory.fill or memory.copy.
 func (m *module) bulkBody(sub uint32) []byte {
 	do := memoryFill
 	if sub == miscMemoryCopy {
 		do = memoryCopy
 	}
-	out := []byte{1, 1, i32} // the scratch
-	// A small one, or one that is out of bounds.
+	out := []byte{1, 1, i32} // declare the scratch local
+	// Run small and out-of-bounds operations as a single instruction.
 	out = append(out, opLocalGet, bulkLength, opI32Const)
 	out = appendI32(out, piece)
 	out = append(out, opI32LeU)
@@ -40,7 +41,7 @@ func (m *module) bulkBody(sub uint32) []byte {
 	out = append(out, do...)
 	out = append(out, opReturn, opEnd)
 	if sub == miscMemoryCopy {
-		// Towards higher addresses the last piece goes first, or it would be overwritten.
+		// Copy backwards if the destination is above the source, in case the ranges overlap.
 		out = append(out, opLocalGet, bulkTo, opLocalGet, bulkFrom, opI32GtU, opIf, void)
 		out = m.appendPieces(out, do, true, true)
 		out = append(out, opReturn, opEnd)
@@ -49,26 +50,28 @@ func (m *module) bulkBody(sub uint32) []byte {
 	return append(out, opEnd)
 }
 
-// appendBeyond leaves 1 when length bytes from where the local says are not in memory, else 0.
+// appendBeyond emits code that pushes 1 if the range starting at the address in local is out of
+// bounds, and 0 otherwise.
 func appendBeyond(out []byte, local byte) []byte {
 	out = append(out, opLocalGet, local, opI64ExtendU, opLocalGet, bulkLength, opI64ExtendU, opI64Add)
 	return append(out, opMemorySize, 0, opI64ExtendU, opI64Const, 16, opI64Shl, opI64GtU)
 }
 
-// appendPayForLength pays for at most one piece, or for an instruction that traps.
+// appendPayForLength emits a fuel check proportional to the length, capped at the cost of one
+// chunk.
 func (m *module) appendPayForLength(out []byte) []byte {
 	out = append(out, opGlobalGet)
 	out = appendU32(out, m.fuel)
 	out = append(out, opLocalGet, bulkLength, opI32Const, 4, opI32ShrU, opI32Const)
 	out = appendI32(out, piece/16)
-	// The lesser of both.
+	// Select min(length, piece) / 16.
 	out = append(out, opLocalGet, bulkLength, opI32Const)
 	out = appendI32(out, piece)
 	out = append(out, opI32LeU, opSelect)
 	return m.appendPaid(out, bulkScratch)
 }
 
-// appendPieces does a length of more than one piece, from its end or from its beginning.
+// appendPieces emits a loop that processes a large range in chunks, backwards if fromEnd is true.
 func (m *module) appendPieces(out, do []byte, source, fromEnd bool) []byte {
 	size := func(out []byte) []byte { return appendI32(append(out, opI32Const), piece) }
 	step := func(out []byte, local byte) []byte {
@@ -103,7 +106,7 @@ func (m *module) appendPieces(out, do []byte, source, fromEnd bool) []byte {
 	}
 	out = size(append(out, opLocalGet, bulkLength))
 	out = append(out, opI32GtU, opBrIf, 0, opEnd)
-	// What is left, at the beginning or at the end, is one piece at most.
+	// The remainder is at most one chunk.
 	out = append(out, opLocalGet, bulkTo, opLocalGet, bulkFrom, opLocalGet, bulkLength)
 	return append(out, do...)
 }

@@ -6,13 +6,14 @@ import (
 	"slices"
 )
 
-// maxGap is how many zeros are written between two data segments to make one of them, in bytes. Some compilers leave out every run of
-// zeros, and a runtime spends more on each of their ten thousand segments, for every instance, than on the zeros.
+// maxGap is the largest gap in bytes that is zero-filled to merge two data segments. Some compilers
+// emit thousands of segments to omit runs of zeros. Initializing those for every instance costs
+// more than copying the zeros.
 const maxGap = 256
 
 var errData = errors.New("it has a data segment of a kind that nodes do not know (WebAssembly 2.0)")
 
-// readData learns how long data segments are.
+// readData records the length of each data segment.
 func (m *module) readData() error {
 	if !m.present[sectionData] {
 		return nil
@@ -36,13 +37,14 @@ func (m *module) readData() error {
 	return r.err
 }
 
-// skipConstant passes over a constant expression.
+// skipConstant skips a constant expression.
 func (r *reader) skipConstant() {
 	for r.err == nil && r.next(nil).op != opEnd {
 	}
 }
 
-// rewriteData makes segments that are near each other one, when none lies over another and code names none. Memory is all zero before.
+// rewriteData merges nearby data segments, unless any overlap or the code refers to segments by
+// index. Filling gaps with zeros is safe because memory starts zeroed.
 func (m *module) rewriteData(r *reader) ([]byte, error) {
 	same := r.b
 	n := r.count("data segments", 100_000)
@@ -53,13 +55,13 @@ func (m *module) rewriteData(r *reader) ([]byte, error) {
 	type segment struct {
 		at    uint32
 		bytes []byte
-		own   bool // bytes are not the module's
+		own   bool // bytes is a copy that may be appended to
 	}
 	segments := make([]segment, n)
 	for i := range segments {
 		flags, op, at := r.u32(), r.byte(), uint32(r.i32())
 		if end := r.byte(); flags != 0 || op != opI32Const || end != opEnd {
-			r.at = len(r.b) // of another kind
+			r.at = len(r.b) // not a simple active segment; leave the section unchanged
 			return same, nil
 		}
 		segments[i] = segment{at: at, bytes: r.take(r.u32())}
@@ -71,7 +73,7 @@ func (m *module) rewriteData(r *reader) ([]byte, error) {
 		last := &merged[len(merged)-1]
 		end := uint64(last.at) + uint64(len(last.bytes))
 		if uint64(s.at) < end {
-			return same, r.err // they lie over each other
+			return same, r.err // overlapping segments
 		}
 		gap := uint64(s.at) - end
 		if gap > maxGap {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// What a module defines beside functions and data: tables, memory, globals and the elements of tables.
+// This file rewrites the table, memory, global and element sections.
 
 func (m *module) rewriteTables(r *reader) ([]byte, error) {
 	n := r.count("tables", 16)
@@ -23,7 +23,8 @@ func (m *module) rewriteTables(r *reader) ([]byte, error) {
 		if least > left {
 			return nil, fmt.Errorf("its tables have more than %d elements", MaxTable)
 		}
-		// All but the last get what they ask for at first, so that they share the bound.
+		// Tables share MaxTable. Cap each one except the last at half the remainder, or its initial
+		// size if larger.
 		most = min(most, left)
 		if i+1 < n {
 			most = min(most, max(least, left/2))
@@ -34,7 +35,8 @@ func (m *module) rewriteTables(r *reader) ([]byte, error) {
 	return out, r.err
 }
 
-// limits reads those of a table or a memory; bounded tells whether there is a most.
+// limits reads the minimum and maximum size of a table or memory. bounded reports whether a maximum
+// was declared.
 func limits(r *reader) (least, most uint32, bounded bool, err error) {
 	flags := r.byte()
 	if r.err == nil && flags > 1 {
@@ -59,7 +61,7 @@ func (m *module) rewriteMemory(r *reader) ([]byte, error) {
 			return nil, fmt.Errorf("it begins with %d KiB of memory and may have %d KiB", least*64, m.pages*64)
 		}
 	}
-	// The bound is not written there: what is asked for beyond it the host refuses, and so knows of it.
+	// The host enforces the memory limit, so that it can detect attempts to exceed it.
 	return r.b, r.err
 }
 
@@ -101,14 +103,14 @@ func (m *module) rewriteElements(r *reader) ([]byte, error) {
 			return nil, errors.New("it has an element segment of a kind that nodes do not know (WebAssembly 2.0)")
 		}
 		out = appendU32(out, flags)
-		if flags&1 == 0 { // active
+		if flags&1 == 0 { // active segment
 			if flags&2 != 0 {
 				out = appendU32(out, r.u32())
 			}
 			out = m.constant(out, r)
 		}
 		if flags&3 != 0 {
-			out = append(out, r.byte()) // kind or type
+			out = append(out, r.byte()) // element kind or reference type
 		}
 		count := r.count("elements in one segment", MaxTable)
 		if all += count; all > MaxTable {

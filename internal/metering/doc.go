@@ -1,24 +1,27 @@
-// Package metering rewrites a WebAssembly module so that its host gets control back within a bounded number of instructions, and
-// judges whether a module is one that nodes run.
+// Package metering instruments a WebAssembly module so that it yields to the host within a bounded
+// number of instructions. It also rejects modules that nodes cannot run.
 //
-// A runtime that compiles to machine code runs a module where nothing can stop it, the scheduler and the collector of
-// garbage included, until the module calls out. Runtimes check for the end at the head of loops at most, and a tree of calls without
-// any loop runs for years. A rewritten module counts what it executes in a global of its own, and calls its host, [Yield] of
-// [Module], when [Quantum] of it is used up:
+// Natively compiled WebAssembly cannot be preempted, even by the Go scheduler or garbage collector,
+// until it calls the host. Runtimes check for cancellation only in loops, if at all, yet recursive
+// calls can run for years without a loop. An instrumented module therefore keeps a fuel counter in
+// an added global. It starts at [Quantum], and the module calls the import [Module].[Yield] when it
+// runs out.
 //
-//   - at the entry of every function that calls, at the head of every loop, and on every straight path that is longer than
-//     some thousand instructions, the longest path to the next such place is paid ahead;
-//   - memory.fill and memory.copy go by pieces of 64 KiB that are each paid for;
-//   - an instruction is paid with one unit, a call with 32, a call of the host with 200.
+//   - Fuel is checked on entry to every function that makes calls, at the start of every loop, and
+//     every few thousand instructions of straight-line code. Each check charges for the longest
+//     path between checks.
+//   - memory.fill and memory.copy run in 64 KiB chunks, each charged separately.
+//   - Most instructions cost 1 unit. A call costs 32, and a host call costs 200.
 //
-// It also counts the frames of calls that have not returned, by an estimate of their size, and tells the host when they are more
-// than [MaxStack]. The bound of tables is written into the module; that of memory is the host's to hold.
+// The module also tracks its estimated stack size and notifies the host if that exceeds [MaxStack].
+// Table limits are written into the module, but the host must enforce the memory limit.
 //
-// What the module computes is not changed by any of that.
+// Instrumentation does not change the module's results.
 package metering
 
-// Module and Yield name what a rewritten module imports beside WASI: a function from i32 to i32. Its argument is [Exhausted] or
-// [Overflow]; it returns how much the module may use until the next call. After Overflow the module traps.
+// Module and Yield name the host function, of type i32 to i32, that an instrumented module imports.
+// Its argument is [Exhausted] or [Overflow], and it returns the new amount of fuel. The module
+// traps after reporting Overflow.
 const (
 	Module = "guardyn"
 	Yield  = "yield"
@@ -30,38 +33,41 @@ const (
 	Overflow  = 1
 )
 
-// Bounds of a module, beside those of its size and memory.
+// Module limits, in addition to those on size and memory.
 const (
-	// Quantum is what a module may use before its first call of Yield, in instructions: some tens of microseconds.
+	// Quantum is the initial fuel, in instructions. It lasts some tens of microseconds.
 	Quantum = 100_000
-	// MaxStack bounds the frames of calls that have not returned, in bytes of an estimate that counts parameters and locals with 8
-	// bytes each and every instruction of a function with one.
+	// MaxStack limits the estimated call stack size in bytes. A frame counts 8 bytes per parameter
+	// and local, plus about one byte per instruction in the function.
 	MaxStack = 1 << 20
-	// MaxTable bounds the elements of all tables, declared or grown, and those of all element segments.
+	// MaxTable limits the total elements in all tables, including growth. It applies separately to
+	// all element segments.
 	MaxTable = 1 << 17
-	// MaxGlobals, MaxFunctions and MaxTypes bound what is made anew for every instance or looked up.
+	// MaxGlobals, MaxFunctions and MaxTypes limit instantiation and lookup costs.
 	MaxGlobals   = 1 << 14
 	MaxFunctions = 1 << 17
 	MaxTypes     = 1 << 14
-	// MaxLocals bounds those of one function, parameters included.
+	// MaxLocals limits the declared locals of one function.
 	MaxLocals = 10_000
 )
 
 // PageSize is WebAssembly's unit of memory, in bytes.
 const PageSize = 64 << 10
 
-// What is paid, in units of one instruction.
+// Fuel costs, in units of one simple instruction.
 const (
 	callWeight = 32
 	hostWeight = 200
-	bulkWeight = 20_000 // a table of MaxTable, moved
+	bulkWeight = 20_000 // enough to copy a table of MaxTable elements
 	growWeight = 2_000
-	// maxPath is the longest path between two payments in one function.
+	// maxPath is the maximum cost between two fuel checks in a function.
 	maxPath = 4096
-	// afterCall is how much of it may be left once a call has returned: frames that return one after another pay nothing else.
+	// afterCall is the maximum cost between a returning call and the next check. It is small
+	// because a chain of returns passes no other checks.
 	afterCall = 256
-	// freeLeaf is the weight of a function that calls nothing and loops nowhere up to which its caller's payment is enough.
+	// freeLeaf is the maximum cost of a function without calls or loops that needs no fuel check.
+	// The caller's check covers it.
 	freeLeaf = 64
-	// piece of memory that is filled or copied at once, in bytes.
+	// piece is the chunk size of memory.fill and memory.copy, in bytes.
 	piece = 64 << 10
 )

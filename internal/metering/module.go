@@ -25,7 +25,7 @@ const (
 	sections
 )
 
-// order is that in which sections stand.
+// order is the section order required by the binary format.
 var order = [...]int{
 	sectionType, sectionImport, sectionFunction, sectionTable, sectionMemory, sectionGlobal, sectionExport, sectionStart,
 	sectionElement, sectionDataCount, sectionCode, sectionData,
@@ -36,27 +36,27 @@ var header = []byte("\x00asm\x01\x00\x00\x00")
 // signature is a function's type.
 type signature struct{ params, results []byte }
 
-// module is one that is read and rewritten.
+// module holds the state for rewriting a module.
 type module struct {
 	section [sections][]byte
 	present [sections]bool
 	names   []byte // the name section's content, without its own name
 
-	pages   uint32 // bound of memory
+	pages   uint32 // memory limit in pages
 	types   []signature
 	added   []signature // types that the rewritten code needs
-	imports uint32      // functions
+	imports uint32      // number of imported functions
 	defined []uint32    // type of each function that is not imported
 	data    []uint32    // length of each data segment
-	named   bool        // code names data segments
+	named   bool        // code refers to data segments by index
 
-	fuel, stack uint32 // globals that are added
-	yield       uint32 // index of the import that is added, after the others
+	fuel, stack uint32 // indices of the added globals
+	yield       uint32 // index of the added import, which comes last
 	yieldType   uint32
 	bulkType    uint32
 }
 
-// function is the index in the rewritten module of a function of the module.
+// function maps an original function index to its index in the rewritten module.
 func (m *module) function(index uint32) uint32 {
 	if index >= m.imports {
 		return index + 1
@@ -64,7 +64,7 @@ func (m *module) function(index uint32) uint32 {
 	return index
 }
 
-// helper is the index of the function that takes the place of an instruction.
+// helper returns the index of the function that replaces memory.fill or memory.copy.
 func (m *module) helper(sub uint32) uint32 {
 	at := m.imports + 1 + uint32(len(m.defined))
 	if sub == miscMemoryCopy {
@@ -73,9 +73,11 @@ func (m *module) helper(sub uint32) uint32 {
 	return at
 }
 
-// Rewrite returns the module as the package comment says, for a host that gives it at most so many bytes of memory. The error says what keeps nodes from
-// running it, in words for its author. The module need not have been validated: what comes of one that is invalid is invalid or an
-// error.
+// Rewrite instruments a module for a host with the given memory limit in bytes. Errors explain to
+// the module's author why nodes cannot run it.
+//
+// Rewrite accepts arbitrary input but does not fully validate it. Validate untrusted modules first:
+// an out-of-range index could otherwise refer to a global that Rewrite adds.
 func Rewrite(binary []byte, memory int64) ([]byte, error) {
 	m := &module{pages: uint32(min(max(memory/PageSize, 1), 1<<16))}
 	if err := m.split(binary); err != nil {
@@ -91,7 +93,8 @@ func Rewrite(binary []byte, memory int64) ([]byte, error) {
 	if err := m.readData(); err != nil {
 		return nil, err
 	}
-	// Types are written last, since code may need more of them, and stand first; the count of data segments stands before code.
+	// Buffer all sections before writing. Rewriting the code and data can change the type and data
+	// count sections, which precede them.
 	done := [sections][]byte{}
 	for _, id := range order {
 		content := m.section[id]
@@ -128,7 +131,7 @@ func Rewrite(binary []byte, memory int64) ([]byte, error) {
 	return m.appendNames(out), nil
 }
 
-// split finds the sections.
+// split divides the binary into sections.
 func (m *module) split(binary []byte) error {
 	if !bytes.HasPrefix(binary, header) {
 		return errors.New("it is not a WebAssembly module of version 1")
@@ -332,7 +335,7 @@ func (b *body) read(r *reader, t signature, out []byte) ([]byte, error) {
 	return b.rewrite(out)
 }
 
-// appendNames appends the names of functions, for traces of traps.
+// appendNames appends the function name section, which is used in stack traces.
 func (m *module) appendNames(out []byte) []byte {
 	r := reader{b: m.names}
 	for !r.done() {
@@ -351,7 +354,7 @@ func (m *module) appendNames(out []byte) []byte {
 			list = appendName(list, names.name())
 		}
 		if names.err != nil || !names.done() {
-			return out // they are for people alone
+			return out // names are only for debugging, so drop malformed ones
 		}
 		section = append(appendU32(append(section, 1), uint32(len(list))), list...)
 		return append(appendU32(append(out, sectionCustom), uint32(len(section))), section...)
@@ -359,7 +362,8 @@ func (m *module) appendNames(out []byte) []byte {
 	return out
 }
 
-// Memory returns how many bytes of memory a rewritten module begins with and how many it may ask for, both 0 without memory.
+// Memory returns a rewritten module's initial and maximum memory in bytes. Both are 0 if it has no
+// memory.
 func Memory(rewritten []byte) (least, most int64, err error) {
 	var m module
 	if err := m.split(rewritten); err != nil || !m.present[sectionMemory] {

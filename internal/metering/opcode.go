@@ -2,7 +2,7 @@ package metering
 
 import "fmt"
 
-// Opcodes that matter here.
+// Opcodes that the rewriter inspects or emits.
 const (
 	opUnreachable  = 0x00
 	opBlock        = 0x02
@@ -54,15 +54,15 @@ const (
 	void = 0x40
 )
 
-// instruction is one of a body.
+// instruction is a decoded instruction.
 type instruction struct {
 	op    byte
-	sub   uint32 // of opMisc and opVector
-	index uint32 // of a function (call, ref.func), a label (br, br_if) or a data segment (memory.init)
-	start int    // where it begins in the body
+	sub   uint32 // sub-opcode of opMisc and opVector
+	index uint32 // function (call, ref.func), label (br, br_if) or data segment (memory.init)
+	start int    // offset in the body
 }
 
-// next reads the instruction at r. labels takes the labels of br_table when it is not nil.
+// next decodes one instruction. If labels is not nil, it is called with each target of a br_table.
 func (r *reader) next(labels func(uint32)) (in instruction) {
 	in.start = r.at
 	in.op = r.byte()
@@ -151,8 +151,8 @@ func (r *reader) vector(in *instruction) {
 	}
 }
 
-// weight is what an instruction is paid with. imports is how many functions the module imports, data the lengths of its data
-// segments.
+// weight returns the instruction's fuel cost, given the number of imported functions and the
+// lengths of the data segments.
 func (in *instruction) weight(imports uint32, data []uint32) int {
 	switch in.op {
 	case opCall:
@@ -161,7 +161,7 @@ func (in *instruction) weight(imports uint32, data []uint32) int {
 		}
 		return callWeight
 	case opCallIndirect:
-		return 2 * callWeight // it is one of the host's seldom
+		return 2 * callWeight // the target is rarely a host function
 	case opMemoryGrow:
 		return growWeight
 	case opMisc:

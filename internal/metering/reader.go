@@ -7,7 +7,7 @@ import (
 
 var errShort = errors.New("it is not a whole WebAssembly module")
 
-// reader reads the binary format. After an error, which it keeps, it reads zeros.
+// reader decodes the binary format. It records the first error and returns zeros from then on.
 type reader struct {
 	b   []byte
 	at  int
@@ -77,7 +77,7 @@ func (r *reader) i32() int32 {
 	return 0
 }
 
-// skipLEB passes over a LEB128 of at most so many bytes.
+// skipLEB skips a LEB128 value of up to most bytes.
 func (r *reader) skipLEB(most int) {
 	for range most {
 		if r.byte() < 0x80 {
@@ -87,7 +87,8 @@ func (r *reader) skipLEB(most int) {
 	r.fail(errors.New("a number is too long"))
 }
 
-// count reads the length of a vector of what, of which there may be so many.
+// count reads a vector length and fails if it exceeds most. The what argument names the elements in
+// the error.
 func (r *reader) count(what string, most uint32) uint32 {
 	n := r.u32()
 	if n > most {

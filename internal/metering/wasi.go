@@ -3,7 +3,8 @@ package metering
 // WASI is the module that a function may import from: WASI preview 1.
 const WASI = "wasi_snapshot_preview1"
 
-// wasiTypes are the functions of WASI preview 1 by their parameters, i for i32 and I for i64. All but proc_exit return an i32.
+// wasiTypes maps each WASI preview 1 function to its parameter types: i for i32 and I for i64. All
+// except proc_exit return an i32.
 var wasiTypes = map[string]string{
 	"args_get":                "ii",
 	"args_sizes_get":          "ii",
@@ -53,8 +54,8 @@ var wasiTypes = map[string]string{
 	"sock_shutdown":           "ii",
 }
 
-// WASIParameters returns the types of the parameters of a function of WASI, as value types of the binary format, and whether it
-// returns an i32. ok is false when there is no such function.
+// WASIParameters returns a WASI function's parameters as binary value types, and whether it returns
+// an i32 error code. ok is false for an unknown function.
 func WASIParameters(name string) (params []byte, errno, ok bool) {
 	types, ok := wasiTypes[name]
 	for _, c := range types {

@@ -1,5 +1,5 @@
-// Package nodeproto holds the messages of the node protocol: what a node asks and reports, and what it is
-// told. The HTTP form is the business of api (server and client).
+// Package nodeproto defines the messages exchanged between edge nodes and the control plane.
+// Package api carries them over HTTP.
 package nodeproto
 
 import (
@@ -11,38 +11,39 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// DefaultInterval between polls, MaxWait of a long poll, MaxBackoff between failed polls.
+// The default poll interval, the longest long poll, and the longest backoff after failed polls.
 const (
 	DefaultInterval = 5 * time.Second
 	MaxWait         = 55 * time.Second
 	MaxBackoff      = 60 * time.Second
 )
 
-// ErrAhead is what a poll or an acknowledgement fails with when the node shows something newer than the control
-// plane ever issued, which was restored from an old backup perhaps.
+// ErrAhead means that a poll or acknowledgement reported an activation newer than any the control
+// plane knows. This can happen after restoring an old database backup.
 var ErrAhead = errors.New("this node is ahead of the control plane")
 
-// Poll asks for what is newer than what the node serves.
+// Poll is a node's request for a newer configuration.
 type Poll struct {
-	Have        uint64 // version served, 0: none
+	Have        uint64 // version being served, or 0
 	Generation  uint64
 	Epoch       uint64
 	Nonce       string        // 16 to 64 hex characters, or empty
 	Wait        time.Duration // 0 to MaxWait, whole seconds
 	TrustedKeys []seal.KeyID
-	// Held is the PayloadBLAKE3 of a candidate that the node has verified and built, 64 hex, or empty: an
-	// activation of that payload comes without its bytes.
+	// Held is the optional PayloadBLAKE3 (64 hex digits) of a candidate that the node has already
+	// verified and built. A response that activates it omits the payload.
 	Held string
-	// Dictionary is the payload that the node holds: what is newer may come as a Coding with it. The zero value: it
-	// must come whole.
+	// Dictionary identifies the node's current payload, so that a newer one can be sent as a delta
+	// (a Coding). The zero value requests the full payload.
 	Dictionary seal.DictionaryID
-	// Trial is the id of the rollout whose provisional activation the node asks for, or runs; or empty.
+	// Trial is the ID of the rollout whose provisional activation the node is requesting or
+	// serving, if any.
 	Trial string
-	// Purged is the place in the log of purges up to which the node has done all of them, NoPurges when it knows none: the
-	// poll is answered when the log goes on from there. Empty: the node caches nothing.
+	// Purged is the last purge log position that the node has applied, or NoPurges if it has no
+	// position. The poll returns when the log advances. It is empty if the node has no cache.
 	Purged string
-	// Rejected is the Fingerprint of an offer that was refused before: when the answer's headers have it,
-	// the source does not read the payload.
+	// Rejected is the Fingerprint of a previously rejected artefact. If the response headers match
+	// it, the client skips downloading the payload.
 	Rejected string
 	// ContentHash is the hash of the served snapshot, or empty. It lets the control plane detect a
 	// node that serves other content under the live generation.
@@ -52,59 +53,61 @@ type Poll struct {
 	AckFormat int
 }
 
-// Answer is what a poll gets. Artefact is nil when the node is current (204).
+// Answer is the response to a Poll. Artefact is nil if the node is up to date (204).
 type Answer struct {
 	Artefact *seal.Artefact
-	// Held: the artefact is of Poll.Held, and its payload was not sent.
+	// Held reports that the artefact matches Poll.Held, so its payload was omitted.
 	Held bool
-	// Coding, when it is not nil, is what came of the artefact's payload: it is coded with Poll.Dictionary. Who sends the
-	// answer leaves the payload beside it.
+	// Coding, if not nil, is the payload as a delta against Poll.Dictionary. On the sending side,
+	// Artefact also has the full payload.
 	Coding *seal.Coding
-	// Skipped: the offer was the one in Poll.Rejected and its payload was left unread.
+	// Skipped reports that the artefact matched Poll.Rejected and was not downloaded.
 	Skipped   bool
 	Version   uint64 // live version, 0: nothing published yet
 	Freshness string // header value, empty when no nonce was sent
-	// Purges is the end of the log of purges, to compare with Poll.Purged. It is a hint, and signed by nobody; empty: the
-	// control plane has no log.
+	// Purges is the latest purge log position, for comparison with Poll.Purged. It is an unsigned
+	// hint, and is empty if the control plane has no purge log.
 	Purges string
 	// AckFormat is the newest Ack format that the control plane stores, or 0 if it announced none.
 	AckFormat int
 }
 
-// NoPurges is Poll.Purged of a node that knows no place in the log of purges.
+// NoPurges is the value of Poll.Purged for a node that has no purge log position yet.
 const NoPurges = "none"
 
-// Ack reports what the node serves now and, after a failure, why it still does.
+// Ack reports the configuration that a node is serving and any failure to update it.
 type Ack struct {
-	Version     uint64 `json:"version"` // 0: nothing
+	Version     uint64 `json:"version"` // 0 if no configuration is loaded
 	Generation  uint64 `json:"generation"`
 	Epoch       uint64 `json:"epoch"`
 	ContentHash string `json:"content_hash"`
-	Boot        string `json:"boot"` // random id of this process, 32 hex
-	// Sequence numbers the acknowledgements of one process from 1, in the order of sending; 0: it does not number them.
+	Boot        string `json:"boot"` // random process ID, 32 hex digits
+	// Sequence numbers a process's acknowledgements in sending order, starting at 1. Zero means
+	// unnumbered.
 	Sequence    uint64       `json:"sequence,omitzero"`
 	TrustedKeys []seal.KeyID `json:"trusted_keys"`
 	Freshness   string       `json:"freshness,omitempty"` // "", "fresh", "stale"
-	// Activation is the signed statement that made live what is served: it proves what the numbers claim.
+	// Activation is the signed activation being served. It proves the version, generation and epoch
+	// above.
 	Activation seal.SignedActivation `json:"activation,omitempty"`
 	Error      *AckError             `json:"error,omitempty"`
-	// Purged is the place in the log of purges up to which the node has done all of them; nil: it caches nothing.
+	// Purged is the last purge log position that the node has applied, or nil if it has no cache.
 	Purged *seal.PurgeMark `json:"purged,omitempty"`
-	Pools  *Pools          `json:"pools,omitempty"` // nil: nothing is said of them
+	Pools  *Pools          `json:"pools,omitempty"` // nil if not reported
 	// Build is nil for nodes of the first release.
 	Build *Build `json:"build,omitempty"`
 	// FailedHosts is nil if every TLS host of the served snapshot is loaded.
 	FailedHosts *FailedHosts `json:"failed_hosts,omitempty"`
 }
 
-// Fingerprint tells offers apart by everything but the payload's bytes.
+// Fingerprint identifies an artefact by its envelope, without reading the payload.
 func Fingerprint(a *seal.Artefact) string {
 	return strings.Join([]string{
 		strconv.FormatUint(a.Version, 10), a.ContentHash, a.Signature, string(a.KeyID), string(a.Activation),
 	}, "|")
 }
 
-// Self is what the control plane tells a node of itself.
+// Self is a node's identity as registered with the control plane.
 type Self struct {
 	ID     string `json:"id"` // UUID; the node's MemberID in rollouts
 	Name   string `json:"name"`
@@ -113,11 +116,12 @@ type Self struct {
 	SecretRecipient string `json:"secret_recipient,omitempty"`
 }
 
-// Candidate is what a rollout carries: a sealed snapshot that nothing makes live yet.
+// Candidate is the signed snapshot proposed by a rollout. It has no activation yet.
 type Candidate struct {
 	seal.Sealed
-	Margin int // by how much the 5xx share may rise on trial, in hundredths of a percentage point
+	Margin int // allowed 5xx increase in a trial, in hundredths of a percentage point
 }
 
-// CandidateDigest is the digest under which a rollout carries a snapshot: of its content, whatever it is sealed with.
+// CandidateDigest returns the digest that identifies a snapshot in a rollout. It does not depend on
+// the signing key.
 func CandidateDigest(contentHash string) string { return "content:" + contentHash }

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// Control returns a [net.Dialer.Control] that judges the address that is about to be connected to, after resolution: names that resolve to
-// other addresses than before gain nothing. Its error is Check's.
+// Control returns a [net.Dialer.Control] function that applies Check to each address just before
+// connecting. Checking after name resolution defeats DNS rebinding.
 func Control(allowed []netip.Prefix) func(network, address string, c syscall.RawConn) error {
 	return func(_, address string, _ syscall.RawConn) error {
 		a, err := netip.ParseAddrPort(address)
@@ -18,7 +18,8 @@ func Control(allowed []netip.Prefix) func(network, address string, c syscall.Raw
 	}
 }
 
-// Absolute returns host:port so that no search domain of this machine applies to a name.
+// Absolute adds a trailing dot to the host name in hostport, so that local DNS search domains do
+// not apply.
 func Absolute(hostport string) (string, error) {
 	host, port, err := net.SplitHostPort(hostport)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package originguard judges whether a node may connect to an address for a customer: the build asks it of
-// the addresses that are written down, the dialer of those that a name resolved to.
+// Package originguard prevents server-side request forgery by restricting origin addresses.
+// Snapshot builds check configured addresses, and the dialer checks resolved ones.
 package originguard
 
 import (
@@ -7,10 +7,10 @@ import (
 	"net/netip"
 )
 
-// A RefusedError says why an address may not be an origin.
+// A RefusedError reports that an address is not allowed as an origin.
 type RefusedError struct {
 	Addr netip.Addr
-	// Reason is what the address is, as a noun: "loopback", "private".
+	// Reason is the address category, such as "loopback" or "private".
 	Reason string
 }
 
@@ -23,9 +23,9 @@ type refusal struct {
 	reason string
 }
 
-// refusals are the ranges of the IANA special-purpose registries (RFC 6890 and its updates) that lead
-// somewhere else than to a server on the internet, less the documentation ranges, which lead nowhere. The
-// narrower range of two that overlap comes first, so that the reason is the exact one.
+// refusals lists the IANA special-purpose ranges (RFC 6890 and updates) that do not lead to public
+// servers. Documentation ranges are allowed because they are unrouted. Narrower ranges come first
+// so that errors give the most specific reason.
 var refusals = [...]refusal{
 	{netip.MustParsePrefix("169.254.169.254/32"), "a cloud metadata service"},
 	{netip.MustParsePrefix("168.63.129.16/32"), "a cloud metadata service"},
@@ -62,10 +62,13 @@ var refusals = [...]refusal{
 	{netip.MustParsePrefix("5f00::/16"), "for segment routing (RFC 9602)"},
 }
 
-// Check returns nil when a node may connect to a, else a *RefusedError. An address within one of allowed
-// passes whatever it is. An IPv4-mapped address connects to the IPv4 address in it, so allowed admits it
-// by either; without that it is refused even when the address in it would pass, since no honest origin is
-// written so. An address with a zone is refused: it has a meaning on one link alone.
+// Check returns a *RefusedError unless a node may connect to a. Prefixes in allowed override the
+// built-in ranges. An address with an IPv6 zone is always refused, because it is meaningful only on
+// one link.
+//
+// An IPv4-mapped address is accepted only if allowed contains it or the embedded IPv4 address.
+// Legitimate origins are not written that way, so it is otherwise refused even if the IPv4 address
+// is public.
 func Check(a netip.Addr, allowed []netip.Prefix) error {
 	if !a.IsValid() {
 		return &RefusedError{Addr: a, Reason: "not an address"}
@@ -90,8 +93,8 @@ func Check(a netip.Addr, allowed []netip.Prefix) error {
 	return nil
 }
 
-// containsMapped is Contains for prefixes that are themselves written in the mapped form, which
-// netip.Prefix.Contains compares bit by bit as IPv6.
+// containsMapped reports whether p contains a when both are in IPv4-mapped form, which netip
+// compares as IPv6.
 func containsMapped(p netip.Prefix, a netip.Addr) bool {
 	return a.Is4In6() && p.Addr().Is4In6() && p.Contains(a)
 }

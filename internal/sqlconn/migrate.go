@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// LockMigrations holds a Postgres advisory lock, on a connection of its own, until release is called, and makes the schema that
-// the version table lives in. It waits on the server, without polling.
+// LockMigrations takes a PostgreSQL advisory lock on a dedicated connection and creates the schema
+// for the version table if needed. It blocks on the server without polling. Call release to unlock.
 func LockMigrations(ctx context.Context, db *sql.DB, key int64, schema string) (release func() error, err error) {
 	conn, err := db.Conn(ctx)
 	if err != nil {
@@ -26,8 +26,8 @@ func LockMigrations(ctx context.Context, db *sql.DB, key int64, schema string) (
 	if _, err := conn.ExecContext(WithStatementTimeout(ctx, MigrationTimeout), `SELECT pg_advisory_lock($1)`, key); err != nil {
 		return nil, errors.Join(fmt.Errorf("take the migration lock: %w", err), conn.Close())
 	}
-	// Not "create if absent" alone: that needs a right on the database which the owner of a ready-made
-	// schema may not have.
+	// Check first, because CREATE SCHEMA IF NOT EXISTS needs a database privilege that the owner of
+	// an existing schema may lack.
 	name := pgx.Identifier{schema}.Sanitize()
 	var there bool
 	err = conn.QueryRowContext(ctx, `SELECT to_regnamespace($1) IS NOT NULL`, name).Scan(&there)
@@ -40,8 +40,8 @@ func LockMigrations(ctx context.Context, db *sql.DB, key int64, schema string) (
 	return release, nil
 }
 
-// LatestMigration is the number of the last file in dir of what a program embeds; a directory that is not there, or a file without
-// a number, is a fault of the program and panics.
+// LatestMigration returns the highest migration number in an embedded directory. It panics if the
+// directory is missing or a file name has no number.
 func LatestMigration(embedded fs.FS, dir string) int64 {
 	files, err := fs.ReadDir(embedded, dir)
 	if err != nil {

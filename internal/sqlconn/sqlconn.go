@@ -1,5 +1,5 @@
-// Package sqlconn opens the databases of this module's stores, Postgres and SQLite, and holds the lock under which one of
-// several processes migrates.
+// Package sqlconn opens PostgreSQL and SQLite connections for the stores, and provides the lock
+// that serializes migrations.
 package sqlconn
 
 import (
@@ -20,14 +20,15 @@ import (
 const (
 	// busyTimeout is how long SQLite waits for another process that writes.
 	busyTimeout = 10 * time.Second
-	// busyEvery is how often it is tried where SQLite does not wait by itself.
+	// busyEvery is the retry interval for operations that ignore SQLite's busy timeout.
 	busyEvery = 20 * time.Millisecond
 )
 
-// ErrURL means that a Postgres URL does not parse. What is wrong with it is not told: the URL may hold a password.
+// ErrURL reports an invalid PostgreSQL URL. It omits details because the URL may contain a
+// password.
 var ErrURL = errors.New("the postgres URL does not parse: write postgres://USER:PASSWORD@HOST:PORT/DATABASE")
 
-// ConnectError is a Postgres server that does not take a connection, and why, on one line.
+// ConnectError reports a failure to connect to PostgreSQL. Its message is a single line.
 type ConnectError struct {
 	Host string
 	err  error
@@ -39,10 +40,11 @@ func (e *ConnectError) Error() string {
 
 func (e *ConnectError) Unwrap() error { return e.err }
 
-// SQLite opens the file at path, which exists: one connection for writing, whose transactions begin IMMEDIATE, and up to max(4,
-// GOMAXPROCS) for reading. The file is in WAL mode, each commit is an fsync, foreign keys are enforced. more are
-// further settings of the driver, for both. The caller closes the reader first: the writer is the one that may fold the
-// log into the file.
+// SQLite opens an existing database file in WAL mode, with an fsync on every commit and foreign
+// keys enforced. The writer has one connection and uses IMMEDIATE transactions. The reader has up
+// to max(4, GOMAXPROCS) connections. more holds extra driver settings for both.
+//
+// Close the reader first, so that the writer can checkpoint the log.
 func SQLite(ctx context.Context, path string, more url.Values) (writer, reader *sql.DB, err error) {
 	if writer, err = sql.Open("sqlite", sqliteName(path, "immediate", more)); err != nil {
 		return nil, nil, err
@@ -54,7 +56,7 @@ func SQLite(ctx context.Context, path string, more url.Values) (writer, reader *
 	readers := max(4, runtime.GOMAXPROCS(0))
 	reader.SetMaxOpenConns(readers)
 	reader.SetMaxIdleConns(readers)
-	// The writer first: it is the one that may turn the file to WAL.
+	// Connect the writer first, because only it can enable WAL mode.
 	for _, pool := range []*sql.DB{writer, reader} {
 		if err := pingSQLite(ctx, pool); err != nil {
 			return nil, nil, errors.Join(err, reader.Close(), writer.Close())
@@ -63,8 +65,8 @@ func SQLite(ctx context.Context, path string, more url.Values) (writer, reader *
 	return writer, reader, nil
 }
 
-// pingSQLite connects. Turning a file to WAL is refused at once, without the busy timeout, while another process is turning it or folds
-// its log: that is waited for here, for as long.
+// pingSQLite connects, retrying SQLITE_BUSY for up to busyTimeout. SQLite ignores its busy timeout
+// when enabling WAL mode while another process is enabling it or checkpointing.
 func pingSQLite(ctx context.Context, pool *sql.DB) error {
 	tick := time.NewTicker(busyEvery)
 	defer tick.Stop()
@@ -81,7 +83,8 @@ func pingSQLite(ctx context.Context, pool *sql.DB) error {
 	}
 }
 
-// sqliteName is the driver's name of a file; who does not begin IMMEDIATE only reads.
+// sqliteName returns the data source name for a file. The connection is read-only unless txlock is
+// "immediate".
 func sqliteName(path, txlock string, more url.Values) string {
 	q := url.Values{
 		"_busy_timeout": {fmt.Sprint(busyTimeout.Milliseconds())},

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// convert turns a tree into JSON text.
+// convert builds a Document by encoding a YAML tree as JSON.
 func convert(root *yaml.Node) *Document {
 	d := &Document{root: root, lines: map[jsontext.Pointer]int{}}
 	d.encoder = jsontext.NewEncoder(&d.text)
@@ -22,7 +22,7 @@ func (d *Document) problem(n *yaml.Node, format string, args ...any) {
 	d.token(jsontext.Null)
 }
 
-// token writes; after a problem what was written no longer matters, so its error does not either.
+// token writes t. Errors after the first problem are ignored, because the output will not be used.
 func (d *Document) token(t jsontext.Token) {
 	if err := d.encoder.WriteToken(t); err != nil && len(d.problems) == 0 {
 		d.problems = append(d.problems, Problem{1, err.Error()})
@@ -102,7 +102,7 @@ func (d *Document) scalar(n *yaml.Node) {
 		d.problem(n, "%s: fractions are not used; write text in quotes", n.Value)
 	case "!!binary":
 		d.problem(n, "binary values are not read")
-	default: // strings, and what YAML 1.1 takes for a date
+	default: // strings, including YAML 1.1 timestamps
 		d.token(jsontext.String(n.Value))
 	}
 }

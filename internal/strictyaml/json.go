@@ -12,7 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ReadJSON is Read for JSON (RFC 8259), which YAML's reader does not take in every layout.
+// ReadJSON is like Read for JSON (RFC 8259). It is needed because the YAML parser rejects some
+// valid JSON layouts.
 func ReadJSON(data []byte) *Document {
 	r := jsonReader{data: data, line: 1, decoder: jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true))}
 	root, err := r.value(0)
@@ -36,15 +37,15 @@ func ReadJSON(data []byte) *Document {
 
 var errDeep = fmt.Errorf("nested deeper than %d levels", MaxDepth)
 
-// jsonReader makes of JSON the tree that YAML's reader would make.
+// jsonReader parses JSON into a yaml.Node tree.
 type jsonReader struct {
 	data    []byte
 	decoder *jsontext.Decoder
-	counted int64 // bytes whose lines are in line
+	counted int64 // offset up to which newlines have been counted
 	line    int
 }
 
-// here is the line of what was read last.
+// here returns the line of the most recent token.
 func (r *jsonReader) here() int {
 	end := min(max(r.decoder.InputOffset(), r.counted), int64(len(r.data)))
 	r.line += bytes.Count(r.data[r.counted:end], []byte("\n"))
@@ -104,7 +105,7 @@ func (r *jsonReader) value(depth int) (*yaml.Node, error) {
 	return n, nil
 }
 
-// column is the character of its line that what was read last begins with, from 1; it has size bytes.
+// column returns the 1-based character column of the most recent token, which is size bytes long.
 func (r *jsonReader) column(size int) int {
 	begin := int(r.decoder.InputOffset()) - size
 	return 1 + utf8.RuneCount(r.data[bytes.LastIndexByte(r.data[:begin], '\n')+1:begin])

@@ -1,5 +1,6 @@
-// Package strictyaml reads one YAML or JSON document into JSON text and remembers the line of every value, so that each mistake is
-// told with its place. Unknown and repeated members, aliases, tags, nulls, fractions and a second document are mistakes.
+// Package strictyaml converts a YAML or JSON document to JSON and records each value's line for
+// error messages. It rejects unknown and duplicate keys, aliases, tags, nulls, floating-point
+// numbers and multiple documents.
 package strictyaml
 
 import (
@@ -18,19 +19,19 @@ import (
 )
 
 const (
-	// MaxDepth bounds how deep a document may nest.
+	// MaxDepth is the maximum nesting depth.
 	MaxDepth = 64
-	// MaxProblems bounds how many mistakes of one document are told.
+	// MaxProblems limits the decoding errors reported for one document.
 	MaxProblems = 100
 )
 
-// Problem is what is wrong at a line of a document, from 1; 0 for the document as a whole.
+// Problem is an error in a document. Line is 1-based, or 0 for the whole document.
 type Problem struct {
 	Line    int
 	Message string
 }
 
-// In prints p as of a file.
+// In formats p as "file:line: message", omitting a zero line.
 func (p Problem) In(file string) string {
 	if p.Line == 0 {
 		return file + ": " + p.Message
@@ -38,7 +39,7 @@ func (p Problem) In(file string) string {
 	return fmt.Sprintf("%s:%d: %s", file, p.Line, p.Message)
 }
 
-// Document is one that was read.
+// Document is a parsed YAML or JSON document.
 type Document struct {
 	root     *yaml.Node
 	text     bytes.Buffer
@@ -47,7 +48,7 @@ type Document struct {
 	problems []Problem
 }
 
-// Read reads one document of YAML. What is wrong is in Problems; with any, nothing else of it is of use.
+// Read parses one YAML document. Check [Document.Problems] before using its content.
 func Read(data []byte) *Document {
 	d, ambiguous := ReadLenient(data)
 	// An ambiguity explains the other problems on its line.
@@ -83,13 +84,13 @@ func only(p Problem) *Document {
 	return d
 }
 
-// Problems are all that is wrong with the document's form.
+// Problems returns the document's syntax errors and uses of unsupported YAML features.
 func (d *Document) Problems() []Problem { return d.problems }
 
-// Text is the document as JSON.
+// Text returns the document as JSON.
 func (d *Document) Text() jsontext.Value { return d.text.Bytes() }
 
-// Line finds the line of a value, or of the nearest one around it.
+// Line returns the line of the value at p, or of its nearest existing ancestor.
 func (d *Document) Line(p jsontext.Pointer) int {
 	for {
 		if line, ok := d.lines[p]; ok {
@@ -102,14 +103,14 @@ func (d *Document) Line(p jsontext.Pointer) int {
 	}
 }
 
-// Has tells whether there is a value at p.
+// Has reports whether there is a value at p.
 func (d *Document) Has(p jsontext.Pointer) bool {
 	_, ok := d.lines[p]
 	return ok
 }
 
-// Scalar finds the text of a member of the outermost mapping and where its value begins: its line from 1 and the character in it
-// from 0. It is false when there is no such member, or it is no scalar on one line.
+// Scalar returns the text of a top-level field's value, with its 1-based line and 0-based character
+// offset. ok is false if the field is missing or is not a plain scalar.
 func (d *Document) Scalar(member string) (line, at int, text string, ok bool) {
 	if d.root == nil || d.root.Kind != yaml.MappingNode {
 		return 0, 0, "", false
@@ -123,7 +124,8 @@ func (d *Document) Scalar(member string) (line, at int, text string, ok bool) {
 	return 0, 0, "", false
 }
 
-// Without is the document without a member of its outermost mapping, whatever is wrong with that. One that stands there twice stays, and is told.
+// Without returns the document with a top-level field removed, even if its value is invalid. A
+// duplicated field is not removed, so that it is still reported.
 func (d *Document) Without(member string) *Document {
 	if d.root == nil || d.root.Kind != yaml.MappingNode {
 		return d
@@ -141,8 +143,8 @@ func (d *Document) Without(member string) *Document {
 	return convert(&rest)
 }
 
-// Decode reads the document into v, a pointer, which keeps its value when there are problems. It tells every one
-// that it can find.
+// Decode decodes the document into the pointer v and returns every problem it finds. It leaves v
+// unchanged if there are any.
 func (d *Document) Decode(v any) []Problem {
 	to := reflect.New(reflect.TypeOf(v).Elem())
 	_, problems, _ := d.Salvage(to.Interface())
@@ -152,7 +154,8 @@ func (d *Document) Decode(v any) []Problem {
 	return problems
 }
 
-// prune takes the value at a pointer out of a tree; false when there is none, or it is the whole.
+// prune removes the value at a JSON pointer. It returns false if the value is missing or is the
+// root.
 func prune(n *yaml.Node, at jsontext.Pointer) bool {
 	parent, index, width := (*yaml.Node)(nil), 0, 1
 	for token := range at.Tokens() {
@@ -183,10 +186,10 @@ func prune(n *yaml.Node, at jsontext.Pointer) bool {
 	return true
 }
 
-// readsText is what a value that is written as text is read by.
+// readsText is the interface implemented by types that are decoded from strings.
 var readsText = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// Explain says in the words of a YAML file why a member was not taken.
+// Explain describes a JSON decoding error in YAML terms.
 func Explain(err *json.SemanticError) string {
 	member := strings.TrimPrefix(strings.ReplaceAll(string(err.JSONPointer), "/", "."), ".")
 	switch {
@@ -206,7 +209,7 @@ func Explain(err *json.SemanticError) string {
 	}
 }
 
-// KindName is what a YAML file calls a JSON value.
+// KindName returns the YAML term for a kind of JSON value.
 func KindName(k jsontext.Kind) string {
 	switch k {
 	case '{':
@@ -224,9 +227,9 @@ func KindName(k jsontext.Kind) string {
 	}
 }
 
-// Salvage reads into v, a pointer, whatever of the document can be read, and tells every problem that it can find. rest is the document
-// without what could not be read, nil when nothing can; cut tells whether something that stood at a place of v was
-// left out.
+// Salvage decodes the valid parts of the document into the pointer v and returns every problem it
+// finds. rest is the document without the invalid values, or nil if nothing could be decoded. cut
+// reports whether the value at a pointer was removed.
 func (d *Document) Salvage(v any) (rest *Document, problems []Problem, cut func(jsontext.Pointer) bool) {
 	out := map[jsontext.Pointer]bool{}
 	cut = func(p jsontext.Pointer) bool { return out[p] }
@@ -243,7 +246,7 @@ func (d *Document) Salvage(v any) (rest *Document, problems []Problem, cut func(
 			return nil, append(problems, Problem{0, err.Error()}), cut
 		}
 		problems = append(problems, Problem{conv.Line(semantic.JSONPointer), Explain(semantic)})
-		// The decoder stops at its first mistake: without that value it finds the next.
+		// The decoder stops at the first error. Remove that value and retry to find the next.
 		if len(problems) >= MaxProblems || !prune(conv.root, semantic.JSONPointer) {
 			return nil, problems, cut
 		}
@@ -253,14 +256,14 @@ func (d *Document) Salvage(v any) (rest *Document, problems []Problem, cut func(
 	return nil, problems, cut
 }
 
-// Place is where a document's outermost mapping begins.
+// Place is the position of a document's top-level mapping.
 type Place struct {
-	Line, Column int  // of its first member or, of one in braces, of the brace; lines from 1, characters from 0
-	Flow         bool // it is in braces
+	Line, Column int  // first key or opening brace; 1-based line, 0-based column
+	Flow         bool // written in braces
 	Members      int
 }
 
-// Begin finds the outermost mapping; false when there is none.
+// Begin returns the position of the top-level mapping, or false if the document is not a mapping.
 func (d *Document) Begin() (Place, bool) {
 	if d.root == nil || d.root.Kind != yaml.MappingNode {
 		return Place{}, false

@@ -6,7 +6,8 @@ import (
 	"sync"
 )
 
-// Rollouts remembers which rollout has which generation, for the logs. The zero value is ready; it is safe for concurrent use.
+// Rollouts maps recent generations to rollout IDs, for adding trace IDs to logs. The zero value is
+// ready to use and safe for concurrent use.
 type Rollouts struct {
 	mu    sync.Mutex
 	known [maxKnown]rollout // the newest first
@@ -20,7 +21,7 @@ type rollout struct {
 	generation uint64
 }
 
-// Note remembers a rollout.
+// Note records the generation of a rollout.
 func (r *Rollouts) Note(id string, generation uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -41,8 +42,8 @@ func (r *Rollouts) of(generation uint64) string {
 	return ""
 }
 
-// Logs returns a handler that passes on to h, and adds trace_id to a record about a rollout: one with its UUID as
-// the attribute "rollout", or with the generation of a known one as "generation".
+// Logs wraps h to add a trace_id to records about rollouts. It recognizes a "rollout" attribute
+// that holds a UUID, or a "generation" attribute previously passed to Note.
 func (r *Rollouts) Logs(h slog.Handler) slog.Handler { return &handler{h, r} }
 
 type handler struct {

@@ -9,50 +9,52 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Request is the trace of one request, as far as this process knows it.
+// Request holds this process's spans for one request.
 type Request struct {
 	Trace [16]byte
-	// State is the tracestate that came with it (W3C Trace Context §3.3), empty for none.
+	// State is the incoming tracestate header (W3C Trace Context §3.3), if any.
 	State string
-	// Spans go out together or not at all. The parent of the first is the caller's, zero where the trace begins.
+	// Spans are queued together or dropped together. The first span's parent is the remote caller,
+	// or zero for a new trace.
 	Spans []RequestSpan
 }
 
-// Kind tells what a span is of: a request that was answered, one that was made, or work within the process.
+// Kind is a span kind: an incoming request, an outgoing request or internal work.
 type Kind uint8
 
-// The kinds.
+// Span kinds.
 const (
 	Server Kind = iota
 	Client
 	Internal
 )
 
-// RequestSpan is something that took time, and is over, within a request.
+// RequestSpan is a completed span within a request.
 type RequestSpan struct {
 	Span
 	ID, Parent [8]byte
 	Kind       Kind
-	// Error is whether it failed; Failed is then why, as far as there are words for it.
+	// Error marks the span as failed. Span.Failed optionally gives the reason.
 	Error  bool
 	Events []Event
 }
 
-// Event is a moment in a RequestSpan.
+// Event is a timestamped annotation on a RequestSpan.
 type Event struct {
 	Name       string
 	At         time.Time
 	Attributes []slog.Attr
 }
 
-// Request sends the spans of a request. It does not wait: without room for all of them they are dropped, and counted.
+// Request queues a request's spans without blocking. If they do not all fit, they are all dropped
+// and counted.
 func (t *Tracer) Request(r Request) {
 	if t == nil || !t.queue.take(len(r.Spans), maxRequests) {
 		return
 	}
 	state, err := trace.ParseTraceState(r.State)
 	if err != nil {
-		state = trace.TraceState{} // the library is stricter than Level 2
+		state = trace.TraceState{} // the library is stricter than Trace Context Level 2
 	}
 	for i := range r.Spans {
 		s := &r.Spans[i]

@@ -1,5 +1,5 @@
-// Package telemetry tells an OpenTelemetry collector of rollouts, each as one trace over all processes that took part, whose id it puts
-// into their logs, and of requests.
+// Package telemetry exports rollout and request traces to an OpenTelemetry collector. Each rollout
+// is one trace across all participating processes, and its trace ID is added to their logs.
 package telemetry
 
 import (
@@ -21,8 +21,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Bounds of what waits to be sent. A span beyond them is dropped, and nobody waits. Spans of requests leave room for those of
-// rollouts, of which there are few.
+// Export queue limits. Spans are dropped instead of blocking when the queue is full. Part of the
+// queue is reserved for rollout spans.
 const (
 	maxQueue      = 2048
 	maxRequests   = maxQueue - 256
@@ -32,12 +32,12 @@ const (
 	closeTimeout  = 3 * time.Second
 )
 
-// Config of a Tracer.
+// Config configures a Tracer.
 type Config struct {
-	// Endpoint is the collector's base URL (http or https); spans go to v1/traces below it, by OTLP over HTTP. Headers, certificates and
-	// compression are those of the OTEL_EXPORTER_OTLP_ variables.
+	// Endpoint is the collector's http or https base URL. Spans are sent to its v1/traces path
+	// using OTLP/HTTP. The OTEL_EXPORTER_OTLP_ variables set headers, certificates and compression.
 	Endpoint string
-	// Service and Instance tell processes apart: service.name and service.instance.id.
+	// Service and Instance set the service.name and service.instance.id resource attributes.
 	Service, Instance string
 	Logger            *slog.Logger // must be set
 }
@@ -50,14 +50,14 @@ type Tracer struct {
 	queue    *queue
 }
 
-// queue bounds the spans between their end and their export. The library's own queue, as long as this one, drops without a
-// count, and would keep half of a trace.
+// queue counts and limits the spans awaiting export. The SDK's queue has the same capacity, but
+// would drop spans without counting them and could drop part of a trace.
 type queue struct {
 	waiting               atomic.Int64
 	sent, dropped, failed atomic.Uint64
 }
 
-// take reserves room for n spans among at most limit.
+// take reserves capacity for n spans, or counts them as dropped if that would exceed limit.
 func (q *queue) take(n int, limit int64) bool {
 	if q.waiting.Add(int64(n)) <= limit {
 		return true
@@ -69,7 +69,8 @@ func (q *queue) take(n int, limit int64) bool {
 
 // Stats counts spans since the Tracer was made.
 type Stats struct {
-	// Sent were taken by the collector. Dropped never left, since too many waited; Failed did, and the collector did not take them.
+	// Sent counts spans accepted by the collector, Dropped those lost to a full queue, and Failed
+	// those whose export failed.
 	Sent, Dropped, Failed uint64
 }
 
@@ -81,7 +82,8 @@ func (t *Tracer) Stats() Stats {
 	return Stats{Sent: t.queue.sent.Load(), Dropped: t.queue.dropped.Load(), Failed: t.queue.failed.Load()}
 }
 
-// New returns a Tracer, nil when no endpoint is given. It does not connect. The caller closes it.
+// New returns a Tracer, or nil if no endpoint is set. It does not connect to the collector. The
+// caller must close the Tracer.
 func New(c Config) (*Tracer, error) {
 	if c.Endpoint == "" {
 		return nil, nil
@@ -108,15 +110,16 @@ func New(c Config) (*Tracer, error) {
 	return &Tracer{provider: provider, tracer: provider.Tracer("guardyn"), requests: provider.Tracer("guardyn/edge"), queue: q}, nil
 }
 
-// Span is something that took time, and is over.
+// Span describes a completed operation.
 type Span struct {
 	Name       string
 	Start, End time.Time
-	Failed     string // why it failed; empty: it did not
+	Failed     string // failure reason; empty on success
 	Attributes []slog.Attr
 }
 
-// Rollout sends the root span of a rollout, whose trace id is the rollout's UUID without its dashes. Sent twice it is the same span.
+// Rollout exports a rollout's root span. The trace ID is the rollout's UUID without dashes.
+// Repeated calls use the same span ID.
 func (t *Tracer) Rollout(rollout string, s Span) {
 	traceID, root, ok := identity(rollout)
 	if t == nil || !ok {
@@ -125,7 +128,7 @@ func (t *Tracer) Rollout(rollout string, s Span) {
 	t.send(context.WithValue(context.Background(), rootKey{}, identities{traceID, root}), s, trace.WithNewRoot())
 }
 
-// Part sends a span of something that belongs to a rollout, whoever sends the root.
+// Part exports a child of a rollout's root span, which another process may export.
 func (t *Tracer) Part(rollout string, s Span) {
 	traceID, root, ok := identity(rollout)
 	if t == nil || !ok {
@@ -170,7 +173,7 @@ func convert(from []slog.Attr) []attribute.KeyValue {
 	return attributes
 }
 
-// later is end, unless a clock that stepped back put it before start.
+// later returns the later of start and end, in case the clock moved backwards.
 func later(start, end time.Time) time.Time {
 	if end.Before(start) {
 		return start
@@ -178,7 +181,7 @@ func later(start, end time.Time) time.Time {
 	return end
 }
 
-// Close sends what waits, for a few seconds at most.
+// Close flushes queued spans, waiting a few seconds at most.
 func (t *Tracer) Close() error {
 	if t == nil {
 		return nil
@@ -188,7 +191,7 @@ func (t *Tracer) Close() error {
 	return t.provider.Shutdown(ctx)
 }
 
-// TraceID is the trace of a rollout in logs, "" of what is no UUID.
+// TraceID returns the trace ID for a rollout ID, or "" if it is not a UUID.
 func TraceID(rollout string) string {
 	id, _, ok := identity(rollout)
 	if !ok {
@@ -197,8 +200,8 @@ func TraceID(rollout string) string {
 	return id.String()
 }
 
-// identity derives the trace and its root span from the rollout's UUID, whose second half is random, so that processes need not tell
-// each other.
+// identity derives the trace ID from a rollout's UUID and the root span ID from its random second
+// half. Processes therefore agree on both without propagating context.
 func identity(rollout string) (id trace.TraceID, root trace.SpanID, ok bool) {
 	if len(rollout) != 36 {
 		return id, root, false
@@ -211,12 +214,12 @@ func identity(rollout string) (id trace.TraceID, root trace.SpanID, ok bool) {
 	return id, root, root.IsValid()
 }
 
-// ids gives spans the identity that the context has for them, and others a random one.
+// ids is an ID generator that uses IDs from the context if present, and random ones otherwise.
 type ids struct{}
 
 type (
-	rootKey    struct{} // of identities
-	spanKey    struct{} // of a trace.SpanID, below a parent
+	rootKey    struct{} // context key for a root span's identities
+	spanKey    struct{} // context key for a child's trace.SpanID
 	identities struct {
 		trace trace.TraceID
 		span  trace.SpanID
@@ -242,12 +245,12 @@ func (ids) NewSpanID(ctx context.Context, _ trace.TraceID) (id trace.SpanID) {
 	return id
 }
 
-// exporter logs what it could not send, once until it can again.
+// exporter wraps a span exporter to count results and log once per outage.
 type exporter struct {
 	sdktrace.SpanExporter
 	queue   *queue
 	log     *slog.Logger
-	failing bool // the batcher makes one call at a time
+	failing bool // needs no lock: the batcher serializes calls
 }
 
 func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
@@ -265,5 +268,5 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpa
 		e.log.Info("traces are taken again")
 	}
 	e.failing = err != nil
-	return nil // else the library logs it too, in its own way
+	return nil // stop the SDK from logging the error again
 }

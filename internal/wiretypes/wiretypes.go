@@ -5,11 +5,11 @@ package wiretypes
 // KeyID is the first 16 hex characters of BLAKE3-256 of the 32-byte public key.
 type KeyID string
 
-// AckError is the refusal that a node reports.
+// AckError describes why a node rejected a configuration.
 type AckError struct {
-	Code    string `json:"code"` // of seal.Refusal, or compile_failed, disk_failed, boot_fell_back
+	Code    string `json:"code"` // a seal.Refusal code, compile_failed, disk_failed or boot_fell_back
 	Message string `json:"message"`
-	Version uint64 `json:"version,omitzero"` // that was refused, as its envelope claimed
+	Version uint64 `json:"version,omitzero"` // version claimed by the rejected envelope
 }
 
 // FailedHosts lists the TLS hosts of the served snapshot that a node could not load.
