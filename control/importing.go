@@ -14,33 +14,36 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ImportOptions say how a zone file meets the records that stand.
+// ImportOptions controls how a zone file is merged with existing records.
 type ImportOptions struct {
-	// Replace removes the records that the file does not have.
+	// Replace deletes records that are not in the file.
 	Replace bool
-	// DryRun counts and changes nothing.
+	// DryRun counts the changes without saving them.
 	DryRun bool
-	// IfRevision, when not 0, is the zone's revision that must still stand (ErrConflict).
+	// IfRevision, if non-zero, must match the zone's revision, or the import returns ErrConflict.
 	IfRevision int64
 }
 
-// ImportResult counts records. Settings tells that the file's SOA changed the zone's settings.
+// ImportResult counts the records affected by an import. Settings reports whether the file's SOA
+// record changed the zone settings.
 type ImportResult struct {
 	Added     int
 	Removed   int
-	Updated   int // same name, type and content, other TTL or proxied flag
+	Updated   int // only the TTL or proxied flag changed
 	Unchanged int
 	Settings  bool
 	// Translated reports the provider conventions that were applied to the file.
 	Translated zone.Translations
 }
 
-// editAttempts bounds how often an edit that reads, decides and writes meets another edit of the zone.
+// editAttempts limits the attempts of a read-modify-write that conflicts with other zone edits.
 const editAttempts = 5
 
-// ImportZoneFile reads an RFC 1035 zone file of at most MaxImport bytes into the zone (editor), all or
-// nothing. A *ProblemsError holds every bad line with its number. The SOA goes to the zone's settings.
-// ErrConflict when the zone is edited faster than the import can compare.
+// ImportZoneFile atomically imports an RFC 1035 zone file of at most MaxImport bytes. The SOA
+// record is stored in the zone settings. It requires the editor role.
+//
+// It returns a *ProblemsError that lists every invalid line, or ErrConflict if concurrent edits
+// defeat every attempt.
 func (s *Service) ImportZoneFile(ctx context.Context, p Principal, ref string, r io.Reader, o ImportOptions) (ImportResult, error) {
 	z, err := s.zoneFor(ctx, p, RoleEditor, ref)
 	if err != nil {
@@ -59,7 +62,7 @@ func (s *Service) ImportZoneFile(ctx context.Context, p Principal, ref string, r
 	return ImportResult{}, fmt.Errorf("importing into %s: the zone %w, %d times; try again", z.Name, ErrConflict, editAttempts)
 }
 
-// readImport parses the file; every bad line is a problem.
+// readImport parses a zone file and reports each invalid line as a Problem.
 func readImport(r io.Reader, zn zone.Name) (*zone.ZoneFile, error) {
 	limited := &io.LimitedReader{R: r, N: MaxImport + 1}
 	file, err := zone.ReadZoneFile(limited, zn)
@@ -82,7 +85,8 @@ func readImport(r io.Reader, zn zone.Name) (*zone.ZoneFile, error) {
 	return file, nil
 }
 
-// importOnce compares with one reading of the zone and writes only if that reading still holds.
+// importOnce compares file with the zone's records and saves the difference, provided that the zone
+// has not changed since the read.
 func (s *Service) importOnce(ctx context.Context, p Principal, z ZoneRow, file *zone.ZoneFile, o ImportOptions) (ImportResult, error) {
 	have, revision, err := s.store.ReadRecords(ctx, p.Workspace, z.ID)
 	if err != nil {
@@ -114,7 +118,7 @@ func (s *Service) importOnce(ctx context.Context, p Principal, z ZoneRow, file *
 	return res, nil
 }
 
-// recordKey is what makes two records the same one.
+// recordKey holds the fields that identify a record.
 type recordKey struct {
 	name    zone.Name
 	rrtype  zone.RRType
@@ -123,7 +127,8 @@ type recordKey struct {
 
 func keyOf(r zone.Record) recordKey { return recordKey{r.Name, r.Type, r.Content} }
 
-// compareRecords finds the change from have to want. A record that want has twice counts once, as its first.
+// compareRecords returns the change that turns have into want. If want contains duplicates, the
+// first one wins.
 func compareRecords(have []RecordRow, want []zone.Record, replace bool) (RecordChange, ImportResult) {
 	var (
 		ch  RecordChange
@@ -161,7 +166,7 @@ func compareRecords(have []RecordRow, want []zone.Record, replace bool) (RecordC
 	return ch, res
 }
 
-// settingsWithSOA returns the body of the settings with another SOA, nil when that changes nothing.
+// settingsWithSOA returns the encoded settings with the SOA replaced, or nil if they are unchanged.
 func settingsWithSOA(zn zone.Name, settings zone.Settings, soa zone.SOA) ([]byte, error) {
 	before, err := encode(settings)
 	if err != nil {
@@ -179,8 +184,8 @@ func settingsWithSOA(zn zone.Name, settings zone.Settings, soa zone.SOA) ([]byte
 	return after, nil
 }
 
-// ExportZoneFile prints the zone as a file that ImportZoneFile reads back to the same rows (viewer). An
-// error before the first byte leaves w untouched.
+// ExportZoneFile writes a zone file from which ImportZoneFile restores the same records. It
+// requires the viewer role. If the zone cannot be read, nothing is written to w.
 func (s *Service) ExportZoneFile(ctx context.Context, p Principal, ref string, w io.Writer) error {
 	z, err := s.zoneFor(ctx, p, RoleViewer, ref)
 	if err != nil {
@@ -204,7 +209,7 @@ func (s *Service) ExportZoneFile(ctx context.Context, p Principal, ref string, w
 	return nil
 }
 
-// encode prints a value as rows hold it.
+// encode returns v in the deterministic JSON form used for storage.
 func encode(v any) ([]byte, error) {
 	b, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
@@ -213,7 +218,7 @@ func encode(v any) ([]byte, error) {
 	return b, nil
 }
 
-// detail prints members of an audit entry.
+// detail encodes the details of an audit entry, omitting empty strings and false values.
 func detail(members map[string]any) string {
 	maps.DeleteFunc(members, func(_ string, v any) bool { return v == "" || v == false })
 	b, err := encode(members)
