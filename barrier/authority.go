@@ -62,15 +62,15 @@ func (a Authority) check() error {
 	}
 	switch {
 	case n != 1:
-		return fmt.Errorf("%w: authority is one of a claim, an operator and a deadman", ErrInvalid)
+		return fmt.Errorf("%w: authority must be exactly one of a coordinator token, an operator or a member", ErrInvalid)
 	case deadman && (checkID(string(a.Member)) != "" || checkID(string(a.Boot)) != ""):
-		return fmt.Errorf("%w: a deadman has a member and a boot", ErrInvalid)
+		return fmt.Errorf("%w: a deadman authority requires a valid member ID and boot ID", ErrInvalid)
 	case a.Cause != "" && (!claim || !a.Cause.valid()):
 		return fmt.Errorf("%w: cause %.40q must be a reason code given by a coordinator", ErrInvalid, a.Cause)
 	case len(a.Operator) > MaxNameBytes:
-		return fmt.Errorf("%w: operator's name has more than %d bytes", ErrInvalid, MaxNameBytes)
+		return fmt.Errorf("%w: operator name exceeds %d bytes", ErrInvalid, MaxNameBytes)
 	case textProblem("", a.Operator) != "":
-		return fmt.Errorf("%w: %s", ErrInvalid, textProblem("operator's name", a.Operator))
+		return fmt.Errorf("%w: %s", ErrInvalid, textProblem("operator name", a.Operator))
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func checkID(id string) string {
 	}
 	for _, c := range []byte(id) {
 		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' || c == '-') {
-			return "has other characters than letters, digits, '.', '_' and '-'"
+			return "must contain only letters, digits, '.', '_' and '-'"
 		}
 	}
 	return ""
@@ -44,7 +44,7 @@ func CheckLease(holder string, ttl time.Duration) error {
 		problems = append(problems, s)
 	}
 	if ttl < MinLease || ttl > MaxLease {
-		problems = append(problems, fmt.Sprintf("ttl is %s, not between %s and %s", ttl, MinLease, MaxLease))
+		problems = append(problems, fmt.Sprintf("ttl is %s, must be between %s and %s", ttl, MinLease, MaxLease))
 	}
 	return invalid(problems)
 }
@@ -98,11 +98,11 @@ func digestProblems(d Digest) []string {
 	case len(d) > MaxDigestBytes:
 		return []string{fmt.Sprintf("digest has %d bytes, more than %d", len(d), MaxDigestBytes)}
 	case !ok || scheme == "" || value == "":
-		return []string{fmt.Sprintf("digest %q is not scheme:value", d)}
+		return []string{fmt.Sprintf("digest %q must have the form scheme:value", d)}
 	}
 	for _, c := range []byte(d) {
 		if c <= ' ' || c > '~' {
-			return []string{fmt.Sprintf("digest %q has other characters than printable ASCII", d)}
+			return []string{fmt.Sprintf("digest %q must contain only printable ASCII, without spaces", d)}
 		}
 	}
 	return nil
@@ -168,15 +168,15 @@ func (p Proposal) Check() error {
 	between := func(what string, d, low, high time.Duration) {
 		switch {
 		case d < low || d > high:
-			add(fmt.Sprintf("%s is %s, not between %s and %s", what, d, low, high))
+			add(fmt.Sprintf("%s is %s, must be between %s and %s", what, d, low, high))
 		case d%time.Millisecond != 0:
-			add(fmt.Sprintf("%s is %s, not whole milliseconds", what, d))
+			add(fmt.Sprintf("%s is %s, must be a whole number of milliseconds", what, d))
 		}
 	}
 	between("deadline", p.Deadline, MinDeadline, MaxDeadline)
 	if p.Window == 0 {
 		if p.Soak != 0 || p.Grace != 0 || p.EvidenceTTL != 0 {
-			add("soak, grace and evidence_ttl are of a confirm window, and there is none")
+			add("soak, grace and evidence_ttl require a confirm window")
 		}
 		return invalid(problems)
 	}
@@ -185,7 +185,7 @@ func (p Proposal) Check() error {
 	between("grace", p.Grace, time.Millisecond, MaxGrace)
 	between("evidence_ttl", p.EvidenceTTL, MinEvidenceTTL, MaxEvidenceTTL)
 	if p.Window > 0 && p.Soak > 0 && p.Window < 2*p.Soak {
-		add(fmt.Sprintf("window is %s, less than twice the soak of %s: members could not prove in time that the change works", p.Window, p.Soak))
+		add(fmt.Sprintf("window is %s, less than twice the soak of %s: lengthen the window or shorten the soak", p.Window, p.Soak))
 	}
 	return invalid(problems)
 }
@@ -208,17 +208,17 @@ func normalRoster(members []MemberID) ([]MemberID, error) {
 	members = slices.Sorted(slices.Values(members))
 	var problems []string
 	if len(members) == 0 {
-		problems = append(problems, "a roster has at least one member")
+		problems = append(problems, "a roster must have at least one member")
 	}
 	if len(members) > MaxMembers {
-		problems = append(problems, fmt.Sprintf("a roster has at most %d members, not %d", MaxMembers, len(members)))
+		problems = append(problems, fmt.Sprintf("a roster can have at most %d members, got %d", MaxMembers, len(members)))
 	}
 	for i, m := range members {
 		if p := checkID(string(m)); p != "" {
 			problems = append(problems, fmt.Sprintf("member %.80q %s", m, p))
 		}
 		if i > 0 && members[i-1] == m && (i == 1 || members[i-2] != m) {
-			problems = append(problems, fmt.Sprintf("member %q is named twice", m))
+			problems = append(problems, fmt.Sprintf("member %q is listed twice", m))
 		}
 	}
 	return members, invalid(problems)

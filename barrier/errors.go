@@ -8,27 +8,27 @@ import (
 // Sentinel errors returned by [Store], [Leases] and [Artefacts]. Test for them with errors.Is.
 // After any other error the call may or may not have taken effect, so read the row again.
 var (
-	ErrInvalid      = errors.New("not valid")                       // retrying cannot succeed
-	ErrOpen         = errors.New("a rollout is open")               // see OpenError
-	ErrRoster       = errors.New("the roster has another revision") // changed since it was read
-	ErrStale        = errors.New("something was proposed or decided since")
-	ErrNoBaseline   = errors.New("there is nothing to go back to") // nothing is committed yet
+	ErrInvalid      = errors.New("invalid argument")         // retrying cannot succeed
+	ErrOpen         = errors.New("a rollout is open")        // see OpenError
+	ErrRoster       = errors.New("roster revision mismatch") // changed since it was read
+	ErrStale        = errors.New("the proposal is out of date")
+	ErrNoBaseline   = errors.New("no baseline to revert to") // nothing is committed yet
 	ErrUnknown      = errors.New("not the current rollout")
-	ErrDecided      = errors.New("the rollout was decided otherwise") // see DecidedError
+	ErrDecided      = errors.New("the rollout is already decided") // see DecidedError
 	ErrFenced       = errors.New("another coordinator holds the claim")
-	ErrStranger     = errors.New("not a member of the rollout's epoch")
+	ErrStranger     = errors.New("not a member of the rollout")
 	ErrSuperseded   = errors.New("a newer process of the member has joined") // the caller must stop
 	ErrJoinedLate   = errors.New("the process joined after the proposal")    // it cannot vote
-	ErrVoted        = errors.New("the process has voted otherwise")
+	ErrVoted        = errors.New("the process has already voted differently")
 	ErrBarrier      = errors.New("not every member has acknowledged")              // from Commit
 	ErrNotConverged = errors.New("not every member has converged for long enough") // from Confirm
 	ErrWithdrawn    = errors.New("the process has withdrawn")                      // from Converge
 	ErrNoWindow     = errors.New("no confirm window is open")
-	ErrLate         = errors.New("the deadline has passed")     // by the store's clock
-	ErrEarly        = errors.New("the deadline has not passed") // see Rollout.RevertDue
-	ErrHeld         = errors.New("another holds the lease")     // see HeldError
-	ErrLost         = errors.New("the lease is lost")           // from Renew and Release
-	ErrNoArtefact   = errors.New("no artefact of this digest")  // from Artefacts.Get
+	ErrLate         = errors.New("the deadline has passed")             // by the store's clock
+	ErrEarly        = errors.New("the deadline has not passed")         // see Rollout.RevertDue
+	ErrHeld         = errors.New("another coordinator holds the lease") // see HeldError
+	ErrLost         = errors.New("the lease is lost")                   // from Renew and Release
+	ErrNoArtefact   = errors.New("artefact not found")                  // from Artefacts.Get
 )
 
 // codes maps sentinel errors to their string codes, which are part of the wire format.

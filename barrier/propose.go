@@ -42,7 +42,7 @@ const proposeAttempts = 3
 func (r Proposer) Propose(ctx context.Context, artefact []byte, p Proposal) (Rollout, error) {
 	row, err := r.Store.Current(ctx)
 	if err != nil {
-		return Rollout{}, fmt.Errorf("read the row: %w", err)
+		return Rollout{}, fmt.Errorf("read rollout state: %w", err)
 	}
 	return r.ProposeOn(ctx, row, artefact, p)
 }
@@ -75,7 +75,7 @@ func (r Proposer) ProposeOn(ctx context.Context, row Row, artefact []byte, p Pro
 		return Rollout{}, &RefusedError{Class: class}
 	}
 	if err := r.Artefacts.Put(ctx, p.Digest, artefact); err != nil {
-		return Rollout{}, fmt.Errorf("put the artefact: %w", err)
+		return Rollout{}, fmt.Errorf("store artefact: %w", err)
 	}
 	for attempt := 1; ; attempt++ {
 		ro, err := r.Store.Propose(ctx, p)

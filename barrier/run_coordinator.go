@@ -114,7 +114,7 @@ func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
 		row, err := c.o.Store.Current(call)
 		cancel()
 		if err != nil {
-			return c.o.Poll, fmt.Errorf("read the row: %w", err)
+			return c.o.Poll, fmt.Errorf("read rollout state: %w", err)
 		}
 		if row.Claim == c.lease.Token && c.claim != row.Claim {
 			c.claim, c.claimed = row.Claim, c.o.Clock() // the Claim response may have been lost
@@ -159,7 +159,7 @@ func (c *Coordinator) hold(ctx context.Context) (bool, error) {
 		if !errors.Is(err, ErrLost) {
 			return false, fmt.Errorf("renew the lease: %w", err)
 		}
-		c.o.Logger.InfoContext(ctx, "the lease is lost", "token", c.lease.Token)
+		c.o.Logger.InfoContext(ctx, "coordinator lease lost", "token", c.lease.Token)
 		c.lease = nil
 	}
 	l, err := c.o.Leases.Acquire(call, c.o.Holder, c.o.Lease)
@@ -186,7 +186,7 @@ func (c *Coordinator) do(ctx context.Context, d Decision, row Row) error {
 	case StepDown:
 		// After a store restore, the claim can exceed this lease's token. Holding the lease would
 		// then block all decisions. Release it so that the next lease gets a higher token.
-		c.o.Logger.InfoContext(ctx, "steps down", "reason", d.Reason)
+		c.o.Logger.InfoContext(ctx, "coordinator stepping down", "reason", d.Reason)
 		c.release(ctx)
 		return nil
 	case Claim:
@@ -217,7 +217,7 @@ func (c *Coordinator) release(ctx context.Context) {
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.o.CallTimeout)
 	defer cancel()
 	if err := c.o.Leases.Release(call, *c.lease); err != nil {
-		c.o.Logger.WarnContext(ctx, "cannot give the lease back; it runs out", "error", err)
+		c.o.Logger.WarnContext(ctx, "could not release the coordinator lease; it will expire", "error", err)
 	}
 	c.lease = nil
 }

@@ -19,7 +19,7 @@ type guard struct {
 // caught recovers from a panic, logs it and stores it in err. It must be deferred.
 func caught(log *slog.Logger, what string, err *error) {
 	if r := recover(); r != nil {
-		log.Error("a panic was caught", "in", what, "panic", r, "stack", string(debug.Stack()))
+		log.Error("recovered from a panic", "in", what, "panic", r, "stack", string(debug.Stack()))
 		*err = fmt.Errorf("%s panicked: %v", what, r)
 	}
 }
@@ -41,7 +41,7 @@ func (g guard) Prepare(ctx context.Context, p Pointer, artefact []byte) (_ Prepa
 		return nil, err
 	}
 	if prepared == nil {
-		return nil, errors.New("the host prepared nothing and gave no reason")
+		return nil, errors.New("the host's Prepare returned neither a result nor an error")
 	}
 	return guardedPrepared{prepared, g.log}, nil
 }
@@ -115,7 +115,7 @@ func (a *aside) wait(ctx context.Context, d time.Duration) bool {
 func (m *Member) judge(ctx context.Context) Health {
 	j := m.judging
 	if j != nil && !j.ended() {
-		return Health{Detail: "the host does not say whether it has converged"}
+		return Health{Detail: "the host's previous health check has not returned"}
 	}
 	j = &aside{done: make(chan struct{})}
 	m.judging = j
@@ -130,7 +130,7 @@ func (m *Member) judge(ctx context.Context) Health {
 		j.health = h
 	}()
 	if !j.wait(ctx, m.o.Timing.CallTimeout) {
-		return Health{Detail: fmt.Sprintf("the host has not said within %s whether it has converged", m.o.Timing.CallTimeout)}
+		return Health{Detail: fmt.Sprintf("the host's health check timed out after %s", m.o.Timing.CallTimeout)}
 	}
 	return j.health
 }
@@ -157,7 +157,7 @@ func (m *Member) disk(ctx context.Context, limit time.Duration, write func(conte
 		return nil
 	}
 	if w := m.writing; w != nil && !w.wait(ctx, limit) {
-		return errors.New("an earlier write to the member's disk has not ended")
+		return errors.New("an earlier write to the member's disk has not finished")
 	}
 	w := &aside{done: make(chan struct{})}
 	m.writing = w
@@ -169,7 +169,7 @@ func (m *Member) disk(ctx context.Context, limit time.Duration, write func(conte
 		w.err = write(call)
 	}()
 	if !w.wait(ctx, limit) {
-		return fmt.Errorf("the member's disk has not answered within %s", limit)
+		return fmt.Errorf("the member's disk did not respond within %s", limit)
 	}
 	return w.err
 }

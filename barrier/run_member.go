@@ -74,7 +74,7 @@ func NewMember(ctx context.Context, o MemberOptions) (*Member, error) {
 		"Store": o.Store == nil, "Artefacts": o.Artefacts == nil, "Host": o.Host == nil, "Slots": o.Slots == nil,
 	} {
 		if missing {
-			return nil, fmt.Errorf("%w: a member without %s", ErrInvalid, what)
+			return nil, fmt.Errorf("%w: MemberOptions.%s is required", ErrInvalid, what)
 		}
 	}
 	if o.Clock == nil {
@@ -85,7 +85,7 @@ func NewMember(ctx context.Context, o MemberOptions) (*Member, error) {
 	o.Timing = o.Timing.withDefaults()
 	memory, err := o.Slots.Load(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("load the member's memory: %w", err)
+		return nil, fmt.Errorf("load member state: %w", err)
 	}
 	m := &Member{o: o, host: guard{o.Host, o.Logger}, sit: Situation{
 		Self: o.ID, Boot: o.Boot, Timing: o.Timing, Memory: memory.Restarted(), Local: Local{Running: o.Running},
@@ -187,7 +187,7 @@ func (m *Member) look(ctx context.Context) {
 	}
 	if err != nil {
 		m.sit = m.sit.Missed()
-		m.o.Logger.DebugContext(ctx, "the rollout store did not answer", "error", err)
+		m.o.Logger.DebugContext(ctx, "could not read the rollout store", "error", err)
 		return
 	}
 	m.sit = m.sit.Observe(v, m.sit.Clock)
@@ -306,7 +306,7 @@ func (m *Member) build(ctx context.Context, a Action) (r Result) {
 	}
 	if err := m.disk(ctx, m.o.Timing.BuildTimeout, keep); err != nil {
 		p.Discard()
-		return Result{Err: fmt.Errorf("keep the bytes: %w", err)}
+		return Result{Err: fmt.Errorf("store artefact locally: %w", err)}
 	}
 	m.prepared = p
 	return Result{BuildDigest: p.BuildDigest()}
@@ -326,7 +326,7 @@ func (m *Member) fetch(ctx context.Context, d Digest) (artefact []byte, own bool
 		return artefact, true, nil
 	}
 	if !errors.Is(err, ErrNoArtefact) {
-		m.o.Logger.WarnContext(ctx, "cannot use kept bytes", "digest", d, "error", err)
+		m.o.Logger.WarnContext(ctx, "cannot use the local artefact; fetching it again", "digest", d, "error", err)
 	}
 	call, cancel := context.WithTimeout(ctx, m.o.Timing.FetchTimeout)
 	defer cancel()
@@ -344,7 +344,7 @@ func (m *Member) check(d Digest, artefact []byte) error {
 		return wrongBytes{fmt.Errorf("digest: %w", err)}
 	}
 	if got != d {
-		return wrongBytes{fmt.Errorf("the bytes have the digest %s, not %s", got, d)}
+		return wrongBytes{fmt.Errorf("artefact has digest %s, expected %s", got, d)}
 	}
 	return nil
 }

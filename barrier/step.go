@@ -131,7 +131,7 @@ func (s Situation) superseded() Action {
 		return a
 	}
 	if t := s.Memory.Trial; t != nil && s.Local.Running == t.Pointer {
-		return s.wait("cannot go back: " + s.Local.Failure.Reason)
+		return s.wait("cannot revert: " + s.Local.Failure.Reason)
 	}
 	return Action{Act: ActStop, Reason: "another process of this member has joined"}
 }
@@ -148,7 +148,7 @@ func (s Situation) alone() Action {
 			return a
 		}
 	}
-	return s.wait("the store is out of reach")
+	return s.wait("the store is unreachable")
 }
 
 // fate is the outcome of a trial.
@@ -200,7 +200,7 @@ func (s Situation) endTrial() (Action, bool) {
 			if a, ok := s.run(m.Confirmed); ok {
 				return a, true
 			}
-			return s.wait("cannot go back: " + s.Local.Failure.Reason), true
+			return s.wait("cannot revert: " + s.Local.Failure.Reason), true
 		}
 		return s.remember(m)
 	default:
@@ -227,9 +227,9 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 			return s.revert(ro, fmt.Sprintf("not confirmed in time, and left (%s)", t.TakenBack))
 		}
 		if t.TakenBack == ByGuess {
-			return s.withdraw(ro, "the trial was taken back while the store was out of reach")
+			return s.withdraw(ro, "reverted the trial locally while the store was unreachable")
 		}
-		return s.wait("the trial was left: " + string(t.TakenBack))
+		return s.wait("reverted the trial locally: " + string(t.TakenBack))
 	}
 	if overdue {
 		if s.Local.RevertFails >= guessAfter {
@@ -308,9 +308,10 @@ func (s Situation) diverged() string {
 	case c.IsZero() || c == m.Confirmed:
 		return ""
 	case !m.Confirmed.IsZero() && c.Generation == m.Confirmed.Generation && c.Digest != m.Confirmed.Digest:
-		return fmt.Sprintf("the store commits %s under generation %d, and this member has confirmed %s under it", c.Digest, c.Generation, m.Confirmed.Digest)
+		return fmt.Sprintf("the store has committed %s as generation %d, but this member confirmed %s for that generation", c.Digest, c.Generation, m.Confirmed.Digest)
 	case c.Generation < m.Highest || c.Generation < m.Confirmed.Generation:
-		return fmt.Sprintf("the store's committed generation %d is lower than %d, which this member has applied: was the store restored? Roll out anew above it",
+		return fmt.Sprintf("the store's committed generation %d is lower than %d, which this member has applied: "+
+			"was the store restored? Start a rollout with a higher generation",
 			c.Generation, max(m.Highest, m.Confirmed.Generation))
 	}
 	return ""
@@ -368,7 +369,8 @@ func (s Situation) beginTrial() (Action, bool) {
 }
 
 func (s Situation) lowGeneration(ro Rollout) string {
-	return fmt.Sprintf("generation %d is not above %d, which this member has applied: was the store restored? Propose above it", ro.Generation, s.Memory.Highest)
+	return fmt.Sprintf("generation %d is not above %d, which this member has applied: was the store restored? "+
+		"Propose a higher generation", ro.Generation, s.Memory.Highest)
 }
 
 // vote returns the next action for a rollout that needs this process's vote.
@@ -387,12 +389,12 @@ func (s Situation) vote() (Action, bool) {
 	}
 	if why := s.diverged(); why != "" && ro.Window > 0 {
 		// This member would revert to a different artefact than the others.
-		return nack(why + "; without a confirm window")
+		return nack(why + "; retry without a confirm window")
 	} else if c := s.View.Committed; why == "" && !c.IsZero() && s.Local.Running != c {
 		if f := s.Local.Failure; f.Pointer == c && f.Terminal {
 			return nack(fmt.Sprintf("does not run generation %d, which is committed: %s", c.Generation, f.Reason))
 		}
-		return s.wait("does not run what is committed yet"), true
+		return s.wait("not yet running the committed artefact"), true
 	}
 	p := ro.Pointer()
 	switch built := s.Local.Built; {

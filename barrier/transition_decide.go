@@ -9,7 +9,7 @@ import (
 // WithClaim makes t the only token allowed to decide, and moves a Proposed rollout to Staging.
 func (h Head) WithClaim(t Token) (Head, error) {
 	if t == 0 {
-		return h, fmt.Errorf("%w: token 0 is nobody's", ErrInvalid)
+		return h, fmt.Errorf("%w: token must not be 0", ErrInvalid)
 	}
 	if t > MaxNumber {
 		return h, fmt.Errorf("%w: token %d is more than %d", ErrInvalid, t, uint64(MaxNumber))
@@ -31,7 +31,7 @@ func (h Head) WithClaim(t Token) (Head, error) {
 }
 
 func (h Head) fenced(t Token) error {
-	return fmt.Errorf("%w: its token is %d, this one's %d", ErrFenced, h.Claim, t)
+	return fmt.Errorf("%w: current token is %d, got %d", ErrFenced, h.Claim, t)
 }
 
 // claimed returns the newest rollout if it matches r and t holds the claim.
@@ -66,11 +66,11 @@ func (h Head) Commit(r Ref, t Token, seats []Seat, rosterRevision uint64, now ti
 	case ro.State == Committed:
 		return h, nil
 	case ro.State == Proposed:
-		return h, fmt.Errorf("%w: %v was not taken up yet", ErrBarrier, ro.Ref)
+		return h, fmt.Errorf("%w: no coordinator has claimed %v yet", ErrBarrier, ro.Ref)
 	case ro.State != Staging:
 		return h, ro.decided()
 	case rosterRevision != ro.RosterRevision:
-		return h, fmt.Errorf("%w: %d, and %v was proposed to %d", ErrRoster, rosterRevision, ro.Ref, ro.RosterRevision)
+		return h, fmt.Errorf("%w: current revision is %d, but %v was proposed for revision %d", ErrRoster, rosterRevision, ro.Ref, ro.RosterRevision)
 	case now.Add(margin).After(ro.Deadline):
 		return h, fmt.Errorf("%w: for %v", ErrLate, ro.Ref)
 	}
@@ -94,7 +94,7 @@ func (h Head) Abort(r Ref, by Authority, reason string, now time.Time) (Head, er
 	}
 	switch {
 	case by.Member != "":
-		return h, fmt.Errorf("%w: a deadman reverts, it does not abort", ErrInvalid)
+		return h, fmt.Errorf("%w: a member can revert a rollout but cannot abort it", ErrInvalid)
 	case ro.State == Aborted:
 		return h, nil
 	case !ro.Voting():
@@ -133,7 +133,7 @@ func (h Head) Confirm(r Ref, t Token, seats []Seat, now time.Time, margin time.D
 	case !ro.OnTrial():
 		return h, ro.decided()
 	case now.Add(margin).After(ro.ConfirmDeadline):
-		return h, fmt.Errorf("%w: to confirm %v", ErrLate, ro.Ref)
+		return h, fmt.Errorf("%w: cannot confirm %v", ErrLate, ro.Ref)
 	}
 	if w := weigh(ro, seats, now, margin); !w.confirmed() {
 		return h, fmt.Errorf("%w: %s", ErrNotConverged, w)
@@ -165,7 +165,7 @@ func (h Head) Revert(r Ref, by Authority, seat *Seat, reason string, now time.Ti
 	case !ro.OnTrial():
 		return h, ro.decided()
 	case by.Member != "" && !now.After(ro.RevertDue()):
-		return h, fmt.Errorf("%w: a member reverts %v only after its confirm deadline and grace", ErrEarly, ro.Ref)
+		return h, fmt.Errorf("%w: a member can revert %v only after the confirm deadline and grace period", ErrEarly, ro.Ref)
 	}
 	return h.decide(ro, Reverted, by, reason, now), nil
 }
@@ -202,7 +202,7 @@ func count(ro Rollout, seats []Seat) tally {
 	}
 	if len(seats) != ro.EpochSize {
 		t.incomplete = true
-		t.differ = fmt.Sprintf("the epoch has %d members and the store shows %d", ro.EpochSize, len(seats))
+		t.differ = fmt.Sprintf("the rollout has %d members, but the store returned %d", ro.EpochSize, len(seats))
 	}
 	return t
 }
@@ -282,7 +282,7 @@ func (e evidence) String() string {
 		parts = append(parts, "converged too recently: "+names(e.soaking))
 	}
 	if !e.size {
-		parts = append(parts, "the store does not show the whole epoch")
+		parts = append(parts, "the store did not return every member of the rollout")
 	}
 	return strings.Join(parts, "; ")
 }

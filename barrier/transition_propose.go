@@ -24,11 +24,11 @@ func (h Head) Propose(roster Roster, p Proposal, now time.Time) (Head, error) {
 	switch {
 	case p.Seen != h.Generation:
 		// This is a delayed duplicate, or the proposer has not seen the latest change.
-		return h, fmt.Errorf("%w: generation %d, and the proposal saw %d", ErrStale, h.Generation, p.Seen)
+		return h, fmt.Errorf("%w: current generation is %d, but the proposal expects %d", ErrStale, h.Generation, p.Seen)
 	case p.RosterRevision != roster.Revision:
-		return h, fmt.Errorf("%w: %d, and the proposal is for %d", ErrRoster, roster.Revision, p.RosterRevision)
+		return h, fmt.Errorf("%w: current revision is %d, but the proposal expects %d", ErrRoster, roster.Revision, p.RosterRevision)
 	case len(roster.Members) == 0:
-		return h, fmt.Errorf("%w: the roster is empty: who is to agree?", ErrInvalid)
+		return h, fmt.Errorf("%w: the roster is empty: add a member before proposing", ErrInvalid)
 	case p.Window > 0 && h.Committed.IsZero():
 		return h, fmt.Errorf("%w: a confirm window needs a committed artefact: adopt a baseline, or roll out once without a window", ErrNoBaseline)
 	}
@@ -104,7 +104,7 @@ func (h Head) AdoptBaseline(p Pointer) (Head, BaselineOutcome, error) {
 		return h, BaselineFailed, err
 	}
 	if p.Generation != 0 {
-		return h, BaselineFailed, fmt.Errorf("%w: a baseline has generation 0, not %d", ErrInvalid, p.Generation)
+		return h, BaselineFailed, fmt.Errorf("%w: a baseline must have generation 0, got %d", ErrInvalid, p.Generation)
 	}
 	if p.Version > MaxNumber {
 		return h, BaselineFailed, fmt.Errorf("%w: version is %d, more than %d", ErrInvalid, p.Version, uint64(MaxNumber))
@@ -118,6 +118,6 @@ func (h Head) AdoptBaseline(p Pointer) (Head, BaselineOutcome, error) {
 	case h.Committed.Digest == p.Digest:
 		return h, BaselineVerified, nil
 	default:
-		return h, BaselineFailed, fmt.Errorf("%w: the baseline is %s already, not %s", ErrInvalid, h.Committed.Digest, p.Digest)
+		return h, BaselineFailed, fmt.Errorf("%w: the baseline is already %s and cannot change to %s", ErrInvalid, h.Committed.Digest, p.Digest)
 	}
 }

@@ -35,9 +35,9 @@ func (h Head) Join(reg Registration, seated bool, boot BootID, incarnation uint6
 // current returns the newest rollout if it matches r.
 func (h Head) current(r Ref) (Rollout, error) {
 	if h.Rollout == nil || h.Rollout.Ref != r {
-		have := "there is none"
+		have := "no rollout exists"
 		if h.Rollout != nil {
-			have = "that is " + h.Rollout.Ref.String()
+			have = "the current one is " + h.Rollout.Ref.String()
 		}
 		return Rollout{}, fmt.Errorf("%w: %v; %s", ErrUnknown, r, have)
 	}
@@ -91,7 +91,7 @@ func (h Head) vote(r Ref, seat *Seat, b Ballot) (Ballot, error) {
 		return Ballot{}, ro.decided()
 	}
 	if b.VotedAt.After(ro.Deadline) {
-		return Ballot{}, fmt.Errorf("%w: for votes on %v", ErrLate, ro.Ref)
+		return Ballot{}, fmt.Errorf("%w: cannot vote on %v", ErrLate, ro.Ref)
 	}
 	return b, nil
 }

@@ -69,31 +69,31 @@ func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
 		problems = append(problems, Problem{Object: member, Code: "ack_malformed", Message: fmt.Sprintf(format, args...)})
 	}
 	if a.Version == 0 != (a.Generation == 0) || a.Version == 0 != (a.Epoch == 0) {
-		refuse("version", "version, generation and epoch are all zero, when nothing is served, or none of them")
+		refuse("version", "version, generation and epoch must all be non-zero, or all zero if the node serves nothing")
 	}
 	if a.Version == 0 && a.ContentHash != "" || a.Version != 0 && !isHex(a.ContentHash, 64) {
-		refuse("content_hash", "the hash of what is served is 64 lower-case hex digits, empty when nothing is")
+		refuse("content_hash", "content hash must be 64 lower-case hex digits, or empty if the node serves nothing")
 	}
 	if !isHex(a.Boot, 32) {
-		refuse("boot", "the id of the process is 32 lower-case hex digits")
+		refuse("boot", "boot ID must be 32 lower-case hex digits")
 	}
 	if a.Sequence > math.MaxInt64 {
-		refuse("sequence", "the number of an acknowledgement is at most %d", int64(math.MaxInt64))
+		refuse("sequence", "sequence number must be at most %d", int64(math.MaxInt64))
 	}
 	if len(a.TrustedKeys) > maxAckKeys {
-		refuse("trusted_keys", "at most %d keys", maxAckKeys)
+		refuse("trusted_keys", "at most %d keys are allowed", maxAckKeys)
 	}
 	for _, id := range a.TrustedKeys {
 		if !isHex(string(id), 16) {
-			refuse("trusted_keys", "a key id is 16 lower-case hex digits")
+			refuse("trusted_keys", "key ID must be 16 lower-case hex digits")
 			break
 		}
 	}
 	if len(a.Activation) > maxAckProof {
-		refuse("activation", "an activation is at most %d bytes long", maxAckProof)
+		refuse("activation", "activation must be at most %d bytes long", maxAckProof)
 	}
 	if !slices.Contains([]string{"", "fresh", "stale"}, a.Freshness) {
-		refuse("freshness", "freshness is fresh, stale or absent")
+		refuse("freshness", "freshness must be fresh, stale or omitted")
 	}
 	if a.Purged != nil {
 		m := *a.Purged
@@ -105,7 +105,7 @@ func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
 	if a.Error != nil {
 		e := *a.Error
 		if !errorCode.MatchString(e.Code) {
-			refuse("error", "a code is a word in snake_case of at most 64 letters")
+			refuse("error", "error code must be snake_case and at most 64 characters long")
 		}
 		e.Message = strings.ToValidUTF8(e.Message[:min(len(e.Message), maxAckMessage)], "\uFFFD")
 		a.Error = &e
@@ -167,7 +167,7 @@ func (s *Service) wasIssued(ctx context.Context, p *Principal, a nodeproto.Ack) 
 			}
 		}
 		return malformed("", "content_hash", "ack_mismatch",
-			"generation %d is version %d, content %s, not what was acknowledged", a.Generation, was.version, was.hash)
+			"acknowledgement does not match generation %d, which is version %d with content hash %s", a.Generation, was.version, was.hash)
 	case a.Epoch == l.epochNow:
 		return malformed("", "generation", "ack_mismatch", "generation %d of epoch %d was never issued", a.Generation, a.Epoch)
 	}
@@ -178,7 +178,7 @@ func (s *Service) wasIssued(ctx context.Context, p *Principal, a nodeproto.Ack) 
 // platform serving two different configurations.
 func (s *Service) rejected(p *Principal, a nodeproto.Ack) {
 	s.count.rejections.Add(1)
-	s.log.Error("a node refused a configuration and keeps serving what it has", "node", p.NodeName,
+	s.log.Error("node rejected a configuration and is still serving its previous one", "node", p.NodeName,
 		"serves_version", a.Version, "serves_generation", a.Generation,
 		"refused_version", a.Error.Version, "code", a.Error.Code, "message", a.Error.Message)
 	e := s.entry(*p, "", actionRejected, fmt.Sprintf("version %d", a.Error.Version))

@@ -251,7 +251,7 @@ func (s *Service) keyIsTrusted() error {
 func (s *Service) prepare(ctx context.Context, p Principal, pre preview, r ApplyRequest) (candidate, error) {
 	version, err := s.store.NextVersion(ctx)
 	if err != nil {
-		return candidate{}, fmt.Errorf("taking a version: %w", err)
+		return candidate{}, fmt.Errorf("allocating a version number: %w", err)
 	}
 	at := s.now().UTC().Truncate(time.Millisecond)
 	meta := snapshot.Meta{Version: version, CreatedAt: at, CreatedBy: p.actor(), Message: r.Message}
@@ -351,7 +351,7 @@ func (s *Service) prove(a seal.Artefact, built *snapshot.Snapshot) (*snapshot.Sn
 		return nil, err
 	}
 	if got := v.Snapshot().ContentHash(); got != built.ContentHash() {
-		return nil, fmt.Errorf("what was sealed opens to content %s, not %s", got, built.ContentHash())
+		return nil, fmt.Errorf("signed snapshot has content hash %s, expected %s", got, built.ContentHash())
 	}
 	return v.Snapshot(), nil
 }
@@ -374,11 +374,11 @@ func (s *Service) publish(ctx context.Context, pub Publication) error {
 	case errors.Is(askErr, ErrNotFound):
 		return fmt.Errorf("publishing version %d: %w", pub.Activation.Version, err)
 	case askErr != nil:
-		return fmt.Errorf("publishing version %d: it may have been published, look at the history: %w",
+		return fmt.Errorf("publishing version %d: it may have been published, check the history: %w",
 			pub.Activation.Version, err)
 	}
 	if row.isOf(pub) {
-		s.log.Warn("the store's answer to a publication was lost; it took place", "version", row.Version, "error", err)
+		s.log.Warn("publication succeeded although the store returned an error", "version", row.Version, "error", err)
 		return nil
 	}
 	return fmt.Errorf("publishing version %d: %w", pub.Activation.Version, err)

@@ -79,7 +79,7 @@ func given[T any](v *T, otherwise T) T {
 const maxMargin = 10_000
 
 // noCohort is the error message for requesting a coordinated rollout without a cohort.
-const noCohort = "this control plane has no cohort, so that it can publish directly only"
+const noCohort = "this control plane has no cohort and can only publish directly"
 
 func rolloutProblem(object, code, format string, a ...any) *Problem {
 	return &Problem{Object: object, Code: code, Message: fmt.Sprintf(format, a...)}
@@ -92,16 +92,16 @@ func (c ClusterSettings) problems() []*Problem {
 		found = append(found, rolloutProblem(object, code, format, a...))
 	}
 	if c.Rollout != RolloutDirect && c.Rollout != RolloutCoordinated {
-		refuse("rollout", "rollout_invalid", "rollout is direct or coordinated, not %q", string(c.Rollout))
+		refuse("rollout", "rollout_invalid", "rollout must be direct or coordinated, got %q", string(c.Rollout))
 	}
 	// between reports whether d is valid, so that invalid durations are left out of later
 	// comparisons.
 	between := func(object string, d, low, high time.Duration) bool {
 		switch {
 		case d < low || d > high:
-			refuse(object, object+"_invalid", "%s is %s, not from %s to %s", object, d, low, high)
+			refuse(object, object+"_invalid", "%s is %s, but must be between %s and %s", object, d, low, high)
 		case d%time.Millisecond != 0:
-			refuse(object, object+"_invalid", "%s is %s, not whole milliseconds", object, d)
+			refuse(object, object+"_invalid", "%s must be a whole number of milliseconds, got %s", object, d)
 		default:
 			return true
 		}
@@ -112,15 +112,17 @@ func (c ClusterSettings) problems() []*Problem {
 	window := between("confirm_window", c.ConfirmWindow, 0, barrier.MaxWindow)
 	if window && c.ConfirmWindow > 0 {
 		if c.Rollout == RolloutDirect {
-			refuse("confirm_window", "window_without_coordinated", "a confirm window is of a coordinated rollout: ask for one, or leave the window out")
+			refuse("confirm_window", "window_without_coordinated", "a confirm window requires a coordinated rollout: "+
+				"request one, or omit the window")
 		}
 		if soak && c.ConfirmWindow < 2*c.Soak {
 			refuse("confirm_window", "window_too_short",
-				"the confirm window of %s is less than twice the soak of %s: nodes could not prove in time that the change works", c.ConfirmWindow, c.Soak)
+				"the confirm window of %s must be at least twice the soak of %s, so that nodes have time to show "+
+					"that the change works", c.ConfirmWindow, c.Soak)
 		}
 	}
 	if c.Margin < 1 || c.Margin > maxMargin {
-		refuse("margin", "margin_invalid", "margin is %s, not from %s to %s", zone.Percent(c.Margin), zone.Percent(1), zone.Percent(maxMargin))
+		refuse("margin", "margin_invalid", "margin is %s, but must be between %s and %s", zone.Percent(c.Margin), zone.Percent(1), zone.Percent(maxMargin))
 	}
 	return found
 }
@@ -214,7 +216,7 @@ func (s *Service) ready(ctx context.Context, h *publishing) (problems []*Problem
 	h.head, h.roster = row.Head, row.Roster
 	if len(h.roster.Members) == 0 {
 		problems = append(problems, rolloutProblem("rollout", "cohort_empty",
-			"no node belongs to the cohort, so that nobody could agree: put nodes into it (gdn node undrain NAME), or publish directly"))
+			"the cohort has no nodes to vote on the rollout: add nodes (gdn node undrain NAME), or publish directly"))
 	}
 	if row.Committed.IsZero() {
 		problems = append(problems, withoutLive())
@@ -239,7 +241,7 @@ func (h *publishing) take(r *RolloutRequest) []*Problem {
 		*to = *from
 		if h.Rollout == RolloutDirect && object != "confirm_window" {
 			found = append(found, rolloutProblem(object, object+"_without_coordinated",
-				"%s is of a coordinated rollout: ask for one, or leave it out", object))
+				"%s requires a coordinated rollout: request one, or omit the setting", object))
 		}
 	}
 	set("confirm_window", &h.ConfirmWindow, r.ConfirmWindow)
@@ -249,7 +251,7 @@ func (h *publishing) take(r *RolloutRequest) []*Problem {
 		h.Margin = *r.Margin
 		if h.Rollout == RolloutDirect {
 			found = append(found, rolloutProblem("margin", "margin_without_coordinated",
-				"margin is of a coordinated rollout: ask for one, or leave it out"))
+				"margin requires a coordinated rollout: request one, or omit the setting"))
 		}
 	}
 	return append(found, h.problems()...)

@@ -52,11 +52,11 @@ func (s *Service) Decided(ctx context.Context, f DecisionFacts) (Decision, error
 		audit.Action = actionRevert
 		var why string
 		if d.Publish, why = s.takeBack(f, audit, at); d.Publish == nil {
-			s.log.Warn("a trial was taken back, and what is live is not activated anew: nodes of the cohort go back by themselves",
+			s.log.Warn("trial reverted without a new activation of the live snapshot; cohort nodes will revert on their own",
 				"rollout", string(ro.ID), "reason", why)
 		}
 	default:
-		return Decision{}, fmt.Errorf("a rollout does not become %q", ro.State)
+		return Decision{}, fmt.Errorf("unexpected rollout transition to state %q", ro.State)
 	}
 	if err != nil {
 		return Decision{}, err
@@ -87,7 +87,7 @@ func (s *Service) settle(f DecisionFacts, kind seal.ActivationKind, audit AuditE
 // after a revert. If it cannot sign the activation, it returns nil and the reason.
 func (s *Service) takeBack(f DecisionFacts, audit AuditEntry, at time.Time) (*Publication, string) {
 	if f.Live == nil {
-		return nil, "nothing is live"
+		return nil, "no snapshot is live"
 	}
 	generation := max(f.Platform.Generation, f.After.Generation) + 1
 	act, signed, err := s.sign(f, seal.KindReverted, *f.Live, generation, at)
@@ -109,9 +109,9 @@ func (s *Service) sign(f DecisionFacts, kind seal.ActivationKind, what StoredSea
 	l := s.live.load()
 	switch {
 	case f.Platform.Ahead != nil, l != nil && newer(l.epochNow, l.generation, f.Platform.Epoch, f.Platform.Generation):
-		return act, "", fmt.Errorf("%w: nothing is signed until the epoch is raised", ErrNodeAhead)
+		return act, "", fmt.Errorf("%w: signing is disabled until the epoch is raised", ErrNodeAhead)
 	case f.Row.Epoch != f.Platform.Epoch:
-		return act, "", fmt.Errorf("%w: the rollout was proposed in epoch %d, and this is epoch %d", ErrConflict, f.Row.Epoch, f.Platform.Epoch)
+		return act, "", fmt.Errorf("%w: the rollout was proposed in epoch %d, but the current epoch is %d", ErrConflict, f.Row.Epoch, f.Platform.Epoch)
 	}
 	signed, err := seal.ActivateStored(s.key, what.KeyID, act)
 	if err != nil {

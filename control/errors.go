@@ -142,11 +142,14 @@ func (e *ZoneClashError) problem() Problem {
 	switch e.Kind {
 	case ClashTaken:
 		p.Code = "zone_taken"
-		p.Message = "another workspace has a zone of this name, and a name belongs to one zone: have it deleted there first, or ask an operator of this platform"
+		p.Message = "another workspace has a zone of this name: ask its owner to delete it first, or contact a " +
+			"platform operator"
 	case ClashBelow:
-		p.Message = fmt.Sprintf("it lies below zone %s of another workspace, which does not delegate it: have NS records for %s added there first", e.Above, e.Name)
+		p.Message = fmt.Sprintf("parent zone %s belongs to another workspace and does not delegate this zone: "+
+			"ask its owner to add NS records for %s first", e.Above, e.Name)
 	case ClashAbove:
-		p.Message = "a zone below it belongs to another workspace, and a new zone delegates nothing: have that one deleted there, create this one with NS records for it, and have it created again"
+		p.Message = "a child zone belongs to another workspace: ask its owner to delete it, create this zone " +
+			"with NS records for the child, then have the child created again"
 	}
 	return p
 }
@@ -169,7 +172,7 @@ func (e *PlanChangedError) Error() string {
 // builds.
 type StaleError struct{ Plan *snapshot.Plan }
 
-func (e *StaleError) Error() string        { return "something else was published meanwhile" }
+func (e *StaleError) Error() string        { return "another change was published concurrently" }
 func (e *StaleError) Is(target error) bool { return target == ErrConflict }
 
 // outcome returns the audit log outcome code for err.

@@ -59,7 +59,7 @@ func (s *Service) ImportZoneFile(ctx context.Context, p Principal, ref string, r
 			return res, err
 		}
 	}
-	return ImportResult{}, fmt.Errorf("importing into %s: the zone %w, %d times; try again", z.Name, ErrConflict, editAttempts)
+	return ImportResult{}, fmt.Errorf("importing into %s: the zone %w on all %d attempts; try again", z.Name, ErrConflict, editAttempts)
 }
 
 // readImport parses a zone file and reports each invalid line as a Problem.
@@ -67,7 +67,7 @@ func readImport(r io.Reader, zn zone.Name) (*zone.ZoneFile, error) {
 	limited := &io.LimitedReader{R: r, N: MaxImport + 1}
 	file, err := zone.ReadZoneFile(limited, zn)
 	if limited.N <= 0 {
-		return nil, malformed(zn.String(), "", "file_too_large", "a zone file is at most %d MiB", MaxImport>>20)
+		return nil, malformed(zn.String(), "", "file_too_large", "zone file must be at most %d MiB", MaxImport>>20)
 	}
 	var lines zone.LineErrors
 	if errors.As(err, &lines) {

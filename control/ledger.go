@@ -184,7 +184,7 @@ func (s *Service) AwaitRollout(ctx context.Context, p Principal, id, seen string
 		return Rollout{}, err
 	}
 	if wait < 0 || wait > nodeproto.MaxWait {
-		return Rollout{}, malformed("", "wait", "wait_invalid", "wait is 0 to %d seconds", nodeproto.MaxWait/time.Second)
+		return Rollout{}, malformed("", "wait", "wait_invalid", "wait must be between 0 and %d seconds", nodeproto.MaxWait/time.Second)
 	}
 	if s.cohort == nil {
 		return Rollout{}, fmt.Errorf("rollout %.80q: %w", id, ErrNotFound)

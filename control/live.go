@@ -143,7 +143,7 @@ func (s *Service) readLive(ctx context.Context) (Platform, *SnapshotRow, error) 
 			return platform, &row, nil
 		}
 	}
-	return Platform{}, nil, fmt.Errorf("reading what is live: %w %d times", ErrConflict, liveAttempts)
+	return Platform{}, nil, fmt.Errorf("reading the live snapshot: %w %d times", ErrConflict, liveAttempts)
 }
 
 // newestVersion returns the highest version that was ever live, or 0.
@@ -201,7 +201,7 @@ func (s *Service) openLive(ctx context.Context, row *SnapshotRow) (*snapshot.Sna
 	}
 	snap, err := s.openStored(sealed)
 	if err != nil {
-		return nil, fmt.Errorf("opening version %d as it is stored: %w", row.Version, err)
+		return nil, fmt.Errorf("opening stored version %d: %w", row.Version, err)
 	}
 	s.opened.snap = snap
 	return snap, nil
@@ -236,7 +236,7 @@ func readPayload(sealed seal.Sealed) (*snapshot.Snapshot, error) {
 		return nil, err
 	}
 	if snap.ContentHash() != sealed.ContentHash || snap.Meta().Version != sealed.Version {
-		return nil, fmt.Errorf("it holds version %d with content %s", snap.Meta().Version, snap.ContentHash())
+		return nil, fmt.Errorf("payload has unexpected version %d or content hash %s", snap.Meta().Version, snap.ContentHash())
 	}
 	return snap, nil
 }

@@ -54,7 +54,7 @@ func (s *Service) setCohort(ctx context.Context, p Principal, ref string, member
 // rosterRefused converts the barrier's error for a full roster to a user-facing problem.
 func rosterRefused(err error) error {
 	if errors.Is(err, barrier.ErrInvalid) {
-		return malformed("", "cohort", "cohort_full", "at most %d nodes belong to the cohort", barrier.MaxMembers)
+		return malformed("", "cohort", "cohort_full", "the cohort can have at most %d nodes", barrier.MaxMembers)
 	}
 	return err
 }

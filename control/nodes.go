@@ -132,7 +132,7 @@ func (s *Service) createNode(ctx context.Context, p Principal, name string, coho
 		return NewNode{}, malformed("", "node", "name_invalid", "%s", msg)
 	}
 	if _, err := zone.ParseID(name); err == nil {
-		return NewNode{}, malformed("", "node", "name_invalid", "a name cannot look like an id")
+		return NewNode{}, malformed("", "node", "name_invalid", "name must not be a UUID")
 	}
 	if cohort && s.cohort == nil {
 		return NewNode{}, malformed("", "cohort", "rollout_unavailable", "%s", noCohort)

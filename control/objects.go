@@ -200,7 +200,7 @@ func (o Objects[T]) stored(ctx context.Context, ws string, z ZoneRow, name strin
 func (o Objects[T]) decode(z ZoneRow, row ObjectRow) (Object[T], error) {
 	out := Object[T]{Name: row.Name, Revision: row.Revision}
 	if err := json.Unmarshal(row.Body, &out.Value, json.RejectUnknownMembers(true)); err != nil {
-		return Object[T]{}, fmt.Errorf("%s of %s as it is stored: %w", o.object(row.Name), z.Name, err)
+		return Object[T]{}, fmt.Errorf("decoding stored %s of %s: %w", o.object(row.Name), z.Name, err)
 	}
 	return out, nil
 }

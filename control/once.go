@@ -60,12 +60,12 @@ func (k keeper[T]) find(ctx context.Context) (first T, found bool, err error) {
 	case errors.Is(err, ErrNotFound):
 		return first, false, nil
 	case err != nil:
-		return first, false, fmt.Errorf("looking for the first answer: %w", err)
+		return first, false, fmt.Errorf("looking up the idempotency key: %w", err)
 	case r.Request != k.first.Request:
-		return first, false, fmt.Errorf("%w: %q; take a new key for a new request", ErrKeyReused, k.first.Key)
+		return first, false, fmt.Errorf("%w: %q; use a new key for each new request", ErrKeyReused, k.first.Key)
 	}
 	if err := json.Unmarshal(r.Answer, &first); err != nil {
-		return first, false, fmt.Errorf("the first answer under %q as it is stored: %w", k.first.Key, err)
+		return first, false, fmt.Errorf("decoding the stored result for idempotency key %q: %w", k.first.Key, err)
 	}
 	switch f := any(&first).(type) {
 	case *ApplyResult:
@@ -111,7 +111,7 @@ func (k keeper[T]) alone(ctx context.Context, res T) error {
 		return err
 	}
 	if err := k.s.store.PutReplay(ctx, *r); err != nil {
-		return fmt.Errorf("keeping the answer: %w", err)
+		return fmt.Errorf("storing the result for the idempotency key: %w", err)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (s *Service) Poll(ctx context.Context, p Principal, q nodeproto.Poll) (Poll
 	if place == nodeAhead {
 		s.count.ahead.Add(1)
 		return PollAnswer{Answer: nodeproto.Answer{Version: l.version}, Generation: l.generation},
-			fmt.Errorf("node %s shows epoch %d, generation %d, version %d: %w", p.NodeName, q.Epoch, q.Generation, q.Have, ErrNodeAhead)
+			fmt.Errorf("node %s reports epoch %d, generation %d, version %d: %w", p.NodeName, q.Epoch, q.Generation, q.Have, ErrNodeAhead)
 	}
 	if s.historyLost(l.epochNow) && place == nodeCurrent {
 		s.count.ahead.Add(1) // the node agrees with this process, but is ahead of the database
@@ -123,22 +123,22 @@ func (s *Service) refreshBoth(ctx context.Context) (*live, *trial, error) {
 
 func checkPoll(q *nodeproto.Poll) error {
 	if q.Wait < 0 || q.Wait > nodeproto.MaxWait {
-		return malformed("", "wait", "poll_malformed", "wait is 0 to %d seconds", nodeproto.MaxWait/time.Second)
+		return malformed("", "wait", "poll_malformed", "wait must be between 0 and %d seconds", nodeproto.MaxWait/time.Second)
 	}
 	if q.Nonce != "" && !seal.ValidNonce(q.Nonce) {
-		return malformed("", "nonce", "poll_malformed", "a nonce is 16 to 64 lower-case hex digits")
+		return malformed("", "nonce", "poll_malformed", "nonce must be 16 to 64 lower-case hex digits")
 	}
 	if len(q.TrustedKeys) > maxAckKeys {
-		return malformed("", "trusted_keys", "poll_malformed", "at most %d keys", maxAckKeys)
+		return malformed("", "trusted_keys", "poll_malformed", "at most %d keys are allowed", maxAckKeys)
 	}
 	if q.Held != "" && !isHex(q.Held, 64) {
-		return malformed("", "held", "poll_malformed", "held is the hash of a payload, 64 lower-case hex digits")
+		return malformed("", "held", "poll_malformed", "held must be a payload hash of 64 lower-case hex digits")
 	}
 	if q.ContentHash != "" && !isHex(q.ContentHash, 64) {
 		return malformed("", "content_hash", "poll_malformed", "the content hash must be 64 lower-case hex digits")
 	}
 	if len(q.Trial) > barrier.MaxIDBytes {
-		return malformed("", "trial", "poll_malformed", "trial is the id of a rollout, at most %d bytes", barrier.MaxIDBytes)
+		return malformed("", "trial", "poll_malformed", "trial must be a rollout ID of at most %d bytes", barrier.MaxIDBytes)
 	}
 	if q.Purged != "" && q.Purged != nodeproto.NoPurges {
 		if _, err := seal.ParsePurgeMark(q.Purged); err != nil {

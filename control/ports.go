@@ -18,10 +18,10 @@ var (
 	// are indistinguishable.
 	ErrNotFound = errors.New("not found")
 	// ErrExists means that a row with the same key already exists.
-	ErrExists = errors.New("exists already")
+	ErrExists = errors.New("already exists")
 	// ErrConflict means that the row changed after its revision was read. Read it again before
 	// retrying.
-	ErrConflict = errors.New("changed meanwhile")
+	ErrConflict = errors.New("changed concurrently")
 )
 
 // Page selects up to Limit rows (1 to 1,000) of a listing, starting after the row whose key is

@@ -97,16 +97,17 @@ func (s *Service) proposedAfterAll(ctx context.Context, n NewRollout, why error)
 	ro, _, err := s.cohort.Rollout(ask, n.Row.ID)
 	switch {
 	case err == nil:
-		s.log.Warn("the store's answer to a proposal was lost; it took place", "rollout", string(ro.ID), "error", why)
+		s.log.Warn("proposal succeeded although the store returned an error", "rollout", string(ro.ID), "error", why)
 		return ro, nil
 	case errors.Is(err, barrier.ErrUnknown):
 		return ro, fmt.Errorf("proposing version %d: %w", n.Row.Version, why)
 	}
-	return ro, fmt.Errorf("proposing version %d: it may have been proposed, look at the rollouts: %w", n.Row.Version, why)
+	return ro, fmt.Errorf("proposing version %d: it may have been proposed, check the rollout list: %w", n.Row.Version, why)
 }
 
 func withoutLive() *Problem {
-	return rolloutProblem("rollout", "nothing_live", "nothing is live yet: nodes that were never given a configuration do not vote, and have nothing to go back to; publish the first one directly (gdn apply --direct)")
+	return rolloutProblem("rollout", "nothing_live", "nothing is live yet: nodes need a configuration before "+
+		"they can vote or revert; publish the first one directly (gdn apply --direct)")
 }
 
 // proveCandidate verifies a candidate with the keys that nodes trust, so that a candidate they
@@ -117,7 +118,7 @@ func (s *Service) proveCandidate(sealed seal.Sealed, built *snapshot.Snapshot) e
 		return err
 	}
 	if got := c.Snapshot().ContentHash(); got != built.ContentHash() {
-		return fmt.Errorf("what was sealed opens to content %s, not %s", got, built.ContentHash())
+		return fmt.Errorf("signed snapshot has content hash %s, expected %s", got, built.ContentHash())
 	}
 	return nil
 }
@@ -133,7 +134,7 @@ func (s *Service) keyRefused(err error) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("what was sealed does not open: %w", err)
+		return fmt.Errorf("verifying the signed snapshot: %w", err)
 	}
 	return nil
 }

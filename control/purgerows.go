@@ -69,5 +69,5 @@ type PurgeRateError struct {
 }
 
 func (e *PurgeRateError) Error() string {
-	return fmt.Sprintf("%d purges of this %s were made within %s, which is the most: wait, or name more in one purge", e.Most, e.Of, e.Window)
+	return fmt.Sprintf("reached the limit of %d purges per %s within %s: wait, or combine several values in one purge", e.Most, e.Of, e.Window)
 }

@@ -72,7 +72,7 @@ func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (R
 	}
 	var kind *Problem
 	if !r.BumpEpoch {
-		kind = &Problem{Object: "bump_epoch", Code: "recovery_unspecified", Message: "say how to recover: raising the epoch (bump_epoch) is the one way there is"}
+		kind = &Problem{Object: "bump_epoch", Code: "recovery_unspecified", Message: "no recovery method given: set bump_epoch to raise the epoch"}
 	}
 	if err := joinProblems(kind, checkMessage(r.Message)); err != nil {
 		return RecoverResult{}, err
@@ -85,7 +85,7 @@ func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (R
 	s.log.Warn("the epoch was raised", "from", res.EpochBefore, "to", res.Epoch, "by", p.actor())
 	// Refresh the cached state. Run retries if this fails.
 	if _, err := s.refreshLive(ctx); err != nil {
-		s.log.Warn("what is live could not be read after a recovery", "error", err)
+		s.log.Warn("could not reload the live snapshot after recovery", "error", err)
 	}
 	return res, nil
 }
@@ -139,7 +139,8 @@ func (s *Service) believe(ctx context.Context, p *Principal, l *live, t *trial, 
 	}
 	s.roster.setBelieved(p, signed)
 	if recorded {
-		s.log.Error("a node proves to be ahead of this control plane; nothing is signed until the epoch is raised: gdn recover --bump-epoch",
+		s.log.Error("a node is ahead of this control plane; signing is disabled until the epoch is raised: gdn "+
+			"recover --bump-epoch",
 			"node", p.NodeName, "node_epoch", act.Epoch, "node_generation", act.Generation, "node_version", act.Version,
 			"epoch", l.epochNow, "generation", l.generation)
 	}

@@ -13,7 +13,7 @@ func checkMessage(message string) *Problem {
 	if len(message) > MaxMessage || !utf8.ValidString(message) || strings.IndexByte(message, 0) >= 0 {
 		return &Problem{
 			Object: "message", Code: "message_invalid",
-			Message: fmt.Sprintf("a message is at most %d bytes of UTF-8 without NUL characters", MaxMessage),
+			Message: fmt.Sprintf("message must be at most %d bytes of UTF-8 without NUL characters", MaxMessage),
 		}
 	}
 	return nil
@@ -23,7 +23,7 @@ func checkExpected(hash string) *Problem {
 	if hash != "" && !isHex(hash, 64) {
 		return &Problem{
 			Object: "expected_content_hash", Code: "hash_invalid",
-			Message: "a content hash is 64 lower-case hex digits, as the plan shows it",
+			Message: "content hash must be 64 lower-case hex digits, as shown in the plan",
 		}
 	}
 	return nil
@@ -33,7 +33,7 @@ func checkKey(key string) *Problem {
 	if len(key) > MaxIdempotencyKey || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
 		return &Problem{
 			Object: "idempotency_key", Code: "idempotency_key_invalid",
-			Message: fmt.Sprintf("an idempotency key is 1 to %d printable ASCII characters without spaces", MaxIdempotencyKey),
+			Message: fmt.Sprintf("idempotency key must be 1 to %d printable ASCII characters without spaces", MaxIdempotencyKey),
 		}
 	}
 	return nil

@@ -67,13 +67,13 @@ type TargetError struct {
 func (e *TargetError) Error() string {
 	switch {
 	case e.Code == CodeNoParent && e.Live == 0:
-		return "nothing is published yet, so there is nothing to go back to"
+		return "nothing is published yet, so there is nothing to roll back to"
 	case e.Code == CodeNoParent:
-		return fmt.Sprintf("version %d is live and has no parent to go back to; name a version of the history", e.Live)
+		return fmt.Sprintf("version %d is live and has no parent to roll back to; choose a version from the history", e.Live)
 	case e.Code == CodeVersionLive:
-		return fmt.Sprintf("version %d is live already", e.Live)
+		return fmt.Sprintf("version %d is already live", e.Live)
 	}
-	return fmt.Sprintf("there is no version %d; name one of the history", e.Version)
+	return fmt.Sprintf("there is no version %d; choose a version from the history", e.Version)
 }
 
 // actionRollback is the audit log action for a rollback.
@@ -197,7 +197,7 @@ func (s *Service) findTarget(ctx context.Context, r RollbackRequest) (*target, e
 		return nil, err
 	}
 	if t.snap, err = s.openStored(t.sealed); err != nil {
-		return nil, fmt.Errorf("opening version %d as it is stored: %w", version, err)
+		return nil, fmt.Errorf("opening stored version %d: %w", version, err)
 	}
 	// An artefact and its activation must be signed by the same key.
 	t.reseal = t.sealed.KeyID != s.key.ID()

@@ -86,7 +86,7 @@ func (e *RolloutOpenError) Error() string {
 	if e.Rollout.OnTrial() {
 		state, verb = "on trial", "revert"
 	}
-	return fmt.Sprintf("rollout %s (generation %d, version %d) is %s: wait for its end, or %s it first",
+	return fmt.Sprintf("rollout %s (generation %d, version %d) is %s: wait for it to finish, or %s it first",
 		e.Rollout.ID, e.Rollout.Generation, e.Rollout.Version, state, verb)
 }
 
@@ -97,7 +97,7 @@ var ErrRolloutOpen = errors.New("a rollout is open")
 
 // ErrRolloutState means that the rollout's state does not allow the operation. See
 // RolloutStateError.
-var ErrRolloutState = errors.New("the rollout cannot be changed so any more")
+var ErrRolloutState = errors.New("the rollout's state does not allow this operation")
 
 // RolloutStateError reports an attempt to abort a decided rollout or to revert one that is not on
 // trial. It matches ErrRolloutState (HTTP 409).

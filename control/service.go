@@ -107,10 +107,10 @@ func New(cfg Config) (*Service, error) {
 		return nil, errors.New("control: no store")
 	}
 	if cfg.SigningKey.IsZero() {
-		return nil, errors.New("control: no signing key; set GUARDYN_CONFIG_SIGNING_KEY, gdn keys generate makes one")
+		return nil, errors.New("control: no signing key; create one with gdn keys generate and set GUARDYN_CONFIG_SIGNING_KEY")
 	}
 	if cfg.Refresh < 0 || cfg.MaxLongPolls < 0 || cfg.MaxBuilds < 0 {
-		return nil, errors.New("control: a bound is negative")
+		return nil, errors.New("control: Refresh, MaxLongPolls and MaxBuilds must not be negative")
 	}
 	own, err := seal.Trust(cfg.SigningKey.Public())
 	if err != nil {
@@ -160,7 +160,7 @@ func (s *Service) Run(ctx context.Context) error {
 		// On SQLite, this is the only source of rollout notifications.
 		steps = s.cohort.Watch(hearing, barrier.TopicHead)
 		if err := s.store.AdoptLive(ctx); err != nil && ctx.Err() == nil {
-			s.log.Warn("what is live could not be given to the cohort; the next publication does it", "error", err)
+			s.log.Warn("could not initialise the cohort with the live snapshot; the next publication will do so", "error", err)
 		}
 	}
 	tick := time.NewTicker(s.refresh)
@@ -177,10 +177,10 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		switch {
 		case err != nil && ctx.Err() == nil && !failing:
-			s.log.Error("the store does not answer; serving nodes from memory", "error", err)
+			s.log.Error("the store is unavailable; serving nodes from memory", "error", err)
 			failing = true
 		case err == nil && failing:
-			s.log.Info("the store answers again")
+			s.log.Info("the store is available again")
 			s.dropCounterCaches()
 			failing = false
 		}
@@ -199,7 +199,7 @@ func (s *Service) Run(ctx context.Context) error {
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 			defer cancel()
 			if err := s.flushNodes(last); err != nil {
-				return fmt.Errorf("control: recording nodes at the end: %w", err)
+				return fmt.Errorf("control: recording nodes at shutdown: %w", err)
 			}
 			return nil
 		}
@@ -342,7 +342,7 @@ func bounded(p Page) (Page, error) {
 		p.Limit = DefaultPage
 	}
 	if p.Limit < 0 || p.Limit > MaxPage {
-		return p, malformed("", "limit", "limit_invalid", "the limit of a page is 1 to %d", MaxPage)
+		return p, malformed("", "limit", "limit_invalid", "page limit must be between 1 and %d", MaxPage)
 	}
 	return p, nil
 }

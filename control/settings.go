@@ -36,7 +36,7 @@ func (s *Service) PatchSettings(ctx context.Context, p Principal, ref string, se
 			return out, err
 		}
 	}
-	return Object[zone.Settings]{}, fmt.Errorf("settings of %s: %w, %d times; try again", z.Name, ErrConflict, editAttempts)
+	return Object[zone.Settings]{}, fmt.Errorf("settings of %s: %w on all %d attempts; try again", z.Name, ErrConflict, editAttempts)
 }
 
 // setAll applies the settings in key order and reports every failure.

@@ -73,7 +73,7 @@ func (s *Service) CreateToken(ctx context.Context, p Principal, r TokenRequest) 
 			return NewToken{}, err
 		case !in:
 			return NewToken{}, malformed("", "user "+email, "not_a_member",
-				"the user has no role in the workspace; give one first")
+				"the user has no role in the workspace; assign one first")
 		}
 	}
 	t := NewToken{Secret: newSecret(), Token: Token{

@@ -103,7 +103,7 @@ func (s *Service) readCandidate(ctx context.Context, t, old *trial) error {
 		return err
 	}
 	if len(rows) == 0 {
-		return fmt.Errorf("what rollout %s carries: %w", t.rollout.ID, ErrNotFound)
+		return fmt.Errorf("reading the candidate of rollout %s: %w", t.rollout.ID, ErrNotFound)
 	}
 	t.row = rows[0]
 	switch {
@@ -145,7 +145,7 @@ func (s *Service) CandidateFor(ctx context.Context, p Principal, digest string) 
 			return nodeproto.Candidate{Sealed: *t.sealed, Margin: t.row.Margin}, nil
 		}
 		if again || s.cohort == nil {
-			return nodeproto.Candidate{}, fmt.Errorf("no open rollout of node %s carries that: %w", p.NodeName, ErrNotFound)
+			return nodeproto.Candidate{}, fmt.Errorf("node %s has no open rollout with this digest: %w", p.NodeName, ErrNotFound)
 		}
 		// Another process may have proposed a rollout since the cached state was read.
 		if err := s.refreshTrial(ctx); err != nil {

@@ -49,7 +49,7 @@ const maxEmail = 254
 
 // parseEmail validates an address and lower-cases all of it, so that each mailbox maps to one user.
 func parseEmail(s string) (string, error) {
-	refused := malformed("", fmt.Sprintf("user %q", s), "email_invalid", "this is not an email address such as you@example.com")
+	refused := malformed("", fmt.Sprintf("user %q", s), "email_invalid", "expected an email address such as you@example.com")
 	a, err := mail.ParseAddress(s)
 	if err != nil || a.Address != strings.TrimSpace(s) || len(a.Address) > maxEmail || !printable(a.Address) {
 		return "", refused
@@ -80,7 +80,7 @@ func (s *Service) SetMembership(ctx context.Context, p Principal, email, workspa
 		return Membership{}, err
 	}
 	if role != "" && role.rank() == 0 {
-		return Membership{}, malformed("", "role", "role_unknown", "a role is viewer, editor or admin")
+		return Membership{}, malformed("", "role", "role_unknown", "role must be viewer, editor or admin")
 	}
 	u, err := s.findUser(ctx, email)
 	if err != nil {

@@ -87,13 +87,13 @@ func (s *Service) checkWorkspace(ctx context.Context, w Workspace) error {
 	if msg := badTitle(w.Name); msg != "" {
 		problems = append(problems, Problem{Object: "workspace", Code: "name_invalid", Message: msg})
 	} else if _, err := zone.ParseID(w.Name); err == nil {
-		problems = append(problems, Problem{Object: "workspace", Code: "name_invalid", Message: "a name cannot look like an id"})
+		problems = append(problems, Problem{Object: "workspace", Code: "name_invalid", Message: "name must not be a UUID"})
 	}
 	switch _, err := s.plan(ctx, w.Plan); {
 	case errors.Is(err, ErrNotFound):
 		problems = append(problems, Problem{
 			Object: "plan", Code: "plan_unknown",
-			Message: fmt.Sprintf("there is no plan %q; GET /v1/plans lists them, PUT /v1/plans/NAME makes one", w.Plan),
+			Message: fmt.Sprintf("there is no plan %q; list plans with GET /v1/plans, or create one with PUT /v1/plans/NAME", w.Plan),
 		})
 	case err != nil:
 		return err
@@ -113,9 +113,9 @@ func badTitle(name string) string {
 	case strings.TrimSpace(name) == "":
 		return "a name cannot be empty"
 	case len(name) > maxTitle:
-		return fmt.Sprintf("a name is at most %d bytes long", maxTitle)
+		return fmt.Sprintf("name must be at most %d bytes long", maxTitle)
 	case !printable(name):
-		return "a name holds printable characters only"
+		return "name must contain only printable characters"
 	}
 	return ""
 }

@@ -67,7 +67,7 @@ func parseApex(name string) (zone.Name, error) {
 		return zone.Name{}, malformed("", fmt.Sprintf("zone %q", name), "zone_name_invalid", format, a...)
 	}
 	if _, err := netip.ParseAddr(strings.TrimSuffix(name, ".")); err == nil {
-		return refuse("this is an address; a zone is named by a domain name such as example.com")
+		return refuse("zone name must be a domain name such as example.com, not an IP address")
 	}
 	apex, err := zone.ParseName(name)
 	if err != nil {

@@ -13,10 +13,10 @@ func withinCeilings(z *zone.Zone) error {
 	var problems []error
 	for _, e := range z.Exceeded() {
 		if e.Function != "" {
-			problems = append(problems, fmt.Errorf("ceiling %s: the %s of function %s is %s, at most %s", e.Ceiling, e.What, e.Function, e.Have, e.Limit))
+			problems = append(problems, fmt.Errorf("ceiling %s: the %s of function %s is %s, but the limit is %s", e.Ceiling, e.What, e.Function, e.Have, e.Limit))
 			continue
 		}
-		problems = append(problems, fmt.Errorf("ceiling %s: it has %s %s, at most %s", e.Ceiling, e.Have, e.What, e.Limit))
+		problems = append(problems, fmt.Errorf("ceiling %s: the zone has %s %s, but the limit is %s", e.Ceiling, e.Have, e.What, e.Limit))
 	}
 	return errors.Join(problems...)
 }

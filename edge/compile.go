@@ -56,7 +56,7 @@ const maxErrors = 20
 // zones fail to compile, Compile returns no view and an error naming them.
 func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*View, error) {
 	if s == nil {
-		return nil, errors.New("compile: there is no snapshot")
+		return nil, errors.New("compile: snapshot is nil")
 	}
 	var ipv4, ipv6 int
 	for i, a := range o.ServiceAddresses {
@@ -70,7 +70,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 		}
 	}
 	if max(ipv4, ipv6) > MaxServiceAddresses {
-		return nil, fmt.Errorf("compile: %d IPv4 and %d IPv6 service addresses, at most %d of each can be answered", ipv4, ipv6, MaxServiceAddresses)
+		return nil, fmt.Errorf("compile: got %d IPv4 and %d IPv6 service addresses, but at most %d of each are allowed", ipv4, ipv6, MaxServiceAddresses)
 	}
 	v := &View{
 		snapshot: s, generation: generation, epoch: o.Epoch,
@@ -199,7 +199,7 @@ func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, er
 	}
 	apex, ok := rrset.AppendWire(nil, z.Name.String())
 	if !ok {
-		return nil, errors.New("its name cannot be packed")
+		return nil, errors.New("cannot encode the zone name in DNS wire format")
 	}
 	out.apex = string(apex)
 	var err error

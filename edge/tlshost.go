@@ -87,7 +87,7 @@ func compileTLS(z *zone.Zone, old *TLS, secrets Secrets, isolate bool) (TLS, err
 	for _, name := range z.Settings.TLSCiphers {
 		i := slices.IndexFunc(tls.CipherSuites(), func(c *tls.CipherSuite) bool { return c.Name == name })
 		if i < 0 {
-			return t, fmt.Errorf("tls_ciphers: this build does not have %s", name)
+			return t, fmt.Errorf("tls_ciphers: this build does not support %s", name)
 		}
 		t.Ciphers = append(t.Ciphers, tls.CipherSuites()[i].ID)
 	}
@@ -126,16 +126,16 @@ func compileTLSHost(c zone.TLSHost, secrets Secrets) (*TLSHost, error) {
 	}
 	key, err := secrets.Unseal(c.SealedKey)
 	if err != nil {
-		return nil, fmt.Errorf("its private key cannot be unsealed: %w", err)
+		return nil, fmt.Errorf("cannot decrypt the private key: %w", err)
 	}
 	defer clear(key)
 	pair, err := tls.X509KeyPair([]byte(c.Certificate), key)
 	if err != nil {
-		return nil, fmt.Errorf("its certificate and private key do not go together: %w", err)
+		return nil, fmt.Errorf("the certificate and private key do not form a valid pair: %w", err)
 	}
 	if pair.Leaf == nil {
 		if pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0]); err != nil {
-			return nil, fmt.Errorf("its certificate does not parse: %w", err)
+			return nil, fmt.Errorf("cannot parse the certificate: %w", err)
 		}
 	}
 	return &TLSHost{Certificate: &pair, config: c}, nil

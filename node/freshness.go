@@ -38,7 +38,7 @@ func (f *freshness) nonce(a *Agent) string {
 	}
 	var b [16]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		a.log.Warn("no nonce", "error", err)
+		a.log.Warn("could not generate a freshness nonce", "error", err)
 		return ""
 	}
 	return hex.EncodeToString(b[:])
@@ -62,7 +62,7 @@ func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 		// During a trial, the statement may name either the live activation or the provisional one.
 		same := a.home.named(st) || a.served.named(st)
 		if !same && (!newer || !offered) {
-			a.log.Warn("freshness statement names another activation than the answer",
+			a.log.Warn("freshness statement does not match the activation in the response",
 				"epoch", st.Epoch, "generation", st.Generation)
 			return
 		}
@@ -70,7 +70,7 @@ func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 			next := a.state
 			next.Rebuilt = false
 			if err := a.save(next); err != nil {
-				a.log.Error("proof of what is served not kept", "error", err)
+				a.log.Error("could not save node state after a freshness proof", "error", err)
 			}
 		}
 	}
@@ -90,8 +90,8 @@ func (f *freshness) allows(a *Agent, act seal.Activation) error {
 		return nil
 	}
 	if f.named == nil {
-		return &seal.Refusal{Code: codeFreshnessMissing, Message: "this node has no state that would tell an old " +
-			"configuration from the live one, and the answer brought no valid freshness statement"}
+		return &seal.Refusal{Code: codeFreshnessMissing, Message: "the response has no valid freshness statement, " +
+			"and this node has no saved state to detect a replayed configuration"}
 	}
 	if n := f.named; n.Epoch != act.Epoch || n.Generation != act.Generation || n.ContentHash != act.ContentHash {
 		return &seal.Refusal{Code: codeFreshnessMissing, Message: fmt.Sprintf(

@@ -65,7 +65,7 @@ func (a *Agent) install(ctx context.Context, o offer) error {
 		a.held = nil
 	}
 	if err := sweepSlots(a.cfg.Dir, a.state); err != nil {
-		a.log.Warn("old slots not removed", "error", err)
+		a.log.Warn("could not remove old snapshot files", "error", err)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (a *Agent) compile(ctx context.Context, c *seal.Candidate, epoch, generatio
 
 func crashed(payload string) error {
 	return &seal.Refusal{Code: "crashed_at_load", Message: fmt.Sprintf(
-		"payload %s ended this node %d times while it was loaded; publish another snapshot", payload[:min(16, len(payload))], maxLoads)}
+		"payload %s crashed this node %d times during loading; publish another snapshot", payload[:min(16, len(payload))], maxLoads)}
 }
 
 // refusal converts an installation error to the form sent in an acknowledgement.

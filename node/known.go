@@ -92,7 +92,7 @@ func (a *Agent) decode(answer *nodeproto.Answer, with seal.DictionaryID) error {
 		})
 		return nil
 	}
-	return errors.New("it is coded with a payload that this node does not hold any more")
+	return errors.New("this node no longer has the base payload for the delta")
 }
 
 func hashOf(payload []byte) string {
@@ -109,7 +109,7 @@ func (k known) envelops(s seal.Sealed) bool {
 // payload is already verified, it checks only the activation.
 func (a *Agent) verify(o offer) (*seal.Verified, seal.Sealed, error) {
 	art := *o.art
-	var refused error = &seal.Refusal{Code: seal.CodeActivationInvalid, Message: "the answer left out the payload of an artefact that this node does not hold"}
+	var refused error = &seal.Refusal{Code: seal.CodeActivationInvalid, Message: "the response omitted a payload that this node does not have"}
 	for _, k := range a.known() {
 		if !k.envelops(art.Sealed) || !o.held && hashOf(art.Payload) != k.c.PayloadBLAKE3() {
 			continue

@@ -145,7 +145,7 @@ func New(cfg Config) (*Agent, error) {
 	st, err := readState(cfg.Dir)
 	var damaged *damagedState
 	if errors.As(err, &damaged) {
-		cfg.Logger.Error("state is damaged; rebuilding it from the slots", "error", err)
+		cfg.Logger.Error("node state is damaged; rebuilding it from the stored snapshots", "error", err)
 		st, err = rebuildState(cfg.Dir, cfg.Keys, damaged)
 	}
 	if err != nil {
@@ -197,10 +197,10 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 		if err == nil {
 			if failed != nil {
 				failed.Message += "; booted " + name
-				a.log.Error("booted an older slot", "slot", name, "error", failed.Message)
+				a.log.Error("started from an older snapshot", "slot", name, "error", failed.Message)
 			}
 			if unsaved != nil {
-				a.log.Error("booted without a word on the disk", "slot", name, "error", unsaved)
+				a.log.Error("started, but could not save node state", "slot", name, "error", unsaved)
 				failed = cmp.Or(failed, refusal(unsaved, a.served.Activation().Version))
 			}
 			a.report(failed)
@@ -209,7 +209,7 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 		if failed == nil {
 			failed = &AckError{Code: "boot_fell_back", Message: err.Error()}
 		}
-		a.log.Error("slot not booted", "slot", name, "error", err)
+		a.log.Error("could not start from a stored snapshot", "slot", name, "error", err)
 	}
 	if failed != nil {
 		a.report(failed)
@@ -230,7 +230,7 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 	}
 	act := v.Activation()
 	if act.Kind == seal.KindProvisional {
-		return nil, fmt.Errorf("slot %s: its activation is provisional, and no node boots from one", name)
+		return nil, fmt.Errorf("slot %s: cannot boot from a provisional activation", name)
 	}
 	prepared, err := a.prepare(ctx, v.Candidate(), act.Epoch, act.Generation)
 	var disk *diskError

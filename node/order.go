@@ -26,17 +26,17 @@ func (o *order) allows(act seal.Activation) error {
 	provisional := act.Kind == seal.KindProvisional
 	switch {
 	case o == nil && provisional:
-		return no("the activation of generation %d is provisional, and was not asked for by a rollout that this node takes part in", act.Generation)
+		return no("the activation of generation %d is provisional, but this node is not in a trial for it", act.Generation)
 	case o == nil:
 		return nil
 	case provisional != (o.trial != ""):
-		return no("the activation of generation %d is of kind %s, the rollout's is not", act.Generation, act.Kind)
+		return no("the activation of generation %d has kind %s, which does not match the rollout", act.Generation, act.Kind)
 	case provisional && act.Rollout != string(o.trial):
-		return no("the activation of generation %d is of rollout %q, not of %s", act.Generation, act.Rollout, o.trial)
+		return no("the activation of generation %d belongs to rollout %q, expected %s", act.Generation, act.Rollout, o.trial)
 	case act.Generation != o.pointer.Generation:
-		return no("the activation is of generation %d, the cohort decided for generation %d", act.Generation, o.pointer.Generation)
+		return no("the activation has generation %d, but the cohort committed generation %d", act.Generation, o.pointer.Generation)
 	case !names(o.pointer, act.Version, act.ContentHash):
-		return no("the activation of generation %d is of version %d, content %s; the cohort decided for %s", act.Generation, act.Version, act.ContentHash, o.pointer)
+		return no("the activation of generation %d has version %d and content hash %s, but the cohort committed %s", act.Generation, act.Version, act.ContentHash, o.pointer)
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ func (a *Agent) followPurges(ctx context.Context) bool {
 			p.failures++
 			pause := a.backoff(p.failures)
 			p.retry = a.cfg.Now().Add(pause)
-			a.log.Error("purges not done; what they name may be served until they are", "error", err, "again_in", pause.Round(time.Second))
+			a.log.Error("could not apply purges; purged responses may be served until a retry succeeds", "error", err, "again_in", pause.Round(time.Second))
 			more = false
 		} else {
 			p.failures = 0
@@ -129,7 +129,8 @@ func (a *Agent) purgeOnce(ctx context.Context) (moved, more bool, err error) {
 	if served != nil {
 		// Reject statements from another platform that shares the key, or from a superseded epoch.
 		if act := served.Activation(); st.Platform != act.Platform || st.Epoch < act.Epoch {
-			return false, false, fmt.Errorf("the statement of purges is of epoch %d of platform %s, this node serves epoch %d of %s",
+			return false, false, fmt.Errorf("the purge statement is for epoch %d of platform %s, but this node "+
+				"serves epoch %d of %s",
 				st.Epoch, st.Platform, act.Epoch, act.Platform)
 		}
 	}
@@ -137,7 +138,7 @@ func (a *Agent) purgeOnce(ctx context.Context) (moved, more bool, err error) {
 	case st.Floor:
 		a.cfg.Purger.Floor(st.To.Sequence)
 		if after != nil {
-			a.log.Warn("this node missed purges; it dropped everything that it had cached", "at", after.String(), "goes_on_at", st.To.String())
+			a.log.Warn("this node missed purges and cleared its entire cache", "at", after.String(), "goes_on_at", st.To.String())
 		}
 	case len(st.Purges) > 0:
 		if err := a.cfg.Purger.Purge(ctx, knownPurges(st.Purges)); err != nil {
@@ -176,7 +177,7 @@ func knownPurges(ps []zone.Purge) []zone.Purge {
 // checkPurges checks that Purger and Purges are both set or both nil.
 func (c *Config) checkPurges() error {
 	if (c.Purger == nil) != (c.Purges == nil) {
-		return errors.New("node: a purger needs a source of purges, and the other way round")
+		return errors.New("node: Purger and Purges must be set together")
 	}
 	return nil
 }

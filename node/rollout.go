@@ -49,7 +49,7 @@ func (a *Agent) RunRollouts(ctx context.Context, cfg RolloutConfig) error {
 		if err != nil {
 			failures++
 			pause = a.backoff(failures)
-			a.log.Debug("the control plane does not say whether this node belongs to the cohort", "error", err)
+			a.log.Debug("could not determine whether this node is in the cohort", "error", err)
 		} else {
 			failures = 0
 		}
@@ -101,7 +101,7 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 	if err != nil {
 		return fmt.Errorf("rollouts: %w", err)
 	}
-	a.log.Info("takes part in rollouts", "member", self.ID)
+	a.log.Info("joined the cohort", "member", self.ID)
 	a.joined(m)
 	defer a.joined(nil)
 	run, stop := context.WithCancel(ctx)
@@ -116,7 +116,7 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 			if err == nil {
 				return nil
 			}
-			a.log.Error("takes part in rollouts no more: another process with this node's token does", "error", err)
+			a.log.Error("stopped taking part in rollouts: another process is using this node's token", "error", err)
 			<-ctx.Done()
 			return nil
 		case <-timer.C:
@@ -126,7 +126,7 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 		}
 		stop()
 		<-ended
-		a.log.Info("has left the cohort", "member", self.ID)
+		a.log.Info("left the cohort", "member", self.ID)
 		return nil
 	}
 }

@@ -97,9 +97,9 @@ func (c *cohort) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 		c.a.nudge()
 	}
 	if last := c.a.Status().LastError; last != nil && p.Version != 0 && last.Version == p.Version {
-		return nil, fmt.Errorf("%w: this node refused it: %s", barrier.ErrNoArtefact, last.Message)
+		return nil, fmt.Errorf("%w: this node refused the snapshot: %s", barrier.ErrNoArtefact, last.Message)
 	}
-	return nil, errors.New("this node has not installed it yet")
+	return nil, errors.New("this node has not installed the snapshot yet")
 }
 
 // fetch downloads the open rollout's candidate without verifying it. It treats a malformed response
@@ -110,9 +110,9 @@ func (c *cohort) fetch(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	c.a.work.Unlock()
 	switch {
 	case unproven:
-		return nil, errors.New("nothing proves yet that what this node has is live: it votes once it has installed something that is")
+		return nil, errors.New("this node cannot vote until it has a snapshot that is proven to be live")
 	case provisional:
-		return nil, errors.New("the activation that confirms what this node serves has not come yet: without it there is nothing to go back to")
+		return nil, errors.New("this node has no snapshot to revert to until the confirmation of its last trial arrives")
 	}
 	got, err := c.cfg.Source.Candidate(ctx, string(d))
 	var r *seal.Refusal
@@ -185,7 +185,7 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 		return nil, err
 	}
 	if v := o.c.Snapshot().Meta().Version; v != p.Version {
-		return nil, fmt.Errorf("the candidate is version %d, the rollout's is version %d", v, p.Version)
+		return nil, fmt.Errorf("the candidate is version %d, but the rollout is for version %d", v, p.Version)
 	}
 	epoch := a.epoch()
 	prepared, err := a.prepare(ctx, o.c, epoch, p.Generation)
@@ -230,7 +230,7 @@ func (c *cohort) candidate(ctx context.Context, p barrier.Pointer, raw []byte) (
 		return c.open(raw)
 	}
 	if ro := c.voting(); ro == nil || ro.Pointer() != p {
-		return nil, errors.New("what this node serves has changed")
+		return nil, errors.New("the served configuration has changed")
 	}
 	raw, err := c.fetch(ctx, p.Digest)
 	if err != nil {
@@ -241,7 +241,7 @@ func (c *cohort) candidate(ctx context.Context, p barrier.Pointer, raw []byte) (
 		return nil, err
 	}
 	if got := nodeproto.CandidateDigest(o.c.Snapshot().ContentHash()); got != string(p.Digest) {
-		return nil, fmt.Errorf("the bytes have the digest %s, not %s", got, p.Digest)
+		return nil, fmt.Errorf("the candidate has digest %s, expected %s", got, p.Digest)
 	}
 	return o, nil
 }
@@ -286,10 +286,10 @@ func (c *cohort) Converged(ctx context.Context) (barrier.Health, error) {
 	onTrial := c.a.served.provisional()
 	c.a.work.Unlock()
 	if !onTrial {
-		return barrier.Health{Detail: "the trial is not what this node serves: something newer went live"}, nil
+		return barrier.Health{Detail: "this node is no longer serving the trial: a newer activation went live"}, nil
 	}
 	if c.cfg.Prober == nil {
-		return barrier.Health{Converged: true, Detail: "nothing is probed"}, nil
+		return barrier.Health{Converged: true, Detail: "no prober is configured"}, nil
 	}
 	// Exceeding CallTimeout fails the trial for the whole cohort. A shorter deadline lets a slow
 	// prober return partial results in time.

@@ -48,7 +48,7 @@ func (c *cohort) Save(_ context.Context, m barrier.Memory) error {
 		a.nudge() // fetch the confirmed activation
 	}
 	if err := sweepSlots(a.cfg.Dir, a.state); err != nil {
-		a.log.Warn("old slots not removed", "error", err)
+		a.log.Warn("could not remove old snapshot files", "error", err)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (c *cohort) Bytes(_ context.Context, d barrier.Digest) ([]byte, error) {
 func (c *cohort) stored(name string, p barrier.Pointer) ([]byte, bool) {
 	raw, err := c.a.readFile(name)
 	if err != nil {
-		c.a.log.Warn("what was kept for a rollout cannot be read", "file", name, "error", err)
+		c.a.log.Warn("could not read a stored rollout snapshot", "file", name, "error", err)
 		return nil, false
 	}
 	art, _, err := decodeSlot(raw)

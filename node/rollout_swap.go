@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 )
 
-var errChanged = errors.New("what this node serves has changed since it was prepared")
+var errChanged = errors.New("the served configuration has changed since the rollout was prepared")
 
 // standing is the barrier.Prepared for a snapshot that is already being served.
 type standing struct {
@@ -81,11 +81,11 @@ func (b *built) Discard() {
 		next.Candidate = ""
 	}
 	if err := a.save(next); err != nil {
-		a.log.Warn("a candidate that was discarded is still in the state", "error", err)
+		a.log.Warn("could not remove a discarded candidate from the node state", "error", err)
 		return
 	}
 	if err := sweepSlots(a.cfg.Dir, a.state); err != nil {
-		a.log.Warn("old slots not removed", "error", err)
+		a.log.Warn("could not remove old snapshot files", "error", err)
 	}
 }
 
@@ -151,7 +151,7 @@ func (b *built) install(ctx context.Context) (final bool, err error) {
 	case a.held != b.h:
 		return true, errChanged
 	case answer.Artefact == nil:
-		return false, errors.New("the control plane offers no activation of it")
+		return false, errors.New("the control plane did not return an activation")
 	}
 	if err := a.install(ctx, offer{art: answer.Artefact, held: answer.Held, order: &o}); err != nil {
 		var disk *diskError

@@ -22,7 +22,7 @@ const (
 )
 
 // errNudged is the cancellation cause of a long poll interrupted by nudge.
-var errNudged = errors.New("there is something else to ask")
+var errNudged = errors.New("poll interrupted by a local state change")
 
 // Run polls the control plane until ctx is done, then returns nil. Failed polls are retried.
 func (a *Agent) Run(ctx context.Context) error {
@@ -159,12 +159,12 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	}
 	a.update(func(s *Status) { s.Ahead = ahead })
 	if ahead {
-		a.log.Error("the control plane is behind this node; serving goes on", "error", err)
+		a.log.Error("the control plane is behind this node; still serving the current configuration", "error", err)
 		a.reportAgain() // the ack carries the signed activation as proof
 		return outcomeFailed
 	}
 	if err != nil {
-		a.log.Warn("poll failed; serving goes on", "error", err)
+		a.log.Warn("poll failed; still serving the current configuration", "error", err)
 		var r *seal.Refusal
 		if errors.As(err, &r) {
 			a.report(refusal(err, 0))
@@ -189,11 +189,11 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	}
 	if answer.Coding != nil {
 		if ask.Dictionary == (seal.DictionaryID{}) {
-			a.log.Warn("poll failed; serving goes on", "error", "the answer is coded, which was not asked for")
+			a.log.Warn("poll failed; still serving the current configuration", "error", "received a delta without requesting one")
 			return outcomeFailed
 		}
 		if err := a.decode(&answer, ask.Dictionary); err != nil {
-			a.log.Warn("a difference from what is served could not be used; asking for the whole payload", "error", err)
+			a.log.Warn("could not apply a delta; requesting the full payload", "error", err)
 			a.whole = true
 			a.update(func(s *Status) { s.CodingFailures++ })
 			return outcomeNudged
@@ -216,7 +216,7 @@ func (a *Agent) take(ctx context.Context, o offer) outcome {
 		return outcomeFailed
 	}
 	why := refusal(err, o.art.Version)
-	a.log.Error("configuration refused; serving goes on", "code", why.Code, "error", why.Message, "version", why.Version)
+	a.log.Error("configuration refused; still serving the previous one", "code", why.Code, "error", why.Message, "version", why.Version)
 	a.report(why)
 	var disk *diskError
 	if errors.As(err, &disk) {
@@ -281,7 +281,7 @@ func (a *Agent) sendAck(ctx context.Context) {
 	err := a.cfg.Source.Ack(ctx, ack)
 	a.work.Lock()
 	if err != nil {
-		a.log.Warn("acknowledgement not delivered; it is sent again", "error", err)
+		a.log.Warn("could not send acknowledgement; will retry", "error", err)
 		return
 	}
 	if a.pending == pending {

@@ -93,7 +93,7 @@ func readState(d *durable.Dir) (state, error) {
 		return state{}, fmt.Errorf("node state has format %d, this build reads %d; run the newer build", s.Format, stateFormat)
 	}
 	if s.Format < 1 || s.Format == 1 && s.tookPart() {
-		return state{}, &damagedState{fmt.Errorf("node state %s/%s cannot be read: it is not of format %d", d.Path(), stateFile, s.Format)}
+		return state{}, &damagedState{fmt.Errorf("node state %s/%s cannot be read: invalid content for format %d", d.Path(), stateFile, s.Format)}
 	}
 	if s.Marks == nil {
 		s.Marks = seal.Marks{}
@@ -107,7 +107,7 @@ func readState(d *durable.Dir) (state, error) {
 func checkedState(raw []byte) ([]byte, error) {
 	text, sum, ok := bytes.Cut(raw, []byte{'\n'})
 	if ok && string(sum) != stateSum(text) {
-		return nil, errors.New("its checksum is another")
+		return nil, errors.New("checksum mismatch")
 	}
 	return text, nil
 }
@@ -158,8 +158,8 @@ func rebuildState(d *durable.Dir, keys seal.TrustedKeys, damaged *damagedState) 
 		slots = append(slots, slot{name, act})
 	}
 	if len(slots) == 0 {
-		return state{}, fmt.Errorf("%w, and no slot beside it proves what was installed; "+
-			"give the node an empty directory to start from nothing", damaged)
+		return state{}, fmt.Errorf("%w, and there is no valid snapshot to rebuild it from; give the node an "+
+			"empty directory to start afresh", damaged)
 	}
 	slices.SortFunc(slots, func(a, b slot) int {
 		return cmp.Or(cmp.Compare(b.act.Epoch, a.act.Epoch), cmp.Compare(b.act.Generation, a.act.Generation))

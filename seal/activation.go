@@ -52,7 +52,7 @@ func (a *Activation) validate() error {
 		kind = fmt.Errorf("kind %s is not known", quote(a.Kind))
 	}
 	if a.PayloadBytes < 1 || a.PayloadBytes > MaxPayload {
-		size = fmt.Errorf("payload_bytes %d is not from 1 to %d", a.PayloadBytes, int64(MaxPayload))
+		size = fmt.Errorf("payload_bytes %d is not between 1 and %d", a.PayloadBytes, int64(MaxPayload))
 	}
 	return joined(
 		shape("platform", a.Platform, uuid(a.Platform), "a UUID in lower case"),
@@ -126,7 +126,7 @@ func openActivation(s SignedActivation, keys []PublicKey) (Activation, PublicKey
 		err = a.validate()
 	}
 	if err != nil {
-		return Activation{}, PublicKey{}, refuse(CodeActivationInvalid, "the activation is refused: %v", err)
+		return Activation{}, PublicKey{}, refuse(CodeActivationInvalid, "invalid activation: %v", err)
 	}
 	return a, by, nil
 }

@@ -42,7 +42,7 @@ type Coding struct {
 
 // ErrNoGain means that the delta would not be smaller than the payload, or that the payload or
 // dictionary is too large for delta compression.
-var ErrNoGain = errors.New("the payload is sent as it is")
+var ErrNoGain = errors.New("delta compression would not reduce the payload size")
 
 // Encode returns a signed delta of payload against dictionary, or ErrNoGain. k must be the key that
 // signed payload.
@@ -82,11 +82,11 @@ func signedCoding(id DictionaryID, body []byte) []byte {
 // full download may succeed.
 func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, error) {
 	fail := func(format string, args ...any) ([]byte, error) {
-		return nil, fmt.Errorf("coding of the payload: "+format, args...)
+		return nil, fmt.Errorf("decoding the payload delta: "+format, args...)
 	}
 	key, ok := t.find(a.KeyID)
 	if !ok {
-		return fail("it is signed with key %s, which is not trusted here", quote(a.KeyID))
+		return fail("signing key %s is not trusted", quote(a.KeyID))
 	}
 	sig, err := parseSignature(c.Signature)
 	if err != nil {
@@ -94,7 +94,7 @@ func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, err
 	}
 	id := DictionaryOf(dictionary)
 	if id == (DictionaryID{}) {
-		return fail("there is no dictionary for it")
+		return fail("no dictionary is available")
 	}
 	if !key.verify(signedCoding(id, c.Body), sig) {
 		return fail("its signature does not verify with key %s over this body for this dictionary", key.ID())
@@ -105,14 +105,14 @@ func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, err
 	}
 	frame, ok := bytes.CutPrefix(c.Body, append(dictionaryMagic[:], id[:]...))
 	if !ok {
-		return fail("it does not begin with the magic number of dcz and the hash of the dictionary")
+		return fail("body does not start with the dcz magic number and the dictionary hash")
 	}
 	payload, err := undo(frame, dictionary, act.PayloadBytes)
 	if err != nil {
 		return fail("%w", err)
 	}
 	if hash := payloadHash(payload); hash != act.PayloadBLAKE3 {
-		return fail("it is of payload %s, the activation is of %s", hash, act.PayloadBLAKE3)
+		return fail("result has hash %s, but the activation specifies %s", hash, act.PayloadBLAKE3)
 	}
 	return payload, nil
 }
@@ -134,7 +134,7 @@ func undo(frame, dictionary []byte, size int64) ([]byte, error) {
 		return nil, err
 	}
 	if int64(len(payload)) != size {
-		return nil, fmt.Errorf("it unpacks to %d bytes, the activation says %d", len(payload), size)
+		return nil, fmt.Errorf("result has %d bytes, but the activation specifies %d", len(payload), size)
 	}
 	return payload, nil
 }

@@ -26,22 +26,22 @@ const (
 func checkFrame(payload []byte, limit int64, window int) error {
 	var h zstd.Header
 	if err := h.Decode(payload); err != nil {
-		return fmt.Errorf("it is not a zstd frame: %w", err)
+		return fmt.Errorf("not a zstd frame: %w", err)
 	}
 	switch {
 	case h.Skippable:
-		return errors.New("it starts with a skippable frame")
+		return errors.New("data starts with a skippable frame")
 	case h.DictionaryID != 0:
-		return errors.New("it needs a dictionary")
+		return errors.New("frame needs a dictionary")
 	case !h.HasFCS:
-		return errors.New("its frame does not say how much it unpacks to")
+		return errors.New("frame does not declare its decompressed size")
 	case h.FrameContentSize > uint64(limit):
-		return fmt.Errorf("it unpacks to %d bytes, the most is %d", h.FrameContentSize, limit)
+		return fmt.Errorf("decompressed size of %d bytes exceeds the limit of %d", h.FrameContentSize, limit)
 	case h.SingleSegment && h.FrameContentSize > uint64(window) || !h.SingleSegment && h.WindowSize > uint64(window):
-		return fmt.Errorf("its window is over %d bytes", window)
+		return fmt.Errorf("frame window is over %d bytes", window)
 	}
 	var most int64 // upper bound on the decompressed size
-	errShort := errors.New("it ends too early")
+	errShort := errors.New("frame is truncated")
 	rest := payload[h.HeaderSize:]
 	for last := false; !last; {
 		if len(rest) < 3 {
@@ -52,7 +52,7 @@ func checkFrame(payload []byte, limit int64, window int) error {
 		last = head&1 != 0
 		size := head >> 3
 		if size > maxBlock {
-			return errors.New("it has a block that is too large")
+			return errors.New("frame has a block that is too large")
 		}
 		switch head >> 1 & 3 {
 		case 0: // raw
@@ -63,7 +63,7 @@ func checkFrame(payload []byte, limit int64, window int) error {
 		case 2:
 			most += maxBlock
 		default:
-			return errors.New("it has a block of a reserved type")
+			return errors.New("frame has a block of a reserved type")
 		}
 		if len(rest) < size {
 			return errShort
@@ -77,10 +77,10 @@ func checkFrame(payload []byte, limit int64, window int) error {
 		rest = rest[4:]
 	}
 	if len(rest) > 0 {
-		return fmt.Errorf("%d bytes follow its frame", len(rest))
+		return fmt.Errorf("%d bytes follow the frame", len(rest))
 	}
 	if int64(h.FrameContentSize) > most {
-		return errors.New("its blocks do not hold as much as its frame says")
+		return errors.New("frame declares more content than its blocks can hold")
 	}
 	return nil
 }

@@ -54,10 +54,10 @@ func VerifyFreshness(header string, t TrustedKeys, nonce string) (FreshnessState
 		err = f.validate()
 	}
 	if err == nil && f.Nonce != nonce {
-		err = errors.New("it answers another nonce")
+		err = errors.New("nonce does not match the request")
 	}
 	if err != nil {
-		return FreshnessStatement{}, "", refuse(CodeFreshnessInvalid, "the freshness statement is refused: %v", err)
+		return FreshnessStatement{}, "", refuse(CodeFreshnessInvalid, "invalid freshness statement: %v", err)
 	}
 	return f, by.ID(), nil
 }

@@ -37,10 +37,10 @@ func ParsePublicKey(hexText string) (PublicKey, error) {
 
 func parse32(to []byte, hexText string) error {
 	if len(hexText) != 64 {
-		return fmt.Errorf("it has %d characters where 32 bytes are 64 hex digits", len(hexText))
+		return fmt.Errorf("expected 64 hex digits (32 bytes), got %d characters", len(hexText))
 	}
 	if _, err := hex.Decode(to, []byte(hexText)); err != nil {
-		return errors.New("it holds a character that is no hex digit")
+		return errors.New("contains a character that is not a hex digit")
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func Trust(keys ...PublicKey) (TrustedKeys, error) {
 	seen := map[KeyID]int{}
 	for i, k := range keys {
 		if k.IsZero() {
-			return TrustedKeys{}, fmt.Errorf("trusted keys: entry %d is no key", i+1)
+			return TrustedKeys{}, fmt.Errorf("trusted keys: entry %d is empty", i+1)
 		}
 		if j, ok := seen[k.ID()]; ok {
 			return TrustedKeys{}, fmt.Errorf("trusted keys: entries %d and %d have the same id %s", j+1, i+1, k.ID())

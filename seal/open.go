@@ -102,7 +102,7 @@ func activationOf(s Sealed, signed SignedActivation, key PublicKey) (Activation,
 		return Activation{}, err
 	}
 	if s.PayloadBLAKE3 != "" && s.PayloadBLAKE3 != hash {
-		return Activation{}, refuse(CodeEnvelopeMismatch, "the envelope says payload %s, it is %s", quote(s.PayloadBLAKE3), hash)
+		return Activation{}, refuse(CodeEnvelopeMismatch, "the envelope has payload hash %s, but the payload hashes to %s", quote(s.PayloadBLAKE3), hash)
 	}
 	return act, nil
 }
@@ -111,11 +111,11 @@ func activationOf(s Sealed, signed SignedActivation, key PublicKey) (Activation,
 func covers(act Activation, payload string, size int64, version uint64, content string) error {
 	switch {
 	case act.PayloadBytes != size || act.PayloadBLAKE3 != payload:
-		return refuse(CodeActivationInvalid, "the activation is of another payload: %s with %d bytes, not %s with %d", act.PayloadBLAKE3, act.PayloadBytes, payload, size)
+		return refuse(CodeActivationInvalid, "the activation is for another payload: %s with %d bytes, not %s with %d", act.PayloadBLAKE3, act.PayloadBytes, payload, size)
 	case act.Version != version:
-		return refuse(CodeActivationInvalid, "the activation is of version %d, the envelope says %d", act.Version, version)
+		return refuse(CodeActivationInvalid, "the activation is for version %d, but the envelope has version %d", act.Version, version)
 	case act.ContentHash != content:
-		return refuse(CodeActivationInvalid, "the activation is of content %s, the envelope says %s", act.ContentHash, quote(content))
+		return refuse(CodeActivationInvalid, "the activation is for content hash %s, but the envelope has %s", act.ContentHash, quote(content))
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func covers(act Activation, payload string, size int64, version uint64, content 
 func (o opener) content(s Sealed, prev *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	doc, err := o.unpack(s.Payload)
 	if err != nil {
-		return nil, refuse(CodePayloadMalformed, "the payload is refused: %v", err)
+		return nil, refuse(CodePayloadMalformed, "invalid payload: %v", err)
 	}
 	snap, err := snapshot.Parse(doc, prev)
 	if err != nil {
@@ -136,10 +136,10 @@ func (o opener) content(s Sealed, prev *snapshot.Snapshot) (*snapshot.Snapshot, 
 		return nil, refuse(code, "%v", err)
 	}
 	if v := snap.Meta().Version; v != s.Version {
-		return nil, refuse(CodeEnvelopeMismatch, "the envelope says version %d, the snapshot is version %d", s.Version, v)
+		return nil, refuse(CodeEnvelopeMismatch, "the envelope has version %d, but the snapshot is version %d", s.Version, v)
 	}
 	if h := snap.ContentHash(); h != s.ContentHash {
-		return nil, refuse(CodeEnvelopeMismatch, "the envelope says content %s, the snapshot is %s", quote(s.ContentHash), h)
+		return nil, refuse(CodeEnvelopeMismatch, "the envelope has content hash %s, but the snapshot has %s", quote(s.ContentHash), h)
 	}
 	return snap, nil
 }

@@ -46,7 +46,7 @@ func ParsePurgeMark(s string) (PurgeMark, error) {
 	n, err := strconv.ParseUint(number, 10, 64)
 	m := PurgeMark{n, id}
 	if err != nil || m.String() != s || m.Validate() != nil {
-		return PurgeMark{}, fmt.Errorf("%s is not a place in the log of purges: 0, or a number, a colon and a UUID", quote(s))
+		return PurgeMark{}, fmt.Errorf("invalid purge log position %s: expected 0 or NUMBER:UUID", quote(s))
 	}
 	return m, nil
 }
@@ -87,7 +87,7 @@ func (p *PurgeStatement) validate() error {
 		errs = append(errs, counter("after", p.After.Sequence, 0), p.After.Validate())
 	}
 	if len(p.Purges) > MaxPurges {
-		errs = append(errs, fmt.Errorf("it carries %d purges, the most is %d", len(p.Purges), MaxPurges))
+		errs = append(errs, fmt.Errorf("statement has %d purges, the limit is %d", len(p.Purges), MaxPurges))
 		return joined(errs...)
 	}
 	for i, one := range p.Purges {
@@ -102,23 +102,23 @@ func (p *PurgeStatement) validate() error {
 func (p *PurgeStatement) validateRange() error {
 	if p.Floor {
 		if len(p.Purges) > 0 {
-			return errors.New("it says that purges are lost, and carries some")
+			return errors.New("floor is set, but the statement contains purges")
 		}
 		return nil
 	}
 	if p.After == nil {
-		return errors.New("it goes on from nowhere")
+		return errors.New("after is required unless floor is set")
 	}
 	for i, one := range p.Purges {
 		if want := p.After.Sequence + uint64(i) + 1; one.Sequence != want {
-			return fmt.Errorf("purge %d has the number %d, not %d", i+1, one.Sequence, want)
+			return fmt.Errorf("purge %d has sequence number %d, expected %d", i+1, one.Sequence, want)
 		}
 	}
 	if want := p.After.Sequence + uint64(len(p.Purges)); p.To.Sequence != want {
-		return fmt.Errorf("it ends at %d and says that it ends at %d", want, p.To.Sequence)
+		return fmt.Errorf("purges end at %d, but the declared end is %d", want, p.To.Sequence)
 	}
 	if len(p.Purges) == 0 && (p.To != *p.After || p.More) {
-		return errors.New("it carries nothing and moves on")
+		return errors.New("an empty statement must not change the position or set more")
 	}
 	return nil
 }
@@ -127,14 +127,14 @@ func (p *PurgeStatement) validateRange() error {
 func validatePurge(p zone.Purge) error {
 	var kind, values error
 	if n := len(p.Kind); n < 1 || n > 32 {
-		kind = fmt.Errorf("its kind has %d bytes, not 1 to 32", n)
+		kind = fmt.Errorf("kind must be 1 to 32 bytes long, got %d", n)
 	}
 	if n := len(p.Values); n > zone.MaxPurgeValues {
-		values = fmt.Errorf("it has %d values, the most is %d", n, zone.MaxPurgeValues)
+		values = fmt.Errorf("has %d values, the limit is %d", n, zone.MaxPurgeValues)
 	}
 	at := issued(p.At)
 	if at != nil {
-		at = errors.New("its time is missing, or not in UTC")
+		at = errors.New("time is missing or not in UTC")
 	}
 	return joined(shape("zone", p.Zone.String(), !p.Zone.IsZero(), "the name of a zone"), kind, values, at)
 }
@@ -151,7 +151,7 @@ func SignPurges(k SigningKey, p PurgeStatement) (string, error) {
 	}
 	s, err := signStatement(k, purgesPrefix, &p)
 	if err == nil && len(s) > MaxPurgeStatement {
-		err = fmt.Errorf("the statement has %d bytes, the most is %d", len(s), MaxPurgeStatement)
+		err = fmt.Errorf("statement has %d bytes, the limit is %d", len(s), MaxPurgeStatement)
 	}
 	if err != nil {
 		return "", fmt.Errorf("purges: %w", err)
@@ -169,10 +169,10 @@ func VerifyPurges(s string, t TrustedKeys, after *PurgeMark) (PurgeStatement, er
 		err = p.validate()
 	}
 	if err == nil && ((after == nil) != (p.After == nil) || after != nil && *after != *p.After) {
-		err = errors.New("it answers another question")
+		err = errors.New("starting position does not match the request")
 	}
 	if err != nil {
-		return PurgeStatement{}, refuse(CodePurgesInvalid, "the statement of purges is refused: %v", err)
+		return PurgeStatement{}, refuse(CodePurgesInvalid, "invalid purge statement: %v", err)
 	}
 	return p, nil
 }

@@ -48,14 +48,14 @@ func (c *Sealer) Seal(k SigningKey, s *snapshot.Snapshot) (Sealed, error) {
 		return fail(err)
 	}
 	if s.Size() > MaxDocument {
-		return fail(fmt.Errorf("the document has %d bytes, the most is %d", s.Size(), int64(MaxDocument)))
+		return fail(fmt.Errorf("the document has %d bytes, the limit is %d", s.Size(), int64(MaxDocument)))
 	}
 	payload, err := c.compress(s)
 	if err != nil {
 		return fail(err)
 	}
 	if len(payload) > MaxPayload {
-		return fail(fmt.Errorf("the payload has %d bytes, the most is %d", len(payload), int64(MaxPayload)))
+		return fail(fmt.Errorf("the payload has %d bytes, the limit is %d", len(payload), int64(MaxPayload)))
 	}
 	return Sealed{
 		Payload: payload, PayloadBLAKE3: payloadHash(payload), Version: m.Version, ContentHash: s.ContentHash(),

@@ -42,11 +42,11 @@ func openStatement(s, prefix string, keys []PublicKey, v any) (PublicKey, error)
 func openStatementOf(most int, s, prefix string, keys []PublicKey, v any) (PublicKey, error) {
 	var none PublicKey
 	if len(s) > most {
-		return none, fmt.Errorf("it has %d bytes, the most is %d", len(s), most)
+		return none, fmt.Errorf("statement has %d bytes, the limit is %d", len(s), most)
 	}
 	encoded, sigText, ok := strings.Cut(s, ".")
 	if !ok {
-		return none, errors.New("it is not text and signature with a dot between")
+		return none, errors.New("missing dot between the statement and its signature")
 	}
 	sig, err := parseSignature(sigText)
 	if err != nil {
@@ -130,7 +130,7 @@ func joined(errs ...error) error {
 // counter checks that n is between least and maxInteger.
 func counter(name string, n, least uint64) error {
 	if n < least || n > maxInteger {
-		return fmt.Errorf("%s %d is not from %d to 2^53-1", name, n, least)
+		return fmt.Errorf("%s %d is not between %d and 2^53-1", name, n, least)
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func backupKind(path string) (string, error) {
 			return magic, nil
 		}
 	}
-	return "", fmt.Errorf("%s is not a backup: it begins neither as a SQLite file nor as an archive of pg_dump", path)
+	return "", fmt.Errorf("%s is not a backup: expected a SQLite file or a pg_dump archive", path)
 }
 
 // placeFile creates path atomically from a temporary file filled by write. It fails if path exists.
@@ -229,7 +229,7 @@ func checkRestored(ctx context.Context, db *DB) error {
 	want := db.dialect.schemaWanted()
 	switch {
 	case have == 0:
-		return errors.New("it is not a backup of a control plane: it has none of its tables")
+		return errors.New("not a backup of a control plane: the expected tables are missing")
 	case have > want:
 		return &SchemaError{Have: have, Want: want}
 	}

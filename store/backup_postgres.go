@@ -22,7 +22,7 @@ const PostgresTools = "postgresql-client"
 type MissingToolError struct{ Tool string }
 
 func (e *MissingToolError) Error() string {
-	return fmt.Sprintf("%s is not installed: install the Debian package %s, of the server's version or a newer one", e.Tool, PostgresTools)
+	return fmt.Sprintf("%s is not installed: install the Debian package %s, at the server's version or newer", e.Tool, PostgresTools)
 }
 
 // dumpPostgres runs pg_dump, which makes a consistent copy of the database.
@@ -53,7 +53,7 @@ func restorePostgres(ctx context.Context, rawURL, backup string) error {
 		return err
 	}
 	if !bytes.Contains(contents, []byte(" TABLE edge schema_version ")) {
-		return fmt.Errorf("%s: it is not a backup of a control plane: it has none of its tables", backup)
+		return fmt.Errorf("%s: not a backup of a control plane: the expected tables are missing", backup)
 	}
 	if err := checkPostgresArchive(ctx, backup); err != nil {
 		return fmt.Errorf("%s: %w", backup, err)
@@ -96,7 +96,7 @@ func checkPostgresArchive(ctx context.Context, backup string) error {
 			if fields := strings.Split(line, "\t"); column < len(fields) {
 				version, err := strconv.ParseInt(fields[column], 10, 64)
 				if err != nil {
-					return fmt.Errorf("version of its schema: %w", err)
+					return fmt.Errorf("reading the backup's schema version: %w", err)
 				}
 				have = max(have, version)
 			}
@@ -105,7 +105,7 @@ func checkPostgresArchive(ctx context.Context, backup string) error {
 	want := postgresDialect{}.schemaWanted()
 	switch {
 	case have == 0:
-		return errors.New("it does not say which version its schema is")
+		return errors.New("the backup has no schema version")
 	case have > want:
 		return &SchemaError{Have: have, Want: want}
 	}

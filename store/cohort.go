@@ -131,7 +131,7 @@ func (db *DB) SetCohort(ctx context.Context, nodeID string, member bool, a contr
 func (db *DB) AdoptLive(ctx context.Context) error {
 	err := db.write(ctx, func(q querier) error { return q.withCohort(ctx, q.adopt(ctx)) })
 	if err != nil {
-		return fmt.Errorf("make what is live the cohort's: %w", err)
+		return fmt.Errorf("initialise the cohort with the live snapshot: %w", err)
 	}
 	return nil
 }

@@ -240,7 +240,7 @@ func (c textColumn) Scan(v any) error {
 	case []byte:
 		*c.to = string(v)
 	default:
-		return errors.New("not a text")
+		return errors.New("not a text value")
 	}
 	return nil
 }

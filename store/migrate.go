@@ -62,7 +62,7 @@ func Migrate(ctx context.Context, rawURL string) (err error) {
 			return checkSchema(have, want)
 		}
 		if have == before {
-			return fmt.Errorf("migrate: the schema stays at version %d", have)
+			return fmt.Errorf("migrate: the schema did not advance from version %d", have)
 		}
 		before = have
 		if err := db.up(ctx); err != nil {

@@ -31,7 +31,7 @@ func (db *DB) CreateNode(ctx context.Context, n control.Node, t control.Token, a
 			return q.identity(err)
 		}
 		if err := q.insertToken(ctx, t); err != nil {
-			return fmt.Errorf("its token: %w", err)
+			return fmt.Errorf("create token: %w", err)
 		}
 		return q.touchDirectory(ctx)
 	}, a)

@@ -111,7 +111,8 @@ func connectSQLite(ctx context.Context, path string, create bool) (*DB, error) {
 	case path == "":
 		return nil, errors.New("open database: sqlite: needs a path, as in sqlite:./guardyn.db")
 	case strings.Contains(path, ":memory:"):
-		return nil, errors.New("open database: sqlite in memory is not offered: rows must outlive the process; name a file")
+		return nil, errors.New("open database: sqlite in memory is not supported because data must survive a " +
+			"restart; name a file")
 	case strings.HasPrefix(path, "//") && !strings.HasPrefix(path, "///"):
 		return nil, fmt.Errorf("open database: sqlite:%s: write the path right after the colon, as in sqlite:./guardyn.db", path)
 	}

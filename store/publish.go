@@ -60,7 +60,7 @@ func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 		err = failpoint.Hit(failpoint.VersionCommitted)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("take a version: %w", err)
+		return 0, fmt.Errorf("allocate a version: %w", err)
 	}
 	return version, nil
 }
@@ -178,23 +178,23 @@ func (q querier) moveLive(ctx context.Context, p control.Publication) error {
 // checkPublication checks that p is internally consistent.
 func checkPublication(p control.Publication) error {
 	if p.Activation.Generation <= p.SeenGeneration {
-		return fmt.Errorf("generation %d does not follow %d", p.Activation.Generation, p.SeenGeneration)
+		return fmt.Errorf("generation %d must be greater than %d", p.Activation.Generation, p.SeenGeneration)
 	}
 	if p.At.IsZero() {
 		return errors.New("the activation has no time")
 	}
 	if r := p.Reseal; r != nil && (p.Insert != nil || r.Version != p.Activation.Version) {
-		return fmt.Errorf("version %d is to be sealed anew while version %d is activated", r.Version, p.Activation.Version)
+		return fmt.Errorf("cannot reseal version %d while inserting or activating version %d", r.Version, p.Activation.Version)
 	}
 	if p.Insert == nil {
 		return nil
 	}
 	row, sealed, act := p.Insert.Row, p.Insert.Sealed, p.Activation
 	if row.Version != act.Version || sealed.Version != act.Version {
-		return fmt.Errorf("version %d is to be inserted, sealed as %d and activated as %d", row.Version, sealed.Version, act.Version)
+		return fmt.Errorf("version mismatch: the row has %d, the seal %d and the activation %d", row.Version, sealed.Version, act.Version)
 	}
 	if row.ContentHash != sealed.ContentHash {
-		return fmt.Errorf("version %d has content hash %s and is sealed as %s", row.Version, row.ContentHash, sealed.ContentHash)
+		return fmt.Errorf("version %d has content hash %s, but its seal has %s", row.Version, row.ContentHash, sealed.ContentHash)
 	}
 	return nil
 }
@@ -207,7 +207,7 @@ func (q querier) publishConflict(ctx context.Context, p control.Publication) err
 	case err != nil:
 		return err
 	case now.ID != p.Activation.Platform:
-		return fmt.Errorf("the activation is of platform %q, this is %s", p.Activation.Platform, now.ID)
+		return fmt.Errorf("the activation is for platform %q, but this is platform %s", p.Activation.Platform, now.ID)
 	case now.Epoch != p.Activation.Epoch:
 		return fmt.Errorf("%w: the platform is in epoch %d, not %d", control.ErrConflict, now.Epoch, p.Activation.Epoch)
 	default:

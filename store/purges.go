@@ -126,7 +126,7 @@ func (q querier) dropPurges(ctx context.Context, n control.NewPurge, head, floor
 }
 
 // errEnough is a sentinel that stops row iteration early.
-var errEnough = errors.New("that is enough")
+var errEnough = errors.New("stop reading rows")
 
 // PurgesAfter implements control.PurgeStore.
 func (db *DB) PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes int) (control.PurgeBatch, error) {

@@ -63,7 +63,7 @@ func (q querier) nobodyAhead(ctx context.Context) error {
 // BumpEpoch implements control.PublishStore.
 func (db *DB) BumpEpoch(ctx context.Context, b control.EpochBump) error {
 	if b.Epoch <= b.SeenEpoch {
-		return fmt.Errorf("bump epoch: %d does not follow %d", b.Epoch, b.SeenEpoch)
+		return fmt.Errorf("bump epoch: %d must be greater than %d", b.Epoch, b.SeenEpoch)
 	}
 	err := db.write(ctx, func(q querier) error {
 		if err := q.raise(ctx, b.Generation); err != nil {

@@ -15,7 +15,7 @@ func (db *DB) Replay(ctx context.Context, userID, key string, now time.Time) (co
 	err := db.single().row(ctx, `SELECT request, answer, at FROM edge.replay WHERE user_id = $1 AND key = $2 AND at > $3`,
 		userID, key, timeArg(now.Add(-control.ReplayAge))).Scan(&request, &r.Answer, timeColumn{&r.At})
 	if err != nil {
-		return control.Replay{}, fmt.Errorf("first answer under idempotency key %q: %w", key, missing(err))
+		return control.Replay{}, fmt.Errorf("read the result for idempotency key %q: %w", key, missing(err))
 	}
 	copy(r.Request[:], request)
 	return r, nil
@@ -40,7 +40,7 @@ func (q querier) insertReplay(ctx context.Context, r control.Replay) error {
 			control.MaxReplays)
 	}
 	if err != nil {
-		return fmt.Errorf("keep the answer under idempotency key %q: %w", r.Key, err)
+		return fmt.Errorf("store the result for idempotency key %q: %w", r.Key, err)
 	}
 	return nil
 }

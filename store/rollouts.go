@@ -117,17 +117,17 @@ func checkCandidate(n control.NewRollout) error {
 	r := n.Row
 	switch {
 	case r.ID != n.Proposal.ID || r.Version != n.Proposal.Version:
-		return fmt.Errorf("rollout %s of version %d is to be proposed as %s of version %d", r.ID, r.Version, n.Proposal.ID, n.Proposal.Version)
+		return fmt.Errorf("rollout row %s (version %d) does not match proposal %s (version %d)", r.ID, r.Version, n.Proposal.ID, n.Proposal.Version)
 	case n.Proposal.After < n.SeenGeneration:
-		return fmt.Errorf("it is to come after generation %d, and %d is live", n.Proposal.After, n.SeenGeneration)
+		return fmt.Errorf("the proposal follows generation %d, but generation %d is live", n.Proposal.After, n.SeenGeneration)
 	case n.Insert != nil && n.Reseal != nil:
-		return errors.New("a version is to be inserted and sealed anew")
+		return errors.New("cannot both insert and reseal a version")
 	case n.Reseal != nil && n.Reseal.Version != r.Version:
-		return fmt.Errorf("version %d is to be sealed anew while version %d is proposed", n.Reseal.Version, r.Version)
+		return fmt.Errorf("cannot reseal version %d while proposing version %d", n.Reseal.Version, r.Version)
 	case n.Insert != nil && (n.Insert.Row.Version != r.Version || n.Insert.Sealed.Version != r.Version):
-		return fmt.Errorf("version %d is to be inserted, sealed as %d and proposed as %d", n.Insert.Row.Version, n.Insert.Sealed.Version, r.Version)
+		return fmt.Errorf("version mismatch: the row has %d, the seal %d and the proposal %d", n.Insert.Row.Version, n.Insert.Sealed.Version, r.Version)
 	case n.Insert != nil && (n.Insert.Row.ContentHash != r.ContentHash || n.Insert.Sealed.ContentHash != r.ContentHash):
-		return fmt.Errorf("version %d has content hash %s, is sealed as %s and proposed as %s",
+		return fmt.Errorf("content hash mismatch for version %d: the row has %s, the seal %s and the proposal %s",
 			r.Version, n.Insert.Row.ContentHash, n.Insert.Sealed.ContentHash, r.ContentHash)
 	}
 	return nil
@@ -149,7 +149,7 @@ func (db *DB) RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]contr
 		return nil, nil
 	}
 	if len(ids) > maxPage {
-		return nil, fmt.Errorf("at most %d rollouts are read at once, not %d", maxPage, len(ids))
+		return nil, fmt.Errorf("at most %d rollouts can be read at once, got %d", maxPage, len(ids))
 	}
 	args := make([]any, len(ids))
 	for i, id := range ids {
@@ -186,7 +186,7 @@ func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.He
 		err = q.decide(ctx, before, after, decide)
 	}
 	if err != nil {
-		return fmt.Errorf("rollout %s becomes %s: %w", ro.ID, ro.State, err)
+		return fmt.Errorf("move rollout %s to state %s: %w", ro.ID, ro.State, err)
 	}
 	return nil
 }
@@ -249,7 +249,7 @@ func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) 
 	id := after.Rollout.ID
 	err = missing(q.row(ctx, `SELECT `+rolloutColumns+` FROM edge.rollout WHERE id = $1`, string(id)).Scan(rolloutInto(&f.Row)...))
 	if err != nil {
-		return f, fmt.Errorf("what rollout %s carries: %w", id, err)
+		return f, fmt.Errorf("read rollout %s: %w", id, err)
 	}
 	seals := func(condition string, args ...any) (s control.StoredSeal, err error) {
 		err = missing(q.row(ctx, `SELECT version, content_hash, key_id, payload_blake3, bytes FROM edge.snapshot WHERE `+condition, args...).

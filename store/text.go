@@ -33,7 +33,7 @@ func checkText(args []any) error {
 		}
 		return &control.ProblemsError{Problems: []control.Problem{{
 			Object: "text", Code: "text_invalid",
-			Message: fmt.Sprintf("text cannot hold %s; take it out: %s", why, excerpt(s, max(at, 0))),
+			Message: fmt.Sprintf("text must not contain %s: %s", why, excerpt(s, max(at, 0))),
 		}}}
 	}
 	return nil

@@ -134,7 +134,7 @@ func (db *DB) write(ctx context.Context, f func(querier) error, entries ...contr
 			return err
 		}
 		if attempt == maxAttempts {
-			return fmt.Errorf("%w: the transaction lost %d times against others: %w", control.ErrConflict, maxAttempts, err)
+			return fmt.Errorf("%w: the transaction conflicted with others %d times: %w", control.ErrConflict, maxAttempts, err)
 		}
 		wait := time.NewTimer(time.Millisecond << attempt)
 		select {
@@ -201,7 +201,7 @@ func (q querier) identity(err error) error {
 
 func checkPage(p control.Page) error {
 	if p.Limit < 1 || p.Limit > maxPage {
-		return fmt.Errorf("a page holds 1 to %d rows, not %d", maxPage, p.Limit)
+		return fmt.Errorf("page limit must be between 1 and %d, got %d", maxPage, p.Limit)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func parseByteString(s string) (string, error) {
 		return "", err
 	}
 	if n := wireByteString(len(octets)); n > MaxRDATA {
-		return "", fmt.Errorf("it takes %d octets on the wire, the most is %d", n, MaxRDATA)
+		return "", fmt.Errorf("the content is %d bytes in wire format, but the limit is %d", n, MaxRDATA)
 	}
 	return string(appendEscaped(nil, octets)), nil
 }

@@ -25,14 +25,14 @@ func parseCAA(s string) (string, error) {
 	}
 	tag = strings.ToLower(tag)
 	if len(tag) > 255 || strings.Trim(tag, "abcdefghijklmnopqrstuvwxyz0123456789") != "" {
-		errs = append(errs, fmt.Errorf("tag %s is not letters and digits", quote(tag)))
+		errs = append(errs, fmt.Errorf("tag %s must contain only letters and digits, at most 255", quote(tag)))
 	}
 	octets, err := readCAAValue(value)
 	if err != nil {
 		errs = append(errs, fmt.Errorf("value: %w", err))
 	}
 	if n := len(appendEscaped(nil, octets)); n > maxCAAValue {
-		errs = append(errs, fmt.Errorf("value: it prints as %d characters, the most is %d", n, maxCAAValue))
+		errs = append(errs, fmt.Errorf("value is %d characters when escaped, but the limit is %d", n, maxCAAValue))
 	}
 	if len(errs) > 0 {
 		return "", errors.Join(errs...)
@@ -47,7 +47,7 @@ func printCAA(flags uint8, tag string, value []byte) string {
 
 func readCAAValue(s string) ([]byte, error) {
 	if s[0] != '"' && strings.ContainsAny(s, " \t") {
-		return nil, errors.New("it has spaces: put it in quotes")
+		return nil, errors.New("text with spaces must be quoted")
 	}
 	inside, closed := strings.TrimPrefix(s, `"`), s[0] != '"'
 	quoted := !closed
@@ -57,7 +57,7 @@ func readCAAValue(s string) ([]byte, error) {
 	for i := 0; i < len(inside); {
 		if inside[i] == '"' {
 			if !quoted || i != len(inside)-1 {
-				return nil, fmt.Errorf(`at character %d: a quote inside must be \"`, offset+i+1)
+				return nil, fmt.Errorf(`at character %d: an embedded quote must be escaped as \"`, offset+i+1)
 			}
 			closed = true
 			break

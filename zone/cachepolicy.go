@@ -43,7 +43,7 @@ func (c CachePolicy) Normalize() (CachePolicy, error) {
 	switch c.QueryMode {
 	case "", "all", "none":
 		if names > 0 {
-			bad.addf("query_parameters are for query_mode include or exclude")
+			bad.addf("query_parameters requires query_mode include or exclude")
 		}
 	case "include", "exclude":
 		if names == 0 {
@@ -55,10 +55,10 @@ func (c CachePolicy) Normalize() (CachePolicy, error) {
 	zeroDefault(&c.QueryMode, "all")
 	c.QueryParameters = sortedUnique(c.QueryParameters)
 	if len(c.QueryParameters) > maxQueryParameters {
-		bad.addf("query_parameters: there are %d, the most is %d", len(c.QueryParameters), maxQueryParameters)
+		bad.addf("query_parameters has %d entries, but the limit is %d", len(c.QueryParameters), maxQueryParameters)
 	}
 	if slices.Contains(c.QueryParameters, "") {
-		bad.addf("query_parameters: one is empty")
+		bad.addf("query_parameters must not contain an empty name")
 	}
 	for _, s := range c.QueryParameters {
 		bad.add(checkText(s, "query parameter "+quote(s), 256))

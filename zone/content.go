@@ -62,7 +62,7 @@ func parseRDATA(t RRType, content string, in nameBase) (string, error) {
 		return parseByteString(content)
 	}
 	if content == "" {
-		return "", errors.New("it is empty")
+		return "", errors.New("must not be empty")
 	}
 	switch t {
 	case TypeCNAME, TypeNS, TypePTR, TypeDNAME:
@@ -119,7 +119,7 @@ func parseNumbersAndTarget(content string, in nameBase, fields ...string) (strin
 	}
 	if len(words) != len(fields)+1 {
 		want := strings.Join(append(fields, "target"), " ")
-		return "", fmt.Errorf("it has %d fields; write %s", len(words), want)
+		return "", fmt.Errorf("got %d fields; expected: %s", len(words), want)
 	}
 	var errs []error
 	var b strings.Builder

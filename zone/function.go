@@ -28,7 +28,7 @@ func (f Function) Normalize() (Function, error) {
 	case len(f.Module) == 0:
 		bad.addf("module is missing")
 	case Size(len(f.Module)) > MaxModule:
-		bad.addf("module has %d bytes, the most is %s", len(f.Module), MaxModule)
+		bad.addf("module has %d bytes, but the limit is %s", len(f.Module), MaxModule)
 	case !bytes.HasPrefix(f.Module, []byte("\x00asm\x01\x00\x00\x00")):
 		bad.addf("module is not a WebAssembly binary of version 1")
 	}
@@ -36,16 +36,16 @@ func (f Function) Normalize() (Function, error) {
 	inRange(&bad, "timeout", f.Timeout, 1e6, 60*second, Duration.String)
 	inRange(&bad, "output", f.Output, 1, 1<<30, Size.String)
 	if len(f.Environment) > 64 {
-		bad.addf("environment has %d variables, the most is 64", len(f.Environment))
+		bad.addf("environment has %d variables, but the limit is 64", len(f.Environment))
 	}
 	for _, name := range sortedKeys(f.Environment) {
 		v := f.Environment[name]
 		if !isVariable(name) {
-			bad.addf("environment: %s is not a variable's name ([A-Za-z_][A-Za-z0-9_]*)", quote(name))
+			bad.addf("environment: %s is not a valid variable name ([A-Za-z_][A-Za-z0-9_]*)", quote(name))
 		}
 		bad.in("environment", checkText(v, quote(name), 4096))
 		if strings.IndexByte(v, 0) >= 0 {
-			bad.addf("environment: %s holds a zero byte", quote(name))
+			bad.addf("environment: %s contains a NUL byte", quote(name))
 		}
 	}
 	if len(f.Environment) == 0 {

@@ -24,11 +24,11 @@ func isToken(s string) bool {
 // checkFieldValue validates a header value (RFC 9110 §5.5).
 func checkFieldValue(s string, most int) error {
 	if len(s) > most {
-		return fmt.Errorf("it has %d bytes, the most is %d", len(s), most)
+		return fmt.Errorf("length is %d bytes, but the limit is %d", len(s), most)
 	}
 	for i := range len(s) {
 		if c := s[i]; c < ' ' && c != '\t' || c == 0x7f {
-			return fmt.Errorf("at character %d: a control character, which a header cannot hold", i+1)
+			return fmt.Errorf("at character %d: a header must not contain a control character", i+1)
 		}
 	}
 	return nil
@@ -63,7 +63,7 @@ func checkPath(s string) error {
 		return err
 	}
 	if _, err := NormalizePath(s); err != nil {
-		return fmt.Errorf("%s holds %%00, or a dot segment with parameters (..;), as no request may", quote(s))
+		return fmt.Errorf("%s must not contain %%00, a dot segment with parameters (..;) or an ambiguous encoded slash", quote(s))
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func checkQuery(s string) error {
 		return errors.New("# must be written as %23")
 	}
 	if _, err := NormalizeQuery(s); err != nil {
-		return fmt.Errorf("%s has a %% that two hexadecimal digits do not follow (write %%25 for a %%), or %%00", quote(s))
+		return fmt.Errorf("%s contains an invalid %% escape (write %%25 for a literal %%) or %%00", quote(s))
 	}
 	return nil
 }
@@ -85,11 +85,12 @@ func checkQuery(s string) error {
 // checkURLText checks that s is safe to use in a header or request line.
 func checkURLText(s string) error {
 	if len(s) > maxTarget {
-		return fmt.Errorf("it has %d bytes, the most is %d", len(s), maxTarget)
+		return fmt.Errorf("length is %d bytes, but the limit is %d", len(s), maxTarget)
 	}
 	for i := range len(s) {
 		if c := s[i]; c <= ' ' || c >= 0x7f {
-			return fmt.Errorf("at character %d: percent-encode what is not printable ASCII (RFC 3986 §2.1)", i+1)
+			return fmt.Errorf("at character %d: percent-encode spaces, control characters and non-ASCII "+
+				"characters (RFC 3986 §2.1)", i+1)
 		}
 	}
 	return nil
@@ -101,7 +102,7 @@ func checkLocation(s string) error {
 		return err
 	}
 	if strings.HasPrefix(s, "//") || strings.HasPrefix(s, `/\`) {
-		return errors.New("it begins with two slashes, which browsers read as another host: write the scheme too")
+		return errors.New("browsers treat a location that begins with two slashes as another host; include the scheme")
 	}
 	u, err := url.Parse(s)
 	if err != nil {
@@ -129,14 +130,14 @@ func parseFieldName(s string, answers bool) (string, error) {
 	canonical := textproto.CanonicalMIMEHeaderKey(n)
 	switch settable := fieldname.SettableInRequest(canonical); {
 	case fieldname.Node(n):
-		return "", fmt.Errorf("%s: names that begin with %s are the node's own", n, fieldname.NodePrefix)
+		return "", fmt.Errorf("%s: header names that begin with %s are reserved for the node", n, fieldname.NodePrefix)
 	case !fieldname.SettableInAnswer(canonical):
-		return "", fmt.Errorf("%s belongs to the connection or to routing; no rule changes it", n)
+		return "", fmt.Errorf("%s is a connection or routing header, which rules cannot change", n)
 	case answers || settable:
 		return n, nil
 	}
 	if read := strings.ToLower(fieldname.Read(canonical)); read != n {
-		return "", fmt.Errorf("%s: servers that turn names into variables read it as %s, which is not for rules to change", n, read)
+		return "", fmt.Errorf("%s: CGI-style servers treat this header as %s, which rules cannot change", n, read)
 	}
 	return "", fmt.Errorf("%s is set by the node itself", n)
 }

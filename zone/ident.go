@@ -17,7 +17,7 @@ func ParseObjectName(s string) (string, error) {
 		ok = 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '_' || c == '-'
 	}
 	if !ok {
-		return "", fmt.Errorf("name %s: use a-z, 0-9, _ and -, a letter or digit first, at most 63", quote(s))
+		return "", fmt.Errorf("name %s: use a-z, 0-9, _ and -, starting with a letter or digit, and at most 63 characters", quote(s))
 	}
 	return s, nil
 }
@@ -126,7 +126,7 @@ func checkText(s, what string, most int) error {
 	case !utf8.ValidString(s):
 		return fmt.Errorf("%s is not valid UTF-8", what)
 	case len(s) > most:
-		return fmt.Errorf("%s has %d bytes, the most is %d", what, len(s), most)
+		return fmt.Errorf("%s has %d bytes, but the limit is %d", what, len(s), most)
 	}
 	return nil
 }

@@ -25,9 +25,9 @@ func ParseMailbox(s string) (Mailbox, error) {
 	case err != nil:
 		return Mailbox{}, err
 	case t == "" || t == ".":
-		err = errors.New("the root is no mailbox")
+		err = errors.New("the root name is not a valid mailbox")
 	case strings.HasPrefix(t, "*."):
-		err = errors.New("a wildcard is no mailbox")
+		err = errors.New("a wildcard is not a valid mailbox")
 	}
 	if err != nil {
 		return Mailbox{}, fmt.Errorf("mailbox %s: %w", quote(s), err)

@@ -34,10 +34,10 @@ func ParseName(s string) (Name, error) {
 	}
 	t, err := foldName(s)
 	if err == nil && allDigits(t[strings.LastIndexByte(t, '.')+1:]) {
-		err = errors.New("the last label is all digits: that is an address or a name that misses its end")
+		err = errors.New("the last label is all digits, which suggests an IP address or an incomplete name")
 	}
 	if err == nil && t == "*" {
-		err = errors.New("a wildcard needs a name to stand under")
+		err = errors.New("a wildcard needs a parent domain, as in *.example.com")
 	}
 	if err != nil {
 		return Name{}, fmt.Errorf("name %s: %w", quote(s), err)
@@ -66,7 +66,7 @@ func ParseNameIn(zone Name, s string) (Name, error) {
 		return Name{}, fmt.Errorf("name %s is outside the zone %s", quote(s), zone)
 	}
 	if len(t)+1+len(zone.s) > maxName {
-		return Name{}, fmt.Errorf("name %s: in the zone %s it is longer than %d octets", quote(s), zone, maxName)
+		return Name{}, fmt.Errorf("name %s: with the zone %s appended, the name is longer than %d octets", quote(s), zone, maxName)
 	}
 	return Name{t + "." + zone.s}, nil
 }
@@ -195,14 +195,14 @@ func normalName(s string) bool {
 // caller must check.
 func foldName(s string) (string, error) {
 	if s == "" {
-		return "", errors.New("it is empty")
+		return "", errors.New("must not be empty")
 	}
 	if !utf8.ValidString(s) {
 		return "", errors.New("not valid UTF-8")
 	}
 	t := strings.TrimSuffix(s, ".")
 	if t == "" {
-		return "", errors.New("the root has no name here")
+		return "", errors.New("the root name is not allowed here")
 	}
 	ascii := true
 	for i := range len(t) {
@@ -216,12 +216,12 @@ func foldName(s string) (string, error) {
 	} else {
 		u, err := idnaProfile().ToASCII(t)
 		if err != nil {
-			return "", fmt.Errorf("not a name by IDNA2008: %w", inert(err))
+			return "", fmt.Errorf("not a valid IDNA2008 name: %w", inert(err))
 		}
 		t = strings.TrimSuffix(u, ".") // a trailing U+3002 maps to a dot
 	}
 	if len(t) > maxName {
-		return "", fmt.Errorf("it has %d octets, the most is %d", len(t), maxName)
+		return "", fmt.Errorf("length is %d octets, but the limit is %d", len(t), maxName)
 	}
 	for i, label := range strings.Split(t, ".") {
 		if err := checkLabel(label, i == 0, ascii); err != nil {
@@ -236,7 +236,7 @@ func checkLabel(label string, first, ascii bool) error {
 	case label == "":
 		return errors.New("a label is empty (two dots, or one at the start)")
 	case len(label) > maxLabel:
-		return fmt.Errorf("label %s has %d octets, the most is %d", quote(label), len(label), maxLabel)
+		return fmt.Errorf("label %s has %d octets, but the limit is %d", quote(label), len(label), maxLabel)
 	case label == "*" && first:
 		return nil
 	}

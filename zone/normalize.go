@@ -19,7 +19,7 @@ func (z *Zone) Normalize() error {
 	case z.Name.IsZero():
 		bad.object("zone", fmt.Errorf("the name is missing"))
 	case z.Name.IsWildcard():
-		bad.object("zone", fmt.Errorf("name %s: a wildcard is no zone", quote(z.Name.s)))
+		bad.object("zone", fmt.Errorf("name %s: a zone name cannot be a wildcard", quote(z.Name.s)))
 	}
 	z.normalizeRecords(&bad)
 	z.normalizeRulesets(&bad)
@@ -54,7 +54,8 @@ func (z *Zone) normalizeRecords(all *problems) {
 		z.Records = slices.Compact(z.Records)
 		for i := 1; i < len(z.Records); i++ {
 			if a, b := z.Records[i-1], z.Records[i]; a.Name == b.Name && a.Type == b.Type && a.Content == b.Content {
-				bad.object("record "+b.Label(z.Name), fmt.Errorf("content %s is there twice, with different ttl or proxied: keep one", quote(b.Content)))
+				bad.object("record "+b.Label(z.Name), fmt.Errorf("content %s appears twice with different ttl or "+
+					"proxied values; remove one", quote(b.Content)))
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func (p Parameters) normalize(action Action, phase Phase) (Parameters, error) {
 	present := p.present()
 	for _, name := range present {
 		if !slices.Contains(needs, name) && !slices.Contains(may, name) {
-			bad.addf("%s is not for the action %s", name, action)
+			bad.addf("%s is not valid for the action %s", name, action)
 		}
 	}
 	for _, name := range needs {
@@ -89,7 +89,7 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 	switch action {
 	case ActionRedirect:
 		if p.Status != 0 && !slices.Contains([]int{301, 302, 303, 307, 308}, p.Status) {
-			bad.addf("status %d: a redirect is 301, 302, 303, 307 or 308", p.Status)
+			bad.addf("status %d: a redirect must use 301, 302, 303, 307 or 308", p.Status)
 		}
 		if p.Location != "" {
 			bad.in("location", checkLocation(p.Location))
@@ -101,7 +101,7 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 			t, err := parseContentType(p.ContentType)
 			bad.in("content_type", err)
 			if p.ContentType = t; p.Body == "" && t != "" && t != defaultContentType {
-				bad.addf("content_type is that of a body, and there is none")
+				bad.addf("content_type requires a body")
 			}
 		}
 	case ActionRewrite:
@@ -121,12 +121,12 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 			if _, err := ParsePhase(string(skipped)); err != nil {
 				bad.add(err)
 			} else if slices.Index(phases[:], skipped) < slices.Index(phases[:], phase) {
-				bad.addf("phases: %s has run before %s and cannot be skipped", skipped, phase)
+				bad.addf("phases: %s runs before %s and cannot be skipped", skipped, phase)
 			}
 		}
 	case ActionCache:
 		if p.Bypass && (p.TTL != 0 || p.StaleWhileRevalidate != 0 || p.StaleIfError != 0) {
-			bad.addf("bypass stands alone: what is not cached has no ttl")
+			bad.addf("bypass cannot be combined with ttl, stale_while_revalidate or stale_if_error")
 		}
 		if !p.Bypass && p.TTL == 0 && p.StaleWhileRevalidate == 0 && p.StaleIfError == 0 {
 			bad.addf("ttl, stale_while_revalidate, stale_if_error or bypass is missing; the action cache needs one")
@@ -143,7 +143,7 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 		}
 		v := strings.Trim(p.Value, " \t")
 		if v == "" && p.Value != "" {
-			bad.addf("value is blank; to take a header away use remove_header")
+			bad.addf("value is blank; to remove a header, use remove_header")
 		}
 		bad.in("value", checkFieldValue(v, maxFieldValue))
 		bad.add(checkText(v, "value", maxFieldValue))
@@ -152,7 +152,7 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 	if action == ActionRateLimit {
 		inRange(bad, "period", p.Period, second, day, Duration.String)
 		if p.Period%second != 0 {
-			bad.addf("period %s is not whole seconds", p.Period)
+			bad.addf("period %s must be in whole seconds", p.Period)
 		}
 		if p.Key != "" {
 			k, err := expr.Normalize(p.Key)
@@ -217,7 +217,7 @@ func (p Parameters) Effective(action Action, phase Phase) Parameters {
 func checkAge(bad *problems, what string, d Duration) {
 	inRange(bad, what, d, second, 366*day, Duration.String)
 	if d%second != 0 {
-		bad.addf("%s %s is not whole seconds", what, d)
+		bad.addf("%s %s must be in whole seconds", what, d)
 	}
 }
 
@@ -231,7 +231,7 @@ func parseContentType(s string) (string, error) {
 	}
 	out := mime.FormatMediaType(t, parameters)
 	if out == "" || len(out) > 256 {
-		return "", errors.New("it does not print as a header")
+		return "", errors.New("the media type is not a valid header value of at most 256 bytes")
 	}
 	return out, checkFieldValue(out, 256)
 }

@@ -30,7 +30,7 @@ func (p Pool) Normalize() (Pool, error) {
 		n, err := o.Normalize()
 		bad.in(label, err)
 		if seen[o.Name] {
-			bad.addf("%s: there are two of this name", label)
+			bad.addf("%s: duplicate origin name", label)
 		}
 		seen[o.Name] = true
 		out.Origins = append(out.Origins, n)
@@ -286,10 +286,10 @@ const maxBalancerPools = 16
 func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 	var bad problems
 	if len(b.Pools) == 0 {
-		bad.addf("it names no pool")
+		bad.addf("at least one pool is required")
 	}
 	if len(b.Pools) > maxBalancerPools {
-		bad.addf("it names %d pools, the most is %d", len(b.Pools), maxBalancerPools)
+		bad.addf("%d pools are listed, but the limit is %d", len(b.Pools), maxBalancerPools)
 	}
 	for i, name := range b.Pools {
 		_, err := ParseObjectName(name)
@@ -310,7 +310,7 @@ func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 		}
 		inRange(&bad, "sticky: ttl", s.TTL, second, 7*day, Duration.String)
 		if s.TTL%second != 0 {
-			bad.addf("sticky: ttl %s is not whole seconds", s.TTL)
+			bad.addf("sticky: ttl %s must be in whole seconds", s.TTL)
 		}
 		zeroDefault(&s.Cookie, defaultStickyCookie)
 		zeroDefault(&s.TTL, hour)

@@ -62,7 +62,7 @@ func (p Purge) Normalize(apex Name) (Purge, error) {
 		normal = ParseCacheTag
 	case PurgeAll:
 		if len(p.Values) > 0 {
-			bad.addf("a purge of kind all has no values: everything is purged")
+			bad.addf("a purge of kind all takes no values, because it purges everything")
 		}
 	default:
 		bad.addf("kind %s: use url, prefix, tag or all", quote(string(p.Kind)))
@@ -71,7 +71,7 @@ func (p Purge) Normalize(apex Name) (Purge, error) {
 		bad.addf("values are missing; a purge of kind %s needs 1 to %d of them", p.Kind, MaxPurgeValues)
 	}
 	if len(p.Values) > MaxPurgeValues {
-		bad.addf("values: there are %d, the most is %d", len(p.Values), MaxPurgeValues)
+		bad.addf("values has %d entries, but the limit is %d", len(p.Values), MaxPurgeValues)
 		normal = nil // skip validating an oversized list
 	}
 	if normal != nil {
@@ -85,7 +85,7 @@ func (p Purge) Normalize(apex Name) (Purge, error) {
 			values, bytes = append(values, v), bytes+len(v)
 		}
 		if bytes > MaxPurgeBytes {
-			bad.addf("values: they have %d bytes together, the most is %d", bytes, MaxPurgeBytes)
+			bad.addf("values total %d bytes, but the limit is %d", bytes, MaxPurgeBytes)
 		}
 		p.Values = sortedUnique(values)
 	}
@@ -99,11 +99,11 @@ func (p Purge) Normalize(apex Name) (Purge, error) {
 // no comma.
 func ParseCacheTag(s string) (string, error) {
 	if s == "" || len(s) > MaxCacheTag {
-		return "", fmt.Errorf("tag %s: it has %d characters, not 1 to %d", quote(s), len(s), MaxCacheTag)
+		return "", fmt.Errorf("tag %s has %d characters, but must have 1 to %d", quote(s), len(s), MaxCacheTag)
 	}
 	for i := range len(s) {
 		if c := s[i]; c <= ' ' || c >= 0x7f || c == ',' {
-			return "", fmt.Errorf("tag %s: at character %d: a tag holds visible ASCII characters but the comma", quote(s), i+1)
+			return "", fmt.Errorf("tag %s: at character %d: a tag may contain only visible ASCII characters other than commas", quote(s), i+1)
 		}
 	}
 	return s, nil
@@ -128,7 +128,7 @@ func normalPurgeURL(s string, apex Name) (string, error) {
 	}
 	host, err := purgeHost(authority, apex)
 	if err == nil && strings.Contains(target, "#") {
-		err = errors.New("leave out the fragment, which no request has")
+		err = errors.New("remove the fragment; requests never include one")
 	}
 	if err != nil {
 		return "", fmt.Errorf("URL %s: %w", quote(s), err)
@@ -153,7 +153,7 @@ func normalPurgePrefix(s string, apex Name) (string, error) {
 	case strings.Contains(s, "://"):
 		return fail(fmt.Errorf("leave out the scheme: www.%s/path", apex))
 	case strings.ContainsAny(s, "?#"):
-		return fail(errors.New("it names host and path alone, with every query; purge one query by its URL"))
+		return fail(errors.New("a prefix cannot contain a query or fragment; purge by URL to match a specific query"))
 	}
 	authority, path, _ := strings.Cut(s, "/")
 	host, err := purgeHost(authority, apex)
@@ -187,7 +187,7 @@ func checkPurgeText(s, what string) error {
 // longPurgeText checks the length of a normalised value, which may be longer than the input.
 func longPurgeText(normal, written, what string) (string, error) {
 	if len(normal) > MaxPurgeURL {
-		return "", fmt.Errorf("%s %s: its normal form has %d bytes, the most is %d", what, quote(written), len(normal), MaxPurgeURL)
+		return "", fmt.Errorf("%s %s has %d bytes after normalisation, but the limit is %d", what, quote(written), len(normal), MaxPurgeURL)
 	}
 	return normal, nil
 }

@@ -31,7 +31,7 @@ func parseGeneric(t RRType, content string) (string, error) {
 		return "", errors.New("the octets are not pairs of hexadecimal digits")
 	}
 	if uint64(len(wire)) != n {
-		return "", fmt.Errorf("the length says %d octets, there are %d", n, len(wire))
+		return "", fmt.Errorf("the declared length is %d octets, but the data has %d", n, len(wire))
 	}
 	if !known(t) {
 		return printGeneric(wire), nil
@@ -55,7 +55,7 @@ func known(t RRType) bool {
 // parseByLibrary uses the DNS library to parse types that have no dedicated parser in this package.
 func parseByLibrary(t RRType, content string, in nameBase) (string, error) {
 	if !known(t) {
-		return "", errors.New(`this type has no text form here: write \# LENGTH HEX (RFC 3597 §5)`)
+		return "", errors.New(`this record type requires the generic format: write \# LENGTH HEX (RFC 3597 §5)`)
 	}
 	text, err := plainRDATA(content, in.at)
 	if err != nil {
@@ -97,7 +97,7 @@ func plainRDATA(s, at string) (string, error) {
 			return nil
 		}
 		if at == "" {
-			return errors.New(`"@" means nothing here: write the name out`)
+			return errors.New(`"@" is not allowed here; use the full name`)
 		}
 		b.WriteString(dns.Fqdn(at))
 		return nil
@@ -105,7 +105,7 @@ func plainRDATA(s, at string) (string, error) {
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {
 		case c < ' ' && c != '\t' || c == 0x7f:
-			return "", fmt.Errorf("at character %d: a control character; write it as \\%03d", i+1, c)
+			return "", fmt.Errorf("at character %d: a control character must be escaped as \\%03d", i+1, c)
 		case c == '\\':
 			i++
 		case c == '"':
@@ -139,7 +139,7 @@ func readRR(t RRType, text, origin string) (dns.RR, error) {
 		return nil, plainError(err)
 	}
 	if !ok || rr.Header().Rrtype != uint16(t) {
-		return nil, errors.New("it does not parse")
+		return nil, errors.New("cannot parse the record data")
 	}
 	return rr, nil
 }
@@ -159,12 +159,12 @@ func packRDATA(rr dns.RR) ([]byte, error) {
 	rr.Header().Name = "."
 	n := dns.Len(rr)
 	if n-header > MaxRDATA {
-		return nil, fmt.Errorf("it takes %d octets on the wire, the most is %d", n-header, MaxRDATA)
+		return nil, fmt.Errorf("the content is %d bytes in wire format, but the limit is %d", n-header, MaxRDATA)
 	}
 	buf := make([]byte, n+64)
 	end, err := dns.PackRR(rr, buf, 0, nil, false)
 	if errors.Is(err, dns.ErrBuf) {
-		return nil, errors.New("a part of it is too long")
+		return nil, errors.New("a field in the record data is too long")
 	}
 	if err != nil {
 		return nil, plainError(err)
@@ -176,7 +176,7 @@ func unpackRDATA(t RRType, wire []byte) (dns.RR, error) {
 	h := dns.RR_Header{Name: ".", Rrtype: uint16(t), Class: dns.ClassINET, Ttl: 1, Rdlength: uint16(len(wire))}
 	rr, _, err := dns.UnpackRRWithHeader(h, wire, 0)
 	if err != nil {
-		return nil, fmt.Errorf("the octets are not RDATA of %s: %w", t, plainError(err))
+		return nil, fmt.Errorf("the data is not valid %s RDATA: %w", t, plainError(err))
 	}
 	// The DNS library unpacks these fields raw but interprets escapes when packing them.
 	switch rr := rr.(type) {
@@ -197,7 +197,7 @@ func printWire(t RRType, wire []byte) (string, error) {
 	}
 	// Repack to reject compression pointers, trailing bytes and missing fields.
 	if again, err := packRDATA(rr); err != nil || !bytes.Equal(again, wire) {
-		return "", fmt.Errorf("the octets are not RDATA of %s", t)
+		return "", fmt.Errorf("the data is not valid %s RDATA", t)
 	}
 	if err := foldNames(rr); err != nil {
 		return "", err

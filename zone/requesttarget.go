@@ -10,7 +10,7 @@ import (
 var (
 	errHost   = errors.New("the host is malformed")
 	errTarget = errors.New("the request target is malformed")
-	errEscape = errors.New("the request target has a % that two hexadecimal digits do not follow")
+	errEscape = errors.New("the request target has a % that is not followed by two hexadecimal digits")
 )
 
 // NormalizeHost returns the host of an authority (RFC 3986 §3.2) in lower-case A-labels (IDNA2008),

@@ -75,10 +75,10 @@ func (t RRType) Storable() error {
 	case dns.TypeNULL:
 		return errors.New("NULL records are not allowed in zone data (RFC 1035 §3.3.10)")
 	case dns.TypeNone, dns.TypeOPT, dns.TypeReserved:
-		return fmt.Errorf("%s is not a type of data", t)
+		return fmt.Errorf("%s is not a data record type", t)
 	}
 	if t >= 128 && t <= 255 {
-		return fmt.Errorf("%s is a type of queries or messages, not of data (RFC 6895 §3.1)", t)
+		return fmt.Errorf("%s is a query or meta type and cannot be stored in a zone (RFC 6895 §3.1)", t)
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func (r Rule) Normalize(phase Phase) (Rule, error) {
 	if _, err := ParsePhase(string(phase)); err != nil {
 		bad.add(err)
 	} else if !slices.Contains(phase.Actions(), r.Action) {
-		bad.addf("action %s is not for the %s phase: use %s", quote(string(r.Action)), phase, joinWords(phase.Actions()))
+		bad.addf("action %s is not allowed in the %s phase: use %s", quote(string(r.Action)), phase, joinWords(phase.Actions()))
 	}
 	r.Parameters, err = r.Parameters.normalize(r.Action, phase)
 	bad.in("parameters", err)

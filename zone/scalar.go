@@ -46,7 +46,7 @@ func ParseDuration(s string) (Duration, error) {
 	}
 	d := time.Duration(days) * 24 * time.Hour
 	if days > 100*366 {
-		return bad("the most is 100 years")
+		return bad("must not exceed 100 years")
 	}
 	if rest != "" || days == 0 && rest == s {
 		r, err := time.ParseDuration(rest)
@@ -54,15 +54,15 @@ func ParseDuration(s string) (Duration, error) {
 			return bad("write numbers with units, as in 10s, 1m30s, 1h, 250ms")
 		}
 		if r > 100*366*24*time.Hour {
-			return bad("the most is 100 years")
+			return bad("must not exceed 100 years")
 		}
 		d += r
 	}
 	if d < 0 || strings.ContainsAny(s, "+-") {
-		return bad("it has no sign")
+		return bad("must not have a + or - sign")
 	}
 	if d%time.Millisecond != 0 {
-		return bad("whole milliseconds are the finest there is")
+		return bad("must be in whole milliseconds")
 	}
 	return Duration(d), nil
 }
@@ -119,7 +119,7 @@ func ParseSize(s string) (Size, error) {
 		unit = 1e12
 	}
 	if err != nil || unit == 0 || n > (1<<53)/unit {
-		return 0, fmt.Errorf("size %s: write a whole number with a unit, as in 64KiB, 4MiB, 1500B; the most is 8192TiB", quote(s))
+		return 0, fmt.Errorf("size %s: write a whole number with a unit, as in 64KiB, 4MiB, 1500B; the limit is 8192TiB", quote(s))
 	}
 	return Size(n * unit), nil
 }
@@ -145,7 +145,7 @@ func ParsePercent(s string) (Percent, error) {
 	n, err := strconv.ParseUint(whole, 10, 16)
 	f, ferr := strconv.ParseUint(frac, 10, 16)
 	if !sign || err != nil || ferr != nil || len(frac) > 2 || point && strings.HasSuffix(digits, ".") || n*100+f > 10_000 {
-		return 0, fmt.Errorf("percentage %s: write 0%% to 100%% with the sign and at most two decimals, as in 0.25%%", quote(s))
+		return 0, fmt.Errorf("percentage %s: write 0%% to 100%% with a percent sign and at most two decimals, as in 0.25%%", quote(s))
 	}
 	return Percent(n*100 + f), nil
 }

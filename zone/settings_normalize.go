@@ -35,7 +35,7 @@ func (s Settings) Normalize() (Settings, error) {
 	s.TLSCiphers = sortedUnique(s.TLSCiphers)
 	for _, name := range s.TLSCiphers {
 		if !safeCipher(name) {
-			bad.addf("tls_ciphers: %s is not a safe suite of TLS 1.2 by its IANA name", quote(name))
+			bad.addf("tls_ciphers: %s is not the IANA name of a secure TLS 1.2 cipher suite", quote(name))
 		}
 	}
 	var err error
@@ -79,7 +79,7 @@ func normalPercent(bad *problems, what string, p *Percent, def Percent) *Percent
 func checkMaxAge(bad *problems, d Duration) {
 	inRange(bad, "hsts", d, second, 10*366*day, Duration.String)
 	if d%second != 0 {
-		bad.addf("hsts %s is not whole seconds", d)
+		bad.addf("hsts %s must be in whole seconds", d)
 	}
 }
 
@@ -97,7 +97,7 @@ func (s SOA) Normalize() (SOA, error) {
 		zeroDefault(f.v, f.def)
 	}
 	if s.MName.IsWildcard() {
-		bad.addf("mname %s is a wildcard", quote(s.MName.s))
+		bad.addf("mname %s must not be a wildcard", quote(s.MName.s))
 	}
 	if err := bad.err(); err != nil {
 		return SOA{}, err

@@ -206,7 +206,7 @@ func (s *Settings) set(key, value string) error {
 		}
 		return t.set(s, value)
 	}
-	return fmt.Errorf("there is no such setting; there are %s", joinWords(SettingKeys()))
+	return fmt.Errorf("there is no such setting; use %s", joinWords(SettingKeys()))
 }
 
 // SettingChange is one setting that differs.

@@ -14,7 +14,7 @@ import (
 func foldTarget(s string, in nameBase) (string, error) {
 	if s == "@" {
 		if in.at == "" {
-			return "", errors.New(`"@" means nothing here: write the name out`)
+			return "", errors.New(`"@" is not allowed here; use the full name`)
 		}
 		return in.at, nil
 	}
@@ -105,7 +105,7 @@ func unescapeLabels(s string) ([]string, error) {
 			return errors.New("a label is empty")
 		}
 		if len(label) > maxLabel {
-			return fmt.Errorf("a label has %d octets, the most is %d", len(label), maxLabel)
+			return fmt.Errorf("a label has %d octets, but the limit is %d", len(label), maxLabel)
 		}
 		octets += 1 + len(label)
 		labels = append(labels, string(label))
@@ -136,7 +136,7 @@ func unescapeLabels(s string) ([]string, error) {
 		}
 	}
 	if octets > 255 {
-		return nil, fmt.Errorf("it has %d octets on the wire, the most is 255", octets)
+		return nil, fmt.Errorf("length is %d octets in wire format, but the limit is 255", octets)
 	}
 	return labels, nil
 }

@@ -51,7 +51,7 @@ func readString(dec *jsontext.Decoder) (string, error) {
 		return "", err
 	}
 	if tok.Kind() != '"' {
-		return "", fmt.Errorf("a string belongs here, not %s", kindWord(tok.Kind()))
+		return "", fmt.Errorf("expected a string, got %s", kindWord(tok.Kind()))
 	}
 	return tok.String(), nil
 }

@@ -43,7 +43,7 @@ func (t TLSHost) Normalize() (TLSHost, error) {
 
 func normalChain(s string) (string, error) {
 	if len(s) > maxPEM {
-		return "", fmt.Errorf("it has %d bytes, the most is %d", len(s), maxPEM)
+		return "", fmt.Errorf("length is %d bytes, but the limit is %d", len(s), maxPEM)
 	}
 	var out bytes.Buffer
 	var bad problems
@@ -52,13 +52,13 @@ func normalChain(s string) (string, error) {
 		var b *pem.Block
 		if b, rest = pem.Decode(rest); b == nil {
 			if bytes.Contains(rest, []byte("-----BEGIN ")) {
-				bad.addf("after certificate %d: a PEM block does not decode", n)
+				bad.addf("after certificate %d: invalid PEM block", n)
 			}
 			break
 		}
 		switch {
 		case strings.Contains(b.Type, "PRIVATE KEY"):
-			return "", errors.New("it holds a private key in the clear: treat that key as exposed, and send certificates only")
+			return "", errors.New("contains an unencrypted private key; treat that key as exposed, and send certificates only")
 		case b.Type != "CERTIFICATE":
 			bad.addf("a PEM block %s is not a CERTIFICATE", quote(b.Type))
 			continue
@@ -72,23 +72,24 @@ func normalChain(s string) (string, error) {
 		bad.addf("there is no certificate in PEM (RFC 7468)")
 	}
 	if n > maxChain {
-		bad.addf("the chain has %d certificates, the most is %d", n, maxChain)
+		bad.addf("the chain has %d certificates, but the limit is %d", n, maxChain)
 	}
 	return out.String(), bad.err()
 }
 
 func normalSealedKey(s string) (string, error) {
 	if len(s) > maxPEM {
-		return "", fmt.Errorf("it has %d bytes, the most is %d", len(s), maxPEM)
+		return "", fmt.Errorf("length is %d bytes, but the limit is %d", len(s), maxPEM)
 	}
 	b, rest := pem.Decode([]byte(s))
 	switch {
 	case b != nil && strings.Contains(b.Type, "PRIVATE KEY"):
-		return "", errors.New("it is a private key in the clear: treat it as exposed, make a new one, and seal it to the fleet's recipient with age")
+		return "", errors.New("the private key is not encrypted; treat it as exposed, generate a new one and " +
+			"encrypt it to the nodes' age recipient")
 	case b == nil || b.Type != armouredAge || len(b.Headers) > 0 || !bytes.HasPrefix(b.Bytes, []byte(ageFirstLine)):
-		return "", errors.New("it is not an armoured age file (age -a)")
+		return "", errors.New("not an armoured age file; encrypt the key with age -a")
 	case len(bytes.TrimSpace(rest)) > 0:
-		return "", errors.New("something follows the age file")
+		return "", errors.New("unexpected data after the age file")
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: b.Type, Bytes: b.Bytes})), nil
 }

@@ -21,7 +21,7 @@ func (f *fileReader) generate(e entry) {
 	}
 	// The operands fit in 31 bits, so this cannot overflow.
 	if count := (stop-start)/step + 1; count > int64(MaxGenerated-f.generated) {
-		f.report(e.words[1].line, e.words[1].column, "the range makes %d records; the $GENERATE lines of a file may make %d together", count, MaxGenerated)
+		f.report(e.words[1].line, e.words[1].column, "the range generates %d records, but $GENERATE is limited to %d per file", count, MaxGenerated)
 		return
 	}
 	for i := start; i <= stop; i += step {

@@ -150,7 +150,7 @@ func (r *entryReader) split(e *entry, line string, open []word) []word {
 		case c == ')':
 			end(i)
 			if len(open) == 0 {
-				r.report(r.line, i+1, "the parenthesis closes nothing")
+				r.report(r.line, i+1, "unmatched closing parenthesis")
 				e.bad = true
 				continue
 			}
@@ -166,7 +166,7 @@ func (r *entryReader) split(e *entry, line string, open []word) []word {
 			add(word{text: line[i+1 : i+1+n], quoted: true, column: i + 2}, i, i+n+2)
 			i += n + 1
 		case c < ' ' || c == 0x7f:
-			r.report(r.line, i+1, `a control character; write it as \%03d`, c)
+			r.report(r.line, i+1, `a control character must be escaped as \%03d`, c)
 			e.bad = true
 		default:
 			if start < 0 {

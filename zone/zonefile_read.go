@@ -143,10 +143,10 @@ func (f *fileReader) entry(e entry) {
 		f.generate(e)
 	case "$INCLUDE":
 		f.lose("$TTL") // the included file might set $TTL
-		f.report(e.line, first.column, "$INCLUDE is refused: put the file's text in its place")
+		f.report(e.line, first.column, "$INCLUDE is not supported; replace it with the contents of the included file")
 	default:
 		f.lose("$TTL") // it might be a misspelled $TTL
-		f.report(e.line, first.column, "directive %s is not known: there are $ORIGIN, $TTL and $GENERATE", quote(first.text))
+		f.report(e.line, first.column, "unknown directive %s; use $ORIGIN, $TTL or $GENERATE", quote(first.text))
 	}
 }
 
@@ -176,7 +176,7 @@ func (f *fileReader) wants(e entry, words []word, n int, what string) bool {
 func (f *fileReader) parseTTL(w word) uint32 {
 	ttl, err := fileDuration(w.text)
 	if err == nil && ttl == 0 {
-		err = errors.New("ttl 0 is not served: write 1 or more seconds")
+		err = errors.New("ttl 0 is not supported; use at least 1 second")
 	}
 	if err != nil {
 		f.report(w.line, w.column, "%s", err)
@@ -236,7 +236,7 @@ func (f *fileReader) record(e entry) {
 			f.lastTTL, f.lastTTLLost, haveTTL = ttl, ttl == 0, true
 		} else if class, ok := parseClass(w.text); ok && !haveClass {
 			if class != dns.ClassINET {
-				f.report(w.line, w.column, "class %s: only IN is served", strings.ToUpper(w.text))
+				f.report(w.line, w.column, "class %s: only IN is supported", strings.ToUpper(w.text))
 			}
 			haveClass = true
 		} else {
@@ -288,12 +288,12 @@ func (f *fileReader) add(e entry, rec Record) {
 	key := recordKey{rec.Name, rec.Type, rec.Content}
 	if old, ok := f.seen[key]; ok {
 		if old.ttl != rec.TTL || old.proxied != rec.Proxied {
-			f.report(e.line, 0, "the record is on line %d too, with another ttl or proxied: keep one", old.line)
+			f.report(e.line, 0, "duplicate of the record on line %d with a different ttl or proxied value; remove one", old.line)
 		}
 		return
 	}
 	if len(f.records) >= MaxFileRecords {
-		f.report(e.line, 0, "the file has more than %d records; what follows was not read", MaxFileRecords)
+		f.report(e.line, 0, "the file has more than %d records; the rest was not read", MaxFileRecords)
 		f.full = true
 		return
 	}
@@ -364,7 +364,7 @@ func (f *fileReader) byteString(t RRType, words []word) (string, bool) {
 		}
 	}
 	if n := wireByteString(len(octets)); n > MaxRDATA {
-		f.report(words[0].line, words[0].column, "%s: it takes %d octets on the wire, the most is %d", t, n, MaxRDATA)
+		f.report(words[0].line, words[0].column, "%s: the content is %d bytes in wire format, but the limit is %d", t, n, MaxRDATA)
 		ok = false
 	}
 	return string(appendEscaped(nil, octets)), ok

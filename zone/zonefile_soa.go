@@ -10,11 +10,11 @@ import (
 func (f *fileReader) takeSOA(e entry, words []word, ttl uint32) {
 	at := words[0]
 	if !f.owner.IsZero() && f.owner != f.zone {
-		f.report(e.line, 0, "the SOA record of %s is not at the zone %s: a file holds one zone", f.owner, f.zone)
+		f.report(e.line, 0, "the SOA record is for %s, not the zone %s; a file may contain only one zone", f.owner, f.zone)
 		return
 	}
 	if words = words[1:]; len(words) != 7 {
-		f.report(at.line, at.column, "SOA: it has %d fields; write mname rname serial refresh retry expire minimum", len(words))
+		f.report(at.line, at.column, "SOA: got %d fields; expected: mname rname serial refresh retry expire minimum", len(words))
 		return
 	}
 	s := SOA{TTL: ttl}
@@ -44,7 +44,7 @@ func (f *fileReader) takeSOA(e entry, words []word, ttl uint32) {
 		w := words[3+i]
 		n, err := fileDuration(w.text)
 		if err == nil && n == 0 {
-			err = fmt.Errorf("%s 0 cannot be kept: write 1 or more seconds", []string{"refresh", "retry", "expire", "minimum"}[i])
+			err = fmt.Errorf("%s 0 is not supported; use at least 1 second", []string{"refresh", "retry", "expire", "minimum"}[i])
 		}
 		if err != nil {
 			fail(w, err)
@@ -59,7 +59,7 @@ func (f *fileReader) takeSOA(e entry, words []word, ttl uint32) {
 	case f.soa == nil:
 		f.soa, f.soaWords, f.soaLine = &s, text, e.line
 	case f.soaWords != text: // an AXFR ends with the SOA that it began with
-		f.report(e.line, 0, "a second SOA record, unlike the one on line %d", f.soaLine)
+		f.report(e.line, 0, "a second SOA record differs from the one on line %d", f.soaLine)
 	}
 }
 

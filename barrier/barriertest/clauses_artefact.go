@@ -135,7 +135,7 @@ var durableClauses = []clause{
 		c.release(l)
 		c.Handles = c.process()
 		if next := c.acquire("a", time.Minute); next.Token <= l.Token {
-			c.Errorf("token = %d after %d: released leases are forgotten", next.Token, l.Token)
+			c.Errorf("token = %d after %d: tokens must keep increasing after a release", next.Token, l.Token)
 		}
 	}},
 	{name: "two cohorts know nothing of each other", run: func(c *cohort) {

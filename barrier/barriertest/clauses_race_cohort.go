@@ -169,7 +169,7 @@ func readers(c *cohort) {
 			if ro := row.Rollout; ro != nil && ro.State == barrier.Proposed {
 				for _, s := range row.Seats {
 					if s.Ballot.Vote != barrier.NoVote && s.Ballot.BuildDigest != string(ro.ID) {
-						return fmt.Errorf("a vote on %q is shown as one on %v", s.Ballot.BuildDigest, ro.Ref)
+						return fmt.Errorf("a vote on %q was returned for %v", s.Ballot.BuildDigest, ro.Ref)
 					}
 				}
 			}
@@ -178,7 +178,7 @@ func readers(c *cohort) {
 				return err
 			}
 			if b := v.Ballot; b.Vote != barrier.NoVote && (v.Rollout == nil || b.BuildDigest != string(v.Rollout.ID)) {
-				return fmt.Errorf("Look shows a vote on %q as one on %+v", b.BuildDigest, v.Rollout)
+				return fmt.Errorf("Look returned a vote on %q for %+v", b.BuildDigest, v.Rollout)
 			}
 		}
 	})

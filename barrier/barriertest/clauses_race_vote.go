@@ -61,7 +61,7 @@ var voteRaces = []clause{
 					c.is(errs[i], barrier.ErrDecided)
 				}
 				if voted := s.Ballot.Vote == barrier.Acked; voted != (errs[i] == nil) {
-					c.Errorf("%s voted: %v, and was told %v", s.Member, voted, errs[i])
+					c.Errorf("%s: vote stored = %v, but Ack returned %v", s.Member, voted, errs[i])
 				}
 			}
 		})

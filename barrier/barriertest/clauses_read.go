@@ -50,7 +50,7 @@ var currentClauses = []clause{
 		c.ok(err)
 		row := c.row()
 		if len(row.Seats) != 3 {
-			c.Fatalf("%d seats, want those of the 3 members who were asked", len(row.Seats))
+			c.Fatalf("got %d seats, want the rollout's 3 members", len(row.Seats))
 		}
 		for i, s := range row.Seats {
 			if s.Member != ms[i].id || s.Registration != ms[i].reg {
@@ -126,7 +126,7 @@ var lookClauses = []clause{
 		v, err := c.Store.Look(c.ctx, ms[1].id)
 		c.ok(err)
 		if !v.InEpoch || v.Ballot.Vote != barrier.Acked {
-			c.Errorf("Look = %+v, want its ack in the epoch that it was of", v)
+			c.Errorf("Look = %+v, want the removed member's ack", v)
 		}
 	}},
 	{name: "has no ballot in a rollout that was just proposed", run: func(c *cohort) {

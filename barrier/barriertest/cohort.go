@@ -117,7 +117,7 @@ func (c *cohort) past(t time.Time) {
 			return
 		}
 	}
-	c.Fatalf("the store's time does not come to %v", t)
+	c.Fatalf("the store's clock did not reach %v", t)
 }
 
 // growing calls try with doubling durations until it reports that the store was fast enough.
@@ -176,9 +176,9 @@ func (c *cohort) tells(err error, r barrier.Ref, s barrier.State, reason string)
 	c.Helper()
 	var decided *barrier.DecidedError
 	if !errors.As(err, &decided) {
-		c.Errorf("error %v is no *DecidedError", err)
+		c.Errorf("error %v is not a *DecidedError", err)
 	} else if want := (barrier.DecidedError{Ref: r, State: s, Reason: reason}); *decided != want {
-		c.Errorf("error tells %+v, want %+v", *decided, want)
+		c.Errorf("error = %+v, want %+v", *decided, want)
 	}
 }
 
@@ -187,7 +187,7 @@ func (c *cohort) names(err error, ro barrier.Rollout) {
 	c.Helper()
 	var open *barrier.OpenError
 	if !errors.As(err, &open) {
-		c.Errorf("error %v is no *OpenError", err)
+		c.Errorf("error %v is not an *OpenError", err)
 	} else if o := open.Rollout; o.Ref != ro.Ref || o.State != ro.State || o.Proposer != ro.Proposer || o.Digest != ro.Digest {
 		c.Errorf("error names %+v, want %+v", o, ro)
 	}

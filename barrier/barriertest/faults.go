@@ -127,7 +127,7 @@ func through[T any](ctx context.Context, f *Faults, method string, call func(con
 	defer f.end()
 	v, err := call(ctx)
 	if fault == Applied {
-		return none, fmt.Errorf("%s: %w: the answer was lost", method, ErrFault)
+		return none, fmt.Errorf("%s: %w: the response was lost", method, ErrFault)
 	}
 	return v, err
 }

@@ -55,13 +55,13 @@ func (h *history) end(least, got barrier.Head) error {
 			h.final = map[barrier.Ref]barrier.State{}
 		}
 		if was, ok := h.final[ro.Ref]; ok && was != ro.State {
-			return fmt.Errorf("%v was %s, which is final, and is %s (I4)", ro.Ref, was, ro.State)
+			return fmt.Errorf("%v changed from final state %s to %s", ro.Ref, was, ro.State)
 		}
 		h.final[ro.Ref] = ro.State
 	}
 	if p := got.Previous; p != nil {
 		if was, ok := h.final[p.Ref]; ok && was != p.State {
-			return fmt.Errorf("%v was %s, which is final, and is told of as %s (I4)", p.Ref, was, p.State)
+			return fmt.Errorf("%v had final state %s, but Previous reports %s", p.Ref, was, p.State)
 		}
 	}
 	return nil
@@ -131,7 +131,7 @@ func show(row barrier.Row) string {
 	const most = 8
 	b.WriteString(showSeats(row.Seats[:min(most, len(row.Seats))]))
 	if n := len(row.Seats) - most; n > 0 {
-		fmt.Fprintf(&b, "\n  and %d seats more", n)
+		fmt.Fprintf(&b, "\n  and %d more seats", n)
 	}
 	return b.String()
 }

@@ -30,14 +30,14 @@ func invariants(row barrier.Row) []string {
 			return -1
 		}
 		return 1
-	}), "the seats are not sorted, or one is there twice")
+	}), "the seats are unsorted or contain a duplicate")
 	if ro.Voting() {
-		must(row.Roster.Revision == ro.RosterRevision, "the roster has changed and the rollout is %s (I2)", ro.State)
+		must(row.Roster.Revision == ro.RosterRevision, "the roster changed, but the rollout is still %s", ro.State)
 	}
 	if p := row.Previous; p != nil {
 		must(p.Generation < ro.Generation, "the previous rollout has generation %d", p.Generation)
 		must(p.State == barrier.Aborted || p.State == barrier.Confirmed || p.State == barrier.Reverted || p.State == barrier.Committed,
-			"the previous rollout is %s and another was proposed (I1)", p.State)
+			"a rollout was proposed while the previous one was %s", p.State)
 	}
 	decided := ro.State == barrier.Confirmed || ro.State == barrier.Committed && ro.Window == 0
 	if decided {
@@ -50,30 +50,30 @@ func invariants(row barrier.Row) []string {
 	if !committed {
 		return broken
 	}
-	must(!ro.CommittedAt.After(ro.Deadline), "committed after the deadline (I2)")
+	must(!ro.CommittedAt.After(ro.Deadline), "committed after the deadline")
 	if ro.Window > 0 {
-		must(ro.ConfirmDeadline.Equal(ro.CommittedAt.Add(ro.Window)), "the confirm deadline is not the window after the commit")
+		must(ro.ConfirmDeadline.Equal(ro.CommittedAt.Add(ro.Window)), "the confirm deadline is not the commit time plus the window")
 	} else {
 		must(ro.ConfirmDeadline.IsZero(), "a confirm deadline without a window")
 	}
 	for _, s := range row.Seats {
 		b := s.Ballot
-		must(b.Vote == barrier.Acked, "committed, and %s's vote is %q (I2)", s.Member, b.Vote)
-		must(!b.VotedAt.After(ro.Deadline), "committed, and %s voted after the deadline (I2)", s.Member)
-		must(b.BuildDigest == row.Seats[0].Ballot.BuildDigest, "committed, and %s built something else (I2)", s.Member)
+		must(b.Vote == barrier.Acked, "committed although %s's vote is %q", s.Member, b.Vote)
+		must(!b.VotedAt.After(ro.Deadline), "committed although %s voted after the deadline", s.Member)
+		must(b.BuildDigest == row.Seats[0].Ballot.BuildDigest, "committed although %s has a different build digest", s.Member)
 		if ro.State != barrier.Confirmed {
 			continue
 		}
-		must(b.Withdrawn == "", "confirmed, and %s has withdrawn (I7)", s.Member)
-		must(!b.RenewedAt.IsZero() && ro.DecidedAt.Sub(b.RenewedAt) <= ro.EvidenceTTL, "confirmed, and %s's evidence had expired (I7)", s.Member)
-		must(!b.ConvergedSince.IsZero() && ro.DecidedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed, and %s had not soaked (I7)", s.Member)
+		must(b.Withdrawn == "", "confirmed although %s has withdrawn", s.Member)
+		must(!b.RenewedAt.IsZero() && ro.DecidedAt.Sub(b.RenewedAt) <= ro.EvidenceTTL, "confirmed although %s's evidence had expired", s.Member)
+		must(!b.ConvergedSince.IsZero() && ro.DecidedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed before %s completed the soak", s.Member)
 		must(b.RenewedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed, but %s did not renew its evidence after the soak (I7)", s.Member)
 	}
 	switch {
 	case ro.State == barrier.Confirmed:
-		must(!ro.DecidedAt.After(ro.ConfirmDeadline), "confirmed after D (I7)")
+		must(!ro.DecidedAt.After(ro.ConfirmDeadline), "confirmed after the confirm deadline")
 	case ro.Resolution().Reason == barrier.ReasonDeadman:
-		must(ro.DecidedAt.After(ro.RevertDue()), "a deadman has reverted before D + grace (I8)")
+		must(ro.DecidedAt.After(ro.RevertDue()), "a member reverted before the grace period ended")
 	}
 	return broken
 }

@@ -128,10 +128,10 @@ func (c *cohort) outcome(ro barrier.Rollout, errs []error, a, b barrier.State) {
 		switch err := errs[i]; {
 		case won:
 			if err != nil {
-				c.Errorf("the rollout is %s, and who decided that was told %v", got, err)
+				c.Errorf("the rollout is %s, but the winning call returned %v", got, err)
 			}
 		case !errors.As(err, &decided) || decided.State != got || decided.Ref != ro.Ref:
-			c.Errorf("the rollout is %s, and who decided otherwise was told %v", got, err)
+			c.Errorf("the rollout is %s, but the losing call returned %v", got, err)
 		}
 	}
 }

@@ -253,7 +253,7 @@ func (w *stage) checkHosts(t testing.TB) {
 	for _, h := range w.hosts {
 		for _, p := range h.prepared {
 			if p.used > 1 {
-				t.Errorf("%s: what was prepared of %s was used %d times", h.actor, p.name, p.used)
+				t.Errorf("%s: prepared artefact %s was used %d times", h.actor, p.name, p.used)
 			}
 		}
 		if h.gone {

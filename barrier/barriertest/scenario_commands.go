@@ -48,7 +48,7 @@ func (w *stage) command(t testing.TB, d *datadriven.TestData) string {
 	w.lines = nil
 	do, ok := commands[d.Cmd]
 	if !ok {
-		d.Fatalf(t, "there is no command %q", d.Cmd)
+		d.Fatalf(t, "unknown command %q", d.Cmd)
 	}
 	if err := do(w, t.Context(), parse(d)); err != nil {
 		d.Fatalf(t, "%v", err)
@@ -112,7 +112,7 @@ var commands = map[string]func(w *stage, ctx context.Context, o order) error{
 	"mute":  func(w *stage, _ context.Context, o order) error { return w.next("mute", o) },
 	"deliver": func(w *stage, _ context.Context, _ order) error {
 		if len(w.held) == 0 {
-			return fmt.Errorf("nothing is held")
+			return fmt.Errorf("no delayed call to deliver")
 		}
 		h := w.held[0]
 		w.held = w.held[1:]
@@ -268,7 +268,7 @@ func (w *stage) propose(ctx context.Context, o order) error {
 				"window": &p.Window, "soak": &p.Soak, "deadline": &p.Deadline, "grace": &p.Grace, "evidence": &p.EvidenceTTL,
 			}[key]
 			if field == nil {
-				return fmt.Errorf("a proposal has no %q", key)
+				return fmt.Errorf("unknown proposal option %q", key)
 			}
 			*field, err = time.ParseDuration(value)
 		}
@@ -366,7 +366,7 @@ func (w *stage) storeCommand(_ context.Context, o order) error {
 	case "replaced":
 		w.store = w.fresh(w.now)
 	default:
-		return fmt.Errorf("store down, up or replaced")
+		return fmt.Errorf("usage: store down|up|replaced")
 	}
 	return nil
 }

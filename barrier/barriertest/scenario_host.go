@@ -126,14 +126,14 @@ func (s *mounted) Save(_ context.Context, m barrier.Memory) error {
 	if t := m.Trial; t != nil {
 		text += ", on trial " + nameOf(t.Pointer.Digest)
 		if t.TakenBack != "" {
-			text += fmt.Sprintf(", taken back by %s", t.TakenBack)
+			text += fmt.Sprintf(", reverted locally (%s)", t.TakenBack)
 		}
 	}
 	if m.Flaps != s.memory.Flaps {
 		text += fmt.Sprintf(", flaps %d", m.Flaps)
 	}
 	if s.full {
-		s.w.say(s.l.actor, "cannot remember: %s: %v", text, errFull)
+		s.w.say(s.l.actor, "cannot save: %s: %v", text, errFull)
 		return errFull
 	}
 	s.w.say(s.l.actor, "remembers: %s", text)
@@ -151,7 +151,7 @@ func (s *mounted) Keep(_ context.Context, d barrier.Digest, artefact []byte) err
 		return nil
 	}
 	if s.full {
-		s.w.say(s.l.actor, "cannot keep %s: %v", nameOf(d), errFull)
+		s.w.say(s.l.actor, "cannot store %s: %v", nameOf(d), errFull)
 		return errFull
 	}
 	for old := range s.bytes {

@@ -70,7 +70,7 @@ func (l *link) write(name, what string, call func(Handles) error) error {
 	err := call(l.w.store)
 	switch {
 	case fate == "mute" && err == nil:
-		l.w.say(l.actor, "%s: it takes effect, and the answer is lost", what)
+		l.w.say(l.actor, "%s: applied, but the response is lost", what)
 		return errNoAnswer
 	case err != nil:
 		l.w.say(l.actor, "%s: %s", what, explain(err))
@@ -195,7 +195,7 @@ func (l *link) Renew(ctx context.Context, lease barrier.Lease) error {
 
 func (l *link) Release(ctx context.Context, lease barrier.Lease) error {
 	ctx = later(ctx)
-	return l.write("release", "gives the lease back", func(h Handles) error { return h.Leases.Release(ctx, lease) })
+	return l.write("release", "releases the lease", func(h Handles) error { return h.Leases.Release(ctx, lease) })
 }
 
 func (l *link) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {

@@ -57,7 +57,7 @@ func (w *stage) printRollout(ro barrier.Rollout) {
 		times = append(times, "committed "+at(ro.CommittedAt))
 	}
 	if !ro.ConfirmDeadline.IsZero() {
-		times = append(times, "to confirm until "+at(ro.ConfirmDeadline), "members revert after "+at(ro.RevertDue()))
+		times = append(times, "confirm deadline "+at(ro.ConfirmDeadline), "members revert after "+at(ro.RevertDue()))
 	}
 	if !ro.DecidedAt.IsZero() {
 		times = append(times, fmt.Sprintf("decided %s by %s", at(ro.DecidedAt), ro.DecidedBy))
@@ -104,7 +104,7 @@ func (w *stage) printStatus(p *player) {
 	add(true, "applied: %t", s.Applied)
 	add(true, "boots %s", nameOf(s.Confirmed.Digest))
 	add(s.ConfirmPending, "on trial")
-	add(s.TakenBack != "", "trial taken back by %s", s.TakenBack)
+	add(s.TakenBack != "", "trial reverted locally (%s)", s.TakenBack)
 	add(s.Flaps > 0, "flaps %d", s.Flaps)
 	add(s.Generation > 0, "sees generation %d %s", s.Generation, s.State)
 	add(s.Acked, "acked")

@@ -85,7 +85,7 @@ func (cl clause) on(t testing.TB, fresh func(testing.TB) Opener, m mode, timeout
 	c := newCohort(t, fresh, m, timeout)
 	defer func() {
 		if v := recover(); v != nil { // a broken store must not stop the remaining tests
-			c.Errorf("the clause could not go on: %v\n%s", v, debug.Stack())
+			c.Errorf("the test case panicked: %v\n%s", v, debug.Stack())
 		}
 	}()
 	cl.run(c)

@@ -44,7 +44,7 @@ func decodeManifest(it item) (manifest, error) {
 		since: time.UnixMilli(int64(f.number(attrSince))),
 	}
 	if f.err == nil && (m.size > barrier.MaxArtefactBytes || m.chunks > m.size/chunkBytes+1) {
-		f.err = fmt.Errorf("%d bytes in %d chunks are more than there can be", m.size, m.chunks)
+		f.err = fmt.Errorf("invalid size: %d bytes in %d chunks", m.size, m.chunks)
 	}
 	if f.err != nil {
 		return manifest{}, fmt.Errorf("manifest: %w", f.err)
@@ -154,7 +154,7 @@ func (s *Store) Get(ctx context.Context, d barrier.Digest) ([]byte, error) {
 		}
 		// The artefact was deleted, and possibly stored again, after the manifest was read.
 	}
-	return nil, fmt.Errorf("get artefact: the chunks of %s are not what its manifest says", d)
+	return nil, fmt.Errorf("get artefact: the chunks of %s do not match its manifest", d)
 }
 
 func (s *Store) download(ctx context.Context, m manifest) ([]byte, error) {

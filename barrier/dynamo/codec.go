@@ -67,7 +67,7 @@ func (f *fields) number(name string) uint64 {
 			return n
 		}
 	}
-	f.fail(name, "a number of 64 bits")
+	f.fail(name, "an unsigned 64-bit integer")
 	return 0
 }
 
@@ -149,7 +149,7 @@ func decodeHead(it item) (h storedHead, err error) {
 	}
 	f := fields{item: it}
 	if n := f.number(attrFormat); f.err == nil && n != format {
-		return h, fmt.Errorf("head: its format is %d, and this process knows %d: it needs another version", n, format)
+		return h, fmt.Errorf("head: stored format is %d, but this build supports %d: run a matching version", n, format)
 	}
 	h.nonce = f.text(attrNonce)
 	f.document(&h.Head)
@@ -157,10 +157,10 @@ func decodeHead(it item) (h storedHead, err error) {
 		h.Rollout.Cause = barrier.Cause(f.text(attrCause))
 	}
 	if revision := f.number(attrRevision); f.err == nil && revision != h.Revision {
-		f.err = fmt.Errorf("attribute %s is %d, and the document's %d", attrRevision, revision, h.Revision)
+		f.err = fmt.Errorf("attribute %s is %d, but the document has %d", attrRevision, revision, h.Revision)
 	}
 	if f.err == nil && h.nonce == "" {
-		f.err = errors.New("it has no nonce")
+		f.err = errors.New("missing nonce")
 	}
 	if f.err != nil {
 		return storedHead{}, fmt.Errorf("head: %w", f.err)

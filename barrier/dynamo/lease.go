@@ -119,7 +119,7 @@ func (s *Store) changeLease(ctx context.Context, what string, l, next barrier.Le
 		case have.nonce == nonce:
 			return nil
 		case have.Token != l.Token || have.Holder != l.Holder || have.Holder == "":
-			return fmt.Errorf("%w: its token is %d, held by %q", barrier.ErrLost, have.Token, have.Holder)
+			return fmt.Errorf("%w: current token is %d, held by %q", barrier.ErrLost, have.Token, have.Holder)
 		}
 		return s.putLease(ctx, have, next, nonce)
 	})

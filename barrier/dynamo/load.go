@@ -53,12 +53,12 @@ func (s *Store) epochOf(ctx context.Context, ro *barrier.Rollout) (epoch, error)
 	}
 	it, err := s.get(ctx, s.key(epochSort(ro.Ref)))
 	if err != nil {
-		return epoch{}, fmt.Errorf("read epoch: %w", err)
+		return epoch{}, fmt.Errorf("read rollout membership: %w", err)
 	}
 	f := fields{item: it}
 	e := epoch{of: ro.Ref, members: f.members()}
 	if f.err != nil {
-		return epoch{}, fmt.Errorf("epoch of %v: %w", ro.Ref, f.err)
+		return epoch{}, fmt.Errorf("membership of %v: %w", ro.Ref, f.err)
 	}
 	s.mu.Lock()
 	s.epoch = e
@@ -103,7 +103,7 @@ func (s *Store) seats(ctx context.Context, ro *barrier.Rollout) ([]barrier.Seat,
 		}
 	}
 	if err := together(each(prefixRegistration, (*storedSeat).decodeRegistration), each(ballotsOf(ro.Ref), (*storedSeat).decodeBallot)); err != nil {
-		return nil, fmt.Errorf("read seats: %w", err)
+		return nil, fmt.Errorf("read member state: %w", err)
 	}
 	seats := make([]barrier.Seat, len(stored))
 	for i := range stored {
@@ -126,7 +126,7 @@ func (s *Store) seat(ctx context.Context, h storedHead, m barrier.MemberID) (sea
 	}
 	items, err := s.getAll(ctx, keys...)
 	if err != nil {
-		return seat, seated, fmt.Errorf("read seat of %s: %w", m, err)
+		return seat, seated, fmt.Errorf("read state of member %s: %w", m, err)
 	}
 	for _, it := range items {
 		if sortOf(it) == registrationSort(m) {

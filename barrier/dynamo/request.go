@@ -78,7 +78,7 @@ func (s *Store) getAll(ctx context.Context, keys ...item) ([]item, error) {
 	want := map[string]types.KeysAndAttributes{s.table: {Keys: keys, ConsistentRead: aws.Bool(true)}}
 	for n := 0; len(want) > 0; n++ {
 		if n == maxReads {
-			return nil, errors.New("the table does not answer in full")
+			return nil, errors.New("batch read still has unprocessed keys after retries")
 		}
 		if n > 0 {
 			if err := pause(ctx, n+2); err != nil {

@@ -78,10 +78,10 @@ func (o Options) withDefaults() Options {
 func (o Options) check() error {
 	var problems []error
 	if o.Table == "" {
-		problems = append(problems, errors.New("table has no name"))
+		problems = append(problems, errors.New("table name is required"))
 	}
 	if barrier.CheckMember(barrier.MemberID(o.Cohort), "any") != nil {
-		problems = append(problems, fmt.Errorf("cohort %.80q is not 1 to %d letters, digits, '.', '_' and '-'", o.Cohort, barrier.MaxIDBytes))
+		problems = append(problems, fmt.Errorf("cohort %.80q must be 1 to %d letters, digits, '.', '_' and '-'", o.Cohort, barrier.MaxIDBytes))
 	}
 	for _, d := range []struct {
 		name  string

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrTable means that a table is unsuitable as a barrier store. The wrapping error explains why.
-var ErrTable = errors.New("table cannot keep a rollout barrier")
+var ErrTable = errors.New("table cannot be used as a rollout store")
 
 // createWait is the timeout for a new table to become active.
 const createWait = 2 * time.Minute
@@ -81,7 +81,8 @@ func tableProblems(t *types.TableDescription) []string {
 		if where == "" {
 			where = "version " + aws.ToString(t.GlobalTableVersion)
 		}
-		problems = append(problems, "it is a global table ("+where+"): two regions would decide apart; use a table of one region")
+		problems = append(problems, "it is a global table ("+where+"), so regions could make conflicting decisions; "+
+			"use a single-region table")
 	}
 	var keys []string
 	for _, k := range t.KeySchema {

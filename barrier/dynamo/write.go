@@ -36,7 +36,7 @@ func (e *errWrite) Error() string { return e.err.Error() }
 func (e *errWrite) Unwrap() error { return e.err }
 
 // errChanged triggers a retry when the row changes during a read.
-var errChanged = &errWrite{fault: conflict, err: errors.New("it changed while it was read")}
+var errChanged = &errWrite{fault: conflict, err: errors.New("rollout state changed during the read")}
 
 // write applies the actions atomically in one request, without retries. Any error is an *errWrite.
 func (s *Store) write(ctx context.Context, actions ...action) error {
@@ -112,7 +112,7 @@ func (s *Store) repeat(ctx context.Context, what string, try func(ctx context.Co
 		case failed.fault == fatal:
 			return fmt.Errorf("%s: %w", what, err)
 		case conflicts > maxConflicts:
-			return fmt.Errorf("%s: lost %d times against other writers: %w", what, conflicts, err)
+			return fmt.Errorf("%s: gave up after %d write conflicts: %w", what, conflicts, err)
 		case faults > maxFaults:
 			return fmt.Errorf("%s: failed %d times: %w", what, faults, err)
 		}

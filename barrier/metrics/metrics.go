@@ -20,9 +20,9 @@ const (
 
 var (
 	descState  = desc("state", "1 for the state that the newest rollout is in, 0 for the others.", "state")
-	descAcks   = desc("acks", "Acknowledgements of the newest rollout that count: of members that have not been restarted since.")
-	descEpoch  = desc("epoch_size", "Members whose acknowledgement the newest rollout takes.")
-	descRoster = desc("roster_size", "Members of the cohort.")
+	descAcks   = desc("acks", "Votes for the newest rollout, excluding members that have since restarted.")
+	descEpoch  = desc("epoch_size", "Number of members that must accept the newest rollout.")
+	descRoster = desc("roster_size", "Number of members in the cohort.")
 )
 
 var states = []barrier.State{

@@ -77,13 +77,13 @@ var (
 func NewClient(base string, o ClientOptions) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil {
-		return nil, fmt.Errorf("address of the barrier: %w", err)
+		return nil, fmt.Errorf("invalid barrier URL: %w", err)
 	}
 	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("address of the barrier %q: it is to be http:// or https://, and a host", u.Redacted())
+		return nil, fmt.Errorf("barrier URL %q must start with http:// or https:// and include a host", u.Redacted())
 	}
 	if u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return nil, fmt.Errorf("address of the barrier %q: it may not have a query, a fragment or a user", u.Redacted())
+		return nil, fmt.Errorf("barrier URL %q must not contain a query, fragment or user information", u.Redacted())
 	}
 	c := &Client{
 		base: strings.TrimRight(u.String(), "/"), authorize: o.Authorize,
@@ -181,14 +181,14 @@ func (c *Client) do(ctx context.Context, q call) (int, []byte, error) {
 		return fail(c.problem(resp, mine))
 	}
 	if ct, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); ct != q.want {
-		return fail(fmt.Errorf("answer of type %.40q, not %s", ct, q.want))
+		return fail(fmt.Errorf("response has content type %.40q, expected %s", ct, q.want))
 	}
 	// Without a length, a truncated body could go undetected.
 	if resp.ContentLength < 0 {
-		return fail(errors.New("answer of unknown length"))
+		return fail(errors.New("response has no Content-Length"))
 	}
 	if resp.ContentLength > int64(q.limit) {
-		return fail(fmt.Errorf("answer of %d bytes, more than %d", resp.ContentLength, q.limit))
+		return fail(fmt.Errorf("response has %d bytes, more than %d", resp.ContentLength, q.limit))
 	}
 	raw, err := io.ReadAll(resp.Body)
 	if err != nil {
@@ -206,14 +206,14 @@ func (c *Client) problem(resp *http.Response, mine bool) error {
 		e.Code, e.err = codeUnauthenticated, ErrUnauthenticated
 		return e
 	case !mine:
-		e.Detail = fmt.Sprintf("answer of status %d that is not the handler's", resp.StatusCode)
+		e.Detail = fmt.Sprintf("response with status %d did not come from the barrier handler", resp.StatusCode)
 		return e
 	}
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	var p problem
 	if ct, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); err != nil || len(raw) > maxAnswer ||
 		ct != "application/problem+json" || json.Unmarshal(raw, &p, lenient) != nil || p.Status != resp.StatusCode {
-		e.Detail = fmt.Sprintf("answer of status %d that cannot be read", resp.StatusCode)
+		e.Detail = fmt.Sprintf("cannot decode response with status %d", resp.StatusCode)
 		return e
 	}
 	e.Code, e.Detail, e.err = p.Code, p.Detail, p.rebuild()
@@ -240,10 +240,10 @@ func (c *Client) ask(ctx context.Context, q call, out any) error {
 		return err
 	}
 	if status != http.StatusOK {
-		return fmt.Errorf("barrier at %s: %s %s: answer of status %d where there is something to say", c.base, q.method, q.path, status)
+		return fmt.Errorf("barrier at %s: %s %s: got status %d, expected a response body", c.base, q.method, q.path, status)
 	}
 	if err := json.Unmarshal(raw, out, lenient); err != nil {
-		return fmt.Errorf("barrier at %s: %s %s: answer: %w", c.base, q.method, q.path, err)
+		return fmt.Errorf("barrier at %s: %s %s: decode response: %w", c.base, q.method, q.path, err)
 	}
 	return nil
 }
@@ -256,7 +256,7 @@ func (c *Client) post(ctx context.Context, path string, b any, limit int, out an
 		return err
 	}
 	if len(raw) > limit {
-		return invalid("the call has %d bytes, more than %d", len(raw), limit)
+		return invalid("the request has %d bytes, more than %d", len(raw), limit)
 	}
 	q := call{method: http.MethodPost, path: path, contentType: "application/json", body: raw, limit: max(limit, maxAnswer)}
 	if end, ok := b.(endBody); ok {
@@ -272,5 +272,5 @@ func (c *Client) write(ctx context.Context, path string, b any) error {
 
 // suspect returns the error for a handler response that does not match the request.
 func (c *Client) suspect(path string) error {
-	return fmt.Errorf("barrier at %s: %s: %w", c.base, path, errors.New("the answer is about something else"))
+	return fmt.Errorf("barrier at %s: %s: %w", c.base, path, errors.New("the response does not match the request"))
 }

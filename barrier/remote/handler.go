@@ -128,12 +128,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (x *exchange) serve() error {
 	methods, ok := paths[x.r.URL.Path]
 	if !ok {
-		return &refusal{http.StatusNotFound, codeNotFound, "there is nothing at this path"}
+		return &refusal{http.StatusNotFound, codeNotFound, "unknown path"}
 	}
 	rt, ok := methods[x.r.Method]
 	if !ok {
 		x.w.Header().Set("Allow", allowed(methods))
-		return &refusal{http.StatusMethodNotAllowed, codeMethod, "the path does not take this method"}
+		return &refusal{http.StatusMethodNotAllowed, codeMethod, "method not allowed for this path"}
 	}
 	if !x.p.is(rt.may) {
 		return forbidden("the credentials do not allow this call")
@@ -210,11 +210,11 @@ func (x *exchange) query(names ...string) (url.Values, error) {
 		case 1:
 			n++
 		default:
-			return nil, invalid("query: %s comes more than once", name)
+			return nil, invalid("query: parameter %s appears more than once", name)
 		}
 	}
 	if n != len(q) {
-		return nil, invalid("query: it has other parameters than %s", strings.Join(names, ", "))
+		return nil, invalid("query: unknown parameter; allowed parameters: [%s]", strings.Join(names, ", "))
 	}
 	return q, nil
 }
@@ -222,7 +222,7 @@ func (x *exchange) query(names ...string) (url.Values, error) {
 // read returns the request body after checking its media type and size.
 func (x *exchange) read(contentType string, limit int64) ([]byte, error) {
 	if ct, _, err := mime.ParseMediaType(x.r.Header.Get("Content-Type")); err != nil || ct != contentType {
-		return nil, invalid("the body is to be %s", contentType)
+		return nil, invalid("the Content-Type must be %s", contentType)
 	}
 	if x.r.ContentLength > limit {
 		return nil, invalid("the body has %d bytes, more than %d", x.r.ContentLength, limit)
@@ -233,7 +233,7 @@ func (x *exchange) read(contentType string, limit int64) ([]byte, error) {
 		if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
 			return nil, invalid("the body has more than %d bytes", limit)
 		}
-		return nil, invalid("the body did not arrive whole")
+		return nil, invalid("the request body is incomplete")
 	}
 	return raw, nil
 }
@@ -251,7 +251,7 @@ func taking[B any](limit int, f func(x *exchange, b B) (any, error)) func(*excha
 		}
 		var b B
 		if err := json.Unmarshal(raw, &b, strict); err != nil {
-			return invalid("the body: %w", err)
+			return invalid("decode request body: %w", err)
 		}
 		v, err := f(x, b)
 		if err != nil {

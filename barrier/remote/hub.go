@@ -127,7 +127,7 @@ func (h *hub) enter(p Principal) error {
 	case h.closed:
 		return unavailable("the handler is closing")
 	case h.waiting >= h.max || h.each[p] >= h.maxEach:
-		return unavailable("too many watches are waiting: come again later")
+		return unavailable("too many concurrent watches: retry later")
 	}
 	h.waiting++
 	h.each[p]++
@@ -175,10 +175,10 @@ func (x *exchange) watch() error {
 	}
 	name := barrier.Topic(q.Get("topic"))
 	if _, ok := x.hub.topics[name]; !ok {
-		return invalid("there is no topic %.40q", name)
+		return invalid("unknown topic %.40q", name)
 	}
 	if name != barrier.TopicHead && !x.p.is(coordinator|operator) {
-		return forbidden("members watch the head only")
+		return forbidden("members can watch only the head topic")
 	}
 	if err := x.hub.enter(x.p); err != nil {
 		return err

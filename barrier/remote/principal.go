@@ -29,15 +29,15 @@ type Authorizer func(*http.Request) (Principal, error)
 
 // ErrUnavailable is returned by an Authorizer that temporarily cannot check credentials. A Client
 // returns it for the Handler's 503 response, which means that the call had no effect.
-var ErrUnavailable = errors.New("not available at the moment")
+var ErrUnavailable = errors.New("temporarily unavailable")
 
 var (
 	// ErrUnauthenticated means that the client's credentials were rejected. The call had no effect.
-	ErrUnauthenticated = errors.New("credentials are not known")
+	ErrUnauthenticated = errors.New("invalid credentials")
 
 	// ErrForbidden means that the client's credentials do not allow the call. The call had no
 	// effect.
-	ErrForbidden = errors.New("credentials do not allow it")
+	ErrForbidden = errors.New("permission denied")
 )
 
 // rights is a bit set of roles.
@@ -70,7 +70,7 @@ func (p Principal) is(may rights) bool { return p.rights()&may != 0 }
 // speaksFor returns an error unless p is member m.
 func (p Principal) speaksFor(m barrier.MemberID) error {
 	if p.Member == "" || m != p.Member {
-		return forbidden("the credentials do not speak for that member")
+		return forbidden("the credentials do not belong to that member")
 	}
 	return nil
 }
@@ -89,11 +89,11 @@ func (p Principal) authority(by barrier.Authority) (barrier.Authority, error) {
 	}
 	switch {
 	case by.Token != 0 && !p.Coordinator:
-		return by, forbidden("the credentials are not a coordinator's")
+		return by, forbidden("coordinator credentials are required")
 	case by.Operator != "" && p.Operator == "":
-		return by, forbidden("the credentials are not an operator's")
+		return by, forbidden("operator credentials are required")
 	case by.Operator != "" && by.Operator != p.Operator:
-		return by, forbidden("the credentials are another operator's")
+		return by, forbidden("the operator name does not match the credentials")
 	}
 	return by, nil
 }

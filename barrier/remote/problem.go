@@ -101,7 +101,7 @@ func problemOf(err error) (p problem, named bool) {
 	default:
 		p = problem{
 			Status: http.StatusInternalServerError, Code: codeOutcome,
-			Detail: "the store did not say what became of the call: read the row again",
+			Detail: "the store call failed and may or may not have taken effect: read the rollout state again",
 		}
 	}
 	p.Title = http.StatusText(p.Status)
@@ -147,7 +147,7 @@ func (e *Error) Error() string {
 	case e.err != nil:
 		return e.err.Error()
 	default:
-		return fmt.Sprintf("answer of status %d", e.Status)
+		return fmt.Sprintf("response status %d", e.Status)
 	}
 }
 

@@ -167,7 +167,7 @@ func (x *exchange) propose(p barrier.Proposal) (any, error) {
 		case "":
 			p.Proposer = x.p.Operator
 		default:
-			return nil, forbidden("the credentials are another operator's")
+			return nil, forbidden("the proposer name does not match the credentials")
 		}
 	}
 	return x.b.Store.Propose(x.ctx, p)
@@ -182,7 +182,7 @@ func (x *exchange) adoptBaseline(p barrier.Pointer) (any, error) {
 	return baselineAnswer{outcome}, err
 }
 
-var errNotServed = &refusal{http.StatusNotFound, codeNotFound, "it is not served here"}
+var errNotServed = &refusal{http.StatusNotFound, codeNotFound, "this endpoint is not enabled on this server"}
 
 func (x *exchange) acquire(b acquireBody) (any, error) {
 	if x.b.Leases == nil {

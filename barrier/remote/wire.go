@@ -108,7 +108,7 @@ type (
 var (
 	exact = json.WithMarshalers(json.MarshalToFunc(func(enc *jsontext.Encoder, d time.Duration) error {
 		if d%time.Millisecond != 0 {
-			return fmt.Errorf("%s is not whole milliseconds", d)
+			return fmt.Errorf("%s must be a whole number of milliseconds", d)
 		}
 		return enc.WriteToken(jsontext.Int(int64(d / time.Millisecond)))
 	}))
@@ -124,7 +124,7 @@ var (
 		n, err := strconv.ParseInt(string(v), 10, 64)
 		const most = int64(math.MaxInt64 / time.Millisecond)
 		if err != nil || n < -most || n > most {
-			return errors.New("a duration is whole milliseconds")
+			return errors.New("a duration must be a whole number of milliseconds")
 		}
 		*d = time.Duration(n) * time.Millisecond
 		return nil

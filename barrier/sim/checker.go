@@ -74,7 +74,7 @@ func (c *checker) broken(p Property, format string, args ...any) {
 // must reports an unexpected error in the simulator itself.
 func (c *checker) must(err error) {
 	if err != nil {
-		c.broken(Progress, "the simulator's own: %v", err)
+		c.broken(Progress, "internal simulator error: %v", err)
 	}
 }
 
@@ -101,11 +101,11 @@ func (c *checker) head(old, next barrier.Head, token barrier.Token) {
 func (c *checker) proposed(ro barrier.Rollout) {
 	for _, r := range c.records {
 		if r.open() {
-			c.broken(S1, "%v is proposed, and %v is %s", ro.Ref, r.ref, r.state)
+			c.broken(S1, "%v was proposed while %v is %s", ro.Ref, r.ref, r.state)
 		}
 	}
 	if c.ids[ro.ID] {
-		c.broken(Once, "%v is proposed, and its id was before", ro.Ref)
+		c.broken(Once, "%v reuses an earlier rollout ID", ro.Ref)
 	}
 	c.ids[ro.ID] = true
 	c.records[ro.Ref] = &record{
@@ -136,7 +136,7 @@ func (c *checker) moved(old, next barrier.Head, token barrier.Token) {
 	}
 	now := c.w.store.now()
 	if _, deadman := ro.DecidedByMember(); deadman && !now.After(ro.ConfirmDeadline.Add(ro.Grace)) {
-		c.broken(I8, "%v is reverted by %s before D + grace", ro.Ref, ro.DecidedBy)
+		c.broken(I8, "%v was reverted by %s before the grace period ended", ro.Ref, ro.DecidedBy)
 	}
 	r.state = ro.State
 	switch ro.State {
@@ -179,7 +179,7 @@ func (c *checker) commit(ro barrier.Rollout, now time.Time) {
 		b, reg := s.Ballot, s.Registration
 		switch {
 		case b.Vote != barrier.Acked || b.Boot != reg.Boot || reg.Joined >= ro.Generation:
-			c.broken(S9, "%v is committed with the %q of %s's %q; its process is %q, joined at %d", ro.Ref, b.Vote, s.Member, b.Boot, reg.Boot, reg.Joined)
+			c.broken(S9, "%v was committed with vote %q from member %s, boot %q; the current boot is %q, joined at %d", ro.Ref, b.Vote, s.Member, b.Boot, reg.Boot, reg.Joined)
 		case b.BuildDigest != seats[0].Ballot.BuildDigest:
 			c.broken(S9, "%v is committed with two builds", ro.Ref)
 		case b.VotedAt.After(ro.Deadline):
@@ -191,7 +191,7 @@ func (c *checker) commit(ro barrier.Rollout, now time.Time) {
 // confirm checks the deadline and every member's evidence (I7).
 func (c *checker) confirm(ro barrier.Rollout, now time.Time) {
 	if now.After(ro.ConfirmDeadline) {
-		c.broken(I7, "%v is confirmed %v after D", ro.Ref, now.Sub(ro.ConfirmDeadline))
+		c.broken(I7, "%v was confirmed %v after the confirm deadline", ro.Ref, now.Sub(ro.ConfirmDeadline))
 	}
 	seats := c.w.store.seats()
 	if len(seats) != ro.EpochSize {
@@ -209,7 +209,7 @@ func (c *checker) confirm(ro barrier.Rollout, now time.Time) {
 		// Moving the clock backwards lengthens the window by the same amount.
 		case b.RenewedAt.Sub(b.ConvergedSince) > ro.ConfirmDeadline.Sub(ro.CommittedAt)+c.w.store.stepped,
 			now.Sub(b.ConvergedSince) < ro.Soak, b.RenewedAt.Sub(b.ConvergedSince) < ro.Soak:
-			c.broken(I7, "%v is confirmed with evidence of %s that has not held for soak", ro.Ref, s.Member)
+			c.broken(I7, "%v was confirmed before %s completed the soak", ro.Ref, s.Member)
 		}
 	}
 }
@@ -269,7 +269,7 @@ func (c *checker) repeated(r barrier.Ref, t barrier.Token, to barrier.State, old
 		return
 	}
 	if err != nil || next.Revision != old.Revision {
-		c.broken(I4, "%v is %s, and deciding so again: %v", r, to, err)
+		c.broken(I4, "%v is %s, but repeating the decision was not a no-op: %v", r, to, err)
 	}
 }
 

@@ -16,7 +16,7 @@ func (c *checker) swapped(p *member, from, to barrier.Pointer) {
 		return // a failed Save stored a confirmation that the restored store has lost
 	}
 	if to.Generation < d.highest && to != d.memory.Confirmed {
-		c.broken(I9, "%s runs %v after generation %d, and does not go back to it", p.name, to, d.highest)
+		c.broken(I9, "%s runs %v after generation %d, but it is not the revert target", p.name, to, d.highest)
 	}
 	named := d.memory.Confirmed == to || d.memory.Trial != nil && d.memory.Trial.Pointer == to
 	if !named || !d.has(to.Digest) {

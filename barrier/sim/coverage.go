@@ -51,14 +51,14 @@ const (
 )
 
 var caseNames = [lastCase]string{
-	"proposals", "proposal refused: another is open", "proposal refused: something came since",
+	"proposals", "proposal refused: another is open", "proposal refused: out of date",
 	"committed without a window", "committed on trial", "aborted", "confirmed", "reverted",
 	"aborted by a nack", "aborted at the deadline", "aborted: builds differ", "aborted by a roster change", "roster change refused in a window",
 	"decided by the operator", "vote made void by a restart", "restart in a window", "swap too late refused", "decision too late",
 	"decision lost to another", "decision fenced", "claim fenced", "stepped down", "lease lost",
 	"deadman won", "deadman after another's revert", "deadman too early", "deadman lost to a confirm", "guess", "flap healed",
 	"superseded process stopped", "call of a superseded process", "second process", "disk lost", "wrong bytes fetched",
-	"member away while two rollouts were decided", "store restored", "member ahead of a restored store",
+	"member missed two rollouts", "store restored", "member ahead of a restored store",
 }
 
 func (c Case) String() string { return caseNames[c] }

@@ -140,7 +140,7 @@ func (p *member) glance(ask func() (*sight, error)) {
 	if b == nil {
 		b = &aside{}
 		p.beside = b
-		call(p.process, "look beside", ask, func(v *sight, err error) {
+		call(p.process, "background look", ask, func(v *sight, err error) {
 			b.v, b.err, b.ended = v, err, true
 			if b.heard != nil {
 				b.heard()

@@ -11,7 +11,7 @@ import (
 // Errors caused by network faults and store outages. The caller cannot know whether the call took
 // effect.
 var (
-	errTimeout = errors.New("no answer in time")
+	errTimeout = errors.New("request timed out")
 	errRefused = errors.New("connection refused")
 )
 
@@ -69,7 +69,7 @@ func call[T any](p *process, what string, apply func() (T, error), done func(T, 
 		case p.human && chaotic && w.healed:
 			return
 		case w.store.down:
-			w.trace.add(w.now, "store", "away: %s of %s is lost", what, p.name)
+			w.trace.add(w.now, "store", "unreachable: %s from %s is lost", what, p.name)
 			giveUp()
 			return
 		}
@@ -78,7 +78,7 @@ func call[T any](p *process, what string, apply func() (T, error), done func(T, 
 		if w.trace.on {
 			w.trace.add(w.now, "store", "%s of %s: %s", what, p.name, outcome(err))
 		}
-		back, ok := w.transit(p, what, "answer to ", 0)
+		back, ok := w.transit(p, what, "response to ", 0)
 		if !ok || back > w.cfg.timeout/2 {
 			giveUp()
 		}

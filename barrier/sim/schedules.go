@@ -16,7 +16,7 @@ type Failure struct {
 
 func (f *Failure) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %v\nfaults that it takes:\n", f.Options.Seed, f.Result.Violation)
+	fmt.Fprintf(&b, "seed %d: %v\nfaults needed to reproduce:\n", f.Options.Seed, f.Result.Violation)
 	for i, s := range f.Result.Faults {
 		if !dropped(f.Options.Without, i) {
 			fmt.Fprintf(&b, "  %d  %s\n", i, s)

@@ -190,7 +190,7 @@ func (w *world) until(end time.Duration, done func() bool) bool {
 		w.now = e.at
 		e.do()
 		if w.steps++; w.steps > most {
-			w.check.broken(Progress, "nothing comes to rest: more than %d events", most)
+			w.check.broken(Progress, "the simulation did not settle within %d events", most)
 		}
 	}
 	return false

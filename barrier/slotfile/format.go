@@ -38,8 +38,9 @@ func (e *DamagedError) Error() string {
 	return fmt.Sprintf("%s is damaged: %s: %s", e.Path, e.Reason, e.Remedy)
 }
 
-const memoryRemedy = "the member cannot tell what it confirmed. Bring the file back from a backup of this machine or, when the rollout " +
-	"store can be reached and no confirm window is open, move the file away: the member then takes what is committed from the store"
+const memoryRemedy = "the member's confirmed artefact is unknown. Restore the file from a backup of this " +
+	"machine. Alternatively, if the rollout store is reachable and no confirm window is open, move the file " +
+	"away so that the member fetches the committed artefact"
 
 type memoryDocument struct {
 	Format int            `json:"format"`
@@ -49,12 +50,12 @@ type memoryDocument struct {
 func encodeMemory(m barrier.Memory) ([]byte, error) {
 	line, err := json.Marshal(memoryDocument{Format: memoryFormat, Memory: m})
 	if err != nil {
-		return nil, fmt.Errorf("encode the member's memory: %w", err)
+		return nil, fmt.Errorf("encode member state: %w", err)
 	}
 	line = append(line, '\n')
 	content := append(line, checksum(line)+"\n"...)
 	if len(content) > maxMemory {
-		return nil, fmt.Errorf("%w: the member's memory has %d bytes, more than %d", barrier.ErrInvalid, len(content), maxMemory)
+		return nil, fmt.Errorf("%w: member state has %d bytes, more than %d", barrier.ErrInvalid, len(content), maxMemory)
 	}
 	return content, nil
 }
@@ -66,7 +67,7 @@ func readMemory(dir *durable.Dir) (barrier.Memory, error) {
 		return none, nil
 	}
 	if err != nil {
-		return none, fmt.Errorf("load the member's memory: %w", err)
+		return none, fmt.Errorf("read member state file: %w", err)
 	}
 	damaged := func(reason string) error {
 		return &DamagedError{Path: filepath.Join(dir.Path(), memoryFile), Reason: reason, Remedy: memoryRemedy}
@@ -82,7 +83,7 @@ func readMemory(dir *durable.Dir) (barrier.Memory, error) {
 	}
 	switch {
 	case json.Unmarshal(content[:end], &format) == nil && format.Format > memoryFormat:
-		return none, fmt.Errorf("%s has format %d, and this build reads %d: run the newer build", filepath.Join(dir.Path(), memoryFile), format.Format, memoryFormat)
+		return none, fmt.Errorf("%s has format %d, but this build supports format %d: run the newer build", filepath.Join(dir.Path(), memoryFile), format.Format, memoryFormat)
 	case err != nil:
 		return none, damaged(err.Error())
 	case doc.Format != memoryFormat:
@@ -109,7 +110,7 @@ func readArtefact(dir *durable.Dir, d barrier.Digest) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %s", barrier.ErrNoArtefact, d)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("bytes of %s: %w", d, err)
+		return nil, fmt.Errorf("read artefact %s: %w", d, err)
 	}
 	end := bytes.IndexByte(content, '\n') + 1
 	if artefact := content[end:]; end > 0 && string(content[:end]) == string(artefactHeader(d, artefact)) {
@@ -117,7 +118,7 @@ func readArtefact(dir *durable.Dir, d barrier.Digest) ([]byte, error) {
 	}
 	return nil, &DamagedError{
 		Path: filepath.Join(dir.Path(), name), Reason: "it does not match its checksum",
-		Remedy: "the bytes of " + string(d) + " are fetched from the rollout store again",
+		Remedy: "artefact " + string(d) + " will be fetched from the rollout store again",
 	}
 }
 

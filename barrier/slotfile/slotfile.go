@@ -37,12 +37,12 @@ var _ barrier.Slots = (*Slots)(nil)
 func Open(path string) (*Slots, error) {
 	dir, err := durable.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("member's memory: %w", err)
+		return nil, fmt.Errorf("open member state directory: %w", err)
 	}
 	// A killed process may have left unsynced files. Make them durable before relying on them.
 	if err := dir.Sync(); err != nil {
 		_ = dir.Close()
-		return nil, fmt.Errorf("member's memory %s: %w", path, err)
+		return nil, fmt.Errorf("sync member state directory %s: %w", path, err)
 	}
 	return &Slots{dir: dir, named: map[barrier.Digest]bool{}, unsure: map[barrier.Digest]bool{}}, nil
 }
@@ -108,7 +108,7 @@ func (s *Slots) Save(ctx context.Context, m barrier.Memory) error {
 	}
 	s.name(m)
 	if err := s.dir.Write(memoryFile, content); err != nil {
-		return fmt.Errorf("save the member's memory: %w", err)
+		return fmt.Errorf("save member state: %w", err)
 	}
 	clear(s.named)
 	s.name(m)
@@ -139,7 +139,7 @@ func (s *Slots) Keep(ctx context.Context, d barrier.Digest, artefact []byte) err
 	}
 	s.unsure[d] = true
 	if err := s.dir.Write(artefactFile(d), artefactHeader(d, artefact), artefact); err != nil {
-		return fmt.Errorf("keep the bytes of %s: %w", d, err)
+		return fmt.Errorf("write artefact %s: %w", d, err)
 	}
 	delete(s.unsure, d)
 	return nil

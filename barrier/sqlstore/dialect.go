@@ -119,7 +119,7 @@ func (c instantColumn) Scan(v any) error {
 	case int64:
 		*c.to = time.UnixMicro(v).UTC()
 	default:
-		return errors.New("not a time")
+		return errors.New("column is not a timestamp")
 	}
 	return nil
 }

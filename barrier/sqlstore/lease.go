@@ -65,7 +65,7 @@ func (s *Store) Acquire(ctx context.Context, holder string, ttl time.Duration) (
 		case !held:
 			next := max(l.token, l.claim) + 1
 			if next > maxNumber {
-				return errors.New("tokens are used up")
+				return errors.New("lease tokens are exhausted")
 			}
 			l.holder, l.token = holder, next
 		}

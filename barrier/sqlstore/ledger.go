@@ -19,7 +19,7 @@ const MaxPage = 1000
 // with 1,000.
 func (s *Store) Rollouts(ctx context.Context, limit int, before uint64) (_ []barrier.Rollout, err error) {
 	if limit < 1 || limit > MaxPage {
-		return nil, fmt.Errorf("%w: a page holds 1 to %d rollouts, not %d", barrier.ErrInvalid, MaxPage, limit)
+		return nil, fmt.Errorf("%w: limit must be between 1 and %d, got %d", barrier.ErrInvalid, MaxPage, limit)
 	}
 	if before == 0 || before > maxNumber {
 		before = maxNumber
@@ -44,7 +44,7 @@ func (s *Store) Rollout(ctx context.Context, id barrier.RolloutID) (barrier.Roll
 	var (
 		r     barrier.Rollout
 		seats []barrier.Seat
-		none  = fmt.Errorf("%w: cohort %s never had rollout %.80q", barrier.ErrUnknown, s.cohort, id)
+		none  = fmt.Errorf("%w: cohort %s has no rollout %.80q", barrier.ErrUnknown, s.cohort, id)
 	)
 	if barrier.CheckMember(barrier.MemberID(id), "boot") != nil { // all IDs share one syntax
 		return r, nil, none

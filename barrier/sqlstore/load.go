@@ -208,7 +208,7 @@ type packedSeat struct {
 func (s *state) unpackSeats(text []byte) error {
 	var rows []packedSeat
 	if err := json.Unmarshal(text, &rows); err != nil {
-		return fmt.Errorf("read the seats: %w", err)
+		return fmt.Errorf("decode member state: %w", err)
 	}
 	at := func(micros *int64) time.Time {
 		if micros == nil {

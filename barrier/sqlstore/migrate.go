@@ -32,9 +32,9 @@ func (e *SchemaError) Error() string {
 	case e.Have == 0:
 		return "the database has no barrier tables yet: migrate it"
 	case e.Have < e.Want:
-		return fmt.Sprintf("the barrier's tables are of version %d and this program needs %d: migrate the database", e.Have, e.Want)
+		return fmt.Sprintf("the barrier schema is version %d, but this program needs %d: migrate the database", e.Have, e.Want)
 	default:
-		return fmt.Sprintf("the barrier's tables are of version %d and this program knows only %d: upgrade it", e.Have, e.Want)
+		return fmt.Sprintf("the barrier schema is version %d, but this program supports only %d: upgrade the program", e.Have, e.Want)
 	}
 }
 

@@ -50,7 +50,7 @@ func (t *Tx) saveHead(ctx context.Context, st *state, next barrier.Head) error {
 	}
 	if t.s.hook != nil {
 		if err := t.s.hook(ctx, t.tx, st.Head, next); err != nil {
-			return fmt.Errorf("the hook of the change: %w", err)
+			return fmt.Errorf("run OnChange hook: %w", err)
 		}
 	}
 	return t.notify(ctx, true, false)

@@ -82,7 +82,7 @@ func New(ctx context.Context, db *sql.DB, d Dialect, cohort string, opts ...Opti
 		opt(&o)
 	}
 	if barrier.CheckMember(barrier.MemberID(cohort), "boot") != nil {
-		return nil, fmt.Errorf("%w: cohort %.80q is not 1 to %d letters, digits, '.', '_' and '-'", barrier.ErrInvalid, cohort, barrier.MaxIDBytes)
+		return nil, fmt.Errorf("%w: cohort %.80q must be 1 to %d letters, digits, '.', '_' and '-'", barrier.ErrInvalid, cohort, barrier.MaxIDBytes)
 	}
 	if d != Postgres && d != SQLite {
 		return nil, fmt.Errorf("open cohort %s: unknown dialect %q", cohort, d)

@@ -138,7 +138,8 @@ func (t *Tx) begin(ctx context.Context, l lock) error {
 		).Scan(&isolation, &ignored, &ignored, &ignored, &ignored, &ignored)
 	}
 	if err == nil && isolation != "read committed" {
-		return fmt.Errorf("the transaction's isolation level is %s; read committed is needed: rows are read after the lock is taken", isolation)
+		return fmt.Errorf("the transaction's isolation level is %s; read committed is needed to see current rows "+
+			"after locking", isolation)
 	}
 	return err
 }
@@ -206,7 +207,7 @@ func (s *Store) writeOnce(ctx context.Context, f func(*Tx) error) error {
 		t.committed()
 	}
 	if err != nil && !refused(err) {
-		return fmt.Errorf("commit, of which the outcome is unknown: %w", err)
+		return fmt.Errorf("commit failed and the outcome is unknown: %w", err)
 	}
 	return Named(err)
 }
@@ -226,7 +227,7 @@ func (t *Tx) inTime(now time.Time) error {
 	case t.until.IsZero():
 		return nil
 	case now.After(t.until):
-		return fmt.Errorf("%w: while it was decided", barrier.ErrLate)
+		return fmt.Errorf("%w: the transaction did not commit in time", barrier.ErrLate)
 	case now.Sub(t.seen) > maxDecision:
 		return fmt.Errorf("the decision took %s, longer than %s", now.Sub(t.seen), maxDecision)
 	}

@@ -241,7 +241,7 @@ func (s *Store) listenConfig(ctx context.Context) (cfg *pgx.ConnConfig, err erro
 	err = conn.Raw(func(driver any) error {
 		c, ok := driver.(*stdlib.Conn)
 		if !ok {
-			return fmt.Errorf("the driver is %T and not pgx", driver)
+			return fmt.Errorf("unsupported database driver %T: use pgx", driver)
 		}
 		cfg = c.Conn().Config()
 		cfg.OnNotification = nil // the copied callback would buffer them in the pooled connection

@@ -123,14 +123,16 @@ func (a *api) authorized(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		if !a.open {
-			problem(w, Problem{Status: http.StatusForbidden, Code: "no_token", Detail: "this bridge was started without a token, so nobody may: start it with --token-file"})
+			problem(w, Problem{Status: http.StatusForbidden, Code: "no_token", Detail: "the configuration API is disabled because this " +
+				"bridge was started without a token: start it with --token-file"})
 			return
 		}
 		given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 		sum := sha256.Sum256([]byte(given))
 		if !ok || subtle.ConstantTimeCompare(sum[:], a.token[:]) != 1 {
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			problem(w, Problem{Status: http.StatusUnauthorized, Code: "unauthorized", Detail: "it needs the token that this bridge was started with"})
+			problem(w, Problem{Status: http.StatusUnauthorized, Code: "unauthorized", Detail: "missing or invalid bearer token: send the token " +
+				"that this bridge was started with"})
 			return
 		}
 		next(w, r)
@@ -145,7 +147,7 @@ func body(w http.ResponseWriter, r *http.Request) ([]byte, bool) {
 	case errors.As(err, &large):
 		problem(w, Problem{Status: http.StatusRequestEntityTooLarge, Code: "too_large", Detail: "the document has more than " + strconv.Itoa(document.MaxBytes) + " bytes"})
 	case err != nil:
-		problem(w, Problem{Status: http.StatusBadRequest, Code: "bad_request", Detail: "the document did not arrive"})
+		problem(w, Problem{Status: http.StatusBadRequest, Code: "bad_request", Detail: "could not read the request body"})
 	}
 	return b, err == nil
 }
@@ -157,7 +159,7 @@ func (a *api) get(w http.ResponseWriter, r *http.Request) {
 	case "running":
 		d := a.h.Running()
 		if d == nil {
-			problem(w, Problem{Status: http.StatusNotFound, Code: "not_found", Detail: "nothing runs"})
+			problem(w, Problem{Status: http.StatusNotFound, Code: "not_found", Detail: "no document is running"})
 			return
 		}
 		w.Header().Set("ETag", `"`+string(d.Digest())+`"`)
@@ -173,7 +175,7 @@ func (a *api) get(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/yaml")
 		_, _ = w.Write(stored.Body)
 	default:
-		problem(w, Problem{Status: http.StatusBadRequest, Code: "bad_request", Detail: `of: the only value is "running"`})
+		problem(w, Problem{Status: http.StatusBadRequest, Code: "bad_request", Detail: `query parameter "of" must be "running" or omitted`})
 	}
 }
 
@@ -201,7 +203,7 @@ func (a *api) put(w http.ResponseWriter, r *http.Request) {
 	case "replacement":
 		o.ForReplacement = true
 	default:
-		problem(w, Problem{Status: http.StatusBadRequest, Code: "bad_request", Detail: `for: the only value is "replacement"`})
+		problem(w, Problem{Status: http.StatusBadRequest, Code: "bad_request", Detail: `query parameter "for" must be "replacement" or omitted`})
 		return
 	}
 	c, err := conditionsOf(r.Header)
@@ -212,7 +214,8 @@ func (a *api) put(w http.ResponseWriter, r *http.Request) {
 	case c.none():
 		problem(w, Problem{
 			Status: http.StatusPreconditionRequired, Code: "precondition_required",
-			Detail: "say what is replaced: If-Match with the ETag that GET /v1/bridge/config gave, or If-None-Match: * where there is no document",
+			Detail: "a precondition is required: send If-Match with the ETag from GET /v1/bridge/config, or " +
+				"If-None-Match: * to create the document",
 		})
 		return
 	}

@@ -31,7 +31,7 @@ type Client struct {
 func NewClient(rawURL, token string, c *http.Client) (*Client, error) {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("%q is no URL of a bridge's member, as http://127.0.0.1:9190", rawURL)
+		return nil, fmt.Errorf("invalid bridge URL %q: use a URL such as http://127.0.0.1:9190", rawURL)
 	}
 	if c == nil {
 		c = http.DefaultClient
@@ -99,13 +99,13 @@ func (c *Client) do(ctx context.Context, method, path string, doc []byte, header
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		p := &Problem{}
 		if json.Unmarshal(text, p) != nil || p.Code == "" {
-			return resp.Header, fmt.Errorf("%s answered %s, which no bridge does", c.base, resp.Status)
+			return resp.Header, fmt.Errorf("unexpected response from %s: %s; check that this is a bridge's admin URL", c.base, resp.Status)
 		}
 		return resp.Header, p
 	}
 	if raw, ok := out.(*[]byte); ok {
 		if len(text) > document.MaxBytes {
-			return resp.Header, fmt.Errorf("%s answered with %d bytes, more than a document has", c.base, len(text))
+			return resp.Header, fmt.Errorf("%s returned %d bytes, which exceeds the document size limit", c.base, len(text))
 		}
 		*raw = text
 		return resp.Header, nil

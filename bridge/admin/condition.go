@@ -37,7 +37,7 @@ func readTags(h http.Header, field string) (*tags, error) {
 	if len(lines) == 0 {
 		return nil, nil
 	}
-	bad := errors.New(field + `: write "*", or entity tags in quotes with commas between them, as GET gives them: "7"`)
+	bad := errors.New(field + `: must be "*" or a comma-separated list of quoted entity tags, such as "7"`)
 	rest := strings.Join(lines, ",")
 	if strings.Trim(rest, " \t") == "*" {
 		return &tags{any: true}, nil
@@ -88,12 +88,12 @@ func (c conditions) fault(standing *source.Stored) *Problem {
 	if m := c.match; m != nil {
 		switch {
 		case standing == nil:
-			p.Code, p.Detail = "missing", "there is no document that could be replaced: send If-None-Match: * to create one"
+			p.Code, p.Detail = "missing", "there is no document to replace: send If-None-Match: * to create one"
 			return p
 		case !m.any && !slices.Contains(m.list, tag):
-			p.Code, p.Detail = "version_changed", "the document that stands has the ETag "+tag+", and If-Match names "+strings.Join(m.list, ", ")+": read it again, and save over that"
+			p.Code, p.Detail = "version_changed", "the stored document has the ETag "+tag+", but If-Match is "+strings.Join(m.list, ", ")+": fetch the document again and retry with its ETag"
 			if slices.Contains(m.list, "W/"+tag) {
-				p.Detail += " (a weak tag matches nothing here)"
+				p.Detail += " (If-Match never matches a weak tag)"
 			}
 			return p
 		}
@@ -101,10 +101,10 @@ func (c conditions) fault(standing *source.Stored) *Problem {
 	if m := c.noneMatch; m != nil && standing != nil {
 		switch {
 		case m.any:
-			p.Code, p.Detail = "exists", "there is a document already: to replace it, send If-Match with its ETag, "+tag
+			p.Code, p.Detail = "exists", "a document already exists: to replace it, send If-Match with its ETag, "+tag
 			return p
 		case slices.Contains(m.list, tag), slices.Contains(m.list, "W/"+tag):
-			p.Code, p.Detail = "version_changed", "the document that stands has the ETag "+tag+", which If-None-Match excludes"
+			p.Code, p.Detail = "version_changed", "the stored document has the ETag "+tag+", which If-None-Match excludes"
 			return p
 		}
 	}

@@ -27,24 +27,30 @@ func rolloutDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descReady     = desc("ready", "1 while a document runs and messages are taken in.")
-	descVersion   = desc("config_version", "Version of the document that runs, 0 for none.")
-	descRung      = desc("rung", "1 for the rung of the ladder that this member is on.", "rung")
-	descDegraded  = desc("degraded", "How many things are not as they should be; /deephealth names them.")
-	descSource    = desc("source_state", "1 for what the source was last observed to be.", "state")
-	descSourceAge = desc("source_answer_age_seconds", "Time since the source last answered; absent before.")
-	descPending   = desc("config_pending", "1 while the source holds a valid document that does not run, unless it is older than what the cohort has.")
-	descSession   = desc("session_state", "1 for the state that the session is in.", "session", "kind", "state")
-	descConnects  = desc("session_connects_total", "Connections of the session that were made.", "session")
-	descConverged = desc("session_converged", "1 while the session is as it should be.", "session")
-	descMessages  = desc("route_messages_total", "Messages of the route, by what became of them.", "route", "outcome")
-	descInFlight  = desc("route_in_flight", "Messages that were taken and are not confirmed by the target.", "route")
+	descReady     = desc("ready", "1 if a document is running and the bridge accepts messages.")
+	descVersion   = desc("config_version", "Version of the running document, or 0 if the bridge is idle.")
+	descRung      = desc("rung", "1 for this member's current deployment mode.", "rung")
+	descDegraded  = desc("degraded", "Number of current problems. /deephealth lists them.")
+	descSource    = desc("source_state", "1 for the last observed state of the configuration source.", "state")
+	descSourceAge = desc("source_answer_age_seconds", "Time since the configuration source last responded. "+
+		"Absent until the first response.")
+	descPending = desc("config_pending", "1 if the source holds a valid document that is not running and is "+
+		"not older than the cohort's.")
+	descSession   = desc("session_state", "1 for the session's current state.", "session", "kind", "state")
+	descConnects  = desc("session_connects_total", "Connections established by the session.", "session")
+	descConverged = desc("session_converged", "1 if the session is connected with all subscriptions granted, or "+
+		"is on standby as expected.", "session")
+	descMessages = desc("route_messages_total", "Messages handled by the route, by outcome.", "route", "outcome")
+	descInFlight = desc("route_in_flight", "Messages received but not yet confirmed by the target.", "route")
 
-	descResolved    = rolloutDesc("resolved_total", "Rollouts that this member has seen end, by outcome and kind of reason.", "outcome", "reason")
-	descDiverged    = rolloutDesc("diverged", "1 while this member cannot follow what the cohort has decided.")
-	descTerminal    = rolloutDesc("terminal", "1 while this member has given up for now on building or running what was decided.")
+	descResolved = rolloutDesc("resolved_total", "Finished rollouts observed by this member, by outcome and "+
+		"reason category.", "outcome", "reason")
+	descDiverged = rolloutDesc("diverged", "1 if this member cannot follow the cohort's decision.")
+	descTerminal = rolloutDesc("terminal", "1 if this member has temporarily stopped trying to build or run "+
+		"the decided version.")
 	descObservation = rolloutDesc("observation_age_seconds", "Time since this member last read the rollout.")
-	descFlaps       = rolloutDesc("flaps_total", "Trials that this member took back by guess and that were confirmed.")
+	descFlaps       = rolloutDesc("flaps_total", "Trials that this member reverted without knowing the outcome "+
+		"and that the cohort confirmed.")
 )
 
 var (

@@ -125,7 +125,8 @@ func (j judge) wholly(u unit) string {
 		return j.routeWhy(u.id, "from.topic")
 	}
 	if j.durable(u.id) {
-		return "the broker keeps a durable session's messages: one that goes leaves them behind, and one that comes takes them from nobody's hands"
+		return "the broker queues messages for a durable session, so adding or removing one can strand messages " +
+			"or pick up an existing queue"
 	}
 	return ""
 }
@@ -140,11 +141,11 @@ func (j judge) durable(session string) bool {
 func bridgeWhy(field string) string {
 	switch field {
 	case "deployment_mode":
-		return "a process is standalone or a member of a cohort for its whole life"
+		return "a running process cannot switch between standalone and clustered mode"
 	case "cluster.rollout":
-		return "members that agree and members that do not would change apart"
+		return "members with different rollout modes would end up running different documents"
 	case "cluster.members":
-		return "who must agree is fixed for the cohort's life"
+		return "a cohort's membership cannot change"
 	}
 	return ""
 }
@@ -155,7 +156,7 @@ var durableIdentity = []string{"kind", "url", "protocol", "client_id", "clean_st
 
 func (j judge) sessionWhy(session, field string) string {
 	if j.durable(session) && slices.Contains(durableIdentity, field) {
-		return "it is part of what a durable session is: its broker keeps messages that nobody would fetch any more"
+		return "this field defines a durable session, so changing it would strand the messages queued at the broker"
 	}
 	return ""
 }
@@ -168,7 +169,8 @@ func (j judge) routeWhy(route, field string) string {
 	b, _ := j.next.Route(route)
 	for _, session := range []string{a.From.Session, b.From.Session} {
 		if j.resubscribed[session] {
-			return fmt.Sprintf("it changes the subscriptions of the durable session %s, for which its broker keeps messages", session)
+			return fmt.Sprintf("the change alters the subscriptions of the durable session %s, for which the "+
+				"broker queues messages", session)
 		}
 	}
 	return ""

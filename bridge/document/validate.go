@@ -23,7 +23,7 @@ func (v *validator) document(w wireDocument) *Document {
 	d := &Document{Bridge: v.bridge(top.member("bridge"), w.Bridge)}
 	sessions := top.member("sessions")
 	if len(w.Sessions) > MaxSessions {
-		sessions.problem("%d sessions are more than %d", len(w.Sessions), MaxSessions)
+		sessions.problem("%d sessions exceed the limit of %d", len(w.Sessions), MaxSessions)
 	}
 	ids := map[string]int{}
 	for i, s := range w.Sessions {
@@ -37,7 +37,7 @@ func (v *validator) document(w wireDocument) *Document {
 	v.clientIDs(sessions, w.Sessions, d)
 	routes := top.member("routes")
 	if len(w.Routes) > MaxRoutes {
-		routes.problem("%d routes are more than %d", len(w.Routes), MaxRoutes)
+		routes.problem("%d routes exceed the limit of %d", len(w.Routes), MaxRoutes)
 	}
 	clear(ids)
 	for i, r := range w.Routes {
@@ -57,14 +57,14 @@ func (v *validator) document(w wireDocument) *Document {
 func checkID(p place, id *string, seen map[string]int) bool {
 	switch {
 	case id == nil:
-		p.lacks("it is missing: 1 to %d letters, digits, '.', '_' and '-'", barrier.MaxIDBytes)
+		p.lacks("required: use 1 to %d letters, digits, '.', '_' and '-'", barrier.MaxIDBytes)
 		return false
 	case !isID(*id):
-		p.problem("%.80q is not 1 to %d letters, digits, '.', '_' and '-'", *id, barrier.MaxIDBytes)
+		p.problem("%.80q must consist of 1 to %d letters, digits, '.', '_' and '-'", *id, barrier.MaxIDBytes)
 		return false
 	}
 	if line, twice := seen[*id]; twice {
-		p.problem("%q stands already on line %d", *id, line)
+		p.problem("%q is already defined on line %d", *id, line)
 		return false
 	}
 	seen[*id] = p.v.text.Line(p.at)
@@ -113,7 +113,7 @@ func within(p place, d, low, high time.Duration) {
 	case d < low || d > high:
 		p.problem("%s is not between %s and %s", spell(d), spell(low), spell(high))
 	case d%time.Millisecond != 0:
-		p.problem("%s is not whole milliseconds", spell(d))
+		p.problem("%s is not a whole number of milliseconds", spell(d))
 	}
 }
 
@@ -126,7 +126,7 @@ func (v *validator) bridge(p place, w wireBridge) Bridge {
 	within(p.member("shutdown_timeout"), b.ShutdownTimeout, time.Second, MaxTimeout)
 	b.DrainTimeout = time.Duration(value(w.DrainTimeout, duration(min(b.ShutdownTimeout, DefaultTimeout))))
 	if drain := p.member("drain_timeout"); b.DrainTimeout > b.ShutdownTimeout && b.ShutdownTimeout >= 0 {
-		drain.problem("%s is more than shutdown_timeout, %s, of which it is a part", spell(b.DrainTimeout), spell(b.ShutdownTimeout))
+		drain.problem("%s must not exceed shutdown_timeout (%s), which includes draining", spell(b.DrainTimeout), spell(b.ShutdownTimeout))
 	} else {
 		within(drain, b.DrainTimeout, 0, MaxTimeout)
 	}
@@ -135,7 +135,7 @@ func (v *validator) bridge(p place, w wireBridge) Bridge {
 	case b.Mode == Clustered:
 		b.Cluster = v.cluster(cluster, value(w.Cluster, wireCluster{}))
 	case w.Cluster != nil && (w.Mode == nil || b.Mode == *w.Mode) && !v.missing(p.member("deployment_mode").at):
-		cluster.problem("it is of a clustered bridge: write deployment_mode: clustered, or leave it out")
+		cluster.problem("only valid for a clustered bridge: set deployment_mode: clustered, or remove this field")
 		v.cluster(cluster, *w.Cluster)
 	}
 	return b
@@ -150,7 +150,7 @@ func (v *validator) cluster(p place, w wireCluster) Cluster {
 	coordinated := c.Rollout == Coordinated || v.missing(p.member("rollout").at)
 	for name, given := range map[string]bool{"confirm_window": c.ConfirmWindow != 0, "deadline": w.Deadline != nil} {
 		if given && !coordinated {
-			p.member(name).problem("it is of a coordinated rollout: write rollout: coordinated, or leave it out")
+			p.member(name).problem("only valid for coordinated rollouts: set rollout: coordinated, or remove this field")
 		}
 	}
 	if coordinated {
@@ -161,12 +161,12 @@ func (v *validator) cluster(p place, w wireCluster) Cluster {
 	within(window, c.ConfirmWindow, 0, barrier.MaxWindow)
 	switch {
 	case w.Soak != nil && c.ConfirmWindow == 0:
-		soak.problem("it is of a confirm window, and there is none")
+		soak.problem("requires confirm_window: set that, or remove this field")
 	case c.ConfirmWindow > 0:
 		c.Soak = time.Duration(value(w.Soak, duration(barrier.DefaultSoak)))
 		within(soak, c.Soak, time.Millisecond, barrier.MaxWindow)
 		if c.Soak > 0 && c.ConfirmWindow < 2*c.Soak {
-			window.problem("%s is less than twice the soak, %s: members could not prove in time that a change works", spell(c.ConfirmWindow), spell(c.Soak))
+			window.problem("%s is less than twice the soak (%s), which leaves members too little time to confirm a change", spell(c.ConfirmWindow), spell(c.Soak))
 		}
 	}
 	return c
@@ -177,17 +177,17 @@ func (v *validator) members(p place, c *Cluster) {
 	for i, m := range c.Members {
 		switch at := p.item(i, nil); {
 		case !isID(m):
-			at.problem("%.80q is not 1 to %d letters, digits, '.', '_' and '-'", m, barrier.MaxIDBytes)
+			at.problem("%.80q must consist of 1 to %d letters, digits, '.', '_' and '-'", m, barrier.MaxIDBytes)
 		case seen[m]:
-			at.problem("%q is named twice", m)
+			at.problem("%q is listed twice", m)
 		}
 		seen[m] = true
 	}
 	switch {
 	case len(c.Members) > barrier.MaxMembers:
-		p.problem("%d members are more than %d", len(c.Members), barrier.MaxMembers)
+		p.problem("%d members exceed the limit of %d", len(c.Members), barrier.MaxMembers)
 	case len(c.Members) == 0 && c.Rollout == Coordinated:
-		p.lacks("a coordinated rollout needs the roster: name every member's id")
+		p.lacks("required for coordinated rollouts: list every member's id")
 	}
 	slices.Sort(c.Members)
 }
@@ -202,16 +202,17 @@ func (v *validator) process(d *Document, p Process) {
 	members := bridge.member("cluster").member("members")
 	switch {
 	case p.MemberID == "":
-		bridge.member("deployment_mode").problem("a clustered bridge needs to know who it is: start it with --member-id")
+		bridge.member("deployment_mode").problem("a clustered bridge needs a member id: start it with --member-id")
 	case len(c.Members) > 0 && !slices.Contains(c.Members, p.MemberID):
-		members.problem("this member, %s, is not in the roster (%s): correct --member-id, or name it there", p.MemberID, list(c.Members))
+		members.problem("this member, %s, is not in the roster (%s): correct --member-id, or add the member to the roster", p.MemberID, list(c.Members))
 	}
 	if c.Rollout == Coordinated && !p.RolloutStore {
 		bridge.member("cluster").member("rollout").problem("a coordinated rollout needs a store: start every member with the same --rollout-store")
 	}
 	for _, s := range d.Sessions {
 		if s.Exclusive && !p.LeaseStore {
-			place{v, "/sessions", "sessions." + s.ID}.problem("an exclusive session of a clustered bridge needs a store of leases: start every member with the same --lease-store")
+			place{v, "/sessions", "sessions." + s.ID}.problem("an exclusive session in a clustered bridge needs " +
+				"a lease store: start every member with the same --lease-store")
 		}
 	}
 }

@@ -67,7 +67,8 @@ func (v *validator) cycles(p place, d *Document) {
 			noted[n] = true
 		}
 		way := within.way(set[0], set[0])
-		note(set[0], way[1:len(way)-1], "what it sends comes back to it by %s, all at one broker: the routes would feed one another; choose topics that do not meet")
+		note(set[0], way[1:len(way)-1], "routing loop within one broker: this route's messages return to it "+
+			"through %s; choose topics that do not overlap")
 	}
 	if !old {
 		return
@@ -77,7 +78,9 @@ func (v *validator) cycles(p place, d *Document) {
 		n, next, ok := forgetful(all, set, flows)
 		if ok && !slices.ContainsFunc(set, func(n int) bool { return noted[n] }) {
 			way := all.way(next, n)
-			note(n, way[:len(way)-1], "what it sends comes back to it by %s, on a way over MQTT 3.1.1, which has no properties to tell it by: let all sessions of these routes speak 5.0, or choose topics that do not meet")
+			note(n, way[:len(way)-1], "routing loop: this route's messages return to it through %s, and MQTT "+
+				"3.1.1 has no properties for loop detection; use protocol 5.0 for all sessions of these routes, or choose "+
+				"topics that do not overlap")
 		}
 	}
 }

@@ -23,10 +23,10 @@ func (v *validator) route(p place, w wireRoute, d *Document) Route {
 		}
 	}
 	if w.From == nil {
-		p.member("from").lacks("it is missing: the session and topic that messages come from")
+		p.member("from").lacks("required: set the session and topic that messages come from")
 	}
 	if w.To == nil {
-		p.member("to").lacks("it is missing: the session and topic that messages go to")
+		p.member("to").lacks("required: set the session and topic that messages go to")
 	}
 	from, ok := v.from(p.member("from"), value(w.From, wireFrom{}), &r, d)
 	if !ok || w.To == nil {
@@ -36,10 +36,10 @@ func (v *validator) route(p place, w wireRoute, d *Document) Route {
 	v.transform(p.member("transform"), value(w.Transform, wireTransform{}), &r, to)
 	v.deadLetter(p.member("dead_letter"), w.DeadLetter, &r, d)
 	if ok && feeds(r, from, to, r.To.Topic) {
-		p.member("to").member("topic").problem("what it sends to %s comes by its own filter %s again: the route would feed itself", r.To.Topic, r.From.Topic)
+		p.member("to").member("topic").problem("routing loop: the target topic %s matches the route's own filter %s", r.To.Topic, r.From.Topic)
 	}
 	if l, ok := d.Session(r.DeadLetter.Session); ok && feeds(r, from, l, r.DeadLetter.Topic) {
-		p.member("dead_letter").member("topic").problem("what is refused comes by the route's own filter %s again: it would go round for ever", r.From.Topic)
+		p.member("dead_letter").member("topic").problem("routing loop: the dead-letter topic matches the route's own filter %s", r.From.Topic)
 	}
 	return r
 }
@@ -54,7 +54,8 @@ func (v *validator) consumers(routes place, d *Document) {
 		}
 		name := strings.ReplaceAll(r.ID, ".", "_")
 		if other, taken := names[name]; taken && other != r.ID {
-			routes.item(i, &r.ID).member("id").problem("NATS would keep the places of %q and %q as one: let them differ in more than '.' and '_'", other, r.ID)
+			routes.item(i, &r.ID).member("id").problem("routes %q and %q would share one NATS consumer: their "+
+				"ids must differ in more than '.' and '_'", other, r.ID)
 			continue
 		}
 		names[name] = r.ID
@@ -69,7 +70,7 @@ func feeds(r Route, from, to Session, t topic.Template) bool {
 // sessionOf looks up the session with the given ID and records a problem if it does not exist.
 func (v *validator) sessionOf(p place, id *string, d *Document) (Session, bool) {
 	if id == nil {
-		p.lacks("it is missing: the id of a session")
+		p.lacks("required: set the id of a session")
 		return Session{}, false
 	}
 	s, ok := d.Session(*id)
@@ -83,7 +84,7 @@ func qos(p place, q *int, s Session) int {
 	n := value(q, DefaultQoS)
 	switch {
 	case s.Kind != MQTT && q != nil:
-		p.problem("it is of mqtt sessions, and %s is of kind %s", s.ID, s.Kind)
+		p.problem("only valid for mqtt sessions, but %s is of kind %s", s.ID, s.Kind)
 	case n < 0 || n > 2:
 		p.problem("%d is not 0, 1 or 2", n)
 	}
@@ -93,26 +94,27 @@ func qos(p place, q *int, s Session) int {
 func (v *validator) from(p place, w wireFrom, r *Route, d *Document) (Session, bool) {
 	s, known := v.sessionOf(p.member("session"), w.Session, d)
 	if w.Topic == nil {
-		p.member("topic").lacks("it is missing: the filter that messages come by")
+		p.member("topic").lacks("required: set the topic filter to subscribe to")
 	}
 	if !known {
 		return s, false
 	}
 	r.From = From{Session: s.ID, Share: value(w.Share, ""), Stream: value(w.Stream, ""), QoS: qos(p.member("qos"), w.QoS, s)}
 	if s.Kind == HTTP && s.Listen == "" {
-		p.member("session").problem("%s sends to a url; messages come from an http session that listens", s.ID)
+		p.member("session").problem("session %s only sends to a url; an http session needs listen to be a source", s.ID)
 	}
 	share := p.member("share")
 	switch {
 	case w.Share != nil && s.Kind != MQTT:
-		share.problem("it is of mqtt sessions, and %s is of kind %s", s.ID, s.Kind)
+		share.problem("only valid for mqtt sessions, but %s is of kind %s", s.ID, s.Kind)
 	case w.Share != nil && (*w.Share == "" || len(*w.Share) > MaxTextBytes || strings.ContainsAny(*w.Share, "/+#\x00")):
-		share.problem("%.80q is no group: at least one character, none of / + #", *w.Share)
+		share.problem("%.80q is not a valid group name: use at least one character and none of / + #", *w.Share)
 	case w.Share == nil && s.Kind == MQTT && d.Bridge.Mode == Clustered && !s.Exclusive:
-		share.lacks("every member would take every message: name a group in share, or make session %s exclusive", s.ID)
+		share.lacks("every member would receive every message: set a group in share, or make session %s exclusive", s.ID)
 	}
 	if w.Stream != nil && (s.Kind != NATS || *w.Stream == "" || strings.ContainsAny(*w.Stream, " .*>/\\\t\r\n")) {
-		p.member("stream").problem("%.80q is no stream of a nats session", *w.Stream)
+		p.member("stream").problem("invalid stream %.80q: this field requires a nats session and a valid "+
+			"JetStream stream name", *w.Stream)
 	}
 	if w.Topic == nil {
 		return s, false
@@ -132,7 +134,7 @@ func (v *validator) to(p place, w wireTo, r *Route, d *Document) (Session, bool)
 	}
 	r.To = To{Session: s.ID, QoS: qos(p.member("qos"), w.QoS, s), Retain: choice(p.member("retain"), w.Retain, RetainKeep, RetainSet, RetainClear)}
 	if w.Retain != nil && s.Kind != MQTT {
-		p.member("retain").problem("it is of mqtt sessions, and %s is of kind %s", s.ID, s.Kind)
+		p.member("retain").problem("only valid for mqtt sessions, but %s is of kind %s", s.ID, s.Kind)
 	}
 	var ok bool
 	r.To.Topic, ok = v.template(p.member("topic"), w.Topic, r, s)
@@ -145,7 +147,7 @@ func (v *validator) template(p place, text *string, r *Route, to Session) (topic
 		text = ptr("{topic}")
 	}
 	if text == nil {
-		p.lacks("it is missing: the topic that messages go to")
+		p.lacks("required: set the topic that messages go to")
 		return topic.Template{}, false
 	}
 	t, err := topic.ParseTemplate(*text, r.From.Topic.Captures())
@@ -171,11 +173,11 @@ func (v *validator) transform(p place, w wireTransform, r *Route, to Session) {
 	set, remove := p.member("properties").member("set"), p.member("properties").member("remove")
 	for at, n := range map[place]int{set: len(w.Properties.Set), remove: len(w.Properties.Remove)} {
 		if n > MaxProperties {
-			at.problem("%d properties are more than %d", n, MaxProperties)
+			at.problem("%d properties exceed the limit of %d", n, MaxProperties)
 		}
 	}
 	if len(w.Properties.Set) > 0 && to.Protocol == MQTT311 {
-		set.problem("MQTT 3.1.1, which session %s speaks, has no properties", to.ID)
+		set.problem("session %s uses MQTT 3.1.1, which has no properties", to.ID)
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Properties.Set)) {
 		at := set.member(name)
@@ -196,11 +198,11 @@ func (v *validator) transform(p place, w wireTransform, r *Route, to Session) {
 func property(p place, name string, to Session) {
 	switch {
 	case name == "" || len(name) > MaxTextBytes || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }):
-		p.problem("%.80q is no name of a property", name)
+		p.problem("%.80q is not a valid property name", name)
 	case strings.EqualFold(name, OriginProperty):
-		p.problem("%s tells bridges what has come through them; it is not for routes", OriginProperty)
+		p.problem("%s is reserved for loop detection; routes cannot set or remove it", OriginProperty)
 	case (to.Kind == HTTP || to.Kind == NATS) && strings.ContainsFunc(name, func(r rune) bool { return !token(r) }):
-		p.problem("%.80q cannot be the name of a header, which session %s makes of it (RFC 9110 §5.6.2)", name, to.ID)
+		p.problem("%.80q is not a valid header name, and session %s sends properties as headers (RFC 9110 §5.6.2)", name, to.ID)
 	}
 }
 
@@ -215,9 +217,9 @@ func (v *validator) deadLetter(p place, w *wireDeadLetter, r *Route, d *Document
 	r.DeadLetter.File = string(value(w.File, ""))
 	switch {
 	case (w.File == nil) == (w.Session == nil):
-		p.lacks("name either a session with a topic, or a file")
+		p.lacks("set either session and topic, or file")
 	case w.File != nil && w.Topic != nil:
-		p.member("topic").problem("a file has no topic")
+		p.member("topic").problem("cannot be combined with file")
 	}
 	if w.Session == nil {
 		return

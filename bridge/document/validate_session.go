@@ -19,7 +19,7 @@ var ports = map[Kind]map[string]string{
 func (v *validator) session(p place, w wireSession, mode Mode) Session {
 	s := Session{ID: value(w.ID, ""), Credentials: File(value(w.Credentials, ""))}
 	if w.Kind == nil {
-		p.member("kind").lacks("it is missing: mqtt, http or nats")
+		p.member("kind").lacks("required: use mqtt, http or nats")
 		return s
 	}
 	if s.Kind = choice(p.member("kind"), w.Kind, MQTT, HTTP, NATS); s.Kind != *w.Kind {
@@ -35,14 +35,14 @@ func (v *validator) session(p place, w wireSession, mode Mode) Session {
 			"qos2_window": w.QoS2Window != nil,
 		} {
 			if given {
-				p.member(name).problem("it is of mqtt sessions, and this one is of kind %s", s.Kind)
+				p.member(name).problem("only valid for mqtt sessions, but this one is of kind %s", s.Kind)
 			}
 		}
 	}
 	if s.Kind == HTTP {
 		for name, given := range map[string]bool{"client_id": w.ClientID != nil, "exclusive": w.Exclusive != nil} {
 			if given {
-				p.member(name).problem("an http session has none")
+				p.member(name).problem("not valid for http sessions")
 			}
 		}
 		return s
@@ -62,17 +62,17 @@ func (v *validator) address(p place, w wireSession, s *Session) {
 	at := p.member("url")
 	switch {
 	case s.Kind == HTTP && (w.URL == nil) == (w.Listen == nil):
-		p.lacks("an http session has either a url, which messages are POSTed to, or listen, where they are taken and given out")
+		p.lacks("an http session needs exactly one of url (to POST messages) and listen (to accept and serve messages)")
 	case s.Kind != HTTP && w.Listen != nil:
-		p.member("listen").problem("it is of http sessions, and this one is of kind %s", s.Kind)
+		p.member("listen").problem("only valid for http sessions, but this one is of kind %s", s.Kind)
 	case s.Kind != HTTP && w.URL == nil:
-		at.lacks("it is missing: the broker's, as %s", map[Kind]string{MQTT: "mqtts://HOST", NATS: "nats://HOST"}[s.Kind])
+		at.lacks("required: set the broker's URL, such as %s", map[Kind]string{MQTT: "mqtts://HOST", NATS: "nats://HOST"}[s.Kind])
 	}
 	if w.Listen != nil && s.Kind == HTTP {
 		s.Listen = *w.Listen
 		host, port, err := net.SplitHostPort(s.Listen)
 		if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 || strings.ContainsAny(host, " /") || len(host) > 255 {
-			p.member("listen").problem("%.80q is not an address, as 127.0.0.1:8088 or :8088", s.Listen)
+			p.member("listen").problem("%.80q is not an address such as 127.0.0.1:8088 or :8088", s.Listen)
 		}
 	}
 	if w.URL != nil {
@@ -83,12 +83,12 @@ func (v *validator) address(p place, w wireSession, s *Session) {
 // url validates a session URL and returns its normal form.
 func (v *validator) url(p place, text string, kind Kind) string {
 	if len(text) > MaxTextBytes {
-		p.problem("it has more than %d bytes", MaxTextBytes)
+		p.problem("must not exceed %d bytes", MaxTextBytes)
 		return ""
 	}
 	u, err := url.Parse(text)
 	if err != nil {
-		p.problem("it is no URL") // omit the text, which may contain a password
+		p.problem("not a valid URL") // omit the text, which may contain a password
 		return ""
 	}
 	u.Scheme = strings.ToLower(u.Scheme)
@@ -96,20 +96,20 @@ func (v *validator) url(p place, text string, kind Kind) string {
 	web := kind == HTTP || u.Scheme == "ws" || u.Scheme == "wss"
 	switch {
 	case u.User != nil:
-		p.problem("it has credentials: put them into a file, and write credentials: file:NAME")
+		p.problem("must not contain credentials: put them in a file and set credentials: file:NAME")
 	case !known:
-		p.problem("a session of kind %s has a URL of %s", kind, either(schemes(kind)))
+		p.problem("the URL for a session of kind %s must start with %s", kind, either(schemes(kind)))
 	case u.Hostname() == "":
-		p.problem("it names no host")
+		p.problem("must include a host")
 	case u.Fragment != "" || u.RawQuery != "" && kind != HTTP || strings.Trim(u.Path, "/") != "" && !web:
-		p.problem("only scheme, host and port are used%s", map[bool]string{true: ", and a path"}[web])
+		p.problem("may contain only a scheme, host and port%s", map[bool]string{true: ", plus a path"}[web])
 	}
 	port := u.Port()
 	if port == "" {
 		port = standard
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); known && (err != nil || n == 0) {
-		p.problem("%q is no port", port)
+		p.problem("%q is not a valid port", port)
 	}
 	u.Host = net.JoinHostPort(strings.ToLower(u.Hostname()), port)
 	if !web {
@@ -140,16 +140,16 @@ func (v *validator) tls(p place, w wireSession, s *Session) {
 	plain := s.URL != "" && (slices.Contains([]string{"mqtt", "ws", "http"}, scheme) || s.Kind == NATS && scheme == "nats")
 	switch {
 	case (t.Certificate == nil) != (t.Key == nil) && !v.missing(p.member("key").at) && !v.missing(p.member("certificate").at):
-		p.problem("a certificate and its key come together")
+		p.problem("certificate and key must be set together")
 	case s.Listen != "" && t.Certificate == nil:
-		p.lacks("who listens with TLS needs certificate and key")
+		p.lacks("a TLS listener needs certificate and key")
 	case s.Listen != "" && t.ServerName != nil:
-		p.member("server_name").problem("it is of who connects, and this session listens")
+		p.member("server_name").problem("only valid for outgoing connections, but this session listens")
 	case plain:
-		p.problem("%s:// is without TLS; choose another scheme, or leave tls out", scheme)
+		p.problem("%s:// does not use TLS; choose another scheme, or remove tls", scheme)
 	}
 	if s.TLS == (TLS{}) {
-		p.lacks("it says nothing: leave it out, and the system's authorities are trusted")
+		p.lacks("must not be empty: remove it to trust the system's root certificates")
 	}
 }
 
@@ -171,7 +171,7 @@ func (v *validator) mqtt(p place, w wireSession, s *Session) {
 	within(at, s.SessionExpiry, 0, NeverExpires)
 	for name, d := range map[string]time.Duration{"keep_alive": s.KeepAlive, "session_expiry": s.SessionExpiry} {
 		if d%time.Second != 0 && d > 0 {
-			p.member(name).problem("%s is not whole seconds", spell(d))
+			p.member(name).problem("%s is not a whole number of seconds", spell(d))
 		}
 	}
 	switch {
@@ -180,9 +180,11 @@ func (v *validator) mqtt(p place, w wireSession, s *Session) {
 	case s.Protocol == MQTT311 && !s.CleanStart:
 		s.SessionExpiry = NeverExpires
 	case s.CleanStart && s.SessionExpiry > 0:
-		at.problem("clean_start throws away at each connection what this keeps: write clean_start: false, or leave it out")
+		at.problem("has no effect while clean_start discards the session on each connection: set clean_start: " +
+			"false, or remove this field")
 	case !s.CleanStart && s.SessionExpiry == 0 && !v.missing(at.at):
-		p.member("clean_start").problem("the session that it would go on with ends with each connection: write session_expiry, as 1h, or leave it out")
+		p.member("clean_start").problem("false has no effect while the session expires on disconnect: set " +
+			"session_expiry (for example 1h), or remove this field")
 	}
 }
 
@@ -190,14 +192,16 @@ func (v *validator) clientID(p place, s Session, mode Mode) {
 	without := strings.ReplaceAll(s.ClientID, Member, "")
 	switch {
 	case s.ClientID == "" || len(s.ClientID) > MaxTextBytes:
-		p.problem("it has %d bytes, not 1 to %d", len(s.ClientID), MaxTextBytes)
+		p.problem("is %d bytes long, but must be 1 to %d", len(s.ClientID), MaxTextBytes)
 	case strings.ContainsFunc(without, func(r rune) bool { return r < ' ' || r == 0x7f || r == '{' || r == '}' }):
-		p.problem("%.80q: beside %s it has no braces and no control characters", s.ClientID, Member)
+		p.problem("%.80q must not contain control characters, or braces other than %s", s.ClientID, Member)
 	case mode != Clustered || s.Kind != MQTT:
 	case !s.Exclusive && without == s.ClientID:
-		p.problem("every member would connect as %s and throw the others off: write %s into it, or make the session exclusive", s.ClientID, Member)
+		p.problem("every member would connect as %s and disconnect the others: include %s in the id, or make the "+
+			"session exclusive", s.ClientID, Member)
 	case s.Exclusive && s.Durable() && without != s.ClientID:
-		p.problem("what the broker keeps for one member another would never get: a durable exclusive session has one client id, without %s", Member)
+		p.problem("a durable exclusive session needs the same client id on every member, or failover would "+
+			"strand queued messages: remove %s", Member)
 	}
 }
 
@@ -212,7 +216,8 @@ func (v *validator) clientIDs(p place, w []wireSession, d *Document) {
 		}
 		key := s.Endpoint() + " " + s.ClientID
 		if other, twice := first[key]; twice && other != s.ID {
-			p.item(i, w[i].ID).member("client_id").problem("session %s connects to the same broker as %s too: they would throw each other off", other, s.ClientID)
+			p.item(i, w[i].ID).member("client_id").problem("session %s also connects to this broker as %s, so "+
+				"they would disconnect each other: use different client ids", other, s.ClientID)
 			continue
 		}
 		first[key] = s.ID

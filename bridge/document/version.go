@@ -21,7 +21,7 @@ func VersionOf(data []byte) (uint64, error) {
 		return 0, &Error{[]Problem{{p[0].Line, p[0].Message}}}
 	}
 	if _, ok := d.Begin(); !ok {
-		return 0, &Error{[]Problem{{1, "the file must hold members, as NAME: VALUE"}}}
+		return 0, &Error{[]Problem{{1, "the file must contain a mapping of NAME: VALUE fields"}}}
 	}
 	return v, nil
 }
@@ -32,19 +32,20 @@ func versionIn(d *strictyaml.Document) (uint64, *Problem) {
 	if !d.Has("/version") {
 		return 0, nil
 	}
-	what := "it is not a plain number"
+	what := "the value is not a plain number"
 	if _, _, text, ok := d.Scalar("version"); ok {
 		v, err := strconv.ParseUint(text, 10, 64)
 		switch {
 		case text == "":
-			what = "there is no value here"
+			what = "the value is empty"
 		case err == nil && v <= MaxVersion && strconv.FormatUint(v, 10) == text:
 			return v, nil
 		default:
-			what = fmt.Sprintf("%.80q is none", text)
+			what = fmt.Sprintf("%.80q is not valid", text)
 		}
 	}
-	return 0, &Problem{d.Line("/version"), fmt.Sprintf("version: %s: write a whole number from 0 to %d, in digits alone, or leave it out", what, int64(MaxVersion))}
+	return 0, &Problem{d.Line("/version"), fmt.Sprintf("version: %s: use a whole number from 0 to %d in decimal "+
+		"digits, or remove the field", what, int64(MaxVersion))}
 }
 
 // WithVersion returns data with its version set to v, inserting the field at the top if it is
@@ -67,7 +68,7 @@ func withVersion(data []byte, v uint64) ([]byte, error) {
 	if line, column, old, ok := d.Scalar("version"); ok {
 		at := offset(data, line, column)
 		if !bytes.HasPrefix(data[at:], []byte(old)) {
-			return nil, fmt.Errorf("the version on line %d is not where it seems to be", line)
+			return nil, fmt.Errorf("cannot locate the version value on line %d to update it", line)
 		}
 		return splice(data, at, len(old), number), nil
 	}

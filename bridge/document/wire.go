@@ -104,7 +104,7 @@ type duration time.Duration
 func (d *duration) UnmarshalText(text []byte) error {
 	v, err := time.ParseDuration(string(text))
 	if err != nil {
-		return fmt.Errorf("%q is no duration; write it with its unit, as 30s or 1h30m", text)
+		return fmt.Errorf("%q is not a valid duration; include a unit, as in 30s or 1h30m", text)
 	}
 	*d = duration(v)
 	return nil
@@ -153,7 +153,7 @@ type percent int
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (p *percent) UnmarshalText(text []byte) error {
-	bad := fmt.Errorf("%q is no share; write 0%% to 100%%, with up to two decimals", text)
+	bad := fmt.Errorf("%q is not a valid percentage; use 0%% to 100%%, with up to two decimals", text)
 	number, ok := strings.CutSuffix(string(text), "%")
 	if !ok {
 		return bad
@@ -185,9 +185,9 @@ func (f *file) UnmarshalText(text []byte) error {
 	switch {
 	case !ok:
 		// Do not quote the value, because it may be the secret itself.
-		return errors.New(`write the file's name behind "file:"; secrets do not belong into the document`)
+		return errors.New(`must be "file:" followed by a file name; do not put secrets in the document`)
 	case name == "":
-		return errors.New("the file has no name")
+		return errors.New("the file name is empty")
 	case len(name) > MaxTextBytes:
 		return fmt.Errorf("the file's name has more than %d bytes", MaxTextBytes)
 	}

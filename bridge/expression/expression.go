@@ -148,7 +148,7 @@ func (f *Filter) Takes(m *Message) (bool, error) {
 	}
 	b, ok := out.(types.Bool)
 	if !ok {
-		return false, fmt.Errorf("filter: it gave a %s, not true or false", out.Type().TypeName())
+		return false, fmt.Errorf("filter: the result is of type %s, but must be true or false", out.Type().TypeName())
 	}
 	return bool(b), nil
 }

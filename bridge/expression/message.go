@@ -93,11 +93,11 @@ func (p *Payload) Make(m *Message) ([]byte, error) {
 	}
 	native, err := out.ConvertToNative(types.JSONValueType)
 	if err != nil {
-		return nil, fmt.Errorf("payload: it gave a %s, which has no JSON form: %w", out.Type().TypeName(), err)
+		return nil, fmt.Errorf("payload: cannot encode a result of type %s as JSON: %w", out.Type().TypeName(), err)
 	}
 	value, ok := native.(*structpb.Value)
 	if !ok {
-		return nil, errors.New("payload: it has no JSON form")
+		return nil, errors.New("payload: cannot encode the result as JSON")
 	}
 	text, err := protojson.Marshal(value)
 	if err != nil {

@@ -34,13 +34,14 @@ func (h *Host) adopt(ctx context.Context, d *document.Document, row barrier.Row)
 	}
 	named, own := h.cfg.Baseline, d.Digest()
 	if named != "" && named != own {
-		h.setBaseline(barrier.BaselineFailed, "the deployment names %s, and the source holds %s", named, own)
-		return fmt.Errorf("the deployment names the document %s as the cohort's first, and the source holds %s: put that one into the source, or name this one", named, own)
+		h.setBaseline(barrier.BaselineFailed, "the configured baseline is %s, but the source holds %s", named, own)
+		return fmt.Errorf("the configured baseline is %s, but the source holds %s: save the baseline document to "+
+			"the source, or correct the baseline digest", named, own)
 	}
 	p := barrier.Pointer{Digest: barrier.Digest(own), Version: d.Version}
 	r := h.cfg.Rollouts
 	if err := r.Artefacts.Put(ctx, p.Digest, d.Canonical()); err != nil {
-		return fmt.Errorf("put the document: %w", err)
+		return fmt.Errorf("store the baseline document: %w", err)
 	}
 	outcome, err := r.Store.AdoptBaseline(ctx, p)
 	if err != nil {
@@ -52,7 +53,7 @@ func (h *Host) adopt(ctx context.Context, d *document.Document, row barrier.Row)
 		return h.judgeBaseline(now.Committed)
 	}
 	if named == "" {
-		h.setBaseline(barrier.BaselineSkipped, "the deployment names none; the first document that a member found is it: version %d, %s", d.Version, own)
+		h.setBaseline(barrier.BaselineSkipped, "no baseline is configured; using the first document found: version %d, %s", d.Version, own)
 		return nil
 	}
 	h.setBaseline(outcome, "version %d, %s", d.Version, own)
@@ -64,14 +65,15 @@ func (h *Host) adopt(ctx context.Context, d *document.Document, row barrier.Row)
 func (h *Host) judgeBaseline(c barrier.Pointer) error {
 	switch named := barrier.Digest(h.cfg.Baseline); {
 	case named == "":
-		h.setBaseline(barrier.BaselineSkipped, "the deployment names none; %v is committed", c)
+		h.setBaseline(barrier.BaselineSkipped, "no baseline is configured; %v is committed", c)
 	case c.Generation > 0:
-		h.setBaseline(barrier.BaselineSuperseded, "%v was committed since", c)
+		h.setBaseline(barrier.BaselineSuperseded, "%v was committed after the baseline", c)
 	case c.Digest == named:
 		h.setBaseline(barrier.BaselineVerified, "version %d, %s", c.Version, named)
 	default:
-		h.setBaseline(barrier.BaselineFailed, "the deployment names %s, and the cohort began with %s", named, c.Digest)
-		return fmt.Errorf("the deployment names the document %s as the cohort's first, and cohort %s began with %s: name that one, or start every member with another --cohort", named, h.cfg.Name, c.Digest)
+		h.setBaseline(barrier.BaselineFailed, "the configured baseline is %s, but the cohort began with %s", named, c.Digest)
+		return fmt.Errorf("the configured baseline is %s, but cohort %s began with %s: correct the baseline "+
+			"digest, or start every member with another --cohort", named, h.cfg.Name, c.Digest)
 	}
 	return nil
 }

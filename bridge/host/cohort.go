@@ -39,7 +39,7 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	r := h.cfg.Rollouts
 	memory, err := r.Slots.Load(ctx)
 	if err != nil {
-		return fmt.Errorf("the member's memory cannot be read: %w", err)
+		return fmt.Errorf("cannot read the member's saved state: %w", err)
 	}
 	if memory.Confirmed.IsZero() {
 		err = h.enter(ctx, d)
@@ -68,7 +68,7 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	h.mu.Lock()
-	h.cohort, h.phase, h.problem = c, Starting, "waits for what the cohort has committed"
+	h.cohort, h.phase, h.problem = c, Starting, "waiting for the cohort's committed document"
 	if h.rung = RungOf(d); !h.rung.cohort() {
 		h.rung = Coordinated // until the committed document is known
 	}
@@ -76,7 +76,7 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	h.mu.Unlock()
 	c.done.Go(func() { // start last: an immediate swap must overwrite the state set above
 		if err := c.member.Run(running); err != nil {
-			c.ended <- fmt.Errorf("another process has taken this member's place: %w", err)
+			c.ended <- fmt.Errorf("another process is using this member id: %w", err)
 		}
 	})
 	c.done.Go(func() { coordinator.Run(running) })
@@ -91,7 +91,7 @@ func (h *Host) enter(ctx context.Context, d *document.Document) error {
 	defer cancel()
 	row, err := r.Store.Current(call)
 	if err != nil {
-		return fmt.Errorf("the rollout store does not answer: %w", err)
+		return fmt.Errorf("cannot read the rollout store: %w", err)
 	}
 	members := make([]barrier.MemberID, len(d.Bridge.Cluster.Members))
 	for i, m := range d.Bridge.Cluster.Members {
@@ -103,7 +103,7 @@ func (h *Host) enter(ctx context.Context, d *document.Document) error {
 			return fmt.Errorf("set the cohort's roster: %w", err)
 		}
 		if row, err = r.Store.Current(call); err != nil {
-			return fmt.Errorf("the rollout store does not answer: %w", err)
+			return fmt.Errorf("cannot read the rollout store: %w", err)
 		}
 	}
 	if !slices.Equal(row.Roster.Members, members) {
@@ -207,7 +207,7 @@ func (p *prepared) Discard() {
 func (c *cohort) Converged(context.Context) (barrier.Health, error) {
 	running := c.h.Running()
 	if running == nil {
-		return barrier.Health{Detail: "nothing runs"}, nil
+		return barrier.Health{Detail: "no document is running"}, nil
 	}
 	return converged(running.Digest(), c.h.cfg.Runner.Status()), nil
 }
@@ -215,7 +215,7 @@ func (c *cohort) Converged(context.Context) (barrier.Health, error) {
 // converged derives the member's health from the runner's status.
 func converged(want document.Digest, s bridge.Status) barrier.Health {
 	if s.Digest != want {
-		return barrier.Health{Detail: "what runs is not what was swapped to"}
+		return barrier.Health{Detail: "the running document is not the one that was last applied"}
 	}
 	var missing []string
 	for _, x := range s.Sessions {

@@ -52,11 +52,13 @@ func (r Rung) cohort() bool { return r == Coordinated || r == Window }
 // ErrReplace is returned by Run when the process must exit and be replaced. This happens when a
 // clustered bridge's document is deleted from its source, or when the runner may not have stopped
 // completely.
-var ErrReplace = errors.New("this process is to be replaced by another")
+var ErrReplace = errors.New("this process must be restarted")
 
 // Instructions for changes that require a restart.
 const (
-	standaloneMode     = "a standalone bridge does not become a member of a cohort while it runs: stop it, and start the cohort"
-	replaceRefuse      = "to take it over, stop every member and then start them all: each runs what the source holds when it starts"
-	replaceCoordinated = "to take it over, leave it in the source, stop every member, and start all of them with another --cohort"
+	standaloneMode = "a standalone bridge cannot join a cohort while running: stop it and start the cohort"
+	replaceRefuse  = "to apply the change, stop every member and then start them all: each loads the " +
+		"source's document at startup"
+	replaceCoordinated = "to apply the change, leave it in the source, stop every member, and start all of them " +
+		"with another --cohort"
 )

@@ -93,7 +93,7 @@ func New(cfg Config) (*Host, error) {
 			return nil, errors.New("bridge: rollouts need a store, leases, artefacts and slots")
 		}
 		if cfg.Process.MemberID == "" {
-			return nil, errors.New("bridge: who takes part in rollouts needs a member id")
+			return nil, errors.New("bridge: coordinated rollouts need a member id")
 		}
 		store = &watched{Store: r.Store}
 		r.Store = store
@@ -109,7 +109,7 @@ func New(cfg Config) (*Host, error) {
 		cfg:      cfg,
 		watched:  store,
 		observer: &source.Observer{Source: cfg.Source, Poll: cfg.Poll, Timeout: cfg.Timeout, Now: cfg.Now},
-		phase:    Idle, problem: "the source has not answered yet",
+		phase:    Idle, problem: "the source has not responded yet",
 	}
 	h.outcomes.init()
 	return h, nil
@@ -143,7 +143,7 @@ func (h *Host) Run(ctx context.Context) error {
 			return h.shutDown()
 		}
 		if err != nil && ctx.Err() == nil {
-			h.cfg.Logger.Error("the bridge stops", "error", err)
+			h.cfg.Logger.Error("stopping the bridge", "error", err)
 			return errors.Join(err, h.shutDown())
 		}
 	}
@@ -256,7 +256,7 @@ func (h *Host) act(ctx context.Context, s sighting) error {
 			reason = h.whyRefused(s.doc)
 		}
 	case quiesce:
-		reason = "the document is gone from the source"
+		reason = "the document was deleted from the source"
 		err = h.quiesce(ctx, reason)
 	case leave:
 		h.mu.Lock()
@@ -267,7 +267,7 @@ func (h *Host) act(ctx context.Context, s sighting) error {
 			h.abandon(reason)
 			break
 		}
-		err = fmt.Errorf("%w: the document is gone from the source, and a clustered bridge does not run what nobody wants any more", ErrReplace)
+		err = fmt.Errorf("%w: the document was deleted from the source, which stops a clustered bridge", ErrReplace)
 	case propose:
 		h.mu.Lock()
 		h.want = s.doc
@@ -302,13 +302,14 @@ func (h *Host) create(ctx context.Context) (reason string) {
 		defer cancel()
 		memory, err := r.Slots.Load(call)
 		if err != nil {
-			return fmt.Sprintf("%s, and none is created: the member's memory cannot be read: %v", missing, err)
+			return fmt.Sprintf("%s, and the initial one is not created: cannot read the member's saved state: %v", missing, err)
 		}
 		had := !memory.Confirmed.IsZero()
 		if !had && h.cfg.Source.Shared() { // other members cannot have initialized an unshared source
 			row, err := r.Store.Current(call)
 			if err != nil {
-				return fmt.Sprintf("%s, and none is created: the rollout store does not say whether the cohort has run one: %v", missing, err)
+				return fmt.Sprintf("%s, and the initial one is not created: cannot check the rollout store for "+
+					"an earlier document: %v", missing, err)
 			}
 			had = !row.Committed.IsZero()
 		}
@@ -316,14 +317,15 @@ func (h *Host) create(ctx context.Context) (reason string) {
 			h.mu.Lock()
 			h.seen.verb = stayIdle // permanent, so do not retry
 			h.mu.Unlock()
-			return fmt.Sprintf("%s, and the initial one is not created: cohort %s has run one, and somebody has taken it away. To begin anew put a document into the source", missing, h.cfg.Name)
+			return fmt.Sprintf("%s, and the initial one is not created: cohort %s has run a document that was "+
+				"later deleted. To start again, save a document to the source", missing, h.cfg.Name)
 		}
 	}
 	defer h.observer.Nudge()
 	if _, err := h.cfg.Source.CreateIfAbsent(ctx, h.cfg.Initial); err != nil && !errors.Is(err, source.ErrExists) {
 		return fmt.Sprintf("the initial document could not be created: %v", err)
 	}
-	return missing + "; creates it"
+	return missing + "; creating the initial document"
 }
 
 // setVersion updates the version of running, if it is still the current document.
@@ -346,7 +348,7 @@ func (h *Host) whyRefused(d *document.Document) string {
 		return standaloneMode
 	}
 	change := document.Compare(running, d)
-	return fmt.Sprintf("a clustered bridge with rollout: refuse takes no change over while it runs (%s): %s", summary(change), replaceRefuse)
+	return fmt.Sprintf("a clustered bridge with rollout: refuse cannot apply changes while running (%s): %s", summary(change), replaceRefuse)
 }
 
 // summary lists the first five changed paths and counts the rest.

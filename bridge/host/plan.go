@@ -22,24 +22,24 @@ func PlanChange(old, next *document.Document) Plan {
 	modes := old != nil && old.Bridge.Mode != next.Bridge.Mode
 	switch {
 	case rung == NoRung:
-		p.How = "nothing runs: it would be the first"
+		p.How = "no document is running, so this would be the first"
 	case p.Change.Class == document.NoChange:
-		p.How = "it is what runs already"
+		p.How = "this document is already running"
 	case rung == Standalone && !modes:
-		p.How = "taken over while it runs"
+		p.How = "applied without restarting the bridge"
 		if p.Change.Class == document.Replacement {
-			p.How += "; what the broker keeps for a durable session as it was is left behind"
+			p.How += "; messages that the broker queued for the previous durable session are left behind"
 		}
 	case rung == Standalone:
 		p.Takes, p.How = false, standaloneMode
 	case rung == Refuse:
-		p.Takes, p.How = false, fmt.Sprintf("a clustered bridge with rollout: refuse takes no change over while it runs: %s", replaceRefuse)
+		p.Takes, p.How = false, fmt.Sprintf("a clustered bridge with rollout: refuse cannot apply changes while running: %s", replaceRefuse)
 	case p.Change.Class == document.Replacement:
-		p.Takes, p.How = false, "it is not put to the cohort: "+replaceCoordinated
+		p.Takes, p.How = false, "cannot be rolled out to a running cohort: "+replaceCoordinated
 	case rung == Window:
-		p.How = "put to the cohort, and on trial for " + old.Bridge.Cluster.ConfirmWindow.String() + " at most: every member keeps it, or none"
+		p.How = "coordinated rollout, on trial for " + old.Bridge.Cluster.ConfirmWindow.String() + " at most: every member keeps it, or none"
 	default:
-		p.How = "put to the cohort: every member takes it over, or none"
+		p.How = "coordinated rollout: every member applies it, or none"
 	}
 	return p
 }

@@ -45,16 +45,17 @@ func consider(c considered) (judgement, string) {
 	case ro != nil && ro.Open() && ro.Digest == digest:
 		return underway, fmt.Sprintf("%v is %s", ro.Ref, ro.State)
 	case !c.shared && ro != nil && ro.Open() && want.Version < ro.Version:
-		return behind, fmt.Sprintf("it is version %d, and the cohort is asked about version %d", want.Version, ro.Version)
+		return behind, fmt.Sprintf("the source has version %d, but the cohort is rolling out version %d", want.Version, ro.Version)
 	case ro != nil && ro.Open():
-		return waiting, fmt.Sprintf("another rollout is open: %v, of version %d, is %s", ro.Ref, ro.Version, ro.State)
+		return waiting, fmt.Sprintf("another rollout is open: %v (version %d) is %s", ro.Ref, ro.Version, ro.State)
 	case committed.IsZero():
 		return waiting, nothingCommitted
 	case c.running == nil || c.pointer != committed:
-		return waiting, "this member does not run yet what is committed"
+		return waiting, "this member is not running the committed document yet"
 	}
 	if ended := ending(c.head, digest, want.Version); ended != nil {
-		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s: save it again, which gives it a new version, to try again",
+		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s: to retry, save it again "+
+			"as a new version",
 			ended.State, ended.Version, ended.Generation, ended.Reason)
 	}
 	if !c.shared {
@@ -62,7 +63,7 @@ func consider(c considered) (judgement, string) {
 		case want.Version == committed.Version:
 			return rejected, fmt.Sprintf("version %d was committed with other content: give the document a higher version", want.Version)
 		case want.Version < committed.Version:
-			return behind, fmt.Sprintf("it is version %d, and version %d is committed", want.Version, committed.Version)
+			return behind, fmt.Sprintf("the source has version %d, but version %d is committed", want.Version, committed.Version)
 		}
 	}
 	if class := classify(c.running, want); class.Refused {
@@ -119,7 +120,7 @@ func (h *Host) deliberate(ctx context.Context, c *cohort, want *document.Documen
 	defer cancel()
 	view, err := r.Store.Look(call, barrier.MemberID(h.cfg.Process.MemberID))
 	if err != nil {
-		return waiting, fmt.Sprintf("the rollout store does not answer: %v", err), nil
+		return waiting, fmt.Sprintf("cannot read the rollout store: %v", err), nil
 	}
 	j, reason, ref := h.judge(c, want, view.Head)
 	if j != due {
@@ -158,7 +159,7 @@ func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (ju
 	defer cancel()
 	row, err := r.Store.Current(call)
 	if err != nil {
-		return waiting, fmt.Sprintf("the rollout store does not answer: %v", err), nil
+		return waiting, fmt.Sprintf("cannot read the rollout store: %v", err), nil
 	}
 	if j, reason, ref := h.judge(c, d, row.Head); j != due {
 		return j, reason, ref
@@ -167,7 +168,7 @@ func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (ju
 	// newer document since. Read the source again after the row to avoid proposing stale content.
 	if now, err := h.cfg.Source.Read(call); err != nil || !now.Equal(h.sighted()) {
 		h.observer.Nudge()
-		return waiting, "the source is looked at again", nil
+		return waiting, "waiting to read the source again", nil
 	}
 	terms := h.Running().Bridge.Cluster // not nil, because the proposal is due
 	p := barrier.Proposal{Proposer: h.cfg.Process.MemberID, Version: d.Version, Deadline: terms.Deadline}
@@ -187,5 +188,5 @@ func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (ju
 	case errors.Is(err, barrier.ErrInvalid):
 		return rejected, err.Error(), nil
 	}
-	return waiting, fmt.Sprintf("it could not be proposed: %v", err), nil
+	return waiting, fmt.Sprintf("the document could not be proposed: %v", err), nil
 }

@@ -48,7 +48,7 @@ func (e *RefusedError) Error() string { return e.Reason }
 // *RefusedError, *barrier.OpenError, source.ErrVersion, source.ErrMissing and source.ErrExists.
 func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, error) {
 	if (o.IfVersion == nil) != o.Create {
-		return Outcome{}, fmt.Errorf("bridge: a document is saved over a version, or created")
+		return Outcome{}, fmt.Errorf("bridge: set exactly one of PutOptions.IfVersion and PutOptions.Create")
 	}
 	parse := func(b []byte) (*document.Document, error) { return document.ParseFor(b, h.cfg.Process) }
 	if o.ForReplacement {
@@ -101,7 +101,7 @@ func (h *Host) admit(ctx context.Context, running, d *document.Document, c docum
 		defer cancel()
 		p, err := h.cfg.Runner.Prepare(building, d)
 		if err != nil {
-			return &RefusedError{Reason: fmt.Sprintf("it cannot be built: %v", err), Change: c}
+			return &RefusedError{Reason: fmt.Sprintf("the document cannot be built: %v", err), Change: c}
 		}
 		p.Discard()
 		return nil
@@ -116,7 +116,7 @@ func (h *Host) admit(ctx context.Context, running, d *document.Document, c docum
 	defer cancel()
 	view, err := r.Store.Look(call, barrier.MemberID(h.cfg.Process.MemberID))
 	if err != nil {
-		return fmt.Errorf("the rollout store does not answer: %w", err)
+		return fmt.Errorf("cannot read the rollout store: %w", err)
 	}
 	if ro := view.Rollout; ro != nil && ro.Open() {
 		return &barrier.OpenError{Rollout: *ro}
@@ -144,7 +144,7 @@ func (o *outcomes) tell(out Outcome) {
 // of waits until version has an outcome other than waiting, or is superseded. If ctx ends first, it
 // returns the latest known outcome.
 func (o *outcomes) of(ctx context.Context, version uint64) Outcome {
-	known := Outcome{Version: version, Verb: string(waiting), Reason: "this member has not looked at it yet"}
+	known := Outcome{Version: version, Verb: string(waiting), Reason: "this member has not processed the document yet"}
 	for {
 		o.mu.Lock()
 		last, next := o.last, o.next
@@ -154,7 +154,7 @@ func (o *outcomes) of(ctx context.Context, version uint64) Outcome {
 				return known
 			}
 		} else if last.Version > version {
-			return Outcome{Version: version, Verb: string(behind), Reason: fmt.Sprintf("version %d was saved over it", last.Version)}
+			return Outcome{Version: version, Verb: string(behind), Reason: fmt.Sprintf("superseded by version %d", last.Version)}
 		}
 		select {
 		case <-next:

@@ -55,10 +55,10 @@ func (h *Host) install(ctx context.Context, d *document.Document) string {
 	defer cancel()
 	p, err := h.cfg.Runner.Prepare(building, d)
 	if err != nil {
-		return fmt.Sprintf("it cannot be built: %v", err)
+		return fmt.Sprintf("the document cannot be built: %v", err)
 	}
 	if err := h.swap(ctx, p, d); err != nil {
-		return fmt.Sprintf("it cannot be taken over: %v", err)
+		return fmt.Sprintf("the document cannot be applied: %v", err)
 	}
 	return ""
 }
@@ -127,7 +127,7 @@ func (h *Host) stopRunning(ctx context.Context) error {
 	defer cancel()
 	if err := h.cfg.Runner.Drain(draining); err != nil {
 		// Delivery is at least once: sources redeliver unacknowledged messages.
-		h.cfg.Logger.Warn("not everything was delivered; its sources will send it again", "error", err)
+		h.cfg.Logger.Warn("drain incomplete; sources will redeliver the remaining messages", "error", err)
 	}
 	return h.stopRunner(ctx, time.Until(end))
 }
@@ -136,7 +136,7 @@ func (h *Host) stopRunner(ctx context.Context, limit time.Duration) error {
 	limited, cancel := context.WithTimeout(ctx, max(limit, leastStop))
 	defer cancel()
 	if err := h.cfg.Runner.Stop(limited); err != nil {
-		return fmt.Errorf("it is not sure that everything has stopped: %w", err)
+		return fmt.Errorf("some sessions or routes may still be running: %w", err)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (h *Host) shutDown() error {
 	err = errors.Join(err, h.stopRunning(ctx))
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.phase, h.problem = Stopping, "the process ends"
+	h.phase, h.problem = Stopping, "the process is shutting down"
 	h.running = nil
 	return err
 }
@@ -156,7 +156,7 @@ func (h *Host) shutDown() error {
 // abandon leaves the cohort before any document has run.
 func (h *Host) abandon(why string) {
 	if err := h.leaveCohort(); err != nil {
-		h.cfg.Logger.Warn("leave the cohort", "error", err)
+		h.cfg.Logger.Warn("could not leave the cohort", "error", err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -107,7 +107,8 @@ func (h *Host) Status() Status {
 	if c != nil {
 		s.Rollout = h.rolloutStatus(c.member.Status(), b)
 		if h.watched.emptied() && !s.Rollout.Confirmed.IsZero() {
-			s.Rollout.Diverged = fmt.Sprintf("%s, and this member has confirmed %v: it is another store than the cohort's, or was emptied; give every member the cohort's, or start all of them with another --cohort",
+			s.Rollout.Diverged = fmt.Sprintf("%s, but this member has confirmed %v: it is the wrong store, or "+
+				"was emptied; point every member at the cohort's store, or start all of them with another --cohort",
 				nothingCommitted, s.Rollout.Confirmed)
 		}
 		s.Degraded = append(s.Degraded, s.Rollout.degraded()...)
@@ -139,10 +140,10 @@ func (h *Host) rolloutStatus(m barrier.Status, b baseline) *RolloutStatus {
 func (r *RolloutStatus) degraded() []string {
 	var all []string
 	if r.Stale {
-		all = append(all, "the rollout store does not answer")
+		all = append(all, "the rollout store is not responding")
 	}
 	if r.TerminalReason != "" {
-		all = append(all, "cannot run what is decided: "+r.TerminalReason)
+		all = append(all, "cannot run the decided version: "+r.TerminalReason)
 	}
 	if r.Diverged != "" {
 		all = append(all, r.Diverged)

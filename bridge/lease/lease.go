@@ -107,7 +107,7 @@ func (k *Keeper) Run(ctx context.Context, hold func(ctx context.Context)) {
 			k.set(Standing{Holder: name})
 		default:
 			k.set(Standing{Err: err.Error()})
-			k.Log.Warn("the lease of an exclusive session cannot be had", "error", err)
+			k.Log.Warn("cannot acquire the lease for an exclusive session", "error", err)
 		}
 		wait(ctx, k.ttl()/6)
 	}
@@ -147,7 +147,7 @@ func (k *Keeper) term(ctx context.Context, leases barrier.Leases, holder string,
 	fence := time.AfterFunc(time.Until(asked.Add(ttl-ttl/3)), stop)
 	defer fence.Stop()
 	k.set(Standing{Held: true})
-	k.Log.Info("holds the lease of an exclusive session", "token", uint64(l.Token))
+	k.Log.Info("acquired the lease for an exclusive session", "token", uint64(l.Token))
 	var work sync.WaitGroup
 	work.Go(func() { hold(holding) })
 	lost := k.renew(holding, leases, l, fence)
@@ -155,13 +155,13 @@ func (k *Keeper) term(ctx context.Context, leases barrier.Leases, holder string,
 	work.Wait()
 	k.set(Standing{})
 	if lost != nil {
-		k.Log.Warn("the lease of an exclusive session is lost; the session is stopped", "token", uint64(l.Token), "error", lost)
+		k.Log.Warn("lost the lease for an exclusive session; stopped the session", "token", uint64(l.Token), "error", lost)
 	}
 	if !errors.Is(lost, barrier.ErrLost) {
 		give, cancel := context.WithTimeout(context.WithoutCancel(ctx), ttl/3)
 		defer cancel()
 		if err := leases.Release(give, l); err != nil && !errors.Is(err, barrier.ErrLost) {
-			k.Log.Warn("the lease cannot be given back; it runs out", "error", err)
+			k.Log.Warn("cannot release the lease; it will expire", "error", err)
 		}
 	}
 	return nil
@@ -183,7 +183,7 @@ func (k *Keeper) renew(holding context.Context, leases barrier.Leases, l barrier
 			last = nil
 		case err == nil:
 			// The fence fired during the call, so the session is stopping despite the renewal.
-			return errors.New("the store was too slow")
+			return errors.New("the store renewed the lease too late")
 		case errors.Is(err, barrier.ErrLost):
 			return err
 		default:

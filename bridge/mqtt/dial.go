@@ -34,7 +34,7 @@ func (d dialer) dial(ctx context.Context) (net.Conn, error) {
 	case "ws", "wss":
 		return d.webSocket(ctx)
 	}
-	return nil, fmt.Errorf("%s is no scheme of MQTT", d.url.Scheme)
+	return nil, fmt.Errorf("unsupported MQTT URL scheme %s", d.url.Scheme)
 }
 
 // webSocket dials MQTT over WebSocket (MQTT 5.0 §6).
@@ -51,7 +51,7 @@ func (d dialer) webSocket(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 	if c.Subprotocol() != "mqtt" {
-		return nil, errors.Join(errors.New("the server does not speak MQTT over WebSocket"), c.CloseNow())
+		return nil, errors.Join(errors.New("the server does not support MQTT over WebSocket"), c.CloseNow())
 	}
 	c.SetReadLimit(session.MaxMessageBytes + 16)
 	// The connection must outlive the dial context. Only Close ends it.

@@ -56,7 +56,7 @@ func (s *Session) rejected(o *outgoing, p packet, final bool, done *after) {
 		return
 	}
 	o.Retried()
-	s.err = "the broker does not take messages: " + reason
+	s.err = "the broker is rejecting messages: " + reason
 	if suspect || o.tries >= attempts {
 		o.stalled = reason
 	}
@@ -142,7 +142,8 @@ func (s *Session) failedAlone(o *outgoing, err error, done *after) {
 		giveUp(session.ErrStopped)
 	case o.NoDeadLetter:
 	case atFault:
-		giveUp(&session.Refusal{Reason: fmt.Sprintf("the connection ended %d times in a row when it was sent alone: %v", o.ends, err)})
+		giveUp(&session.Refusal{Reason: fmt.Sprintf("the connection ended %d times in a row with only this "+
+			"message in flight: %v", o.ends, err)})
 	case o.ends%aloneEnds == 0 && len(out.queue) > 1:
 		// Send a later message first to test the link. It may be bad too, so pick another each time.
 		i := 1 + (o.ends/aloneEnds-1)%(len(out.queue)-1)

@@ -103,7 +103,7 @@ func (s *Session) take(l *link, p packet) {
 	}
 	s.mu.Unlock()
 	if left == 0 {
-		s.cfg.Log.Warn("a message came that no route takes; it is acknowledged", "session", s.cfg.Session.ID, "topic", p.msg.Topic)
+		s.cfg.Log.Warn("received a message that matches no route; acknowledging it", "session", s.cfg.Session.ID, "topic", p.msg.Topic)
 		return
 	}
 	settle := func() { // called once per sink

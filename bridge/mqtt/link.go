@@ -155,7 +155,7 @@ func (s *Session) ping(l *link) {
 }
 
 // errLeft indicates that the connection was closed locally.
-var errLeft = errors.New("it was left")
+var errLeft = errors.New("the bridge closed the connection")
 
 // read handles incoming packets until the connection is lost.
 func (s *Session) read(l *link) error {
@@ -165,7 +165,7 @@ func (s *Session) read(l *link) error {
 		}
 		p, err := s.codec.read(l.r, s.cfg.Now)
 		if err != nil {
-			return fmt.Errorf("the connection is lost: %w", err)
+			return fmt.Errorf("connection lost: %w", err)
 		}
 		if err := s.handle(l, p); err != nil {
 			return err
@@ -195,7 +195,7 @@ func (s *Session) handle(l *link, p packet) error {
 	case disconnect:
 		return &disconnectError{p.reason, s.codec.why(p.kind, p.reason, p.text)}
 	default:
-		return fmt.Errorf("%w: one of type %d", errMalformed, p.kind)
+		return fmt.Errorf("%w: unexpected packet type %d", errMalformed, p.kind)
 	}
 	return nil
 }

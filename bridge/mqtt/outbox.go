@@ -175,11 +175,11 @@ func (l *link) refuses(m *session.Message) string {
 	size := uint32(len(m.Topic) + len(m.Payload) + publish5Size(m) + 16)
 	switch {
 	case l.maximumPacket > 0 && size > l.maximumPacket:
-		return fmt.Sprintf("the message has about %d bytes, and the broker takes %d", size, l.maximumPacket)
+		return fmt.Sprintf("the message has about %d bytes, but the broker's limit is %d", size, l.maximumPacket)
 	case size > session.MaxMessageBytes:
 		return fmt.Sprintf("the message has about %d bytes, more than %d", size, session.MaxMessageBytes)
 	case m.Retain && l.noRetain:
-		return "the broker keeps no retained messages"
+		return "the broker does not support retained messages"
 	}
 	return l.unspeakable(m)
 }

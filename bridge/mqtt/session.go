@@ -50,7 +50,7 @@ func New(cfg session.Config) (*Session, error) {
 	d := cfg.Session
 	u, err := url.Parse(d.URL)
 	if err != nil {
-		return nil, fmt.Errorf("session %s: its URL cannot be read", d.ID)
+		return nil, fmt.Errorf("session %s: invalid URL", d.ID)
 	}
 	credentials, err := cfg.Secrets.Credentials(d)
 	config, tlsErr := cfg.Secrets.TLS(d)
@@ -157,11 +157,11 @@ func (s *Session) introduce(l *link) (packet, error) {
 	ack, err := s.codec.read(l.r, s.cfg.Now)
 	switch {
 	case err != nil:
-		return ack, fmt.Errorf("the broker did not answer: %w", err)
+		return ack, fmt.Errorf("read CONNACK from the broker: %w", err)
 	case ack.kind != connack:
-		return ack, fmt.Errorf("%w: the first of them is not CONNACK", errMalformed)
+		return ack, fmt.Errorf("%w: the first packet is not CONNACK", errMalformed)
 	case ack.reason != 0:
-		return ack, fmt.Errorf("the broker refused: %s", s.codec.why(ack.kind, ack.reason, ack.text))
+		return ack, fmt.Errorf("the broker refused the connection: %s", s.codec.why(ack.kind, ack.reason, ack.text))
 	}
 	return ack, nil
 }
@@ -252,7 +252,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	}
 	st.Converged = s.state == bridge.Connected
 	if !st.Converged {
-		st.Detail = "it is not connected"
+		st.Detail = "not connected"
 		if s.err != "" {
 			st.Detail += ": " + s.err
 		}

@@ -119,11 +119,11 @@ func (s *Session) granted(p packet) {
 	}
 	if code := p.granted[0]; code >= 0x80 {
 		sub.err = s.codec.why(p.kind, code, p.text)
-		s.cfg.Log.Warn("a subscription is refused", "session", s.cfg.Session.ID, "filter", sub.wire, "error", sub.err)
+		s.cfg.Log.Warn("the broker rejected a subscription", "session", s.cfg.Session.ID, "filter", sub.wire, "error", sub.err)
 	} else {
 		sub.granted = int(code)
 		if sub.granted != sub.QoS {
-			sub.err = fmt.Sprintf("QoS %d was asked for, and %d is granted", sub.QoS, sub.granted)
+			sub.err = fmt.Sprintf("requested QoS %d, but the broker granted %d", sub.QoS, sub.granted)
 		}
 	}
 }

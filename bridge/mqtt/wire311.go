@@ -55,7 +55,7 @@ func (codec311) read(r *bufio.Reader, _ func() time.Time) (packet, error) {
 		}
 		return p, nil
 	}
-	return p, fmt.Errorf("%w: a client is not sent packets of type %d", errMalformed, p.kind)
+	return p, fmt.Errorf("%w: packet type %d must not be sent to a client", errMalformed, p.kind)
 }
 
 func (codec311) connect(w *bytes.Buffer, c connect) {
@@ -95,5 +95,5 @@ func (codec311) why(kind, reason byte, _ string) string {
 			return fmt.Sprintf("%s (%d)", words, reason)
 		}
 	}
-	return fmt.Sprintf("it gives no reason (0x%02X)", reason)
+	return fmt.Sprintf("no reason given (0x%02X)", reason)
 }

@@ -82,7 +82,7 @@ func other5(p packet, b []byte) (packet, error) {
 	case *packets.Disconnect:
 		p.reason, p.text = c.ReasonCode, c.Properties.ReasonString
 	default:
-		return p, fmt.Errorf("%w: a client is not sent %s", errMalformed, control.PacketType())
+		return p, fmt.Errorf("%w: %s must not be sent to a client", errMalformed, control.PacketType())
 	}
 	return p, nil
 }
@@ -256,7 +256,7 @@ func (codec5) why(kind, reason byte, text string) string {
 		words = (&packets.Pubrec{ReasonCode: reason}).Reason()
 	}
 	if words == "" {
-		words = "it gives no reason"
+		words = "no reason given"
 	}
 	if text != "" {
 		words = text + "; " + words

@@ -164,11 +164,11 @@ func streamOf(ctx context.Context, js jetstream.JetStream, subjects string) (str
 	slices.Sort(all)
 	switch err := list.Err(); {
 	case err != nil:
-		return "", fmt.Errorf("which stream has %s is not known: %w", subjects, err)
+		return "", fmt.Errorf("look up the stream for %s: %w", subjects, err)
 	case len(all) == 0:
-		return "", fmt.Errorf("no stream has %s", subjects)
+		return "", fmt.Errorf("no stream matches %s", subjects)
 	case len(all) > 1:
-		return "", fmt.Errorf("several streams have %s: %s: name one of them in from.stream", subjects, strings.Join(all, ", "))
+		return "", fmt.Errorf("several streams match %s: %s: name one of them in from.stream", subjects, strings.Join(all, ", "))
 	}
 	return all[0], nil
 }

@@ -162,7 +162,7 @@ func (s *Session) hear(ctx context.Context, js jetstream.JetStream, o *outgoing)
 	s.mu.Unlock()
 	ambiguous := denied // the cause may be the account or the server
 	if denied {
-		err = &session.Refusal{Reason: "the server does not allow the subject " + o.Topic + ": it is not allowed to this user"}
+		err = &session.Refusal{Reason: "the server does not allow the subject " + o.Topic + ": this user lacks publish permission"}
 	} else {
 		select {
 		case <-o.future.Ok():
@@ -248,7 +248,7 @@ func (s *Session) final(ctx context.Context, js jetstream.JetStream, o *outgoing
 	var api *jetstream.APIError
 	switch {
 	case errors.Is(err, nats.ErrMaxPayload):
-		return fmt.Sprintf("the message has %d bytes, more than the server takes", len(o.Payload))
+		return fmt.Sprintf("the message has %d bytes, which exceeds the server's limit", len(o.Payload))
 	case errors.Is(err, nats.ErrBadSubject):
 		return "the subject cannot be sent: " + err.Error()
 	case errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamMessageExceedsMaximum || api.ErrorCode == headersTooLarge):

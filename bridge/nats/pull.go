@@ -90,7 +90,7 @@ func (s *Session) pull(ctx context.Context, nc *nats.Conn, stream string, c *con
 				s.consumes(c, true, nil)
 				continue
 			}
-			s.consumes(c, false, errors.New("the server gives no sign of life; it is asked again"))
+			s.consumes(c, false, errors.New("no heartbeat from the server; sending a new pull request"))
 			left.Store(0)
 		case <-done:
 			if ctx.Err() != nil {
@@ -115,14 +115,14 @@ func ended(m *nats.Msg) (bool, error) {
 			return true, nil
 		}
 	}
-	return true, fmt.Errorf("the server says: %s (%s)", text, code)
+	return true, fmt.Errorf("the server rejected the pull request: %s (%s)", text, code)
 }
 
 // deliver passes one message to the route.
 func (s *Session) deliver(c *consumer, m *nats.Msg) {
 	meta, err := m.Metadata()
 	if err != nil {
-		s.note(fmt.Errorf("a message came without its place in the stream: %w", err))
+		s.note(fmt.Errorf("received a message without valid stream metadata: %w", err))
 		return
 	}
 	at, t := place{meta.Sequence.Stream, meta.Timestamp}, &taken{m.Reply}

@@ -264,7 +264,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	}
 	st.Converged = s.state == bridge.Connected
 	if !st.Converged {
-		st.Detail = "it is not connected"
+		st.Detail = "not connected"
 		if s.err != "" {
 			st.Detail += ": " + s.err
 		}
@@ -274,7 +274,7 @@ func (s *Session) Status() bridge.SessionStatus {
 		if !c.ready {
 			sub.Granted = -1
 			if st.Converged {
-				st.Converged, st.Detail = false, fmt.Sprintf("the consumer of %s is not there yet", sub.Filter)
+				st.Converged, st.Detail = false, fmt.Sprintf("the consumer for %s is not ready", sub.Filter)
 				if c.err != "" {
 					st.Detail += ": " + c.err
 				}

@@ -109,7 +109,7 @@ func (r *Route) bury(w *work, why error) {
 		}
 		r.cfg.Dead.Send(out)
 	default:
-		r.cfg.Log.Warn("a message is refused for good and dropped: the route has no place for dead letters",
+		r.cfg.Log.Warn("dropping a permanently rejected message: the route has no dead_letter",
 			"route", r.cfg.Route.ID, "topic", d.Topic, "bytes", len(d.Payload), "reason", reason)
 		r.drop(w, reason)
 	}
@@ -145,25 +145,26 @@ func (r *Route) unwritten(letters int, err error) {
 	}
 	r.mu.Unlock()
 	if err == nil {
-		r.cfg.Log.Info("dead letters are written again", "route", r.cfg.Route.ID, "letters", letters)
+		r.cfg.Log.Info("resumed writing dead letters", "route", r.cfg.Route.ID, "letters", letters)
 		return
 	}
-	r.cfg.Log.Warn("dead letters cannot be written; it is tried again", "route", r.cfg.Route.ID, "letters", letters, "error", err)
+	r.cfg.Log.Warn("cannot write dead letters; retrying", "route", r.cfg.Route.ID, "letters", letters, "error", err)
 }
 
 // mended logs the repair of an incomplete last line in the dead-letter file. A crash, power failure
 // or full disk can leave one.
 func (r *Route) mended(torn durable.Torn) {
-	text := "a dead-letter file ended in part of a letter, which is cut off: its message was not acknowledged, and its source delivers it again"
+	text := "removed an incomplete record from the end of a dead-letter file; the source will redeliver its " +
+		"unacknowledged message"
 	if !torn.Cut {
-		text = "a dead-letter file ended in a line without its end, which is kept as a line"
+		text = "added a missing newline at the end of a dead-letter file"
 	}
 	r.cfg.Log.Warn(text, "route", r.cfg.Route.ID, "file", r.cfg.Route.DeadLetter.File, "bytes", torn.Size, "begins", session.Escape(torn.Begin))
 }
 
 // lost drops a message that the dead-letter destination also rejected.
 func (r *Route) lost(w *work, reason string, err error) {
-	r.cfg.Log.Warn("a message is refused for good, its place for dead letters refuses it too, and it is dropped",
+	r.cfg.Log.Warn("dropping a permanently rejected message: the dead-letter destination also rejected it",
 		"route", r.cfg.Route.ID, "topic", w.d.Topic, "bytes", len(w.d.Payload), "reason", reason, "error", err)
 	r.mu.Lock()
 	r.err = "dead letter: " + err.Error()
@@ -174,7 +175,7 @@ func (r *Route) lost(w *work, reason string, err error) {
 // Abandon logs and drops the messages left by a removed route.
 func (r *Route) Abandon(left []*session.Delivery) {
 	for _, d := range left {
-		r.cfg.Log.Warn("a message was not confirmed when its route was removed; it is dropped", "route", r.cfg.Route.ID, "topic", d.Topic)
+		r.cfg.Log.Warn("dropping an unconfirmed message because its route was removed", "route", r.cfg.Route.ID, "topic", d.Topic)
 		d.Drop("its route was removed")
 	}
 }

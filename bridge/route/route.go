@@ -197,7 +197,7 @@ func (r *Route) take(d *session.Delivery) {
 		if !r.stopped {
 			r.counts.taken++
 			r.counts.refused++
-			r.err = "messages of QoS 0 come faster than the target takes them: they are dropped"
+			r.err = "dropping QoS 0 messages because they arrive faster than the target accepts them"
 		}
 		r.mu.Unlock()
 		if d.QoS == 0 {
@@ -437,7 +437,7 @@ func (r *Route) Status() bridge.RouteStatus {
 	rise := (share(c, r.marked) - r.share) * 10000
 	if margin := float64(r.cfg.Route.HealthMargin); rise > margin {
 		s.Converged = false
-		s.Detail = fmt.Sprintf("the target refuses %.2f%% of the messages, %.2f%% before: %s", share(c, r.marked)*100, r.share*100, r.err)
+		s.Detail = fmt.Sprintf("the target rejects %.2f%% of messages, up from %.2f%%: %s", share(c, r.marked)*100, r.share*100, r.err)
 	}
 	return s
 }

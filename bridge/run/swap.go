@@ -69,7 +69,7 @@ func (p *prepared) Swap(ctx context.Context) error {
 	if err := p.endSessions(ctx); err != nil {
 		// Continuing is safe. The broker allows one connection per client ID, and a lease that is
 		// still held makes the new session wait.
-		r.o.Logger.Warn("what takes a session's place starts beside it", "error", err)
+		r.o.Logger.Warn("an old session has not stopped; starting its replacement anyway", "error", err)
 	}
 	p.install(priors, shares)
 	return nil
@@ -134,7 +134,7 @@ func (p *prepared) drain(ctx context.Context, leaving []going) {
 				g.route.Pause()
 			}
 			if err := g.route.Wait(limited); err != nil {
-				p.r.o.Logger.Warn("a route that changes has unconfirmed messages", "error", err)
+				p.r.o.Logger.Warn("a changed route still has unconfirmed messages after draining", "error", err)
 			}
 		})
 	}

@@ -48,7 +48,7 @@ func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 	case document.HTTP:
 		u.s, err = webhook.New(cfg)
 	default:
-		err = fmt.Errorf("session %s: there is no kind %q", d.ID, d.Kind)
+		err = fmt.Errorf("session %s: unknown kind %q", d.ID, d.Kind)
 	}
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (u *unit) end(ctx context.Context) error {
 		select {
 		case <-u.done:
 		case <-ctx.Done():
-			return fmt.Errorf("session %s does not stop: %w", u.doc.ID, ctx.Err())
+			return fmt.Errorf("session %s did not stop: %w", u.doc.ID, ctx.Err())
 		}
 	}
 	u.s.Close()
@@ -122,9 +122,9 @@ func (u *unit) status() bridge.SessionStatus {
 	}
 	s.State, s.Holder, s.Converged, s.Detail = bridge.Standby, standing.Holder, standing.Holder != "", ""
 	if !s.Converged {
-		s.Detail = "nobody is known to hold the session"
+		s.Detail = "no member is known to hold the session"
 		if standing.Err != "" {
-			s.Detail, s.LastError = "whether another member holds the session is not known: "+standing.Err, standing.Err
+			s.Detail, s.LastError = "cannot determine whether another member holds the session: "+standing.Err, standing.Err
 		}
 	}
 	return s

@@ -72,22 +72,24 @@ func (s Secrets) Credentials(session document.Session) (Credentials, error) {
 	}
 	if bytes.Contains(data, natsMark) {
 		if session.Kind != document.NATS {
-			return c, fmt.Errorf("credentials: %s is of NATS, and session %s is of kind %s", path, session.ID, session.Kind)
+			return c, fmt.Errorf("credentials: %s is a NATS credentials file, but session %s is of kind %s", path, session.ID, session.Kind)
 		}
 		return Credentials{File: path}, nil
 	}
 	d := strictyaml.Read(data)
 	p := append(d.Problems(), d.Decode(&c)...)
 	if len(p) > 0 {
-		return Credentials{}, fmt.Errorf("credentials: %s, line %d: write username:, password: and token: there, those that are needed, with each value in single quotes", path, p[0].Line)
+		return Credentials{}, fmt.Errorf("credentials: %s, line %d: use only the fields username, password and "+
+			"token, with each value in single quotes", path, p[0].Line)
 	}
 	switch {
 	case c.IsZero():
-		return c, fmt.Errorf("credentials: %s names no username, password or token", path)
+		return c, fmt.Errorf("credentials: %s contains no username, password or token", path)
 	case c.Token != "" && (c.Username != "" || c.Password != ""):
 		return c, fmt.Errorf("credentials: %s has a token and a username: only one of them can be sent", path)
 	case c.Token != "" && session.Kind == document.MQTT:
-		return c, fmt.Errorf("credentials: %s has a token, and MQTT sends a username and password: write it as the password", path)
+		return c, fmt.Errorf("credentials: %s has a token, but MQTT uses a username and password: set the token "+
+			"as the password", path)
 	case c.Password != "" && c.Username == "" && session.Protocol != document.MQTT5:
 		return c, fmt.Errorf("credentials: %s has a password without a username", path)
 	}

@@ -204,7 +204,7 @@ func (c *Config) Keep(ctx context.Context, connection func(context.Context) (hel
 			attempt = 1
 		}
 		note(bridge.Connecting, err)
-		c.Log.Warn("session is not connected; it tries again", "session", c.Session.ID, "error", err)
+		c.Log.Warn("session is not connected; retrying", "session", c.Session.ID, "error", err)
 		c.Backoff.Wait(ctx, attempt)
 	}
 	note(bridge.Stopping, nil)

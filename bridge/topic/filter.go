@@ -25,10 +25,10 @@ func ParseFilter(s Style, text string) (Filter, error) {
 	for i, l := range levels {
 		switch {
 		case l == s.Rest && i < len(levels)-1:
-			return Filter{}, fmt.Errorf("%q stands for all that follows, so it must be the last level", s.Rest)
+			return Filter{}, fmt.Errorf("%q matches all remaining levels, so it must be the last level", s.Rest)
 		case l == s.One, l == s.Rest:
 		case strings.Contains(l, s.One), strings.Contains(l, s.Rest):
-			return Filter{}, fmt.Errorf("level %q: a wildcard stands for a whole level", l)
+			return Filter{}, fmt.Errorf("level %q: a wildcard must occupy a whole level", l)
 		}
 	}
 	if s == MQTT && levels[0] == "$share" {
@@ -46,11 +46,11 @@ func CheckTopic(s Style, text string) error {
 	}
 	for _, l := range levels {
 		if strings.Contains(l, s.One) || strings.Contains(l, s.Rest) {
-			return fmt.Errorf("level %q: a topic that is sent to has no wildcards", l)
+			return fmt.Errorf("level %q: a destination topic must not contain wildcards", l)
 		}
 	}
 	if s == NATS && slices.Contains(commands, levels[0]) {
-		return fmt.Errorf("%s is the server's own: what is sent there is a command", levels[0])
+		return fmt.Errorf("%s is reserved for NATS commands and replies", levels[0])
 	}
 	return nil
 }

@@ -43,11 +43,11 @@ func ParseTemplate(text string, captures int) (Template, error) {
 			literal.WriteByte(c)
 			i += 2
 		case c == '}':
-			return Template{}, errors.New(`a "}" without its "{"; a brace itself is written twice`)
+			return Template{}, errors.New(`unmatched "}"; write "}}" for a literal brace`)
 		case c == '{':
 			end := strings.IndexByte(text[i:], '}')
 			if end < 0 {
-				return Template{}, errors.New(`a "{" without its "}"; a brace itself is written twice`)
+				return Template{}, errors.New(`unmatched "{"; write "{{" for a literal brace`)
 			}
 			n, err := captureOf(text[i+1:i+end], captures)
 			if err != nil {
@@ -72,11 +72,11 @@ func captureOf(name string, captures int) (int, error) {
 	n, err := strconv.Atoi(name)
 	switch {
 	case err != nil || n < 1 || strconv.Itoa(n) != name:
-		return 0, fmt.Errorf("{%s} is neither {topic} nor the number of a wildcard, as {1}", name)
+		return 0, fmt.Errorf("{%s} is neither {topic} nor a wildcard number such as {1}", name)
 	case n > captures && captures == 0:
-		return 0, fmt.Errorf("{%d}: the filter that messages come by has no wildcard", n)
+		return 0, fmt.Errorf("{%d}: the source topic filter has no wildcard", n)
 	case n > captures:
-		return 0, fmt.Errorf("{%d}: the filter that messages come by has %d wildcards", n, captures)
+		return 0, fmt.Errorf("{%d}: the source topic filter has %d wildcards", n, captures)
 	}
 	return n, nil
 }
@@ -108,7 +108,8 @@ func (t Template) Topic(from, to Style, topic string, captures [][]string) (stri
 		return "", fmt.Errorf("topic %q: %w", out, err)
 	}
 	if strings.HasPrefix(out, "$") && t.begins(captures) > 0 {
-		return "", fmt.Errorf("topic %q: what begins with \"$\" is the broker's own, and a wildcard does not lead there: write it into the topic if it is meant", out)
+		return "", fmt.Errorf("topic %q: a leading \"$\" is reserved for the broker and must not come from a "+
+			"wildcard: write it literally in the target topic if you intend it", out)
 	}
 	return out, nil
 }
@@ -135,7 +136,7 @@ func (p part) crosses(from, to Style, topic string, captures [][]string) error {
 	}
 	for _, level := range levels {
 		if strings.Contains(level, to.Separator) {
-			return fmt.Errorf("the level %q would be several where %q separates them", level, to.Separator)
+			return fmt.Errorf("the level %q contains the target's separator %q", level, to.Separator)
 		}
 	}
 	return nil

@@ -111,7 +111,7 @@ func (e *events) serve(w http.ResponseWriter, r *http.Request) {
 	at, ok := e.enter()
 	if !ok {
 		w.Header().Set("Retry-After", retryAfter)
-		http.Error(w, fmt.Sprintf("%d watch already", maxWatchers), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("too many event stream clients (limit %d)", maxWatchers), http.StatusServiceUnavailable)
 		return
 	}
 	defer e.leave()

@@ -67,7 +67,7 @@ func (l *listener) Run(ctx context.Context) {
 			break
 		}
 		l.note(bridge.Connecting, err)
-		l.cfg.Log.Warn("session does not listen; it tries again", "session", l.cfg.Session.ID, "error", err)
+		l.cfg.Log.Warn("session cannot listen; retrying", "session", l.cfg.Session.ID, "error", err)
 		l.cfg.Backoff.Wait(ctx, attempt)
 	}
 	l.note(bridge.Stopping, nil)
@@ -99,7 +99,7 @@ func (l *listener) serve(ctx context.Context) error {
 	l.binds++
 	l.mu.Unlock()
 	l.note(bridge.Connected, nil)
-	l.cfg.Log.Info("session listens", "session", l.cfg.Session.ID, "address", on.Addr().String())
+	l.cfg.Log.Info("session is listening", "session", l.cfg.Session.ID, "address", on.Addr().String())
 	requests, cancel := context.WithCancel(ctx)
 	defer cancel()
 	server := &http.Server{
@@ -126,7 +126,7 @@ func (l *listener) serve(ctx context.Context) error {
 func (l *listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !l.allowed(r) {
 		w.Header().Set("WWW-Authenticate", map[bool]string{true: "Bearer", false: `Basic realm="bridge"`}[l.credentials.Token != ""])
-		http.Error(w, "this session asks for credentials", http.StatusUnauthorized)
+		http.Error(w, "missing or invalid credentials", http.StatusUnauthorized)
 		return
 	}
 	switch r.Method {
@@ -168,7 +168,7 @@ func (l *listener) post(w http.ResponseWriter, r *http.Request) {
 	case l.slots <- struct{}{}:
 		defer func() { <-l.slots }()
 	default:
-		again(fmt.Sprintf("%d messages are under way already", maxRequests))
+		again(fmt.Sprintf("too many messages in flight (limit %d)", maxRequests))
 		return
 	}
 	topic := strings.TrimPrefix(r.URL.Path, "/")
@@ -179,16 +179,16 @@ func (l *listener) post(w http.ResponseWriter, r *http.Request) {
 	}
 	takers := l.takers(topic)
 	if len(takers) == 0 {
-		http.Error(w, "no route takes this topic", http.StatusNotFound)
+		http.Error(w, "no route matches this topic", http.StatusNotFound)
 		return
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(l.cfg.Now().Add(requestTimeout))
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, session.MaxMessageBytes))
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
-		http.Error(w, fmt.Sprintf("a message has at most %d bytes", large.Limit), http.StatusRequestEntityTooLarge)
+		http.Error(w, fmt.Sprintf("the message exceeds the limit of %d bytes", large.Limit), http.StatusRequestEntityTooLarge)
 		return
 	} else if err != nil {
-		http.Error(w, "the body did not come", http.StatusBadRequest)
+		http.Error(w, "could not read the request body", http.StatusBadRequest)
 		return
 	}
 	m := session.Message{Topic: topic, Payload: body, QoS: 1, ContentType: r.Header.Get("Content-Type"), Properties: properties}
@@ -229,10 +229,10 @@ func (l *listener) post(w http.ResponseWriter, r *http.Request) {
 // disconnected.
 func properties(topic string, header http.Header) (all []session.Property, fault string) {
 	if fault := session.StrictTextFault(topic); fault != "" {
-		return nil, "the topic, which is the path, cannot be taken: " + fault
+		return nil, "invalid topic in the request path: " + fault
 	}
 	if fault := session.StrictTextFault(header.Get("Content-Type")); fault != "" {
-		return nil, "the header Content-Type cannot be taken: " + fault
+		return nil, "invalid header Content-Type: " + fault
 	}
 	for _, name := range slices.Sorted(maps.Keys(header)) {
 		if !forwarded(name) {
@@ -240,7 +240,7 @@ func properties(topic string, header http.Header) (all []session.Property, fault
 		}
 		for _, value := range header[name] {
 			if fault := session.StrictTextFault(value); fault != "" {
-				return nil, fmt.Sprintf("the header %s cannot be taken: %s", name, fault)
+				return nil, fmt.Sprintf("invalid header %s: %s", name, fault)
 			}
 			all = append(all, session.Property{Name: strings.ToLower(name), Value: value})
 		}
@@ -342,7 +342,7 @@ func (l *listener) Status() bridge.SessionStatus {
 		s.Subscriptions = append(s.Subscriptions, bridge.SubscriptionStatus{Filter: l.routes[id].sub.Filter.String(), Asked: 1, Granted: 1})
 	}
 	if !s.Converged {
-		s.Detail = "it does not listen"
+		s.Detail = "not listening"
 		if l.err != "" {
 			s.Detail += ": " + l.err
 		}

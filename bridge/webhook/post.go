@@ -35,7 +35,7 @@ func New(cfg session.Config) (session.Session, error) {
 	}
 	u, err := url.Parse(cfg.Session.URL)
 	if err != nil {
-		return nil, fmt.Errorf("session %s: its URL cannot be read", cfg.Session.ID)
+		return nil, fmt.Errorf("session %s: invalid URL", cfg.Session.ID)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = config, maxRequests, maxRequests
@@ -179,7 +179,7 @@ func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err 
 	u.RawPath = ""
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(o.Payload))
 	if err != nil {
-		return 0, &session.Refusal{Reason: "it makes no request: " + err.Error()}
+		return 0, &session.Refusal{Reason: "cannot build the HTTP request: " + err.Error()}
 	}
 	for _, property := range o.Properties {
 		if name := property.Name; carried(name) {
@@ -207,9 +207,9 @@ func (p *poster) post(ctx context.Context, o *posting) (wait time.Duration, err 
 		if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds > 0 {
 			wait = min(time.Duration(seconds)*time.Second, maxRetryAfter)
 		}
-		return wait, fmt.Errorf("the server answered %s", response.Status)
+		return wait, fmt.Errorf("the server returned %s", response.Status)
 	}
-	reason := "the server answered " + response.Status
+	reason := "the server returned " + response.Status
 	if line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n"); line != "" && utf8.ValidString(line) {
 		reason += ": " + line[:min(len(line), 200)]
 	}
@@ -234,7 +234,7 @@ func carried(name string) bool {
 func unspeakable(m *session.Message) string {
 	for level := range strings.SplitSeq(m.Topic, "/") {
 		if level == "." || level == ".." {
-			return fmt.Sprintf("the topic cannot be a path: the level %q would lead elsewhere", level)
+			return fmt.Sprintf("the topic cannot be a path: the level %q is a relative path segment", level)
 		}
 	}
 	if fault := session.TextFault(m.Topic); fault != "" {
@@ -294,7 +294,7 @@ func (p *poster) Status() bridge.SessionStatus {
 	}
 	switch {
 	case !p.running:
-		s.State, s.Converged, s.Detail = bridge.Connecting, false, "it does not run"
+		s.State, s.Converged, s.Detail = bridge.Connecting, false, "not running"
 	case p.err != "":
 		s.State, s.Converged, s.Detail = bridge.Connecting, false, p.err
 	}

@@ -252,7 +252,7 @@ func (f *Flight) Begin(o *Object, length int64) (why string) {
 }
 
 // errTooLong reports excess body data. HTTP framing normally prevents it.
-var errTooLong = errors.New("the body is longer than its length")
+var errTooLong = errors.New("response body exceeds its declared length")
 
 // Write appends p to the body. If p does not fit, Write appends nothing and returns the reason.
 func (f *Flight) Write(p []byte) (why string, err error) {

@@ -51,7 +51,7 @@ func (s *Server) listen(host, port string) error {
 	tcpAddr, ok := listener.Addr().(*net.TCPAddr)
 	if !ok {
 		listener.Close()
-		return errors.New("the address is not one of TCP")
+		return errors.New("listener address is not a TCP address")
 	}
 	addr := tcpAddr.AddrPort()
 	addr = netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
@@ -97,7 +97,7 @@ func listenUDP(network string, addr netip.AddrPort, n int) (conns []*net.UDPConn
 		conn, ok := c.(*net.UDPConn)
 		if !ok {
 			c.Close()
-			return conns, errors.New("the socket is not one of UDP")
+			return conns, errors.New("socket is not a UDP socket")
 		}
 		// The kernel may grant smaller buffers.
 		_ = conn.SetReadBuffer(udpBuffer)

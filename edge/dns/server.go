@@ -80,10 +80,11 @@ func NewServer(c Config) (*Server, error) {
 		return nil, errors.New("dns: Live is not set")
 	}
 	if len(c.NSID) > maxNSID {
-		return nil, fmt.Errorf("dns: the NSID has %d bytes, at most %d are sent", len(c.NSID), maxNSID)
+		return nil, fmt.Errorf("dns: NSID is %d bytes, but the limit is %d", len(c.NSID), maxNSID)
 	}
 	if c.RateLimit > rateTicks {
-		return nil, fmt.Errorf("dns: a rate limit of %d answers a second is above %d: use a negative one for no limit", c.RateLimit, rateTicks)
+		return nil, fmt.Errorf("dns: rate limit of %d answers per second exceeds the maximum of %d; use a "+
+			"negative value to disable the limit", c.RateLimit, rateTicks)
 	}
 	c.RateLimit = cmp.Or(c.RateLimit, 200)
 	c.RateLimitSlip = cmp.Or(c.RateLimitSlip, 2)
@@ -115,7 +116,7 @@ func (s *Server) Addr() netip.AddrPort { return s.addr }
 // fails, and nil otherwise.
 func (s *Server) Serve(ctx context.Context) error {
 	if len(s.udp) == 0 {
-		return errors.New("dns: Serve before Listen")
+		return errors.New("dns: Serve called before Listen")
 	}
 	stop := context.AfterFunc(ctx, s.Close)
 	defer stop()

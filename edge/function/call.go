@@ -114,12 +114,12 @@ func (c *call) answer(r *Request) (*Response, *Error) {
 	}
 	c.environ, c.offsets = appendEnvironment(c.environ, c.f.environment, r)
 	if !e.admission.enter(&c.f.state.place, c.waits) {
-		return nil, c.over("there is no place for it")
+		return nil, c.over("too many concurrent calls")
 	}
 	defer e.admission.leave(&c.f.state.place)
 	if !e.processors.take(&c.turn, c.waits) {
 		e.processors.give(&c.turn)
-		return nil, c.over("there is no processor for it")
+		return nil, c.over("timed out waiting for a processor")
 	}
 	failed := c.run()
 	e.processors.give(&c.turn)
@@ -160,7 +160,7 @@ func (c *call) letGo() {
 // over returns the error for a failed wait: Left if the client disconnected, and Busy otherwise.
 func (c *call) over(what string) *Error {
 	if err := c.Err(); errors.Is(err, context.Canceled) {
-		return c.fail(Left, "the client left")
+		return c.fail(Left, "the client disconnected")
 	}
 	return c.fail(Busy, "%s", what)
 }
@@ -176,7 +176,7 @@ func (c *call) readAhead() *Error {
 	for len(buf) < prefetch {
 		if len(buf) == cap(buf) {
 			if !c.hold(cap(buf)) {
-				return c.fail(Busy, "the node has no memory for it")
+				return c.fail(Busy, "the node's memory limit for functions was reached")
 			}
 			buf = append(make([]byte, 0, 2*cap(buf)), buf...)
 		}
@@ -208,7 +208,7 @@ func (c *call) watchBody() {
 func (c *call) bodyFailed(err error) *Error {
 	c.bodyErr = err
 	if c.late() {
-		return c.fail(TimeOver, "the request's body did not come within its time, %s", c.f.timeout)
+		return c.fail(TimeOver, "the request body did not arrive within the timeout of %s", c.f.timeout)
 	}
 	return c.fail(BodyFailed, "%v", err)
 }
@@ -219,7 +219,7 @@ func (c *call) late() bool { return !time.Now().Before(c.deadline) }
 func (c *call) run() *Error {
 	e, p := c.f.engine, c.f.program
 	if !e.memories.reserveBytes(stackShare) {
-		return c.fail(Busy, "the node has no memory for it")
+		return c.fail(Busy, "the node's memory limit for functions was reached")
 	}
 	defer e.memories.used.Add(-stackShare)
 	var ctx context.Context = c
@@ -227,7 +227,7 @@ func (c *call) run() *Error {
 		if ok, err := e.memories.instance(&c.memory, p.least, c.f.memory); err != nil {
 			return c.fail(Busy, "%v", err)
 		} else if !ok {
-			return c.fail(Busy, "the node has no memory for it")
+			return c.fail(Busy, "the node's memory limit for functions was reached")
 		}
 		defer c.memory.Free()
 		ctx = experimental.WithMemoryAllocator(c, &c.memory)
@@ -252,27 +252,27 @@ func (c *call) outcome(err error) *Error {
 	case c.bodyErr != nil:
 		return c.bodyFailed(c.bodyErr)
 	case c.ended == TimeOver:
-		return c.fail(TimeOver, "it took longer than its time, %s", c.f.timeout)
+		return c.fail(TimeOver, "exceeded the timeout of %s", c.f.timeout)
 	case c.ended == OutputOver:
-		return c.fail(OutputOver, "it wrote more than %d bytes", c.f.output)
+		return c.fail(OutputOver, "exceeded the output limit of %d bytes", c.f.output)
 	case c.ended == StackOver:
-		return c.fail(StackOver, "it called itself too deep")
+		return c.fail(StackOver, "stack overflow")
 	case c.ended == Busy:
-		return c.fail(Busy, "the node has no memory for its output")
+		return c.fail(Busy, "cannot buffer output: the node's memory limit for functions was reached")
 	case c.ended == Left:
-		return c.fail(Left, "the client left")
+		return c.fail(Left, "the client disconnected")
 	case err == nil:
 		return nil
 	case c.memory.refused:
-		return c.fail(MemoryOver, "it failed after it was refused memory, with %d KiB", c.memory.size>>10)
+		return c.fail(MemoryOver, "ran out of memory at %d KiB", c.memory.size>>10)
 	case errors.As(err, &exit) && exit.ExitCode() == 0:
 		return nil
 	case errors.As(err, &exit):
-		return c.fail(Exited, "it ended with status %d", exit.ExitCode())
+		return c.fail(Exited, "exited with status %d", exit.ExitCode())
 	}
 	text := err.Error()
 	if errors.As(err, new(runtime.Error)) {
-		c.f.engine.config.Logger.Error("a function met a fault of this build", "function", c.f.name, "error", text)
+		c.f.engine.config.Logger.Error("internal error while running a function", "function", c.f.name, "error", text)
 		text, _, _ = strings.Cut(text, "\n")
 	}
 	return c.fail(Trapped, "%s", strings.TrimPrefix(text, "wasm error: "))

@@ -115,7 +115,7 @@ func (d *disk) note(key [32]byte) (written bool, err error) {
 		return false, err
 	}
 	if len(fresh) > 1 {
-		return true, fmt.Errorf("%d files are new in %s, where one was expected", len(fresh), d.dir)
+		return true, fmt.Errorf("found %d new files in %s, expected one", len(fresh), d.dir)
 	}
 	if before, _, ok := d.read(key); ok && before != fresh[0] {
 		_ = os.Remove(filepath.Join(d.dir, before)) // built for another runtime or CPU; prune retries

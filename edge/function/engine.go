@@ -90,7 +90,7 @@ func New(c Config) (*Engine, error) {
 	if c.Dir != "" {
 		var err error
 		if e.disk, err = openDisk(c.Dir); err != nil {
-			return nil, fmt.Errorf("machine code of functions: %w", err)
+			return nil, fmt.Errorf("open function compilation cache: %w", err)
 		}
 	}
 	return e, nil
@@ -116,7 +116,7 @@ func (e *Engine) start(ctx context.Context) error {
 		cache, err := wazero.NewCompilationCacheWithDir(e.disk.dir)
 		if err != nil {
 			// Without the disk cache, startup is slower but requests are unaffected.
-			e.config.Logger.Warn("machine code of functions is not kept for the next start", "error", err)
+			e.config.Logger.Warn("cannot open the function compilation cache; functions will be recompiled after a restart", "error", err)
 			e.disk = nil
 		} else {
 			e.cache = cache
@@ -167,7 +167,7 @@ func (e *Engine) program(module []byte, memory int64) (*program, error) {
 func (e *Engine) compile(ctx context.Context, key [32]byte, rewritten []byte) (m wazero.CompiledModule, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			m, err = nil, fmt.Errorf("it cannot be compiled: %v", r)
+			m, err = nil, fmt.Errorf("cannot compile module: %v", r)
 		}
 	}()
 	if e.disk == nil {
@@ -197,7 +197,7 @@ func (e *Engine) compile(ctx context.Context, key [32]byte, rewritten []byte) (m
 		written, unwritten = e.disk.note(key)
 	}
 	if unwritten != nil {
-		e.config.Logger.Warn("machine code of a function is not kept for the next start", "error", unwritten)
+		e.config.Logger.Warn("cannot cache a compiled function; it will be recompiled after a restart", "error", unwritten)
 	}
 	if kept && !written {
 		e.counts.loaded.Add(1)

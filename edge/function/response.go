@@ -44,7 +44,8 @@ const (
 	maxFields = 256
 )
 
-var errNoHead = errors.New("its output does not begin with header lines and an empty line, with Status, Content-Type or Location among them")
+var errNoHead = errors.New("output must start with headers, including Status, Content-Type or Location, followed " +
+	"by an empty line")
 
 // parseAnswer parses a CGI response (RFC 3875 §6) with LF or CRLF line endings. The returned body
 // aliases out.
@@ -55,7 +56,7 @@ func parseAnswer(out []byte) (*Response, error) {
 		end := bytes.IndexByte(out[at:min(len(out), maxHead)], '\n')
 		if end < 0 {
 			if len(out) > maxHead {
-				return nil, fmt.Errorf("its head is longer than %d bytes", maxHead)
+				return nil, fmt.Errorf("response headers exceed %d bytes", maxHead)
 			}
 			return nil, errNoHead
 		}
@@ -69,20 +70,20 @@ func parseAnswer(out []byte) (*Response, error) {
 			return nil, errNoHead
 		}
 		if value = textproto.TrimString(value); !httpguts.ValidHeaderFieldValue(value) {
-			return nil, fmt.Errorf("the value of its field %s holds what a field must not", strconv.Quote(name))
+			return nil, fmt.Errorf("response header %s has an invalid value", strconv.Quote(name))
 		}
 		if fields++; fields > maxFields {
-			return nil, fmt.Errorf("its head has more than %d fields", maxFields)
+			return nil, fmt.Errorf("response has more than %d headers", maxFields)
 		}
 		switch name = http.CanonicalHeaderKey(name); name {
 		case "Status":
 			if r.Status != 0 {
-				return nil, errors.New("it gives two statuses")
+				return nil, errors.New("response has more than one Status header")
 			}
 			code, _, _ := strings.Cut(value, " ")
 			status, err := strconv.Atoi(code)
 			if err != nil || len(code) != 3 || status < 200 || status > 599 {
-				return nil, fmt.Errorf("its status %s is not from 200 to 599", strconv.Quote(value))
+				return nil, fmt.Errorf("response status must be between 200 and 599, got %s", strconv.Quote(value))
 			}
 			r.Status, cgi = status, true
 			continue
@@ -90,7 +91,7 @@ func parseAnswer(out []byte) (*Response, error) {
 			continue // the actual body length is used instead
 		case "Content-Type", "Location":
 			if len(r.Header[name]) > 0 {
-				return nil, fmt.Errorf("it gives %s twice", name)
+				return nil, fmt.Errorf("response has more than one %s header", name)
 			}
 			cgi = true
 		}

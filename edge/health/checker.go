@@ -169,7 +169,7 @@ func (h *Checker) run(ctx context.Context, e *entry) {
 	one, cancel := context.WithTimeoutCause(ctx, timeout, errNoAnswer)
 	err := h.check(one, &s)
 	if err != nil && context.Cause(one) == errNoAnswer {
-		err = errors.New("no answer within " + timeout.String())
+		err = errors.New("no response within " + timeout.String())
 	}
 	cancel()
 	if ctx.Err() != nil {
@@ -194,7 +194,7 @@ func (h *Checker) run(ctx context.Context, e *entry) {
 	h.signal()
 }
 
-var errNoAnswer = errors.New("no answer in time")
+var errNoAnswer = errors.New("health check timed out")
 
 // judge updates an origin's health from a check result. The first result ignores the thresholds:
 // unchecked origins receive traffic, so a broken one must be excluded immediately.

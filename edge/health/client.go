@@ -68,7 +68,7 @@ func NewClient(c ClientConfig) *Client {
 			secured := tls.Client(conn, &tls.Config{RootCAs: c.Roots, ServerName: t.serverName(), MinVersion: tls.VersionTLS12})
 			if err := secured.HandshakeContext(ctx); err != nil {
 				conn.Close()
-				return nil, fmt.Errorf("TLS handshake as %q: %w", t.serverName(), err)
+				return nil, fmt.Errorf("TLS handshake with server name %q: %w", t.serverName(), err)
 			}
 			return secured, nil
 		},
@@ -148,14 +148,14 @@ func (c *Client) Check(ctx context.Context, h *zone.HealthCheck, t Target) error
 	}
 	defer resp.Body.Close()
 	if _, err := io.CopyN(io.Discard, resp.Body, maxBody); err != nil && err != io.EOF {
-		return fmt.Errorf("%s: its answer: %w", e.Path, err)
+		return fmt.Errorf("%s: read response body: %w", e.Path, err)
 	}
 	good := resp.StatusCode >= 200 && resp.StatusCode < 400
 	if len(e.ExpectedStatus) > 0 {
 		good = slices.Contains(e.ExpectedStatus, resp.StatusCode)
 	}
 	if !good {
-		return fmt.Errorf("%s answers %s", e.Path, resp.Status)
+		return fmt.Errorf("%s returned %s", e.Path, resp.Status)
 	}
 	return nil
 }

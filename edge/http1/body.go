@@ -33,7 +33,7 @@ const (
 )
 
 // ErrBody reports invalid framing in a request body.
-var ErrBody = errors.New("the framing of the request's body is malformed")
+var ErrBody = errors.New("malformed request body framing")
 
 // body reads the current request's body. Any goroutine may read it, but only one at a time.
 type body struct {
@@ -117,7 +117,7 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-var errAnswered = errors.New("the request was answered before its body was asked for")
+var errAnswered = errors.New("cannot read the request body: the response was sent before 100 Continue")
 
 func (b *body) fail(err error) error {
 	if err == io.EOF {

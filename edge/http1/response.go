@@ -286,7 +286,7 @@ func (w *Response) failed(err error) {
 		return
 	}
 	if w.err == nil {
-		w.err = fmt.Errorf("send the answer: %w", err)
+		w.err = fmt.Errorf("write response: %w", err)
 	}
 	w.conn.lost(err)
 }

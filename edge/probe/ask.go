@@ -59,7 +59,7 @@ func (p *Prober) askZone(ctx context.Context, apex string) error {
 	return fmt.Errorf("zone %s: %w, %w", apex, errs[0], errs[1])
 }
 
-var errNoView = errors.New("the node serves nothing")
+var errNoView = errors.New("the node has no live configuration")
 
 func (p *Prober) askSOA(ctx context.Context, network, apex string, serial uint32) error {
 	q := new(dns.Msg).SetQuestion(dns.Fqdn(apex), dns.TypeSOA)
@@ -101,7 +101,7 @@ func (p *Prober) askHost(ctx context.Context, host string) error {
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if !bytes.Equal(state.PeerCertificates[0].Raw, want.Certificate.Certificate[0]) {
-				return errors.New("the node shows another certificate than is published")
+				return errors.New("the node's certificate does not match the published certificate")
 			}
 			return nil
 		},
@@ -128,14 +128,14 @@ func (p *Prober) get(ctx context.Context, scheme, address, host string, config *
 	req.Header.Set("User-Agent", userAgent)
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return fmt.Errorf("host %s by %s: %w", host, scheme, err)
+		return fmt.Errorf("host %s over %s: %w", host, scheme, err)
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10)
 	p.own.all.Add(1)
 	if resp.StatusCode >= http.StatusInternalServerError {
 		p.own.failed.Add(1)
-		return fmt.Errorf("host %s: answers %s by %s", host, resp.Status, scheme)
+		return fmt.Errorf("host %s: returned %s over %s", host, resp.Status, scheme)
 	}
 	return nil
 }

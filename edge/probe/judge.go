@@ -81,7 +81,7 @@ func (t *trial) ask(ctx context.Context, now func() time.Time) {
 }
 
 // errUnasked means that the context ended before a probe completed.
-var errUnasked = errors.New("not asked")
+var errUnasked = errors.New("probe did not complete")
 
 func unasked(err error) bool { return errors.Is(err, errUnasked) }
 
@@ -141,16 +141,17 @@ func (t *trial) judge(now Requests, at time.Time) (r Report, whole bool) {
 		seen = append(seen, fmt.Sprintf("5xx %.2f%% of %d, %.2f%% before", since.share()*100, since.All, t.before*100))
 	}
 	if since.All >= MinRequests && since.share() > t.before+float64(t.margin)/10_000+rounding {
-		failed = append(failed, fmt.Sprintf("%.2f%% of %d requests since the swap were answered 5xx, %.2f%% before it: more than the margin of %.2f points",
+		failed = append(failed, fmt.Sprintf("%.2f%% of %d requests returned 5xx since the change, up from "+
+			"%.2f%%: the increase exceeds the margin of %.2f points",
 			since.share()*100, since.All, t.before*100, float64(t.margin)/100))
 	}
 	switch {
 	case len(failed) > 0:
 		r.Detail = clip(strings.Join(failed, "; "), len(failed))
 	case waiting > 0:
-		r.Detail = fmt.Sprintf("%s; %d of %d questions have no answer yet", strings.Join(seen, ", "), waiting, len(t.questions))
+		r.Detail = fmt.Sprintf("%s; %d of %d probes have no result yet", strings.Join(seen, ", "), waiting, len(t.questions))
 	case len(seen) == 0:
-		r = Report{Converged: true, Detail: "nothing to ask: no zone, host or pool is concerned"}
+		r = Report{Converged: true, Detail: "nothing to probe: the change affects no zone, host or pool"}
 	default:
 		r = Report{Converged: true, Detail: strings.Join(seen, ", ")}
 	}

@@ -13,7 +13,7 @@ import (
 // origins down.
 func (p *Prober) askPool(ctx context.Context, r poolRef) error {
 	if p.allDown(r) {
-		return fmt.Errorf("%s has no healthy origin: health checks failed, or requests did", r)
+		return fmt.Errorf("%s has no healthy origin: all origins failed health checks or were ejected", r)
 	}
 	return p.origin.check(ctx, r)
 }

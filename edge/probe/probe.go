@@ -166,7 +166,7 @@ func (p *Prober) Check(ctx context.Context) Report {
 	t := p.trial
 	p.mu.Unlock()
 	if t == nil {
-		return Report{Detail: "nothing was swapped in that could be judged"}
+		return Report{Detail: "no configuration change has been applied yet"}
 	}
 	if !t.judgedAt.IsZero() && p.c.Now().Sub(t.judgedAt) < recheck {
 		return t.judged

@@ -66,7 +66,7 @@ func (c *Compiler) Compile(z *zone.Zone) (*Zone, error) {
 		rest = rest[n:]
 	}
 	if len(c.data) > math.MaxInt32 {
-		return nil, errors.New("its records are larger than 2 GiB")
+		return nil, errors.New("the zone's records exceed 2 GiB")
 	}
 	slices.SortFunc(c.sets[:c.nodes[0].setsLen], func(a, b set) int { return cmp.Compare(a.rrtype, b.rrtype) })
 	out := &Zone{
@@ -226,7 +226,8 @@ func (c *Compiler) addOrigin(node int32, entries []entry) error {
 // packSet packs records of one name and type under their lowest TTL.
 func (c *Compiler) packSet(rrtype uint16, entries []entry) error {
 	if rrtype == dns.TypeSOA {
-		return recordError(entries[0].record, errors.New("a zone's SOA follows its settings"))
+		return recordError(entries[0].record, errors.New("the SOA is generated from the zone settings and cannot "+
+			"be added as a record"))
 	}
 	if len(entries) > math.MaxUint16 {
 		return recordError(entries[0].record, errors.New("more than 65,535 records of one name and type"))
@@ -266,7 +267,7 @@ func (c *Compiler) packSOA(z *zone.Zone) (negativeTTL uint32, err error) {
 	for _, name := range []string{s.MName.String(), s.RName.String()} {
 		var ok bool
 		if c.data, ok = appendTarget(c.data, name); !ok {
-			return 0, fmt.Errorf("SOA: the name %q cannot be packed", name)
+			return 0, fmt.Errorf("SOA: cannot encode the name %q in DNS wire format", name)
 		}
 	}
 	for _, n := range []uint32{0, s.Refresh, s.Retry, s.Expire, s.Minimum} {

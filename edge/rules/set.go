@@ -137,7 +137,8 @@ func compileWith(text string, want expr.Kind, programs *Programs, in map[string]
 		case !ok:
 			problems = append(problems, fmt.Errorf("list %q does not exist in the zone", l.Name))
 		case !l.Accepts(string(list.Kind)):
-			problems = append(problems, fmt.Errorf("list %q is of kind %s and is asked for another", l.Name, list.Kind))
+			problems = append(problems, fmt.Errorf("list %q has kind %s, which does not match the type of the "+
+				"value looked up in it", l.Name, list.Kind))
 		}
 	}
 	return c, errors.Join(problems...)

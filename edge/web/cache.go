@@ -204,7 +204,7 @@ func (x *exchange) fromCache() (answered bool) {
 		}
 		if len(c.asked.Header["Cache-Control"]) > 0 && http1.Lists(c.asked.Header["Cache-Control"], "only-if-cached") {
 			x.tell("miss", told{detail: "only-if-cached"}) // RFC 9111 §5.2.1.7
-			x.fail(http.StatusGatewayTimeout, "This is not in the cache, and no other answer was wanted.")
+			x.fail(http.StatusGatewayTimeout, "The resource is not cached, and the request specified only-if-cached.")
 			return true
 		}
 		if x.r.Method == http.MethodHead {

@@ -71,7 +71,7 @@ func (x *exchange) fetch(f *cache.Flight) bool {
 func (x *exchange) bring() {
 	defer func() {
 		if r := recover(); r != nil && r != http.ErrAbortHandler && x.server.config.Logger != nil {
-			x.server.config.Logger.Error("panic in an exchange for the cache", "panic", r, "stack", string(debug.Stack()))
+			x.server.config.Logger.Error("panic during a background cache fetch", "panic", r, "stack", string(debug.Stack()))
 		}
 	}()
 	defer x.closeCache()

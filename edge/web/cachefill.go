@@ -296,7 +296,7 @@ func (x *exchange) trailed() (toClient, left bool) {
 // maxRefused limits the bytes drained from an unwanted response in order to reuse its connection.
 const maxRefused = 64 << 10
 
-var errNobody = errors.New("nobody wants the rest of the answer")
+var errNobody = errors.New("the rest of the response is not needed")
 
 // refusing discards up to maxRefused bytes and then fails.
 type refusing struct{ n int }

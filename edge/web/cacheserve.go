@@ -165,7 +165,7 @@ func (x *exchange) leaving() (left <-chan struct{}, unhook func()) {
 	return gone, func() { conn.OnLeave(nil) }
 }
 
-var errFlight = errors.New("the answer on its way has no end")
+var errFlight = errors.New("the in-flight response ended prematurely")
 
 // copyFlight streams a byte range of f to w as it arrives. If the length is unknown, it streams the
 // whole body.

@@ -116,7 +116,7 @@ func (x *exchange) prepare(t *transit) (pumped, ok bool) {
 }
 
 // errOtherProtocol means that failover selected an HTTP/2 origin.
-var errOtherProtocol = errors.New("the next origin speaks HTTP/2")
+var errOtherProtocol = errors.New("the next origin uses HTTP/2")
 
 // ask sends the request and reads the response headers into t. It returns the connection with watch
 // still active. If connecting fails, it tries the pool's next origin.
@@ -216,7 +216,7 @@ func (x *exchange) readHead(t *transit, c *originConn) (came bool, err error) {
 				return true, err
 			}
 			if n > maxHeaderBytes || n == 0 && len(in) >= maxHeaderBytes {
-				return true, headError("its head is longer than 64 KiB")
+				return true, headError("headers exceed 64 KiB")
 			}
 			if n > 0 {
 				break
@@ -260,7 +260,7 @@ func (x *exchange) readHead(t *transit, c *originConn) (came bool, err error) {
 		x.interim(&t.head)
 		in = t.in[:copy(t.in, rest)]
 	}
-	return true, headError("too many interim answers")
+	return true, headError("too many interim responses")
 }
 
 // waitsOn handles the short initial read timeout. It starts watching for client disconnection,
@@ -309,7 +309,7 @@ func (x *exchange) originFailed(err error) {
 		x.closeConnection()
 	}
 	if timedOut(err) {
-		x.fail(http.StatusGatewayTimeout, "The site's server did not answer in time.")
+		x.fail(http.StatusGatewayTimeout, "The site's server did not respond in time.")
 		return
 	}
 	x.fail(http.StatusBadGateway, "The site's server could not be reached.")

@@ -154,9 +154,9 @@ func (x *exchange) functionFailed(err error) {
 	switch {
 	case failed.Kind == function.Busy:
 		x.w.Header().Set("Retry-After", "1")
-		x.fail(http.StatusServiceUnavailable, "This site's function has too much to do.")
+		x.fail(http.StatusServiceUnavailable, "The site's function is overloaded.")
 	case failed.Kind.Overrun():
-		x.fail(http.StatusServiceUnavailable, "The site's function took more than it may.")
+		x.fail(http.StatusServiceUnavailable, "The site's function exceeded a resource limit.")
 	default:
 		x.fail(http.StatusBadGateway, "The site's function failed.")
 	}

@@ -32,12 +32,12 @@ func refusedHTTP2(r *http.Request) (text string) {
 	if lengths := r.Header["Content-Length"]; len(lengths) > 0 {
 		// ContentLength is 0 if the HEADERS frame ended the stream.
 		if n, ok := http1.ParseLength(lengths[0]); !ok || len(lengths) > 1 || n != r.ContentLength {
-			return "The length of the request's body is malformed."
+			return "The Content-Length header is invalid."
 		}
 	}
 	for _, v := range r.Header["Expect"] {
 		if !strings.EqualFold(v, "100-continue") {
-			return "The expectation is not known." // 417 is optional (RFC 9110 §10.1.1); do not forward it
+			return "The Expect header has an unsupported value." // 417 is optional (RFC 9110 §10.1.1); do not forward it
 		}
 	}
 	for _, values := range r.Header {
@@ -45,7 +45,7 @@ func refusedHTTP2(r *http.Request) (text string) {
 			// An HTTP/1.1 origin would trim the whitespace and see a different value than the rules
 			// did (RFC 9113 §8.2.1).
 			if len(http1.Trim(v)) != len(v) {
-				return "A field's value begins or ends with white space."
+				return "A header value begins or ends with whitespace."
 			}
 		}
 	}

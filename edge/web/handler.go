@@ -53,7 +53,7 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	}
 	if r.ProtoMajor > 1 {
 		if tooManyFields(r.Header) {
-			x.fail(http.StatusRequestHeaderFieldsTooLarge, "The request has too many fields.")
+			x.fail(http.StatusRequestHeaderFieldsTooLarge, "The request has too many headers.")
 			return
 		}
 		if text := refusedHTTP2(r); text != "" {
@@ -66,7 +66,7 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 		x.fail(http.StatusMisdirectedRequest, "The request target and the Host header name different hosts.")
 		return
 	case r.Method == http.MethodConnect || r.Method == http.MethodTrace:
-		x.fail(http.StatusMethodNotAllowed, "This method is not served.")
+		x.fail(http.StatusMethodNotAllowed, "This method is not allowed.")
 		return
 	case r.URL.User != nil:
 		x.fail(http.StatusBadRequest, "the request target is malformed")
@@ -79,10 +79,10 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	switch r.URL.Scheme {
 	case "", x.scheme:
 	case "http", "https":
-		x.fail(http.StatusMisdirectedRequest, "The scheme of the request target is not that of this connection.")
+		x.fail(http.StatusMisdirectedRequest, "The scheme of the request target does not match the connection.")
 		return
 	default:
-		x.fail(http.StatusBadRequest, "The scheme of the request target is not served.")
+		x.fail(http.StatusBadRequest, "The scheme of the request target is not supported.")
 		return
 	}
 	host, err := zone.NormalizeHost(r.Host)
@@ -123,7 +123,7 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 		return
 	}
 	if loops(r.Header) >= maxLoops {
-		x.fail(http.StatusLoopDetected, "The site is its own server.")
+		x.fail(http.StatusLoopDetected, "Proxy loop detected.")
 		return
 	}
 	x.rule.Host, x.rule.Path, x.rule.Query = host, path, query

@@ -26,7 +26,7 @@ var errIdle error = idleTimeout{}
 
 type idleTimeout struct{}
 
-func (idleTimeout) Error() string { return "nothing passed for too long" }
+func (idleTimeout) Error() string { return "stream idle timeout exceeded" }
 func (idleTimeout) Timeout() bool { return true }
 
 func (c *idleClock) touch(now time.Time) { c.last.Store(now.UnixNano()) }

@@ -183,6 +183,6 @@ func (s *Server) refusedHead(c *http1.Conn, status int) {
 	s.meters.next().requests[status/100].Observe(0)
 	if s.config.AccessLog != nil {
 		s.config.AccessLog.LogAttrs(s.life, slog.LevelInfo, "request", slog.Time("start", s.config.Now()), slog.String("client", c.Peer().String()),
-			slog.Int("status", status), slog.String("error", "the request's head was refused"))
+			slog.Int("status", status), slog.String("error", "invalid or incomplete request headers"))
 	}
 }

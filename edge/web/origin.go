@@ -57,7 +57,7 @@ func (o *origins) dial(ctx context.Context, t *target, protocols []string) (c *o
 	defer cancel()
 	if err := secured.HandshakeContext(ctx); err != nil {
 		tcp.Close()
-		return nil, "", fmt.Errorf("TLS handshake as %s: %w", strconv.Quote(config.ServerName), err)
+		return nil, "", fmt.Errorf("TLS handshake with server name %s: %w", strconv.Quote(config.ServerName), err)
 	}
 	o.connects.Observe(time.Since(begun))
 	return newOriginConn(secured, tcp, t.key, o.writeStall), secured.ConnectionState().NegotiatedProtocol, nil

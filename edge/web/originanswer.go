@@ -14,7 +14,7 @@ import (
 )
 
 // errBrokenOff is wrapped by errors for truncated origin responses.
-var errBrokenOff = errors.New("the origin broke off its answer")
+var errBrokenOff = errors.New("the origin response was truncated")
 
 // relay sends the response in t to the client. It returns false if only part of it could be sent.
 func (x *exchange) relay(c *originConn, t *transit) bool {
@@ -77,7 +77,7 @@ func (x *exchange) relayBody(b *originBody, pending *bool) bool {
 func (x *exchange) brokenOff(err error) {
 	if !x.left() && (x.body == nil || x.body.failure() == nil) {
 		x.result.Err = err
-		x.originErr = fmt.Errorf("%w after %d octets: %w", errBrokenOff, max(x.w.bytes, x.w.sunk), err)
+		x.originErr = fmt.Errorf("%w after %d bytes: %w", errBrokenOff, max(x.w.bytes, x.w.sunk), err)
 		x.tryFailed(x.originErr)
 		x.server.counters.originErrors.Add(1)
 	}

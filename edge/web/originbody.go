@@ -145,7 +145,7 @@ func (b *originBody) framing() error {
 	return nil
 }
 
-var errChunk = errors.New("a chunk of the origin's answer is malformed")
+var errChunk = errors.New("malformed chunk in the origin response")
 
 // line consumes a line of at most limit bytes, including CRLF, and returns it without the CRLF.
 func (b *originBody) line(limit int) ([]byte, error) {

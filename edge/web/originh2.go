@@ -79,7 +79,7 @@ var errHeadLate error = headLate{}
 
 type headLate struct{}
 
-func (headLate) Error() string { return "the origin's answer did not begin in time" }
+func (headLate) Error() string { return "timed out waiting for the origin's response headers" }
 func (headLate) Timeout() bool { return true }
 
 // exchangeHTTP2 proxies the request over one stream. It returns true if mayRetry is set and the
@@ -165,11 +165,11 @@ func (x *exchange) relayHTTP2(ctx context.Context, res *http.Response, idle *idl
 		a.fields = append(a.fields, field{"Trailer", name})
 	}
 	if len(a.fields) > http1.MaxFields {
-		x.originFailed(headError("it has more than 256 fields"))
+		x.originFailed(headError("more than 256 headers"))
 		return true
 	}
 	if a.status == http.StatusSwitchingProtocols {
-		x.originFailed(headError("it switches protocols, which HTTP/2 cannot"))
+		x.originFailed(headError("status 101 is not allowed in HTTP/2"))
 		return true
 	}
 	if x.body != nil && !x.body.ended.Load() && !isGRPC(x.r.Header.Get("Content-Type")) {
@@ -229,7 +229,7 @@ func (g *interimGate) pass(x *exchange, status int, h http.Header) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.n++; g.n > maxInterim {
-		return headError("too many interim answers")
+		return headError("too many interim responses")
 	}
 	if !g.closed {
 		x.interim(&answerHead{status: status, fields: fieldsOf(h), length: -1})

@@ -33,7 +33,7 @@ type answerHead struct {
 	keep bool
 }
 
-var errHead = errors.New("the origin's answer is malformed")
+var errHead = errors.New("malformed origin response")
 
 func headError(what string) error { return fmt.Errorf("%w: %s", errHead, what) }
 
@@ -55,7 +55,7 @@ func (s *lineScan) scan(b []byte) (int, error) {
 		}
 		end := s.at + i
 		if end == s.line || b[end-1] != '\r' {
-			return 0, headError("a line is ended by LF alone")
+			return 0, headError("line ends with LF instead of CRLF")
 		}
 		if s.line == 0 {
 			if _, _, err := parseStatusLine(string(b[:end-1])); err != nil {
@@ -73,16 +73,16 @@ func parseStatusLine(line string) (status int, above10 bool, err error) {
 	const version, shortest = "HTTP/1.", len("HTTP/1.1 200")
 	if len(line) < shortest || line[:len(version)] != version || !isDigit(line[7]) || line[8] != ' ' ||
 		len(line) > shortest && line[shortest] != ' ' {
-		return 0, false, headError("its first line is no status line of HTTP/1.1")
+		return 0, false, headError("invalid HTTP/1.1 status line")
 	}
 	for _, c := range []byte(line[9:12]) {
 		if !isDigit(c) {
-			return 0, false, headError("its status is no number")
+			return 0, false, headError("status code is not a number")
 		}
 		status = status*10 + int(c-'0')
 	}
 	if status < 100 {
-		return 0, false, headError("its status is below 100")
+		return 0, false, headError("status code is below 100")
 	}
 	return status, line[7] != '0', nil
 }
@@ -101,7 +101,7 @@ func (h *answerHead) parse(head string) error {
 		return err
 	}
 	if strings.IndexByte(line, '\r') >= 0 || strings.IndexByte(line, 0) >= 0 {
-		return headError("CR or NUL in its status line")
+		return headError("status line contains CR or NUL")
 	}
 	return h.frame(above10)
 }
@@ -114,12 +114,12 @@ func (h *answerHead) frame(above10 bool) error {
 		case "Content-Length":
 			n, ok := http1.ParseLength(f.value)
 			if !ok || h.length >= 0 && h.length != n {
-				return headError("its Content-Length")
+				return headError("invalid or conflicting Content-Length")
 			}
 			h.length = n
 		case "Transfer-Encoding":
 			if h.chunked || !above10 || !http1.EqualFold(f.value, "chunked") {
-				return headError("its Transfer-Encoding")
+				return headError("invalid or unsupported Transfer-Encoding")
 			}
 			h.chunked = true
 		case "Connection":
@@ -127,7 +127,7 @@ func (h *answerHead) frame(above10 bool) error {
 		}
 	}
 	if h.chunked && h.length >= 0 {
-		return headError("both Transfer-Encoding and Content-Length")
+		return headError("both Transfer-Encoding and Content-Length are set")
 	}
 	if len(h.connection) > 0 {
 		h.keep = above10 && !http1.Lists(h.connection, "close") || !above10 && http1.Lists(h.connection, "keep-alive")
@@ -155,7 +155,7 @@ func parseFields(fields []field, s string) ([]field, error) {
 	for {
 		line, rest, found := strings.Cut(s, "\r\n")
 		if !found {
-			return fields, headError("a field is cut off")
+			return fields, headError("truncated header line")
 		}
 		if line == "" {
 			return fields, nil
@@ -163,20 +163,20 @@ func parseFields(fields []field, s string) ([]field, error) {
 		s = rest
 		colon := strings.IndexByte(line, ':')
 		if colon <= 0 {
-			return fields, headError("a line without a field's name")
+			return fields, headError("header line has no name")
 		}
 		name := line[:colon]
 		if !http1.IsToken(name) {
-			return fields, headError("a field's name, or white space beside it")
+			return fields, headError("header name contains whitespace or an invalid character")
 		}
 		value := http1.Trim(line[colon+1:])
 		for i := range len(value) {
 			if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
-				return fields, headError("a control character in a field")
+				return fields, headError("header value contains a control character")
 			}
 		}
 		if len(fields) == http1.MaxFields {
-			return fields, headError("it has more than 256 fields")
+			return fields, headError("more than 256 headers")
 		}
 		fields = append(fields, field{http.CanonicalHeaderKey(name), value})
 	}

@@ -19,7 +19,7 @@ func (x *exchange) tunnel(c *originConn, t *transit) {
 	upgrade := a.get("Upgrade")
 	if len(x.r.Header["Upgrade"]) == 0 || !strings.EqualFold(upgrade, "websocket") ||
 		!http1.Lists(a.connection, "upgrade") || http1.Lists(a.connection, "close") || a.chunked || a.length > 0 {
-		x.originFailed(headError("it switches to a protocol that was not asked for"))
+		x.originFailed(headError("invalid or unrequested protocol upgrade"))
 		return
 	}
 	h := x.w.Header()
@@ -30,7 +30,7 @@ func (x *exchange) tunnel(c *originConn, t *transit) {
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, []string{upgrade}
 	w, ok := x.w.ResponseWriter.(*http1.Response)
 	if !ok {
-		x.originFailed(headError("it switches to a protocol that HTTP/2 has no place for"))
+		x.originFailed(headError("cannot upgrade an HTTP/2 client connection"))
 		return
 	}
 	client := w.Hijack()

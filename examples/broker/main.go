@@ -24,9 +24,9 @@ import (
 )
 
 func main() {
-	plant := flag.String("plant", "127.0.0.1:1883", "`ADDRESS` of the first broker")
-	cloud := flag.String("cloud", "127.0.0.1:1884", "`ADDRESS` of the second")
-	deny := flag.String("deny", "", "a client that may not subscribe to a filter at the second, as `CLIENT=FILTER`")
+	plant := flag.String("plant", "127.0.0.1:1883", "listen `ADDRESS` of the source broker")
+	cloud := flag.String("cloud", "127.0.0.1:1884", "listen `ADDRESS` of the destination broker")
+	deny := flag.String("deny", "", "deny a subscription on the destination broker, given as `CLIENT=FILTER`")
 	flag.Parse()
 	client, filter, ok := strings.Cut(*deny, "=")
 	if flag.NArg() > 0 || *deny != "" && !ok {
@@ -84,7 +84,7 @@ func serve(addr string, r rights) (*mqtt.Server, error) {
 		err = s.Serve()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("a broker at %s: %w", addr, err)
+		return nil, fmt.Errorf("start broker at %s: %w", addr, err)
 	}
 	return s, nil
 }

@@ -25,8 +25,8 @@ import (
 const answerTimeout = 10 * time.Second
 
 func main() {
-	host := flag.String("host", "", "`NAME` of the host that is asked for, when it is not the URL's")
-	authority := flag.String("cacert", "", "certificate in PEM of who vouches for a wss: URL, from `FILE`")
+	host := flag.String("host", "", "host `NAME` for the Host header and SNI (default: the URL's host)")
+	authority := flag.String("cacert", "", "PEM `FILE` with the CA certificate to trust for a wss: URL")
 	flag.Parse()
 	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "usage: websocket [-host NAME] [-cacert FILE] ws://HOST:PORT/PATH")
@@ -53,7 +53,7 @@ func httpClient(host, authority string) (*http.Client, error) {
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%s: it holds no certificate in PEM", authority)
+			return nil, fmt.Errorf("%s: no certificate in PEM format", authority)
 		}
 	}
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: config}}, nil

@@ -24,7 +24,7 @@ func Open(ctx context.Context, rawURL string) (client *dynamodb.Client, table st
 	table, query, _ := strings.Cut(rest, "?")
 	q, err := url.ParseQuery(query)
 	if err != nil || table == "" || strings.HasPrefix(table, "//") {
-		return nil, "", errors.New("write dynamodb:TABLE or dynamodb:TABLE?region=NAME")
+		return nil, "", errors.New("invalid URL; write dynamodb:TABLE or dynamodb:TABLE?region=NAME")
 	}
 	var load []func(*config.LoadOptions) error
 	var change []func(*dynamodb.Options)
@@ -35,7 +35,7 @@ func Open(ctx context.Context, rawURL string) (client *dynamodb.Client, table st
 		case "endpoint":
 			change = append(change, func(o *dynamodb.Options) { o.BaseEndpoint = aws.String(values[0]) })
 		default:
-			return nil, "", fmt.Errorf("dynamodb:%s: %q is neither region nor endpoint", table, name)
+			return nil, "", fmt.Errorf("dynamodb:%s: unknown parameter %q; use region or endpoint", table, name)
 		}
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, load...)

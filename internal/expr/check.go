@@ -56,10 +56,10 @@ func parse(env *cel.Env, src string) (*cel.Ast, string, error) {
 	// The canonical text is stored, so it must survive a round trip through the parser.
 	b, issues := env.Parse(text)
 	if err := issuesError(issues); err != nil {
-		return nil, "", fmt.Errorf("the expression has no printed form that reads back: %w", err)
+		return nil, "", fmt.Errorf("the normalized expression does not parse: %w", err)
 	}
 	if again, err := unparse(b); err != nil || again != text {
-		return nil, "", errors.New("the expression has no one printed form; write it more simply")
+		return nil, "", errors.New("the expression cannot be normalized consistently; simplify it")
 	}
 	return a, text, nil
 }
@@ -122,8 +122,8 @@ func Check(src string, want Kind) (*Checked, error) {
 		return nil, fmt.Errorf("cost: %w", err)
 	}
 	if cost.Max > MaxCost {
-		return nil, fmt.Errorf("the expression may cost %d on a large request, the most is %d: use in_list for many values, "+
-			"shorter patterns, and no loop within a loop", cost.Max, MaxCost)
+		return nil, fmt.Errorf("the expression may cost %d on a large request, above the limit of %d: use "+
+			"in_list for many values, shorten patterns and avoid nested loops", cost.Max, MaxCost)
 	}
 	c := &Checked{Text: text, Cost: cost.Max, ast: a, Lists: listRefs(a.NativeRep())}
 	if want == Bool {

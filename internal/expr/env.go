@@ -109,7 +109,7 @@ func options() []cel.EnvOption {
 func expandInList(h parser.ExprHelper, _ ast.Expr, args []ast.Expr) (ast.Expr, *common.Error) {
 	name := args[1]
 	if name.Kind() != ast.LiteralKind || name.AsLiteral().Type() != types.StringType {
-		return nil, h.NewError(name.ID(), `the second argument of in_list is the name of a list in quotes, as in in_list(ip.src, "office")`)
+		return nil, h.NewError(name.ID(), `the second argument of in_list must be the name of a list in quotes, as in in_list(ip.src, "office")`)
 	}
 	return h.NewCall(inListFunction, h.NewIdent(listsVariable), args[0], name), nil
 }

@@ -62,7 +62,7 @@ func (x *explanation) falsehood(e ast.Expr) {
 	}
 	text, err := parser.Unparse(e, x.of.SourceInfo(), parser.WrapOnColumn(1<<30))
 	if err != nil {
-		text = "a part of it"
+		text = "a subexpression"
 	}
 	line := text + " is false"
 	seen := map[string]bool{}

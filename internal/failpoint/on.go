@@ -39,5 +39,5 @@ func Hit(p Point) error {
 	case "error":
 		return fmt.Errorf("%w %s", errHit, p)
 	}
-	panic(fmt.Sprintf("%s: %q is none of kill, stop and error", env, action))
+	panic(fmt.Sprintf("%s: unknown action %q; use kill, stop or error", env, action))
 }

@@ -38,7 +38,7 @@ func (b *body) scan() error {
 				b.loops[f.loop] = b.total - f.before
 			}
 			if len(frames) == 0 && !r.done() {
-				return errors.New("a function goes on after its end")
+				return errors.New("the function has code after its end")
 			}
 		case opCall, opCallIndirect:
 			b.calls = true
@@ -51,12 +51,12 @@ func (b *body) scan() error {
 			}
 		}
 		if len(frames) > maxNesting {
-			return fmt.Errorf("a function has more than %d blocks in each other", maxNesting)
+			return fmt.Errorf("the function has more than %d nested blocks", maxNesting)
 		}
 		b.total += in.weight(b.m.imports, b.m.data)
 	}
 	if r.err == nil && len(frames) > 0 {
-		return errors.New("a function does not end")
+		return errors.New("the function is missing its end instruction")
 	}
 	return r.err
 }

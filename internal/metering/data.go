@@ -11,7 +11,7 @@ import (
 // more than copying the zeros.
 const maxGap = 256
 
-var errData = errors.New("it has a data segment of a kind that nodes do not know (WebAssembly 2.0)")
+var errData = errors.New("the module has an unsupported kind of data segment (nodes support WebAssembly 2.0)")
 
 // readData records the length of each data segment.
 func (m *module) readData() error {

@@ -18,10 +18,10 @@ func (m *module) rewriteTables(r *reader) ([]byte, error) {
 			return nil, err
 		}
 		if kind != 0x70 && kind != 0x6f {
-			return nil, errors.New("it has a table of a kind that nodes do not know (WebAssembly 2.0)")
+			return nil, errors.New("the module has an unsupported kind of table (nodes support WebAssembly 2.0)")
 		}
 		if least > left {
-			return nil, fmt.Errorf("its tables have more than %d elements", MaxTable)
+			return nil, fmt.Errorf("the module's tables have more than %d elements", MaxTable)
 		}
 		// Tables share MaxTable. Cap each one except the last at half the remainder, or its initial
 		// size if larger.
@@ -40,13 +40,13 @@ func (m *module) rewriteTables(r *reader) ([]byte, error) {
 func limits(r *reader) (least, most uint32, bounded bool, err error) {
 	flags := r.byte()
 	if r.err == nil && flags > 1 {
-		return 0, 0, false, errors.New("it has a shared or 64-bit memory or table, which nodes do not know (WebAssembly 2.0)")
+		return 0, 0, false, errors.New("the module has a shared or 64-bit memory or table (nodes support WebAssembly 2.0)")
 	}
 	if least, most = r.u32(), 1<<32-1; flags == 1 {
 		most, bounded = r.u32(), true
 	}
 	if most < least {
-		return 0, 0, false, errors.New("it has a memory or table with a minimum above its maximum")
+		return 0, 0, false, errors.New("the module has a memory or table with a minimum above its maximum")
 	}
 	return least, most, bounded, r.err
 }
@@ -58,7 +58,7 @@ func (m *module) rewriteMemory(r *reader) ([]byte, error) {
 			return nil, err
 		}
 		if least > m.pages {
-			return nil, fmt.Errorf("it begins with %d KiB of memory and may have %d KiB", least*64, m.pages*64)
+			return nil, fmt.Errorf("the module begins with %d KiB of memory, above the limit of %d KiB", least*64, m.pages*64)
 		}
 	}
 	// The host enforces the memory limit, so that it can detect attempts to exceed it.
@@ -100,7 +100,7 @@ func (m *module) rewriteElements(r *reader) ([]byte, error) {
 	for range n {
 		flags := r.u32()
 		if flags > 7 {
-			return nil, errors.New("it has an element segment of a kind that nodes do not know (WebAssembly 2.0)")
+			return nil, errors.New("the module has an unsupported kind of element segment (nodes support WebAssembly 2.0)")
 		}
 		out = appendU32(out, flags)
 		if flags&1 == 0 { // active segment
@@ -114,7 +114,7 @@ func (m *module) rewriteElements(r *reader) ([]byte, error) {
 		}
 		count := r.count("elements in one segment", MaxTable)
 		if all += count; all > MaxTable {
-			return nil, fmt.Errorf("its element segments have more than %d elements", MaxTable)
+			return nil, fmt.Errorf("the module's element segments have more than %d elements", MaxTable)
 		}
 		out = appendU32(out, count)
 		for range count {

@@ -111,7 +111,7 @@ func Rewrite(binary []byte, memory int64) ([]byte, error) {
 				return nil, err
 			}
 			if !r.done() {
-				return nil, fmt.Errorf("its section %d goes on after its end", id)
+				return nil, fmt.Errorf("the module's section %d has trailing data", id)
 			}
 			m.present[id] = true
 		}
@@ -134,7 +134,7 @@ func Rewrite(binary []byte, memory int64) ([]byte, error) {
 // split divides the binary into sections.
 func (m *module) split(binary []byte) error {
 	if !bytes.HasPrefix(binary, header) {
-		return errors.New("it is not a WebAssembly module of version 1")
+		return errors.New("not a WebAssembly module of version 1")
 	}
 	r := reader{b: binary, at: len(header)}
 	for !r.done() {
@@ -151,15 +151,15 @@ func (m *module) split(binary []byte) error {
 			continue
 		}
 		if id >= sections {
-			return fmt.Errorf("it has a section %d, which nodes do not know (WebAssembly 2.0)", id)
+			return fmt.Errorf("the module has unsupported section %d (nodes support WebAssembly 2.0)", id)
 		}
 		if m.present[id] {
-			return fmt.Errorf("it has section %d twice", id)
+			return fmt.Errorf("the module has section %d twice", id)
 		}
 		m.section[id], m.present[id] = content, true
 	}
 	if !m.present[sectionType] || !m.present[sectionFunction] || !m.present[sectionCode] {
-		return errors.New("it has no function, and so exports no _start")
+		return errors.New("the module has no function, and so exports no _start")
 	}
 	if !m.present[sectionExport] {
 		return errStart
@@ -167,12 +167,12 @@ func (m *module) split(binary []byte) error {
 	return r.err
 }
 
-var errStart = errors.New("it exports no function _start without parameters and results")
+var errStart = errors.New("the module must export a function _start without parameters or results")
 
 func (m *module) rewriteTypes(r *reader) ([]byte, error) {
 	for range r.count("types", MaxTypes) {
 		if form := r.byte(); form != 0x60 && r.err == nil {
-			return nil, errors.New("it has a type that is not of a function, which nodes do not know (WebAssembly 2.0)")
+			return nil, errors.New("the module declares a non-function type (nodes support WebAssembly 2.0)")
 		}
 		var s signature
 		s.params = r.take(r.count("parameters of one function", 1000))
@@ -217,7 +217,7 @@ func (m *module) rewriteImports(r *reader) ([]byte, error) {
 		}
 		params, errno, known := WASIParameters(name)
 		if from != WASI || kind != 0 || !known {
-			return nil, fmt.Errorf("it imports %s from %s, which nodes do not have", strconv.Quote(name), strconv.Quote(from))
+			return nil, fmt.Errorf("the module imports %s from %s, which nodes do not provide", strconv.Quote(name), strconv.Quote(from))
 		}
 		t := r.u32()
 		if r.err != nil || int(t) >= len(m.types) {
@@ -228,7 +228,7 @@ func (m *module) rewriteImports(r *reader) ([]byte, error) {
 			results = 1
 		}
 		if s := m.types[t]; !bytes.Equal(s.params, params) || len(s.results) != results || errno && s.results[0] != i32 {
-			return nil, fmt.Errorf("it imports %s with another type than WASI preview 1 gives it", strconv.Quote(name))
+			return nil, fmt.Errorf("the module imports %s with a signature that differs from WASI preview 1", strconv.Quote(name))
 		}
 		m.imports++
 	}
@@ -280,7 +280,7 @@ func (m *module) rewriteStart(r *reader) ([]byte, error) {
 func (m *module) rewriteCode(r *reader) ([]byte, error) {
 	n := r.count("function bodies", MaxFunctions)
 	if int(n) != len(m.defined) {
-		return nil, errors.Join(r.err, errors.New("it has not one body for each function"))
+		return nil, errors.Join(r.err, errors.New("the module's function and body counts differ"))
 	}
 	out := appendU32(make([]byte, 0, len(r.b)+len(r.b)/2), n+2)
 	var scratch []byte
@@ -311,7 +311,7 @@ func (b *body) read(r *reader, t signature, out []byte) ([]byte, error) {
 	for range groups {
 		n := entry.u32()
 		if entry.byte(); uint64(b.locals)+uint64(n) > MaxLocals {
-			return nil, fmt.Errorf("it has more than %d locals", MaxLocals)
+			return nil, fmt.Errorf("more than %d locals", MaxLocals)
 		}
 		b.locals += n
 	}

@@ -105,7 +105,7 @@ func (r *reader) next(labels func(uint32)) (in instruction) {
 	case op == opVector:
 		r.vector(&in)
 	default:
-		r.fail(fmt.Errorf("it has the instruction 0x%02x, which nodes do not know (WebAssembly 2.0)", op))
+		r.fail(fmt.Errorf("unsupported instruction 0x%02x (nodes support WebAssembly 2.0)", op))
 	}
 	return in
 }
@@ -131,7 +131,7 @@ func (r *reader) misc(in *instruction) {
 	case in.sub <= miscTableFill: // data.drop, elem.drop, table.grow, table.size, table.fill
 		r.u32()
 	default:
-		r.fail(fmt.Errorf("it has the instruction 0xfc %d, which nodes do not know (WebAssembly 2.0)", in.sub))
+		r.fail(fmt.Errorf("unsupported instruction 0xfc %d (nodes support WebAssembly 2.0)", in.sub))
 	}
 }
 
@@ -147,7 +147,7 @@ func (r *reader) vector(in *instruction) {
 		r.memarg()
 		r.byte()
 	case in.sub > 255:
-		r.fail(fmt.Errorf("it has the instruction 0xfd %d, which nodes do not know (WebAssembly 2.0)", in.sub))
+		r.fail(fmt.Errorf("unsupported instruction 0xfd %d (nodes support WebAssembly 2.0)", in.sub))
 	}
 }
 

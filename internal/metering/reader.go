@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-var errShort = errors.New("it is not a whole WebAssembly module")
+var errShort = errors.New("the WebAssembly module is truncated")
 
 // reader decodes the binary format. It records the first error and returns zeros from then on.
 type reader struct {
@@ -92,7 +92,7 @@ func (r *reader) skipLEB(most int) {
 func (r *reader) count(what string, most uint32) uint32 {
 	n := r.u32()
 	if n > most {
-		r.fail(fmt.Errorf("it has %d %s, nodes take %d", n, what, most))
+		r.fail(fmt.Errorf("the module has %d %s; the limit is %d", n, what, most))
 		return 0
 	}
 	if int(n) > len(r.b)-r.at {

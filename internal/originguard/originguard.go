@@ -15,7 +15,7 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("origin address %s is refused: it is %s; only the operator can allow such a range, by GUARDYN_ALLOWED_ORIGINS", e.Addr, e.Reason)
+	return fmt.Sprintf("origin address %s is refused: it is %s; an operator can allow the range with GUARDYN_ALLOWED_ORIGINS", e.Addr, e.Reason)
 }
 
 type refusal struct {
@@ -47,9 +47,9 @@ var refusals = [...]refusal{
 	{netip.MustParsePrefix("224.0.0.0/4"), "multicast"},
 	{netip.MustParsePrefix("ff00::/8"), "multicast"},
 	{netip.MustParsePrefix("255.255.255.255/32"), "broadcast"},
-	{netip.MustParsePrefix("0.0.0.0/8"), "of this network (RFC 791)"},
+	{netip.MustParsePrefix("0.0.0.0/8"), "in the \"this network\" range (RFC 791)"},
 	{netip.MustParsePrefix("192.0.0.0/24"), "reserved (RFC 6890)"},
-	{netip.MustParsePrefix("198.18.0.0/15"), "for benchmarks (RFC 2544)"},
+	{netip.MustParsePrefix("198.18.0.0/15"), "reserved for benchmarks (RFC 2544)"},
 	{netip.MustParsePrefix("240.0.0.0/4"), "reserved (RFC 1112)"},
 	{netip.MustParsePrefix("::ffff:0:0/96"), "an IPv4-mapped form (RFC 4291)"},
 	{netip.MustParsePrefix("::ffff:0:0:0/96"), "an IPv4-translated form (RFC 2765)"},
@@ -58,8 +58,8 @@ var refusals = [...]refusal{
 	{netip.MustParsePrefix("64:ff9b:1::/48"), "a NAT64 form (RFC 8215)"},
 	{netip.MustParsePrefix("2002::/16"), "a 6to4 form (RFC 3056)"},
 	{netip.MustParsePrefix("2001::/32"), "a Teredo form (RFC 4380)"},
-	{netip.MustParsePrefix("100::/64"), "for discarding (RFC 6666)"},
-	{netip.MustParsePrefix("5f00::/16"), "for segment routing (RFC 9602)"},
+	{netip.MustParsePrefix("100::/64"), "discard-only (RFC 6666)"},
+	{netip.MustParsePrefix("5f00::/16"), "reserved for segment routing (RFC 9602)"},
 }
 
 // Check returns a *RefusedError unless a node may connect to a. Prefixes in allowed override the

@@ -61,10 +61,10 @@ func (d *Document) mapping(n *yaml.Node, at jsontext.Pointer, depth int) {
 		line, repeated := first[key.Value]
 		switch {
 		case key.Kind != yaml.ScalarNode || key.ShortTag() == "!!merge" || key.Anchor != "":
-			d.problems = append(d.problems, Problem{key.Line, "a member's name must be plain text"})
+			d.problems = append(d.problems, Problem{key.Line, "a key must be plain text"})
 			continue
 		case repeated:
-			d.problems = append(d.problems, Problem{key.Line, fmt.Sprintf("%q stands already on line %d", key.Value, line)})
+			d.problems = append(d.problems, Problem{key.Line, fmt.Sprintf("%q is already defined on line %d", key.Value, line)})
 			continue
 		}
 		first[key.Value] = key.Line
@@ -83,7 +83,7 @@ func (d *Document) mapping(n *yaml.Node, at jsontext.Pointer, depth int) {
 func (d *Document) scalar(n *yaml.Node) {
 	switch n.ShortTag() {
 	case "!!null":
-		d.problem(n, "there is no value here; write one, or leave the member out")
+		d.problem(n, "missing value; provide one or omit the field")
 	case "!!bool":
 		var b bool
 		if err := n.Decode(&b); err != nil {
@@ -99,9 +99,9 @@ func (d *Document) scalar(n *yaml.Node) {
 		}
 		d.token(jsontext.Int(i))
 	case "!!float":
-		d.problem(n, "%s: fractions are not used; write text in quotes", n.Value)
+		d.problem(n, "%s: fractions are not supported; quote the value if it is a string", n.Value)
 	case "!!binary":
-		d.problem(n, "binary values are not read")
+		d.problem(n, "binary values are not supported")
 	default: // strings, including YAML 1.1 timestamps
 		d.token(jsontext.String(n.Value))
 	}

@@ -194,18 +194,18 @@ func Explain(err *json.SemanticError) string {
 	member := strings.TrimPrefix(strings.ReplaceAll(string(err.JSONPointer), "/", "."), ".")
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
-		return fmt.Sprintf("unknown member %q", member)
+		return fmt.Sprintf("unknown field %q", member)
 	case err.Err != nil && (err.JSONKind == '"' || err.JSONKind == jsontext.KindInvalid || err.GoType == nil || !reflect.PointerTo(err.GoType).Implements(readsText)):
 		if member == "" {
 			return err.Err.Error()
 		}
 		return member + ": " + err.Err.Error()
 	case member == "":
-		return "the file must hold members, as NAME: VALUE"
+		return "the file must contain a mapping (NAME: VALUE)"
 	case err.GoType != nil && err.GoType.Kind() == reflect.String:
 		return fmt.Sprintf("%s: a %s does not belong here; put text in quotes", member, KindName(err.JSONKind))
 	default:
-		return fmt.Sprintf("%s: a %s does not belong here", member, KindName(err.JSONKind))
+		return fmt.Sprintf("%s: a %s is not allowed here", member, KindName(err.JSONKind))
 	}
 }
 

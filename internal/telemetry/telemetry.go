@@ -90,7 +90,7 @@ func New(c Config) (*Tracer, error) {
 	}
 	u, err := url.Parse(c.Endpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-		return nil, errors.New("endpoint for traces: want http://host:port or https://host:port, and a path at most")
+		return nil, errors.New("endpoint for traces: want http://host:port or https://host:port, with an optional path")
 	}
 	to, err := otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(u.JoinPath("v1", "traces").String()),
 		otlptracehttp.WithTimeout(exportTimeout))
@@ -263,9 +263,9 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpa
 	}
 	switch {
 	case err != nil && !e.failing:
-		e.log.Warn("traces are not taken by the collector, and are dropped", "error", err)
+		e.log.Warn("trace export failed; spans are dropped until it recovers", "error", err)
 	case err == nil && e.failing:
-		e.log.Info("traces are taken again")
+		e.log.Info("trace export recovered")
 	}
 	e.failing = err != nil
 	return nil // stop the SDK from logging the error again

@@ -8,7 +8,7 @@ import (
 )
 
 var auditClauses = []clause{
-	{name: "an entry is read back with every member", run: func(f *fixture) {
+	{name: "all fields of an entry round-trip", run: func(f *fixture) {
 		want := control.AuditEntry{
 			ID: id(), At: f.now(), Workspace: f.ws, Actor: "node fra1", From: "[2001:db8::1]:4711", Action: "config.node_rejected",
 			Target: "version 42", Outcome: "signature_invalid", Detail: `{"message":"\u001b[31m"}`,
@@ -16,7 +16,7 @@ var auditClauses = []clause{
 		f.ok(f.store.Append(f.ctx, want))
 		f.same("entry", f.auditOf(f.ws)[0], want)
 	}},
-	{name: "an id that stands is refused and the first entry stays", run: func(f *fixture) {
+	{name: "a duplicate id is rejected and the first entry is unchanged", run: func(f *fixture) {
 		first := f.entry("first")
 		f.ok(f.store.Append(f.ctx, first))
 		second := f.entry("second")
@@ -26,7 +26,7 @@ var auditClauses = []clause{
 		}
 		f.same("newest", f.auditOf(f.ws)[0], first)
 	}},
-	{name: "what was written last comes first whatever its time and id, of one workspace or all, in pages", alone: true, run: func(f *fixture) {
+	{name: "listing pages through one or all workspaces in reverse insertion order", alone: true, run: func(f *fixture) {
 		all := f.auditOf("")
 		at := f.now()
 		for i := range 12 {

@@ -29,7 +29,7 @@ func body(v any) string {
 }
 
 var configurationClauses = []clause{
-	{name: "no zones is no zones", alone: true, run: func(f *fixture) {
+	{name: "an empty store has no zones", alone: true, run: func(f *fixture) {
 		if got := f.configuration(); len(got) != 0 {
 			f.Errorf("got %v", got)
 		}
@@ -103,7 +103,7 @@ var configurationClauses = []clause{
 		got[1].Zone.Records = nil
 		f.same("the empty zone", *got[1].Zone, zone.Zone{ID: empty.ID, Name: empty.Name})
 	}},
-	{name: "it is one read, whatever is edited meanwhile", alone: true, run: func(f *fixture) {
+	{name: "reads are consistent during concurrent edits", alone: true, run: func(f *fixture) {
 		zones := []control.ZoneRow{f.zone("one.example"), f.zone("two.example")}
 		rows := []control.RecordRow{record("one.example", "0"), record("two.example", "0")}
 		edit := func(i, n int) error {
@@ -145,12 +145,12 @@ var configurationClauses = []clause{
 			for _, in := range f.configuration() {
 				setting := int(*in.Zone.Settings.TraceSampling)
 				if got := in.Zone.Records[0].Content; got != fmt.Sprint(setting) {
-					f.Fatalf("%s: the record says %s, the setting %d", in.Zone.Name, got, setting)
+					f.Fatalf("%s: the record has %s, but the setting has %d", in.Zone.Name, got, setting)
 				}
 				said = append(said, setting)
 			}
 			if ahead := said[0] - said[1]; ahead != 0 && ahead != 1 {
-				f.Fatalf("the zones are at %v: not one read", said)
+				f.Fatalf("inconsistent read: the zones are at %v", said)
 			}
 		}
 	}},

@@ -26,7 +26,7 @@ func (f *fixture) directory() uint64 {
 
 var workspaceClauses = []clause{
 	{name: "a workspace is read back by id and by name", run: func(f *fixture) {
-		want := control.Workspace{ID: id(), Name: "Amthal Group " + id(), Plan: "standard", CreatedAt: f.now()}
+		want := control.Workspace{ID: id(), Name: "Example Group " + id(), Plan: "standard", CreatedAt: f.now()}
 		f.ok(f.store.CreateWorkspace(f.ctx, want, f.entry("workspace.create")))
 		got, err := f.store.WorkspaceByID(f.ctx, want.ID)
 		f.ok(err)
@@ -115,7 +115,7 @@ var workspaceClauses = []clause{
 		_, err = f.store.UserByEmail(f.ctx, "nobody@example.net")
 		f.fails(err, control.ErrNotFound)
 	}},
-	{name: "a membership is given, changed and taken away", run: func(f *fixture) {
+	{name: "a membership can be added, changed and removed", run: func(f *fixture) {
 		u := f.user(false)
 		set := func(ws string, role control.Role) error {
 			return f.store.SetMembership(f.ctx, control.Membership{UserID: u.ID, Workspace: ws, Role: role}, f.entry("membership.set"))
@@ -136,10 +136,10 @@ var workspaceClauses = []clause{
 		f.ok(set(f.other, "")) // removal is idempotent
 		expect(control.Membership{UserID: u.ID, Workspace: f.ws, Role: control.RoleAdmin})
 		if err := set(f.ws, "owner"); err == nil {
-			f.Error("a role that does not exist was given")
+			f.Error("an unknown role was accepted")
 		}
 	}},
-	{name: "a membership of nobody or of nowhere is ErrNotFound", run: func(f *fixture) {
+	{name: "a membership for an unknown user or workspace returns ErrNotFound", run: func(f *fixture) {
 		u := f.user(false)
 		for _, role := range []control.Role{control.RoleViewer, ""} {
 			for _, m := range []control.Membership{{UserID: id(), Workspace: f.ws, Role: role}, {UserID: u.ID, Workspace: id(), Role: role}} {
@@ -147,7 +147,7 @@ var workspaceClauses = []clause{
 			}
 		}
 	}},
-	{name: "the directory revision rises with every change to who there is, and with nothing else", alone: true, run: directoryRevision},
+	{name: "only directory changes increase the directory revision", alone: true, run: directoryRevision},
 }
 
 func directoryRevision(f *fixture) {

@@ -31,7 +31,7 @@ func RunDurability(t *testing.T, open func(t *testing.T) control.Store) {
 	f.store = open(t)
 	defer func() { f.ok(f.store.Close()) }()
 	f.same("the zone", f.state(z), state)
-	f.same("what is published", f.published(), published)
+	f.same("published state", f.published(), published)
 	f.same("nodes", f.nodes(), nodes)
 	got, _, err := f.store.TokenByHash(f.ctx, token.Hash)
 	f.ok(err)
@@ -40,6 +40,6 @@ func RunDurability(t *testing.T, open func(t *testing.T) control.Store) {
 	next, err := f.store.NextVersion(f.ctx)
 	f.ok(err)
 	if next <= lost {
-		t.Errorf("version %d is given again after %d", next, lost)
+		t.Errorf("NextVersion returned %d after %d", next, lost)
 	}
 }

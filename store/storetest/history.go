@@ -32,7 +32,7 @@ var historyClauses = []clause{
 		}
 		refusesLimits(f, func(p control.Page) ([]control.SnapshotRow, error) { return f.store.History(f.ctx, p) })
 	}},
-	{name: "a page key that is no version is ErrNotFound", alone: true, run: func(f *fixture) {
+	{name: "a malformed page key returns ErrNotFound", alone: true, run: func(f *fixture) {
 		f.apply()
 		for _, key := range []string{"x", "1x", "-", "99999999999999999999"} {
 			_, err := f.store.History(f.ctx, control.Page{After: key, Limit: 5})

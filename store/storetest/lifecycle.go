@@ -22,7 +22,7 @@ func (f *fixture) resealed(version uint64, hash string) control.Publication {
 }
 
 var resealClauses = []clause{
-	{name: "a version is activated under another seal, itself unchanged", alone: true, run: func(f *fixture) {
+	{name: "resealing changes only the seal", alone: true, run: func(f *fixture) {
 		first := f.apply()
 		f.apply()
 		pub := f.resealed(1, first.Insert.Row.ContentHash)
@@ -37,7 +37,7 @@ var resealClauses = []clause{
 		f.ok(err)
 		f.same("sealed", sealed, *pub.Reseal)
 	}},
-	{name: "a seal of another content or version is refused, and a lost race leaves the old one", alone: true, run: func(f *fixture) {
+	{name: "a mismatched or conflicting reseal leaves the old seal in place", alone: true, run: func(f *fixture) {
 		first := f.apply()
 		stale := f.resealed(1, first.Insert.Row.ContentHash)
 		second := f.apply()
@@ -85,12 +85,12 @@ func (f *fixture) ahead(n control.AheadNode, want bool) {
 }
 
 var recoveryClauses = []clause{
-	{name: "what a node proved is kept, the newest of it, and stops every publication", alone: true, run: func(f *fixture) {
+	{name: "the newest proof that a node is ahead is stored and blocks publishing", alone: true, run: func(f *fixture) {
 		f.apply()
 		pub := f.publication(f.platform(), 900)
 		f.ahead(f.aheadNode(1, 1, 1), false) // equal to the live activation
 		if f.platform().Ahead != nil {
-			f.Fatal("what is live was kept as ahead")
+			f.Fatal("the live activation was recorded as ahead")
 		}
 		f.ahead(f.aheadNode(1, 7, 6), true)
 		f.ahead(f.aheadNode(1, 7, 6), false)
@@ -100,7 +100,7 @@ var recoveryClauses = []clause{
 		f.same("ahead", f.platform().Ahead, &newest)
 		f.publishFails(control.ErrNodeAhead, pub)
 	}},
-	{name: "raising the epoch lifts the refusal, and versions that were shown are not given again", alone: true, run: func(f *fixture) {
+	{name: "raising the epoch unblocks publishing and skips proven versions", alone: true, run: func(f *fixture) {
 		f.apply()
 		f.ahead(f.aheadNode(1, 7, 600), true)
 		bump := control.EpochBump{SeenEpoch: 1, Epoch: 2, Version: 600, Audit: f.entry("config.recover")}
@@ -115,7 +115,7 @@ var recoveryClauses = []clause{
 		}
 		f.ahead(f.aheadNode(1, 9000, 9000), false) // from the previous epoch
 	}},
-	{name: "a sequence that is farther stays there", alone: true, run: func(f *fixture) {
+	{name: "raising the epoch never lowers the version sequence", alone: true, run: func(f *fixture) {
 		for range 5 {
 			f.apply()
 		}
@@ -124,11 +124,11 @@ var recoveryClauses = []clause{
 		f.ok(f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 2, Epoch: 3, Version: 6, Audit: f.entry("config.recover")}))
 		f.same("version", f.apply().Activation.Version, uint64(7))
 	}},
-	{name: "another epoch than the one seen is ErrConflict, one that does not follow an error", alone: true, run: func(f *fixture) {
+	{name: "BumpEpoch rejects a stale or non-increasing epoch", alone: true, run: func(f *fixture) {
 		f.ahead(f.aheadNode(3, 1, 1), true)
 		f.fails(f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 2, Epoch: 3, Audit: f.entry("config.recover")}), control.ErrConflict)
 		if err := f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 1, Audit: f.entry("config.recover")}); err == nil {
-			f.Error("the epoch followed itself")
+			f.Error("BumpEpoch accepted an unchanged epoch")
 		}
 		// An epoch below the proven one does not unblock publishing.
 		f.ok(f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 2, Audit: f.entry("config.recover")}))
@@ -136,7 +136,7 @@ var recoveryClauses = []clause{
 			f.Errorf("platform %+v", p)
 		}
 	}},
-	{name: "of many recoveries at once exactly one wins", alone: true, run: func(f *fixture) {
+	{name: "exactly one concurrent recovery succeeds", alone: true, run: func(f *fixture) {
 		errs := atOnce(6, func(int) error {
 			return f.store.BumpEpoch(f.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 2, Audit: f.entry("config.recover")})
 		})
@@ -150,7 +150,7 @@ func (f *fixture) replay(key string) control.Replay {
 }
 
 var replayClauses = []clause{
-	{name: "a first answer is given back for as long as it is kept, to its own user", run: func(f *fixture) {
+	{name: "a result is replayed only to its user and only until it expires", run: func(f *fixture) {
 		r := f.replay("k1")
 		f.ok(f.store.PutReplay(f.ctx, r))
 		got, err := f.store.Replay(f.ctx, f.ws, "k1", r.At.Add(control.ReplayAge-time.Second))
@@ -164,7 +164,7 @@ var replayClauses = []clause{
 			f.fails(err, control.ErrNotFound)
 		}
 	}},
-	{name: "a key that stands is ErrExists until it is too old", run: func(f *fixture) {
+	{name: "a duplicate key returns ErrExists until it expires", run: func(f *fixture) {
 		r := f.replay("k2")
 		f.ok(f.store.PutReplay(f.ctx, r))
 		again := r
@@ -176,7 +176,7 @@ var replayClauses = []clause{
 		f.ok(err)
 		f.same("replay", got, again)
 	}},
-	{name: "an answer is kept with its publication, or neither is", alone: true, run: func(f *fixture) {
+	{name: "a result is stored atomically with its publication", alone: true, run: func(f *fixture) {
 		pub := f.publication(f.platform(), 1)
 		r := f.replay("k3")
 		pub.Replay = &r
@@ -193,7 +193,7 @@ var replayClauses = []clause{
 		_, err = f.store.Replay(f.ctx, f.ws, "k4", lost.At)
 		f.fails(err, control.ErrNotFound)
 	}},
-	{name: "of many of one key at once exactly one is kept", run: func(f *fixture) {
+	{name: "exactly one concurrent write of a key succeeds", run: func(f *fixture) {
 		at := f.now()
 		errs := atOnce(6, func(i int) error {
 			r := f.replay("k5")
@@ -213,12 +213,12 @@ func (f *fixture) hinted(what string, c <-chan struct{}) {
 	select {
 	case <-c:
 	case <-time.After(30 * time.Second):
-		f.Fatalf("no hint of %s", what)
+		f.Fatalf("no notification for %s", what)
 	}
 }
 
 var changeClauses = []clause{
-	{name: "what moves Revisions is hinted to every listener, whose channel ends with its context", alone: true, run: func(f *fixture) {
+	{name: "every listener is notified of changes until its context ends", alone: true, run: func(f *fixture) {
 		ctx, cancel := context.WithCancel(f.ctx)
 		one, two := f.store.Changes(ctx), f.store.Changes(f.ctx)
 		for _, deed := range []struct {
@@ -247,7 +247,7 @@ var changeClauses = []clause{
 }
 
 var textClauses = []clause{
-	{name: "text that not every database can hold is refused in words, and nothing is written", run: func(f *fixture) {
+	{name: "NUL and invalid UTF-8 are rejected and nothing is written", run: func(f *fixture) {
 		z := f.zone("text-" + id() + ".example")
 		for name, bad := range map[string]string{"NUL": "ab\x00cd", "not UTF-8": "ab\xff\xfecd", "half a character": "ab\xc3"} {
 			for what, deed := range map[string]func() error{
@@ -277,7 +277,7 @@ var textClauses = []clause{
 			}
 		}
 	}},
-	{name: "any other text is kept as it is", run: func(f *fixture) {
+	{name: "other text is stored unchanged", run: func(f *fixture) {
 		a := f.entry("text")
 		a.Detail = "line\r\n\ttab \x1b[31m \u2028 \U0001F600 \ufffd ' \" \\ $1 ?"
 		f.ok(f.store.Append(f.ctx, a))
@@ -286,7 +286,7 @@ var textClauses = []clause{
 }
 
 var tellClauses = []clause{
-	{name: "the audit entry can tell what deleted and updated records were", run: func(f *fixture) {
+	{name: "Tell receives the old values of deleted and updated records", run: func(f *fixture) {
 		z := f.zone("tell.example")
 		one, two := record("one.tell.example", "1"), record("two.tell.example", "2")
 		two.TTL = 77
@@ -301,20 +301,20 @@ var tellClauses = []clause{
 				a.Target, a.Detail = "told", w[0].Content
 			},
 		}, 0, f.entry("record.delete")))
-		f.same("what they were", was, []control.RecordRow{one, two})
+		f.same("old records", was, []control.RecordRow{one, two})
 		a := f.auditOf(f.ws)[0]
 		f.same("entry", a.Target+" "+a.Detail, "told 1")
 		// Tell must not be called for a rejected change.
 		f.unchanged(z, control.ErrNotFound, func() error {
 			return f.store.ChangeRecords(f.ctx, f.ws, z.ID, control.RecordChange{Delete: []string{next.ID, id()}, Tell: func(*control.AuditEntry, []control.RecordRow) {
-				f.Error("told of a change that was refused")
+				f.Error("Tell was called for a rejected change")
 			}}, 0, f.entry("record.delete"))
 		})
 	}},
 }
 
 var nodeKeyClauses = []clause{
-	{name: "the keys that a node trusts are kept, and a change of them is logged once", run: func(f *fixture) {
+	{name: "trusted keys are stored and each change is audited once", run: func(f *fixture) {
 		n, _ := f.node("keys-" + id())
 		keys := func(ids ...seal.KeyID) control.NodeReport {
 			return control.NodeReport{NodeID: n.ID, SeenAt: f.now(), TrustedKeys: ids, KeysAudit: f.entry("node.keys_change")}

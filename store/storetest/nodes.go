@@ -34,7 +34,7 @@ func ack(version uint64, failure *nodeproto.AckError) *nodeproto.Ack {
 }
 
 var nodeClauses = []clause{
-	{name: "nodes are listed by name; one comes with a token that speaks for it", alone: true, run: func(f *fixture) {
+	{name: "nodes are listed by name and each has a token", alone: true, run: func(f *fixture) {
 		b, token := f.node("b")
 		a, _ := f.node("a")
 		upper, _ := f.node("B")
@@ -54,7 +54,7 @@ var nodeClauses = []clause{
 			f.Errorf("%d nodes", n)
 		}
 	}},
-	{name: "a node goes with its tokens; an absent one is ErrNotFound", alone: true, run: func(f *fixture) {
+	{name: "deleting a node deletes its tokens; an unknown node returns ErrNotFound", alone: true, run: func(f *fixture) {
 		n, t := f.node("gone")
 		second := f.newToken(control.User{}, "")
 		second.NodeID = n.ID
@@ -69,7 +69,7 @@ var nodeClauses = []clause{
 		f.ok(err)
 		f.fails(f.store.DeleteNode(f.ctx, n.ID, f.entry("node.delete")), control.ErrNotFound)
 	}},
-	{name: "news of many nodes is written in one call, of those that are gone passed over", alone: true, run: func(f *fixture) {
+	{name: "a batch of reports is stored and unknown nodes are ignored", alone: true, run: func(f *fixture) {
 		a, _ := f.node("a")
 		b, _ := f.node("b")
 		at := f.now()
@@ -85,7 +85,7 @@ var nodeClauses = []clause{
 		f.same("newest audit entry", f.auditOf(f.ws)[0], rejected)
 		f.ok(f.store.RecordNodes(f.ctx, nil, nil))
 	}},
-	{name: "news of more nodes than one statement takes is written, of each its own", alone: true, run: func(f *fixture) {
+	{name: "a batch larger than one statement is stored correctly", alone: true, run: func(f *fixture) {
 		const many = 520
 		nodes, reports := make([]control.Node, many), make([]control.NodeReport, 0, many+2)
 		for i := range nodes {
@@ -139,7 +139,7 @@ var nodeClauses = []clause{
 		n.Address, n.LastSeen, n.Acked, n.AckedAt = "last", later.Add(time.Second), ack(3, nil), later
 		f.same("node", f.nodes(), []control.Node{n})
 	}},
-	{name: "of one process of a node, its own numbers order acknowledgements, and no clock does", alone: true, run: func(f *fixture) {
+	{name: "acknowledgements from one boot are ordered by sequence number", alone: true, run: func(f *fixture) {
 		n, _ := f.node("a")
 		at := f.now()
 		numbered := func(boot string, sequence, version uint64) *nodeproto.Ack {
@@ -153,20 +153,20 @@ var nodeClauses = []clause{
 			ack       *nodeproto.Ack
 			want      uint64 // version
 		}{
-			{"heard by a clock two hours ahead", 2 * time.Hour, 2 * time.Hour, numbered("b1", 1, 1), 1},
+			{"received with a clock two hours ahead", 2 * time.Hour, 2 * time.Hour, numbered("b1", 1, 1), 1},
 			{"the next, by a clock a day behind", -24 * time.Hour, -24 * time.Hour, numbered("b1", 2, 2), 2},
 			{"an earlier one again, by the clock ahead", 2 * time.Hour, 2 * time.Hour, numbered("b1", 1, 1), 2},
 			{"the same again", time.Hour, time.Hour, numbered("b1", 2, 3), 2},
 			{"a new process", 3 * time.Hour, 3 * time.Hour, numbered("b2", 1, 4), 4},
-			{"of the process before, heard earlier and written later", time.Hour, 4 * time.Hour, numbered("b1", 9, 5), 4},
-			{"a new process, while what is stored is of a time to come", time.Minute, time.Minute, numbered("b3", 1, 6), 6},
-			{"a process that does not number them", 2 * time.Minute, 2 * time.Minute, numbered("b3", 0, 7), 7},
+			{"previous boot, received earlier and written later", time.Hour, 4 * time.Hour, numbered("b1", 9, 5), 4},
+			{"new boot while the stored time is in the future", time.Minute, time.Minute, numbered("b3", 1, 6), 6},
+			{"no sequence number", 2 * time.Minute, 2 * time.Minute, numbered("b3", 0, 7), 7},
 		} {
 			f.ok(f.store.RecordNodes(f.ctx, []control.NodeReport{{NodeID: n.ID, SeenAt: at.Add(step.seen), Now: at.Add(step.now), Ack: step.ack}}, nil))
 			f.same(step.name, f.nodes()[0].Acked.Version, step.want)
 		}
 	}},
-	{name: "what is stored of a time to come is replaced", alone: true, run: func(f *fixture) {
+	{name: "stored times in the future are replaced", alone: true, run: func(f *fixture) {
 		n, _ := f.node("a")
 		at := f.now()
 		report := func(at time.Time, key seal.KeyID) {
@@ -197,7 +197,7 @@ var nodeClauses = []clause{
 			f.same(step.name, f.nodes()[0].LastError, step.want)
 		}
 	}},
-	{name: "processes that report at once end up with the newest", alone: true, run: func(f *fixture) {
+	{name: "the newest of concurrent reports wins", alone: true, run: func(f *fixture) {
 		a, _ := f.node("a")
 		b, _ := f.node("b")
 		base := f.now()

@@ -40,7 +40,7 @@ var objectClauses = []clause{
 			})
 		}
 	}},
-	{name: "listing is of one kind and zone, ordered by name", run: func(f *fixture) {
+	{name: "listing filters by kind and zone and sorts by name", run: func(f *fixture) {
 		z, second := f.zone("listed.example"), f.zone("listed2.example")
 		for _, name := range []string{"b", "a_b", "a-b", "ab", "a0"} {
 			f.put(z, control.KindList, name, `{"kind":"ip"}`)
@@ -58,7 +58,7 @@ var objectClauses = []clause{
 		}
 		f.same("names", names, []string{"a-b", "a0", "a_b", "ab", "b"})
 	}},
-	{name: "revision 0 replaces whatever stands, -1 only creates, another must hold", run: func(f *fixture) {
+	{name: "revision 0 always writes, -1 only creates, and others must match", run: func(f *fixture) {
 		z := f.zone("cas.example")
 		put := func(ifRevision int64, body string) (int64, error) {
 			o := control.ObjectRow{Kind: control.KindPool, Name: "main", Body: []byte(body)}
@@ -84,7 +84,7 @@ var objectClauses = []clause{
 		f.ok(err)
 		f.same("object", got, control.ObjectRow{Kind: control.KindPool, Name: "main", Body: []byte(`3`), Revision: third})
 	}},
-	{name: "deleting at a revision that does not hold is ErrConflict", run: func(f *fixture) {
+	{name: "deleting with a stale revision returns ErrConflict", run: func(f *fixture) {
 		z := f.zone("delete.example")
 		first := f.put(z, control.KindPool, "main", `1`)
 		second := f.put(z, control.KindPool, "main", `2`)
@@ -95,7 +95,7 @@ var objectClauses = []clause{
 		_, err := f.store.Object(f.ctx, f.ws, z.ID, control.KindPool, "main")
 		f.fails(err, control.ErrNotFound)
 	}},
-	{name: "an object that was deleted and made anew has no revision again", run: func(f *fixture) {
+	{name: "a recreated object does not reuse a revision", run: func(f *fixture) {
 		z := f.zone("aba.example")
 		first := f.put(z, control.KindPool, "main", `1`)
 		f.ok(f.store.DeleteObject(f.ctx, f.ws, z.ID, control.KindPool, "main", 0, f.entry("object.delete")))
@@ -103,7 +103,7 @@ var objectClauses = []clause{
 			f.Errorf("revision %d after %d", again, first)
 		}
 	}},
-	{name: "of many that create one object at once, one does", run: func(f *fixture) {
+	{name: "exactly one concurrent creation of an object succeeds", run: func(f *fixture) {
 		z := f.zone("raced.example")
 		errs := atOnce(8, func(i int) error {
 			o := control.ObjectRow{Kind: control.KindPool, Name: "main", Body: []byte(fmt.Sprint(i))}

@@ -100,16 +100,16 @@ func (f *fixture) publishFails(want error, pub control.Publication) {
 	case want != nil:
 		f.fails(err, want)
 	case errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrNotFound) || errors.Is(err, control.ErrExists):
-		f.Fatalf("the error is %v, as if trying again could help", err)
+		f.Fatalf("got %v, want a non-retryable error", err)
 	}
-	f.same("what is published after a refusal", f.published(), before)
+	f.same("published state after a rejection", f.published(), before)
 }
 
 var publishClauses = []clause{
 	{name: "before the first publication nothing is live", alone: true, run: func(f *fixture) {
 		p := f.platform()
 		if _, err := uuid.Parse(p.ID); err != nil || p.ID != strings.ToLower(p.ID) {
-			f.Errorf("the platform's id %q is no lower-case UUID: %v", p.ID, err)
+			f.Errorf("platform id %q is not a lower-case UUID: %v", p.ID, err)
 		}
 		f.same("platform", p, control.Platform{ID: p.ID, Epoch: 1, Generation: 0})
 		_, err := f.store.Live(f.ctx)
@@ -122,7 +122,7 @@ var publishClauses = []clause{
 			f.Errorf("history is %v", s.History)
 		}
 	}},
-	{name: "a publication is live with all its members", alone: true, run: func(f *fixture) {
+	{name: "all fields of a publication round-trip", alone: true, run: func(f *fixture) {
 		pub := f.apply()
 		want := pub.Insert.Row
 		want.ActivatedAt, want.Generations = pub.At, []uint64{1}
@@ -141,7 +141,7 @@ var publishClauses = []clause{
 			f.Errorf("the newest audit entry is %+v", entries[0])
 		}
 	}},
-	{name: "a payload of many megabytes is kept byte for byte", alone: true, run: func(f *fixture) {
+	{name: "a large payload round-trips", alone: true, run: func(f *fixture) {
 		pub := f.publication(f.platform(), 1)
 		payload := make([]byte, 24<<20)
 		for i := range payload {
@@ -158,7 +158,7 @@ var publishClauses = []clause{
 		f.ok(err)
 		f.same("bytes", live.Bytes, int64(len(payload)))
 	}},
-	{name: "another generation than the one seen is ErrConflict and nothing is written", alone: true, run: func(f *fixture) {
+	{name: "a generation mismatch returns ErrConflict and writes nothing", alone: true, run: func(f *fixture) {
 		empty := f.platform()
 		f.apply()
 		f.publishFails(control.ErrConflict, f.publication(empty, 900))
@@ -167,7 +167,7 @@ var publishClauses = []clause{
 		ahead.Generation += 5
 		f.publishFails(control.ErrConflict, f.publication(ahead, 900))
 	}},
-	{name: "another epoch is ErrConflict, another platform an error", alone: true, run: func(f *fixture) {
+	{name: "an epoch or platform mismatch is rejected", alone: true, run: func(f *fixture) {
 		f.apply()
 		p := f.platform()
 		p.Epoch++
@@ -176,7 +176,7 @@ var publishClauses = []clause{
 		p.ID = id()
 		f.publishFails(nil, f.publication(p, 900))
 	}},
-	{name: "a version that stands cannot be inserted, one that does not cannot be activated", alone: true, run: func(f *fixture) {
+	{name: "inserting an existing version or activating a missing one fails", alone: true, run: func(f *fixture) {
 		first := f.apply()
 		f.publishFails(control.ErrExists, f.publication(f.platform(), first.Activation.Version))
 		f.publishFails(control.ErrNotFound, f.activation(f.platform(), 900, seal.KindRollback))
@@ -188,7 +188,7 @@ var publishClauses = []clause{
 			"version of row":                    func(p *control.Publication) { p.Insert.Row.Version++ },
 			"version of artefact":               func(p *control.Publication) { p.Insert.Sealed.Version++ },
 			"content hash":                      func(p *control.Publication) { p.Insert.Sealed.ContentHash = strings.Repeat("f", 64) },
-			"content hash that is none": func(p *control.Publication) {
+			"malformed content hash": func(p *control.Publication) {
 				p.Insert.Row.ContentHash, p.Insert.Sealed.ContentHash = "none", "none"
 			},
 			"kind": func(p *control.Publication) { p.Activation.Kind = "coup" },
@@ -216,7 +216,7 @@ var publishClauses = []clause{
 		f.same("the version before", old, want)
 		f.same("generation", f.platform().Generation, uint64(3))
 	}},
-	{name: "the live version can be activated anew", alone: true, run: func(f *fixture) {
+	{name: "the live version can be activated again", alone: true, run: func(f *fixture) {
 		first := f.apply()
 		f.ok(f.store.Publish(f.ctx, f.activation(f.platform(), first.Activation.Version, seal.KindConfirmed)))
 		live, err := f.store.Live(f.ctx)
@@ -224,8 +224,8 @@ var publishClauses = []clause{
 		f.same("generations", live.Generations, []uint64{1, 2})
 		f.same("kind", live.Kind, seal.KindConfirmed)
 	}},
-	{name: "of many publishers of a generation exactly one wins, and readers always see one live row", alone: true, run: racePublishers},
-	{name: "a version is given once, to whoever asks at once", alone: true, run: func(f *fixture) {
+	{name: "exactly one concurrent publisher wins and readers always see one live row", alone: true, run: racePublishers},
+	{name: "concurrent callers get distinct versions", alone: true, run: func(f *fixture) {
 		var (
 			mu   sync.Mutex
 			seen = map[uint64]bool{}
@@ -251,7 +251,7 @@ var publishClauses = []clause{
 			f.ok(err)
 		}
 	}},
-	{name: "a version that came to nothing is not given again", alone: true, run: func(f *fixture) {
+	{name: "an unpublished version number is not reused", alone: true, run: func(f *fixture) {
 		stale := f.platform()
 		f.apply()
 		lost, err := f.store.NextVersion(f.ctx)
@@ -261,7 +261,7 @@ var publishClauses = []clause{
 			f.Errorf("version %d after %d was lost", next.Activation.Version, lost)
 		}
 	}},
-	{name: "every activation is told, also of what is live no more", alone: true, run: func(f *fixture) {
+	{name: "Activated finds current and past activations", alone: true, run: func(f *fixture) {
 		f.activated(1, 1, nil)
 		first := f.apply()
 		f.apply()

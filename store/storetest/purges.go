@@ -58,7 +58,7 @@ func (f *fixture) noPurge(n control.NewPurge) error {
 	before, audit := f.head(), len(f.auditOf(f.ws))
 	_, err := f.store.AddPurge(f.ctx, n)
 	if err == nil {
-		f.Fatal("the purge was taken")
+		f.Fatal("the purge was accepted")
 	}
 	f.same("end of the log", f.head(), before)
 	f.same("audit entries", len(f.auditOf(f.ws)), audit)
@@ -94,7 +94,7 @@ var purgeClauses = []clause{
 			f.Errorf("%d audit entries", n)
 		}
 	}},
-	{name: "the purges of a zone are its workspace's, and stay when it is gone", run: func(f *fixture) {
+	{name: "purges are scoped to a workspace and outlive their zone", run: func(f *fixture) {
 		z := f.zone("mine.example")
 		p := f.purge(z, zone.PurgeAll)
 		_, err := f.store.Purge(f.ctx, f.other, z.Name, p.ID)
@@ -110,12 +110,12 @@ var purgeClauses = []clause{
 		again := f.purge(z, zone.PurgeAll)
 		list, err = f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 10})
 		f.ok(err)
-		f.same("of a zone that is gone", list, []control.PurgeRow{again, p})
+		f.same("listing after zone deletion", list, []control.PurgeRow{again, p})
 		ids, err := f.store.PurgeIDs(f.ctx, []uint64{p.Sequence})
 		f.ok(err)
 		f.same("of the deleted zone", ids, map[uint64]string{p.Sequence: p.ID})
 	}},
-	{name: "a purge whose audit entry cannot be written is none, and leaves no gap", alone: true, run: func(f *fixture) {
+	{name: "a failed audit write rolls back the purge and leaves no gap", alone: true, run: func(f *fixture) {
 		z := f.zone("audited.example")
 		first := f.newPurge(z, zone.PurgeAll)
 		f.add(first)
@@ -124,8 +124,8 @@ var purgeClauses = []clause{
 		_ = f.noPurge(again)
 		f.same("the next number", f.purge(z, zone.PurgeAll).Sequence, uint64(2))
 	}},
-	{name: "a reader that goes on from its place misses none of what eight write at once", alone: true, run: readWhileWritten},
-	{name: "a place that never was, or is of a log that was lost, is not known", alone: true, run: func(f *fixture) {
+	{name: "a reader misses no purges from concurrent writers", alone: true, run: readWhileWritten},
+	{name: "positions that are not in the log are unknown", alone: true, run: func(f *fixture) {
 		z := f.zone("places.example")
 		first := f.purge(z, zone.PurgeAll)
 		last := f.purge(z, zone.PurgeAll)
@@ -139,7 +139,7 @@ var purgeClauses = []clause{
 			f.same(name, f.after(m), control.PurgeBatch{Head: last.Mark()})
 		}
 	}},
-	{name: "what is over the number of rows is dropped, and who has not read it is not known", alone: true, run: func(f *fixture) {
+	{name: "purges beyond the row limit are deleted and their positions become unknown", alone: true, run: func(f *fixture) {
 		z := f.zone("rows.example")
 		var all []control.PurgeRow
 		for range 7 {
@@ -156,7 +156,7 @@ var purgeClauses = []clause{
 		f.ok(err)
 		f.same("listed", len(list), 3)
 	}},
-	{name: "what is too old is dropped by the next purge, the newest never", alone: true, run: func(f *fixture) {
+	{name: "adding a purge deletes expired ones but never the newest", alone: true, run: func(f *fixture) {
 		z := f.zone("age.example")
 		first, second := f.purge(z, zone.PurgeAll), f.purge(z, zone.PurgeAll)
 		n := f.newPurge(z, zone.PurgeAll)
@@ -182,7 +182,7 @@ var purgeClauses = []clause{
 		f.same("kept", len(list), 2)
 		f.same("the newest", list[0], last)
 	}},
-	{name: "one purge too many within the window is refused, of the zone and of the workspace", alone: true, run: func(f *fixture) {
+	{name: "zone and workspace rate limits are enforced", alone: true, run: func(f *fixture) {
 		z, y := f.zone("rate.example"), f.zone("more.example")
 		limited := func(z control.ZoneRow) control.NewPurge {
 			n := f.newPurge(z, zone.PurgeAll)
@@ -195,7 +195,7 @@ var purgeClauses = []clause{
 			f.Helper()
 			var e *control.PurgeRateError
 			if err := f.noPurge(n); !errors.As(err, &e) || e.Of != of {
-				f.Fatalf("got %v, want too many of a %s", err, of)
+				f.Fatalf("got %v, want a %s rate limit error", err, of)
 			}
 		}
 		refused(limited(z), "zone")
@@ -205,7 +205,7 @@ var purgeClauses = []clause{
 		n.Row.At = first.At.Add(n.Window)
 		f.add(n) // the first purge has left the window
 	}},
-	{name: "a batch ends at its number and at its bytes, and has one at least", alone: true, run: func(f *fixture) {
+	{name: "a batch respects count and size limits but has at least one purge", alone: true, run: func(f *fixture) {
 		z := f.zone("batch.example")
 		var all []control.PurgeRow
 		for i := range 5 {
@@ -217,14 +217,14 @@ var purgeClauses = []clause{
 			f.same(fmt.Sprintf("at most %d and %d bytes", row.most, row.bytes), b, control.PurgeBatch{Known: true, Rows: all[:row.want], Head: all[4].Mark()})
 		}
 	}},
-	{name: "a purge is hinted at", alone: true, run: func(f *fixture) {
+	{name: "a purge notifies listeners", alone: true, run: func(f *fixture) {
 		z := f.zone("hint.example")
 		changes := f.store.Changes(f.ctx)
 		f.purge(z, zone.PurgeAll)
 		select {
 		case <-changes:
 		case <-time.After(10 * time.Second):
-			f.Error("nobody hinted")
+			f.Error("no notification received")
 		}
 	}},
 }
@@ -273,7 +273,7 @@ func readWhileWritten(f *fixture) {
 	}
 	for _, ids := range written {
 		if !slices.IsSortedFunc(ids, func(a, b string) int { return place[a] - place[b] }) || slices.ContainsFunc(ids, func(id string) bool { _, ok := place[id]; return !ok }) {
-			f.Error("what one wrote is missing, or in another order than it was answered")
+			f.Error("a writer's purges are missing or out of order")
 		}
 	}
 }

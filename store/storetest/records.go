@@ -23,7 +23,7 @@ func (f *fixture) change(z control.ZoneRow, ch control.RecordChange) error {
 }
 
 var recordClauses = []clause{
-	{name: "every member is read back as it was given", run: func(f *fixture) {
+	{name: "all fields of a record round-trip", run: func(f *fixture) {
 		z := f.zone("members.example")
 		want := []control.RecordRow{
 			{ID: id(), Record: zone.Record{Name: zone.MustName("members.example"), Type: rrtype("A"), Content: "192.0.2.1", TTL: 60, Proxied: true}},
@@ -37,7 +37,7 @@ var recordClauses = []clause{
 		f.insert(z, want...)
 		f.same("records", f.records(z), sortRecords(want))
 	}},
-	{name: "every edit raises the revision and counts", run: func(f *fixture) {
+	{name: "every edit updates the revision and record count", run: func(f *fixture) {
 		z := f.zone("revision.example")
 		a, b := record("revision.example", "a"), record("revision.example", "b")
 		expect := func(what string, revision int64, records int) {
@@ -60,13 +60,13 @@ var recordClauses = []clause{
 		f.put(z, control.KindPool, "main", `{}`)
 		expect("an object", 4, 2)
 		f.ok(f.store.DeleteObject(f.ctx, f.ws, z.ID, control.KindPool, "main", 0, f.entry("object.delete")))
-		expect("an object's end", 5, 2)
+		expect("deleting an object", 5, 2)
 		f.ok(f.change(z, control.RecordChange{Delete: []string{a.ID}}))
-		expect("a record's end", 6, 1)
+		expect("deleting a record", 6, 1)
 		f.ok(f.change(z, control.RecordChange{Settings: []byte(`{}`)}))
 		expect("settings", 7, 1)
 	}},
-	{name: "a revision that does not hold is ErrConflict and changes nothing", run: func(f *fixture) {
+	{name: "a revision mismatch returns ErrConflict and changes nothing", run: func(f *fixture) {
 		z := f.zone("cas.example")
 		f.insert(z, record("cas.example", "a")) // revision 2
 		change := control.RecordChange{Insert: []control.RecordRow{record("cas.example", "b")}}
@@ -77,7 +77,7 @@ var recordClauses = []clause{
 		}
 		f.ok(f.store.ChangeRecords(f.ctx, f.ws, z.ID, change, 2, f.entry("record.add")))
 	}},
-	{name: "of many edits at one revision, one is done", run: func(f *fixture) {
+	{name: "exactly one concurrent edit at a revision succeeds", run: func(f *fixture) {
 		z := f.zone("race.example")
 		errs := atOnce(8, func(i int) error {
 			change := control.RecordChange{Insert: []control.RecordRow{record("race.example", fmt.Sprint("by ", i))}}
@@ -88,7 +88,7 @@ var recordClauses = []clause{
 			f.Errorf("%d won and the zone holds %v", winner, got)
 		}
 	}},
-	{name: "edits at any revision are all done, one after another", run: func(f *fixture) {
+	{name: "concurrent unconditional edits all succeed", run: func(f *fixture) {
 		z := f.zone("serial.example")
 		for i, err := range atOnce(8, func(i int) error {
 			return f.change(z, control.RecordChange{Insert: []control.RecordRow{record("serial.example", fmt.Sprint(i))}})
@@ -149,7 +149,7 @@ var recordClauses = []clause{
 		}
 		f.same("the other zone", f.records(second), []control.RecordRow{theirs})
 	}},
-	{name: "what a change takes away it can give anew", run: func(f *fixture) {
+	{name: "a change can reuse content that it removes", run: func(f *fixture) {
 		z := f.zone("anew.example")
 		a, b, c := record("anew.example", "a"), record("anew.example", "b"), record("anew.example", "c")
 		f.insert(z, a, b, c)
@@ -163,7 +163,7 @@ var recordClauses = []clause{
 		f.ok(f.change(z, control.RecordChange{Update: []control.RecordRow{b, c}}))
 		f.same("records", f.records(z), sortRecords([]control.RecordRow{b, fresh, c}))
 	}},
-	{name: "settings go with the records or not at all", run: func(f *fixture) {
+	{name: "settings and records are saved atomically", run: func(f *fixture) {
 		z := f.zone("settings.example")
 		f.ok(f.change(z, control.RecordChange{
 			Insert: []control.RecordRow{record("settings.example", "a")}, Settings: []byte(`{"always_https":true}`),

@@ -15,7 +15,7 @@ import (
 )
 
 var clusterClauses = []clause{
-	{name: "settings are replaced at the revision that was read, and by one of many", alone: true, run: func(f *fixture) {
+	{name: "exactly one concurrent settings update at a revision succeeds", alone: true, run: func(f *fixture) {
 		c, err := f.store.ClusterSettings(f.ctx)
 		f.ok(err)
 		f.same("at first", c, control.ClusterSettings{
@@ -36,16 +36,16 @@ var clusterClauses = []clause{
 		f.same("settings", c, next)
 		f.same("audit entries", len(f.auditOf(f.ws))-before, 1)
 	}},
-	{name: "without a cohort nothing is proposed and nobody joins", alone: true, run: func(f *fixture) {
+	{name: "cohort operations fail without a cohort", alone: true, run: func(f *fixture) {
 		if _, err := f.store.SetCohort(f.ctx, id(), true, f.entry("cohort.change")); err == nil {
 			f.Error("a node joined")
 		}
 		if err := f.store.AdoptLive(f.ctx); err == nil {
-			f.Error("what is live was adopted")
+			f.Error("AdoptLive succeeded")
 		}
 		n := control.Node{ID: id(), Name: "n", CreatedAt: f.now(), Cohort: true}
 		if err := f.store.CreateNode(f.ctx, n, control.Token{ID: id(), CreatedAt: f.now()}, f.entry("node.create")); err == nil {
-			f.Error("a member was made")
+			f.Error("a cohort member was created")
 		}
 		if nodes, err := f.store.ListNodes(f.ctx); err != nil || len(nodes) != 0 {
 			f.Errorf("nodes: %v, %v", nodes, err)
@@ -196,13 +196,13 @@ func (j *joint) publishes(f control.DecisionFacts, kind seal.ActivationKind) (co
 	return control.Decision{Rollout: f.Row.ID, Publish: &pub}, nil
 }
 
-var errSaidNo = errors.New("said no")
+var errSaidNo = errors.New("injected failure")
 
 var joinedClauses = []struct {
 	name string
 	run  func(*joint)
 }{
-	{"what is published is the cohort's, in one step", func(j *joint) {
+	{"publishing atomically updates the cohort's committed pointer", func(j *joint) {
 		for range 2 {
 			pub := j.apply()
 			j.same("committed", j.row().Committed, barrier.Pointer{
@@ -211,9 +211,9 @@ var joinedClauses = []struct {
 		}
 		late := j.publication(j.platform(), 9)
 		late.SeenGeneration--
-		j.nothing("a publication that lost", control.ErrConflict, func() error { return j.store.Publish(j.ctx, late) })
+		j.nothing("a stale publication", control.ErrConflict, func() error { return j.store.Publish(j.ctx, late) })
 	}},
-	{"a proposal inserts, keeps and proposes, or nothing of it", func(j *joint) {
+	{"a proposal is stored atomically", func(j *joint) {
 		stale := j.candidate(0)
 		stale.SeenGeneration--
 		j.nothing("a proposal after another publication", control.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, stale); return err })
@@ -227,7 +227,7 @@ var joinedClauses = []struct {
 		failing.Complete = func(barrier.Rollout) (control.AuditEntry, *control.Replay, error) {
 			return control.AuditEntry{}, nil, errSaidNo
 		}
-		j.nothing("a proposal whose answer cannot be kept", errSaidNo, func() error { _, err := j.store.ProposeRollout(j.ctx, failing); return err })
+		j.nothing("a proposal whose Complete callback fails", errSaidNo, func() error { _, err := j.store.ProposeRollout(j.ctx, failing); return err })
 
 		n := j.candidate(0)
 		before, err := j.store.Revisions(j.ctx)
@@ -255,20 +255,20 @@ var joinedClauses = []struct {
 		var open *control.RolloutOpenError
 		pub := j.publication(j.platform(), 99)
 		pub.Activation.Generation = ro.Generation + 1
-		j.nothing("a publication meanwhile", control.ErrRolloutOpen, func() error {
+		j.nothing("a publication during a rollout", control.ErrRolloutOpen, func() error {
 			err := j.store.Publish(j.ctx, pub)
 			if !errors.As(err, &open) || open.Rollout.ID != ro.ID {
-				j.Errorf("it names %+v", open)
+				j.Errorf("the error refers to %+v", open)
 			}
 			return err
 		})
-		j.nothing("a recovery meanwhile", control.ErrRolloutOpen, func() error {
+		j.nothing("a recovery during a rollout", control.ErrRolloutOpen, func() error {
 			return j.store.BumpEpoch(j.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 2, Audit: j.entry("config.recover")})
 		})
 		another := j.candidate(0)
-		j.nothing("another proposal meanwhile", control.ErrRolloutOpen, func() error { _, err := j.store.ProposeRollout(j.ctx, another); return err })
+		j.nothing("a proposal during a rollout", control.ErrRolloutOpen, func() error { _, err := j.store.ProposeRollout(j.ctx, another); return err })
 	}},
-	{"of many proposals and publications at once one wins", func(j *joint) {
+	{"exactly one concurrent proposal or publication succeeds", func(j *joint) {
 		rollouts := []control.NewRollout{j.candidate(0), j.candidate(0), j.candidate(0)}
 		var pubs []control.Publication
 		for range 3 {
@@ -293,7 +293,7 @@ var joinedClauses = []struct {
 		}
 		j.same("winners", won, 1)
 	}},
-	{"a decision is told the facts, and moves both sides or none", func(j *joint) {
+	{"a decision receives its inputs and updates store and cohort atomically", func(j *joint) {
 		ro := j.propose(0)
 		j.says = func(control.DecisionFacts) (control.Decision, error) { return control.Decision{}, errSaidNo }
 		j.nothing("a refused commit", errSaidNo, func() error { return j.cohort.Commit(j.ctx, ro.Ref, j.token) })
@@ -303,7 +303,7 @@ var joinedClauses = []struct {
 			d.Publish.Activation.Generation += 2
 			return d, err
 		}
-		j.nothing("a publication that does not follow", control.ErrConflict, func() error { return j.cohort.Commit(j.ctx, ro.Ref, j.token) })
+		j.nothing("a publication with the wrong generation", control.ErrConflict, func() error { return j.cohort.Commit(j.ctx, ro.Ref, j.token) })
 		j.says = func(f control.DecisionFacts) (control.Decision, error) { return j.publishes(f, seal.KindApply) }
 		j.ok(j.cohort.Commit(j.ctx, ro.Ref, j.token))
 		f := j.seen[len(j.seen)-1]
@@ -316,7 +316,7 @@ var joinedClauses = []struct {
 		j.same("live", live.Generations, []uint64{ro.Generation})
 		j.same("committed", j.row().Committed, ro.Pointer())
 	}},
-	{"a trial's activation is kept once, and counts as issued", func(j *joint) {
+	{"a trial's activation is stored once and found by Activated", func(j *joint) {
 		ro := j.propose(time.Hour)
 		j.says = func(f control.DecisionFacts) (control.Decision, error) {
 			return control.Decision{Rollout: f.Row.ID, Provisional: "signed", Audit: []control.AuditEntry{j.entry("rollout.commit")}}, nil
@@ -331,9 +331,9 @@ var joinedClauses = []struct {
 		j.ok(err)
 		j.same("provisional", rows[0].Provisional, seal.SignedActivation("signed"))
 		j.same("live", j.platform().Generation, uint64(2))
-		j.nothing("a second one", nil, func() error { return j.cohort.Revert(j.ctx, ro.Ref, barrier.ByOperator("ada"), "no") })
+		j.nothing("a second provisional activation", nil, func() error { return j.cohort.Revert(j.ctx, ro.Ref, barrier.ByOperator("ada"), "no") })
 	}},
-	{"nodes come and go with the roster", func(j *joint) {
+	{"creating and deleting nodes updates the roster", func(j *joint) {
 		one := j.nodes[0]
 		two := j.member("two")
 		want := []barrier.MemberID{one, two}
@@ -361,8 +361,8 @@ var joinedClauses = []struct {
 			return control.Decision{Rollout: f.Row.ID, Provisional: "signed"}, nil
 		}
 		j.ok(j.cohort.Commit(j.ctx, ro.Ref, j.token))
-		j.nothing("a node that goes on trial", control.ErrRolloutOpen, func() error { return j.store.DeleteNode(j.ctx, string(one), j.entry("node.delete")) })
-		j.nothing("a node that leaves on trial", control.ErrRolloutOpen, func() error {
+		j.nothing("deleting a node during a trial", control.ErrRolloutOpen, func() error { return j.store.DeleteNode(j.ctx, string(one), j.entry("node.delete")) })
+		j.nothing("draining a node during a trial", control.ErrRolloutOpen, func() error {
 			_, err := j.store.SetCohort(j.ctx, string(one), false, j.entry("cohort.change"))
 			return err
 		})

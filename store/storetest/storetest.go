@@ -237,7 +237,7 @@ func pages[T any](f *fixture, limit int, key func(T) string, list func(control.P
 			return all
 		}
 		if after := key(rows[len(rows)-1]); after == p.After {
-			f.Fatalf("the listing stays at %s", after)
+			f.Fatalf("the listing does not advance past %s", after)
 		} else {
 			p.After = after
 		}
@@ -249,7 +249,7 @@ func refusesLimits[T any](f *fixture, list func(control.Page) ([]T, error)) {
 	f.Helper()
 	for _, limit := range []int{-1, 0, 1001} {
 		if rows, err := list(control.Page{Limit: limit}); err == nil {
-			f.Errorf("a page of %d rows is answered with %d", limit, len(rows))
+			f.Errorf("limit %d returned %d rows, want an error", limit, len(rows))
 		}
 	}
 }
@@ -288,7 +288,7 @@ func (f *fixture) winners(errs []error, lost error) int {
 		}
 	}
 	if winner < 0 {
-		f.Fatal("nobody won: ", fmt.Sprint(errs))
+		f.Fatal("no call succeeded: ", fmt.Sprint(errs))
 	}
 	return winner
 }

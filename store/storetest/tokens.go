@@ -25,7 +25,7 @@ func (f *fixture) token(u control.User, ws string) control.Token {
 }
 
 var tokenClauses = []clause{
-	{name: "a user's token is found by its hash with whom it speaks for", run: func(f *fixture) {
+	{name: "TokenByHash returns a user's token and principal", run: func(f *fixture) {
 		u := f.user(true)
 		f.ok(f.store.SetMembership(f.ctx, control.Membership{UserID: u.ID, Workspace: f.ws, Role: control.RoleEditor}, f.entry("membership.set")))
 		f.ok(f.store.SetMembership(f.ctx, control.Membership{UserID: u.ID, Workspace: f.other, Role: control.RoleAdmin}, f.entry("membership.set")))
@@ -41,7 +41,7 @@ var tokenClauses = []clause{
 			TokenID: want.ID, UserID: u.ID, Email: u.Email, Operator: true, Workspace: f.ws, WorkspaceName: w.Name, Role: control.RoleEditor,
 		})
 	}},
-	{name: "a role that changes or ends is so in the next look-up", run: func(f *fixture) {
+	{name: "role changes are visible in the next lookup", run: func(f *fixture) {
 		u := f.user(false)
 		t := f.token(u, f.ws)
 		for _, role := range []control.Role{control.RoleViewer, control.RoleAdmin, ""} {
@@ -77,12 +77,12 @@ var tokenClauses = []clause{
 		a.Workspace = f.other
 		f.ok(f.store.RevokeToken(f.ctx, "", t.ID, f.now(), a))
 		if got := f.auditOf(f.ws)[0]; got.ID != a.ID {
-			f.Errorf("the token's workspace has no entry of it, its newest is %+v", got)
+			f.Errorf("the token's workspace has no audit entry for the revocation; its newest is %+v", got)
 		}
 		_, _, err = f.store.TokenByHash(f.ctx, t.Hash)
 		f.fails(err, control.ErrNotFound)
 	}},
-	{name: "an id or hash that stands is ErrExists, of nobody or nowhere ErrNotFound", run: func(f *fixture) {
+	{name: "a duplicate id or hash returns ErrExists, an unknown owner ErrNotFound", run: func(f *fixture) {
 		u := f.user(false)
 		t := f.token(u, f.ws)
 		sameHash, sameID := f.newToken(u, f.ws), f.newToken(u, f.ws)
@@ -96,10 +96,10 @@ var tokenClauses = []clause{
 			}
 		}
 		if err := f.store.CreateToken(f.ctx, f.newToken(control.User{}, f.ws), f.entry("token.create")); err == nil {
-			f.Error("a token that speaks for nobody was created")
+			f.Error("a token without an owner was created")
 		}
 	}},
-	{name: "listing is newest first with ties apart, of one workspace or all, in pages", alone: true, run: func(f *fixture) {
+	{name: "listing pages through one or all workspaces, newest first, with ties broken by id", alone: true, run: func(f *fixture) {
 		u := f.user(false)
 		var mine, all []control.Token
 		at := f.now()

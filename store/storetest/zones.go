@@ -34,7 +34,7 @@ var tenancyClauses = []clause{
 			f.Errorf("listed %v", zones)
 		}
 	}},
-	{name: "the page key of another workspace's row is as an absent one", run: func(f *fixture) {
+	{name: "a page key from another workspace returns ErrNotFound", run: func(f *fixture) {
 		z := f.zone("pagekey.example")
 		r := record("pagekey.example", "x")
 		f.insert(z, r)
@@ -133,9 +133,9 @@ var zoneClauses = []clause{
 			{"above", "deep.example", clash(control.ClashAbove), ""},
 			{"right above", "mid.deep.example", clash(control.ClashAbove), ""},
 			{"delegated", "given.clash.example", nil, ""},
-			{"below what is delegated, but the nearest zone is one's own", "x.given.clash.example", nil, ""},
+			{"nearest parent is in the same workspace", "x.given.clash.example", nil, ""},
 			{"ends in the same octets", "xclash.example", nil, ""},
-			{"above one's own", "deep.example.net", nil, ""},
+			{"parent of a zone in the same workspace", "deep.example.net", nil, ""},
 		} {
 			var e *control.ZoneClashError
 			switch err := f.create(f.other, row.zone); {
@@ -153,16 +153,16 @@ var zoneClauses = []clause{
 		f.ok(f.store.DeleteZone(f.ctx, f.ws, z.ID, f.entry("zone.delete")))
 		f.ok(f.create(f.other, "b.clash.example"))
 		if err := f.create(f.ws, "clash.example"); !errors.As(err, new(*control.ZoneClashError)) {
-			f.Errorf("above what is another's by now: %v", err)
+			f.Errorf("parent of another workspace's zone: %v", err)
 		}
 	}},
-	{name: "a zone of one's own between stands for what is below it", alone: true, run: func(f *fixture) {
+	{name: "only direct child zones can conflict", alone: true, run: func(f *fixture) {
 		z := f.zone("between.example")
 		f.insert(z, control.RecordRow{ID: id(), Record: zone.Record{Name: zone.MustName("x.between.example"), Type: zone.TypeNS, Content: "ns.example.net"}})
 		f.ok(f.create(f.other, "x.between.example"))
 		f.ok(f.create(f.ws, "example")) // its only direct child is between.example
 	}},
-	{name: "of two workspaces that create above, below or at one name at once, one does", alone: true, run: func(f *fixture) {
+	{name: "only one workspace wins a race to create overlapping zones", alone: true, run: func(f *fixture) {
 		for round := range 10 {
 			names := []string{fmt.Sprintf("r%d.race.example", round), fmt.Sprintf("a.r%d.race.example", round), fmt.Sprintf("r%d.race.example", round), fmt.Sprintf("b.a.r%d.race.example", round)}
 			errs := atOnce(4, func(i int) error {
@@ -183,14 +183,14 @@ var zoneClauses = []clause{
 			}
 		}
 	}},
-	{name: "an id that stands is ErrExists", run: func(f *fixture) {
+	{name: "a duplicate id returns ErrExists", run: func(f *fixture) {
 		z := f.zone("first.example")
 		again := control.ZoneRow{ID: z.ID, Name: zone.MustName("second.example"), CreatedAt: f.now()}
 		f.unchanged(z, control.ErrExists, func() error {
 			return f.store.CreateZone(f.ctx, f.ws, again, f.entry("zone.create"))
 		})
 	}},
-	{name: "of many that create one name at once, one does", run: func(f *fixture) {
+	{name: "exactly one concurrent creation of a name succeeds", run: func(f *fixture) {
 		errs := atOnce(8, func(int) error {
 			z := control.ZoneRow{ID: zone.ID(id()), Name: zone.MustName("raced.example"), CreatedAt: f.now()}
 			return f.store.CreateZone(f.ctx, f.ws, z, f.entry("zone.create"))
@@ -230,7 +230,7 @@ var zoneClauses = []clause{
 			f.Errorf("got %v", zones)
 		}
 	}},
-	{name: "deleting takes records and objects along and frees the name", run: func(f *fixture) {
+	{name: "deleting a zone deletes its contents and frees the name", run: func(f *fixture) {
 		z := f.zone("deleted.example")
 		f.insert(z, record("deleted.example", "gone"))
 		f.put(z, control.KindPool, "main", `{}`)
@@ -241,7 +241,7 @@ var zoneClauses = []clause{
 			f.Errorf("the new zone of that name holds %v", s)
 		}
 	}},
-	{name: "each deed leaves exactly its audit entry", run: func(f *fixture) {
+	{name: "each edit writes exactly one audit entry", run: func(f *fixture) {
 		z := f.zone("audited.example")
 		f.insert(z, record("audited.example", "x"))
 		f.put(z, control.KindPool, "main", `{}`)

@@ -174,7 +174,7 @@ func (w *bridgeWatch) passes(in *paho.Client, prefix string) error {
 			return nil
 		}
 	}
-	return errors.New("no message comes through")
+	return errors.New("the test message did not cross the bridge")
 }
 
 func sendMQTT(c *paho.Client, topic string) error {
@@ -216,7 +216,7 @@ func (w *bridgeWatch) run(source, prefix string, length time.Duration) (load, er
 	}
 	for deadline := time.Now().Add(readyTimeout); w.came.Load()-before < sent.Load(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			return load{}, fmt.Errorf("%d of %d messages came", w.came.Load()-before, sent.Load())
+			return load{}, fmt.Errorf("received only %d of %d messages", w.came.Load()-before, sent.Load())
 		}
 	}
 	took := time.Since(begin)

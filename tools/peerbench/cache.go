@@ -42,7 +42,7 @@ func cached(s server) error {
 		return err
 	}
 	if at := first.Header.Get("X-At"); at == "" || second.Header.Get("X-At") != at {
-		return fmt.Errorf("it does not cache: %v, then %v", first.Header, second.Header)
+		return fmt.Errorf("the response was not cached: %v, then %v", first.Header, second.Header)
 	}
 	return nil
 }

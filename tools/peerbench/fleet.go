@@ -137,7 +137,7 @@ func (b *bench) startFleet() (err error) {
 		return err
 	}
 	if err := liftCeiling(path); err != nil {
-		return fmt.Errorf("lift the plan's ceiling: %w", err)
+		return fmt.Errorf("raise the request rate quota: %w", err)
 	}
 	if err := b.writeCertificate(); err != nil {
 		return err

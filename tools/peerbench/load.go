@@ -78,14 +78,14 @@ func parseWrk(out string) (l load, err error) {
 		return l, fmt.Errorf("%s requests failed", m[1])
 	}
 	if m := wrkLost.FindStringSubmatch(out); m != nil {
-		return l, fmt.Errorf("errors of connections: %s", m[1])
+		return l, fmt.Errorf("socket errors: %s", m[1])
 	}
 	if l.answered, l.perSecond, err = counts(out, wrkDone, wrkRate); err != nil {
 		return l, fmt.Errorf("wrk: %w", err)
 	}
 	m := wrkP99.FindStringSubmatch(out)
 	if m == nil {
-		return l, errors.New("wrk tells no 99th percentile")
+		return l, errors.New("wrk reported no 99th percentile")
 	}
 	l.p99, err = time.ParseDuration(m[1])
 	return l, err
@@ -125,7 +125,7 @@ func parseH2load(out string) (l load, err error) {
 		return l, fmt.Errorf("%s requests failed", m[1])
 	}
 	if m := h2loadWrong.FindStringSubmatch(out); m == nil || m[3] != "0" || m[4] != "0" {
-		return l, errors.New("answers with an error, or none at all")
+		return l, errors.New("h2load reported error responses or no status codes")
 	}
 	if l.answered, l.perSecond, err = counts(out, h2loadDone, h2loadRate); err != nil {
 		return l, fmt.Errorf("h2load: %w", err)
@@ -246,14 +246,14 @@ func counts(out string, done, rate *regexp.Regexp) (answered, perSecond float64,
 	}{{&answered, done}, {&perSecond, rate}} {
 		m := n.re.FindStringSubmatch(out)
 		if m == nil {
-			return 0, 0, fmt.Errorf("the report has nothing like %q:\n%s", n.re, out)
+			return 0, 0, fmt.Errorf("the report has no match for %q:\n%s", n.re, out)
 		}
 		if *n.to, err = strconv.ParseFloat(m[1], 64); err != nil {
 			return 0, 0, err
 		}
 	}
 	if answered == 0 {
-		return 0, 0, fmt.Errorf("nothing was answered:\n%s", out)
+		return 0, 0, fmt.Errorf("no request completed:\n%s", out)
 	}
 	return answered, perSecond, nil
 }

@@ -54,11 +54,11 @@ func (s server) cpu() (time.Duration, error) {
 
 func main() {
 	var o options
-	flag.StringVar(&o.gdn, "gdn", "bin/gdn", "the node's program")
-	flag.StringVar(&o.bin, "bin", "bin", "directory of peers that are built here")
-	flag.IntVar(&o.rounds, "rounds", 5, "rounds, of which the median counts")
+	flag.StringVar(&o.gdn, "gdn", "bin/gdn", "path of the gdn binary")
+	flag.StringVar(&o.bin, "bin", "bin", "directory of locally built peer binaries")
+	flag.IntVar(&o.rounds, "rounds", 5, "number of rounds; the median is reported")
 	flag.DurationVar(&o.length, "length", 3*time.Second, "how long each server is loaded in a round")
-	flag.StringVar(&o.only, "only", "", "one row: "+strings.Join(rowNames, ", "))
+	flag.StringVar(&o.only, "only", "", "run only one benchmark: "+strings.Join(rowNames, ", "))
 	flag.Parse()
 	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
@@ -74,7 +74,7 @@ func run(o options) (err error) {
 		return fmt.Errorf("only %q: want %s", o.only, strings.Join(rowNames, ", "))
 	}
 	if o.rounds < 1 || o.length < time.Second {
-		return errors.New("at least one round of one second")
+		return errors.New("-rounds must be at least 1 and -length at least 1s")
 	}
 	if o.gdn, err = filepath.Abs(o.gdn); err != nil {
 		return err

@@ -81,7 +81,7 @@ func (p *process) await(ready func() error) error {
 		}
 		select {
 		case <-p.ended:
-			return fmt.Errorf("%s ended before it answered:\n%s", p.name, p.output)
+			return fmt.Errorf("%s exited before it was ready:\n%s", p.name, p.output)
 		case <-deadline.C:
 			return fmt.Errorf("%s does not answer: %w\n%s", p.name, err, p.output)
 		case <-every.C:
@@ -137,11 +137,11 @@ func (p *process) cpu() (time.Duration, error) {
 func parseStat(line string) (group int, used time.Duration, err error) {
 	end := strings.LastIndexByte(line, ')')
 	if end < 0 {
-		return 0, 0, errors.New("no name of a process")
+		return 0, 0, errors.New("missing process name")
 	}
 	fields := strings.Fields(line[end+1:])
 	if len(fields) < 13 {
-		return 0, 0, fmt.Errorf("%d fields after the name, want 13 and more", len(fields))
+		return 0, 0, fmt.Errorf("%d fields after the name, want at least 13", len(fields))
 	}
 	var n [3]int64
 	for i, at := range []int{2, 11, 12} {

@@ -211,9 +211,9 @@ func answersHTTP(scheme string, s server) error {
 	case resp.StatusCode != http.StatusOK:
 		return errors.New(resp.Status)
 	case string(got) != body:
-		return fmt.Errorf("%d bytes that are not the origin's", len(got))
+		return fmt.Errorf("the %d-byte body differs from the origin's", len(got))
 	case resp.Header.Get("Content-Type") != "text/plain" || resp.ContentLength != int64(len(body)):
-		return fmt.Errorf("another head than the origin's: %v", resp.Header)
+		return fmt.Errorf("the response headers differ from the origin's: %v", resp.Header)
 	}
 	return nil
 }

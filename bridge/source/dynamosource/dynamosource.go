@@ -71,7 +71,7 @@ func read(it item) (source.Stored, error) {
 	body, isText := it["body"].(*types.AttributeValueMemberS)
 	version, isNumber := it["version"].(*types.AttributeValueMemberN)
 	if !isText || !isNumber {
-		return source.Stored{}, errors.New("the item has no text body and number version")
+		return source.Stored{}, errors.New("the item must have a string attribute body and a number attribute version")
 	}
 	n, err := strconv.ParseUint(version.Value, 10, 64)
 	if err != nil || n > document.MaxVersion {
@@ -145,7 +145,7 @@ func (s *Source) CreateIfAbsent(ctx context.Context, body []byte) (source.Stored
 }
 
 // errOther reports that the item exists but is not a document.
-var errOther = errors.New("something else is there")
+var errOther = errors.New("the existing item is not a bridge document")
 
 // failed returns the item that made a conditional write fail. The SDK retries a write whose
 // response was lost, so a write can conflict with its own first attempt. A matching nonce reveals

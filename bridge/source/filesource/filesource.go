@@ -66,7 +66,7 @@ func (s *Source) Read(ctx context.Context) (source.Stored, error) {
 	now, err := s.look()
 	for n := 0; err == nil && (s.last == nil || !s.last.equal(now)); n++ {
 		if n == maxSettles {
-			return source.Stored{}, fmt.Errorf("%s: it keeps changing", s.path)
+			return source.Stored{}, fmt.Errorf("%s: the file keeps changing", s.path)
 		}
 		timer := time.NewTimer(s.settle)
 		select {
@@ -118,10 +118,10 @@ func (s *Source) look() (look, error) {
 func (s *Source) reallyGone() error {
 	dir := filepath.Dir(s.path)
 	if _, err := os.ReadDir(dir); err != nil {
-		return fmt.Errorf("%s: its directory cannot be looked at: %w", s.path, err)
+		return fmt.Errorf("%s: cannot read its directory: %w", s.path, err)
 	}
 	if _, err := os.Lstat(s.path); err == nil {
-		return fmt.Errorf("%s: it is a link to something that is not there", s.path)
+		return fmt.Errorf("%s: broken symbolic link", s.path)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -137,7 +137,7 @@ func (s *Source) SaveIfVersion(_ context.Context, version uint64, body []byte) (
 		}
 		have, err := document.VersionOf(now.body)
 		if err != nil {
-			return fmt.Errorf("what is there tells no version to compare: replace the file itself: %w", err)
+			return fmt.Errorf("cannot read the version of the existing document: replace the file directly: %w", err)
 		}
 		if have != version {
 			return &source.VersionError{Have: have}

@@ -37,18 +37,18 @@ func Run(t *testing.T, home func(testing.TB) Home) {
 		name string
 		test func(testing.TB, Home)
 	}{
-		{"nothing is missing, not an error", missing},
+		{"empty source returns ErrMissing", missing},
 		{"created at version 1, durably", created},
-		{"what is there is never created over", createdOver},
-		{"saved if the version is right", saved},
-		{"not saved if it is not", notSaved},
-		{"not saved where nothing is", savedMissing},
-		{"one of many creates", manyCreate},
-		{"one of many saves", manySave},
-		{"what is no document is not saved", noDocument},
+		{"create never overwrites", createdOver},
+		{"save with matching version", saved},
+		{"save with wrong version fails", notSaved},
+		{"save without a document fails", savedMissing},
+		{"one concurrent create wins", manyCreate},
+		{"one concurrent save wins", manySave},
+		{"malformed documents are rejected", noDocument},
 		{"the largest document", largest},
-		{"what a person writes is read", written},
-		{"what cannot be read is not missing", broken},
+		{"manual edits are visible", written},
+		{"read errors are not ErrMissing", broken},
 		{"observed in order", observed},
 		{"deleted and created again", recreated},
 	} {
@@ -157,7 +157,7 @@ func savedMissing(t testing.TB, h Home) {
 	s := open(t, h)
 	for _, version := range []uint64{0, 1} {
 		if got, err := s.SaveIfVersion(t.Context(), version, []byte(text)); !errors.Is(err, source.ErrMissing) {
-			t.Errorf("saved over nothing: %+v, %v", got, err)
+			t.Errorf("saving a missing document returned %+v, %v; want ErrMissing", got, err)
 		}
 	}
 	missing(t, h)
@@ -178,7 +178,7 @@ func many(t testing.TB, h Home, refused error, f func(source.Source) error) int 
 			if err == nil {
 				n++
 			} else if !errors.Is(err, refused) {
-				t.Errorf("lost with %v, want %v", err, refused)
+				t.Errorf("concurrent write failed with %v, want %v", err, refused)
 			}
 		})
 	}
@@ -191,7 +191,7 @@ func manyCreate(t testing.TB, h Home) {
 		_, err := s.CreateIfAbsent(t.Context(), []byte(text))
 		return err
 	}); n != 1 {
-		t.Errorf("%d of them created it", n)
+		t.Errorf("%d concurrent creates succeeded, want 1", n)
 	}
 }
 
@@ -202,7 +202,7 @@ func manySave(t testing.TB, h Home) {
 			_, err := s.SaveIfVersion(t.Context(), version+1, []byte(text))
 			return err
 		}); n != 1 {
-			t.Errorf("%d of them saved over version %d", n, version+1)
+			t.Errorf("%d concurrent saves over version %d succeeded, want 1", n, version+1)
 		}
 	}
 	has(t, open(t, h), 6, at(6))
@@ -253,7 +253,7 @@ func broken(t testing.TB, h Home) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := h.Open(t).Read(ctx); errors.Is(err, source.ErrMissing) {
-		t.Errorf("a call that was given up: %v", err)
+		t.Errorf("a canceled read reported the document as missing: %v", err)
 	}
 }
 

@@ -53,9 +53,9 @@ func Open(ctx context.Context, rawURL, name string) (*Source, error) {
 	switch {
 	case err != nil:
 	case standby:
-		err = errors.New("the server is a standby, which may show what is old; name the primary")
+		err = errors.New("the server is a standby and may return stale data; connect to the primary")
 	case !there:
-		err = errors.New("the database has no bridge.document yet: gdn bridge migrate makes it")
+		err = errors.New("the table bridge.document does not exist: run gdn bridge migrate")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open the source %s: %w", s, errors.Join(err, db.Close()))
@@ -137,7 +137,7 @@ func (s *Source) CreateIfAbsent(ctx context.Context, body []byte) (source.Stored
 // prepare checks that body can be stored as text and sets its version.
 func prepare(body []byte, version uint64) ([]byte, error) {
 	if !utf8.Valid(body) || strings.Contains(string(body), "\x00") {
-		return nil, errors.New("the document is not text: it is no UTF-8, or has NUL characters")
+		return nil, errors.New("the document must be valid UTF-8 without NUL characters")
 	}
 	return document.WithVersion(body, version)
 }

@@ -24,17 +24,21 @@ func (a *app) applyCommand() *cobra.Command {
 		Short: "Publish every zone as one signed snapshot",
 		Long: `Publish every zone as one signed snapshot.
 
-The plan is printed first, and exactly that plan is published: when somebody edits meanwhile, nothing is.
+The command prints the plan, then publishes exactly that plan. If the configuration changes in
+between, nothing is published.
 
-A problem in any zone stops everything. With --hold-broken the healthy zones are published, and each zone that has
-problems stays as it is published, or is left out when it never was; the plan shows every held zone and why.
+A problem in any zone fails the whole apply. With --hold-broken, valid zones are published and each
+invalid zone keeps its published content, or is omitted if it has none. The plan lists every held
+zone and the reason.
 
-With --dry-run it stops after the plan, with an error when it would be refused: for what is wrong with the zones or with these flags, or
-while a rollout is open. That a plan can interrupt traffic is told and no error.
+With --dry-run, the command prints the plan without publishing. It fails if a zone or a flag is
+invalid, or if a rollout is in progress. A plan that can interrupt traffic is reported, but does not
+fail the dry run.
 
-With --wait it ends when the nodes serve the new version, or with an error when one refuses it or the time is up. Waited for are the
-members of a rollout; of a direct one all nodes that were ever heard, but those outside of the cohort that are silent.
-On a terminal a line shows how far the fleet is.` + rolloutHelp,
+With --wait, the command returns once the nodes serve the new version. It fails if a node rejects
+the version or the timeout expires. A coordinated rollout waits for its members. A direct apply
+waits for every node that has ever connected, except unresponsive nodes outside the cohort.
+Progress is shown on a terminal.` + rolloutHelp,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if f.Rollout, err = f.how.options(cmd); err != nil {
@@ -48,11 +52,11 @@ On a terminal a line shows how far the fleet is.` + rolloutHelp,
 		},
 	})
 	flags := cmd.Flags()
-	flags.StringVarP(&f.Message, "message", "m", "", "say why, in `TEXT` for the history")
+	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
 	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic")
-	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish the healthy zones, keep those that have problems as they are published")
-	flags.BoolVar(&f.Reseal, "reseal", false, "publish although nothing changed, under the current signing key")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "stop after the plan, and tell whether it would be refused")
+	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
+	flags.BoolVar(&f.Reseal, "reseal", false, "publish with the current signing key even if nothing changed")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "print and validate the plan without publishing")
 	f.how.add(cmd)
 	return cmd
 }
@@ -122,7 +126,7 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned 
 	} else if result.Applied {
 		a.printf("\n✓ applied v%d — %d zone(s)\n  edge nodes pick it up on their next poll\n", result.Version, result.Zones)
 	} else if planned {
-		a.printf("Nothing was published: version %d holds exactly this already.\n", result.Version)
+		a.printf("Nothing was published: version %d already has this content.\n", result.Version)
 	}
 	if f.how.wait && result.Applied {
 		return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.how.timeout)
@@ -142,6 +146,6 @@ func (a *app) applyError(err error) error {
 	if !errors.As(err, &problem) || problem.Status != http.StatusConflict || problem.Plan == nil || a.json {
 		return err
 	}
-	a.printf("\nWhat would be published now:\n")
+	a.printf("\nUpdated plan:\n")
 	return errors.Join(err, a.printPlan(problem.Plan, problem.Plan.Disruptive))
 }

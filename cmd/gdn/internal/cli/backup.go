@@ -18,19 +18,19 @@ func (a *app) backupCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Copy the control plane's database into a file",
-		Long: `Copy the control plane's database into a file, which must not exist, while the control plane runs.
+		Long: `Copy the control plane's database into a new file. The control plane can keep running.
 
-It holds all rows, snapshots, generations and the audit log. It does not hold the signing key, which is in no
-database: keep that by itself.
+The backup contains all configuration, snapshots, generations and the audit log. The signing key is
+not stored in the database, so back it up separately.
 
-` + envDatabaseURL + ` names the database: sqlite:PATH or postgres://… (default ` + host.DefaultDatabaseURL + `). For PostgreSQL
-pg_dump is run, of the Debian package ` + store.PostgresTools + `.`,
+` + envDatabaseURL + ` selects the database: sqlite:PATH or postgres://… (default ` + host.DefaultDatabaseURL + `).
+PostgreSQL backups require pg_dump from the Debian package ` + store.PostgresTools + `.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := store.Backup(cmd.Context(), a.setting("", envDatabaseURL, host.DefaultDatabaseURL), args[0])
 			switch {
 			case errors.Is(err, fs.ErrExist):
-				return hint(fmt.Errorf("%s exists; nothing was written", args[0]), "name a new file: a backup overwrites none")
+				return hint(fmt.Errorf("%s exists; nothing was written", args[0]), "choose a new file name; gdn backup never overwrites a file")
 			case err != nil:
 				return databaseError(err)
 			}
@@ -47,12 +47,14 @@ pg_dump is run, of the Debian package ` + store.PostgresTools + `.`,
 func (a *app) restoreCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Fill an empty database from a backup",
-		Long: `Fill an empty database from a backup; one that holds anything is refused. With an error nothing was restored.
+		Short: "Restore a backup into an empty database",
+		Long: `Restore a backup into an empty database. The command rejects a database that contains data.
+A failed restore leaves the database empty.
 
-` + envDatabaseURL + ` names the database, of the kind that the backup is of; a SQLite file is made. The schema is brought to
-this build's version. What was published after the backup is unknown to the restored database: when nodes serve
-it, gdn recover --bump-epoch is next.`,
+` + envDatabaseURL + ` selects the database, which must be of the same type as the backup.
+A SQLite file is created if needed. The schema is then migrated to this build's version.
+
+If nodes serve a version published after the backup, run gdn recover --bump-epoch next.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			url := a.setting("", envDatabaseURL, host.DefaultDatabaseURL)
@@ -68,7 +70,7 @@ it, gdn recover --bump-epoch is next.`,
 				return err
 			}
 			a.printf("restored %s\n", filepath.Base(args[0]))
-			a.notef("start gdn serve with the same signing key; gdn plan tells when a node proves to be ahead of the backup\n")
+			a.notef("start gdn serve with the same signing key; gdn plan warns if a node is ahead of the backup\n")
 			return nil
 		},
 	}
@@ -84,7 +86,7 @@ func databaseError(err error) error {
 	case errors.As(err, &schema):
 		return err
 	case strings.Contains(err.Error(), "server version mismatch"):
-		return hint(err, "install the Debian package %s of the server's version or a newer one", store.PostgresTools)
+		return hint(err, "install a version of the Debian package %s that is at least as new as the server", store.PostgresTools)
 	}
 	return err
 }

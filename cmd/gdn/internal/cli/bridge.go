@@ -53,12 +53,13 @@ func (a *app) bridgeValidateCommand() *cobra.Command {
 	var member, rolloutStore, leaseStore string
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "validate FILE",
-		Short: "Check a bridge's document, and print its digest",
-		Long: `Check a bridge's document, and print its digest. All problems are told together.
+		Short: "Validate a bridge document and print its digest",
+		Long: `Validate a bridge document and print its digest. All problems are reported together.
 
-The digest is of the content: saving again, moving things about, writing defaults out and another version leave it
-as it is. --baseline-digest of gdn bridge takes it. With --member-id, and with the stores that the member would have,
-it is checked whether that member could run the document.`,
+The digest depends only on the content. Reformatting, reordering, writing out defaults or changing
+the version does not affect it. Pass it to gdn bridge --baseline-digest.
+
+Add --member-id and the store flags to check that a particular member could run the document.`,
 		Args: args(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			parse := document.Parse
@@ -83,9 +84,9 @@ it is checked whether that member could run the document.`,
 			return nil
 		},
 	})
-	cmd.Flags().StringVar(&member, "member-id", "", "the `ID` of the member that is to run it")
-	cmd.Flags().StringVar(&rolloutStore, "rollout-store", "", "the `URL` of the rollout store that it would have")
-	cmd.Flags().StringVar(&leaseStore, "lease-store", "", "the `URL` of the store of leases that it would have")
+	cmd.Flags().StringVar(&member, "member-id", "", "`ID` of the member that would run the document")
+	cmd.Flags().StringVar(&rolloutStore, "rollout-store", "", "`URL` of that member's rollout store")
+	cmd.Flags().StringVar(&leaseStore, "lease-store", "", "`URL` of that member's lease store")
 	return cmd
 }
 
@@ -103,7 +104,7 @@ func (a *app) bridgeClient(url string) (*admin.Client, error) {
 
 // bridgeURLFlag adds the --url flag to cmd.
 func bridgeURLFlag(cmd *cobra.Command, url *string) *cobra.Command {
-	cmd.Flags().StringVar(url, "url", "", "`URL` of a member's control surface (default $"+envBridgeURL+", else "+defaultBridgeURL+")")
+	cmd.Flags().StringVar(url, "url", "", "`URL` of a member's admin API (default $"+envBridgeURL+", else "+defaultBridgeURL+")")
 	return cmd
 }
 
@@ -111,9 +112,9 @@ func (a *app) bridgePlanCommand() *cobra.Command {
 	var url, against string
 	cmd := bridgeURLFlag(a.jsonFlag(&cobra.Command{
 		Use:   "plan FILE [--against FILE]",
-		Short: "Show the class of a change and what it would restart",
-		Long: `Show the class of a change and what it would restart, and change nothing. FILE is compared with what a running member runs, or
-with the document in another file.`,
+		Short: "Preview a change and the sessions and routes it would restart",
+		Long: `Show the class of a change and the sessions and routes it would restart, without applying it.
+FILE is compared with a member's running configuration, or with the file given by --against.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			data, next, err := a.readDocument(args[0], document.Parse)
@@ -143,7 +144,7 @@ with the document in another file.`,
 			return nil
 		},
 	}), &url)
-	cmd.Flags().StringVar(&against, "against", "", "compare with the document in `FILE` rather than with what runs")
+	cmd.Flags().StringVar(&against, "against", "", "compare with `FILE` instead of the running configuration")
 	return cmd
 }
 
@@ -184,7 +185,7 @@ func (a *app) printBridgePlan(p host.Plan) {
 			}
 		}
 		if u.of.Keep > 0 {
-			parts = append(parts, fmt.Sprintf("%d go on", u.of.Keep))
+			parts = append(parts, fmt.Sprintf("%d unchanged", u.of.Keep))
 		}
 		if len(parts) > 0 {
 			a.printf("%-9s  %s\n", u.name, strings.Join(parts, "; "))
@@ -199,12 +200,15 @@ func (a *app) bridgePutCommand() *cobra.Command {
 	var create, replacement bool
 	cmd := bridgeURLFlag(a.jsonFlag(&cobra.Command{
 		Use:   "put FILE",
-		Short: "Save a document in the source of a running member",
-		Long: `Save a document in the source of a running member, which takes it over or puts it to its cohort. Nothing is saved
-that is not valid, that this bridge does not take over while it runs, or that the member cannot build.
+		Short: "Save and apply a document through a running member",
+		Long: `Save a document to a running member's configuration source. The member applies it or starts a
+coordinated rollout. The document is rejected if it is invalid, cannot be applied to a running
+bridge, or fails to build on the member.
 
-The document's version says which one it replaces, so that what somebody else has saved meanwhile is not lost; the one
-that is saved has the next. --for-replacement saves what only another cohort can run: see gdn bridge plan.`,
+The version in FILE must match the stored version, which prevents overwriting a concurrent change.
+The document is saved with the next version number.
+
+Use --for-replacement for changes that require a new cohort. gdn bridge plan identifies them.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			data, d, err := a.readDocument(args[0], document.Parse)
@@ -217,7 +221,7 @@ that is saved has the next. --for-replacement saves what only another cohort can
 			}
 			switch {
 			case create && match != "":
-				return usagef(cmd, "--create is for where there is no document, and --if-match for where there is one: give one of them")
+				return usagef(cmd, "--create and --if-match cannot be used together")
 			case match == "" && !create:
 				match = fmt.Sprintf("%q", fmt.Sprint(d.Version))
 			}
@@ -236,9 +240,10 @@ that is saved has the next. --for-replacement saves what only another cohort can
 			return nil
 		},
 	}), &url)
-	cmd.Flags().StringVar(&match, "if-match", "", "replace the document with this `ETAG`, or * for whichever stands (default: the file's version)")
-	cmd.Flags().BoolVar(&create, "create", false, "save it where there is no document, at version 1")
-	cmd.Flags().BoolVar(&replacement, "for-replacement", false, "save it for the processes that will replace this cohort")
+	cmd.Flags().StringVar(&match, "if-match", "", "require the stored document to have this `ETAG`, or * for any "+
+		"(default: the file's version)")
+	cmd.Flags().BoolVar(&create, "create", false, "create the first document, at version 1")
+	cmd.Flags().BoolVar(&replacement, "for-replacement", false, "save the document for the processes that will replace this cohort")
 	return cmd
 }
 
@@ -252,11 +257,11 @@ func bridgeError(err error) error {
 	case "unauthorized", "no_token":
 		return hint(err, "set %s or --token-file to the token that the bridge was started with", envBridgeToken)
 	case "version_changed":
-		return hint(err, "somebody else saved version %d meanwhile; look at it, and put yours on top", *p.Version)
+		return hint(err, "version %d was saved concurrently; merge your changes into it and try again", *p.Version)
 	case "missing":
-		return hint(err, "gdn bridge put --create saves the first one")
+		return hint(err, "run gdn bridge put --create to save the first document")
 	case "rollout_open":
-		return hint(err, "gdn bridge status shows how it goes; try again when it is over")
+		return hint(err, "try again when the rollout has finished; gdn bridge status shows its progress")
 	}
 	return err
 }

@@ -25,19 +25,20 @@ func (a *app) bridgeRunCommand() *cobra.Command {
 	var initial, baseline string
 	cmd := &cobra.Command{
 		Use:   "bridge --source URL",
-		Short: "Run a member of a message bridge: routes between MQTT, NATS and HTTP",
-		Long: `Run a member of a message bridge: routes between MQTT, NATS and HTTP, as the document in its source says. The flags are
-the process's own settings; they are in no document.
+		Short: "Run a bridge that routes messages between MQTT, NATS and HTTP",
+		Long: `Run a member of a bridge that routes messages between MQTT, NATS and HTTP. Routes are defined in a
+document loaded from the configuration source. The flags apply only to this process.
 
   source          file:PATH, postgres://USER@HOST/DATABASE or dynamodb:TABLE
-  rollout store   sqlite:PATH, postgres://…, dynamodb:TABLE or memory:; every member of a coordinated cohort has the same
-  lease store     likewise; every member of a cluster with exclusive sessions has the same
+  rollout store   sqlite:PATH, postgres://…, dynamodb:TABLE or memory:; shared by a coordinated cohort
+  lease store     the same URL forms; shared by a cluster that has exclusive sessions
 
-dynamodb:TABLE takes ?region=NAME and ?endpoint=URL; what else it needs is what every AWS program reads. URLs that hold
-passwords are better put into the environment: ` + envBridgeSource + `, ` + envBridgeRollouts + ` and ` + envBridgeLeases + `.
+dynamodb:TABLE accepts ?region=NAME and ?endpoint=URL, and otherwise uses the standard AWS
+configuration. Pass URLs that contain passwords in the environment:
+` + envBridgeSource + `, ` + envBridgeRollouts + ` and ` + envBridgeLeases + `.
 
-The token that its control surface asks for is in ` + envBridgeToken + ` or --token-file; without one nobody can change
-anything by it. docs/guide/bridge.md tells which rung of the ladder to choose.`,
+Set the admin API token with ` + envBridgeToken + ` or --token-file. Without a token, the admin API
+cannot change anything. See docs/guide/bridge.md to choose a deployment mode.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Source = a.setting(cfg.Source, envBridgeSource, "")
@@ -68,17 +69,18 @@ anything by it. docs/guide/bridge.md tells which rung of the ladder to choose.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&cfg.Source, "source", "", "`URL` of the document's home (default $"+envBridgeSource+")")
-	f.StringVar(&cfg.Member, "member-id", "", "this member's `ID` in the roster; the same after every restart")
+	f.StringVar(&cfg.Source, "source", "", "`URL` of the bridge configuration source (default $"+envBridgeSource+")")
+	f.StringVar(&cfg.Member, "member-id", "", "this member's `ID` in the roster; must stay the same across restarts")
 	f.StringVar(&cfg.RolloutStore, "rollout-store", "", "`URL` of the rollout store (default $"+envBridgeRollouts+")")
-	f.StringVar(&cfg.LeaseStore, "lease-store", "", "`URL` of the store of leases (default $"+envBridgeLeases+")")
-	f.StringVar(&cfg.Name, "name", "bridge", "the bridge's `NAME`: of its document in a source for several, and of its leases")
-	f.StringVar(&cfg.Cohort, "cohort", "", "the cohort's `NAME` in the rollout store; another one is a new cohort (default: --name)")
-	f.StringVar(&cfg.Listen, "listen", localhost.Default("127.0.0.1:9190"), "`ADDRESS` of the control surface: configuration, health and metrics")
-	f.StringVar(&cfg.StateDir, "state-dir", "./guardyn-bridge", "`DIRECTORY` in which a member of a cohort remembers what it has confirmed")
-	f.StringVar(&cfg.SecretsDir, "secrets-dir", ".", "`DIRECTORY` that the document's files are relative to")
+	f.StringVar(&cfg.LeaseStore, "lease-store", "", "`URL` of the lease store (default $"+envBridgeLeases+")")
+	f.StringVar(&cfg.Name, "name", "bridge", "bridge `NAME`, which identifies its document and leases in shared stores")
+	f.StringVar(&cfg.Cohort, "cohort", "", "cohort `NAME` in the rollout store; changing it starts a new cohort "+
+		"(default: --name)")
+	f.StringVar(&cfg.Listen, "listen", localhost.Default("127.0.0.1:9190"), "listen `ADDRESS` of the admin API (configuration, health and metrics)")
+	f.StringVar(&cfg.StateDir, "state-dir", "./guardyn-bridge", "`DIRECTORY` where a cohort member stores its confirmed state")
+	f.StringVar(&cfg.SecretsDir, "secrets-dir", ".", "base `DIRECTORY` for relative file paths in the document")
 	f.StringVar(&initial, "initial", "", "create the document from `FILE`, at version 1, when the source has none")
-	f.StringVar(&baseline, "baseline-digest", "", "the `DIGEST` of the document that the cohort begins with; gdn bridge validate prints it")
+	f.StringVar(&baseline, "baseline-digest", "", "`DIGEST` of the cohort's initial document, from gdn bridge validate")
 	return cmd
 }
 
@@ -107,7 +109,7 @@ func runBridge(ctx context.Context, cfg host.BridgeConfig) error {
 	err = b.Close(closing)
 	<-ended
 	if errors.Is(err, bridgehost.ErrReplace) {
-		return hint(err, "start it again; it waits until the source has a document")
+		return hint(err, "restart the bridge; it will wait until the source has a document")
 	}
 	return err
 }

@@ -14,9 +14,10 @@ func (a *app) bridgeStatusCommand() *cobra.Command {
 	var url string
 	return bridgeURLFlag(a.jsonFlag(&cobra.Command{
 		Use:   "status",
-		Short: "Show what a member of a bridge runs, and how its sessions and routes do",
-		Long:  `Show what a member of a bridge runs, what its source holds, its part in rollouts, and how its sessions and routes do.`,
-		Args:  args(0, 0),
+		Short: "Show a bridge member's configuration version, sessions and routes",
+		Long: `Show a bridge member's running and stored configuration versions, its rollout state, and the status
+of its sessions and routes.`,
+		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.bridgeClient(url)
 			if err != nil {
@@ -88,7 +89,7 @@ func (a *app) printBridgeRollout(line func(name, format string, args ...any), r 
 		for _, x := range []struct {
 			is   bool
 			word string
-		}{{r.Acked, "acked"}, {r.Nacked, "nacked"}, {r.ConfirmPending, "on trial"}, {r.Converged, "converged"}, {r.Stale, "the store does not answer"}} {
+		}{{r.Acked, "acked"}, {r.Nacked, "nacked"}, {r.ConfirmPending, "on trial"}, {r.Converged, "converged"}, {r.Stale, "the rollout store is unreachable"}} {
 			if x.is {
 				parts = append(parts, x.word)
 			}
@@ -118,9 +119,10 @@ func (a *app) bridgeMigrateCommand() *cobra.Command {
 	var source, rolloutStore, leaseStore string
 	cmd := &cobra.Command{
 		Use:   "migrate",
-		Short: "Make the tables of a bridge's source and stores, or bring them to this build's version",
-		Long: `Make the tables of a bridge's source and stores, or bring them to this build's version. It can be repeated, and by several at
-once. What is not given is left out; files and memory need nothing.`,
+		Short: "Create or upgrade the tables of a bridge's source and stores",
+		Long: `Create the tables of a bridge's source and stores, or upgrade them to this build's version.
+It is safe to run this command repeatedly or concurrently. Only the given source and stores are
+migrated. File sources and memory stores need no migration.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			source, rolloutStore, leaseStore = a.setting(source, envBridgeSource, ""), a.setting(rolloutStore, envBridgeRollouts, ""), a.setting(leaseStore, envBridgeLeases, "")
@@ -136,6 +138,6 @@ once. What is not given is left out; files and memory need nothing.`,
 	}
 	cmd.Flags().StringVar(&source, "source", "", "`URL` of the source (default $"+envBridgeSource+")")
 	cmd.Flags().StringVar(&rolloutStore, "rollout-store", "", "`URL` of the rollout store (default $"+envBridgeRollouts+")")
-	cmd.Flags().StringVar(&leaseStore, "lease-store", "", "`URL` of the store of leases (default $"+envBridgeLeases+")")
+	cmd.Flags().StringVar(&leaseStore, "lease-store", "", "`URL` of the lease store (default $"+envBridgeLeases+")")
 	return cmd
 }

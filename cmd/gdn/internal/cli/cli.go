@@ -70,7 +70,7 @@ type app struct {
 }
 
 func (a *app) root() *cobra.Command {
-	root := group("gdn", "Configuration plane of an edge fleet, and the fleet's node",
+	root := group("gdn", "Configure and run a fleet of DNS and HTTP edge nodes",
 		a.serveCommand(), a.edgeCommand(), a.devCommand(), a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.keysCommand(),
 		a.zoneCommand(), a.recordCommand(), a.rulesCommand(), a.listCommand(), a.poolCommand(),
 		a.balancerCommand(), a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand(), a.settingsCommand(),
@@ -136,7 +136,7 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                   "help [COMMAND]...",
-		Short:                 "Print the help of a command, as its --help does",
+		Short:                 "Show help for a command",
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found, rest, err := cmd.Root().Find(args)
@@ -184,6 +184,6 @@ func args(least, most int) cobra.PositionalArgs {
 
 // jsonFlag adds the --json flag to cmd.
 func (a *app) jsonFlag(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&a.json, "json", false, "print JSON, errors too")
+	cmd.Flags().BoolVar(&a.json, "json", false, "print output and errors as JSON")
 	return cmd
 }

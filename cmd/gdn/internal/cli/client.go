@@ -58,19 +58,20 @@ func explainAPI(err error) (message, next string) {
 	}
 	switch {
 	case e.Code == "unexpected_answer":
-		return "", "check GUARDYN_API_URL (or --api-url): its host and port, and https:// where the control plane has a certificate"
+		return "", "check the host and port in GUARDYN_API_URL (or --api-url), and use https:// if the control " +
+			"plane serves TLS"
 	case e.Code == "plan_changed":
-		return "", "somebody edited meanwhile; gdn plan prints what would be published now"
+		return "", "the configuration was edited concurrently; run gdn plan to see the new plan"
 	case e.Code == "conflict":
-		return "", "somebody else published meanwhile; gdn history shows what, gdn plan what is left"
+		return "", "another change was published concurrently; see gdn history, then run gdn plan for the remaining changes"
 	case e.Rollout != nil && e.Rollout.Open:
-		return "", fmt.Sprintf("gdn rollout wait %s waits for its end, %s", e.Rollout.ID, endVerb(e.Rollout))
+		return "", fmt.Sprintf("gdn rollout wait %s waits for it to finish, %s", e.Rollout.ID, endVerb(e.Rollout))
 	case e.Code == "rollout_state":
-		return "", "gdn rollout history lists how rollouts ended; gdn rollback goes back from what is live"
+		return "", "gdn rollout history lists rollout outcomes; gdn rollback restores an earlier version"
 	case e.Code == "no_rollout":
-		return "", "gdn apply --coordinated proposes one"
+		return "", "gdn apply --coordinated starts a rollout"
 	case e.Code == "no_parent", e.Code == "version_unknown", e.Code == "version_live":
-		return "", "gdn history lists the versions; * marks what is live"
+		return "", "gdn history lists the versions; * marks the live one"
 	case e.Code == "ahead_node":
 		return "", "if the database was restored from a backup, gdn recover --bump-epoch and then gdn apply; if not, look for a second control plane that has the same key"
 	case e.Code == "disruptive":
@@ -80,13 +81,14 @@ func explainAPI(err error) (message, next string) {
 	case e.Status == http.StatusForbidden:
 		return "", "the token's role in the workspace does not allow this; ask an admin of the workspace"
 	case e.NothingHere():
-		return "this token may not do that", "gdn status tells its workspace; publishing, nodes, users and workspaces need an operator's token"
+		return "this token may not do that", "gdn status shows the token's workspace; publishing and managing " +
+			"nodes, users and workspaces need an operator's token"
 	case e.Status == http.StatusNotFound:
-		return "", "check the name and that the token is of the right workspace (gdn status tells); some commands need an operator's token"
+		return "", "check the name and the token's workspace (see gdn status); some commands need an operator's token"
 	case e.Status == http.StatusPreconditionFailed:
-		return "", "it changed since it was read; read it again and decide anew"
+		return "", "the object changed after it was read; review it and try again"
 	case e.Status >= http.StatusInternalServerError:
-		return "", "the control plane's log says more"
+		return "", "see the control plane's log for details"
 	}
 	return "", ""
 }

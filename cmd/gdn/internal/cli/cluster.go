@@ -18,7 +18,7 @@ import (
 func (a *app) clusterCommand() *cobra.Command {
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show",
-		Short: "Show how the platform publishes when a command does not say",
+		Short: "Show the default rollout settings",
 		Args:  args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -34,15 +34,17 @@ func (a *app) clusterCommand() *cobra.Command {
 	})
 	set := a.jsonFlag(&cobra.Command{
 		Use:   "set KEY=VALUE...",
-		Short: "Change how the platform publishes when a command does not say; an empty value restores the default",
-		Long: `Change how the platform publishes when a command does not say; an empty value restores the default. The keys:
+		Short: "Change the default rollout settings",
+		Long: `Change the rollout settings that apply and rollback use unless flags override them. An empty value
+restores a key's default.
 
-  rollout         direct (the default: each node on its own) or coordinated (the cohort together or not at all)
-  confirm_window  how long the cohort has to prove that a change works, else it is taken back; 0s, the default, is no trial;
-                  at least twice the soak, and only with rollout=coordinated
-  deadline        how long the cohort has to agree; default 5m0s
-  soak            for how long a trial must work without a break; default 10s
-  margin          by how many percentage points the share of 5xx answers may rise on trial; default 1.00%`,
+  rollout         direct (default): nodes update independently
+                  coordinated: all cohort members update, or none do
+  confirm_window  time after which an unconfirmed trial reverts; 0s (default) disables trials;
+                  must be at least twice the soak, and requires rollout=coordinated
+  deadline        time allowed for the cohort to vote (default 5m0s)
+  soak            how long each member must stay healthy during a trial (default 10s)
+  margin          allowed increase in the 5xx rate during a trial, in percentage points (default 1.00%)`,
 		Example: `  gdn cluster set rollout=coordinated confirm_window=90s
   gdn cluster set confirm_window= margin=2%`,
 		Args: args(1, -1),
@@ -62,7 +64,7 @@ func (a *app) clusterCommand() *cobra.Command {
 			return a.printCluster(s)
 		},
 	})
-	return group("cluster", "How the platform publishes (operators)", show, set)
+	return group("cluster", "Manage default rollout settings (operators)", show, set)
 }
 
 func (a *app) printCluster(s *api.ClusterSettings) error {
@@ -149,9 +151,9 @@ func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEd
 			bad("%q: want KEY=VALUE, each key once", kv)
 			continue
 		case set == nil:
-			bad("there is no key %q; the keys are %s", key, strings.Join(slices.Sorted(maps.Keys(clusterKeys)), ", "))
+			bad("unknown key %q; the keys are %s", key, strings.Join(slices.Sorted(maps.Keys(clusterKeys)), ", "))
 		case set(new(api.ClusterSettingsEdit), value) != nil:
-			bad("%s=%s: want %s, or nothing for the default", key, value, clusterRanges[key])
+			bad("%s=%s: want %s, or an empty value for the default", key, value, clusterRanges[key])
 		}
 		values[key] = value
 	}

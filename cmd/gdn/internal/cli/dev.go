@@ -31,26 +31,28 @@ func (a *app) devCommand() *cobra.Command {
 	var f devFlags
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a whole fleet on this machine, to try and to develop on",
-		Long: `Run a whole fleet on this machine, to try and to develop on: a control plane on SQLite, two edge nodes and two demo
-origins, all in this process and on loopback addresses alone. Nothing is published until you do.
+		Short: "Run a local demo fleet for evaluation and development",
+		Long: `Run a local demo fleet: a control plane on SQLite, two edge nodes and two demo origins. They run in
+one process and listen only on loopback addresses. Nothing is published until you run gdn apply.
 
-The first start makes a workspace, an operator, a signing key, a sealing identity and the nodes' tokens, and keeps them in
-the data directory. When everything answers, DIR/dev.env holds what a shell needs to speak to the fleet:
+The first start creates a workspace, an operator, a signing key, an age identity and node tokens in
+the data directory. Once the fleet is ready, load its addresses and token into your shell:
 
   . DIR/dev.env
 
-DIR/pool.yaml is a pool of the demo origins, as gdn pool set reads it. DIR/demo.pem and DIR/demo.key are a certificate for
-` + strings.Join(devZones(), ", ") + ` and the names one label below them, as gdn tls add reads them;
-DIR/ca.pem is its authority (curl --cacert), whose key is not kept. It is good for 30 days and is made anew by a start that
-finds less than 15 left; then gdn tls add again.
+DIR/pool.yaml defines a pool of the demo origins for gdn pool set. DIR/demo.pem and DIR/demo.key are
+a certificate and key for gdn tls add. The certificate covers
+` + strings.Join(devZones(), ", ") + ` and their direct subdomains.
+DIR/ca.pem is its CA certificate, for curl --cacert. The CA's key is discarded. The certificate is
+valid for 30 days and is replaced at startup if fewer than 15 remain. Run gdn tls add again after that.
 
-A demo origin answers by the path:
+The demo origins serve these paths:
 
 ` + originHelp + `
 
-The last three are asked at the origin's own address. Port 0 lets the system choose; dev.env holds what was bound. Origins
-on loopback are allowed here, and in gdn dev alone.`,
+Send the POST requests directly to an origin, not through a node. Use port 0 to pick a free port;
+dev.env records the actual addresses. Unlike gdn serve and gdn edge, gdn dev allows loopback origins
+by default.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, l := range f.addresses() {
@@ -61,7 +63,7 @@ on loopback are allowed here, and in gdn dev alone.`,
 			return a.dev(cmd.Context(), f)
 		},
 	}
-	cmd.Flags().StringVar(&f.data, "data", "./guardyn-dev", "keep everything in `DIR`")
+	cmd.Flags().StringVar(&f.data, "data", "./guardyn-dev", "store all data in `DIR`")
 	for _, l := range f.addresses() {
 		cmd.Flags().StringVar(l.value, l.flag, localhost.Default(l.fallback), "`HOST:PORT` of "+l.what)
 	}
@@ -103,7 +105,7 @@ func checkLoopback(address string) error {
 		return nil
 	}
 	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsLoopback() {
-		return fmt.Errorf("%s is not a loopback address; gdn dev is for this machine alone (gdn serve and gdn edge are for others)", address)
+		return fmt.Errorf("%s is not a loopback address; use gdn serve and gdn edge to serve other machines", address)
 	}
 	return nil
 }
@@ -112,7 +114,7 @@ func checkLoopback(address string) error {
 func (a *app) dev(ctx context.Context, f devFlags) (err error) {
 	dir, err := durable.Open(f.data)
 	if errors.Is(err, durable.ErrLocked) {
-		return hint(fmt.Errorf("another gdn dev runs on %s", f.data), "stop it, or choose another --data")
+		return hint(fmt.Errorf("another gdn dev is using %s", f.data), "stop it, or choose another --data")
 	}
 	if err != nil {
 		return err
@@ -134,9 +136,9 @@ func (a *app) dev(ctx context.Context, f devFlags) (err error) {
 			return nil // stopped before it was ready
 		}
 		if errors.Is(err, syscall.EADDRINUSE) {
-			return hint(err, "something else listens there; choose another address (gdn dev --help), or port 0 to let the system choose")
+			return hint(err, "the address is in use; choose another address (gdn dev --help), or port 0 to pick a free port")
 		}
-		return hint(err, "%s says more", log.Name())
+		return hint(err, "see %s for details", log.Name())
 	}
 	if err := fleet.writeRun(dir); err != nil {
 		return errors.Join(err, fleet.close(ctx))

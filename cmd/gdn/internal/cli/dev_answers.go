@@ -24,17 +24,17 @@ const (
 const farewell = 500 * time.Millisecond
 
 // originHelp documents the demo origin's paths. Keep it in sync with the answer and told methods.
-const originHelp = `  /                            says which origin it is, and who asked for what
-  /headers                     the request's fields, as they reached the origin
-  /status/CODE                 answers CODE, 200 to 599
-  /slow?for=2s                 answers after a while, a minute at most
-  /events?count=10&every=1s    server-sent events
-  /websocket                   takes an upgrade and sends every message back
-  /cached                      may be kept for a minute; counts the requests that reach the origin
-  /healthz                     for health checks
-  POST /demo/fail?status=503   every request is answered so, health checks too
-  POST /demo/slow?by=2s        every answer comes so much later
-  POST /demo/mend              as it was`
+const originHelp = `  /                            identifies the origin, the request and the client
+  /headers                     lists the request headers that the origin received
+  /status/CODE                 returns status CODE, from 200 to 599
+  /slow?for=2s                 responds after a delay of up to one minute
+  /events?count=10&every=1s    streams server-sent events
+  /websocket                   echoes WebSocket messages
+  /cached                      cacheable for one minute; counts requests that reach the origin
+  /healthz                     health check endpoint
+  POST /demo/fail?status=503   fails every request, including health checks, with this status
+  POST /demo/slow?by=2s        delays every response
+  POST /demo/mend              restores normal behaviour`
 
 // answer serves the demo content for the request path.
 func (o *demoOrigin) answer(w http.ResponseWriter, r *http.Request) {
@@ -85,11 +85,11 @@ func (o *demoOrigin) told(w http.ResponseWriter, r *http.Request) bool {
 	}
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
-		http.Error(w, "An origin is told by POST.", http.StatusMethodNotAllowed)
+		http.Error(w, "Use POST to control a demo origin.", http.StatusMethodNotAllowed)
 		return true
 	}
 	if r.Header.Get("X-Forwarded-For") != "" {
-		http.Error(w, "An origin is told at its own address, not through a node, which chooses one.", http.StatusForbidden)
+		http.Error(w, "Send this request directly to the origin. A node could forward it to either origin.", http.StatusForbidden)
 		return true
 	}
 	switch what {
@@ -174,7 +174,7 @@ func (o *demoOrigin) webSocket(w http.ResponseWriter, r *http.Request) {
 		defer close(closed)
 		late := time.AfterFunc(farewell, cut)
 		defer late.Stop()
-		_ = c.Close(websocket.StatusGoingAway, "the demo origin stops")
+		_ = c.Close(websocket.StatusGoingAway, "the demo origin is shutting down")
 	})
 	defer func() {
 		if !stop() {
@@ -219,7 +219,7 @@ func parameter(r *http.Request, name string, fallback, least, most time.Duration
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < least || d > most {
-		return 0, fmt.Errorf("%s %q: want a duration of %s to %s, as 2s", name, text, least, most)
+		return 0, fmt.Errorf("%s %q: want a duration between %s and %s, such as 2s", name, text, least, most)
 	}
 	return d, nil
 }

@@ -67,14 +67,14 @@ func keepCertificate(dir *durable.Dir, now time.Time) error {
 	}
 	authorityDER, err := x509.CreateCertificate(rand.Reader, authority, authority, authorityKey.Public(), authorityKey)
 	if err != nil {
-		return fmt.Errorf("make an authority: %w", err)
+		return fmt.Errorf("create CA certificate: %w", err)
 	}
 	if authority, err = x509.ParseCertificate(authorityDER); err != nil {
 		return err
 	}
 	leafDER, err := x509.CreateCertificate(rand.Reader, leaf, authority, leafKey.Public(), authorityKey)
 	if err != nil {
-		return fmt.Errorf("make a certificate: %w", err)
+		return fmt.Errorf("create certificate: %w", err)
 	}
 	keyDER, err := x509.MarshalPKCS8PrivateKey(leafKey)
 	if err != nil {

@@ -42,7 +42,7 @@ func removeRun(dir *durable.Dir) error {
 
 // pool returns a YAML pool of the demo origins, with frequent health checks for interactive use.
 func (fl *fleet) pool() []byte {
-	text := []byte("# The demo origins of this gdn dev, to be looked at and changed: gdn pool set ZONE NAME FILE\norigins:\n")
+	text := []byte("# Demo origins for this run of gdn dev. Edit as needed, then run: gdn pool set ZONE NAME FILE\norigins:\n")
 	for _, o := range fl.origins {
 		text = fmt.Appendf(text, "  - {name: demo%d, address: %q}\n", o.number, o.Addr())
 	}
@@ -102,6 +102,7 @@ func devReady(fl *fleet, dir string) string {
 	file := func(name string) string { return shellWord(filepath.Join(dir, name)) }
 	fmt.Fprintf(&b, `
 Ready. In another terminal:
+
   . %s
   gdn zone create example.com
   gdn record add example.com www A 192.0.2.10 --proxied
@@ -111,7 +112,7 @@ Ready. In another terminal:
   dig @%s +short www.example.com A
   curl -H "Host: www.example.com" http://%s/
 
-gdn dev --help tells what else the demo origins answer. Ctrl-C stops everything.
+gdn dev --help lists the other demo origin paths. Ctrl-C stops everything.
 `, file(devEnvFile), file(devPoolFile), digServer(fl.nodes[0].DNSAddr()), fl.nodes[0].HTTPAddr())
 	return b.String()
 }

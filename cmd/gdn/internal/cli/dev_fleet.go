@@ -205,7 +205,7 @@ func await(ctx context.Context, url string) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("does not get ready: %w", err)
+			return fmt.Errorf("did not become ready: %w", err)
 		}
 	}
 }

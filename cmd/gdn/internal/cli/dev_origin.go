@@ -101,7 +101,7 @@ func (o *demoOrigin) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	if status != 0 {
 		w.WriteHeader(status)
-		fmt.Fprintf(w, "Demo origin %d was told to answer %d.\n", o.number, status)
+		fmt.Fprintf(w, "Demo origin %d is set to return %d.\n", o.number, status)
 		return
 	}
 	o.answer(w, r)
@@ -112,6 +112,6 @@ func delayed(w http.ResponseWriter, r *http.Request, d time.Duration) bool {
 	if d == 0 || pause(r.Context(), d) {
 		return true
 	}
-	http.Error(w, "The demo origin stops.", http.StatusServiceUnavailable)
+	http.Error(w, "The demo origin is shutting down.", http.StatusServiceUnavailable)
 	return false
 }

@@ -81,7 +81,7 @@ func firstStart(ctx context.Context, dir *durable.Dir) (devSecrets, error) {
 	if s.SecretIdentity == "" {
 		id, err := age.GenerateX25519Identity()
 		if err != nil {
-			return s, fmt.Errorf("make a sealing identity: %w", err)
+			return s, fmt.Errorf("generate age identity: %w", err)
 		}
 		s.SecretIdentity = id.String()
 		if err := s.save(dir); err != nil {

@@ -45,7 +45,7 @@ func (a *app) workspaceCommand() *cobra.Command {
 			return nil
 		},
 	})
-	create.Flags().StringVar(&plan, "plan", "standard", "the `PLAN` whose ceilings apply")
+	create.Flags().StringVar(&plan, "plan", "standard", "workspace `PLAN` that sets the quotas")
 	list := a.jsonFlag(&cobra.Command{
 		Use:   "list",
 		Short: "List workspaces",
@@ -79,10 +79,10 @@ func (a *app) workspaceCommand() *cobra.Command {
 					return a.printTable(show(w), w)
 				}
 			}
-			return hint(fmt.Errorf("there is no workspace %s", args[0]), "gdn workspace list shows what there is")
+			return hint(fmt.Errorf("there is no workspace %s", args[0]), "gdn workspace list shows the existing workspaces")
 		},
 	})
-	return group("workspace", "Workspaces (operators)", list, create, one)
+	return group("workspace", "Manage workspaces (operators)", list, create, one)
 }
 
 func (a *app) userCommand() *cobra.Command {
@@ -131,10 +131,10 @@ func (a *app) userCommand() *cobra.Command {
 			return nil
 		},
 	})
-	create.Flags().BoolVar(&operator, "operator", false, "may publish and run the platform")
+	create.Flags().BoolVar(&operator, "operator", false, "allow the user to publish and administer the platform")
 	grant := &cobra.Command{
 		Use:   "grant EMAIL WORKSPACE {viewer|editor|admin|none}",
-		Short: "Give a user a role in a workspace, or take it away",
+		Short: "Set or remove a user's role in a workspace",
 		Args:  args(3, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role := args[2]
@@ -156,7 +156,7 @@ func (a *app) userCommand() *cobra.Command {
 			return nil
 		},
 	}
-	return group("user", "Users and their roles (operators)", list, create, grant)
+	return group("user", "Manage users and their roles (operators)", list, create, grant)
 }
 
 func (a *app) tokenCommand() *cobra.Command {
@@ -183,16 +183,16 @@ func (a *app) tokenCommand() *cobra.Command {
 			return a.printTable(t, all)
 		},
 	})
-	list.Flags().BoolVar(&everyone, "all", false, "every workspace's and the nodes' (operators)")
+	list.Flags().BoolVar(&everyone, "all", false, "include the tokens of all workspaces and nodes (operators)")
 	var n api.NewToken
 	var expires time.Duration
 	create := a.jsonFlag(&cobra.Command{
 		Use:   "create NAME",
-		Short: "Make a token and print it once",
+		Short: "Create a token and print it once",
 		Args:  args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if expires < 0 {
-				return usagef(cmd, "--expires %s: want a time from now, as 720h", expires)
+				return usagef(cmd, "--expires %s: want a positive duration, such as 720h", expires)
 			}
 			c, err := a.client()
 			if err != nil {
@@ -216,9 +216,9 @@ func (a *app) tokenCommand() *cobra.Command {
 			return nil
 		},
 	})
-	create.Flags().StringVar(&n.User, "user", "", "`EMAIL` of whom it speaks for (operators)")
-	create.Flags().StringVar(&n.Workspace, "workspace", "", "`WORKSPACE` that it acts in (operators)")
-	create.Flags().DurationVar(&expires, "expires", 0, "how long it lives, as 720h; never ends by default")
+	create.Flags().StringVar(&n.User, "user", "", "`EMAIL` of the user who owns the token (operators)")
+	create.Flags().StringVar(&n.Workspace, "workspace", "", "`WORKSPACE` that the token can access (operators)")
+	create.Flags().DurationVar(&expires, "expires", 0, "token lifetime, such as 720h (default: never expires)")
 	remove := &cobra.Command{
 		Use:   "rm ID",
 		Short: "Revoke a token",
@@ -235,7 +235,7 @@ func (a *app) tokenCommand() *cobra.Command {
 			return nil
 		},
 	}
-	return group("token", "API tokens (admins)", list, create, remove)
+	return group("token", "Manage API tokens (admins)", list, create, remove)
 }
 
 func (a *app) auditCommand() *cobra.Command {
@@ -243,10 +243,11 @@ func (a *app) auditCommand() *cobra.Command {
 	var limit int
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "audit",
-		Short: "List who did what, newest first (admins)",
-		Long: `List who did what, newest first: edits, applies and rollbacks and what was refused of them, what nodes refused and why,
-tokens, nodes, users, workspaces, recoveries. A workspace's admin sees the workspace's; an operator everything with
---all.`,
+		Short: "Show the audit log, newest first (admins)",
+		Long: `Show the audit log, newest first. It records successful and rejected edits, applies and rollbacks,
+snapshots rejected by nodes, recoveries, and changes to tokens, nodes, users and workspaces.
+
+Admins see their workspace's entries. Operators can use --all to see every entry.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
@@ -269,8 +270,8 @@ tokens, nodes, users, workspaces, recoveries. A workspace's admin sees the works
 			return a.printTable(t, entries)
 		},
 	})
-	cmd.Flags().BoolVar(&all, "all", false, "every workspace's and the platform's own (operators)")
-	cmd.Flags().IntVar(&limit, "limit", 50, "how many; 0 is all")
+	cmd.Flags().BoolVar(&all, "all", false, "include all workspaces and platform-level entries (operators)")
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of entries, or 0 for all")
 	return cmd
 }
 

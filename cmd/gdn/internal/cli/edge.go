@@ -19,32 +19,33 @@ import (
 func (a *app) edgeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "edge",
-		Short: "Run an edge node: DNS and HTTP from the published snapshot",
-		Long: `Run an edge node: DNS and HTTP from the published snapshot. The environment configures it:
+		Short: "Run an edge node that serves DNS and HTTP",
+		Long: `Run an edge node that serves DNS and HTTP from the published snapshot. Configure it with these
+environment variables:
 
-  GUARDYN_API_URL              the control plane (default ` + defaultAPIURL + `)
-  GUARDYN_NODE_TOKEN           the node's own token (or --token-file); gdn node add makes one
-  GUARDYN_CONFIG_PUBLIC_KEYS   public keys that snapshots must be signed with, comma-separated
-  GUARDYN_STATE_DIR            directory that the node keeps its snapshot in (default ./guardyn-node)
-  GUARDYN_DNS_LISTEN           address of DNS over UDP and TCP (default :53)
-  GUARDYN_HTTP_LISTEN          address of HTTP (default :80)
-  GUARDYN_HTTPS_LISTEN         address of HTTPS, as :443 (default: HTTPS is not served)
-  GUARDYN_SECRET_IDENTITIES    age identities that open the private keys of TLS hosts: a file with one on each line, or
-                               themselves, comma-separated; gdn keys identity makes one (default: none)
-  GUARDYN_ADMIN_LISTEN         address of /healthz, /readyz and /metrics (default 127.0.0.1:9090)
-  GUARDYN_EDGE_ADDRESSES       addresses that proxied names answer with, comma-separated (default: none, so that they have no
-                               address in DNS)
-  GUARDYN_ALLOWED_ORIGINS      ranges that origins may have although they are private (default: none)
-  GUARDYN_RATE_LIMIT_EXEMPT    ranges of resolvers that DNS response-rate limiting passes over (default: none)
-  GUARDYN_DNS_NSID             what tells this node apart to DNS clients that ask (RFC 5001; default: nothing)
-  GUARDYN_DNS_VERSION_CLIENTS  ranges of clients that may ask CHAOS TXT version.guardyn. (default: none)
-  GUARDYN_CACHE_MEMORY         memory that cached answers may take, as 2GiB, 4MiB or more; 0 caches nothing (default 256MiB)
-  GUARDYN_FUNCTION_MEMORY      memory that all calls of functions together may hold, as 512MiB (default 1GiB)
-  GUARDYN_ACCESS_LOG           stdout, or a file that a JSON record of each request is appended to (default: none)
-  GUARDYN_METRICS_ZONES        zones that metrics count one by one, comma-separated, or all: the first 1,000 that are asked
-                               for (default: none)
-  GUARDYN_OTLP_ENDPOINT        base URL of an OpenTelemetry collector that takes this node's part in the trace of each
-                               rollout, as for gdn serve, and traces of the requests that trace_sampling of a zone picks`,
+  GUARDYN_API_URL              control plane URL (default ` + defaultAPIURL + `)
+  GUARDYN_NODE_TOKEN           node token from gdn node add (or use --token-file)
+  GUARDYN_CONFIG_PUBLIC_KEYS   comma-separated public keys trusted to sign snapshots
+  GUARDYN_STATE_DIR            directory for the stored snapshot (default ./guardyn-node)
+  GUARDYN_DNS_LISTEN           DNS listen address, for UDP and TCP (default :53)
+  GUARDYN_HTTP_LISTEN          HTTP listen address (default :80)
+  GUARDYN_HTTPS_LISTEN         HTTPS listen address, such as :443 (default: disabled)
+  GUARDYN_SECRET_IDENTITIES    age identities from gdn keys identity that decrypt TLS private keys:
+                               a comma-separated list, or a file with one per line (default: none)
+  GUARDYN_ADMIN_LISTEN         listen address for /healthz, /readyz and /metrics (default 127.0.0.1:9090)
+  GUARDYN_EDGE_ADDRESSES       comma-separated IP addresses that proxied names resolve to
+                               (default: none, so proxied names have no addresses)
+  GUARDYN_ALLOWED_ORIGINS      private IP ranges allowed for origins (default: none)
+  GUARDYN_RATE_LIMIT_EXEMPT    resolver IP ranges exempt from DNS response rate limiting (default: none)
+  GUARDYN_DNS_NSID             name server identifier for this node (RFC 5001; default: none)
+  GUARDYN_DNS_VERSION_CLIENTS  client IP ranges allowed to query CHAOS TXT version.guardyn. (default: none)
+  GUARDYN_CACHE_MEMORY         HTTP cache size: at least 4MiB, or 0 to disable caching (default 256MiB)
+  GUARDYN_FUNCTION_MEMORY      total memory limit for concurrent function calls (default 1GiB)
+  GUARDYN_ACCESS_LOG           stdout or a file to append JSON access log records to (default: disabled)
+  GUARDYN_METRICS_ZONES        comma-separated zones that get per-zone metrics, or all for the first
+                               1,000 zones to receive traffic (default: none)
+  GUARDYN_OTLP_ENDPOINT        base URL of an OpenTelemetry collector for rollout traces (see gdn serve)
+                               and for requests sampled by a zone's trace_sampling setting`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.edgeConfig()
@@ -57,7 +58,7 @@ func (a *app) edgeCommand() *cobra.Command {
 			}
 			cfg.Logger.Info("edge node serves", "dns", edge.DNSAddr(), "http", edge.HTTPAddr(), "https", edge.HTTPSAddr(), "admin", edge.AdminAddr())
 			if len(cfg.ServiceAddresses) == 0 {
-				cfg.Logger.Warn("DNS answers proxied names without an address", "set", envEdgeAddresses)
+				cfg.Logger.Warn("no edge addresses are configured; proxied names will not resolve", "set", envEdgeAddresses)
 			}
 			return waitAndClose(cmd.Context(), edge)
 		},
@@ -90,7 +91,7 @@ func (a *app) edgeConfig() (host.EdgeConfig, error) {
 	note(err)
 	if keys := a.Getenv(envPublicKeys); keys == "" {
 		note(hint(fmt.Errorf("%s is not set", envPublicKeys),
-			"gdn keys show prints the control plane's; there is no mode in which an unsigned snapshot is accepted"))
+			"gdn keys show prints the control plane's public key; there is no mode in which an unsigned snapshot is accepted"))
 	} else if cfg.PublicKeys, err = seal.ParseTrustedKeys(keys); err != nil {
 		note(fmt.Errorf("%s: %w", envPublicKeys, err))
 	}
@@ -147,7 +148,7 @@ func metricsZones(text string) (perzone.Selection, error) {
 	for i, entry := range splitList(text) {
 		name, err := zone.ParseName(entry)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: entry %d: want all, or zones: %w", envMetricsZones, i+1, err))
+			errs = append(errs, fmt.Errorf("%s: entry %d: want all or a list of zone names: %w", envMetricsZones, i+1, err))
 			continue
 		}
 		names = append(names, name.String())
@@ -155,7 +156,7 @@ func metricsZones(text string) (perzone.Selection, error) {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	if len(names) > perzone.Max {
-		errs = append(errs, fmt.Errorf("%s: %d zones, at most %d are counted one by one", envMetricsZones, len(names), perzone.Max))
+		errs = append(errs, fmt.Errorf("%s: %d zones listed, but per-zone metrics support at most %d", envMetricsZones, len(names), perzone.Max))
 	}
 	return perzone.Selection{Names: names}, errors.Join(errs...)
 }

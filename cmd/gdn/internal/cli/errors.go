@@ -24,7 +24,7 @@ func (e *usageError) Error() string { return e.message }
 func usagef(cmd *cobra.Command, format string, args ...any) *usageError {
 	return &usageError{
 		message: fmt.Sprintf(format, args...),
-		hint:    "usage: " + cmd.UseLine() + "; " + cmd.CommandPath() + " --help tells more",
+		hint:    "usage: " + cmd.UseLine() + "; " + cmd.CommandPath() + " --help has details",
 	}
 }
 
@@ -130,15 +130,15 @@ func (a *app) explain(err error) (message, next string) {
 	}
 	switch {
 	case errors.As(err, &database):
-		return "", "is PostgreSQL running there, and the URL right? " + envDatabaseURL + " is the control plane's"
+		return "", "check that PostgreSQL is running and the URL is correct; " + envDatabaseURL + " sets the control plane's database URL"
 	case errors.As(err, &op) && op.Op == "listen" && errors.As(err, &address):
 		return "", "write HOST:PORT, or :PORT for every address of this machine"
 	case errors.As(err, &op) && op.Op == "listen":
-		return "", "another process has this address, or this machine does not: choose another"
+		return "", "the address is in use or does not belong to this machine; choose another"
 	case errors.As(err, &authority):
-		return "", "the environment variable SSL_CERT_FILE names a PEM file of the authorities that count, where the system's do not"
+		return "", "to trust a private CA, set SSL_CERT_FILE to a PEM file that contains its certificate"
 	case errors.As(err, &name):
-		return "", "write the URL with a name that the certificate has"
+		return "", "use a host name that the server's certificate covers"
 	}
 	if errors.As(err, &network) || errors.As(err, &op) {
 		return "", "is the control plane running there? Start one with gdn serve (or gdn dev), or set GUARDYN_API_URL"

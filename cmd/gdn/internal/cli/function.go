@@ -20,7 +20,7 @@ import (
 
 func (a *app) functionCommand() *cobra.Command {
 	cmd := objectCommand(a, objects[zone.Function, api.FunctionSummary]{
-		verb: "function", short: "WebAssembly functions", noun: "function", arg: "NAME",
+		verb: "function", short: "Manage WebAssembly functions", noun: "function", arg: "NAME",
 		put: (*api.Client).PutFunction, get: (*api.Client).Function,
 		remove: (*api.Client).DeleteFunction, list: (*api.Client).Functions,
 		size:    func(f zone.Function) string { return fmt.Sprintf("%d bytes", len(f.Module)) },
@@ -37,10 +37,11 @@ type functionFlags struct {
 }
 
 func (f *functionFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.memory, "memory", "", "bound of one call's memory, as `16MiB`")
-	cmd.Flags().StringVar(&f.timeout, "timeout", "", "bound of one call's time, as `200ms`")
-	cmd.Flags().StringVar(&f.output, "output", "", "bound of one call's output, as `1MiB`")
-	cmd.Flags().StringArrayVar(&f.environment, "env", nil, "variable that the module sees, `NAME=VALUE`; may be given several times")
+	cmd.Flags().StringVar(&f.memory, "memory", "", "memory limit per call, such as `16MiB`")
+	cmd.Flags().StringVar(&f.timeout, "timeout", "", "time limit per call, such as `200ms`")
+	cmd.Flags().StringVar(&f.output, "output", "", "output limit per call, such as `1MiB`")
+	cmd.Flags().StringArrayVar(&f.environment, "env", nil, "set an environment variable for the module, as "+
+		"`NAME=VALUE` (repeatable)")
 }
 
 // apply copies the given flags into a function and reports all invalid values together.
@@ -82,7 +83,8 @@ func (a *app) readModule(path string, f *zone.Function) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if _, err := metering.Rewrite(code, int64(function.LimitsOf(*f, zone.Ceilings{}).Memory)); err != nil {
-		return hint(fmt.Errorf("%s: nodes refuse it: %w", name, err), "build it for WASI preview 1, as GOOS=wasip1 GOARCH=wasm go build does")
+		return hint(fmt.Errorf("%s: nodes would reject this module: %w", name, err), "build it for WASI preview 1, for example with "+
+			"GOOS=wasip1 GOARCH=wasm go build")
 	}
 	return nil
 }
@@ -91,10 +93,12 @@ func (a *app) functionAddCommand() *cobra.Command {
 	var flags functionFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add ZONE NAME FILE.wasm",
-		Short: "Create a function from a module, or give one that there is another module",
-		Long: `Create a function from a module, or give one that there is another module. What the flags do not say stays as it is; at first
-it is what the plan allows. A rule of the function phase calls it. The module is one of WASI preview 1; it is judged here as nodes do,
-before anything is sent.`,
+		Short: "Create a function or replace its module",
+		Long: `Create a function or replace its module. The module must target WASI preview 1. It is validated
+before upload with the same checks that nodes use.
+
+Omitted flags keep their current values. A new function's limits default to the workspace plan's.
+To call the function, add a rule to the function phase.`,
 		Args: args(3, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -142,12 +146,16 @@ func (a *app) functionTestCommand() *cobra.Command {
 	var file, module string
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "test ZONE NAME --request FILE",
-		Short: "Call a function on this machine as a node would, and tell what it answers and takes",
-		Long: `Call a function on this machine as a node would, and tell what it answers and takes. The function is the edited one, or with
---module what a file has; then nothing is asked of a control plane. Its bounds are its own, or the defaults of a plan. Rules are not run. Of a client
-that is one of the zone's trusted_proxies, X-Forwarded-For and X-Forwarded-Proto are believed, as by nodes; with --module no proxy is known.
-What is told of the answer is what a client gets of it.
-FILE is that of gdn rules test, with the request's body:
+		Short: "Run a function locally and show its response and resource usage",
+		Long: `Run a function locally, as a node would. Print its resource usage and the response that a client
+would receive. Rules are not evaluated. The function's own limits apply, or the workspace plan
+defaults if it sets none.
+
+By default, the command fetches the saved function. It honours X-Forwarded-For and X-Forwarded-Proto
+from clients in the zone's trusted_proxies. With --module, it runs a local file without contacting
+the control plane, and trusts no proxies.
+
+FILE has the same format as for gdn rules test, plus a request body:
 
   method: POST
   url: https://www.example.com/path?a=1
@@ -204,8 +212,8 @@ FILE is that of gdn rules test, with the request's body:
 		},
 	})
 	flags.register(cmd)
-	cmd.Flags().StringVar(&file, "request", "", "`FILE` of the request")
-	cmd.Flags().StringVar(&module, "module", "", "module to call in place of the edited one, `FILE.wasm`")
+	cmd.Flags().StringVar(&file, "request", "", "YAML `FILE` that describes the request")
+	cmd.Flags().StringVar(&module, "module", "", "run the local module `FILE.wasm` instead of the saved function")
 	return cmd
 }
 
@@ -267,7 +275,7 @@ func (a *app) testFunction(cmd *cobra.Command, name string, f zone.Function, r *
 		a.printFunction(&o, &limits, compileTime, usage.Time)
 	}
 	if failed != nil {
-		return fmt.Errorf("function %s failed, by %s", name, failed.Kind)
+		return fmt.Errorf("function %s failed: %s", name, failed.Kind)
 	}
 	return nil
 }
@@ -280,7 +288,7 @@ func (a *app) printFunction(o *functionOutcome, limits *function.Limits, compile
 		}
 	}
 	if o.Failure != "" {
-		a.printf("failed by %s\n", o.Failure)
+		a.printf("failed: %s\n", o.Failure)
 	}
 	if o.Body != "" {
 		fmt.Fprintf(a.Stdout, "\n%s", inertLines(o.Body))

@@ -18,12 +18,12 @@ func (a *app) exportAllCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "export [ZONE...] -o DIR",
-		Short: "Write zones as files that sync reads back, one YAML file each",
-		Long: `Write zones as files that sync reads back, one YAML file each: all zones of the workspace, or the named ones.
+		Short: "Export zones as YAML files for gdn sync",
+		Long: `Export the named zones, or all zones in the workspace, as one YAML file each for gdn sync.
 
-A file holds the zone's records, rulesets, lists, pools, load balancers, cache policy, TLS hosts, functions and
-settings. The modules of functions stand in DIR/modules, named by their BLAKE3-256. The same zones give the same
-bytes; a file whose zone did not change is not written.`,
+Each file contains the zone's records, rulesets, lists, pools, load balancers, cache policy, TLS
+hosts, functions and settings. Function modules are written to DIR/modules and named by their
+BLAKE3-256 hash. The output is deterministic, and unchanged files are not rewritten.`,
 		Example: `  gdn export -o zones
   gdn export amthalgroup.com -o zones`,
 		Args: args(0, -1),
@@ -38,7 +38,7 @@ bytes; a file whose zone did not change is not written.`,
 			return a.exportZones(cmd.Context(), c, args, dir)
 		},
 	}
-	cmd.Flags().StringVarP(&dir, "output", "o", "", "write to this `DIR`, which is made when it does not exist")
+	cmd.Flags().StringVarP(&dir, "output", "o", "", "output `DIR`, created if it does not exist")
 	return cmd
 }
 
@@ -107,7 +107,7 @@ func (a *app) noteStrangers(dir string, files map[string][]byte) error {
 			continue
 		}
 		if _, mine := files[name]; !mine {
-			a.notef("note: %s is not of this export; a sync of the directory reads it too\n", filepath.Join(dir, name))
+			a.notef("note: %s is not part of this export, but gdn sync will read it too\n", filepath.Join(dir, name))
 		}
 	}
 	return nil

@@ -106,7 +106,7 @@ func (d *directory) file(name string) {
 		return
 	}
 	if other, twice := d.files[state.name]; twice {
-		r.problem("/zone", "zone %s stands in %s already", state.name, other)
+		r.problem("/zone", "zone %s is already defined in %s", state.name, other)
 		return
 	}
 	d.files[state.name] = name
@@ -164,7 +164,7 @@ func (r *zoneReader) zone(text jsontext.Value) (*zoneState, bool) {
 		}
 	}
 	if !named {
-		r.problem("", "the member zone is missing: it names the zone")
+		r.problem("", "the required field zone is missing")
 	}
 	known := !r.state.name.IsZero()
 	for _, m := range members {
@@ -172,7 +172,7 @@ func (r *zoneReader) zone(text jsontext.Value) (*zoneState, bool) {
 		switch {
 		case m.name == "zone":
 		case m.name != "records" && !isObject:
-			r.problem(m.at, "unknown member %q", m.name)
+			r.problem(m.at, "unknown field %q", m.name)
 		case !known: // relative names cannot be parsed without the zone name
 		case m.name == "records":
 			r.records(m)
@@ -235,7 +235,7 @@ func (r *zoneReader) record(name, rrtype string, at jsontext.Pointer, item jsont
 		return
 	}
 	if line, twice := r.seen[keyOf(record)]; twice {
-		r.problem(at, "record %s %s: it stands already on line %d", name, rrtype, line)
+		r.problem(at, "record %s %s: already defined on line %d", name, rrtype, line)
 		return
 	}
 	r.seen[keyOf(record)] = r.y.Line(at)
@@ -251,7 +251,7 @@ func (r *zoneReader) objects(k objectKind, m member) {
 			continue
 		}
 		if _, twice := r.state.objects[objectKey{k.member, name}]; twice {
-			r.problem(one.at, "%s %s stands already", k.noun, name)
+			r.problem(one.at, "%s %s is already defined", k.noun, name)
 			continue
 		}
 		r.object(k, name, one)
@@ -284,7 +284,7 @@ func (r *zoneReader) object(k objectKind, name string, m member) {
 		return
 	}
 	if len(body) > k.limit {
-		r.problem(m.at, "%s: %d bytes, the most is %d", strings.TrimSpace(k.noun+" "+name), len(body), k.limit)
+		r.problem(m.at, "%s: %d bytes exceeds the limit of %d", strings.TrimSpace(k.noun+" "+name), len(body), k.limit)
 		return
 	}
 	r.state.objects[objectKey{k.member, name}] = object{body: body}
@@ -344,7 +344,7 @@ type member struct {
 func (r *zoneReader) mapping(at jsontext.Pointer, v jsontext.Value) ([]member, bool) {
 	d := jsontext.NewDecoder(strings.NewReader(string(v)))
 	if d.PeekKind() != '{' {
-		r.problem(at, "%sa mapping belongs here, as NAME: VALUE", place(at))
+		r.problem(at, "%sexpected a mapping (NAME: VALUE)", place(at))
 		return nil, false
 	}
 	var out []member
@@ -375,7 +375,7 @@ func (r *zoneReader) mapping(at jsontext.Pointer, v jsontext.Value) ([]member, b
 func (r *zoneReader) sequence(at jsontext.Pointer, v jsontext.Value) ([]jsontext.Value, bool) {
 	var out []jsontext.Value
 	if v.Kind() != '[' || json.Unmarshal(v, &out) != nil {
-		r.problem(at, "%sa sequence belongs here, each item after a dash", place(at))
+		r.problem(at, "%sexpected a sequence (- ITEM)", place(at))
 		return nil, false
 	}
 	return out, true
@@ -384,7 +384,7 @@ func (r *zoneReader) sequence(at jsontext.Pointer, v jsontext.Value) ([]jsontext
 func (r *zoneReader) text(at jsontext.Pointer, v jsontext.Value) (string, bool) {
 	var s string
 	if v.Kind() != '"' || json.Unmarshal(v, &s) != nil {
-		r.problem(at, "%stext belongs here, not a %s; write it in quotes", place(at), strictyaml.KindName(v.Kind()))
+		r.problem(at, "%sexpected a string, got a %s; put it in quotes", place(at), strictyaml.KindName(v.Kind()))
 		return "", false
 	}
 	return s, true

@@ -62,13 +62,13 @@ func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*zoneSt
 		}
 		before = after
 	}
-	return nil, hint(fmt.Errorf("%s is edited faster than it can be read", before.Name), "try again")
+	return nil, hint(fmt.Errorf("zone %s kept changing while it was being read", before.Name), "try again")
 }
 
 func (a *app) readZoneOnce(ctx context.Context, c *api.Client, name string) (*zoneState, error) {
 	parsed, err := zone.ParseName(name)
 	if err != nil {
-		return nil, fmt.Errorf("zone of the control plane: %w", err)
+		return nil, fmt.Errorf("invalid zone name from the control plane: %w", err)
 	}
 	s := &zoneState{name: parsed, objects: map[objectKey]object{}}
 	records, err := a.records(ctx, c, name, api.RecordFilter{})
@@ -82,7 +82,7 @@ func (a *app) readZoneOnce(ctx context.Context, c *api.Client, name string) (*zo
 		}
 		record, err := zone.ParseRecord(parsed, r.Name+".", r.Type, content, r.TTL, r.Proxied)
 		if err != nil {
-			return nil, fmt.Errorf("%s: record %s of the control plane: %w", name, recordLine(r), err)
+			return nil, fmt.Errorf("%s: invalid record %s from the control plane: %w", name, recordLine(r), err)
 		}
 		s.records = append(s.records, record)
 	}

@@ -28,16 +28,22 @@ func (a *app) syncCommand() *cobra.Command {
 	var f syncFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "sync -f DIR",
-		Short: "Make zones equal to the files that export writes",
-		Long: `Make zones equal to the files that export writes: every *.yaml of DIR is one zone.
+		Short: "Update zones to match a directory of YAML files",
+		Long: `Update zones to match the files in DIR. Each *.yaml or *.yml file defines one zone, in the format
+written by gdn export.
 
-The edits are printed first. Nothing is changed when anything is wrong with any file, or when something would be
-removed without --prune: a record that nothing takes the place of, an object, or a zone that has no file (such a
-zone is left alone without --prune). What removes more than 30% of a zone's records also needs --yes-delete.
+The command prints the changes, then saves them. Nothing is saved if any file is invalid. Removing
+an object, or a record that has no replacement, requires --prune. Removing more than 30% of a zone's
+records also requires --yes-delete. A zone without a file is deleted with --prune and otherwise
+left alone.
 
-Editing publishes nothing: gdn plan shows what the next apply publishes. Each zone's records change together, and
-each object by itself, only if it is as it was when the edits were printed. When a sync is interrupted, the
-next one does the rest.`,
+With --dry-run, the command prints the changes without saving them. It still fails if a required
+--prune or --yes-delete is missing.
+
+Each zone's records are saved together, and each object separately. A write fails if its target
+changed after the comparison. If a sync is interrupted, run it again to finish.
+
+Saved changes are not live until you publish them with gdn apply. Review them with gdn plan.`,
 		Example: `  gdn sync -f zones --dry-run
   gdn sync -f zones --prune`,
 		Args: args(0, 0),
@@ -57,10 +63,10 @@ next one does the rest.`,
 		},
 	})
 	flags := cmd.Flags()
-	flags.StringVarP(&f.dir, "file", "f", "", "the `DIR` of the zone files")
-	flags.BoolVar(&f.prune, "prune", false, "remove what the files do not have")
-	flags.BoolVar(&f.yesDelete, "yes-delete", false, "also when that is more than 30% of a zone's records")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "stop after the edits")
+	flags.StringVarP(&f.dir, "file", "f", "", "`DIR` that contains the zone files")
+	flags.BoolVar(&f.prune, "prune", false, "delete records, objects and zones that are not in the files")
+	flags.BoolVar(&f.yesDelete, "yes-delete", false, "allow --prune to delete more than 30% of a zone's records")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "print the changes without saving them")
 	return cmd
 }
 
@@ -101,7 +107,7 @@ func (a *app) sync(ctx context.Context, c *api.Client, wanted []*zoneState, f sy
 	case a.json:
 		return a.printJSON(result)
 	case len(edits) == 0:
-		a.printf("No edits. The zones are as their files say.\n")
+		a.printf("No edits. The zones match their files.\n")
 	case f.dryRun:
 		a.notef("dry run: nothing was changed\n")
 	default:
@@ -167,13 +173,13 @@ func refuseSync(edits []*zoneEdits, f syncFlags) error {
 	}
 	switch {
 	case len(removes) > 0 && !f.prune:
-		return hint(fmt.Errorf("the files lack what is in %s; nothing was changed", strings.Join(removes, ", ")),
-			"review the lines marked -, then run gdn sync with --prune; or write what is there with gdn export")
+		return hint(fmt.Errorf("the sync would remove records or objects from %s; nothing was changed", strings.Join(removes, ", ")),
+			"review the lines marked -, then run gdn sync with --prune, or update the files with gdn export")
 	case len(mass) > 0 && !f.yesDelete:
 		return &lineErrors{
 			summary: fmt.Sprintf("this removes more than %d%% of a zone's records; nothing was changed", massRemoval),
 			lines:   mass,
-			hint:    "check that the files are whole, then run gdn sync with --prune --yes-delete",
+			hint:    "check that the files are complete, then run gdn sync with --prune --yes-delete",
 		}
 	}
 	return nil
@@ -204,9 +210,9 @@ func (a *app) applyEdits(ctx context.Context, c *api.Client, edits []*zoneEdits)
 
 func interruptedSync(done []string) string {
 	if len(done) == 0 {
-		return "no zone before it was changed; gdn sync --dry-run shows what is left"
+		return "no earlier zone was changed; gdn sync --dry-run shows the remaining changes"
 	}
-	return strings.Join(done, ", ") + " are synced; gdn sync --dry-run shows what is left"
+	return strings.Join(done, ", ") + " are synced; gdn sync --dry-run shows the remaining changes"
 }
 
 // checkEdits runs a dry-run import to check that the records are valid and that the changes still
@@ -232,13 +238,13 @@ func importRecords(ctx context.Context, c *api.Client, z *zoneEdits, dryRun bool
 	got, err := c.ImportZone(ctx, z.Zone, bytes.NewReader(text), o)
 	var problem *api.Error
 	if errors.As(err, &problem) && problem.Status == http.StatusPreconditionFailed {
-		return hint(errors.New("the zone was edited meanwhile"), "run gdn sync again; it prints the edits anew")
+		return hint(errors.New("the zone was edited concurrently"), "run gdn sync again to recompute the changes")
 	}
 	if err != nil {
 		return err
 	}
 	if dryRun && (recordChanges{got.Added, got.Updated, got.Removed}) != z.changes {
-		return hint(errors.New("the records were edited meanwhile"), "run gdn sync again; it prints the edits anew")
+		return hint(errors.New("the records were edited concurrently"), "run gdn sync again to recompute the changes")
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ func (a *app) historyCommand() *cobra.Command {
 	var limit int
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "history",
-		Short: "List what was published, newest first; * marks what is live",
+		Short: "List published versions, newest first; * marks the live one",
 		Args:  args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
@@ -46,14 +46,14 @@ func (a *app) historyCommand() *cobra.Command {
 			return a.printTable(t, entries)
 		},
 	})
-	cmd.Flags().IntVar(&limit, "limit", 20, "how many; 0 is all")
+	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of versions, or 0 for all")
 	return cmd
 }
 
 func (a *app) statusCommand() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
 		Use:   "status",
-		Short: "Tell what is live and whether everything saved is served",
+		Short: "Show the live version and whether there are unpublished changes",
 		Args:  args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()

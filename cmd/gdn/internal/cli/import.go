@@ -24,12 +24,12 @@ func (a *app) importCommand() *cobra.Command {
 	var create bool
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "import NAME FILE",
-		Short: "Read a zone file (RFC 1035) into a zone",
-		Long: `Read a zone file (RFC 1035) into a zone; FILE - is standard input.
+		Short: "Import records from a zone file (RFC 1035)",
+		Long: `Import records from a zone file (RFC 1035). Use - as FILE to read standard input.
 
-Records that the file has and the zone has not are added; --replace also removes those that only the zone
-has. $ORIGIN, $TTL and $GENERATE are read, $INCLUDE is refused. A file with bad lines changes nothing: all of
-them are printed as FILE:LINE: message.`,
+New records are added. With --replace, records missing from the file are removed. $ORIGIN, $TTL and
+$GENERATE are supported, but $INCLUDE is not. If any line is invalid, nothing is changed and every
+error is printed as FILE:LINE: message.`,
 		Args: args(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -74,7 +74,7 @@ them are printed as FILE:LINE: message.`,
 	})
 	flags := cmd.Flags()
 	flags.BoolVar(&o.Replace, "replace", false, "remove records that the file does not have")
-	flags.BoolVar(&o.DryRun, "dry-run", false, "only tell what would change")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "report the changes without saving them")
 	flags.BoolVar(&create, "create", false, "create the zone when it does not exist")
 	return cmd
 }
@@ -86,7 +86,7 @@ func (a *app) printImport(name string, r *api.ImportResult, dryRun bool) error {
 	a.printf("%s: %d added, %d updated, %d removed, %d unchanged\n", name, r.Added, r.Updated, r.Removed, r.Unchanged)
 	a.printTranslations(name, r.Translated)
 	if r.Settings {
-		a.printf("%s: the SOA's fields change settings; gdn settings show %s\n", name, name)
+		a.printf("%s: the SOA record changes the zone's settings; see gdn settings show %s\n", name, name)
 	}
 	if dryRun {
 		a.notef("dry run: nothing was changed\n")
@@ -131,7 +131,7 @@ func readWhole(file io.Reader, name, zoneName string) ([]byte, *zone.ZoneFile, e
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(whole) > maxZoneFile {
-		return nil, nil, fmt.Errorf("%s: larger than %d MiB, the most that is read", name, maxZoneFile>>20)
+		return nil, nil, fmt.Errorf("%s: larger than the limit of %d MiB", name, maxZoneFile>>20)
 	}
 	parsed, err := zone.ReadZoneFile(bytes.NewReader(whole), apex)
 	var bad zone.LineErrors
@@ -160,7 +160,7 @@ func (a *app) openZoneFile(path string) (file io.ReadCloser, name string, size i
 	case info.IsDir():
 		err = fmt.Errorf("%s is a directory", path)
 	case info.Size() > maxZoneFile:
-		err = fmt.Errorf("%s: larger than %d MiB, the most that is read", path, maxZoneFile>>20)
+		err = fmt.Errorf("%s: larger than the limit of %d MiB", path, maxZoneFile>>20)
 	default:
 		if !info.Mode().IsRegular() {
 			return f, path, -1, nil

@@ -12,7 +12,7 @@ import (
 func (a *app) keysCommand() *cobra.Command {
 	generate := &cobra.Command{
 		Use:   "generate",
-		Short: "Make a configuration signing keypair and print it once",
+		Short: "Generate a configuration signing keypair and print it once",
 		Args:  args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			key, err := seal.GenerateSigningKey()
@@ -32,7 +32,7 @@ func (a *app) keysCommand() *cobra.Command {
 	}
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show",
-		Short: "Print the public half of the configured signing key",
+		Short: "Print the public key of the configured signing key",
 		Args:  args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			text := a.Getenv(envSigningKey)
@@ -54,5 +54,5 @@ func (a *app) keysCommand() *cobra.Command {
 			return nil
 		},
 	})
-	return group("keys", "Configuration signing keys, and the identity that private keys are sealed to", generate, show, a.keysCheckCommand(), a.keysResealCommand(), a.keysIdentityCommand())
+	return group("keys", "Manage signing keys and the identity that decrypts TLS keys", generate, show, a.keysCheckCommand(), a.keysResealCommand(), a.keysIdentityCommand())
 }

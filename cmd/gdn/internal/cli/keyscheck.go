@@ -14,11 +14,11 @@ import (
 func (a *app) keysCheckCommand() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
 		Use:   "check [KEY]",
-		Short: "Tell which nodes do not trust the control plane's signing key yet (operators)",
-		Long: `Tell which nodes do not trust the control plane's signing key yet, as they last said when they polled. KEY, a key id or
-a public key, asks for another one: the next, before the control plane signs with it.
+		Short: "Check that every node trusts the signing key (operators)",
+		Long: `Check that every node trusts the control plane's signing key, based on each node's latest poll.
+To check a new key before rotating to it, pass its key ID or public key as KEY.
 
-It exits 1 when a node does not trust the key, or never said.`,
+The exit code is 1 if any node does not trust the key or has never reported its keys.`,
 		Example: `  gdn keys check
   gdn keys check 8f2c1ab30d4e57f9`,
 		Args: args(0, 1),
@@ -82,9 +82,9 @@ func (a *app) printKeys(r *api.KeysReport) error {
 		live := "nothing is published yet"
 		switch {
 		case r.LiveKeyID == r.KeyID:
-			live = "what is live is sealed with it"
+			live = "the live snapshot is signed with it"
 		case r.LiveKeyID != "":
-			live = "what is live is sealed with " + string(r.LiveKeyID)
+			live = "the live snapshot is signed with " + string(r.LiveKeyID)
 		}
 		a.printf("key %s; %s\n\n", string(r.KeyID), live)
 		t := &table{head: []string{"NODE", "TRUSTS IT", "KEYS", "SAID"}}
@@ -108,7 +108,7 @@ func (a *app) printKeys(r *api.KeysReport) error {
 			verb = "does"
 		}
 		return hint(fmt.Errorf("%d of %s %s not trust key %s", r.Missing, count(len(r.Nodes), "node"), verb, r.KeyID),
-			"add its public key to %s of each and restart it; what is signed with the key would be refused there", envPublicKeys)
+			"add the public key to %s on those nodes and restart them, or they will reject snapshots signed with it", envPublicKeys)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 func (a *app) rulesCommand() *cobra.Command {
 	size := func(r api.Ruleset) string { return count(len(r.Rules), "rule") }
 	cmd := objectCommand(a, objects[api.Ruleset, api.Ruleset]{
-		verb: "rules", short: "Rulesets, one for each phase", noun: "ruleset", arg: "PHASE",
+		verb: "rules", short: "Manage the ruleset of each request phase", noun: "ruleset", arg: "PHASE",
 		put: putRules, get: (*api.Client).Ruleset,
 		remove: (*api.Client).DeleteRuleset, list: (*api.Client).Rulesets,
 		size: size, summary: size,
@@ -24,7 +24,7 @@ func (a *app) rulesCommand() *cobra.Command {
 
 func (a *app) listCommand() *cobra.Command {
 	return objectCommand(a, objects[zone.List, api.ListSummary]{
-		verb: "list", short: "Lists that rules ask with in_list", noun: "list", arg: "NAME",
+		verb: "list", short: "Manage lists used by in_list in rules", noun: "list", arg: "NAME",
 		put: (*api.Client).PutList, get: (*api.Client).List,
 		remove: (*api.Client).DeleteList, list: (*api.Client).Lists,
 		size:    func(l zone.List) string { return count(len(l.Items), "item") },
@@ -35,7 +35,7 @@ func (a *app) listCommand() *cobra.Command {
 func (a *app) poolCommand() *cobra.Command {
 	size := func(p zone.Pool) string { return count(len(p.Origins), "origin") }
 	cmd := objectCommand(a, objects[zone.Pool, zone.Pool]{
-		verb: "pool", short: "Pools of origins", noun: "pool", arg: "NAME",
+		verb: "pool", short: "Manage origin pools", noun: "pool", arg: "NAME",
 		put: (*api.Client).PutPool, get: (*api.Client).Pool,
 		remove: (*api.Client).DeletePool, list: (*api.Client).Pools,
 		size: size, summary: size,
@@ -47,7 +47,7 @@ func (a *app) poolCommand() *cobra.Command {
 func (a *app) balancerCommand() *cobra.Command {
 	size := func(b zone.LoadBalancer) string { return "pools " + join(b.Pools) }
 	return objectCommand(a, objects[zone.LoadBalancer, zone.LoadBalancer]{
-		verb: "balancer", short: "Load balancers, one for each host name", noun: "load balancer", arg: argHost,
+		verb: "balancer", short: "Manage load balancers, one per host name", noun: "load balancer", arg: argHost,
 		put: (*api.Client).PutLoadBalancer, get: (*api.Client).LoadBalancer,
 		remove: (*api.Client).DeleteLoadBalancer, list: (*api.Client).LoadBalancers,
 		size: size, summary: size,
@@ -56,7 +56,7 @@ func (a *app) balancerCommand() *cobra.Command {
 
 func (a *app) tlsCommand() *cobra.Command {
 	cmd := objectCommand(a, objects[zone.TLSHost, zone.TLSHost]{
-		verb: "tls", short: "Certificates, with their private keys sealed to the fleet", noun: "TLS host", arg: argHost,
+		verb: "tls", short: "Manage TLS certificates and their encrypted private keys", noun: "TLS host", arg: argHost,
 		put: (*api.Client).PutTLSHost, get: (*api.Client).TLSHost,
 		remove: (*api.Client).DeleteTLSHost, list: (*api.Client).TLSHosts,
 		size: certificateEnd, summary: certificateEnd,
@@ -92,7 +92,7 @@ func (a *app) cacheCommand() *cobra.Command {
 	})
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show ZONE",
-		Short: "Print a zone's cache policy as YAML that set reads back",
+		Short: "Print a zone's cache policy in the YAML format accepted by set",
 		Args:  args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -106,13 +106,13 @@ func (a *app) cacheCommand() *cobra.Command {
 			return a.printObject(p)
 		},
 	})
-	return group("cache", "Cache policy of a zone", set, show)
+	return group("cache", "Manage a zone's cache policy", set, show)
 }
 
 // putRules rejects a file without a rules field, which would otherwise delete every rule.
 func putRules(c *api.Client, ctx context.Context, zone, phase string, v api.Ruleset, o api.WriteOptions) (*api.Ruleset, int64, error) {
 	if v.Rules == nil {
-		return nil, 0, hint(errors.New("the file has no member rules"), "write rules: [] to have none, or use gdn rules rm")
+		return nil, 0, hint(errors.New("the file has no rules field"), "to remove all rules, write rules: [] or use gdn rules rm")
 	}
 	return c.PutRuleset(ctx, zone, phase, v, o)
 }

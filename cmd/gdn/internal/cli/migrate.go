@@ -16,17 +16,17 @@ func (a *app) migrateCommand() *cobra.Command {
 	var email, workspace string
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "migrate",
-		Short: "Bring the database's schema to this build's version",
-		Long: `Bring the database's schema to this build's version. It can be repeated.
+		Short: "Create or upgrade the database schema",
+		Long: `Create the database schema or upgrade it to this build's version. It is safe to run repeatedly.
 
-The first time, --bootstrap-operator EMAIL --workspace NAME also makes the first operator with a workspace, and
-prints the operator's token once.
+On a new database, add --bootstrap-operator EMAIL --workspace NAME to create the first operator and
+workspace. The operator's token is printed only once.
 
-` + envDatabaseURL + ` names the database: sqlite:PATH or postgres://… (default ` + host.DefaultDatabaseURL + `).`,
+` + envDatabaseURL + ` selects the database: sqlite:PATH or postgres://… (default ` + host.DefaultDatabaseURL + `).`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (email == "") != (workspace == "") {
-				return usagef(cmd, "--bootstrap-operator and --workspace go together")
+				return usagef(cmd, "--bootstrap-operator and --workspace must be used together")
 			}
 			url := a.setting("", envDatabaseURL, host.DefaultDatabaseURL)
 			if err := host.Migrate(cmd.Context(), url); err != nil {
@@ -42,7 +42,7 @@ prints the operator's token once.
 			return a.bootstrap(cmd, url, email, workspace)
 		},
 	})
-	cmd.Flags().StringVar(&email, "bootstrap-operator", "", "make the first operator, with this `EMAIL`")
+	cmd.Flags().StringVar(&email, "bootstrap-operator", "", "create the first operator with this `EMAIL`")
 	cmd.Flags().StringVar(&workspace, "workspace", "", "the first workspace's `NAME`")
 	return cmd
 }
@@ -56,7 +56,7 @@ func (a *app) bootstrap(cmd *cobra.Command, url, email, workspace string) (err e
 	made, err := control.Bootstrap(cmd.Context(), db, time.Now(), email, workspace)
 	switch {
 	case errors.Is(err, control.ErrExists):
-		return hint(err, "there is an operator already; ask one for gdn token create NAME --user EMAIL")
+		return hint(err, "an operator already exists; ask them to run gdn token create NAME --user EMAIL")
 	case err != nil:
 		return err
 	}

@@ -35,16 +35,20 @@ func (a *app) nodeCommand() *cobra.Command {
 			return nil
 		},
 	})
-	add.Flags().BoolVar(&cohort, "cohort", false, "have it take part in rollouts: they wait for it from now on")
+	add.Flags().BoolVar(&cohort, "cohort", false, "add the node to the cohort, so coordinated rollouts wait for it")
 	list := a.jsonFlag(&cobra.Command{
 		Use:   "list",
-		Short: "List the fleet and what each node serves",
-		Long: `List the fleet and what each node serves.
+		Short: "List nodes and the version each one serves",
+		Long: `List nodes and the version each one serves.
 
-BEHIND is the newest version less the node's: it is not zero after a rollback. GENERATIONS BEHIND counts activations
-and is zero when the node serves what is live; it is AHEAD for a node that serves what this database never published:
-it was restored from a backup, or the node is another control plane's. FRESHNESS is STALE when the node could not prove for three hours that
-what it serves is live. COHORT is whether it must agree to what is put to the cohort. --json tells the keys that each node trusts too.`,
+  BEHIND              the newest version minus the node's version; stays above zero after a rollback
+  GENERATIONS BEHIND  activations behind the live one; 0 means up to date. AHEAD means this database
+                      never published the node's version: the database was restored from a backup,
+                      or the node used another control plane
+  FRESHNESS           STALE if the node has not proved for three hours that it serves the live version
+  COHORT              whether the node votes in coordinated rollouts
+
+The --json output also lists the keys that each node trusts.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -85,7 +89,7 @@ what it serves is live. COHORT is whether it must agree to what is put to the co
 	})
 	remove := &cobra.Command{
 		Use:   "rm NAME",
-		Short: "Forget a node and revoke its token",
+		Short: "Delete a node and revoke its token",
 		Args:  args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -99,13 +103,16 @@ what it serves is live. COHORT is whether it must agree to what is put to the co
 			return nil
 		},
 	}
-	drain := a.cohortCommand("drain", "Take a node out of the cohort: rollouts do not wait for it any more",
-		`Take a node out of the cohort: rollouts do not wait for it any more. It goes on serving, and follows what is live on its own, as
-nodes outside of the cohort do. A rollout that is voted on is aborted by it; while one is on trial it is refused.`, (*api.Client).DrainNode)
-	undrain := a.cohortCommand("undrain", "Put a node into the cohort: it must agree to the next rollout",
-		`Put a node into the cohort: it must agree to the next rollout. A rollout that is voted on is aborted by it; while one is on trial
-it is refused.`, (*api.Client).UndrainNode)
-	return group("node", "Edge nodes (operators)", add, list, drain, undrain, remove)
+	drain := a.cohortCommand("drain", "Remove a node from the cohort so that rollouts do not wait for it",
+		`Remove a node from the cohort so that rollouts do not wait for it. The node keeps serving traffic
+and still picks up each live version.
+
+This aborts a rollout that is collecting votes. The command fails while a trial is in progress.`, (*api.Client).DrainNode)
+	undrain := a.cohortCommand("undrain", "Add a node to the cohort so that it votes in rollouts",
+		`Add a node to the cohort so that it votes in the next rollout.
+
+This aborts a rollout that is collecting votes. The command fails while a trial is in progress.`, (*api.Client).UndrainNode)
+	return group("node", "Manage edge nodes (operators)", add, list, drain, undrain, remove)
 }
 
 // cohortCommand changes whether a node belongs to the cohort.
@@ -149,9 +156,10 @@ func (a *app) warnAhead(nodes []api.Node) {
 	}
 	switch {
 	case proven:
-		a.notef("warning: newer than this database knows: %s; nothing is signed until gdn recover --bump-epoch\n", strings.Join(names, ", "))
+		a.notef("warning: nodes ahead of this database: %s; publishing is blocked until you run gdn recover --bump-epoch\n", strings.Join(names, ", "))
 	case names != nil:
-		a.notef("warning: newer than this database knows: %s; nothing proves that this control plane's key signed it: look for another control plane that they asked\n",
+		a.notef("warning: nodes ahead of this database: %s; they have no proof from this control plane's key, so "+
+			"check whether they used another control plane\n",
 			strings.Join(names, ", "))
 	}
 }

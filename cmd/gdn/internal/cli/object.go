@@ -78,7 +78,7 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 	})
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show ZONE [" + k.arg + "]",
-		Short: fmt.Sprintf("Print a %s as YAML that set reads back, or list them", k.noun),
+		Short: fmt.Sprintf("Print a %s in the YAML format accepted by set, or list them all", k.noun),
 		Args:  args(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()

@@ -15,12 +15,14 @@ func (a *app) planCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "plan",
 		Short: "Show what an apply would publish",
-		Long: `Show what an apply would publish, as a difference of meaning to what is live.
+		Long: `Show the differences between the saved and the live configuration.
 
-Lines marked ! can interrupt traffic; an apply of them needs --accept-disruption.
-With --hold-broken it is the plan of an apply with that flag: a zone that has problems stays as it is published, or is
-left out when it never was, and stands under the plan with what is wrong.
-With --detailed-exitcode the exit code is 0 without changes, 2 with changes, 1 for an error.`,
+Changes marked ! can interrupt traffic and require gdn apply --accept-disruption.
+
+With --hold-broken, each invalid zone keeps its published content, or is omitted if it has none.
+Held zones and their problems are listed below the plan.
+
+With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1 for an error.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -42,7 +44,7 @@ With --detailed-exitcode the exit code is 0 without changes, 2 with changes, 1 f
 			return err
 		},
 	})
-	cmd.Flags().BoolVar(&o.HoldBroken, "hold-broken", false, "keep zones that have problems as they are published")
+	cmd.Flags().BoolVar(&o.HoldBroken, "hold-broken", false, "keep the published content of invalid zones")
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit 2 when there are changes")
 	return cmd
 }

@@ -18,12 +18,13 @@ func (a *app) poolStatusCommand() *cobra.Command {
 	var watch bool
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "status ZONE [NAME]",
-		Short: "Show on how many nodes each origin takes requests, by what the nodes say",
-		Long: `Show on how many nodes each origin takes requests, by what the nodes say. A node says so with its next
-acknowledgement, within seconds. SERVING is "2/3" when an origin takes requests on two of the three nodes that say how their pools
-do; STATE tells why it does not on the others: unhealthy, by its health checks, or ejected, since requests to it failed.
+		Short: "Show origin health as reported by the nodes",
+		Long: `Show origin health as reported by the nodes. Nodes report changes within seconds.
 
-With --watch it is shown again whenever it changes, until interrupted.`,
+SERVING is "2/3" when two of three reporting nodes send traffic to the origin. STATE gives the reason
+on the other nodes: unhealthy (health checks failed) or ejected (requests failed).
+
+With --watch, the status is printed again on every change until you interrupt the command.`,
 		Args: args(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -59,7 +60,7 @@ With --watch it is shown again whenever it changes, until interrupted.`,
 			}
 		},
 	})
-	cmd.Flags().BoolVar(&watch, "watch", false, "show it again whenever it changes")
+	cmd.Flags().BoolVar(&watch, "watch", false, "print the status again whenever it changes")
 	return cmd
 }
 
@@ -90,7 +91,7 @@ func (a *app) printPoolStatus(all []api.PoolStatus) error {
 		return err
 	}
 	if !a.json && len(all) > 0 && unknown > 0 {
-		a.notef("%s of %d cannot be told from: not heard for five minutes, or of a version that does not say\n", count(unknown, "node"), unknown+nodes)
+		a.notef("no pool status from %s of %d: not seen for five minutes, or running a version that does not report it\n", count(unknown, "node"), unknown+nodes)
 	}
 	return nil
 }

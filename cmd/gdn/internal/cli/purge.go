@@ -25,20 +25,23 @@ func (a *app) purgeCommand() *cobra.Command {
 	var f purgeFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "purge ZONE",
-		Short: "Have every node drop what it cached of a zone",
-		Long: `Have every node drop what it cached of a zone, by one of
+		Short: "Purge a zone's cached responses on every node",
+		Long: `Purge a zone's cached responses on every node. Select the responses with one of these flags:
 
-  --url URL        the answers to one URL, with its query: https://www.example.com/a?b=c
-  --prefix PREFIX  all whose host and path begin so, with every query, by http and https: www.example.com/img/
-  --tag TAG        those to which the origin gave the tag, in its header Cache-Tag
-  --all            all of the zone
+  --url URL        one URL, including its query: https://www.example.com/a?b=c
+  --prefix PREFIX  a host and path prefix, with any scheme and query: www.example.com/img/
+  --tag TAG        responses with this tag in the origin's Cache-Tag header
+  --all            the whole zone
 
-each of which, but the last, may be given up to 100 times. Nothing of the configuration changes, and nothing need be applied: the
-nodes have done it within seconds, and one that was away does it when it is back. What origins sent before is not stored
-either if it comes in later.
+You can repeat --url, --prefix or --tag up to 100 times.
 
-With --wait it ends when all nodes have done it, or with an error when the time is up. Waited for are the nodes that cache, but those
-outside of the cohort that were not heard for a minute. On a terminal a line shows how far the fleet is.`,
+A purge does not change the configuration and needs no gdn apply. Nodes apply it within seconds, and
+offline nodes apply it when they reconnect. Matching origin responses that are already in flight
+are not cached.
+
+With --wait, the command returns once every caching node has applied the purge, or fails when the
+timeout expires. It skips nodes outside the cohort that have not been seen for a minute. Progress is
+shown on a terminal.`,
 		Example: `  gdn purge example.com --url https://www.example.com/logo.svg --wait
   gdn purge example.com --prefix www.example.com/img/ --prefix example.com/img/
   gdn purge example.com --tag product-42
@@ -60,7 +63,7 @@ outside of the cohort that were not heard for a minute. On a terminal a line sho
 			if !a.json {
 				a.printf("✓ purged %s of %s\n", purgeSubject(made), args[0])
 				if !f.wait {
-					a.printf("  nodes drop it within seconds; gdn purge list %s tells how far they are\n", args[0])
+					a.printf("  nodes apply the purge within seconds; gdn purge list %s shows progress\n", args[0])
 				}
 			}
 			if f.wait {
@@ -76,12 +79,12 @@ outside of the cohort that were not heard for a minute. On a terminal a line sho
 	})
 	flags := cmd.Flags()
 	// StringSliceVar would split URLs that contain commas.
-	flags.StringArrayVar(&f.urls, "url", nil, "drop the answers to `URL`; may be given more than once")
-	flags.StringArrayVar(&f.prefixes, "prefix", nil, "drop all whose host and path begin with `PREFIX`; may be given more than once")
-	flags.StringArrayVar(&f.tags, "tag", nil, "drop what the origin gave `TAG`; may be given more than once")
-	flags.BoolVar(&f.all, "all", false, "drop everything")
-	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes have done it")
-	flags.DurationVar(&f.timeout, "timeout", time.Minute, "how long --wait waits")
+	flags.StringArrayVar(&f.urls, "url", nil, "purge responses for `URL` (repeatable)")
+	flags.StringArrayVar(&f.prefixes, "prefix", nil, "purge responses whose host and path start with `PREFIX` (repeatable)")
+	flags.StringArrayVar(&f.tags, "tag", nil, "purge responses with `TAG` in their Cache-Tag header (repeatable)")
+	flags.BoolVar(&f.all, "all", false, "purge the whole zone")
+	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes have applied the purge")
+	flags.DurationVar(&f.timeout, "timeout", time.Minute, "time limit for --wait")
 	cmd.AddCommand(a.purgeListCommand())
 	return cmd
 }
@@ -98,7 +101,7 @@ func (f *purgeFlags) purge(cmd *cobra.Command) (api.NewPurge, error) {
 		asked = append(asked, api.NewPurge{Kind: "all"})
 	}
 	if len(asked) != 1 {
-		return api.NewPurge{}, usagef(cmd, "say what to purge, by one of --url, --prefix, --tag and --all")
+		return api.NewPurge{}, usagef(cmd, "specify exactly one of --url, --prefix, --tag and --all")
 	}
 	return asked[0], nil
 }
@@ -145,8 +148,8 @@ func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *a
 					who += fmt.Sprintf(" and %d more", more)
 				}
 			}
-			return nil, hint(fmt.Errorf("after %s %d of %s have not done it%s", timeout, p.Nodes-p.Done, count(p.Nodes, "node"), who),
-				"the purge stands: a node that was away does it when it is back")
+			return nil, hint(fmt.Errorf("timed out after %s: %d of %s have not applied the purge%s", timeout, p.Nodes-p.Done, count(p.Nodes, "node"), who),
+				"the purge is still in effect; offline nodes apply it when they reconnect")
 		}
 		// Retry failed requests until the timeout.
 		if now, err := c.PurgeByID(deadline, zone, p.ID); err == nil {
@@ -161,7 +164,7 @@ func purgeDone(p *api.Purge) string {
 	case p.Nodes == 0 && p.Silent == 0:
 		line = "✓ no node caches anything"
 	case p.Silent > 0:
-		line += fmt.Sprintf("; not heard for a minute: %d", p.Silent)
+		line += fmt.Sprintf("; not seen for a minute: %d", p.Silent)
 	}
 	return line
 }
@@ -182,9 +185,11 @@ func (a *app) purgeListCommand() *cobra.Command {
 	var limit int
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "list ZONE",
-		Short: "List a zone's purges of the last week, newest first, and how far the nodes are",
-		Long: `List a zone's purges of the last week, newest first, and how far the nodes are. DONE is "2/3" when two of the three nodes
-that are waited for have done it; SILENT are nodes that were not heard for a minute, which do it when they are back.`,
+		Short: "List a zone's purges from the last week and their progress",
+		Long: `List a zone's purges from the last week, newest first.
+
+DONE is "2/3" when two of three expected nodes have applied the purge. SILENT counts nodes that have
+not been seen for a minute. They apply the purge when they reconnect.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -209,6 +214,6 @@ that are waited for have done it; SILENT are nodes that were not heard for a min
 			return a.printTable(t, all)
 		},
 	})
-	cmd.Flags().IntVar(&limit, "limit", 20, "how many; 0 is all")
+	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of purges, or 0 for all")
 	return cmd
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) recordCommand() *cobra.Command {
-	return group("record", "DNS records", a.recordAddCommand(), a.recordListCommand(), a.recordRemoveCommand())
+	return group("record", "Manage DNS records", a.recordAddCommand(), a.recordListCommand(), a.recordRemoveCommand())
 }
 
 func (a *app) recordAddCommand() *cobra.Command {
@@ -21,7 +21,7 @@ func (a *app) recordAddCommand() *cobra.Command {
 	var proxied bool
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add ZONE NAME TYPE CONTENT",
-		Short: "Add a record; NAME @ is the apex",
+		Short: "Add a record; use @ as NAME for the zone apex",
 		Example: `  gdn record add amthalgroup.com www A 192.0.2.10 --proxied
   gdn record add amthalgroup.com @ MX "10 mail.amthalgroup.com." --ttl 3600
   gdn record add amthalgroup.com _dmarc TXT "v=DMARC1; p=none"`,
@@ -49,7 +49,7 @@ func (a *app) recordAddCommand() *cobra.Command {
 		},
 	})
 	cmd.Flags().StringVar(&ttl, "ttl", "auto", "time to live in `SECONDS`, or auto")
-	cmd.Flags().BoolVar(&proxied, "proxied", false, "send HTTP for this name through the nodes (A, AAAA, CNAME)")
+	cmd.Flags().BoolVar(&proxied, "proxied", false, "proxy HTTP traffic for this name through the nodes (A, AAAA, CNAME)")
 	return cmd
 }
 
@@ -170,7 +170,7 @@ func (a *app) findRecord(ctx context.Context, c *api.Client, zoneName string, wh
 		return &found[0], nil
 	case 0:
 		return nil, hint(fmt.Errorf("%s has no record %s", zoneName, strings.Join(what, " ")),
-			"gdn record list %s shows what there is", zoneName)
+			"gdn record list %s shows the existing records", zoneName)
 	}
 	lines := make([]string, len(found))
 	for i, r := range found {
@@ -179,7 +179,7 @@ func (a *app) findRecord(ctx context.Context, c *api.Client, zoneName string, wh
 	return nil, &lineErrors{
 		summary: fmt.Sprintf("%s has %d records %s; nothing was removed", zoneName, len(found), strings.Join(what, " ")),
 		lines:   lines,
-		hint:    "name one by its content, or by --id",
+		hint:    "select one by adding its content or using --id",
 	}
 }
 

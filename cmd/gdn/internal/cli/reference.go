@@ -12,7 +12,7 @@ import (
 // WriteReference writes the reference of every command as Markdown.
 func WriteReference(w io.Writer) error {
 	var b strings.Builder
-	b.WriteString("# Commands\n\nWritten by `make docs` from the commands themselves. Flags that every command has stand first.\n")
+	b.WriteString("# Commands\n\nGenerated from the command help by `make docs`. These flags apply to every command:\n")
 	root := (&app{}).root()
 	writeFlags(&b, root.PersistentFlags())
 	writeCommands(&b, root)

@@ -22,13 +22,14 @@ func (a *app) rollbackCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "rollback [VERSION]",
 		Short: "Make an older snapshot live again",
-		Long: `Make an older snapshot live again: VERSION (42 or v42), or without one the version that the live one was made
-from.
+		Long: `Make an older snapshot live again. VERSION may be written as 42 or v42, and defaults to the parent
+of the live version.
 
-The plan is printed first, from what is live to that version, and exactly that is activated. Rows are not edited: gdn
-plan then shows what the next apply would publish again.
+The command prints the changes from the live version to VERSION, then activates exactly those
+changes. It does not edit the saved configuration, so the next apply would publish the newer content
+again. Check with gdn plan.
 
-With --dry-run it stops after the plan, with an error when it would be refused, as gdn apply --dry-run.` + rolloutHelp,
+With --dry-run, the command prints and validates the plan without publishing, like gdn apply --dry-run.` + rolloutHelp,
 		Example: `  gdn rollback --dry-run
   gdn rollback -m "the new rules block the shop" --accept-disruption
   gdn rollback v42`,
@@ -52,9 +53,9 @@ With --dry-run it stops after the plan, with an error when it would be refused, 
 		},
 	})
 	flags := cmd.Flags()
-	flags.StringVarP(&f.Message, "message", "m", "", "say why, in `TEXT` for the audit log")
-	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "go back although that can interrupt traffic")
-	flags.BoolVar(&f.DryRun, "dry-run", false, "stop after the plan, and tell whether it would be refused")
+	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the audit log as the reason")
+	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "roll back even if that can interrupt traffic")
+	flags.BoolVar(&f.DryRun, "dry-run", false, "print and validate the plan without publishing")
 	f.how.add(cmd)
 	return cmd
 }
@@ -103,7 +104,7 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	} else {
 		a.printf("\n✓ rolled back to v%d (generation %d) — %d zone(s)\n", result.Version, result.Generation, result.Zones)
 		if result.Resealed {
-			a.printf("  sealed anew: its key was not the present one\n")
+			a.printf("  re-signed with the current key\n")
 		}
 	}
 	if err == nil && f.how.wait && result.RolledBack {
@@ -116,16 +117,18 @@ func (a *app) recoverCommand() *cobra.Command {
 	var r api.RecoverRequest
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "recover --bump-epoch",
-		Short: "Let the control plane publish again after a restore from an old backup",
-		Long: `Let the control plane publish again after its database was restored from an old backup.
+		Short: "Resume publishing after restoring an old backup",
+		Long: `Resume publishing after restoring the database from an old backup.
 
-A node refuses whatever is older than what it serves, and the control plane refuses to sign while a node proves to
-serve something newer than the database knows. Raising the epoch makes all that is signed from now on newer. Nothing
-is published by it: gdn apply does that next, also when nothing else changed.`,
+Nodes reject activations older than the one they serve. The control plane also refuses to sign while
+a node is provably ahead of the database. Raising the epoch makes every future activation newer than
+all previous ones.
+
+This command does not publish anything. Run gdn apply next, even if the configuration is unchanged.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !r.BumpEpoch {
-				return usagef(cmd, "%s needs --bump-epoch, the one way there is to recover", cmd.CommandPath())
+				return usagef(cmd, "%s needs --bump-epoch", cmd.CommandPath())
 			}
 			c, err := a.client()
 			if err != nil {
@@ -146,6 +149,6 @@ is published by it: gdn apply does that next, also when nothing else changed.`,
 		},
 	})
 	cmd.Flags().BoolVar(&r.BumpEpoch, "bump-epoch", false, "raise the epoch")
-	cmd.Flags().StringVarP(&r.Message, "message", "m", "", "say why, in `TEXT` for the audit log")
+	cmd.Flags().StringVarP(&r.Message, "message", "m", "", "`TEXT` to record in the audit log as the reason")
 	return cmd
 }

@@ -14,10 +14,10 @@ import (
 )
 
 func (a *app) rolloutCommand() *cobra.Command {
-	return group("rollout", "Changes that are put to the cohort (operators)",
+	return group("rollout", "Manage coordinated rollouts (operators)",
 		a.rolloutStatusCommand(), a.rolloutHistoryCommand(), a.rolloutWaitCommand(),
-		a.rolloutEndCommand("abort", "Abort a rollout that is voted on: nothing changes anywhere", (*api.Client).AbortRollout),
-		a.rolloutEndCommand("revert", "Revert a rollout that is on trial: every node goes back to what is live", (*api.Client).RevertRollout))
+		a.rolloutEndCommand("abort", "Cancel a rollout before it commits, leaving every node unchanged", (*api.Client).AbortRollout),
+		a.rolloutEndCommand("revert", "Undo a trial, returning every node to the live version", (*api.Client).RevertRollout))
 }
 
 // rolloutID returns the ID argument, defaulting to the newest rollout.
@@ -40,7 +40,7 @@ func unknownRollout(err error) error {
 // oneRollout validates an optional rollout ID argument.
 func oneRollout(cmd *cobra.Command, given []string) error {
 	if len(given) == 1 && given[0] == "" {
-		return usagef(cmd, "the id of a rollout is empty: leave it out for the newest")
+		return usagef(cmd, "the rollout ID is empty; omit it to select the newest rollout")
 	}
 	return args(0, 1)(cmd, given)
 }
@@ -49,14 +49,16 @@ func (a *app) rolloutStatusCommand() *cobra.Command {
 	var watch bool
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "status [ID]",
-		Short: "Show a rollout, the newest without an ID, and what each node says of it",
-		Long: `Show a rollout, the newest without an ID, and what each node says of it.
+		Short: "Show a rollout and each node's progress (default: the newest)",
+		Long: `Show a rollout and each node's progress. ID defaults to the newest rollout.
 
-BUILT is the node's vote: it has built the change, and can serve it at once; or why it cannot. SERVES is whether it
-acknowledged that it does. CONVERGED is what its checks saw on trial, or what failed.
+  BUILT      whether the node has built the change and is ready to serve it, or why it failed
+  SERVES     whether the node has acknowledged serving the change
+  CONVERGED  the result of the node's health checks during the trial
 
-With --watch it follows the rollout until it is over: as a table on a terminal, else by a line for each change, and with --json
-by a line of JSON for each. The exit code then is that of gdn rollout wait.`,
+With --watch, the command follows the rollout until it finishes and uses the exit codes of
+gdn rollout wait. It shows a live table on a terminal and otherwise prints one line per change.
+With --json, each line is a JSON object.`,
 		Args: oneRollout,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -81,7 +83,7 @@ by a line of JSON for each. The exit code then is that of gdn rollout wait.`,
 			return nil
 		},
 	})
-	cmd.Flags().BoolVar(&watch, "watch", false, "follow it until it is over")
+	cmd.Flags().BoolVar(&watch, "watch", false, "follow the rollout until it finishes")
 	return cmd
 }
 
@@ -89,15 +91,20 @@ func (a *app) rolloutWaitCommand() *cobra.Command {
 	var timeout time.Duration
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "wait [ID]",
-		Short: "Wait until a rollout is over, the newest without an ID",
-		Long: `Wait until a rollout is over, the newest without an ID.
+		Short: "Wait for a rollout to finish (default: the newest)",
+		Long: `Wait for a rollout to finish. ID defaults to the newest rollout.
 
-The exit code is 0 when it was committed (and confirmed, if it was tried), 3 when it was aborted, 4 when it was reverted, 5 when
-it is still open at --timeout, and 1 when that cannot be told.`,
+Exit codes:
+
+  0  committed, and confirmed if it had a trial
+  1  the outcome could not be determined
+  3  aborted
+  4  reverted
+  5  still in progress when --timeout expired`,
 		Args: oneRollout,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout < 0 {
-				return usagef(cmd, "--timeout %s: want a time span, as 5m", timeout)
+				return usagef(cmd, "--timeout %s: want a non-negative duration, such as 5m", timeout)
 			}
 			c, err := a.client()
 			if err != nil {
@@ -121,7 +128,7 @@ it is still open at --timeout, and 1 when that cannot be told.`,
 			return nil
 		},
 	})
-	cmd.Flags().DurationVar(&timeout, "timeout", 0, "how long to wait; 0 is as long as the rollout may take")
+	cmd.Flags().DurationVar(&timeout, "timeout", 0, "how long to wait; 0 uses the rollout's deadline and confirm window")
 	return cmd
 }
 
@@ -148,7 +155,7 @@ func (a *app) rolloutEndCommand(verb, short string, end func(*api.Client, contex
 				return a.printJSON(r)
 			}
 			if !before.Open {
-				a.printf("rollout %s of v%d had been %s already at %s, by %s: %s\n",
+				a.printf("rollout %s of v%d was already %s at %s, by %s: %s\n",
 					r.ID, r.Version, r.State, moment(r.DecidedAt), inert(r.DecidedBy), inert(r.Reason))
 				return nil
 			}
@@ -156,7 +163,7 @@ func (a *app) rolloutEndCommand(verb, short string, end func(*api.Client, contex
 			return nil
 		},
 	})
-	cmd.Flags().StringVarP(&message, "message", "m", "", "say why, in `TEXT` for the ledger")
+	cmd.Flags().StringVarP(&message, "message", "m", "", "`TEXT` to record in the rollout history as the reason")
 	return cmd
 }
 
@@ -193,7 +200,7 @@ func (a *app) rolloutHistoryCommand() *cobra.Command {
 			return a.printTable(t, all)
 		},
 	})
-	cmd.Flags().IntVar(&limit, "limit", 20, "how many; 0 is all")
+	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of rollouts, or 0 for all")
 	return cmd
 }
 
@@ -206,7 +213,7 @@ func (a *app) printProposed(r *api.Rollout, waits bool) {
 	a.printf("\n✓ proposed v%d to %s — not live yet\n  rollout %s, generation %d: %s to agree%s\n",
 		r.Version, count(r.EpochSize, "node"), r.ID, r.Generation, r.Deadline.Sub(r.ProposedAt).Round(time.Millisecond), trial)
 	if !waits {
-		a.printf("  gdn rollout status --watch shows how it goes\n")
+		a.printf("  gdn rollout status --watch shows its progress\n")
 	}
 }
 

@@ -24,14 +24,18 @@ type publishFlags struct {
 
 func (f *publishFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve it")
-	flags.DurationVar(&f.timeout, "timeout", 2*time.Minute, "how long --wait waits; for a rollout, unless this is given, as long as it may take")
-	flags.BoolVar(&f.coordinated, "coordinated", false, "put it to the cohort: its nodes take it over together or not at all")
-	flags.BoolVar(&f.direct, "direct", false, "each node takes it over on its own")
-	flags.DurationVar(&f.window, "confirm-window", 0, "how long the cohort has to prove that it works, else it is taken back; 0 is no trial (coordinated)")
-	flags.DurationVar(&f.deadline, "deadline", 0, "how long the cohort has to agree (coordinated)")
-	flags.DurationVar(&f.soak, "soak", 0, "for how long it must work without a break (coordinated)")
-	flags.StringVar(&f.margin, "margin", "", "by how many percentage points the share of 5xx answers may rise on trial, as `2%` (coordinated)")
+	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the version")
+	flags.DurationVar(&f.timeout, "timeout", 2*time.Minute, "time limit for --wait; unless set, a coordinated "+
+		"rollout is followed until it finishes")
+	flags.BoolVar(&f.coordinated, "coordinated", false, "use a coordinated rollout: all cohort members apply the "+
+		"change, or none do")
+	flags.BoolVar(&f.direct, "direct", false, "publish directly: each node applies the change independently")
+	flags.DurationVar(&f.window, "confirm-window", 0, "revert unless the trial is confirmed within this time; 0 "+
+		"skips the trial (coordinated)")
+	flags.DurationVar(&f.deadline, "deadline", 0, "time allowed for the cohort to vote (coordinated)")
+	flags.DurationVar(&f.soak, "soak", 0, "how long each member must stay healthy during the trial (coordinated)")
+	flags.StringVar(&f.margin, "margin", "", "allowed increase in the 5xx rate during the trial, in percentage "+
+		"points, such as `2%` (coordinated)")
 }
 
 // options returns the rollout options set on the command line, or nil if no such flag was given.
@@ -43,7 +47,7 @@ func (f *publishFlags) options(cmd *cobra.Command) (*api.RolloutOptions, error) 
 	given := false
 	switch {
 	case f.coordinated && f.direct:
-		return nil, usagef(cmd, "--coordinated and --direct: want one of them")
+		return nil, usagef(cmd, "--coordinated and --direct cannot be used together")
 	case f.coordinated:
 		o.Mode, given = "coordinated", true
 	case f.direct:
@@ -87,7 +91,9 @@ func parseMargin(s string) (zone.Percent, error) {
 // rolloutHelp is appended to the help of commands that can start a coordinated rollout.
 const rolloutHelp = `
 
-With --coordinated the nodes of the cohort build it first and take it over together, or none of them does; with
---confirm-window too, it is taken back everywhere unless all of them prove in time that it works. gdn cluster show tells
-what is done without these flags. With --wait the exit code is 0 when it was committed (and confirmed), 3 when it was
-aborted, 4 when it was reverted and 5 when it is still open at --timeout. docs/guide/publishing.md says which way is for what.`
+With --coordinated, every cohort member builds the change first. Then all of them apply it, or none
+do. Add --confirm-window to revert everywhere unless all members prove healthy in time. Without these
+flags, the settings in gdn cluster show apply. See docs/guide/publishing.md to choose a mode.
+
+With --wait, the exit code is 0 if the rollout was committed (and confirmed, for a trial), 3 if it was
+aborted, 4 if it was reverted and 5 if it is still in progress at --timeout.`

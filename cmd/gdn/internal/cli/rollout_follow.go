@@ -111,15 +111,15 @@ func interrupted(err error, r *api.Rollout) error {
 	if r == nil {
 		return err
 	}
-	return hint(fmt.Errorf("interrupted; rollout %s goes on", r.ID), "gdn rollout wait %s waits for its end, %s", r.ID, endVerb(r))
+	return hint(fmt.Errorf("interrupted; rollout %s continues", r.ID), "gdn rollout wait %s waits for it to finish, %s", r.ID, endVerb(r))
 }
 
 // endVerb returns a hint naming the command that stops r: revert for a trial, otherwise abort.
 func endVerb(r *api.Rollout) string {
 	if r.OnTrial {
-		return fmt.Sprintf("gdn rollout revert %s takes it back", r.ID)
+		return fmt.Sprintf("gdn rollout revert %s undoes it", r.ID)
 	}
-	return fmt.Sprintf("gdn rollout abort %s ends it", r.ID)
+	return fmt.Sprintf("gdn rollout abort %s cancels it", r.ID)
 }
 
 // Exit codes of commands that wait for a rollout.
@@ -168,11 +168,11 @@ func (e *endedError) hint() string {
 	r := e.rollout
 	switch e.exit {
 	case exitAborted:
-		return fmt.Sprintf("nothing changed on any node; gdn rollout status %s shows what each of them said", r.ID)
+		return fmt.Sprintf("nothing changed on any node; gdn rollout status %s shows each node's vote", r.ID)
 	case exitReverted:
-		return fmt.Sprintf("every node goes back to what is live; gdn rollout status %s shows what each of them saw", r.ID)
+		return fmt.Sprintf("every node returns to the live version; gdn rollout status %s shows each node's health checks", r.ID)
 	}
-	return fmt.Sprintf("gdn rollout wait %s waits on, %s", r.ID, endVerb(r))
+	return fmt.Sprintf("gdn rollout wait %s keeps waiting, %s", r.ID, endVerb(r))
 }
 
 // code returns the error code for JSON output.

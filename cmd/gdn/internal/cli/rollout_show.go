@@ -50,7 +50,7 @@ func stateLine(r *api.Rollout) string {
 	case r.Open:
 		line := fmt.Sprintf("%s — built: %s; %s left", r.State, tally(r, hasBuilt), span(r.Deadline.Sub(r.Now)))
 		if r.State == "proposed" {
-			line += "; no control plane has taken it up yet"
+			line += "; waiting for a control plane to coordinate it"
 		}
 		return line
 	case r.State == "committed":
@@ -69,7 +69,7 @@ func rolloutHead(r *api.Rollout) []string {
 	}
 	lines := []string{"rollout    " + r.ID, "change     " + change, "state      " + stateLine(r)}
 	if r.ConfirmWindow > 0 {
-		lines = append(lines, fmt.Sprintf("trial      %s, works for %s, 5xx up by less than %s", r.ConfirmWindow, r.Soak, r.Margin))
+		lines = append(lines, fmt.Sprintf("trial      window %s, soak %s, 5xx margin %s", r.ConfirmWindow, r.Soak, r.Margin))
 	}
 	if r.Reason != "" {
 		lines = append(lines, "reason     "+r.Reason)
@@ -127,9 +127,9 @@ func convergedCell(r *api.Rollout, m api.RolloutMember) string {
 	case m.Converged:
 		return "yes: " + m.Detail
 	case m.Restarted && !m.ConvergedSince.IsZero():
-		return "void: it restarted"
+		return "invalid: the node restarted"
 	case !m.ConvergedSince.IsZero():
-		return "expired: it has not said so since " + moment(m.RenewedAt)
+		return "expired: no health report since " + moment(m.RenewedAt)
 	}
 	return ""
 }
@@ -168,7 +168,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 		lines = append(lines, change{at, inert(fmt.Sprintf(format, args...))})
 	}
 	if before == nil {
-		text := fmt.Sprintf("v%d is put to %s, which must agree by %s", now.Version, count(now.EpochSize, "node"), moment(now.Deadline))
+		text := fmt.Sprintf("v%d is proposed to %s, which must agree by %s", now.Version, count(now.EpochSize, "node"), moment(now.Deadline))
 		if now.ConfirmWindow > 0 {
 			text += fmt.Sprintf(" and try it for %s", now.ConfirmWindow)
 		}
@@ -181,7 +181,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 			say(m.VotedAt, "%s has built it", m.Name)
 		}
 		if m.Vote == "nack" && b.Vote != "nack" {
-			say(m.VotedAt, "%s cannot take it over: %s", m.Name, m.Reason)
+			say(m.VotedAt, "%s rejected it: %s", m.Name, m.Reason)
 		}
 		if m.Restarted && !b.Restarted {
 			say(seen, "%s has restarted since it voted", m.Name)
@@ -203,10 +203,10 @@ func rolloutChanges(before, now *api.Rollout) []change {
 			say(m.ConvergedSince, "%s has converged: %s", m.Name, m.Detail)
 		}
 		if m.Withdrawn != "" && b.Withdrawn == "" {
-			say(m.WithdrawnAt, "%s does not work with it: %s", m.Name, m.Withdrawn)
+			say(m.WithdrawnAt, "%s failed the trial: %s", m.Name, m.Withdrawn)
 		}
 		if b.Converged && !m.Converged && m.Withdrawn == "" && !m.Restarted {
-			say(seen, "%s does not say any more that it works", m.Name)
+			say(seen, "%s has stopped reporting that it is healthy", m.Name)
 		}
 	}
 	if now.State != state || now.OnTrial != trial {
@@ -260,7 +260,7 @@ func (v *lineView) show(now *api.Rollout) {
 
 func (v *lineView) lost(err error) {
 	if !v.silence {
-		fmt.Fprintf(v.w, "%8s %s; asking again\n", "", inert(err.Error()))
+		fmt.Fprintf(v.w, "%8s %s; retrying\n", "", inert(err.Error()))
 	}
 	v.silence = true
 }
@@ -281,7 +281,7 @@ func (v *tableView) show(now *api.Rollout) {
 }
 
 func (v *tableView) lost(err error) {
-	v.draw("no answer  " + inert(err.Error()))
+	v.draw("retrying   " + inert(err.Error()))
 }
 
 // end leaves the last frame on the screen.

@@ -38,9 +38,9 @@ func (t testRequest) request(z zone.Name, s *zone.Settings) (*rules.Request, err
 	r := &rules.Request{Method: t.Method, Version: t.Version, SNI: t.SNI, TLSVersion: t.TLSVersion, Header: http.Header{}, Zone: z.String()}
 	u, err := url.Parse(t.URL)
 	if err != nil {
-		bad("url: %w; nodes answer such a target with 400", err)
+		bad("url: %w; nodes reject this target with 400", err)
 	} else if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		bad("url %q is not absolute, such as https://www.%s/path?query", t.URL, z)
+		bad("url %q is not absolute; use a URL such as https://www.%s/path?query", t.URL, z)
 	} else {
 		r.Scheme = u.Scheme
 		if r.Host, err = zone.NormalizeHost(u.Host); err != nil {
@@ -60,7 +60,7 @@ func (t testRequest) request(z zone.Name, s *zone.Settings) (*rules.Request, err
 		bad("method %s is not served: nodes answer 405", t.Method)
 	default:
 		if !httpguts.ValidHeaderFieldName(t.Method) {
-			bad("method %q is none: nodes answer 400", t.Method)
+			bad("method %q is invalid: nodes answer 400", t.Method)
 		}
 	}
 	peer, err := t.peer()
@@ -88,14 +88,14 @@ func (t testRequest) request(z zone.Name, s *zone.Settings) (*rules.Request, err
 	}
 	for name, value := range t.Headers {
 		if strings.EqualFold(name, "host") {
-			bad("headers: the host is in the url")
+			bad("headers: set the host in url, not in a Host header")
 		}
 		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
-			bad("headers: %q: %q is no field: nodes answer 400", name, value)
+			bad("headers: %q: %q is not a valid header: nodes answer 400", name, value)
 		}
 		key := http.CanonicalHeaderKey(name)
 		if _, twice := r.Header[key]; twice {
-			bad("headers: %s is there twice", name)
+			bad("headers: %s is given twice", name)
 		}
 		r.Header.Set(key, value)
 	}
@@ -120,18 +120,20 @@ func (a *app) rulesTestCommand() *cobra.Command {
 	var file string
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "test ZONE --request FILE",
-		Short: "Explain what the edited rules of a zone do with a request, before they are published",
-		Long: `Explain what the edited rules of a zone do with a request, before they are published. Nothing is sent to an origin and
-no rate limit counts. Of a client that is one of the zone's trusted_proxies, X-Forwarded-For and X-Forwarded-Proto are believed, as by
-nodes. FILE is YAML or JSON (- is standard input):
+		Short: "Simulate a request against a zone's saved rules",
+		Long: `Simulate a request against a zone's saved rules, including unpublished changes. No origin is
+contacted and rate limits are not counted. As on a node, X-Forwarded-For and X-Forwarded-Proto are
+honoured only from clients in the zone's trusted_proxies.
+
+FILE describes the request in YAML or JSON. Use - for standard input.
 
   method: POST                            default GET
-  url: https://www.example.com/path?a=1   absolute; its host is in the zone
-  headers: {user-agent: curl/8}           a request has no others; what nodes take from a client's is left out
-  client: 192.0.2.7                       who connects; default 192.0.2.1
+  url: https://www.example.com/path?a=1   absolute URL with a host in the zone
+  headers: {user-agent: curl/8}           all request headers; those that nodes strip are ignored
+  client: 192.0.2.7                       connecting address; default 192.0.2.1
   version: "2"                            1.0, 1.1 (default) or 2
-  sni: www.example.com                    of https; default the host
-  tls_version: "1.3"                      of https; 1.2 or 1.3 (default)`,
+  sni: www.example.com                    HTTPS only; defaults to the host
+  tls_version: "1.3"                      HTTPS only; 1.2 or 1.3 (default)`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if file == "" {
@@ -171,7 +173,7 @@ nodes. FILE is YAML or JSON (- is standard input):
 			return a.printRuleTest(outcome)
 		},
 	})
-	cmd.Flags().StringVar(&file, "request", "", "`FILE` of the request")
+	cmd.Flags().StringVar(&file, "request", "", "YAML `FILE` that describes the request")
 	return cmd
 }
 

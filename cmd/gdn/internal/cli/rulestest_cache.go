@@ -77,40 +77,40 @@ func (c *cacheOutcome) String() string {
 	case "disabled":
 		return "not cached: the zone's cache is turned off"
 	case "method":
-		return "not cached: answers to GET and HEAD are"
+		return "not cached: only GET and HEAD responses are cached"
 	case "rule":
-		return "not cached: by a rule"
+		return "not cached: bypassed by a rule"
 	default:
-		return "not cached, by what the request is: " + c.Without
+		return "not cached because of the request: " + c.Without
 	}
 	var b strings.Builder
 	b.WriteString("cached as " + c.Key)
 	switch {
 	case c.Function != "":
-		b.WriteString(" of function " + c.Function)
+		b.WriteString(" for function " + c.Function)
 	case c.Pool != "":
-		b.WriteString(" of pool " + c.Pool)
+		b.WriteString(" for pool " + c.Pool)
 	}
 	if len(c.Fields) > 0 {
-		b.WriteString(", asked with what rules make of " + join(c.Fields))
+		b.WriteString(", keyed on the rule-modified headers " + join(c.Fields))
 	}
 	switch {
 	case c.TTL > 0:
-		b.WriteString(", fresh for " + c.TTL.String() + " whatever the answer says")
+		b.WriteString(", fresh for " + c.TTL.String() + " regardless of response headers")
 	case c.DefaultTTL > 0:
-		b.WriteString(", fresh for as long as the answer says, else " + c.DefaultTTL.String())
+		b.WriteString(", TTL from the response headers, default " + c.DefaultTTL.String())
 	case c.Credentials:
 		b.WriteString(", only if the response states a lifetime (the request has cookies or credentials)")
 	case c.Heuristic:
 		b.WriteString(", fresh for the response's lifetime, or else one estimated from Last-Modified")
 	default:
-		b.WriteString(", fresh for as long as the answer says")
+		b.WriteString(", TTL from the response headers")
 	}
 	for _, part := range []struct {
 		d    zone.Duration
 		text string
 	}{
-		{c.MaxTTL, " at most"}, {c.StaleWhileRevalidate, " stale while it is validated"}, {c.StaleIfError, " stale while the origin fails"},
+		{c.MaxTTL, " at most"}, {c.StaleWhileRevalidate, " stale-while-revalidate"}, {c.StaleIfError, " stale-if-error"},
 	} {
 		if part.d > 0 {
 			b.WriteString(", " + part.d.String() + part.text)
@@ -122,7 +122,7 @@ func (c *cacheOutcome) String() string {
 // cacheRule describes the effect of a cache rule.
 func cacheRule(p zone.Parameters) string {
 	if p.Bypass {
-		return "takes the cache out of the way"
+		return "bypasses the cache"
 	}
 	var parts []string
 	for _, part := range []struct {
@@ -130,12 +130,12 @@ func cacheRule(p zone.Parameters) string {
 		text string
 	}{
 		{time.Duration(p.TTL), "fresh for "},
-		{time.Duration(p.StaleWhileRevalidate), "stale while it is validated for "},
-		{time.Duration(p.StaleIfError), "stale while the origin fails for "},
+		{time.Duration(p.StaleWhileRevalidate), "stale-while-revalidate "},
+		{time.Duration(p.StaleIfError), "stale-if-error "},
 	} {
 		if part.d > 0 {
 			parts = append(parts, part.text+zone.Duration(part.d).String())
 		}
 	}
-	return "has the answer cached: " + join(parts)
+	return "caches the response: " + join(parts)
 }

@@ -128,7 +128,7 @@ func (o *testOutcome) act(action zone.Action, p zone.Parameters, r *rules.Reques
 		r.Rewrite(path, query)
 		return "rewrites to " + target(path, query)
 	case zone.ActionRateLimit:
-		return fmt.Sprintf("counts by %s; answers %d beyond %d in %s", p.Key, p.Status, p.Limit, p.Period)
+		return fmt.Sprintf("counts by %s; answers %d above %d requests in %s", p.Key, p.Status, p.Limit, p.Period)
 	case zone.ActionRoute:
 		o.Pool = p.Pool
 		return "goes to pool " + p.Pool
@@ -140,7 +140,7 @@ func (o *testOutcome) act(action zone.Action, p zone.Parameters, r *rules.Reques
 	case zone.ActionSetHeader, zone.ActionRemoveHeader:
 		settable := o.response && fieldname.SettableInAnswer(name) || !o.response && web.ChangeRequest(r.Header, action, &p)
 		if !settable {
-			return "does nothing: " + name + " is the node's"
+			return "does nothing: " + name + " is reserved for the node"
 		}
 		if !o.response && !slices.Contains(o.changed, name) {
 			o.changed = append(o.changed, name)
@@ -150,7 +150,7 @@ func (o *testOutcome) act(action zone.Action, p zone.Parameters, r *rules.Reques
 			verb = "sets " + name + ": " + p.Value
 		}
 		if o.response {
-			return verb + " of the answer"
+			return verb + " in the response"
 		}
 		return verb
 	}
@@ -166,7 +166,7 @@ func target(path, query string) string {
 
 func (a *app) printRuleTest(o *testOutcome) error {
 	if o.Proxy != "" {
-		a.printf("asked by %s, as trusted proxy %s tells\n", o.Client, o.Proxy)
+		a.printf("client %s, forwarded by trusted proxy %s\n", o.Client, o.Proxy)
 	}
 	var phase zone.Phase
 	for _, rule := range o.Rules {

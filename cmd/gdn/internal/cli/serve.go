@@ -23,21 +23,20 @@ func (a *app) serveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "serve",
 		Short: "Run the control plane",
-		Long: `Run the control plane. The environment configures it:
+		Long: `Run the control plane. Configure it with these environment variables:
 
-  GUARDYN_DATABASE_URL         sqlite:PATH or postgres://… (default ` + host.DefaultDatabaseURL + `); a SQLite file is
-                               made and migrated here, Postgres by gdn migrate
-  GUARDYN_LISTEN               address of the API (default ` + host.DefaultListen + `)
-  GUARDYN_TLS_CERT, _KEY       PEM files of the API's certificate and key (default: plain HTTP)
-  GUARDYN_CONFIG_SIGNING_KEY   secret half of the key that snapshots are signed with; gdn keys generate makes one
-  GUARDYN_CONFIG_PUBLIC_KEYS   what nodes trust, comma-separated; an apply refuses to seal what none of these
-                               opens (default: the signing key's own public half)
-  GUARDYN_ALLOWED_ORIGINS      comma-separated ranges that origins may have although they are private
-                               (default: none)
-  GUARDYN_SECRET_RECIPIENT     age recipient that gdn tls add seals private keys to; gdn keys identity makes one with the
-                               identity that nodes need (default: none)
-  GUARDYN_OTLP_ENDPOINT        base URL of an OpenTelemetry collector that takes a trace of each rollout by OTLP over
-                               HTTP, as http://127.0.0.1:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT, then none)`,
+  GUARDYN_DATABASE_URL         sqlite:PATH or postgres://… (default ` + host.DefaultDatabaseURL + `); SQLite is
+                               created and migrated at startup, but PostgreSQL needs gdn migrate
+  GUARDYN_LISTEN               API listen address (default ` + host.DefaultListen + `)
+  GUARDYN_TLS_CERT, _KEY       PEM certificate and key files for the API (default: plain HTTP)
+  GUARDYN_CONFIG_SIGNING_KEY   secret key that signs snapshots, from gdn keys generate
+  GUARDYN_CONFIG_PUBLIC_KEYS   comma-separated public keys that nodes trust; an apply fails unless one of
+                               them verifies the snapshot (default: the signing key's public key)
+  GUARDYN_ALLOWED_ORIGINS      comma-separated private IP ranges allowed for origins (default: none)
+  GUARDYN_SECRET_RECIPIENT     age recipient that gdn tls add uses to encrypt private keys; gdn keys identity
+                               generates it and the matching identity for nodes (default: none)
+  GUARDYN_OTLP_ENDPOINT        base URL of an OTLP/HTTP collector for rollout traces, such as
+                               http://127.0.0.1:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT, if set)`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.controlConfig()
@@ -67,7 +66,7 @@ func (a *app) controlConfig() (host.ControlConfig, error) {
 	}
 	secret := a.Getenv(envSigningKey)
 	if secret == "" {
-		return cfg, hint(fmt.Errorf("%s is not set", envSigningKey), "gdn keys generate makes a key and prints the line to set")
+		return cfg, hint(fmt.Errorf("%s is not set", envSigningKey), "gdn keys generate creates a key and prints the variable to set")
 	}
 	var err error
 	if cfg.SigningKey, err = seal.ParseSigningKey(secret); err != nil {
@@ -129,7 +128,7 @@ func waitAndClose(ctx context.Context, parts ...running) error {
 	case err = <-ended:
 		waiting--
 		if err == nil {
-			err = errors.New("a part of the process ended by itself")
+			err = errors.New("a component stopped unexpectedly")
 		}
 	}
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)

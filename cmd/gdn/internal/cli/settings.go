@@ -42,7 +42,7 @@ func (a *app) settingsCommand() *cobra.Command {
 			return nil
 		},
 	})
-	set.Flags().StringVar(&file, "file", "", "replace all settings by a YAML `FILE`, as show prints it")
+	set.Flags().StringVar(&file, "file", "", "replace all settings from a YAML `FILE` in the format printed by show")
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show ZONE",
 		Short: "Print the settings that differ from the default, as YAML",
@@ -59,7 +59,7 @@ func (a *app) settingsCommand() *cobra.Command {
 			return a.printObject(s)
 		},
 	})
-	return group("settings", "Settings of a zone", set, show)
+	return group("settings", "Manage a zone's settings", set, show)
 }
 
 // settingsWrite parses the arguments or file and returns a function that saves the settings.

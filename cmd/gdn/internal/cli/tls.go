@@ -28,12 +28,12 @@ const maxPEMFile = 256 << 10
 func (a *app) keysIdentityCommand() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
 		Use:   "identity",
-		Short: "Make an identity that private keys of TLS hosts are sealed to, and print it once",
+		Short: "Generate an age identity for encrypting TLS keys and print it once",
 		Args:  args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			id, err := age.GenerateX25519Identity()
 			if err != nil {
-				return fmt.Errorf("make an identity: %w", err)
+				return fmt.Errorf("generate age identity: %w", err)
 			}
 			if a.json {
 				return a.printJSON(struct {
@@ -41,7 +41,7 @@ func (a *app) keysIdentityCommand() *cobra.Command {
 					Identity  string `json:"identity"`
 				}{id.Recipient().String(), id.String()})
 			}
-			a.printf("A new sealing identity (age, X25519).\n\n"+
+			a.printf("A new age identity (X25519) for encrypting TLS private keys.\n\n"+
 				"  recipient   %s\n"+
 				"  identity    %s\n\n"+
 				"The identity is shown once and is not stored.\n"+
@@ -57,18 +57,20 @@ func (a *app) tlsAddCommand() *cobra.Command {
 	var certFile, keyFile, recipient string
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add ZONE HOST --cert FILE --key FILE",
-		Short: "Seal a private key on this machine and send it with its certificate",
-		Long: `Seal a private key on this machine and send it with its certificate. HOST is a name or a wildcard (*.example.com),
-relative to the zone unless it ends in the zone's name.
+		Short: "Upload a certificate and its locally encrypted private key",
+		Long: `Encrypt a private key locally and upload it with its certificate. HOST is a name or a wildcard
+(*.example.com). It is relative to the zone unless it ends in the zone's name.
 
-The certificate file holds the chain in PEM, leaf first. The key is sealed to the recipient that the control plane names, or to
-that of --recipient, and never leaves this machine in the clear: whoever has the fleet's identity opens it, which are the
-nodes. Before anything is sent, key and certificate must match, the certificate must cover HOST, and its dates must be good.`,
+The certificate file must contain the PEM chain, leaf first. The certificate must match the key,
+cover HOST and be currently valid. These checks run before anything is sent.
+
+The key is encrypted to the control plane's configured age recipient, or to --recipient. It never
+leaves this machine unencrypted. Decrypting it requires the matching identity, which the nodes hold.`,
 		Args: args(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for flag, value := range map[string]string{"cert": certFile, "key": keyFile} {
 				if value == "" {
-					return usagef(cmd, "--%s is not given", flag)
+					return usagef(cmd, "--%s is required", flag)
 				}
 			}
 			name := absolute(args[0], args[1])
@@ -92,8 +94,8 @@ nodes. Before anything is sent, key and certificate must match, the certificate 
 			}
 			if recipient == "" {
 				if recipient = fleet.Recipient; recipient == "" {
-					return hint(errors.New("the control plane has no recipient to seal private keys to"),
-						"set GUARDYN_SECRET_RECIPIENT there (gdn keys identity makes one), or give --recipient")
+					return hint(errors.New("the control plane has no recipient for encrypting private keys"),
+						"set GUARDYN_SECRET_RECIPIENT on the control plane (see gdn keys identity), or use --recipient")
 				}
 			}
 			if host.SealedKey, err = sealKey(plain, recipient); err != nil {
@@ -109,14 +111,14 @@ nodes. Before anything is sent, key and certificate must match, the certificate 
 			if a.json {
 				return a.printJSON(now)
 			}
-			a.printf("%s: TLS host %s has a certificate until %s; its key is sealed to %s; %s\n",
+			a.printf("%s: TLS host %s has a certificate until %s; its key is encrypted to %s; %s\n",
 				args[0], name, leaf.NotAfter.UTC().Format(time.DateOnly), recipient, nextApply)
 			return nil
 		},
 	})
-	cmd.Flags().StringVar(&certFile, "cert", "", "certificate chain in PEM, leaf first, from `FILE`")
-	cmd.Flags().StringVar(&keyFile, "key", "", "private key in PEM from `FILE`")
-	cmd.Flags().StringVar(&recipient, "recipient", "", "seal to `AGE1…` instead of whom the control plane names")
+	cmd.Flags().StringVar(&certFile, "cert", "", "PEM `FILE` with the certificate chain, leaf first")
+	cmd.Flags().StringVar(&keyFile, "key", "", "PEM `FILE` with the private key")
+	cmd.Flags().StringVar(&recipient, "recipient", "", "encrypt to `AGE1…` instead of the control plane's recipient")
 	return cmd
 }
 
@@ -146,20 +148,21 @@ func readPair(host, certFile, keyFile string, now time.Time) (h zone.TLSHost, le
 	}
 	defer clear(text)
 	if bytes.Contains(chain, []byte("PRIVATE KEY-----")) {
-		return h, nil, nil, hint(fmt.Errorf("%s: it holds a private key", certFile), "give a file with certificates alone as --cert")
+		return h, nil, nil, hint(fmt.Errorf("%s: the certificate file contains a private key", certFile), "pass a file that contains only certificates to --cert")
 	}
 	// Use only the key's PEM block so that nothing else in the file is uploaded.
 	var block *pem.Block
 	for rest := text; ; {
 		if block, rest = pem.Decode(rest); block == nil {
-			return h, nil, nil, fmt.Errorf("%s: it holds no private key in PEM", keyFile)
+			return h, nil, nil, fmt.Errorf("%s: no private key in PEM format", keyFile)
 		}
 		if strings.HasSuffix(block.Type, "PRIVATE KEY") {
 			break
 		}
 	}
 	if block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "" {
-		return h, nil, nil, hint(fmt.Errorf("%s: the private key has a passphrase", keyFile), "decrypt it first (openssl pkey); it is sealed before it is sent")
+		return h, nil, nil, hint(fmt.Errorf("%s: the private key has a passphrase", keyFile), "remove the passphrase with openssl pkey; gdn "+
+			"encrypts the key before upload")
 	}
 	plain = pem.EncodeToMemory(block)
 	pair, err := tls.X509KeyPair(chain, plain)
@@ -175,13 +178,13 @@ func readPair(host, certFile, keyFile string, now time.Time) (h zone.TLSHost, le
 	var bad []error
 	name := strings.TrimSuffix(strings.ToLower(host), ".")
 	if err := leaf.VerifyHostname(name); err != nil {
-		bad = append(bad, fmt.Errorf("%s: the certificate does not cover %s, but %s", certFile, host, strings.Join(leaf.DNSNames, ", ")))
+		bad = append(bad, fmt.Errorf("%s: the certificate does not cover %s; it covers %s", certFile, host, strings.Join(leaf.DNSNames, ", ")))
 	}
 	switch {
 	case now.After(leaf.NotAfter):
 		bad = append(bad, fmt.Errorf("%s: the certificate expired on %s", certFile, leaf.NotAfter.UTC().Format(time.DateOnly)))
 	case now.Before(leaf.NotBefore):
-		bad = append(bad, fmt.Errorf("%s: the certificate is valid from %s on", certFile, leaf.NotBefore.UTC().Format(time.DateOnly)))
+		bad = append(bad, fmt.Errorf("%s: the certificate is not valid until %s", certFile, leaf.NotBefore.UTC().Format(time.DateOnly)))
 	}
 	if err := errors.Join(bad...); err != nil {
 		clear(plain)
@@ -198,7 +201,7 @@ func readBounded(path string) ([]byte, error) {
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, maxPEMFile+1))
 	if err == nil && len(text) > maxPEMFile {
-		err = fmt.Errorf("%s: it has more than %d bytes", path, maxPEMFile)
+		err = fmt.Errorf("%s: file has more than %d bytes", path, maxPEMFile)
 	}
 	return text, err
 }
@@ -206,7 +209,7 @@ func readBounded(path string) ([]byte, error) {
 func parseRecipient(recipient string) (age.Recipient, error) {
 	to, err := age.ParseX25519Recipient(recipient)
 	if err != nil {
-		return nil, hint(fmt.Errorf("%s is not an age recipient", inert(recipient)), "one looks like age1…; gdn keys identity makes one")
+		return nil, hint(fmt.Errorf("%s is not an age recipient", inert(recipient)), "a recipient starts with age1; generate one with gdn keys identity")
 	}
 	return to, nil
 }
@@ -221,13 +224,13 @@ func sealKey(plain []byte, recipient string) (string, error) {
 	text := armor.NewWriter(&out)
 	w, err := age.Encrypt(text, to)
 	if err != nil {
-		return "", fmt.Errorf("seal the private key: %w", err)
+		return "", fmt.Errorf("encrypt the private key: %w", err)
 	}
 	if _, err := w.Write(plain); err != nil {
-		return "", fmt.Errorf("seal the private key: %w", err)
+		return "", fmt.Errorf("encrypt the private key: %w", err)
 	}
 	if err := errors.Join(w.Close(), text.Close()); err != nil {
-		return "", fmt.Errorf("seal the private key: %w", err)
+		return "", fmt.Errorf("encrypt the private key: %w", err)
 	}
 	return out.String(), nil
 }

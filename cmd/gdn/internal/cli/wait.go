@@ -88,7 +88,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 					a.waitProgress("")
 					return &servedError{
 						message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
-						hint:    "it serves what it had; gdn node list shows the fleet", code: "node_refused", rollout: ro,
+						hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
 					}
 				}
 				behind = append(behind, n.Name)
@@ -98,7 +98,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 				a.notef("✓ %s on version %d\n", count(len(nodes)-len(others), "node"), p.version)
 				a.warnFailedHosts(nodes)
 				if len(others) > 0 {
-					a.notef("  not waited for, and not on it yet: %s\n", inert(strings.Join(others, ", ")))
+					a.notef("  skipped, and not yet on this version: %s\n", inert(strings.Join(others, ", ")))
 				}
 				return nil
 			}
@@ -112,7 +112,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 				return ctx.Err()
 			}
 			if err != nil && behind == nil {
-				return fmt.Errorf("version %d is live; asking for the nodes failed: %w", p.version, err)
+				return fmt.Errorf("version %d is live, but listing the nodes failed: %w", p.version, err)
 			}
 			return &servedError{
 				message: fmt.Sprintf("version %d is live, but after %s these nodes do not serve it: %s", p.version, timeout, strings.Join(behind, ", ")),

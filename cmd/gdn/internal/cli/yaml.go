@@ -34,7 +34,7 @@ func (a *app) readFile(path string, limit int64) (data []byte, name string, err 
 func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err == nil && int64(len(data)) > limit {
-		err = fmt.Errorf("larger than %d MiB, the most that is read", limit>>20)
+		err = fmt.Errorf("larger than the limit of %d MiB", limit>>20)
 	}
 	if err != nil {
 		return nil, err

@@ -53,7 +53,7 @@ func (a *app) zoneCommand() *cobra.Command {
 	})
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show NAME",
-		Short: "Show a zone and what it holds",
+		Short: "Show a summary of a zone's contents",
 		Args:  args(1, 1),
 		RunE:  a.showZone,
 	})
@@ -73,7 +73,7 @@ func (a *app) zoneCommand() *cobra.Command {
 			return nil
 		},
 	}
-	return group("zone", "Zones and zone files", create, list, show, remove, a.importCommand(), a.exportCommand())
+	return group("zone", "Manage zones and zone files", create, list, show, remove, a.importCommand(), a.exportCommand())
 }
 
 // zoneSummary is the output of gdn zone show.
@@ -130,7 +130,7 @@ func (a *app) exportCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "export NAME",
-		Short: "Print a zone as a zone file that import reads back",
+		Short: "Export a zone's records as a zone file (RFC 1035)",
 		Args:  args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()

@@ -72,7 +72,7 @@ func (c BridgeConfig) check() error {
 	var errs []error
 	for name, id := range map[string]string{"member id": c.Member, "name": c.Name, "cohort": c.Cohort} {
 		if id != "" && barrier.CheckMember(barrier.MemberID(id), "any") != nil {
-			errs = append(errs, fmt.Errorf("%s %.80q is not 1 to %d letters, digits, '.', '_' and '-'", name, id, barrier.MaxIDBytes))
+			errs = append(errs, fmt.Errorf("%s %.80q must be 1 to %d letters, digits, '.', '_' or '-'", name, id, barrier.MaxIDBytes))
 		}
 	}
 	if c.RolloutStore != "" && c.Member == "" {
@@ -85,7 +85,7 @@ func (c BridgeConfig) check() error {
 		}
 	}
 	if c.Baseline != "" && (!strings.HasPrefix(string(c.Baseline), "sha256:") || len(c.Baseline) != len("sha256:")+64) {
-		errs = append(errs, fmt.Errorf("baseline %.80q is no digest; gdn bridge validate prints a document's", c.Baseline))
+		errs = append(errs, fmt.Errorf("baseline %.80q is not a digest; get one from gdn bridge validate", c.Baseline))
 	}
 	return errors.Join(errs...)
 }

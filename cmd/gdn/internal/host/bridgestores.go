@@ -34,7 +34,7 @@ func openSource(ctx context.Context, url, name string) (source.Source, error) {
 	case "file":
 		path := strings.TrimPrefix(url, "file:")
 		if path == "" {
-			return nil, errors.New("source: write file:PATH")
+			return nil, errors.New("source: missing path; use file:PATH")
 		}
 		return filesource.New(path, 0), nil
 	case "postgres", "postgresql":
@@ -46,7 +46,7 @@ func openSource(ctx context.Context, url, name string) (source.Source, error) {
 		}
 		return dynamosource.Open(ctx, client, table, name)
 	}
-	return nil, errors.New("source: it is none of file:PATH, postgres://USER@HOST/DATABASE and dynamodb:TABLE")
+	return nil, errors.New("source: unsupported URL; use file:PATH, postgres://USER@HOST/DATABASE or dynamodb:TABLE")
 }
 
 // cohortStore is a store opened for one cohort or one session lease.
@@ -67,7 +67,7 @@ func openCohortStore(ctx context.Context, url, cohort string) (*cohortStore, err
 	case "sqlite", "postgres", "postgresql":
 		s, err := sqlstore.Open(ctx, url, cohort, sqlstore.MaxConns(bridgeConns))
 		if schema := (*sqlstore.SchemaError)(nil); errors.As(err, &schema) && schema.Have < schema.Want {
-			return nil, fmt.Errorf("%w: gdn bridge migrate does", err)
+			return nil, fmt.Errorf("%w: run gdn bridge migrate", err)
 		}
 		if err != nil {
 			return nil, err
@@ -87,7 +87,7 @@ func openCohortStore(ctx context.Context, url, cohort string) (*cohortStore, err
 		s := memory.New(memory.Options{})
 		return &cohortStore{s, s, s, 0, func() error { return nil }}, nil
 	}
-	return nil, errors.New("it is none of memory:, sqlite:PATH, postgres://USER@HOST/DATABASE and dynamodb:TABLE")
+	return nil, errors.New("unsupported URL; use memory:, sqlite:PATH, postgres://USER@HOST/DATABASE or dynamodb:TABLE")
 }
 
 // bridgeConns limits PostgreSQL connections per store. A few suffice, because each store serves one

@@ -123,7 +123,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		pair, err := tls.LoadX509KeyPair(c.cfg.TLSCert, c.cfg.TLSKey)
 		if err != nil {
 			drain()
-			return fmt.Errorf("certificate of the API: %w", err)
+			return fmt.Errorf("load API certificate: %w", err)
 		}
 		c.server.TLSConfig = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	}

@@ -78,13 +78,13 @@ func (c ControlConfig) withDefaults() (ControlConfig, error) {
 		c.Lease = DefaultLease
 	}
 	if c.Lease < barrier.MinLease || c.Lease > barrier.MaxLease {
-		return c, fmt.Errorf("a lease of %s: want %s to %s", c.Lease, barrier.MinLease, barrier.MaxLease)
+		return c, fmt.Errorf("lease is %s, but must be between %s and %s", c.Lease, barrier.MinLease, barrier.MaxLease)
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
-		return c, errors.New("the certificate of the API and its key go together: GUARDYN_TLS_CERT and GUARDYN_TLS_KEY, both or none")
+		return c, errors.New("GUARDYN_TLS_CERT and GUARDYN_TLS_KEY must be set together")
 	}
 	if c.SecretRecipient != "" {
 		if err := CheckRecipient(c.SecretRecipient); err != nil {
@@ -92,7 +92,7 @@ func (c ControlConfig) withDefaults() (ControlConfig, error) {
 		}
 	}
 	if c.MaxConns < 1 {
-		return c, fmt.Errorf("at most %d connections: want 1 or more", c.MaxConns)
+		return c, fmt.Errorf("connection limit must be at least 1, got %d", c.MaxConns)
 	}
 	return c, nil
 }

@@ -141,7 +141,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		return err
 	}
 	if e.adminListener, err = (&net.ListenConfig{}).Listen(ctx, localhost.Network(e.cfg.AdminAddr), e.cfg.AdminAddr); err != nil {
-		return fmt.Errorf("listen for the admin address: %w", err)
+		return fmt.Errorf("listen on the admin address: %w", err)
 	}
 	e.adminListener = netutil.LimitListener(e.adminListener, maxAdminConns)
 	e.prober = e.newProber()
@@ -294,14 +294,14 @@ func (e *Edge) release() error {
 		e.cfg.Logger.Warn("traces were dropped", "error", err)
 	}
 	if err := e.access.close(); err != nil {
-		e.cfg.Logger.Warn("access log not closed", "error", err)
+		e.cfg.Logger.Warn("cannot close access log", "error", err)
 	}
 	if e.cache != nil {
 		e.cache.Close()
 	}
 	if e.functions != nil {
 		if err := e.functions.Close(); err != nil {
-			e.cfg.Logger.Warn("functions were not closed", "error", err)
+			e.cfg.Logger.Warn("cannot close function engine", "error", err)
 		}
 	}
 	return e.state.Close()

@@ -4,15 +4,16 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // Cache metrics, exported only if the cache is enabled.
 var (
-	descCacheRequests  = desc("cache_requests_total", "Requests to zones that cache, by what the cache did for them.", "result")
-	descCacheCollapsed = desc("cache_collapsed_total", "Requests that waited for another's answer, by what came of it.", "result")
-	descCacheAnswers   = desc("cache_answers_total", "Answers that were to be stored, by whether they were.", "result")
-	descCacheEvictions = desc("cache_evictions_total", "Objects that made room, after they had been served or before they ever were.", "used")
-	descCachePurged    = desc("cache_purged_total", "Objects that purges took out.")
-	descCacheInvalid   = desc("cache_invalidations_total", "Keys that requests with an effect made invalid.")
-	descCacheObjects   = desc("cache_objects", "Keys that are stored.")
-	descCacheBytes     = desc("cache_bytes", "Bytes that the cache takes, by what for.", "of")
-	descCacheLimit     = desc("cache_limit_bytes", "The most bytes that it may take.")
+	descCacheRequests  = desc("cache_requests_total", "Requests to zones with caching enabled, by cache result.", "result")
+	descCacheCollapsed = desc("cache_collapsed_total", "Requests collapsed into a concurrent fetch of the same "+
+		"object, by result.", "result")
+	descCacheAnswers   = desc("cache_answers_total", "Responses considered for caching, by result.", "result")
+	descCacheEvictions = desc("cache_evictions_total", "Objects evicted to free space, by whether they had ever been served.", "used")
+	descCachePurged    = desc("cache_purged_total", "Objects removed by purges.")
+	descCacheInvalid   = desc("cache_invalidations_total", "Cache keys invalidated by requests with unsafe methods.")
+	descCacheObjects   = desc("cache_objects", "Keys in the cache.")
+	descCacheBytes     = desc("cache_bytes", "Cache memory in bytes, for stored and in-flight responses.", "of")
+	descCacheLimit     = desc("cache_limit_bytes", "Cache memory limit in bytes.")
 )
 
 func (e *Edge) collectCache(gauge func(*prometheus.Desc, float64, ...string), count func(*prometheus.Desc, uint64, ...string)) {

@@ -113,10 +113,10 @@ func (c EdgeConfig) withDefaults() (EdgeConfig, error) {
 		errs = append(errs, fmt.Errorf("%d IPv4 and %d IPv6 service addresses: at most %d of each", v4, v6, maxServiceAddresses))
 	}
 	if c.CacheMemory > 0 && c.CacheMemory < MinCacheMemory {
-		errs = append(errs, fmt.Errorf("memory of the cache is %s: at least %s, or none", c.CacheMemory, MinCacheMemory))
+		errs = append(errs, fmt.Errorf("cache memory is %s, but must be at least %s unless caching is disabled", c.CacheMemory, MinCacheMemory))
 	}
 	if n := len(c.MetricsZones.Names); n > perzone.Max {
-		errs = append(errs, fmt.Errorf("metrics of %d zones: at most %d", n, perzone.Max))
+		errs = append(errs, fmt.Errorf("per-zone metrics requested for %d zones; the limit is %d", n, perzone.Max))
 	}
 	return c, errors.Join(errs...)
 }

@@ -36,24 +36,24 @@ func (e *Edge) pruneFunctions(ctx context.Context) {
 			continue // the first configuration may need the cached code
 		}
 		if err := e.functions.Prune(); err != nil {
-			e.cfg.Logger.Warn("machine code of functions was not removed", "error", err)
+			e.cfg.Logger.Warn("cannot remove unused compiled functions", "error", err)
 		}
 	}
 }
 
 var (
-	descFunctionCalls     = desc("function_calls_total", "Calls of functions by what became of them.", "result")
-	descFunctionSeconds   = desc("function_seconds_total", "Time that calls of functions took, waiting included.")
-	descFunctionPeak      = desc("function_memory_peak_bytes", "The most memory that one call of a function had.")
-	descFunctionMemory    = desc("function_memory_bytes", "Memory that calls of functions hold.")
-	descFunctionsRunning  = desc("functions_running", "Calls of functions under way.")
-	descFunctionsWaiting  = desc("functions_waiting", "Calls of functions that wait for a place.")
-	descFunctionModules   = desc("function_modules_total", "Modules by where their machine code came from.", "from")
-	descFunctionCompiling = desc("function_compile_seconds_total", "Time that making or loading machine code took.")
+	descFunctionCalls     = desc("function_calls_total", "Function calls, by result.", "result")
+	descFunctionSeconds   = desc("function_seconds_total", "Total duration of function calls, including time queued.")
+	descFunctionPeak      = desc("function_memory_peak_bytes", "Peak memory of any single function call.")
+	descFunctionMemory    = desc("function_memory_bytes", "Memory currently held by function calls.")
+	descFunctionsRunning  = desc("functions_running", "Function calls in progress.")
+	descFunctionsWaiting  = desc("functions_waiting", "Function calls waiting for an execution slot.")
+	descFunctionModules   = desc("function_modules_total", "Modules loaded, by source of their compiled code.", "from")
+	descFunctionCompiling = desc("function_compile_seconds_total", "Time spent compiling modules or loading compiled code.")
 
-	descZoneFunctionCalls   = desc("zone_function_calls_total", "Calls of one function by what became of them.", "zone", "function", "result")
-	descZoneFunctionSeconds = desc("zone_function_seconds_total", "Time that calls of one function took, waiting included.", "zone", "function")
-	descZoneFunctionPeak    = desc("zone_function_memory_peak_bytes", "The most memory that one call of the function had.", "zone", "function")
+	descZoneFunctionCalls   = desc("zone_function_calls_total", "Function calls, by zone, function and result.", "zone", "function", "result")
+	descZoneFunctionSeconds = desc("zone_function_seconds_total", "Total duration of calls, including time queued, by zone and function.", "zone", "function")
+	descZoneFunctionPeak    = desc("zone_function_memory_peak_bytes", "Peak memory of a single call, by zone and function.", "zone", "function")
 )
 
 // collectFunctions exports node-wide function metrics, and per-function metrics for the selected

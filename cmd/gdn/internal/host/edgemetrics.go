@@ -21,66 +21,75 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descVersion     = desc("config_version", "Version of the snapshot that is served, 0 for none.")
-	descGeneration  = desc("config_generation", "Generation of the activation that is served.")
-	descZones       = desc("zones", "Zones that are served.")
-	descPollAge     = desc("poll_age_seconds", "Time since the control plane answered a poll; absent before the first.")
-	descPollFailed  = desc("polls_failed", "Polls that failed since one was answered.")
-	descStale       = desc("freshness_stale", "1 when no fresh answer came for three freshness intervals.")
-	descAhead       = desc("ahead_of_control_plane", "1 while the control plane says that it never issued what this node serves.")
-	descCodings     = desc("config_coded_total", "Payloads that came as the difference from the one before.")
-	descCodingSaved = desc("config_coded_saved_bytes_total", "Bytes of payloads that did not come since a difference did.")
-	descCodingFails = desc("config_coded_failures_total", "Differences that could not be used, so that the payload was fetched whole.")
-	descRefused     = desc("config_refused", "1 while the last offer was refused, by its code.", "code")
+	descVersion    = desc("config_version", "Snapshot version being served, or 0 for none.")
+	descGeneration = desc("config_generation", "Activation generation being served.")
+	descZones      = desc("zones", "Zones that are served.")
+	descPollAge    = desc("poll_age_seconds", "Time since the control plane answered a poll; absent before the first.")
+	descPollFailed = desc("polls_failed", "Consecutive failed polls.")
+	descStale      = desc("freshness_stale", "1 if no valid freshness proof has arrived for three freshness intervals.")
+	descAhead      = desc("ahead_of_control_plane", "1 while the control plane reports that it never issued "+
+		"this node's activation.")
+	descCodings     = desc("config_coded_total", "Payloads received as a delta against the previous payload.")
+	descCodingSaved = desc("config_coded_saved_bytes_total", "Payload bytes saved by receiving deltas.")
+	descCodingFails = desc("config_coded_failures_total", "Unusable deltas that forced a full payload download.")
+	descRefused     = desc("config_refused", "1 if the most recently offered configuration was rejected, by error code.", "code")
 	descHostsFailed = desc("tls_hosts_failed", "Number of TLS hosts whose private key could not be loaded.")
 	descDNSQueries  = desc("dns_queries_total", "DNS messages received.", "transport")
 	descDNSAnswers  = desc("dns_answers_total", "DNS answers sent.", "rcode")
 	descDNSTrunc    = desc("dns_truncated_total", "DNS answers sent with TC.")
-	descDNSLimited  = desc("dns_rate_limited_total", "DNS answers that rate limiting held back.", "how")
-	descDNSPanics   = desc("dns_panics_total", "DNS messages whose handling failed by a fault of the server.")
+	descDNSLimited  = desc("dns_rate_limited_total", "DNS responses dropped or truncated by rate limiting.", "how")
+	descDNSPanics   = desc("dns_panics_total", "Panics while handling DNS messages.")
 	descDNSConns    = desc("dns_connections", "Open DNS connections over TCP.")
-	descDNSSeconds  = desc("dns_udp_answer_seconds", "Time from reading DNS messages by UDP, up to 32 at once, until their answers were given to the system.")
+	descDNSSeconds  = desc("dns_udp_answer_seconds", "Time from reading a batch of up to 32 UDP queries to "+
+		"sending their responses.")
 	descHTTP        = desc("http_requests_total", "HTTP requests by status class; none when the client left first.", "class")
-	descHTTPSeconds = desc("http_request_duration_seconds", "Time from the head of an HTTP request to the end of its answer, by status class; 1xx: WebSockets, to their end.", "class")
+	descHTTPSeconds = desc("http_request_duration_seconds", "Time from receiving request headers to finishing "+
+		"the response, by status class. Class 1xx measures whole WebSocket sessions.", "class")
 	descRuleMatches = desc("rule_matches_total", "Rules that matched.")
-	descRuleErrors  = desc("rule_errors_total", "Expressions that erred and so did not match.")
-	descOriginErr   = desc("origin_errors_total", "Requests answered 502 or 504, and answers that an origin broke off.")
+	descRuleErrors  = desc("rule_errors_total", "Rule expressions that failed to evaluate and were treated as not matching.")
+	descOriginErr   = desc("origin_errors_total", "Requests that failed with 502 or 504, and incomplete origin responses.")
 	descConnect     = desc("origin_connect_seconds", "Time to open a connection to an origin, name resolution and TLS included.")
-	descFirstByte   = desc("origin_first_byte_seconds", "Time from sending a request to an origin to the head of its answer.")
-	descOriginGuard = desc("origin_refused_total", "Connections to origins that the origin guard stopped.")
-	descShed        = desc("http_shed_total", "Requests answered 503 for lack of a slot.")
-	descAccessLost  = desc("access_log_lost_total", "Access records that were not written: more waited than may, or writing failed.", "reason")
+	descFirstByte   = desc("origin_first_byte_seconds", "Time from sending a request to an origin to receiving "+
+		"its response headers.")
+	descOriginGuard = desc("origin_refused_total", "Origin connections blocked because the address is not allowed.")
+	descShed        = desc("http_shed_total", "Requests rejected with 503 by the concurrency limit.")
+	descAccessLost  = desc("access_log_lost_total", "Access log records lost to a full queue or a write error.", "reason")
 	descInFlight    = desc("http_in_flight", "Requests being handled.")
 	descHTTPConns   = desc("http_connections", "Open client connections.")
 )
 
 // Tracing metrics, exported only if tracing is enabled.
 var (
-	descSpans     = desc("trace_spans_total", "Spans that the collector took.")
-	descSpansLost = desc("trace_spans_lost_total", "Spans that did not reach the collector: too many waited, or it did not take them.", "reason")
+	descSpans     = desc("trace_spans_total", "Spans accepted by the collector.")
+	descSpansLost = desc("trace_spans_lost_total", "Spans lost to a full queue or a failed export.", "reason")
 )
 
 // Per-zone metrics, exported only for the zones in GUARDYN_METRICS_ZONES.
 var (
 	descZoneHTTP    = desc("zone_http_requests_total", "HTTP requests by zone and status class.", "zone", "class")
-	descZoneSeconds = desc("zone_http_request_duration_seconds", "Time from the head of an HTTP request to the end of its answer, by zone.", "zone")
-	descZoneDNS     = desc("zone_dns_queries_total", "DNS queries by zone and response code, those whose answer rate limiting held back included.", "zone", "rcode")
+	descZoneSeconds = desc("zone_http_request_duration_seconds", "Time from receiving request headers to finishing "+
+		"the response, by zone.", "zone")
+	descZoneDNS = desc("zone_dns_queries_total", "DNS queries by zone and response code, including rate-limited queries.", "zone", "rcode")
 )
 
 // TLS metrics.
 var (
 	descHandshakes     = desc("tls_handshakes_total", "TLS handshakes that succeeded, by version.", "version")
-	descResumed        = desc("tls_resumed_total", "Of them, those that resumed a session.")
+	descResumed        = desc("tls_resumed_total", "Successful TLS handshakes that resumed a session.")
 	descHandshakeFails = desc("tls_handshake_failures_total", "TLS handshakes that failed, by reason.", "reason")
-	descCertEnd        = desc("tls_certificate_expires_seconds", "When the certificate that ends first does, in Unix time; absent without any.")
+	descCertEnd        = desc("tls_certificate_expires_seconds", "Earliest certificate expiry as a Unix time; "+
+		"absent if there are no certificates.")
 )
 
 // Rollout metrics, exported only while the node is in the cohort.
 var (
-	descDiverged    = rolloutDesc("diverged", "1 while this node cannot follow what the cohort has decided.")
-	descTerminal    = rolloutDesc("terminal", "1 while this node has given up for now on building or serving what was decided.")
-	descObservation = rolloutDesc("observation_age_seconds", "Time since this node last read the rollout; before the first, since it takes part.")
-	descFlaps       = rolloutDesc("flaps_total", "Trials that this node took back by guess and that were confirmed.")
+	descDiverged = rolloutDesc("diverged", "1 while this node cannot apply the cohort's decision.")
+	descTerminal = rolloutDesc("terminal", "1 while this node has suspended its attempts to build or serve "+
+		"the decided configuration.")
+	descObservation = rolloutDesc("observation_age_seconds", "Time since this node last read the rollout state, "+
+		"or since it joined if it never has.")
+	descFlaps = rolloutDesc("flaps_total", "Trials that this node reverted without knowing the decision "+
+		"and that turned out to be confirmed.")
 )
 
 func rolloutDesc(name, help string, labels ...string) *prometheus.Desc {

@@ -75,13 +75,14 @@ func oneLine(s string) string {
 }
 
 var (
-	descOriginRequests  = desc("origin_requests_total", "Requests to origins of pools by how they went.", "result")
-	descOriginSeconds   = desc("origin_seconds", "Time from a request to an origin of a pool to the head of its answer, or to the failure.")
-	descOriginEjections = desc("origin_ejections_total", "Origins taken out of their pool for failures of requests.")
-	descOriginRetries   = desc("origin_retries_total", "Requests offered to another origin since no connection could be opened.")
-	descOriginsDown     = desc("origins_down", "Origins that take no requests, by why.", "state")
+	descOriginRequests = desc("origin_requests_total", "Requests to pool origins, by result.", "result")
+	descOriginSeconds  = desc("origin_seconds", "Time from sending a request to a pool origin until its "+
+		"response headers or a failure.")
+	descOriginEjections = desc("origin_ejections_total", "Origins ejected from their pool after failed requests.")
+	descOriginRetries   = desc("origin_retries_total", "Requests retried on another origin after a connection failure.")
+	descOriginsDown     = desc("origins_down", "Origins out of service, by state.", "state")
 	descOriginsChecked  = desc("origins_checked", "Origins whose health is checked.")
-	descHealthChecks    = desc("health_checks_total", "Health checks of origins by how they ended.", "result")
+	descHealthChecks    = desc("health_checks_total", "Origin health checks, by result.", "result")
 	descHealthSeconds   = desc("health_check_seconds", "How long health checks took.")
 )
 

@@ -32,10 +32,10 @@ func (e *Edge) followPurges(cfg *node.Config) {
 // Purge metrics, exported only if the cache is enabled. The sequence is omitted until the node
 // knows its log position.
 var (
-	descPurgeSequence = desc("purge_sequence", "Number of the purge up to which this node has done all.")
-	descPurges        = desc("purges_total", "Purges that this node has done.")
-	descPurgeFloors   = desc("purge_floors_total", "Times that this node dropped all that it had cached, since it started or had missed purges.")
-	descPurgeFailures = desc("purge_failures", "Times that this node could not follow the log of purges since it last did.")
+	descPurgeSequence = desc("purge_sequence", "Sequence number up to which this node has applied every purge.")
+	descPurges        = desc("purges_total", "Purges applied by this node.")
+	descPurgeFloors   = desc("purge_floors_total", "Full cache flushes caused by startup or missed purges.")
+	descPurgeFailures = desc("purge_failures", "Consecutive failures to follow the purge log.")
 )
 
 func (e *Edge) collectPurges(gauge func(*prometheus.Desc, float64, ...string), count func(*prometheus.Desc, uint64, ...string)) {

@@ -106,7 +106,7 @@ type rolloutHealth struct {
 func (e *Edge) rolloutHealth(s node.Status) rolloutHealth {
 	h := rolloutHealth{
 		Cohort: s.Cohort, Trial: s.Trial,
-		BaselineOutcome: barrier.BaselineSkipped, BaselineReason: "nodes start from what the control plane published",
+		BaselineOutcome: barrier.BaselineSkipped, BaselineReason: "nodes get their initial configuration from the control plane",
 	}
 	if !s.Cohort {
 		return h

@@ -45,7 +45,7 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 	have, err := schemasOf(ctx, r.db)
 	switch {
 	case err != nil:
-		return []api.Problem{{Object: "database", Code: "database_unavailable", Message: "the database does not answer"}}
+		return []api.Problem{{Object: "database", Code: "database_unavailable", Message: "the database is unavailable"}}
 	case have != r.schema:
 		return []api.Problem{{
 			Object: "database", Code: "schema_changed",
@@ -54,7 +54,7 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 	}
 	refused, err := r.artefact(ctx)
 	if err != nil {
-		return []api.Problem{{Object: "database", Code: "database_unavailable", Message: "the database does not answer"}}
+		return []api.Problem{{Object: "database", Code: "database_unavailable", Message: "the database is unavailable"}}
 	}
 	if refused != "" {
 		return []api.Problem{{

@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 )
 
-var descResolved = rolloutDesc("resolved_total", "Rollouts that this process ended, or its database in a call of its, by outcome and kind of reason.", "outcome", "reason")
+var descResolved = rolloutDesc("resolved_total", "Rollouts finished by this process, by outcome and reason category.", "outcome", "reason")
 
 // resolvedCollector exports the number of rollouts finished by this process.
 type resolvedCollector struct{ svc *control.Service }

@@ -67,9 +67,9 @@ func ParseIdentities(setting string) (Identities, error) {
 	case len(bad) > 0:
 		return Identities{}, errors.Join(bad...)
 	case len(out.list) == 0:
-		return Identities{}, errors.New("it holds no identity")
+		return Identities{}, errors.New("no identity found")
 	case len(out.list) > maxIdentities:
-		return Identities{}, fmt.Errorf("it holds %d identities, the most is %d", len(out.list), maxIdentities)
+		return Identities{}, fmt.Errorf("found %d identities; the limit is %d", len(out.list), maxIdentities)
 	}
 	return out, nil
 }
@@ -82,15 +82,15 @@ func readIdentityFile(path string) (string, error) {
 		if errors.As(err, &p) {
 			err = p.Err
 		}
-		return "", fmt.Errorf("it is neither an identity (AGE-SECRET-KEY-1…) nor a file that can be read: %w", err)
+		return "", fmt.Errorf("the value is neither an identity (AGE-SECRET-KEY-1…) nor a readable file: %w", err)
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, maxIdentityFile+1))
 	if err != nil {
-		return "", errors.New("its file cannot be read")
+		return "", errors.New("the identity file cannot be read")
 	}
 	if len(text) > maxIdentityFile {
-		return "", fmt.Errorf("its file has more than %d bytes", maxIdentityFile)
+		return "", fmt.Errorf("the identity file has more than %d bytes", maxIdentityFile)
 	}
 	return string(text), nil
 }
@@ -106,15 +106,15 @@ func (s Identities) Unseal(armoured string) ([]byte, error) {
 		if errors.As(err, &none) {
 			return nil, errOtherRecipient
 		}
-		return nil, errors.New("it is not a whole age file")
+		return nil, errors.New("the encrypted key is not a valid age file")
 	}
 	var out bytes.Buffer
 	n, err := out.ReadFrom(io.LimitReader(r, maxUnsealed+1))
 	switch {
 	case err != nil:
-		return nil, errors.New("it is damaged")
+		return nil, errors.New("the encrypted key is damaged")
 	case n > maxUnsealed:
-		return nil, fmt.Errorf("it holds more than %d bytes", maxUnsealed)
+		return nil, fmt.Errorf("the decrypted key has more than %d bytes", maxUnsealed)
 	}
 	return out.Bytes(), nil
 }
@@ -123,7 +123,7 @@ func (s Identities) Unseal(armoured string) ([]byte, error) {
 // (age1…).
 func CheckRecipient(recipient string) error {
 	if _, err := age.ParseX25519Recipient(recipient); err != nil {
-		return errors.New("it is not an age recipient (age1…); gdn keys identity makes one")
+		return errors.New("not an age recipient (age1…); generate one with gdn keys identity")
 	}
 	return nil
 }
