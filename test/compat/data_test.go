@@ -17,9 +17,9 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/slotfile"
 )
 
-// volatile lists the JSON fields whose values depend on the clock.
+// volatile lists the JSON fields whose values depend on the clock or are prose.
 var volatile = []string{
-	"last_used", "last_used_at", "freshness_stale", "now",
+	"last_used", "last_used_at", "freshness_stale", "now", "text",
 	"observed_at", "answered_at", "observation_age_ms",
 }
 
