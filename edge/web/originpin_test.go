@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -112,5 +113,24 @@ func TestAuthenticatedConnectionsArePinned(t *testing.T) {
 				return n.origins.idle.len() == shared
 			})
 		})
+	}
+}
+
+func TestOldestPinIsEvicted(t *testing.T) {
+	n := startNode(t)
+	n.publish(site(connectionAuthOrigin(t, "NTLM")))
+	var requests strings.Builder
+	send := func(host int, header string) {
+		fmt.Fprintf(&requests, "GET / HTTP/1.1\r\nHost: h%d.wild.example.com\r\n%s\r\n\r\n", host, header)
+	}
+	for host := range maxPins + 1 {
+		send(host, "Authorization: NTLM hello")
+		send(host, "Authorization: NTLM alice")
+	}
+	send(1, "Accept: */*")
+	send(0, "Connection: close")
+	got := n.exchangeRaw(requests.String())[2*(maxPins+1):]
+	if got[0].body != "alice" || got[1].status != http.StatusUnauthorized {
+		t.Errorf("got %+v, want only the first host logged out", got)
 	}
 }

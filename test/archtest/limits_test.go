@@ -74,6 +74,8 @@ var inOrder = []struct {
 	{"Idle timeout for half-closed WebSockets", limit{"edge/web .IdleTimeout", "t", "edge/web TestTunnelOfWhichOneSideIsSilentEnds"}},
 	{"Response header size", limit{"edge/web maxHeaderBytes", "b", "edge/web TestMalformedAnswers"}},
 	{"Informational (1xx) responses", limit{"edge/web maxInterim", "n", "edge/web TestMalformedAnswers"}},
+	{"NTLM or Negotiate logins per client connection", limit{"edge/web maxPins", "n", "edge/web TestOldestPinIsEvicted"}},
+	{"Proxied CNAMEs followed within a zone", limit{"edge/web maxAliases", "n", "edge/web TestProxiedCNAMEUsesOriginOfProxiedTarget"}},
 	{"Response header count", limit{"edge/http1 MaxFields", "n", "edge/web TestMalformedAnswers TestAnswersOfManyFields"}},
 	{"Response trailer size", limit{"edge/web maxHeaderBytes", "b", "edge/web TestTrailersAreBounded"}},
 	{"Idle origin connections per HTTP version", limit{"edge/web .MaxIdleOriginConns", "n", "edge/web TestIdleConnectionsAreBounded"}},
