@@ -17,7 +17,7 @@ var (
 		{"http.query", "string", `Query string as forwarded to the origin, without the leading "?"`, `http.query.contains("debug=1")`},
 		{"http.uri", "string", `Path, followed by "?" and the query string if there is one`, `http.uri == "/search?q=a"`},
 		{"http.scheme", "string", `Request scheme: "http" or "https"`, `http.scheme == "http"`},
-		{"http.version", "string", `"1.0", "1.1" or "2"`, `http.version == "1.0"`},
+		{"http.version", "string", `HTTP version: "1.0", "1.1" or "2"`, `http.version == "1.0"`},
 		{"http.headers", "map(string, string)", "Request headers by lowercase name; multiple values are joined " +
 			"with a comma and a space", `http.headers["user-agent"].startsWith("curl/")`},
 		{"http.cookies", "map(string, string)", "Cookies by name; a repeated cookie has its first value", `"session" in http.cookies`},
@@ -39,7 +39,7 @@ var (
 		{"starts_with(string, string)", "bool", "Tests for a prefix, like the `startsWith` method", `starts_with(http.path, "/api/")`},
 		{"ends_with(string, string)", "bool", "Tests for a suffix, like the `endsWith` method", `ends_with(http.path, ".php")`},
 		{"contains(string, string)", "bool", "Tests for a substring, like the `contains` method", `contains(http.query, "union")`},
-		{"string(ip)", "string", "RFC 5952", `string(ip.src) == "192.0.2.1"`},
+		{"string(ip)", "string", "Formats an address as text (RFC 5952)", `string(ip.src) == "192.0.2.1"`},
 	}
 )
 
