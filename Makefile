@@ -12,13 +12,14 @@ RACE ?= ./control ./node ./edge/... ./api ./cmd/gdn/internal/host ./internal/dur
 GOTEST := go test -p 4 -vet=off -timeout 15m
 
 # Runs a command with one of each server for all tests in it.
-WITH_SERVERS := go run ./internal/testing/testpg/with-postgres go run ./internal/testing/testdynamo/with-dynamo
+WITH_SERVERS := go run -tags integration ./internal/testing/testpg/with-postgres go run -tags integration ./internal/testing/testdynamo/with-dynamo
 
+PKG  ?= ./...
 SOAK ?= 10m
 SIM  ?= 1000000
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo demo-bridge test compat compat-fixtures interop check fmt lint covered race vuln bench bench-peers soak sim docs clean
+.PHONY: help build demo demo-bridge test test-integration compat compat-fixtures interop check fmt lint covered race vuln bench bench-peers soak sim docs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -34,18 +35,14 @@ demo: build ## try it: a fleet on this machine until Ctrl-C (CHECK=1: assert eve
 demo-bridge: build ## try it: a message bridge of three members between two brokers, until Ctrl-C (CHECK=1: assert and end)
 	@CHECK='$(CHECK)' examples/demo-bridge.sh bin/gdn
 
-test: ## run every test, those on a private PostgreSQL and DynamoDB Local too
-	@hack/need.sh curl
-	@hack/need.sh dig
-	@hack/need.sh postgresql
-	@hack/need.sh java
-	@hack/need.sh npm
-	@hack/need.sh knot
-	@hack/need.sh nsd
-	@hack/need.sh h2load
-	@hack/need.sh clang
-	@hack/need.sh mosquitto
-	$(WITH_SERVERS) $(GOTEST) ./...
+test: ## run the tests that need only Go
+	$(GOTEST) $(PKG)
+
+test-integration: ## run the tests that need other programs, and install those that are missing
+	@for program in curl dig ip postgresql java npm knot nsd h2load clang mosquitto; do hack/need.sh $$program || exit; done
+	go build -o bin/testselect ./internal/testing/suite/testselect
+	dirs=$$(go list -tags integration -f '{{.Dir}}' $(PKG)) && dirs=$$(bin/testselect packages $$dirs) && \
+		$(WITH_SERVERS) $(GOTEST) -tags integration -exec '$(CURDIR)/bin/testselect exec' $$dirs
 
 compat: ## check interfaces, stored data and mixed fleets against the last release
 	@hack/need.sh postgresql
@@ -78,9 +75,7 @@ covered:
 
 race:
 	@hack/need.sh gcc
-	@hack/need.sh postgresql
-	@hack/need.sh mosquitto
-	CGO_ENABLED=1 go run ./internal/testing/testpg/with-postgres $(GOTEST) -race -short $(RACE)
+	CGO_ENABLED=1 $(GOTEST) -race -short $(RACE)
 
 # The vulnerability database is on the network: without it this step says so and passes.
 vuln:

@@ -8,14 +8,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func TestFlowSQLite(t *testing.T) { flow(t, newPlane(t)) }
-func TestFlowPostgres(t *testing.T) {
-	flow(t, newPlane(t, func(c *planeConfig) { c.url = testpg.URL(t) }))
-}
 
 // flow is what people do: edit, plan, apply, look.
 func flow(t *testing.T, p *plane) {

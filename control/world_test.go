@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -52,10 +53,13 @@ type world struct {
 	stranger control.Principal // admin of the workspace "Other", no operator
 }
 
-// databases runs a test on each kind of database.
+// databases runs a test on SQLite, or on PostgreSQL in the integration suite.
 func databases(t *testing.T, test func(t *testing.T, w *world)) {
+	if suite.Integration {
+		t.Run("postgres", func(t *testing.T) { test(t, worldOn(t, migratedPostgres.URL(t))) })
+		return
+	}
 	t.Run("sqlite", func(t *testing.T) { test(t, newWorld(t)) })
-	t.Run("postgres", func(t *testing.T) { test(t, worldOn(t, migratedPostgres.URL(t))) })
 }
 
 // migrate is what gdn migrate does to a database, but for whom it lets in. It takes longer than most tests: each gets a copy.

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/store/storetest"
@@ -24,9 +25,11 @@ var migrated = testpg.NewTemplate(func(ctx context.Context, url string) error {
 	return errors.Join(store.Migrate(ctx, url), sqlstore.MigrateURL(ctx, url))
 })
 
-// databases are the two that the store speaks to: how to name a fresh one, and how to reach it without
-// the store.
-var databases = []struct {
+// databases holds the database of the current suite.
+var databases = suite.Pick(allDatabases[:1], allDatabases[1:])
+
+// allDatabases describes how to create each kind of database and how to connect to it directly.
+var allDatabases = []struct {
 	name string
 	url  func(t testing.TB) string
 	made func(t testing.TB) string // as url; it may be migrated already

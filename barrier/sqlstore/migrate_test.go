@@ -202,7 +202,7 @@ func TestOpenRefuses(t *testing.T) {
 	if _, err := sqlstore.Open(t.Context(), "postgres://localhost/x", "c", sqlstore.MaxConns(1)); err == nil {
 		t.Error("one connection was enough")
 	}
-	raw := databases[0].raw(t, good)
+	raw := allDatabases[0].raw(t, good)
 	if _, err := sqlstore.New(t.Context(), raw, "oracle", "c"); err == nil {
 		t.Error("a dialect that is none")
 	}

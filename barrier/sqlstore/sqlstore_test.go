@@ -11,11 +11,15 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/barriertest"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
-// databases are the two: how to name a fresh one, and how to reach it without the store.
-var databases = []struct {
+// databases holds the database of the current suite.
+var databases = suite.Pick(allDatabases[:1], allDatabases[1:])
+
+// allDatabases describes how to create each kind of database and how to connect to it directly.
+var allDatabases = []struct {
 	dialect sqlstore.Dialect
 	url     func(t testing.TB) string
 	raw     func(t testing.TB, url string) *sql.DB

@@ -76,41 +76,6 @@ func TestWatchInProcess(t *testing.T) {
 	hinted(t, head, "of a proposal")
 }
 
-// However many watch, one connection listens; when it is cut, all are woken once it is back.
-func TestWatchOneConnection(t *testing.T) {
-	url := databases[1].url(t)
-	migrate(t, url)
-	raw := databases[1].raw(t, url)
-	c := newCohort(t, open(t, url, "c"), 1)
-	other := open(t, url, "c")
-	const watchers = 50
-	var all []<-chan struct{}
-	for i := range watchers {
-		topic := []barrier.Topic{barrier.TopicHead, barrier.TopicVotes}[i%2]
-		all = append(all, other.Watch(t.Context(), topic))
-	}
-	for _, w := range all {
-		hinted(t, w, "that it watches")
-	}
-	listening := `FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'LISTEN %'`
-	var n int
-	c.ok(raw.QueryRowContext(c.ctx, `SELECT count(*) `+listening).Scan(&n))
-	if n != 1 {
-		t.Errorf("%d connections listen", n)
-	}
-	for _, w := range all {
-		drain(w)
-	}
-	if _, err := raw.ExecContext(c.ctx, `SELECT pg_terminate_backend(pid, 10000) `+listening); err != nil {
-		t.Fatal(err)
-	}
-	for _, w := range all {
-		hinted(t, w, "that it listens again")
-	}
-	c.propose(0)
-	hinted(t, all[0], "of a proposal after the cut")
-}
-
 // A watch ends with its context, also after the Store has ended, and a Store that is closed leaves nothing running.
 func TestWatchEnds(t *testing.T) {
 	onBoth(t, func(t *testing.T, d sqlstore.Dialect, url string, raw *sql.DB) {

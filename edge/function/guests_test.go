@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -30,7 +31,7 @@ func build(example, command string) ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	out := filepath.Join(dir, "hello.wasm")
-	cmd := exec.Command("bash", "-c", command, out)
+	cmd := exec.Command("sh", "-c", command, out)
 	cmd.Dir = "../../examples/functions/" + example
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return nil, &buildError{example, string(text), err}
@@ -47,14 +48,17 @@ func (e *buildError) Error() string {
 	return "build examples/functions/" + e.example + " (hack/need.sh clang installs what the one in C needs): " + e.err.Error() + "\n" + e.text
 }
 
-var guests = []struct {
+type exampleGuest struct {
 	name  string
 	build func() ([]byte, error)
 	want  string
-}{
-	{"Go", goGuest, "Hello, edge!\nPOST / with 100000 bytes\n"},
-	{"C", cGuest, "Hello, edge!\n"},
 }
+
+// The C example needs clang, so it belongs to the integration suite.
+var guests = []exampleGuest{suite.Pick(
+	exampleGuest{"Go", goGuest, "Hello, edge!\nPOST / with 100000 bytes\n"},
+	exampleGuest{"C", cGuest, "Hello, edge!\n"},
+)}
 
 func TestGuests(t *testing.T) {
 	e := newEngine(t, Config{})

@@ -68,21 +68,6 @@ func newClient(t testing.TB, addr, token string, each bool) *api.Client {
 	return c
 }
 
-// pick chooses where a request goes: to one process, or to a balancer that loses answers, by which the second sending
-// of a deed reaches another process than the first. Without random it is one that loses nothing. The request is over
-// when end is called.
-func (p *plane) pick(random *rand.Rand) (c *api.Client, end func()) {
-	switch {
-	case random == nil:
-		return p.steady, func() {}
-	case random.IntN(2) == 0:
-		return p.lossy, func() {}
-	}
-	m := p.members[random.IntN(len(p.members))]
-	m.deeds.Add(1)
-	return m.client, func() { m.deeds.Add(-1) }
-}
-
 // addNode starts a node that polls through the balancer.
 func (p *plane) addNode(name string) *edgeNode {
 	p.t.Helper()

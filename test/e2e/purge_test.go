@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
@@ -175,16 +176,13 @@ func (f *purgeFleet) done(id string) {
 // TestPurge purges in every way through two control planes, of nodes that are up, that are suspended, and while the control planes die.
 func TestPurge(t *testing.T) {
 	t.Parallel()
-	for _, db := range []struct {
-		name string
-		url  func(testing.TB) string
-	}{
-		{"SQLite", func(testing.TB) string { return "" }},
-		{"Postgres", testpg.URL},
-	} {
-		t.Run(db.name, func(t *testing.T) {
+	for database, newURL := range suite.Databases(map[string]func(testing.TB) string{
+		"SQLite":   func(testing.TB) string { return "" },
+		"Postgres": testpg.URL,
+	}) {
+		t.Run(database, func(t *testing.T) {
 			t.Parallel()
-			f := newPurgeFleet(t, db.url(t), 2, 3)
+			f := newPurgeFleet(t, newURL(t), 2, 3)
 			before := f.cached()
 			f.wantChanged("nothing", before)
 			for _, row := range []struct {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -37,16 +38,13 @@ func (f *fleet) trustedBy(key seal.SigningKey, want string) {
 // switches, what is live is sealed anew, the old key is dropped. At no moment does a node refuse anything.
 func TestKeyRotation(t *testing.T) {
 	t.Parallel()
-	for _, db := range []struct {
-		name string
-		url  func(t *testing.T) string
-	}{
-		{"SQLite", func(*testing.T) string { return "" }},
-		{"Postgres", func(t *testing.T) string { return testpg.URL(t) }},
-	} {
-		t.Run(db.name, func(t *testing.T) {
+	for database, newURL := range suite.Databases(map[string]func(testing.TB) string{
+		"SQLite":   func(testing.TB) string { return "" },
+		"Postgres": testpg.URL,
+	}) {
+		t.Run(database, func(t *testing.T) {
 			t.Parallel()
-			f := newFleet(t, db.url(t), 3)
+			f := newFleet(t, newURL(t), 3)
 			f.gdn("zone", "create", "example.com")
 			f.gdn("record", "add", "example.com", "v", "TXT", "one")
 			f.gdn("apply", "-m", "one", "--wait")

@@ -33,7 +33,7 @@ func (w *world) armed(t *testing.T, p failpoint.Point, action, database string, 
 }
 
 // bootstraps ends gdn migrate between its steps; run again it makes what is missing, once.
-func (w *world) bootstraps(t *testing.T, url func(*testing.T) string) {
+func (w *world) bootstraps(t *testing.T, url func(testing.TB) string) {
 	args := []string{"migrate", "--bootstrap-operator", "op@example.com", "--workspace", "Amthal Group"}
 	for _, p := range []failpoint.Point{
 		failpoint.Migrated, failpoint.BootstrapPlan, failpoint.BootstrapWorkspace, failpoint.BootstrapUser, failpoint.BootstrapMembership,
@@ -70,9 +70,9 @@ func (w *world) bootstraps(t *testing.T, url func(*testing.T) string) {
 }
 
 // backups ends gdn backup and gdn restore between their steps: the file, and the database, is whole or not there.
-func (w *world) backups(t *testing.T, url func(*testing.T) string) {
+func (w *world) backups(t *testing.T, url func(testing.TB) string) {
 	sqlite := strings.HasPrefix(w.database, "sqlite:")
-	fresh := func(t *testing.T) string {
+	fresh := func(testing.TB) string {
 		if sqlite {
 			return "sqlite:" + filepath.Join(t.TempDir(), "restored.db")
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
@@ -60,16 +61,13 @@ func TestPlainBuildHasNone(t *testing.T) {
 func TestEveryPoint(t *testing.T) {
 	// These are of one database alone.
 	elsewhere := map[string]failpoint.Point{"SQLite": failpoint.Restored, "Postgres": failpoint.FileCleared}
-	for _, db := range []struct {
-		name string
-		url  func(t *testing.T) string
-	}{
-		{"SQLite", func(*testing.T) string { return "" }},
-		{"Postgres", func(t *testing.T) string { return testpg.URL(t) }},
-	} {
-		t.Run(db.name, func(t *testing.T) {
+	for database, newURL := range suite.Databases(map[string]func(testing.TB) string{
+		"SQLite":   func(testing.TB) string { return "" },
+		"Postgres": testpg.URL,
+	}) {
+		t.Run(database, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, db.url(t))
+			w := newWorld(t, newURL(t))
 			failed := map[failpoint.Point]bool{}
 			for _, d := range w.deeds() {
 				for _, p := range d.points {
@@ -85,11 +83,11 @@ func TestEveryPoint(t *testing.T) {
 					}
 				}
 			}
-			w.bootstraps(t, db.url)
-			w.backups(t, db.url)
+			w.bootstraps(t, newURL)
+			w.backups(t, newURL)
 			for _, p := range failpoint.All() {
 				// Those of rollouts have their tests in control.
-				if !w.reached[p] && p != elsewhere[db.name] && !slices.Contains(failpoint.OfRollouts(), p) {
+				if !w.reached[p] && p != elsewhere[database] && !slices.Contains(failpoint.OfRollouts(), p) {
 					t.Errorf("%s was never reached", p)
 				}
 			}

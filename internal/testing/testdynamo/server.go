@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
 
@@ -35,6 +36,9 @@ type Server struct {
 // Start fetches the server if this user's cache does not have it, and returns when it answers. The caller must Stop it;
 // should this process die first, the server ends with it (on Linux).
 func Start(ctx context.Context) (*Server, error) {
+	if err := suite.Require("DynamoDB Local"); err != nil {
+		return nil, err
+	}
 	java, err := exec.LookPath("java")
 	if err != nil {
 		return nil, errors.New("java is not installed: apt-get install openjdk-17-jre-headless")

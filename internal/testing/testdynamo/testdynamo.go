@@ -14,6 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
 // EnvURL names the environment variable that holds the URL of a running DynamoDB Local. Tests then make their
@@ -52,6 +54,9 @@ var shared struct {
 // may call it.
 func URL(t testing.TB) string {
 	t.Helper()
+	if err := suite.Require("DynamoDB Local"); err != nil {
+		t.Fatal(err)
+	}
 	if url := os.Getenv(EnvURL); url != "" {
 		return url
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
 
@@ -45,6 +46,9 @@ func find() (string, error) {
 // program the test fails.
 func Start(t testing.TB, config ...string) *Broker {
 	t.Helper()
+	if err := suite.Require("Mosquitto"); err != nil {
+		t.Fatal(err)
+	}
 	program, err := find()
 	if err != nil {
 		t.Fatal("mosquitto is not installed: run hack/need.sh mosquitto")

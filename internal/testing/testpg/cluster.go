@@ -18,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
 // ErrNotInstalled says what to install.
@@ -44,6 +46,9 @@ type Cluster struct {
 // root too, where the server runs as the user postgres. The caller must Stop it; should this process die
 // first, the server ends with it (on Linux).
 func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
+	if err := suite.Require("PostgreSQL"); err != nil {
+		return nil, err
+	}
 	bin, err := binaries()
 	if err != nil {
 		return nil, err

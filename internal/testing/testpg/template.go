@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
 // Template is a database of which tests get copies: what it takes long to prepare is prepared once in a process. It stays
@@ -31,6 +33,9 @@ func (m *Template) URL(t testing.TB) string {
 
 func (m *Template) prepared(t testing.TB) string {
 	t.Helper()
+	if err := suite.Require("PostgreSQL"); err != nil {
+		t.Fatal(err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.name != "" {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
 // EnvURL names the environment variable that holds a superuser's URL of a running private cluster. Tests
@@ -55,6 +57,9 @@ func URL(t testing.TB) string {
 // create makes a database as URL does, a copy of template unless that is empty.
 func create(t testing.TB, template string) string {
 	t.Helper()
+	if err := suite.Require("PostgreSQL"); err != nil {
+		t.Fatal(err)
+	}
 	server := os.Getenv(EnvURL)
 	if server == "" {
 		ctx, cancel := context.WithTimeout(t.Context(), startTimeout)

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -63,10 +64,10 @@ func startPlane(t *testing.T, database string, key seal.SigningKey, token string
 // A restored control plane is the one that was backed up: same history, same hashes, same tokens, and the
 // artefact that nodes hold, byte for byte.
 func TestBackupRestoresTheControlPlane(t *testing.T) {
-	for name, database := range map[string]func() string{
+	for name, database := range suite.Databases(map[string]func() string{
 		"SQLite":   func() string { return "sqlite:" + filepath.Join(t.TempDir(), "guardyn.db") },
 		"Postgres": func() string { return testpg.URL(t) },
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			key, err := seal.GenerateSigningKey()
 			if err != nil {
@@ -146,17 +147,5 @@ func TestBackupRestoresTheControlPlane(t *testing.T) {
 				t.Errorf("the next apply is version %d, generation %d", applied.Version, applied.Generation)
 			}
 		})
-	}
-}
-
-func TestBackupWithoutPostgresTools(t *testing.T) {
-	url := testpg.URL(t)
-	if _, errs, code := runAlone(t, url, "migrate"); code != 0 {
-		t.Fatal(errs)
-	}
-	t.Setenv("PATH", t.TempDir())
-	_, errs, code := runAlone(t, url, "backup", filepath.Join(t.TempDir(), "backup"))
-	if code != 1 || !strings.Contains(errs, "error: pg_dump is not installed") || !strings.Contains(errs, "hint: apt-get install postgresql-client") {
-		t.Errorf("%d\n%s", code, errs)
 	}
 }

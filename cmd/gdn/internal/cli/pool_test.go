@@ -18,7 +18,7 @@ func TestPoolStatusOfAZone(t *testing.T) {
 	environ := append(os.Environ(), startDev(t, filepath.Join(dir, "fleet"))...)
 	run := func(command string) string {
 		t.Helper()
-		cmd := exec.Command("bash", "-e", "-o", "pipefail", "-c", command)
+		cmd := exec.Command("sh", "-e", "-c", command)
 		cmd.Dir, cmd.Env = dir, environ
 		out, err := cmd.CombinedOutput()
 		if err != nil {

@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,9 +17,10 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
-// TestMain lets the test binary be gdn. Scripts and documents ask nodes with curl and dig, which hack/need.sh installs.
+// TestMain lets scripts run the test binary as gdn.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"gdn": gdn, "wat": assemble})
 }
@@ -91,10 +94,28 @@ func readEnviron(t testing.TB, path string) []string {
 	return env
 }
 
+// scripts returns the scripts in dir that belong to the current suite. Those that run curl or dig
+// are integration tests.
+func scripts(t *testing.T, dir string) []string {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(dir, "*.txtar"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	external := regexp.MustCompile(`(?m)^[^#\n]*\b(curl|dig) `)
+	return slices.DeleteFunc(paths, func(path string) bool {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return external.Match(text) != suite.Integration
+	})
+}
+
 // TestScripts runs each script of testdata/script against a fleet of its own.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Files:               scripts(t, "testdata/script"),
 		RequireUniqueNames:  true,
 		RequireExplicitExec: false,
 		Setup: func(e *testscript.Env) error {
@@ -109,7 +130,7 @@ func TestScripts(t *testing.T) {
 
 // TestAlone runs the scripts of testdata/alone, which need no fleet.
 func TestAlone(t *testing.T) {
-	testscript.Run(t, testscript.Params{Dir: "testdata/alone", RequireUniqueNames: true, Cmds: commands})
+	testscript.Run(t, testscript.Params{Files: scripts(t, "testdata/alone"), RequireUniqueNames: true, Cmds: commands})
 }
 
 var commands = map[string]func(ts *testscript.TestScript, neg bool, args []string){

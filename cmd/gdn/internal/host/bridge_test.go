@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	bridgehost "github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
@@ -127,12 +128,12 @@ const (
 // TestBridgeCohorts runs whole cohorts of real hosts over real stores: a change by any member, one that is taken back, one that is
 // refused.
 func TestBridgeCohorts(t *testing.T) {
-	for name, stores := range map[string]func(t *testing.T) (source, store string){
+	for name, stores := range suite.Databases(map[string]func(t *testing.T) (source, store string){
 		"Postgres": func(t *testing.T) (string, string) { u := testpg.URL(t); return u, u },
 		"SQLite and files": func(t *testing.T) (string, string) {
 			return "", "sqlite:" + filepath.Join(t.TempDir(), "rollouts.db")
 		},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			src, store := stores(t)
 			if err := host.MigrateBridge(t.Context(), src, store); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -52,10 +53,10 @@ func TestControlGivesTheLeaseBack(t *testing.T) {
 
 // A backup has the rollouts and the cohort, and a control plane starts on what was restored from it.
 func TestRolloutsAreRestored(t *testing.T) {
-	for name, url := range map[string]func(t *testing.T) string{
+	for name, url := range suite.Databases(map[string]func(t *testing.T) string{
 		"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "guardyn.db") },
 		"postgres": func(t *testing.T) string { return testpg.URL(t) },
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cfg := controlConfig(t)

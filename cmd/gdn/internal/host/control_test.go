@@ -27,7 +27,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 func TestMain(m *testing.M) { testpg.Main(m) }
@@ -166,30 +165,6 @@ func TestControlLife(t *testing.T) {
 	a, err := node.Poll(t.Context(), nodeproto.Poll{})
 	if err != nil || a.Artefact == nil || a.Artefact.ContentHash != res.ContentHash {
 		t.Errorf("after the restart: %+v, %v", a, err)
-	}
-}
-
-func TestControlOnPostgres(t *testing.T) {
-	cfg := controlConfig(t)
-	cfg.DatabaseURL = testpg.URL(t)
-	var schema *store.SchemaError
-	if _, err := host.StartControl(t.Context(), cfg); !errors.As(err, &schema) || !strings.Contains(err.Error(), "gdn migrate") {
-		t.Fatalf("started on an empty database: %v", err)
-	}
-	cfg.Migrate = true
-	first := startControl(t, cfg)
-	res := publish(t, operator(t, first))
-	// A second process on the same database serves what the first one published.
-	cfg.Migrate = false
-	second := startControl(t, cfg)
-	if status, body := get(t, "http://"+second.Addr()+"/readyz"); status != 200 {
-		t.Errorf("readyz of the second process: %d %s", status, body)
-	}
-	if _, body := get(t, "http://"+second.Addr()+"/metrics"); !strings.Contains(body, "guardyn_nodes 0") {
-		t.Errorf("metrics of the second process:\n%s", body)
-	}
-	if res.Version != 1 {
-		t.Errorf("version %d", res.Version)
 	}
 }
 

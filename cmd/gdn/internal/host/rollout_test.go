@@ -15,6 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -234,7 +235,7 @@ func origin(t *testing.T, page string) string {
 
 // Three nodes take changes over together, without and with a window, and back when one does not work.
 func TestRollouts(t *testing.T) {
-	for _, db := range []string{"sqlite", "postgres"} {
+	for _, db := range []string{suite.Pick("sqlite", "postgres")} {
 		t.Run(db, func(t *testing.T) {
 			t.Parallel()
 			cfg := controlConfig(t)

@@ -1,0 +1,6 @@
+//go:build integration
+
+package suite
+
+// Integration reports whether the integration build tag is set.
+const Integration = true
