@@ -79,7 +79,7 @@ say 'A coordinated rollout: every member tries the change and confirms it'
 document 1 gdn-plant 'payload.c > 50.0' >"$data/warmer.yaml"
 run gdn bridge plan "$data/warmer.yaml"
 want 'live-safe'
-want '2 go on'
+want '2 unchanged'
 run gdn bridge put "$data/warmer.yaml"
 want 'saved version 2'
 for url in "${urls[@]}"; do

@@ -88,7 +88,7 @@ func TestIntegrationBridgeDeaths(t *testing.T) {
 	}
 	for _, m := range c.members {
 		<-m.ended
-		if code := m.cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(m.output.String(), "the document is gone from the source") {
+		if code := m.cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(m.output.String(), "the document was deleted from the source") {
 			t.Errorf("%s ended with %d", m.id, code)
 		}
 		m.start()
@@ -188,7 +188,7 @@ func TestIntegrationBridgeAway(t *testing.T) {
 	}
 	c.await("members say that it is away", func() error {
 		for _, m := range c.members {
-			if s := m.status(); !s.Ready || !strings.Contains(strings.Join(s.Degraded, "\n"), "session cloud: it is not connected") {
+			if s := m.status(); !s.Ready || !strings.Contains(strings.Join(s.Degraded, "\n"), "session cloud: not connected") {
 				return fmt.Errorf("%s is ready %v, degraded by %q", m.id, s.Ready, s.Degraded)
 			}
 		}

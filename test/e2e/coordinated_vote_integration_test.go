@@ -186,7 +186,7 @@ func (c *cohortFleet) fails() func([]sample) {
 	c.breaks.Store(strconv.Itoa(c.mark))
 	r := c.propose("--confirm-window", "1m", "--soak", "20s", "--margin", "5%")
 	ended := c.ends(r.ID, exitReverted)
-	if !strings.Contains(ended.Reason, "were answered 5xx") || !ended.DecidedAt.Before(ended.ConfirmDeadline) {
+	if !strings.Contains(ended.Reason, "requests returned 5xx") || !ended.DecidedAt.Before(ended.ConfirmDeadline) {
 		c.t.Errorf("reverted at %s, D %s: %s", ended.DecidedAt, ended.ConfirmDeadline, ended.Reason)
 	}
 	c.settled()

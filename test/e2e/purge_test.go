@@ -206,7 +206,7 @@ func TestPurge(t *testing.T) {
 			before = f.cached()
 			f.signal(f.nodes[0], syscall.SIGSTOP)
 			out := f.refused("purge", "purge.test", "--all", "--wait", "--timeout", "2s")
-			if !strings.Contains(out, "1 of 3 nodes have not done it: edge-1") {
+			if !strings.Contains(out, "1 of 3 nodes have not applied the purge: edge-1") {
 				t.Errorf("with a node that stands still: %s", out)
 			}
 			f.signal(f.nodes[0], syscall.SIGCONT)

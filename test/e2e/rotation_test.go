@@ -74,7 +74,7 @@ func TestKeyRotation(t *testing.T) {
 			f.control.kill()
 			f.key = next
 			f.startControl()
-			if out := f.gdn("keys", "check"); !strings.Contains(out, "key "+string(next.ID())+"; what is live is sealed with "+string(before.ID())) {
+			if out := f.gdn("keys", "check"); !strings.Contains(out, "key "+string(next.ID())+"; the live snapshot is signed with "+string(before.ID())) {
 				t.Errorf("after the switch:\n%s", out)
 			}
 			f.unrefused()
@@ -84,7 +84,7 @@ func TestKeyRotation(t *testing.T) {
 				t.Errorf("reseal:\n%s", out)
 			}
 			f.serving(3)
-			if out := f.gdn("keys", "check"); !strings.Contains(out, "what is live is sealed with it") {
+			if out := f.gdn("keys", "check"); !strings.Contains(out, "the live snapshot is signed with it") {
 				t.Errorf("after the reseal:\n%s", out)
 			}
 			f.unrefused()
@@ -103,7 +103,7 @@ func TestKeyRotation(t *testing.T) {
 
 			// A version from before the rotation is still one to go back to: it is sealed anew.
 			out := f.gdn("rollback", "1", "--accept-disruption", "--wait")
-			if !strings.Contains(out, "✓ rolled back to v1 (generation 4) — 1 zone(s)") || !strings.Contains(out, "sealed anew") {
+			if !strings.Contains(out, "✓ rolled back to v1 (generation 4) — 1 zone(s)") || !strings.Contains(out, "re-signed with the current key") {
 				t.Errorf("rollback:\n%s", out)
 			}
 			f.serving(1)
@@ -144,7 +144,7 @@ func TestRestoreAndRecover(t *testing.T) {
 	if warned := f.gdnBoth("plan"); !strings.Contains(warned, "which the database does not contain") {
 		t.Errorf("plan:\n%s", warned)
 	}
-	if list := f.gdnBoth("node", "list"); !strings.Contains(list, " AHEAD ") || !strings.Contains(list, "nothing is signed until gdn recover --bump-epoch") {
+	if list := f.gdnBoth("node", "list"); !strings.Contains(list, " AHEAD ") || !strings.Contains(list, "publishing is blocked until you run gdn recover --bump-epoch") {
 		t.Errorf("node list:\n%s", list)
 	}
 	refused := f.refused("apply", "--accept-disruption")

@@ -49,7 +49,7 @@ func (w *world) bootstraps(t *testing.T, url func(testing.TB) string) {
 			if out, err := w.run(database, "", args...); err != nil || !strings.Contains(out, "GUARDYN_TOKEN=") {
 				t.Fatalf("migrate again: %v\n%s", err, out)
 			}
-			if out, err := w.run(database, "", args...); err == nil || !strings.Contains(out, "there is an operator already") {
+			if out, err := w.run(database, "", args...); err == nil || !strings.Contains(out, "an operator already exists") {
 				t.Errorf("migrate a third time: %v\n%s", err, out)
 			}
 			db, err := store.Open(t.Context(), database)

@@ -58,13 +58,13 @@ func TestReports(t *testing.T) {
 		{
 			"wrk lost connections", parseWrk, wrkReport + "  Socket errors: connect 0, read 3, write 0, timeout 0\n",
 			load{},
-			"errors of connections",
+			"socket errors",
 		},
-		{"wrk got nothing", parseWrk, strings.Replace(wrkReport, "190400 requests", "0 requests", 1), load{}, "nothing was answered"},
+		{"wrk got nothing", parseWrk, strings.Replace(wrkReport, "190400 requests", "0 requests", 1), load{}, "no request completed"},
 		{"wrk without a distribution", parseWrk, strings.Replace(wrkReport, "99%  ", "98%  ", 1), load{}, "no 99th percentile"},
 		{"h2load", parseH2load, h2loadReport, load{answered: 36100, perSecond: 12033.33}, ""},
 		{"h2load failed", parseH2load, strings.Replace(h2loadReport, "0 failed", "9 failed", 1), load{}, "9 requests failed"},
-		{"h2load was answered with errors", parseH2load, strings.Replace(h2loadReport, "0 5xx", "8 5xx", 1), load{}, "answers with an error"},
+		{"h2load was answered with errors", parseH2load, strings.Replace(h2loadReport, "0 5xx", "8 5xx", 1), load{}, "reported error responses"},
 		{"dnsperf", parseDNSPerf, dnsperfReport, load{answered: 345120, perSecond: 172524.546256}, ""},
 		{"dnsperf lost too much", parseDNSPerf, strings.Replace(dnsperfReport, "lost:         3 ", "lost:         3000 ", 1), load{}, "3000 of 345120 queries lost"},
 		{
@@ -72,7 +72,7 @@ func TestReports(t *testing.T) {
 			load{},
 			"other than NOERROR",
 		},
-		{"no report", parseDNSPerf, "", load{}, "the report has nothing like"},
+		{"no report", parseDNSPerf, "", load{}, "the report has no match for"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := test.parse(test.report)
