@@ -10,7 +10,7 @@ import (
 )
 
 var artefactClauses = []clause{
-	{name: "Get returns what was put, to every process", run: func(c *cohort) {
+	{name: "Get returns the stored bytes to every process", run: func(c *cohort) {
 		want := []byte("line\r\n\x00\xff ✓")
 		c.ok(c.Artefacts.Put(c.ctx, "test:1", want))
 		c.ok(c.Artefacts.Put(c.ctx, longDigest, []byte("long")))
@@ -24,12 +24,12 @@ var artefactClauses = []clause{
 			}
 		}
 	}},
-	{name: "Get of what was not put is ErrNoArtefact", run: func(c *cohort) {
+	{name: "Get of an unknown digest returns ErrNoArtefact", run: func(c *cohort) {
 		c.ok(c.Artefacts.Put(c.ctx, "test:1", []byte("x")))
 		_, err := c.Artefacts.Get(c.ctx, "test:2")
 		c.is(err, barrier.ErrNoArtefact)
 	}},
-	{name: "Put of what is there already is a success", run: func(c *cohort) {
+	{name: "Put is idempotent", run: func(c *cohort) {
 		for range 3 {
 			c.ok(c.Artefacts.Put(c.ctx, "test:1", []byte("x")))
 		}
@@ -42,7 +42,7 @@ var artefactClauses = []clause{
 		}
 		c.holds("test:1", []byte("first"))
 	}},
-	{name: "bytes belong to the caller", run: func(c *cohort) {
+	{name: "Put and Get copy the bytes", run: func(c *cohort) {
 		given := []byte("given")
 		c.ok(c.Artefacts.Put(c.ctx, "test:1", given))
 		given[0] = 'G'
@@ -53,7 +53,7 @@ var artefactClauses = []clause{
 		}
 		c.holds("test:1", []byte("given"))
 	}},
-	{name: "takes 0 to MaxArtefactBytes bytes", run: func(c *cohort) {
+	{name: "accepts 0 to MaxArtefactBytes bytes", run: func(c *cohort) {
 		largest := make([]byte, barrier.MaxArtefactBytes+1)
 		random := rand.NewChaCha8([32]byte{1})
 		random.Read(largest)
@@ -66,12 +66,12 @@ var artefactClauses = []clause{
 		c.ok(c.Artefacts.Put(c.ctx, "test:empty", nil))
 		c.holds("test:empty", nil)
 	}},
-	{name: "Put under a digest that is none is ErrInvalid", run: func(c *cohort) {
+	{name: "Put with an invalid digest returns ErrInvalid", run: func(c *cohort) {
 		for _, d := range []barrier.Digest{"", "no scheme", ":", "test:", longDigest + "d"} {
 			c.is(c.Artefacts.Put(c.ctx, d, []byte("x")), barrier.ErrInvalid)
 		}
 	}},
-	{name: "Puts of the same bytes at once all succeed", run: func(c *cohort) {
+	{name: "concurrent Puts of the same bytes all succeed", run: func(c *cohort) {
 		want := bytes.Repeat([]byte("0123456789abcdef"), 1<<14)
 		errs := c.race(6, func(h Handles, i int) error { return h.Artefacts.Put(c.ctx, "test:1", want) })
 		for _, err := range errs {
@@ -138,7 +138,7 @@ var durableClauses = []clause{
 			c.Errorf("token = %d after %d: tokens must keep increasing after a release", next.Token, l.Token)
 		}
 	}},
-	{name: "two cohorts know nothing of each other", run: func(c *cohort) {
+	{name: "cohorts are isolated", run: func(c *cohort) {
 		other := c.another()
 		ms := c.members(2)
 		ro, _ := c.commit(ms, window)

@@ -7,7 +7,7 @@ import (
 )
 
 var claimClauses = []clause{
-	{name: "makes the token the one whose decisions count", run: func(c *cohort) {
+	{name: "authorizes the token to decide", run: func(c *cohort) {
 		ms := c.members(1)
 		c.ok(c.Store.Claim(c.ctx, 7))
 		if row := c.row(); row.Claim != 7 {
@@ -22,7 +22,7 @@ var claimClauses = []clause{
 		}
 		c.ok(c.Store.Commit(c.ctx, ro.Ref, 9))
 	}},
-	{name: "takes up a rollout that is proposed", run: func(c *cohort) {
+	{name: "moves a proposed rollout to staging", run: func(c *cohort) {
 		c.members(1)
 		first := c.propose()
 		c.ok(c.Store.Claim(c.ctx, 1))
@@ -39,7 +39,7 @@ var claimClauses = []clause{
 			c.Errorf("state = %s with claim %d, want staging with 1", row.Rollout.State, row.Claim)
 		}
 	}},
-	{name: "again is a success without effect", run: func(c *cohort) {
+	{name: "is idempotent", run: func(c *cohort) {
 		ms := c.members(1)
 		c.ok(c.Store.Claim(c.ctx, 3))
 		c.idle(func() error { return c.Store.Claim(c.ctx, 3) })
@@ -51,16 +51,16 @@ var claimClauses = []clause{
 		_, t := c.commit(ms, window)
 		c.idle(func() error { return c.Store.Claim(c.ctx, t) })
 	}},
-	{name: "with a lower token is ErrFenced", run: func(c *cohort) {
+	{name: "with a lower token returns ErrFenced", run: func(c *cohort) {
 		c.members(1)
 		c.ok(c.Store.Claim(c.ctx, 5))
 		c.propose()
 		c.refused(barrier.ErrFenced, func() error { return c.Store.Claim(c.ctx, 4) })
 	}},
-	{name: "with token 0 is ErrInvalid", run: func(c *cohort) {
+	{name: "with token 0 returns ErrInvalid", run: func(c *cohort) {
 		c.refused(barrier.ErrInvalid, func() error { return c.Store.Claim(c.ctx, 0) })
 	}},
-	{name: "leaves a rollout on trial, and one that is decided, as they are", run: func(c *cohort) {
+	{name: "does not change a trial or a decided rollout", run: func(c *cohort) {
 		ms := c.members(1)
 		for _, changes := range [][]func(*barrier.Proposal){nil, {window}} {
 			c.commit(ms, changes...)
@@ -90,7 +90,7 @@ var commitClauses = []clause{
 		c.between(before, got.CommittedAt, after)
 		c.between(before, got.DecidedAt, after)
 	}},
-	{name: "with a window stamps D and leaves the pointer", run: func(c *cohort) {
+	{name: "with a window sets the confirm deadline and does not move the pointer", run: func(c *cohort) {
 		ms := c.members(3)
 		ro, _ := c.commit(ms, window)
 		row := c.row()
@@ -98,7 +98,7 @@ var commitClauses = []clause{
 			c.Errorf("row: %s", show(row))
 		}
 	}},
-	{name: "without all votes is ErrBarrier", run: func(c *cohort) {
+	{name: "without all votes returns ErrBarrier", run: func(c *cohort) {
 		ms := c.members(3)
 		ro := c.propose()
 		t := c.claim()
@@ -108,7 +108,7 @@ var commitClauses = []clause{
 		}
 		c.ok(c.Store.Commit(c.ctx, ro.Ref, t))
 	}},
-	{name: "with a Nack is ErrBarrier", run: func(c *cohort) {
+	{name: "with a Nack returns ErrBarrier", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()
 		t := c.claim()
@@ -116,7 +116,7 @@ var commitClauses = []clause{
 		c.ok(nackVote(c, ro.Ref, ms[1]))
 		c.refused(barrier.ErrBarrier, func() error { return c.Store.Commit(c.ctx, ro.Ref, t) })
 	}},
-	{name: "of members that built different things is ErrBarrier", run: func(c *cohort) {
+	{name: "with different build digests returns ErrBarrier", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()
 		t := c.claim()
@@ -132,14 +132,14 @@ var commitClauses = []clause{
 		c.ack(ro, ms[0])
 		c.refused(barrier.ErrBarrier, func() error { return c.Store.Commit(c.ctx, ro.Ref, t) })
 	}},
-	{name: "of a rollout that was not taken up is ErrBarrier", run: func(c *cohort) {
+	{name: "of an unclaimed rollout returns ErrBarrier", run: func(c *cohort) {
 		ms := c.members(1)
 		t := c.claim()
 		ro := c.propose()
 		c.ack(ro, ms...)
 		c.refused(barrier.ErrBarrier, func() error { return c.Store.Commit(c.ctx, ro.Ref, t) })
 	}},
-	{name: "after the deadline is ErrLate", waits: true, run: func(c *cohort) {
+	{name: "after the deadline returns ErrLate", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		c.growing(func(d time.Duration) bool {
 			ro := c.propose(func(p *barrier.Proposal) { p.Deadline = d })
@@ -155,7 +155,7 @@ var commitClauses = []clause{
 			return true
 		})
 	}},
-	{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
+	{name: "on any rollout except the newest returns ErrUnknown", run: func(c *cohort) {
 		ms := c.members(1)
 		c.claim()
 		c.refused(barrier.ErrUnknown, func() error { return c.Store.Commit(c.ctx, barrier.Ref{ID: "none", Generation: 1}, 1) })
@@ -167,7 +167,7 @@ var commitClauses = []clause{
 			c.refused(barrier.ErrUnknown, func() error { return c.Store.Commit(c.ctx, r, t) })
 		}
 	}},
-	{name: "after another decision is a DecidedError that tells it", run: func(c *cohort) {
+	{name: "after another decision returns a DecidedError with the outcome", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		t := c.claim()
@@ -191,14 +191,14 @@ var commitClauses = []clause{
 		c.ok(err)
 		c.refused(barrier.ErrDecided, delayed)
 	}},
-	{name: "again is a success without effect", run: func(c *cohort) {
+	{name: "is idempotent", run: func(c *cohort) {
 		ms := c.members(2)
 		for _, changes := range [][]func(*barrier.Proposal){nil, {window}} {
 			ro, t := c.commit(ms, changes...)
 			c.idle(func() error { return c.Store.Commit(c.ctx, ro.Ref, t) })
 		}
 	}},
-	{name: "of a deposed coordinator that comes late is ErrFenced", run: func(c *cohort) {
+	{name: "delayed until the coordinator is replaced returns ErrFenced", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		t := c.claim()
@@ -210,14 +210,14 @@ var commitClauses = []clause{
 }
 
 var abortClauses = []clause{
-	{name: "decides against a rollout that is proposed", run: func(c *cohort) {
+	{name: "ends a proposed rollout", run: func(c *cohort) {
 		c.members(1)
 		ro := c.propose()
 		before := c.row()
 		c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("ann"), "a typing error"))
 		c.aborted(before, ro, "operator ann", "a typing error")
 	}},
-	{name: "decides against a rollout that is staging", run: func(c *cohort) {
+	{name: "ends a staging rollout", run: func(c *cohort) {
 		ms := c.members(2)
 		c.commit(ms)
 		ro := c.propose()
@@ -227,7 +227,7 @@ var abortClauses = []clause{
 		c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByClaim(t), "refused by member-0001"))
 		c.aborted(before, ro, barrier.ByClaim(t).String(), "refused by member-0001")
 	}},
-	{name: "without the claim is ErrFenced", run: func(c *cohort) {
+	{name: "without the claim returns ErrFenced", run: func(c *cohort) {
 		c.members(1)
 		ro := c.propose()
 		t := c.claim()
@@ -237,7 +237,7 @@ var abortClauses = []clause{
 		c.claim()
 		c.refused(barrier.ErrFenced, func() error { return c.Store.Abort(c.ctx, ro.Ref, barrier.ByClaim(t), "no") })
 	}},
-	{name: "by a member, by nobody or by two is ErrInvalid", run: func(c *cohort) {
+	{name: "by a member or without exactly one authority returns ErrInvalid", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		t := c.claim()
@@ -245,7 +245,7 @@ var abortClauses = []clause{
 			c.refused(barrier.ErrInvalid, func() error { return c.Store.Abort(c.ctx, ro.Ref, by, "no") })
 		}
 	}},
-	{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
+	{name: "on any rollout except the newest returns ErrUnknown", run: func(c *cohort) {
 		ms := c.members(1)
 		c.refused(barrier.ErrUnknown, func() error {
 			return c.Store.Abort(c.ctx, barrier.Ref{ID: "none", Generation: 1}, barrier.ByOperator("ann"), "no")
@@ -255,7 +255,7 @@ var abortClauses = []clause{
 		c.propose()
 		c.refused(barrier.ErrUnknown, delayed)
 	}},
-	{name: "after another decision is a DecidedError that tells it", run: func(c *cohort) {
+	{name: "after another decision returns a DecidedError with the outcome", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms)
 		abort := func() error { return c.Store.Abort(c.ctx, ro.Ref, barrier.ByClaim(t), "no") }
@@ -265,7 +265,7 @@ var abortClauses = []clause{
 		c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "failed"))
 		c.tells(c.refused(barrier.ErrDecided, abort), ro.Ref, barrier.Reverted, "failed")
 	}},
-	{name: "again is a success without effect, and keeps the first reason", run: func(c *cohort) {
+	{name: "is idempotent and keeps the first reason", run: func(c *cohort) {
 		c.members(1)
 		ro := c.propose()
 		t := c.claim()
@@ -273,7 +273,7 @@ var abortClauses = []clause{
 		c.idle(func() error { return c.Store.Abort(c.ctx, ro.Ref, barrier.ByClaim(t), "first") })
 		c.idle(func() error { return c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("ann"), "second") })
 	}},
-	{name: "has its reason cut at a character", run: func(c *cohort) {
+	{name: "truncates the reason at a character boundary", run: func(c *cohort) {
 		c.members(1)
 		ro := c.propose()
 		c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("ann"), tooLong))

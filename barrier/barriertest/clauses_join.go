@@ -7,7 +7,7 @@ import (
 )
 
 var joinClauses = []clause{
-	{name: "makes the boot the member's process", run: func(c *cohort) {
+	{name: "registers the boot ID", run: func(c *cohort) {
 		reg, err := c.Store.Join(c.ctx, "a", "boot-1", 0)
 		c.ok(err)
 		if want := (barrier.Registration{Boot: "boot-1", Incarnation: 1}); reg != want {
@@ -19,7 +19,7 @@ var joinClauses = []clause{
 			c.Errorf("Look shows %+v, Join returned %+v", v.Registration, reg)
 		}
 	}},
-	{name: "counts the processes and notes the generation", run: func(c *cohort) {
+	{name: "increments the incarnation and records the generation", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		c.join(ms[0])
@@ -27,7 +27,7 @@ var joinClauses = []clause{
 			c.Errorf("registration = %+v, want %+v", ms[0].reg, want)
 		}
 	}},
-	{name: "the same call again is a success without effect", run: func(c *cohort) {
+	{name: "is idempotent", run: func(c *cohort) {
 		m := c.members(1)[0]
 		ro := c.propose()
 		c.ack(ro, m)
@@ -39,7 +39,7 @@ var joinClauses = []clause{
 			return err
 		})
 	}},
-	{name: "with another incarnation is ErrSuperseded", run: func(c *cohort) {
+	{name: "with the wrong incarnation returns ErrSuperseded", run: func(c *cohort) {
 		m := c.members(1)[0]
 		ro := c.propose()
 		c.ack(ro, m)
@@ -50,7 +50,7 @@ var joinClauses = []clause{
 			})
 		}
 	}},
-	{name: "of an old process that comes late changes nothing", run: func(c *cohort) {
+	{name: "ignores a delayed call from an old process", run: func(c *cohort) {
 		first := c.late("Join", func(c *cohort) error {
 			_, err := c.Store.Join(c.ctx, "a", "old", 0)
 			return err
@@ -82,7 +82,7 @@ var joinClauses = []clause{
 		c.join(ms[1])
 		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},
-	{name: "changes the head while a rollout of the member's is open", run: func(c *cohort) {
+	{name: "changes the head while the member is in an open rollout", run: func(c *cohort) {
 		ms := c.members(2)
 		for _, open := range []func(){
 			func() { c.propose() },
@@ -101,7 +101,7 @@ var joinClauses = []clause{
 			}
 		}
 	}},
-	{name: "changes nothing in a rollout that is decided, nor in one of others", run: func(c *cohort) {
+	{name: "does not affect decided or unrelated rollouts", run: func(c *cohort) {
 		ms := c.members(2)
 		c.commit(ms)
 		before := c.row()
@@ -115,7 +115,7 @@ var joinClauses = []clause{
 			c.Errorf("previous = %+v, want %s", open.Previous, before.Rollout.State)
 		}
 	}},
-	{name: "an earlier process's calls are ErrSuperseded", run: func(c *cohort) {
+	{name: "makes an earlier process's calls return ErrSuperseded", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()
 		old := *ms[0]
@@ -137,7 +137,7 @@ var joinClauses = []clause{
 			return c.Store.Revert(c.ctx, ro.Ref, barrier.ByDeadman(old.id, old.boot), "out of time")
 		})
 	}},
-	{name: "takes the longest ids and no longer ones", run: func(c *cohort) {
+	{name: "enforces the ID length limit", run: func(c *cohort) {
 		id := strings.Repeat("x", barrier.MaxIDBytes)
 		_, err := c.Store.Join(c.ctx, barrier.MemberID(id), barrier.BootID(id), 0)
 		c.ok(err)

@@ -10,14 +10,14 @@ import (
 )
 
 var leaseClauses = []clause{
-	{name: "Acquire takes a lease that nobody holds", run: func(c *cohort) {
+	{name: "Acquire takes a free lease", run: func(c *cohort) {
 		l, err := c.Leases.Acquire(c.ctx, "a", time.Minute)
 		c.ok(err)
 		if l.Holder != "a" || l.Token == 0 || l.TTL != time.Minute {
 			c.Errorf("lease = %+v", l)
 		}
 	}},
-	{name: "Acquire of one that is held is a HeldError that names the holder", run: func(c *cohort) {
+	{name: "Acquire of a held lease returns a HeldError that names the holder", run: func(c *cohort) {
 		l := c.acquire("a", barrier.MaxLease)
 		_, err := c.Leases.Acquire(c.ctx, "b", time.Minute)
 		var held *barrier.HeldError
@@ -26,7 +26,7 @@ var leaseClauses = []clause{
 		}
 		c.ok(c.Leases.Renew(c.ctx, l))
 	}},
-	{name: "Acquire by the present holder renews", waits: true, run: func(c *cohort) {
+	{name: "Acquire by the current holder renews", waits: true, run: func(c *cohort) {
 		c.growing(func(d time.Duration) bool {
 			before := c.row()
 			first := c.acquire("a", d)
@@ -49,7 +49,7 @@ var leaseClauses = []clause{
 			return true
 		})
 	}},
-	{name: "Acquire of one whose time is over takes it with a higher token", waits: true, run: func(c *cohort) {
+	{name: "Acquire takes an expired lease with a higher token", waits: true, run: func(c *cohort) {
 		last := c.acquire("a", barrier.MinLease)
 		for i := range 5 {
 			l := c.expired(fmt.Sprintf("holder-%d", i), barrier.MinLease)
@@ -71,7 +71,7 @@ var leaseClauses = []clause{
 			c.release(l)
 		}
 	}},
-	{name: "Renew holds it for another TTL", waits: true, run: func(c *cohort) {
+	{name: "Renew extends the lease by the TTL", waits: true, run: func(c *cohort) {
 		c.growing(func(d time.Duration) bool {
 			l := c.acquire("a", d)
 			got := c.row().Now
@@ -88,7 +88,7 @@ var leaseClauses = []clause{
 			return true
 		})
 	}},
-	{name: "Renew of one that is not the current is ErrLost", run: func(c *cohort) {
+	{name: "Renew of a stale lease returns ErrLost", run: func(c *cohort) {
 		l := c.acquire("a", time.Minute)
 		for _, other := range []barrier.Lease{
 			{Holder: "a", Token: l.Token + 1, TTL: l.TTL},
@@ -98,7 +98,7 @@ var leaseClauses = []clause{
 		}
 		c.ok(c.Leases.Renew(c.ctx, l))
 	}},
-	{name: "Renew of one that was released is ErrLost", run: func(c *cohort) {
+	{name: "Renew of a released lease returns ErrLost", run: func(c *cohort) {
 		l := c.acquire("a", time.Minute)
 		c.release(l)
 		c.is(c.Leases.Renew(c.ctx, l), barrier.ErrLost)
@@ -106,14 +106,14 @@ var leaseClauses = []clause{
 		c.is(c.Leases.Renew(c.ctx, l), barrier.ErrLost)
 		c.ok(c.Leases.Renew(c.ctx, next))
 	}},
-	{name: "Release gives it back at once", run: func(c *cohort) {
+	{name: "Release frees the lease immediately", run: func(c *cohort) {
 		l := c.acquire("a", barrier.MaxLease)
 		c.release(l)
 		if next := c.acquire("b", time.Minute); next.Token <= l.Token {
 			c.Errorf("token = %d after %d", next.Token, l.Token)
 		}
 	}},
-	{name: "Release of one that is not the current is ErrLost and leaves that one", run: func(c *cohort) {
+	{name: "Release of a stale lease returns ErrLost and keeps the current lease", run: func(c *cohort) {
 		old := c.acquire("a", time.Minute)
 		delayed := c.late("Release", func(c *cohort) error { return c.Leases.Release(c.ctx, old) })
 		c.release(old)
@@ -125,12 +125,12 @@ var leaseClauses = []clause{
 		c.is(err, barrier.ErrHeld)
 		c.ok(c.Leases.Renew(c.ctx, l))
 	}},
-	{name: "Release twice is ErrLost", run: func(c *cohort) {
+	{name: "Release twice returns ErrLost", run: func(c *cohort) {
 		l := c.acquire("a", time.Minute)
 		c.release(l)
 		c.is(c.Leases.Release(c.ctx, l), barrier.ErrLost)
 	}},
-	{name: "takes a holder of 1 to MaxNameBytes bytes for MinLease to MaxLease", run: func(c *cohort) {
+	{name: "accepts a holder of 1 to MaxNameBytes bytes for MinLease to MaxLease", run: func(c *cohort) {
 		long := strings.Repeat("h", barrier.MaxNameBytes)
 		for _, bad := range []struct {
 			holder string

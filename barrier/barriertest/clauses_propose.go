@@ -8,7 +8,7 @@ import (
 )
 
 var proposeClauses = []clause{
-	{name: "opens a rollout whose epoch is the roster", run: func(c *cohort) {
+	{name: "opens a rollout for the members of the roster", run: func(c *cohort) {
 		ms := c.members(3)
 		_, err := c.Store.AdoptBaseline(c.ctx, barrier.Pointer{Digest: "test:baseline", Version: 3})
 		c.ok(err)
@@ -42,7 +42,7 @@ var proposeClauses = []clause{
 			}
 		}
 	}},
-	{name: "takes the next generation, and never one twice", run: func(c *cohort) {
+	{name: "assigns the next generation and never reuses one", run: func(c *cohort) {
 		ms := c.members(1)
 		abort := func(ro barrier.Rollout) {
 			c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("suite"), "next"))
@@ -65,7 +65,7 @@ var proposeClauses = []clause{
 			abort(ro)
 		}
 	}},
-	{name: "again returns the same rollout, if it still is the newest", run: func(c *cohort) {
+	{name: "is idempotent while the rollout is the newest", run: func(c *cohort) {
 		ms := c.members(1)
 		p := c.proposal()
 		ro, err := c.Store.Propose(c.ctx, p)
@@ -89,7 +89,7 @@ var proposeClauses = []clause{
 		c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("suite"), "enough"))
 		c.idle(again)
 	}},
-	{name: "again with another digest is ErrInvalid", run: func(c *cohort) {
+	{name: "with the same ID and a different digest returns ErrInvalid", run: func(c *cohort) {
 		c.members(1)
 		p := c.proposal()
 		_, err := c.Store.Propose(c.ctx, p)
@@ -97,7 +97,7 @@ var proposeClauses = []clause{
 		p.Digest += "-other"
 		c.refused(barrier.ErrInvalid, func() error { _, err := c.Store.Propose(c.ctx, p); return err })
 	}},
-	{name: "while a rollout is open is an OpenError that names it", run: func(c *cohort) {
+	{name: "while a rollout is open returns an OpenError that names it", run: func(c *cohort) {
 		ms := c.members(1)
 		refused := func() {
 			c.Helper()
@@ -112,14 +112,14 @@ var proposeClauses = []clause{
 		c.commit(ms, window)
 		refused()
 	}},
-	{name: "after a window that is over and was not ended is an OpenError", waits: true, run: func(c *cohort) {
+	{name: "during an expired but undecided trial returns an OpenError", waits: true, run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, short(barrier.MinDeadline))
 		c.past(ro.RevertDue())
 		err := c.refused(barrier.ErrOpen, func() error { _, err := c.Store.Propose(c.ctx, c.proposal()); return err })
 		c.names(err, ro)
 	}},
-	{name: "after each end of a rollout, and keeps its outcome", run: func(c *cohort) {
+	{name: "succeeds after any outcome and records it as Previous", run: func(c *cohort) {
 		ms := c.members(1)
 		next := func(ro barrier.Rollout, s barrier.State, reason string) {
 			c.Helper()
@@ -141,7 +141,7 @@ var proposeClauses = []clause{
 		c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "failed"))
 		next(ro, barrier.Reverted, "failed")
 	}},
-	{name: "for another roster than the present one is ErrRoster", run: func(c *cohort) {
+	{name: "with the wrong roster revision returns ErrRoster", run: func(c *cohort) {
 		c.members(1)
 		c.members(2)
 		for _, revision := range []uint64{0, 1, 3} {
@@ -151,7 +151,7 @@ var proposeClauses = []clause{
 			})
 		}
 	}},
-	{name: "by who has not seen the newest generation is ErrStale", run: func(c *cohort) {
+	{name: "with an outdated generation returns ErrStale", run: func(c *cohort) {
 		c.members(1)
 		late := c.proposal() // simulates a delayed duplicate
 		for range 2 {
@@ -164,14 +164,14 @@ var proposeClauses = []clause{
 			return err
 		})
 	}},
-	{name: "to an empty roster is ErrInvalid", run: func(c *cohort) {
+	{name: "to an empty roster returns ErrInvalid", run: func(c *cohort) {
 		c.refused(barrier.ErrInvalid, func() error { _, err := c.Store.Propose(c.ctx, c.proposal()); return err })
 	}},
-	{name: "of a window before anything was committed is ErrNoBaseline", run: func(c *cohort) {
+	{name: "with a window before anything was committed returns ErrNoBaseline", run: func(c *cohort) {
 		c.members(1)
 		c.refused(barrier.ErrNoBaseline, func() error { _, err := c.Store.Propose(c.ctx, c.proposal(window)); return err })
 	}},
-	{name: "with zero durations takes the defaults", run: func(c *cohort) {
+	{name: "with zero durations uses the defaults", run: func(c *cohort) {
 		c.members(1)
 		c.baseline()
 		ro := c.propose(func(p *barrier.Proposal) { p.Deadline, p.Window = 0, time.Minute })
@@ -180,7 +180,7 @@ var proposeClauses = []clause{
 			c.Errorf("rollout = %+v, want the defaults", ro)
 		}
 	}},
-	{name: "that is not valid is ErrInvalid with all problems", run: func(c *cohort) {
+	{name: "with invalid input returns ErrInvalid with all problems", run: func(c *cohort) {
 		c.members(1)
 		err := c.refused(barrier.ErrInvalid, func() error {
 			_, err := c.Store.Propose(c.ctx, c.proposal(func(p *barrier.Proposal) {
@@ -217,7 +217,7 @@ var proposeClauses = []clause{
 			c.unchanged(before)
 		}
 	}},
-	{name: "takes the longest of everything", run: func(c *cohort) {
+	{name: "accepts maximum values", run: func(c *cohort) {
 		c.members(1)
 		_, err := c.Store.AdoptBaseline(c.ctx, barrier.Pointer{Digest: longDigest, Version: 1<<63 - 1})
 		c.ok(err)
@@ -243,7 +243,7 @@ var proposeClauses = []clause{
 var longDigest = barrier.Digest("test:" + strings.Repeat("d", barrier.MaxDigestBytes-len("test:")))
 
 var baselineClauses = []clause{
-	{name: "makes it the committed pointer if there is none", run: func(c *cohort) {
+	{name: "sets the committed pointer if there is none", run: func(c *cohort) {
 		p := barrier.Pointer{Digest: "test:baseline", Version: 5}
 		o, err := c.Store.AdoptBaseline(c.ctx, p)
 		c.ok(err)
@@ -255,7 +255,7 @@ var baselineClauses = []clause{
 			c.Errorf("committed = %v, want %v", row.Committed, p)
 		}
 	}},
-	{name: "that is there already is verified", run: func(c *cohort) {
+	{name: "verifies an identical baseline", run: func(c *cohort) {
 		p := barrier.Pointer{Digest: "test:baseline", Version: 5}
 		_, err := c.Store.AdoptBaseline(c.ctx, p)
 		c.ok(err)
@@ -280,7 +280,7 @@ var baselineClauses = []clause{
 			})
 		}
 	}},
-	{name: "that contradicts the one there is ErrInvalid", run: func(c *cohort) {
+	{name: "with a conflicting baseline returns ErrInvalid", run: func(c *cohort) {
 		c.baseline()
 		c.refused(barrier.ErrInvalid, func() error {
 			o, err := c.Store.AdoptBaseline(c.ctx, barrier.Pointer{Digest: "test:other"})
@@ -290,7 +290,7 @@ var baselineClauses = []clause{
 			return err
 		})
 	}},
-	{name: "that is not valid is ErrInvalid", run: func(c *cohort) {
+	{name: "with invalid input returns ErrInvalid", run: func(c *cohort) {
 		for _, p := range []barrier.Pointer{{}, {Digest: "no scheme"}, {Digest: longDigest + "d"}, {Digest: "test:baseline", Generation: 1}} {
 			c.refused(barrier.ErrInvalid, func() error { _, err := c.Store.AdoptBaseline(c.ctx, p); return err })
 		}

@@ -13,7 +13,7 @@ import (
 
 // decisionRaces tests concurrent decisions by coordinators, operators and members.
 var decisionRaces = []clause{
-	{name: "of commit against abort has one outcome", run: func(c *cohort) {
+	{name: "commit versus abort has one outcome", run: func(c *cohort) {
 		ms := c.members(2)
 		c.rounds(func(int) {
 			before := c.row().Committed
@@ -30,7 +30,7 @@ var decisionRaces = []clause{
 			}
 		})
 	}},
-	{name: "of one decision made by many has one effect", run: func(c *cohort) {
+	{name: "identical decisions take effect once", run: func(c *cohort) {
 		ms := c.members(2)
 		c.rounds(func(int) {
 			ro, t := c.staged(ms)
@@ -43,7 +43,7 @@ var decisionRaces = []clause{
 			}
 		})
 	}},
-	{name: "of confirm against revert has one outcome", run: func(c *cohort) {
+	{name: "confirm versus revert has one outcome", run: func(c *cohort) {
 		ms := c.members(2)
 		c.rounds(func(int) {
 			ro, t := c.soaked(ms)
@@ -56,8 +56,8 @@ var decisionRaces = []clause{
 			c.outcome(ro, errs, barrier.Confirmed, barrier.Reverted)
 		})
 	}},
-	{name: "of confirm against deadmen around D has one outcome", waits: true, run: confirmAgainstDeadmen},
-	{name: "of claims ends with the highest", run: func(c *cohort) {
+	{name: "confirm versus deadmen around the confirm deadline has one outcome", waits: true, run: confirmAgainstDeadmen},
+	{name: "the highest claim wins", run: func(c *cohort) {
 		const n = 5
 		ms := c.members(1)
 		c.rounds(func(round int) {
@@ -80,7 +80,7 @@ var decisionRaces = []clause{
 			c.end()
 		})
 	}},
-	{name: "of a claim against commit fences", run: func(c *cohort) {
+	{name: "a claim versus commit fences the old coordinator", run: func(c *cohort) {
 		ms := c.members(1)
 		c.rounds(func(int) {
 			ro, t := c.staged(ms)
@@ -108,7 +108,7 @@ var decisionRaces = []clause{
 			c.end()
 		})
 	}},
-	{name: "of acquirers has one holder at a time, and tokens that grow", run: acquirers},
+	{name: "the lease has one holder at a time and increasing tokens", run: acquirers},
 }
 
 // confirmAgainstDeadmen races a last-moment Confirm against members that revert as early as

@@ -10,7 +10,7 @@ import (
 
 // cohortRaces tests concurrent proposals, roster changes and reads.
 var cohortRaces = []clause{
-	{name: "of proposers has one winner, whom the others name", run: func(c *cohort) {
+	{name: "one proposal wins and the other errors name it", run: func(c *cohort) {
 		c.members(2)
 		const n = 6
 		c.rounds(func(round int) {
@@ -37,14 +37,14 @@ var cohortRaces = []clause{
 			c.end()
 		})
 	}},
-	{name: "of a roster change against commit has one outcome", run: func(c *cohort) {
+	{name: "a roster change versus commit has one outcome", run: func(c *cohort) {
 		c.baseline()
 		c.rounds(func(round int) {
 			ms := c.rejoinedOrNew(2)
 			c.trialOrNot(ms, round)
 		})
 	}},
-	{name: "of a roster change against a proposal has one order", run: func(c *cohort) {
+	{name: "a roster change versus a proposal is serialized", run: func(c *cohort) {
 		c.members(2)
 		c.rounds(func(round int) {
 			p := c.proposal()
@@ -68,7 +68,7 @@ var cohortRaces = []clause{
 			}
 		})
 	}},
-	{name: "of roster changes has one winner", run: func(c *cohort) {
+	{name: "one roster change wins", run: func(c *cohort) {
 		c.rounds(func(round int) {
 			errs := c.race(4, func(h Handles, i int) error {
 				_, err := h.Store.SetRoster(c.ctx, uint64(round), []barrier.MemberID{memberID(round), memberID(1000 + i)})
@@ -80,7 +80,7 @@ var cohortRaces = []clause{
 			}
 		})
 	}},
-	{name: "of baselines adopts one", run: func(c *cohort) {
+	{name: "one baseline is adopted", run: func(c *cohort) {
 		const n = 4
 		errs := c.race(n, func(h Handles, i int) error {
 			_, err := h.Store.AdoptBaseline(c.ctx, barrier.Pointer{Digest: barrier.Digest(fmt.Sprintf("test:baseline-%d", i))})
@@ -91,7 +91,7 @@ var cohortRaces = []clause{
 			c.Errorf("row: %s\nwant the baseline of process %d", show(row), i)
 		}
 	}},
-	{name: "of reads against a rollout shows it as it was at one instant", run: readers},
+	{name: "reads during a rollout are atomic", run: readers},
 }
 
 // rejoinedOrNew sets a roster of n members and returns them. It reuses existing registrations and

@@ -8,7 +8,7 @@ import (
 
 // voteRaces tests member writes that race with each other and with decisions.
 var voteRaces = []clause{
-	{name: "of acks all count", run: func(c *cohort) {
+	{name: "all concurrent acks count", run: func(c *cohort) {
 		const n = 12
 		ms := c.members(n)
 		c.rounds(func(int) {
@@ -27,7 +27,7 @@ var voteRaces = []clause{
 			c.ok(c.Store.Commit(c.ctx, ro.Ref, t))
 		})
 	}},
-	{name: "of ack against nack of one process has one vote", run: func(c *cohort) {
+	{name: "ack versus nack from one process records one vote", run: func(c *cohort) {
 		ms := c.members(1)
 		c.rounds(func(int) {
 			ro := c.propose()
@@ -44,7 +44,7 @@ var voteRaces = []clause{
 			c.end()
 		})
 	}},
-	{name: "of acks against abort leaves no vote unanswered", run: func(c *cohort) {
+	{name: "ack versus abort stores exactly the accepted votes", run: func(c *cohort) {
 		const n = 4
 		ms := c.members(n)
 		c.rounds(func(int) {
@@ -66,7 +66,7 @@ var voteRaces = []clause{
 			}
 		})
 	}},
-	{name: "of joins against commit never commits a voided ack", run: func(c *cohort) {
+	{name: "join versus commit never commits a voided ack", run: func(c *cohort) {
 		const n = 3
 		ms := c.members(n)
 		c.rounds(func(round int) {
@@ -107,7 +107,7 @@ var voteRaces = []clause{
 			c.end()
 		})
 	}},
-	{name: "of joins at one incarnation has one winner", run: func(c *cohort) {
+	{name: "one join per incarnation wins", run: func(c *cohort) {
 		var reg barrier.Registration
 		c.rounds(func(round int) {
 			var regs [4]barrier.Registration
@@ -125,7 +125,7 @@ var voteRaces = []clause{
 			reg = regs[i]
 		})
 	}},
-	{name: "of withdraw against confirm never confirms withdrawn evidence", run: func(c *cohort) {
+	{name: "withdraw versus confirm never confirms withdrawn evidence", run: func(c *cohort) {
 		ms := c.members(2)
 		c.rounds(func(round int) {
 			ro, t := c.soaked(ms)
@@ -156,7 +156,7 @@ var voteRaces = []clause{
 			c.end()
 		})
 	}},
-	{name: "of joins against confirm never confirms a restarted member", run: func(c *cohort) {
+	{name: "join versus confirm never confirms a restarted member", run: func(c *cohort) {
 		ms := c.members(2)
 		c.rounds(func(round int) {
 			ro, t := c.soaked(ms)

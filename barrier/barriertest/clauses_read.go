@@ -8,7 +8,7 @@ import (
 )
 
 var currentClauses = []clause{
-	{name: "of a new cohort is zero but for the time", run: func(c *cohort) {
+	{name: "returns only the time for a new cohort", run: func(c *cohort) {
 		row := c.row()
 		if want := (barrier.Head{}); row.Head != want || row.Roster.Revision != 0 || len(row.Roster.Members)+len(row.Seats) != 0 {
 			c.Errorf("row of an empty cohort: %s", show(row))
@@ -17,7 +17,7 @@ var currentClauses = []clause{
 			c.Errorf("margin is %s", row.Margin)
 		}
 	}},
-	{name: "returns the store's time, which passes", waits: true, run: func(c *cohort) {
+	{name: "returns the store's advancing time", waits: true, run: func(c *cohort) {
 		before := c.row()
 		c.roster(1)
 		ro := c.propose()
@@ -27,7 +27,7 @@ var currentClauses = []clause{
 		}
 		c.past(after.Now)
 	}},
-	{name: "is no older than a write that ended, for every process", run: func(c *cohort) {
+	{name: "shows completed writes to every process", run: func(c *cohort) {
 		c.members(1)
 		readers := []Handles{c.process(), c.process()}
 		for i := range 6 {
@@ -42,7 +42,7 @@ var currentClauses = []clause{
 			}
 		}
 	}},
-	{name: "shows the seats of the rollout's epoch, whatever the roster is now", run: func(c *cohort) {
+	{name: "returns the rollout's seats after a roster change", run: func(c *cohort) {
 		ms := c.members(3)
 		ro := c.propose()
 		c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("suite"), "enough"))
@@ -58,7 +58,7 @@ var currentClauses = []clause{
 			}
 		}
 	}},
-	{name: "belongs to the caller", run: func(c *cohort) {
+	{name: "returns a copy", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms)
 		c.propose()
@@ -81,7 +81,7 @@ var currentClauses = []clause{
 }
 
 var lookClauses = []clause{
-	{name: "shows a member what Current shows of it", run: func(c *cohort) {
+	{name: "agrees with Current", run: func(c *cohort) {
 		ms := c.members(3)
 		ro, _ := c.commit(ms, window)
 		c.converge(ro, ms[0])
@@ -105,7 +105,7 @@ var lookClauses = []clause{
 			}
 		}
 	}},
-	{name: "of one who is not in the roster", run: func(c *cohort) {
+	{name: "reports a non-member as outside the rollout", run: func(c *cohort) {
 		c.members(1)
 		c.propose()
 		reg, err := c.Store.Join(c.ctx, "joined", "boot", 0)
@@ -118,7 +118,7 @@ var lookClauses = []clause{
 			}
 		}
 	}},
-	{name: "of one who has left the roster, but not the epoch", run: func(c *cohort) {
+	{name: "returns the vote of a member removed from the roster", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms)
 		_, err := c.Store.SetRoster(c.ctx, ro.RosterRevision, []barrier.MemberID{ms[0].id})
@@ -129,7 +129,7 @@ var lookClauses = []clause{
 			c.Errorf("Look = %+v, want the removed member's ack", v)
 		}
 	}},
-	{name: "has no ballot in a rollout that was just proposed", run: func(c *cohort) {
+	{name: "returns no ballot for a new rollout", run: func(c *cohort) {
 		ms := c.members(2)
 		c.commit(ms)
 		c.propose()
@@ -154,7 +154,7 @@ var watchClauses = []clause{
 			c.closes(c.Store.Watch(ctx, topic)) // the context is already cancelled
 		}
 	}},
-	{name: "is merged: who does not read it holds nobody up", run: func(c *cohort) {
+	{name: "does not block writers when unread", run: func(c *cohort) {
 		for _, topic := range []barrier.Topic{barrier.TopicHead, barrier.TopicVotes} {
 			c.Store.Watch(c.ctx, topic)
 		}

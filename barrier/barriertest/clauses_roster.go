@@ -10,7 +10,7 @@ import (
 )
 
 var rosterClauses = []clause{
-	{name: "makes the members the cohort, in any order", run: func(c *cohort) {
+	{name: "accepts members in any order", run: func(c *cohort) {
 		given := []barrier.MemberID{"c", "a", "b"}
 		r, err := c.Store.SetRoster(c.ctx, 0, given)
 		c.ok(err)
@@ -32,7 +32,7 @@ var rosterClauses = []clause{
 			c.Errorf("roster = %+v, want revision 2 of a, d", row.Roster)
 		}
 	}},
-	{name: "with another revision is ErrRoster", run: func(c *cohort) {
+	{name: "with the wrong revision returns ErrRoster", run: func(c *cohort) {
 		c.roster(2)
 		c.roster(3)
 		for _, revision := range []uint64{0, 1, 3} {
@@ -42,7 +42,7 @@ var rosterClauses = []clause{
 			})
 		}
 	}},
-	{name: "of the same members changes nothing, for one whose answer was lost too", run: func(c *cohort) {
+	{name: "with the same members is a no-op, even after a lost response", run: func(c *cohort) {
 		c.members(2)
 		c.propose()
 		same := []barrier.MemberID{memberID(1), memberID(0)}
@@ -56,7 +56,7 @@ var rosterClauses = []clause{
 			})
 		}
 	}},
-	{name: "that comes late is ErrRoster", run: func(c *cohort) {
+	{name: "delayed past another change returns ErrRoster", run: func(c *cohort) {
 		c.roster(2)
 		delayed := c.late("SetRoster", func(c *cohort) error {
 			_, err := c.Store.SetRoster(c.ctx, 1, []barrier.MemberID{"late"})
@@ -84,7 +84,7 @@ var rosterClauses = []clause{
 			c.between(before, row.Rollout.DecidedAt, row)
 		}
 	}},
-	{name: "while a window is open is an OpenError that names the rollout", run: func(c *cohort) {
+	{name: "while a window is open returns an OpenError that names the rollout", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, window)
 		err := c.refused(barrier.ErrOpen, func() error {
@@ -93,7 +93,7 @@ var rosterClauses = []clause{
 		})
 		c.names(err, ro)
 	}},
-	{name: "after each end of a rollout leaves it as it is", run: func(c *cohort) {
+	{name: "does not change a finished rollout", run: func(c *cohort) {
 		ms := c.members(2)
 		size := 2
 		change := func() {
@@ -114,7 +114,7 @@ var rosterClauses = []clause{
 		c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "failed"))
 		change()
 	}},
-	{name: "of 0, of MaxMembers and one more, of bad ids or one twice is ErrInvalid", run: func(c *cohort) {
+	{name: "with zero, too many, invalid or duplicate IDs returns ErrInvalid", run: func(c *cohort) {
 		c.roster(1)
 		tooMany := make([]barrier.MemberID, barrier.MaxMembers+1)
 		for i := range tooMany {
@@ -130,7 +130,7 @@ var rosterClauses = []clause{
 			c.refused(barrier.ErrInvalid, func() error { _, err := c.Store.SetRoster(c.ctx, 1, members); return err })
 		}
 	}},
-	{name: "of MaxMembers with the longest ids, who commit and confirm together", large: true, run: func(c *cohort) {
+	{name: "supports a rollout to MaxMembers with the longest IDs", large: true, run: func(c *cohort) {
 		ids := make([]barrier.MemberID, barrier.MaxMembers)
 		for i := range ids {
 			ids[i] = barrier.MemberID(fmt.Sprintf("%0*d", barrier.MaxIDBytes, i))

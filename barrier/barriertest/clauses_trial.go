@@ -10,7 +10,7 @@ import (
 // test.
 func trialErrors(method string, call func(c *cohort, r barrier.Ref, m *member) error) []clause {
 	return []clause{
-		{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
+		{name: "on any rollout except the newest returns ErrUnknown", run: func(c *cohort) {
 			ms := c.members(1)
 			c.refused(barrier.ErrUnknown, func() error { return call(c, barrier.Ref{ID: "none", Generation: 1}, ms[0]) })
 			old, _ := c.commit(ms)
@@ -19,20 +19,20 @@ func trialErrors(method string, call func(c *cohort, r barrier.Ref, m *member) e
 				c.refused(barrier.ErrUnknown, func() error { return call(c, r, ms[0]) })
 			}
 		}},
-		{name: "of one who is not in the epoch is ErrStranger", run: func(c *cohort) {
+		{name: "by a non-member returns ErrStranger", run: func(c *cohort) {
 			ms := c.members(2)
 			stranger := &member{id: "stranger"}
 			c.join(stranger)
 			ro, _ := c.commit(ms, window)
 			c.refused(barrier.ErrStranger, func() error { return call(c, ro.Ref, stranger) })
 		}},
-		{name: "of a process that did not ack, since it joined later, is ErrJoinedLate", run: func(c *cohort) {
+		{name: "by a process that joined after the vote returns ErrJoinedLate", run: func(c *cohort) {
 			ms := c.members(2)
 			ro, _ := c.commit(ms, window)
 			c.join(ms[1])
 			c.refused(barrier.ErrJoinedLate, func() error { return call(c, ro.Ref, ms[1]) })
 		}},
-		{name: "without an open window is ErrNoWindow", run: func(c *cohort) {
+		{name: "without an open window returns ErrNoWindow", run: func(c *cohort) {
 			ms := c.members(1)
 			c.baseline()
 			ro := c.propose(window)
@@ -44,7 +44,7 @@ func trialErrors(method string, call func(c *cohort, r barrier.Ref, m *member) e
 			ro, _ = c.commit(ms)
 			c.refused(barrier.ErrNoWindow, func() error { return call(c, ro.Ref, ms[0]) })
 		}},
-		{name: "after the decision is a DecidedError that tells it", run: func(c *cohort) {
+		{name: "after the decision returns a DecidedError with the outcome", run: func(c *cohort) {
 			ms := c.members(1)
 			ro, _ := c.commit(ms, window)
 			c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByOperator("suite"), "enough"))
@@ -60,7 +60,7 @@ func trialErrors(method string, call func(c *cohort, r barrier.Ref, m *member) e
 			err = c.refused(barrier.ErrDecided, func() error { return call(c, ro.Ref, ms[0]) })
 			c.tells(err, ro.Ref, barrier.Aborted, "no")
 		}},
-		{name: "of an old process that comes late is refused", run: func(c *cohort) {
+		{name: "rejects a delayed call from an old process", run: func(c *cohort) {
 			ms := c.members(1)
 			ro, _ := c.commit(ms, window)
 			old := *ms[0]
@@ -97,7 +97,7 @@ func (c *cohort) ballot(m *member) barrier.Ballot {
 }
 
 var convergeClauses = append(trialErrors("Converge", convergeCall),
-	clause{name: "is evidence, from now on", run: func(c *cohort) {
+	clause{name: "records evidence at the current time", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, window)
 		before := c.row()
@@ -113,7 +113,7 @@ var convergeClauses = append(trialErrors("Converge", convergeCall),
 			c.Errorf("the other member's ballot = %+v", other)
 		}
 	}},
-	clause{name: "within the TTL renews, and holds since it was first written", waits: true, run: func(c *cohort) {
+	clause{name: "within the TTL renews the evidence and keeps its start time", waits: true, run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		c.converge(ro, ms...)
@@ -125,7 +125,7 @@ var convergeClauses = append(trialErrors("Converge", convergeCall),
 			c.Errorf("ballot from %+v\nto %+v: want it renewed, since the same time", first, next)
 		}
 	}},
-	clause{name: "after the TTL begins anew", waits: true, run: func(c *cohort) {
+	clause{name: "after the TTL restarts the soak", waits: true, run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window, func(p *barrier.Proposal) { p.EvidenceTTL = barrier.MinEvidenceTTL })
 		c.converge(ro, ms...)
@@ -138,7 +138,7 @@ var convergeClauses = append(trialErrors("Converge", convergeCall),
 			c.Errorf("ballot from %+v\nto %+v: want evidence that began after %v", first, next, expired)
 		}
 	}},
-	clause{name: "after Withdraw is ErrWithdrawn", run: func(c *cohort) {
+	clause{name: "after Withdraw returns ErrWithdrawn", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		delayed := c.late("Converge", func(c *cohort) error { return convergeCall(c, ro.Ref, ms[0]) })
@@ -147,7 +147,7 @@ var convergeClauses = append(trialErrors("Converge", convergeCall),
 		c.refused(barrier.ErrWithdrawn, func() error { return convergeCall(c, ro.Ref, ms[0]) })
 		c.refused(barrier.ErrWithdrawn, delayed)
 	}},
-	clause{name: "has its detail cut at a character", run: func(c *cohort) {
+	clause{name: "truncates the detail at a character boundary", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		c.ok(c.Store.Converge(c.ctx, ro.Ref, ms[0].id, ms[0].boot, tooLong))
@@ -156,7 +156,7 @@ var convergeClauses = append(trialErrors("Converge", convergeCall),
 )
 
 var withdrawClauses = append(trialErrors("Withdraw", withdrawCall),
-	clause{name: "takes evidence back", run: func(c *cohort) {
+	clause{name: "removes the evidence", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, t := c.commit(ms, window)
 		c.soak(ro, ms...)
@@ -170,7 +170,7 @@ var withdrawClauses = append(trialErrors("Withdraw", withdrawCall),
 		c.between(before, b.WithdrawnAt, after)
 		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},
-	clause{name: "says that the trial has failed before there was evidence", run: func(c *cohort) {
+	clause{name: "fails the trial without earlier evidence", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
 		c.ok(withdrawCall(c, ro.Ref, ms[0]))
@@ -179,20 +179,20 @@ var withdrawClauses = append(trialErrors("Withdraw", withdrawCall),
 		}
 		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},
-	clause{name: "again keeps the first reason", run: func(c *cohort) {
+	clause{name: "keeps the first reason when repeated", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		c.ok(withdrawCall(c, ro.Ref, ms[0]))
 		c.idle(func() error { return withdrawCall(c, ro.Ref, ms[0]) })
 		c.idle(func() error { return c.Store.Withdraw(c.ctx, ro.Ref, ms[0].id, ms[0].boot, "other words") })
 	}},
-	clause{name: "without a reason has withdrawn too", run: func(c *cohort) {
+	clause{name: "accepts an empty reason", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		c.ok(c.Store.Withdraw(c.ctx, ro.Ref, ms[0].id, ms[0].boot, ""))
 		c.refused(barrier.ErrWithdrawn, func() error { return convergeCall(c, ro.Ref, ms[0]) })
 	}},
-	clause{name: "changes the head, so that a Confirm on its way fails", run: func(c *cohort) {
+	clause{name: "changes the head so that an in-flight Confirm fails", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		before := c.row()
@@ -201,7 +201,7 @@ var withdrawClauses = append(trialErrors("Withdraw", withdrawCall),
 			c.Errorf("revision = %d, want more than %d", after.Revision, before.Revision)
 		}
 	}},
-	clause{name: "has its reason cut at a character", run: func(c *cohort) {
+	clause{name: "truncates the reason at a character boundary", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		c.ok(c.Store.Withdraw(c.ctx, ro.Ref, ms[0].id, ms[0].boot, tooLong))

@@ -12,7 +12,7 @@ import (
 // casts the opposite vote.
 func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *member) error) []clause {
 	return []clause{
-		{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
+		{name: "on any rollout except the newest returns ErrUnknown", run: func(c *cohort) {
 			ms := c.members(1)
 			c.refused(barrier.ErrUnknown, func() error { return vote(c, barrier.Ref{ID: "none", Generation: 1}, ms[0]) })
 			old, _ := c.commit(ms)
@@ -26,19 +26,19 @@ func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *mem
 				c.refused(barrier.ErrUnknown, func() error { return vote(c, r, ms[0]) })
 			}
 		}},
-		{name: "of one who is not in the epoch is ErrStranger", run: func(c *cohort) {
+		{name: "by a non-member returns ErrStranger", run: func(c *cohort) {
 			c.members(2)
 			stranger := &member{id: "stranger"}
 			c.join(stranger)
 			ro := c.propose()
 			c.refused(barrier.ErrStranger, func() error { return vote(c, ro.Ref, stranger) })
 		}},
-		{name: "of a process that never joined is ErrSuperseded", run: func(c *cohort) {
+		{name: "by a process that never joined returns ErrSuperseded", run: func(c *cohort) {
 			c.roster(1)
 			ro := c.propose()
 			c.refused(barrier.ErrSuperseded, func() error { return vote(c, ro.Ref, &member{id: memberID(0), boot: "boot"}) })
 		}},
-		{name: "of a process that joined after the proposal is ErrJoinedLate", run: func(c *cohort) {
+		{name: "by a process that joined after the proposal returns ErrJoinedLate", run: func(c *cohort) {
 			ms := c.members(2)
 			ro := c.propose()
 			c.join(ms[0])
@@ -46,26 +46,26 @@ func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *mem
 			c.claim()
 			c.refused(barrier.ErrJoinedLate, func() error { return vote(c, ro.Ref, ms[0]) })
 		}},
-		{name: "after the decision is a DecidedError that tells it", run: func(c *cohort) {
+		{name: "after the decision returns a DecidedError with the outcome", run: func(c *cohort) {
 			ms := c.members(2)
 			ro := c.propose()
 			c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("suite"), "enough"))
 			err := c.refused(barrier.ErrDecided, func() error { return vote(c, ro.Ref, ms[0]) })
 			c.tells(err, ro.Ref, barrier.Aborted, "enough")
 		}},
-		{name: "after the deadline is ErrLate", waits: true, run: func(c *cohort) {
+		{name: "after the deadline returns ErrLate", waits: true, run: func(c *cohort) {
 			ms := c.members(1)
 			ro := c.propose(func(p *barrier.Proposal) { p.Deadline = barrier.MinDeadline })
 			c.past(ro.Deadline)
 			c.refused(barrier.ErrLate, func() error { return vote(c, ro.Ref, ms[0]) })
 		}},
-		{name: "after the other vote is ErrVoted", run: func(c *cohort) {
+		{name: "after the opposite vote returns ErrVoted", run: func(c *cohort) {
 			ms := c.members(1)
 			ro := c.propose()
 			c.ok(other(c, ro.Ref, ms[0]))
 			c.refused(barrier.ErrVoted, func() error { return vote(c, ro.Ref, ms[0]) })
 		}},
-		{name: "the same vote again is a success without effect, after the decision too", run: func(c *cohort) {
+		{name: "is idempotent before and after the decision", run: func(c *cohort) {
 			ms := c.members(2)
 			ro := c.propose()
 			c.ok(vote(c, ro.Ref, ms[0]))
@@ -75,7 +75,7 @@ func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *mem
 			c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByOperator("suite"), "enough"))
 			c.idle(func() error { return vote(c, ro.Ref, ms[0]) })
 		}},
-		{name: "the same vote again is a success after the deadline too", waits: true, run: func(c *cohort) {
+		{name: "is idempotent after the deadline", waits: true, run: func(c *cohort) {
 			ms := c.members(1)
 			c.growing(func(d time.Duration) bool {
 				ro := c.propose(func(p *barrier.Proposal) { p.Deadline = d })
@@ -88,7 +88,7 @@ func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *mem
 				return true
 			})
 		}},
-		{name: "of an old process that comes late is refused", run: func(c *cohort) {
+		{name: "rejects a delayed call from an old process", run: func(c *cohort) {
 			ms := c.members(1)
 			ro := c.propose()
 			old := *ms[0]
@@ -96,7 +96,7 @@ func voteErrors(method string, vote, other func(c *cohort, r barrier.Ref, m *mem
 			c.join(ms[0])
 			c.refused(barrier.ErrSuperseded, delayed)
 		}},
-		{name: "counts from proposed and from staging", run: func(c *cohort) {
+		{name: "counts in the proposed and staging states", run: func(c *cohort) {
 			ms := c.members(2)
 			ro := c.propose()
 			c.ok(vote(c, ro.Ref, ms[0]))
@@ -120,7 +120,7 @@ func nackVote(c *cohort, r barrier.Ref, m *member) error {
 }
 
 var ackClauses = append(voteErrors("Ack", ackVote, nackVote),
-	clause{name: "is the member's vote, with what it built and when", run: func(c *cohort) {
+	clause{name: "records the vote, build digest and time", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()
 		before := c.row()
@@ -135,13 +135,13 @@ var ackClauses = append(voteErrors("Ack", ackVote, nackVote),
 			c.Errorf("the other member's ballot = %+v", other)
 		}
 	}},
-	clause{name: "with another build digest is ErrVoted", run: func(c *cohort) {
+	clause{name: "with another build digest returns ErrVoted", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		c.ack(ro, ms...)
 		c.refused(barrier.ErrVoted, func() error { return c.Store.Ack(c.ctx, ro.Ref, ms[0].id, ms[0].boot, "built otherwise") })
 	}},
-	clause{name: "takes a build digest of 0 to MaxDigestBytes bytes", run: func(c *cohort) {
+	clause{name: "accepts a build digest of 0 to MaxDigestBytes bytes", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()
 		long := strings.Repeat("d", barrier.MaxDigestBytes)
@@ -156,7 +156,7 @@ var ackClauses = append(voteErrors("Ack", ackVote, nackVote),
 )
 
 var nackClauses = append(voteErrors("Nack", nackVote, ackVote),
-	clause{name: "is the member's vote, with its reason and when", run: func(c *cohort) {
+	clause{name: "records the vote, reason and time", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		before := c.row()
@@ -168,13 +168,13 @@ var nackClauses = append(voteErrors("Nack", nackVote, ackVote),
 		}
 		c.between(before, b.VotedAt, after)
 	}},
-	clause{name: "again with other words keeps the first", run: func(c *cohort) {
+	clause{name: "keeps the first reason when repeated", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.propose()
 		c.ok(nackVote(c, ro.Ref, ms[0]))
 		c.idle(func() error { return c.Store.Nack(c.ctx, ro.Ref, ms[0].id, ms[0].boot, "other words") })
 	}},
-	clause{name: "has its reason cut at a character", run: func(c *cohort) {
+	clause{name: "truncates the reason at a character boundary", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()
 		c.ok(c.Store.Nack(c.ctx, ro.Ref, ms[0].id, ms[0].boot, tooLong))

@@ -20,7 +20,7 @@ var confirmClauses = []clause{
 		}
 		c.between(before, after.Rollout.DecidedAt, after)
 	}},
-	{name: "without evidence from all is ErrNotConverged", run: func(c *cohort) {
+	{name: "without evidence from every member returns ErrNotConverged", run: func(c *cohort) {
 		ms := c.members(3)
 		ro, t := c.commit(ms, window)
 		for _, m := range ms {
@@ -29,14 +29,14 @@ var confirmClauses = []clause{
 		}
 		c.ok(c.Store.Confirm(c.ctx, ro.Ref, t))
 	}},
-	{name: "of evidence that has not held for soak is ErrNotConverged", run: func(c *cohort) {
+	{name: "before the soak ends returns ErrNotConverged", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, t := c.commit(ms, window, func(p *barrier.Proposal) { p.Soak = time.Hour })
 		c.converge(ro, ms...)
 		c.converge(ro, ms...)
 		c.refused(barrier.ErrNotConverged, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},
-	{name: "of evidence that was not renewed after the soak is ErrNotConverged", waits: true, run: func(c *cohort) {
+	{name: "with evidence that was not renewed after the soak returns ErrNotConverged", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		c.growing(func(d time.Duration) bool {
 			ro, t := c.commit(ms, window, func(p *barrier.Proposal) { p.Soak = (d / 10).Truncate(time.Millisecond) })
@@ -53,7 +53,7 @@ var confirmClauses = []clause{
 			return true
 		})
 	}},
-	{name: "of evidence that has expired is ErrNotConverged", waits: true, run: func(c *cohort) {
+	{name: "with expired evidence returns ErrNotConverged", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		c.growing(func(d time.Duration) bool {
 			ro, t := c.commit(ms, window, func(p *barrier.Proposal) { p.EvidenceTTL = (d * 3 / 4).Truncate(time.Millisecond) })
@@ -65,7 +65,7 @@ var confirmClauses = []clause{
 			return c.ballot(ms[0]).Soaked(ro.Soak) && c.ballot(ms[1]).Soaked(ro.Soak)
 		})
 	}},
-	{name: "of evidence that broke and has not held for soak since is ErrNotConverged", waits: true, run: func(c *cohort) {
+	{name: "before a restarted soak ends returns ErrNotConverged", waits: true, run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, func(p *barrier.Proposal) {
 			p.Window, p.Soak, p.Grace, p.EvidenceTTL = 4*time.Hour, time.Hour, time.Millisecond, barrier.MinEvidenceTTL
@@ -79,7 +79,7 @@ var confirmClauses = []clause{
 			c.Errorf("evidence holds since %v, and was broken after %v", b.ConvergedSince, first.RenewedAt)
 		}
 	}},
-	{name: "after D is ErrLate", waits: true, run: func(c *cohort) {
+	{name: "after the confirm deadline returns ErrLate", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		ro, t := c.commit(ms, short(barrier.MinDeadline))
 		c.converge(ro, ms...)
@@ -88,7 +88,7 @@ var confirmClauses = []clause{
 		c.refused(barrier.ErrLate, func() error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 		c.refused(barrier.ErrLate, delayed)
 	}},
-	{name: "without the claim is ErrFenced", run: func(c *cohort) {
+	{name: "without the claim returns ErrFenced", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
 		c.soak(ro, ms...)
@@ -100,10 +100,10 @@ var confirmClauses = []clause{
 		c.refused(barrier.ErrFenced, delayed)
 		c.ok(c.Store.Confirm(c.ctx, ro.Ref, now))
 	}},
-	{name: "without an open window is ErrNoWindow", run: func(c *cohort) {
+	{name: "without an open window returns ErrNoWindow", run: func(c *cohort) {
 		c.noWindow(func(ro barrier.Rollout, t barrier.Token) error { return c.Store.Confirm(c.ctx, ro.Ref, t) })
 	}},
-	{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
+	{name: "on any rollout except the newest returns ErrUnknown", run: func(c *cohort) {
 		ms := c.members(1)
 		c.claim()
 		c.refused(barrier.ErrUnknown, func() error { return c.Store.Confirm(c.ctx, barrier.Ref{ID: "none", Generation: 1}, 1) })
@@ -114,7 +114,7 @@ var confirmClauses = []clause{
 			c.refused(barrier.ErrUnknown, func() error { return c.Store.Confirm(c.ctx, r, t) })
 		}
 	}},
-	{name: "after another decision is a DecidedError that tells it", run: func(c *cohort) {
+	{name: "after another decision returns a DecidedError with the outcome", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
 		c.converge(ro, ms...)
@@ -126,7 +126,7 @@ var confirmClauses = []clause{
 		c.ok(c.Store.Abort(c.ctx, ro.Ref, barrier.ByClaim(t), "no"))
 		c.tells(c.refused(barrier.ErrDecided, confirm), ro.Ref, barrier.Aborted, "no")
 	}},
-	{name: "again is a success without effect", run: func(c *cohort) {
+	{name: "is idempotent", run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.confirmed(ms)
 		c.idle(func() error { return c.Store.Confirm(c.ctx, ro.Ref, c.row().Claim) })
@@ -150,7 +150,7 @@ func (c *cohort) noWindow(call func(ro barrier.Rollout, t barrier.Token) error) 
 }
 
 var revertClauses = []clause{
-	{name: "by the claim or an operator ends the window at any time", run: func(c *cohort) {
+	{name: "by the coordinator or an operator ends the window at any time", run: func(c *cohort) {
 		ms := c.members(2)
 		for _, operator := range []bool{false, true} {
 			ro, t := c.commit(ms, window)
@@ -188,18 +188,18 @@ var revertClauses = []clause{
 			stored(by)
 		}
 	}},
-	{name: "by a deadman before D is ErrEarly", run: func(c *cohort) {
+	{name: "by a deadman before the confirm deadline returns ErrEarly", run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, window)
 		c.refused(barrier.ErrEarly, func() error { return c.deadman(ro, ms[1]) })
 	}},
-	{name: "by a deadman within the grace is ErrEarly", waits: true, run: func(c *cohort) {
+	{name: "by a deadman within the grace period returns ErrEarly", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, short(barrier.MinDeadline), func(p *barrier.Proposal) { p.Grace = time.Hour })
 		c.past(ro.ConfirmDeadline)
 		c.refused(barrier.ErrEarly, func() error { return c.deadman(ro, ms[1]) })
 	}},
-	{name: "by a deadman of any member after D and grace", waits: true, run: func(c *cohort) {
+	{name: "by any member's deadman succeeds after the grace period", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, short(barrier.MinDeadline))
 		c.past(ro.RevertDue())
@@ -211,7 +211,7 @@ var revertClauses = []clause{
 		c.idle(func() error { return c.deadman(ro, ms[1]) })
 		c.idle(func() error { return c.deadman(ro, ms[0]) })
 	}},
-	{name: "by a deadman who is no member of the epoch is ErrStranger", waits: true, run: func(c *cohort) {
+	{name: "by a non-member's deadman returns ErrStranger", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		stranger := &member{id: "stranger"}
 		c.join(stranger)
@@ -219,7 +219,7 @@ var revertClauses = []clause{
 		c.past(ro.RevertDue())
 		c.refused(barrier.ErrStranger, func() error { return c.deadman(ro, stranger) })
 	}},
-	{name: "by a deadman of an earlier process is ErrSuperseded", waits: true, run: func(c *cohort) {
+	{name: "by a deadman of an earlier process returns ErrSuperseded", waits: true, run: func(c *cohort) {
 		ms := c.members(2)
 		ro, _ := c.commit(ms, short(barrier.MinDeadline))
 		old := *ms[0]
@@ -228,7 +228,7 @@ var revertClauses = []clause{
 		c.refused(barrier.ErrSuperseded, func() error { return c.deadman(ro, &old) })
 		c.ok(c.deadman(ro, ms[0])) // the member's new process may revert
 	}},
-	{name: "without the claim is ErrFenced", run: func(c *cohort) {
+	{name: "without the claim returns ErrFenced", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
 		now := c.claim()
@@ -236,19 +236,19 @@ var revertClauses = []clause{
 			c.refused(barrier.ErrFenced, func() error { return c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(other), "no") })
 		}
 	}},
-	{name: "by nobody or by two is ErrInvalid", run: func(c *cohort) {
+	{name: "without exactly one authority returns ErrInvalid", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
 		for _, by := range []barrier.Authority{{}, {Token: t, Operator: "ann"}, {Token: t, Member: ms[0].id, Boot: ms[0].boot}, {Member: ms[0].id}} {
 			c.refused(barrier.ErrInvalid, func() error { return c.Store.Revert(c.ctx, ro.Ref, by, "no") })
 		}
 	}},
-	{name: "without an open window is ErrNoWindow", run: func(c *cohort) {
+	{name: "without an open window returns ErrNoWindow", run: func(c *cohort) {
 		c.noWindow(func(ro barrier.Rollout, t barrier.Token) error {
 			return c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "no")
 		})
 	}},
-	{name: "of another rollout than the newest is ErrUnknown", run: func(c *cohort) {
+	{name: "on any rollout except the newest returns ErrUnknown", run: func(c *cohort) {
 		ms := c.members(1)
 		c.refused(barrier.ErrUnknown, func() error {
 			return c.Store.Revert(c.ctx, barrier.Ref{ID: "none", Generation: 1}, barrier.ByOperator("ann"), "no")
@@ -258,7 +258,7 @@ var revertClauses = []clause{
 		c.commit(ms, window)
 		c.refused(barrier.ErrUnknown, delayed)
 	}},
-	{name: "after another decision is a DecidedError that tells it", waits: true, run: func(c *cohort) {
+	{name: "after another decision returns a DecidedError with the outcome", waits: true, run: func(c *cohort) {
 		ms := c.members(1)
 		ro := c.confirmed(ms)
 		for _, by := range []barrier.Authority{barrier.ByClaim(c.row().Claim), barrier.ByOperator("ann"), barrier.ByDeadman(ms[0].id, ms[0].boot)} {
@@ -270,7 +270,7 @@ var revertClauses = []clause{
 		err := c.refused(barrier.ErrDecided, func() error { return c.Store.Revert(c.ctx, ro.Ref, barrier.ByOperator("ann"), "no") })
 		c.tells(err, ro.Ref, barrier.Aborted, "enough")
 	}},
-	{name: "again is a success without effect, and keeps the first reason", run: func(c *cohort) {
+	{name: "is idempotent and keeps the first reason", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, t := c.commit(ms, window)
 		c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByClaim(t), "first"))
@@ -278,7 +278,7 @@ var revertClauses = []clause{
 		c.idle(func() error { return c.Store.Revert(c.ctx, ro.Ref, barrier.ByOperator("ann"), "second") })
 		c.idle(func() error { return c.deadman(ro, ms[0]) })
 	}},
-	{name: "has its reason cut at a character", run: func(c *cohort) {
+	{name: "truncates the reason at a character boundary", run: func(c *cohort) {
 		ms := c.members(1)
 		ro, _ := c.commit(ms, window)
 		c.ok(c.Store.Revert(c.ctx, ro.Ref, barrier.ByOperator("ann"), tooLong))

@@ -67,7 +67,7 @@ func invariants(row barrier.Row) []string {
 		must(b.Withdrawn == "", "confirmed although %s has withdrawn", s.Member)
 		must(!b.RenewedAt.IsZero() && ro.DecidedAt.Sub(b.RenewedAt) <= ro.EvidenceTTL, "confirmed although %s's evidence had expired", s.Member)
 		must(!b.ConvergedSince.IsZero() && ro.DecidedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed before %s completed the soak", s.Member)
-		must(b.RenewedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed, but %s did not renew its evidence after the soak (I7)", s.Member)
+		must(b.RenewedAt.Sub(b.ConvergedSince) >= ro.Soak, "confirmed, but %s did not renew its evidence after the soak", s.Member)
 	}
 	switch {
 	case ro.State == barrier.Confirmed:
