@@ -20,7 +20,7 @@ func TestChecks(t *testing.T) {
 		{"a member without a name", barrier.CheckMember("", "a.1"), `member "" is empty`},
 		{"a process without a name", barrier.CheckMember("a", ""), `boot "" is empty`},
 		{"too long names", barrier.CheckMember(barrier.MemberID(long), barrier.BootID(long)), "65 bytes, more than 64; boot"},
-		{"names of other characters", barrier.CheckMember("a/b", "a b"), "other characters"},
+		{"names of other characters", barrier.CheckMember("a/b", "a b"), "must contain only letters"},
 
 		{"a lease", barrier.CheckLease("c1", barrier.MinLease), ""},
 		{"the longest lease", barrier.CheckLease(strings.Repeat("c", barrier.MaxNameBytes), barrier.MaxLease), ""},
@@ -28,10 +28,10 @@ func TestChecks(t *testing.T) {
 		{"too long a lease of nobody", barrier.CheckLease("", barrier.MaxLease+1), "holder is empty; ttl is"},
 
 		{"an artefact", barrier.CheckArtefact("t:d", make([]byte, barrier.MaxArtefactBytes)), ""},
-		{"too large an artefact", barrier.CheckArtefact("t", make([]byte, barrier.MaxArtefactBytes+1)), "not scheme:value; artefact has"},
+		{"too large an artefact", barrier.CheckArtefact("t", make([]byte, barrier.MaxArtefactBytes+1)), "must have the form scheme:value; artefact has"},
 
 		{"a digest", barrier.CheckDigest("t:!~"), ""},
-		{"no digest", barrier.CheckDigest(""), "not scheme:value"},
+		{"no digest", barrier.CheckDigest(""), "must have the form scheme:value"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -88,10 +88,10 @@ func TestCodes(t *testing.T) {
 	if barrier.Code(errors.New("other")) != "" || barrier.FromCode("other") != nil || barrier.Code(nil) != "" {
 		t.Error("what is none of the named errors has a code")
 	}
-	if text := (&barrier.DecidedError{Ref: ref, State: barrier.Aborted}).Error(); text != "the rollout was decided otherwise: generation 3 (r3) is aborted" {
+	if text := (&barrier.DecidedError{Ref: ref, State: barrier.Aborted}).Error(); text != "the rollout is already decided: generation 3 (r3) is aborted" {
 		t.Error(text)
 	}
-	if text := (&barrier.HeldError{Holder: "c1"}).Error(); text != "another holds the lease: c1" {
+	if text := (&barrier.HeldError{Holder: "c1"}).Error(); text != "another coordinator holds the lease: c1" {
 		t.Error(text)
 	}
 }

@@ -134,7 +134,7 @@ func TestHostsThatHang(t *testing.T) {
 			synctest.Wait()
 			g.is(barrier.Reverted)
 			g.serve("d0")
-			if reason := g.row().Rollout.Reason; !strings.Contains(reason, "the host does not say") {
+			if reason := g.row().Rollout.Reason; !strings.Contains(reason, "previous health check has not returned") {
 				t.Error(reason)
 			}
 			close(host.free)

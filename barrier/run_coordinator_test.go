@@ -197,7 +197,7 @@ func TestCoordinatorAtEveryFailure(t *testing.T) {
 
 func TestLookTellsWhatFailed(t *testing.T) {
 	for call, says := range map[string]string{
-		"acquire": "acquire the lease: injected", "renew": "renew the lease: injected", "current": "read the row: injected",
+		"acquire": "acquire the lease: injected", "renew": "renew the lease: injected", "current": "read rollout state: injected",
 		"commit": "commit generation 1 (r1): injected",
 	} {
 		t.Run(call, func(t *testing.T) {

@@ -385,14 +385,14 @@ func TestRefusals(t *testing.T) {
 	}{
 		{"the bytes are others", func(g *group, _ *machine) {
 			_ = g.store.Put(context.Background(), "t:d1", []byte("evil"))
-		}, "the bytes have the digest t:evil, not t:d1"},
+		}, "artefact has digest t:evil, expected t:d1"},
 		{"the digest cannot be told", failAt("digest"), "digest: injected"},
 		{"the class cannot be told", failAt("classify"), "classify: injected"},
 		{"the class is refused", func(_ *group, m *machine) {
 			m.class = barrier.Class{Refused: true, Name: "replacement-required", Reason: "replace the process"}
 		}, "replacement-required: replace the process"},
 		{"it cannot be built", failAt("prepare"), "injected"},
-		{"it cannot be kept", failAt("keep"), "keep the bytes: injected"},
+		{"it cannot be kept", failAt("keep"), "store artefact locally: injected"},
 		{"its build digest is too long", func(_ *group, m *machine) { m.builds = strings.Repeat("x", 201) }, "build digest has 201 bytes, more than 200"},
 	}
 	for _, tt := range tests {

@@ -114,19 +114,19 @@ func TestStep(t *testing.T) {
 		{name: "superseded", s: situation(none, superseded), act: barrier.ActStop, says: "another process"},
 		{name: "superseded on trial", s: situation(trial, trying, superseded), act: barrier.ActRemember, then: remembering(trying, func(s *barrier.Situation) { s.Memory.Trial.TakenBack = barrier.BySupplant })},
 		{name: "superseded, and running the trial that it left", s: situation(trial, left(barrier.BySupplant), running(next), superseded), act: barrier.ActBuild, p: was},
-		{name: "superseded, and unable to go back", s: situation(trial, left(barrier.BySupplant), running(next), superseded, failing(was, time.Second)), act: barrier.ActWait, says: "cannot go back: port in use"},
+		{name: "superseded, and unable to go back", s: situation(trial, left(barrier.BySupplant), running(next), superseded, failing(was, time.Second)), act: barrier.ActWait, says: "cannot revert: port in use"},
 		{name: "superseded on a trial that was confirmed", s: situation(confirmed, trying, superseded), act: barrier.ActRemember, then: barrier.Memory{Confirmed: next, Highest: 3}},
 		{name: "superseded on a trial that was overtaken", s: situation(aborted, trying, superseded, elsewhere(later)), act: barrier.ActBuild, p: later},
 		{name: "superseded on a trial that was overtaken, and unable to follow", s: situation(aborted, trying, superseded, elsewhere(later), failing(later, time.Second)), act: barrier.ActBuild, p: was},
-		{name: "superseded, and the store away", s: situation(trial, trying, superseded, away(9)), act: barrier.ActWait, says: "out of reach"},
+		{name: "superseded, and the store away", s: situation(trial, trying, superseded, away(9)), act: barrier.ActWait, says: "the store is unreachable"},
 
 		// Alone.
 		{name: "alone, from the beginning", s: situation(none, running(barrier.Pointer{}), away(1)), act: barrier.ActBuild, p: was},
-		{name: "alone, with nothing confirmed", s: situation(none, func(s *barrier.Situation) { s.Memory, s.Local.Running = barrier.Memory{}, barrier.Pointer{} }, away(1)), act: barrier.ActWait, says: "out of reach"},
-		{name: "alone, and the disk may confirm what is newer", s: situation(none, running(barrier.Pointer{}), away(1), func(s *barrier.Situation) { s.Local.Unsure = next }), act: barrier.ActWait, says: "out of reach"},
+		{name: "alone, with nothing confirmed", s: situation(none, func(s *barrier.Situation) { s.Memory, s.Local.Running = barrier.Memory{}, barrier.Pointer{} }, away(1)), act: barrier.ActWait, says: "the store is unreachable"},
+		{name: "alone, and the disk may confirm what is newer", s: situation(none, running(barrier.Pointer{}), away(1), func(s *barrier.Situation) { s.Local.Unsure = next }), act: barrier.ActWait, says: "the store is unreachable"},
 		{name: "the disk may confirm what is newer, and the store does not", s: situation(none, running(barrier.Pointer{}), func(s *barrier.Situation) { s.Local.Unsure = next }), act: barrier.ActRemember, p: was, then: barrier.Memory{Confirmed: was, Highest: 2}},
 		{name: "alone, built", s: situation(none, running(barrier.Pointer{}), built(was), away(1)), act: barrier.ActSwap, p: was},
-		{name: "alone on trial, in time", s: situation(trial, trying, away(9), func(s *barrier.Situation) { s.Local.Revert = s.Clock + 1 }), act: barrier.ActWait, says: "out of reach"},
+		{name: "alone on trial, in time", s: situation(trial, trying, away(9), func(s *barrier.Situation) { s.Local.Revert = s.Clock + 1 }), act: barrier.ActWait, says: "the store is unreachable"},
 		{name: "alone on trial, at D and grace", s: situation(trial, trying, away(2), func(s *barrier.Situation) { s.Local.Revert = s.Clock }), act: barrier.ActRemember, then: remembering(left(barrier.ByGuess))},
 		{name: "alone on trial, at D and grace, after one miss", s: situation(trial, trying, away(1), func(s *barrier.Situation) { s.Local.Revert = s.Clock }), act: barrier.ActWait},
 		{name: "alone on a trial whose row was never seen", s: situation(trial, trying, away(9)), act: barrier.ActWait},
@@ -147,11 +147,11 @@ func TestStep(t *testing.T) {
 		{name: "the bytes could not be fetched a moment ago", s: situation(staging, failing(next, time.Second)), act: barrier.ActWait, says: "port in use"},
 		{name: "the bytes could not be fetched, and it is time again", s: situation(staging, failing(next, 0)), act: barrier.ActBuild, p: next},
 		{name: "a generation that was applied", s: situation(staging, func(s *barrier.Situation) { s.Memory.Highest = 3 }), act: barrier.ActNack, says: "not above 3"},
-		{name: "does not run what is committed", s: situation(staging, running(restored), failing(was, time.Second)), act: barrier.ActWait, says: "does not run what is committed"},
+		{name: "does not run what is committed", s: situation(staging, running(restored), failing(was, time.Second)), act: barrier.ActWait, says: "not yet running the committed artefact"},
 		{name: "cannot run what is committed", s: situation(staging, running(restored), failing(was, time.Second), func(s *barrier.Situation) { s.Local.Failure.Terminal = true }), act: barrier.ActNack, says: "does not run generation 2, which is committed: port in use"},
 		{name: "the store was restored", s: situation(staging, elsewhere(restored)), act: barrier.ActBuild, p: next},
 		{name: "the store was restored, with a window", s: situation(staging, elsewhere(restored), func(s *barrier.Situation) { s.View.Rollout.Window = window }), act: barrier.ActNack, says: "was the store restored"},
-		{name: "another store commits something else under the generation", s: situation(staging, elsewhere(barrier.Pointer{Generation: 2, Digest: "t:x"}), func(s *barrier.Situation) { s.View.Rollout.Window = window }), act: barrier.ActNack, says: "commits t:x under generation 2"},
+		{name: "another store commits something else under the generation", s: situation(staging, elsewhere(barrier.Pointer{Generation: 2, Digest: "t:x"}), func(s *barrier.Situation) { s.View.Rollout.Window = window }), act: barrier.ActNack, says: "has committed t:x as generation 2"},
 		{name: "nothing was ever committed", s: situation(staging, elsewhere(barrier.Pointer{}), func(s *barrier.Situation) { s.Memory, s.Local.Running = barrier.Memory{}, barrier.Pointer{} }), act: barrier.ActBuild, p: next},
 
 		// Following what is committed.
@@ -217,10 +217,10 @@ func TestStep(t *testing.T) {
 
 		// Out of a trial that was left.
 		{name: "left, and still running it", s: situation(trial, left(barrier.ByGuess), running(next)), act: barrier.ActBuild, p: was},
-		{name: "left by guess, and the store is back", s: situation(trial, left(barrier.ByGuess)), act: barrier.ActWithdraw, says: "taken back while the store was out of reach"},
+		{name: "left by guess, and the store is back", s: situation(trial, left(barrier.ByGuess)), act: barrier.ActWithdraw, says: "reverted the trial locally while the store was unreachable"},
 		{name: "left by guess, and said so", s: situation(trial, left(barrier.ByGuess), withdrawnNow), act: barrier.ActWait, says: "withdrawn: broken"},
 		{name: "left by guess, and late", s: situation(trial, left(barrier.ByGuess), now(due.Add(1))), act: barrier.ActRevert, says: "left (guess)"},
-		{name: "left by a restart", s: situation(trial, left(barrier.ByRestart)), act: barrier.ActWait, says: "the trial was left: restart"},
+		{name: "left by a restart", s: situation(trial, left(barrier.ByRestart)), act: barrier.ActWait, says: "reverted the trial locally: restart"},
 
 		// The end of a trial.
 		{name: "confirmed", s: situation(confirmed, trying), act: barrier.ActRemember, then: barrier.Memory{Confirmed: next, Highest: 3}},
@@ -230,7 +230,7 @@ func TestStep(t *testing.T) {
 		{name: "reverted", s: situation(reverted, trying), act: barrier.ActBuild, p: was},
 		{name: "reverted, and built", s: situation(reverted, trying, built(was)), act: barrier.ActSwap, p: was},
 		{name: "reverted, and swapped", s: situation(reverted, trying, running(was)), act: barrier.ActRemember, then: barrier.Memory{Confirmed: was, Highest: 3}},
-		{name: "reverted, and unable to go back", s: situation(reverted, trying, failing(was, time.Second)), act: barrier.ActWait, says: "cannot go back: port in use"},
+		{name: "reverted, and unable to go back", s: situation(reverted, trying, failing(was, time.Second)), act: barrier.ActWait, says: "cannot revert: port in use"},
 		{name: "another rollout since, and the pointer on the trial", s: situation(aborted, trying, elsewhere(next), other), act: barrier.ActRemember, then: barrier.Memory{Confirmed: next, Highest: 3}},
 		{name: "another rollout since, and the pointer where it was", s: situation(aborted, trying, other), act: barrier.ActBuild, p: was},
 		{name: "another rollout since, and the pointer beyond", s: situation(aborted, trying, elsewhere(later), other), act: barrier.ActBuild, p: later},

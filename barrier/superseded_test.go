@@ -66,7 +66,7 @@ func TestSupersededStaysOnWhatWasConfirmed(t *testing.T) {
 			}
 		})
 	}
-	t.Run("out of reach", func(t *testing.T) {
+	t.Run("the store is unreachable", func(t *testing.T) {
 		s, v := trialOf()
 		v.Registration = Registration{Boot: "b", Incarnation: 2, Joined: 2}
 		if a := Step(s.Observe(v, 0).Missed()); a.Act != ActWait {

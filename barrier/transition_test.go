@@ -255,7 +255,7 @@ func TestCommit(t *testing.T) {
 			s.Registration.Boot = "b.2"
 		}))},
 		{name: "with different builds", seats: seats(seat("a", acked), other), want: fails(barrier.ErrBarrier), says: `a built "built" and b built "other"`},
-		{name: "without a seat", seats: seats(seat("a", acked)), want: fails(barrier.ErrBarrier), says: "the epoch has 2 members and the store shows 1"},
+		{name: "without a seat", seats: seats(seat("a", acked)), want: fails(barrier.ErrBarrier), says: "the rollout has 2 members, but the store returned 1"},
 		{name: "with one seat too many", seats: seats(seat("a", acked), seat("b", acked), seat("c", acked)), want: fails(barrier.ErrBarrier)},
 		{name: "with a member that never joined", seats: seats(seat("a", acked), &barrier.Seat{Member: "b"}), want: fails(barrier.ErrBarrier)},
 	}
@@ -395,7 +395,7 @@ func TestConfirm(t *testing.T) {
 		{name: "with evidence that may have held for less", seats: both(since(now.Add(-soak))), margin: 1, want: fails(barrier.ErrNotConverged)},
 		{name: "with a withdrawal", seats: both(withdrawn), want: fails(barrier.ErrNotConverged), says: "failed on b: broken"},
 		{name: "with a process that restarted", seats: seats(seat("a", converged(now)), seat("b", converged(now), restarted)), want: fails(barrier.ErrNotConverged), says: "restarted in the window"},
-		{name: "without a seat", seats: seats(seat("a", converged(now))), want: fails(barrier.ErrNotConverged), says: "does not show the whole epoch"},
+		{name: "without a seat", seats: seats(seat("a", converged(now))), want: fails(barrier.ErrNotConverged), says: "did not return every member of the rollout"},
 		{name: "with evidence from the future, but no further than it lasts", seats: both(converged(now.Add(ttl))), want: does},
 		{name: "with evidence from the future, as after a step of the store's clock", seats: both(converged(now.Add(ttl + 1))), want: fails(barrier.ErrNotConverged), says: "the store's clock stepped back"},
 		{name: "with evidence that may be of the present", seats: both(converged(now.Add(ttl + time.Second))), margin: time.Second, want: does},

@@ -93,7 +93,7 @@ func TestIntegrationOpenRefusesAForeignTable(t *testing.T) {
 
 func TestIntegrationOpenRefusesOptions(t *testing.T) {
 	_, err := dynamo.Open(t.Context(), testdynamo.Client(t), dynamo.Options{Cohort: "a#b", ClockSkew: -time.Second})
-	for _, want := range []string{"table has no name", `cohort "a#b" is not`, "clock skew is -1s"} {
+	for _, want := range []string{"table name is required", `cohort "a#b" must be`, "clock skew is -1s"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want %q in it", err, want)
 		}
@@ -110,7 +110,7 @@ func TestIntegrationHeadOfAnotherFormatIsRefused(t *testing.T) {
 		UpdateExpression: aws.String("SET #f = :two"), ExpressionAttributeNames: map[string]string{"#f": "format"},
 		ExpressionAttributeValues: map[string]types.AttributeValue{":two": &types.AttributeValueMemberN{Value: "2"}},
 	}))(t)
-	if _, err := s.Current(t.Context()); err == nil || !strings.Contains(err.Error(), "its format is 2, and this process knows 1") {
+	if _, err := s.Current(t.Context()); err == nil || !strings.Contains(err.Error(), "stored format is 2, but this build supports 1") {
 		t.Errorf("Current: %v", err)
 	}
 	if err := s.Claim(t.Context(), 1); err == nil {

@@ -129,13 +129,13 @@ func TestPut(t *testing.T) {
 		{"without a condition", next, "", []string{allowed}, 428, "precondition_required"},
 		{"over another version", next, "", []string{allowed, `If-Match: "6"`}, 412, `"version":7`},
 		{"over none of several", next, "", []string{allowed, `If-Match: "5", "6"`}, 412, `has the ETag \"7\"`},
-		{"over a weak one", next, "", []string{allowed, `If-Match: W/"7"`}, 412, "a weak tag matches nothing"},
+		{"over a weak one", next, "", []string{allowed, `If-Match: W/"7"`}, 412, "never matches a weak tag"},
 		{"over one that is spelt otherwise", next, "", []string{allowed, `If-Match: "07"`}, 412, "version_changed"},
-		{"over no tag", next, "", []string{allowed, "If-Match: 7"}, 400, "in quotes"},
-		{"over a tag and any", next, "", []string{allowed, `If-Match: *, "7"`}, 400, "in quotes"},
-		{"over tags without a comma", next, "", []string{allowed, `If-Match: "6" "7"`}, 400, "in quotes"},
-		{"over a tag that does not end", next, "", []string{allowed, `If-Match: "7`}, 400, "in quotes"},
-		{"over an empty list", next, "", []string{allowed, "If-Match: ,"}, 400, "in quotes"},
+		{"over no tag", next, "", []string{allowed, "If-Match: 7"}, 400, "quoted entity tags"},
+		{"over a tag and any", next, "", []string{allowed, `If-Match: *, "7"`}, 400, "quoted entity tags"},
+		{"over tags without a comma", next, "", []string{allowed, `If-Match: "6" "7"`}, 400, "quoted entity tags"},
+		{"over a tag that does not end", next, "", []string{allowed, `If-Match: "7`}, 400, "quoted entity tags"},
+		{"over an empty list", next, "", []string{allowed, "If-Match: ,"}, 400, "quoted entity tags"},
 		{"over one, and where none is", next, "", []string{allowed, `If-Match: "7"`, "If-None-Match: *"}, 412, "exists"},
 		{"created where one is", next, "", []string{allowed, "If-None-Match: *"}, 412, "exists"},
 		{"over all but this", next, "", []string{allowed, `If-None-Match: W/"7"`}, 412, "excludes"},
@@ -241,7 +241,7 @@ func TestPutOvertaken(t *testing.T) {
 		case "200", "202":
 			saved++
 			// One that another was saved over says so at once, rather than when nothing more is waited for.
-			if strings.Contains(answer, "has not looked at it yet") {
+			if strings.Contains(answer, "has not processed the document yet") {
 				t.Errorf("answered %s", answer)
 			}
 		case "412":

@@ -12,10 +12,11 @@ import (
 // TestCycles: routes that feed one another are refused where nothing that a message bears would end it, and only there.
 func TestCycles(t *testing.T) {
 	const (
-		old  = `, protocol: "3.1.1"`
-		back = "what it sends comes back to it by "
-		one  = ", all at one broker: the routes would feed one another; choose topics that do not meet"
-		lost = ", on a way over MQTT 3.1.1, which has no properties to tell it by: let all sessions of these routes speak 5.0, or choose topics that do not meet"
+		old   = `, protocol: "3.1.1"`
+		local = "routing loop within one broker: this route's messages return to it through "
+		back  = "routing loop: this route's messages return to it through "
+		one   = "; choose topics that do not overlap"
+		lost  = ", and MQTT 3.1.1 has no properties for loop detection; use protocol 5.0 for all sessions of these routes, or choose topics that do not overlap"
 	)
 	for _, tt := range []struct {
 		name     string
@@ -32,12 +33,12 @@ func TestCycles(t *testing.T) {
 		{"3.1.1, and topics that do not meet", [3]string{old, old}, []string{"a up/# b {topic}", "b down/# a {topic}"}, nil},
 		{"3.1.1, and captures that do not meet", [3]string{old, old}, []string{"a up/+ b down/{1}", "b up/+ a down/{1}"}, nil},
 		{"3.1.1, and captures that meet", [3]string{old, old}, []string{"a +/x b {1}/y", "b in/+ a {1}/x"}, []string{"routes.r0.to: " + back + "r1" + lost}},
-		{"within one broker", [3]string{}, []string{"a x a y", "a y a x"}, []string{"routes.r0.to: " + back + "r1" + one}},
-		{"within one broker by two sessions", [3]string{}, []string{"a x/+ a2 y/{1}", "a2 y/+ a z/{1}", "a z/# a2 x/1"}, []string{"routes.r0.to: " + back + "r1, r2" + one}},
+		{"within one broker", [3]string{}, []string{"a x a y", "a y a x"}, []string{"routes.r0.to: " + local + "r1" + one}},
+		{"within one broker by two sessions", [3]string{}, []string{"a x/+ a2 y/{1}", "a2 y/+ a z/{1}", "a z/# a2 x/1"}, []string{"routes.r0.to: " + local + "r1, r2" + one}},
 		{"within one broker, and no way back", [3]string{}, []string{"a x a y", "a y a z", "a y b x"}, nil},
 		{"out to another broker and back", [3]string{}, []string{"a x b y", "b y a x2", "a x2 a x"}, nil},
-		{"by dead letters", [3]string{}, []string{"a x a y", "a y b t a x"}, []string{"routes.r0.to: " + back + "r1" + one}},
-		{"two cycles", [3]string{}, []string{"a 1 a 2", "a 2 a 1", "b 3 b 4", "b 4 b 3"}, []string{"routes.r0.to: " + back + "r1" + one, "routes.r2.to: " + back + "r3" + one}},
+		{"by dead letters", [3]string{}, []string{"a x a y", "a y b t a x"}, []string{"routes.r0.to: " + local + "r1" + one}},
+		{"two cycles", [3]string{}, []string{"a 1 a 2", "a 2 a 1", "b 3 b 4", "b 4 b 3"}, []string{"routes.r0.to: " + local + "r1" + one, "routes.r2.to: " + local + "r3" + one}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			text := "sessions:\n"

@@ -271,7 +271,7 @@ func TestOwnFiles(t *testing.T) {
 		w.run(2, time.Minute, w.members...)
 		w.rest(2 * poll)
 		late := w.members[1]
-		if s := late.host.Status(); s.Source.Verb != "behind" || s.Source.Reason != "it is version 1, and version 2 is committed" {
+		if s := late.host.Status(); s.Source.Verb != "behind" || s.Source.Reason != "the source has version 1, but version 2 is committed" {
 			t.Errorf("who is late: %+v", s.Source)
 		} else if len(s.Degraded) > 0 || s.Source.Pending {
 			t.Errorf("who is late, and runs what it should, is degraded by %q, pending %v", s.Degraded, s.Source.Pending)
@@ -376,7 +376,7 @@ func TestBaseline(t *testing.T) {
 		says    string
 		runs    uint64
 	}{
-		{"none is named", "", func(*world) {}, barrier.BaselineSkipped, "the first document that a member found", 1},
+		{"none is named", "", func(*world) {}, barrier.BaselineSkipped, "using the first document found", 1},
 		{"none is named, and there is one", "", func(w *world) { w.members[0].start(); w.run(1, time.Minute, w.members[0]) }, barrier.BaselineSkipped, "is committed", 1},
 		{"adopted", digest(first), func(*world) {}, barrier.BaselineAdopted, "version 1", 1},
 		{"verified", digest(first), func(w *world) { w.members[0].start(); w.run(1, time.Minute, w.members[0]) }, barrier.BaselineVerified, "version 1", 1},
@@ -396,7 +396,7 @@ func TestBaseline(t *testing.T) {
 			if err := w.members[1].end(); err != nil {
 				t.Error(err)
 			}
-		}, barrier.BaselineSuperseded, "was committed since", 2},
+		}, barrier.BaselineSuperseded, "was committed after the baseline", 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inWorld(t, 3, func(w *world) {
@@ -416,7 +416,7 @@ func TestBaseline(t *testing.T) {
 				}
 				w.rest(time.Minute)
 				s := m.host.Status()
-				if s.Phase != host.Idle || !strings.Contains(strings.Join(s.Degraded, "\n"), "the deployment names") {
+				if s.Phase != host.Idle || !strings.Contains(strings.Join(s.Degraded, "\n"), "the configured baseline is") {
 					t.Errorf("is %s, degraded by %q", s.Phase, s.Degraded)
 				}
 			})
@@ -460,7 +460,7 @@ func TestAnotherStore(t *testing.T) {
 		w.home.write(text(2, coordinated, "s", "x"))
 		w.rest(10 * time.Second)
 		w.run(1, 0, m)
-		if s := m.host.Status(); !s.Ready || !strings.Contains(s.Rollout.Diverged, "it is another store") || s.Source.Reason != "the rollout store has nothing committed for this cohort" {
+		if s := m.host.Status(); !s.Ready || !strings.Contains(s.Rollout.Diverged, "it is the wrong store") || s.Source.Reason != "the rollout store has nothing committed for this cohort" {
 			t.Errorf("is %s, diverged %q, its source is %+v", s.Phase, s.Rollout.Diverged, s.Source)
 		}
 	})

@@ -235,7 +235,7 @@ func TestSends(t *testing.T) {
 	defer mu.Unlock()
 	for what, want := range map[string]string{
 		"nobody.has.this ": "no stream has the subject", "out.x " + strings.Repeat("x", 2000): "maximum",
-		"out.x " + strings.Repeat("x", 3<<20): "more than the server takes", "out.two lines ": "the subject cannot be sent", "out.* ": "the subject cannot be sent",
+		"out.x " + strings.Repeat("x", 3<<20): "exceeds the server's limit", "out.two lines ": "the subject cannot be sent", "out.* ": "the subject cannot be sent",
 		"out.header ": "several lines", "out.last ": "",
 	} {
 		if err := answers[what]; (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
@@ -270,7 +270,7 @@ func TestNoStream(t *testing.T) {
 		defer close(done)
 		s.Run(ctx)
 	}()
-	testmosquitto.Until(t, "it says why", func() bool { return strings.Contains(s.Status().Detail, "no stream has elsewhere.*") })
+	testmosquitto.Until(t, "it says why", func() bool { return strings.Contains(s.Status().Detail, "no stream matches elsewhere.*") })
 	s.Unsubscribe(t.Context(), "r")
 	testmosquitto.Until(t, "the session converges", func() bool { return s.Status().Converged })
 	cancel()

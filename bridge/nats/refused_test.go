@@ -115,7 +115,7 @@ func TestRefusedForGood(t *testing.T) {
 	a.send(s, "$JS.API.STREAM.DELETE.LARGE", "") // which this user may
 	a.send(s, "out.a", "third")
 	for what, err := range a.await(t, 7) {
-		want := map[string]string{"": "the server's own", "not allowed": "not allowed", "not allowed either": "not allowed", "large headers": "header size"}[what]
+		want := map[string]string{"": "reserved for NATS commands", "not allowed": "lacks publish permission", "not allowed either": "lacks publish permission", "large headers": "header size"}[what]
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -169,7 +169,7 @@ func TestSeveralStreams(t *testing.T) {
 	}()
 	defer func() { cancel(); <-done }()
 	testmosquitto.Until(t, "it says why", func() bool {
-		return strings.Contains(s.Status().Detail, "several streams have parts.*: A, B: name one of them in from.stream")
+		return strings.Contains(s.Status().Detail, "several streams match parts.*: A, B: name one of them in from.stream")
 	})
 	sub.Stream = "B"
 	s.Subscribe("r", sub, new(box).take)

@@ -96,9 +96,9 @@ func (c told) Warn(msg string, args ...any) { c <- fmt.Sprint(msg, args) }
 // TestTornLetterAtStart: a route that starts cuts off what a crash has left of a letter, says so, and leaves what is whole or not its own.
 func TestTornLetterAtStart(t *testing.T) {
 	for name, row := range map[string]struct{ had, want, says string }{
-		"torn":            {"{\"time\":\"2026\"}\n{\"time\":\"20", "{\"time\":\"2026\"}\n", `is cut off: its message was not acknowledged, and its source delivers it again[route r file letters.jsonl bytes 11 begins {"time":"20]`},
-		"lacks its end":   {`{"time":"2026"}`, "{\"time\":\"2026\"}\n", "is kept as a line[route r file letters.jsonl bytes 15 begins"},
-		"somebody else's": {"a \x1b[2Jnote", "a \x1b[2Jnote\n", `is kept as a line[route r file letters.jsonl bytes 10 begins a \x1b[2Jnote]`},
+		"torn":            {"{\"time\":\"2026\"}\n{\"time\":\"20", "{\"time\":\"2026\"}\n", `removed an incomplete record from the end of a dead-letter file; the source will redeliver its unacknowledged message[route r file letters.jsonl bytes 11 begins {"time":"20]`},
+		"lacks its end":   {`{"time":"2026"}`, "{\"time\":\"2026\"}\n", "added a missing newline at the end of a dead-letter file[route r file letters.jsonl bytes 15 begins"},
+		"somebody else's": {"a \x1b[2Jnote", "a \x1b[2Jnote\n", `added a missing newline at the end of a dead-letter file[route r file letters.jsonl bytes 10 begins a \x1b[2Jnote]`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -71,7 +71,7 @@ routes:
 		"header": {"/in/x", http.Header{"X-Foo": {"\xff"}}}, "content type": {"/in/x", http.Header{"Content-Type": {"t/\xff"}}}, "a tab": {"/in/x", http.Header{"X-Foo": {"a\tb"}}},
 		"topic": {"/in/%ff", nil}, "U+0000 in the topic": {"/in/%00", nil}, "a control character in the topic": {"/in/%01", nil},
 	} {
-		if code, text := post(t, door, bad.path, bad.header); code != http.StatusBadRequest || !strings.Contains(text, "cannot be taken") {
+		if code, text := post(t, door, bad.path, bad.header); code != http.StatusBadRequest || !strings.Contains(text, "invalid header ") && !strings.Contains(text, "invalid topic ") {
 			t.Errorf("%s: the answer is %d, %s", name, code, text)
 		}
 	}
