@@ -103,7 +103,7 @@ func TestBackupRestoresTheControlPlane(t *testing.T) {
 			if code != 0 || !strings.HasPrefix(out, file+": ") {
 				t.Fatalf("backup: %d\n%s%s", code, out, errs)
 			}
-			if _, errs, code := runAlone(t, url, "backup", file); code != 1 || !strings.Contains(errs, "hint: name a new file") {
+			if _, errs, code := runAlone(t, url, "backup", file); code != 1 || !strings.Contains(errs, "hint: choose a new file name") {
 				t.Errorf("backup onto a file: %d\n%s", code, errs)
 			}
 			if _, errs, code := runAlone(t, url, "restore", file); code != 1 || !strings.Contains(errs, "is not empty; nothing was restored\nhint: restore into a new database") {

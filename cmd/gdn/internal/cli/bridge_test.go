@@ -88,14 +88,14 @@ func TestBridge(t *testing.T) {
 	}
 	status(`(?s)state +active, ready\nruns +version 1 \(coordinated\), sha256:.*baseline +skipped: .*SESSION +KIND +STATE.*a +nats +connecting`)
 	next := write("next.yaml", document("1", "b"))
-	if out, code := gdn("plan", next); code != 0 || !strings.Contains(out, "start b; stop a") || !strings.Contains(out, "every member takes it over, or none") {
+	if out, code := gdn("plan", next); code != 0 || !strings.Contains(out, "start b; stop a") || !strings.Contains(out, "every member applies it, or none") {
 		t.Errorf("plan ended with %d: %s", code, out)
 	}
 	if out, code := gdn("put", next); code != 0 || !strings.Contains(out, "saved version 2: underway: generation 1") {
 		t.Errorf("put ended with %d: %s", code, out)
 	}
 	status(`runs +version 2 `)
-	if out, code := gdn("put", next); code != 1 || !strings.Contains(out, "hint: somebody else saved version 2 meanwhile") {
+	if out, code := gdn("put", next); code != 1 || !strings.Contains(out, "hint: version 2 was saved concurrently") {
 		t.Errorf("put of an old version ended with %d: %s", code, out)
 	}
 	if out, code := gdn("put", write("roster.yaml", strings.Replace(document("2", "b"), "[node-a]", "[node-a, node-b]", 1))); code != 1 || !strings.Contains(out, "bridge.cluster.members") {

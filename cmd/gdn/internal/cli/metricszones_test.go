@@ -22,8 +22,8 @@ func TestMetricsZones(t *testing.T) {
 		{"all", "all", true, nil, nil},
 		{"a list", "Example.com, example.org.,example.com", false, []string{"example.com", "example.org"}, nil},
 		{"as many as there may be", strings.Join(many[:1000], ","), false, many[:1000], nil},
-		{"more", strings.Join(many, ","), false, many, []string{"1001 zones, at most 1000"}},
-		{"no names", "example.com,1.2.3.4,a b", false, []string{"example.com"}, []string{"entry 2: want all, or zones", "entry 3"}},
+		{"more", strings.Join(many, ","), false, many, []string{"1001 zones listed, but per-zone metrics support at most 1000"}},
+		{"no names", "example.com,1.2.3.4,a b", false, []string{"example.com"}, []string{"entry 2: want all or a list of zone names", "entry 3"}},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			s, err := metricsZones(row.text)

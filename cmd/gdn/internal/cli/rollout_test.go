@@ -55,12 +55,12 @@ func TestRolloutChanges(t *testing.T) {
 		before, now *api.Rollout
 		want        []string
 	}{
-		{"first", nil, played(0, "proposed", one, two), []string{"v3 is put to 2 nodes, which must agree by 2026-03-01 12:05:00Z and try it for 1m0s"}},
+		{"first", nil, played(0, "proposed", one, two), []string{"v3 is proposed to 2 nodes, which must agree by 2026-03-01 12:05:00Z and try it for 1m0s"}},
 		{"taken up", played(0, "proposed", one, two), played(1, "staging", one, two), nil},
 		{"a vote", played(1, "staging", one, two), played(1, "staging", a1, two), []string{"node1 has built it"}},
 		{
 			"a refusal", played(1, "staging", one, two), played(1, "staging", one, with(two, func(m *api.RolloutMember) { m.Vote, m.Reason = "nack", "bad\x07" })),
-			[]string{`node2 cannot take it over: bad\x07`},
+			[]string{`node2 rejected it: bad\x07`},
 		},
 		{"a restart", played(1, "staging", a1, two), played(1, "staging", with(a1, func(m *api.RolloutMember) { m.Restarted = true }), two), []string{"node1 has restarted since it voted"}},
 		{"the last vote and the commit", played(1, "staging", a1, two), played(2, "committed", a1, a2), []string{"node2 has built it", "committed on trial, until 2026-03-01 12:01:02Z"}},
@@ -68,7 +68,7 @@ func TestRolloutChanges(t *testing.T) {
 		{
 			"evidence lost", played(3, "committed", with(one, works), a2),
 			played(9, "committed", with(one, func(m *api.RolloutMember) { works(m); m.Converged = false }), a2),
-			[]string{"node1 does not say any more that it works"},
+			[]string{"node1 has stopped reporting that it is healthy"},
 		},
 		{
 			"evidence expired, and is told once", played(9, "committed", with(one, func(m *api.RolloutMember) { works(m); m.Converged = false }), a2),
@@ -78,7 +78,7 @@ func TestRolloutChanges(t *testing.T) {
 		{
 			"withdrawn", played(3, "committed", with(one, works), a2),
 			played(9, "reverted", with(one, func(m *api.RolloutMember) { works(m); m.Converged, m.Withdrawn = false, "502" }), a2),
-			[]string{"node1 does not work with it: 502", "reverted by coordinator 4: node2: answered 502"},
+			[]string{"node1 failed the trial: 502", "reverted by coordinator 4: node2: answered 502"},
 		},
 		{"confirmed", played(3, "committed", a1, a2), played(20, "confirmed", a1, a2), []string{"confirmed: it works on every node"}},
 		{"aborted", played(1, "staging", one, two), played(2, "aborted", one, two), []string{"aborted by coordinator 4: node2: answered 502"}},
@@ -120,26 +120,26 @@ func TestLineViewTimes(t *testing.T) {
 		show []*api.Rollout
 		want string
 	}{
-		{"after its end", []*api.Rollout{ended}, `   0.0s  v3 is put to 2 nodes, which must agree by 2026-03-01 12:05:00Z and try it for 1m0s
+		{"after its end", []*api.Rollout{ended}, `   0.0s  v3 is proposed to 2 nodes, which must agree by 2026-03-01 12:05:00Z and try it for 1m0s
    0.5s  node2 has built it
    1.5s  node1 has built it
    2.0s  committed on trial, until 2026-03-01 12:01:02Z
          node1 serves it
    6.0s  node1 has converged: soa 1/1
          node2 serves it
-   8.0s  node2 does not work with it: 502
+   8.0s  node2 failed the trial: 502
    9.0s  reverted by coordinator 4: node2: answered 502
 `},
 		{"from its beginning", []*api.Rollout{played(0, "proposed", api.RolloutMember{ID: "1", Name: "node1"}, api.RolloutMember{ID: "2", Name: "node2"}), trial, func() *api.Rollout {
 			now := *ended
 			now.Now = at(9.5)
 			return &now
-		}()}, `   0.0s  v3 is put to 2 nodes, which must agree by 2026-03-01 12:05:00Z and try it for 1m0s
+		}()}, `   0.0s  v3 is proposed to 2 nodes, which must agree by 2026-03-01 12:05:00Z and try it for 1m0s
    0.5s  node2 has built it
    1.5s  node1 has built it
    2.0s  committed on trial, until 2026-03-01 12:01:02Z
    6.0s  node1 has converged: soa 1/1
-   8.0s  node2 does not work with it: 502
+   8.0s  node2 failed the trial: 502
    9.0s  reverted by coordinator 4: node2: answered 502
    9.5s  node1 serves it
    9.5s  node2 serves it
@@ -169,7 +169,7 @@ func TestTableView(t *testing.T) {
 	want := `rollout    r1
 change     v3, generation 7, apply by you: move\x1b[2J it
 state      on trial — converged: 1 of 2 nodes; 59s left
-trial      1m0s, works for 10s, 5xx up by less than 1.00%
+trial      window 1m0s, soak 10s, 5xx margin 1.00%
 
 NODE   BUILT           SERVES  CONVERGED
 node1  yes             yes     yes, for 3s: xxxxxxxxxxxxxx…
@@ -187,7 +187,7 @@ node2  NO: bad\x1b[2J  -       -
 		t.Errorf("drew\n%s\nwant\n%s", got, want)
 	}
 	v.lost(errors.New("connection refused"))
-	if got := drawn(); !strings.HasPrefix(got, "\x1b[8A\r\x1b[J") || !strings.Contains(got, "no answer  connection refused") {
+	if got := drawn(); !strings.HasPrefix(got, "\x1b[8A\r\x1b[J") || !strings.Contains(got, "retrying   connection refused") {
 		t.Errorf("without an answer: %q", got)
 	}
 	// A cohort that does not fit.
@@ -229,7 +229,7 @@ func TestFollow(t *testing.T) {
 	if err != nil || r.State != "confirmed" || asked.Load() != 4 {
 		t.Fatalf("followed to %+v, %v after %d questions", r, err, asked.Load())
 	}
-	if n := strings.Count(errs.String(), "asking again"); n != 1 {
+	if n := strings.Count(errs.String(), "; retrying"); n != 1 {
 		t.Errorf("told %d times that nobody answers:\n%s", n, &errs)
 	}
 

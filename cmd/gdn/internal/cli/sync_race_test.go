@@ -37,7 +37,7 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 				_, err := p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "theirs", Type: "TXT", Content: "x"})
 				return err
 			},
-			[]string{"error: example.com: the records were edited meanwhile; nothing was changed", "hint: run gdn sync again"},
+			[]string{"error: example.com: the records were edited concurrently; nothing was changed", "hint: run gdn sync again"},
 		},
 		{
 			"a record after the check",
@@ -48,7 +48,7 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 				_, err := p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "theirs", Type: "TXT", Content: "x"})
 				return err
 			},
-			[]string{"error: example.com: the zone was edited meanwhile", "hint: no zone before it was changed; gdn sync --dry-run shows what is left"},
+			[]string{"error: example.com: the zone was edited concurrently", "hint: no earlier zone was changed; gdn sync --dry-run shows the remaining changes"},
 		},
 		{
 			"an object", func(r *http.Request) bool { return r.Method == http.MethodPut },
@@ -56,7 +56,7 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 				_, _, err := p.PutList(t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"192.0.2.99"}}, api.WriteOptions{})
 				return err
 			},
-			[]string{"error: example.com: list office: ", "hint: no zone before it was changed; gdn sync --dry-run shows what is left"},
+			[]string{"error: example.com: list office: ", "hint: no earlier zone was changed; gdn sync --dry-run shows the remaining changes"},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -134,12 +134,12 @@ func TestTLSAdd(t *testing.T) {
 		name, says string
 		args       []string
 	}{
-		{"no certificate", "--cert is not given", []string{"--key", key}},
-		{"no key", "--key is not given", []string{"--cert", cert}},
+		{"no certificate", "--cert is required", []string{"--key", key}},
+		{"no key", "--key is required", []string{"--cert", cert}},
 		{"another's key", "private key does not match public key", []string{"--cert", other, "--key", key}},
 		{"expired", "expired on", []string{"--cert", old, "--key", oldKey}},
-		{"a key for a certificate", "it holds a private key", []string{"--cert", otherKey, "--key", otherKey}},
-		{"a certificate for a key", "it holds no private key", []string{"--cert", cert, "--key", cert}},
+		{"a key for a certificate", "the certificate file contains a private key", []string{"--cert", otherKey, "--key", otherKey}},
+		{"a certificate for a key", "no private key in PEM format", []string{"--cert", cert, "--key", cert}},
 	} {
 		if code, _, errs := run(append([]string{"tls", "add", "example.com", "www.example.com", "--recipient", made.Recipient}, tc.args...)...); code == 0 || !strings.Contains(errs, tc.says) {
 			t.Errorf("%s: %d %q, want %q", tc.name, code, errs, tc.says)

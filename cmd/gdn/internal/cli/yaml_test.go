@@ -20,15 +20,15 @@ func TestDecodeYAMLRefuses(t *testing.T) {
 	}{
 		{"empty", "", "the file is empty"},
 		{"comment alone", "# nothing\n", "the file is empty"},
-		{"unknown member", "kind: ip\nitem: [192.0.2.1]\n", `f.yaml:2: unknown member "item"`},
-		{"repeated member", "kind: ip\nitems: []\nkind: string\n", `f.yaml:3: "kind" stands already on line 1`},
+		{"unknown field", "kind: ip\nitem: [192.0.2.1]\n", `f.yaml:2: unknown field "item"`},
+		{"repeated member", "kind: ip\nitems: []\nkind: string\n", `f.yaml:3: "kind" is already defined on line 1`},
 		{"second document", "kind: ip\n---\nkind: ip\n", "a second document"},
 		{"alias", "kind: &a ip\nitems: [*a]\n", "f.yaml:1: anchors and aliases are not read"},
-		{"merge", "<<: {kind: ip}\n", "f.yaml:1: a member's name must be plain text"},
+		{"merge", "<<: {kind: ip}\n", "f.yaml:1: a key must be plain text"},
 		{"tag", "kind: !!str ip\n", "f.yaml:1: tags are not read"},
 		{"number for text", "kind: ip\nitems:\n  - 192.0.2.1\n  - 80\n", "f.yaml:4: items.1: a number does not belong here"},
-		{"fraction", "kind: ip\nitems: [1.5]\n", "f.yaml:2: 1.5: fractions are not used"},
-		{"sequence at the top", "- kind\n", "must hold members"},
+		{"fraction", "kind: ip\nitems: [1.5]\n", "f.yaml:2: 1.5: fractions are not supported"},
+		{"sequence at the top", "- kind\n", "must contain a mapping"},
 		{"syntax", "kind: [\n", "f.yaml:1: "},
 		{"deep", strings.Repeat("[", 80) + strings.Repeat("]", 80), "nested deeper than 64"},
 	}
@@ -65,13 +65,13 @@ func TestDecodeYAMLTellsEveryProblem(t *testing.T) {
 		to   any
 		want []string
 	}{
-		"unknown members": {"kind: ip\nitms: [a]\nfoo: 1\n", new(zone.List), []string{`f:2: unknown member "itms"`, `f:3: unknown member "foo"`}},
+		"unknown fields": {"kind: ip\nitms: [a]\nfoo: 1\n", new(zone.List), []string{`f:2: unknown field "itms"`, `f:3: unknown field "foo"`}},
 		"at every depth": {
 			"rules:\n  - expresion: \"true\"\n    action: block\n    foo: 1\n  - {action: 3}\nbar: 2\n", new(api.Ruleset),
-			[]string{`f:2: unknown member "rules.0.expresion"`, `f:4: unknown member "rules.0.foo"`, "f:5: rules.1.action: a number does not belong here; put text in quotes", `f:6: unknown member "bar"`},
+			[]string{`f:2: unknown field "rules.0.expresion"`, `f:4: unknown field "rules.0.foo"`, "f:5: rules.1.action: a number does not belong here; put text in quotes", `f:6: unknown field "bar"`},
 		},
-		"no value": {"rules:\n", new(api.Ruleset), []string{"f:1: there is no value here; write one, or leave the member out"}},
-		"null":     {"null\n", new(api.Ruleset), []string{"f:1: there is no value here; write one, or leave the member out"}},
+		"no value": {"rules:\n", new(api.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
+		"null":     {"null\n", new(api.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
 	} {
 		err := decodeYAML([]byte(row.text), "f", row.to)
 		if err == nil {

@@ -222,17 +222,17 @@ func TestBridgeSettings(t *testing.T) {
 		cfg  host.BridgeConfig
 		says string
 	}{
-		"source":      {host.BridgeConfig{Source: "redis:x"}, "none of file:PATH"},
-		"no source":   {host.BridgeConfig{}, "none of file:PATH"},
-		"store":       {host.BridgeConfig{Source: file, Member: "a", Cohort: "c", RolloutStore: "redis:x"}, "rollout store: it is none of"},
-		"not there":   {host.BridgeConfig{Source: file, Member: "a", Cohort: "c", RolloutStore: "sqlite:" + filepath.Join(t.TempDir(), "x.db")}, "gdn bridge migrate does"},
+		"source":      {host.BridgeConfig{Source: "redis:x"}, "unsupported URL; use file:PATH"},
+		"no source":   {host.BridgeConfig{}, "unsupported URL; use file:PATH"},
+		"store":       {host.BridgeConfig{Source: file, Member: "a", Cohort: "c", RolloutStore: "redis:x"}, "rollout store: unsupported URL"},
+		"not there":   {host.BridgeConfig{Source: file, Member: "a", Cohort: "c", RolloutStore: "sqlite:" + filepath.Join(t.TempDir(), "x.db")}, "run gdn bridge migrate"},
 		"no member":   {host.BridgeConfig{Source: file, RolloutStore: "memory:"}, "--member-id"},
 		"member's id": {host.BridgeConfig{Source: file, Member: "a b"}, `member id "a b"`},
 		"initial":     {host.BridgeConfig{Source: file, Initial: []byte("x: 1")}, "the initial document"},
 		"initial, of a cohort": {
 			host.BridgeConfig{Source: file, Member: "a", Initial: bridgeDocument("", "s")}, "the initial document: the document is not valid: line 4: bridge.cluster.rollout",
 		},
-		"baseline": {host.BridgeConfig{Source: file, Baseline: "sha256:1"}, "is no digest"},
+		"baseline": {host.BridgeConfig{Source: file, Baseline: "sha256:1"}, "is not a digest"},
 	} {
 		row.cfg.Logger, row.cfg.Listen = slog.New(slog.DiscardHandler), "127.0.0.1:0"
 		row.cfg.Runner = func(host.BridgeParts) bridge.Runner { return newPath() }

@@ -56,7 +56,7 @@ func TestIdentities(t *testing.T) {
 		{"two broken lines", file(broken + "\n" + one.String() + "\n" + two.Recipient().String() + "\n"), 0, []string{"line 1 is not", "line 3 is not"}},
 		{"an empty entry", one.String() + ",", 0, []string{"entry 2 is not"}},
 		{"an empty file", file("# nothing\n"), 0, []string{"no identity"}},
-		{"no such file", filepath.Join(t.TempDir(), "SECRET"), 0, []string{"nor a file that can be read"}},
+		{"no such file", filepath.Join(t.TempDir(), "SECRET"), 0, []string{"nor a readable file"}},
 		{"a large file", file(strings.Repeat("#\n", maxIdentityFile)), 0, []string{"more than"}},
 		{"too many", strings.Repeat(one.String()+",", maxIdentities) + two.String(), 0, []string{"17 identities"}},
 	} {
@@ -88,8 +88,8 @@ func TestUnseal(t *testing.T) {
 	for _, tc := range []struct{ name, text, want, err string }{
 		{"to the second", good, "key", ""},
 		{"to another", sealedTo(t, other.Recipient(), []byte("key")), "", "none of the node's identities"},
-		{"not age", "-----BEGIN CERTIFICATE-----", "", "not a whole age file"},
-		{"cut off", strings.Join(lines[:len(lines)-3], "\n"), "", "it is"},
+		{"not age", "-----BEGIN CERTIFICATE-----", "", "not a valid age file"},
+		{"cut off", strings.Join(lines[:len(lines)-3], "\n"), "", "the encrypted key is"},
 		{"too large", sealedTo(t, one.Recipient(), make([]byte, maxUnsealed+1)), "", "more than"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
