@@ -74,33 +74,33 @@ func TestCeilingsAreJudgedAgain(t *testing.T) {
 	}{
 		"records": {func(z *zone.Zone) {
 			z.Records = newZone(t, 1, "a.example", "www A 192.0.2.1", "www A 192.0.2.2", "mail A 192.0.2.3").Records
-		}, "3", "2", "it has 3 records, at most 2"},
+		}, "3", "2", "the zone has 3 records, but the limit is 2"},
 		"rules": {func(z *zone.Zone) {
 			z.Rulesets = map[zone.Phase][]zone.Rule{zone.PhaseCustom: rules(2), zone.PhaseRatelimit: rules(1)}
-		}, "3", "2", "it has 3 rules, at most 2"},
+		}, "3", "2", "the zone has 3 rules, but the limit is 2"},
 		"lists": {func(z *zone.Zone) {
 			z.Lists = map[string]zone.List{"a": {Kind: zone.ListString}, "b": {Kind: zone.ListIP}}
-		}, "2", "1", "it has 2 lists, at most 1"},
+		}, "2", "1", "the zone has 2 lists, but the limit is 1"},
 		"list_items": {func(z *zone.Zone) {
 			z.Lists = map[string]zone.List{"a": {Kind: zone.ListString, Items: []string{"x", "y"}}, "b": {Kind: zone.ListIP, Items: []string{"192.0.2.1"}}}
-		}, "3", "2", "it has 3 list items, at most 2"},
-		"pools":   {pools, "2", "1", "it has 2 pools, at most 1"},
-		"origins": {pools, "3", "2", "it has 3 origins, at most 2"},
+		}, "3", "2", "the zone has 3 list items, but the limit is 2"},
+		"pools":   {pools, "2", "1", "the zone has 2 pools, but the limit is 1"},
+		"origins": {pools, "3", "2", "the zone has 3 origins, but the limit is 2"},
 		"load_balancers": {func(z *zone.Zone) {
 			pools(z)
 			b := zone.LoadBalancer{Pools: []string{"p"}}
 			z.LoadBalancers = map[zone.Name]zone.LoadBalancer{zone.MustName("a.example"): b, zone.MustName("www.a.example"): b}
-		}, "2", "1", "it has 2 load balancers, at most 1"},
+		}, "2", "1", "the zone has 2 load balancers, but the limit is 1"},
 		"tls_hosts": {func(z *zone.Zone) {
 			z.TLSHosts = map[zone.Name]zone.TLSHost{zone.MustName("a.example"): host, zone.MustName("www.a.example"): host}
-		}, "2", "1", "it has 2 TLS hosts, at most 1"},
+		}, "2", "1", "the zone has 2 TLS hosts, but the limit is 1"},
 		"functions": {func(z *zone.Zone) {
 			z.Functions = map[string]zone.Function{"f": {Module: []byte(wasmStart)}, "g": {Module: []byte(wasmStart)}}
-		}, "2", "1", "it has 2 functions, at most 1"},
-		"function_size":   {function(zone.Function{}), fmt.Sprintf(`"%dB"`, len(wasmStart)), `"20B"`, fmt.Sprintf("the module of function f is %dB, at most 20B", len(wasmStart))},
-		"function_memory": {function(zone.Function{Memory: 1 << 20}), `"1MiB"`, `"512KiB"`, "the memory of function f is 1MiB, at most 512KiB"},
-		"function_time":   {function(zone.Function{Timeout: zone.Duration(300 * time.Millisecond)}), `"300ms"`, `"200ms"`, "the timeout of function f is 300ms, at most 200ms"},
-		"function_output": {function(zone.Function{Output: 1 << 10}), `"1KiB"`, `"512B"`, "the output of function f is 1KiB, at most 512B"},
+		}, "2", "1", "the zone has 2 functions, but the limit is 1"},
+		"function_size":   {function(zone.Function{}), fmt.Sprintf(`"%dB"`, len(wasmStart)), `"20B"`, fmt.Sprintf("the module of function f is %dB, but the limit is 20B", len(wasmStart))},
+		"function_memory": {function(zone.Function{Memory: 1 << 20}), `"1MiB"`, `"512KiB"`, "the memory of function f is 1MiB, but the limit is 512KiB"},
+		"function_time":   {function(zone.Function{Timeout: zone.Duration(300 * time.Millisecond)}), `"300ms"`, `"200ms"`, "the timeout of function f is 300ms, but the limit is 200ms"},
+		"function_output": {function(zone.Function{Output: 1 << 10}), `"1KiB"`, `"512B"`, "the output of function f is 1KiB, but the limit is 512B"},
 	}
 	// Of what comes, and not of what a zone has.
 	atRunTime := map[string]bool{"request_body": true, "request_rate": true}
@@ -145,9 +145,9 @@ func TestCeilingsAreToldTogether(t *testing.T) {
 	a.Ceilings, b.Ceilings = zone.Ceilings{Records: 2, Lists: 2}, zone.Ceilings{Records: 3}
 	s := build(t, 1, a, b, newZone(t, 3, "c.example", "www A 192.0.2.1"))
 	_, err := edge.Compile(nil, faulty(t, s, `{"lists":2,"records":2}`, `{"lists":1,"records":1}`, `{"records":3}`, `{"records":1}`), 1, edge.Options{})
-	const want = "compile: zone a.example: ceiling records: it has 2 records, at most 1\n" +
-		"ceiling lists: it has 2 lists, at most 1\n" +
-		"zone b.example: ceiling records: it has 3 records, at most 1"
+	const want = "compile: zone a.example: ceiling records: the zone has 2 records, but the limit is 1\n" +
+		"ceiling lists: the zone has 2 lists, but the limit is 1\n" +
+		"zone b.example: ceiling records: the zone has 3 records, but the limit is 1"
 	if err == nil || err.Error() != want {
 		t.Errorf("error %v, want %s", err, want)
 	}
@@ -162,7 +162,7 @@ func TestCeilingsByDefault(t *testing.T) {
 	}
 	z.Ceilings.Lists = 51
 	s := build(t, 1, z)
-	if _, err := edge.Compile(nil, faulty(t, s, `"ceilings":{"lists":51},`, ``), 1, edge.Options{}); err == nil || !strings.Contains(err.Error(), "it has 51 lists, at most 50") {
+	if _, err := edge.Compile(nil, faulty(t, s, `"ceilings":{"lists":51},`, ``), 1, edge.Options{}); err == nil || !strings.Contains(err.Error(), "the zone has 51 lists, but the limit is 50") {
 		t.Errorf("error %v", err)
 	}
 }

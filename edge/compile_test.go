@@ -304,8 +304,8 @@ func TestCompileErrors(t *testing.T) {
 		options  edge.Options
 		want     string
 	}{
-		"no snapshot":     {nil, edge.Options{}, "there is no snapshot"},
-		"many addresses":  {build(t, 2, good), edge.Options{ServiceAddresses: slices.Repeat([]netip.Addr{netip.MustParseAddr("::1")}, 17)}, "0 IPv4 and 17 IPv6 service addresses, at most 16"},
+		"no snapshot":     {nil, edge.Options{}, "snapshot is nil"},
+		"many addresses":  {build(t, 2, good), edge.Options{ServiceAddresses: slices.Repeat([]netip.Addr{netip.MustParseAddr("::1")}, 17)}, "0 IPv4 and 17 IPv6 service addresses, but at most 16"},
 		"address not set": {build(t, 2, good), edge.Options{ServiceAddresses: make([]netip.Addr, 1)}, "service address 1 is not set"},
 	} {
 		v, err := edge.Compile(old, row.snapshot, 2, row.options)

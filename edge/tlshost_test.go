@@ -122,10 +122,10 @@ func TestKeysThatDoNotOpen(t *testing.T) {
 		want    string // of the error; empty: it compiles
 	}{
 		{"its own", zone.TLSHost{Certificate: cert, SealedKey: mine.seal(t, key)}, mine, now, ""},
-		{"sealed to another fleet", zone.TLSHost{Certificate: cert, SealedKey: others.seal(t, key)}, mine, now, "cannot be unsealed"},
+		{"sealed to another fleet", zone.TLSHost{Certificate: cert, SealedKey: others.seal(t, key)}, mine, now, "cannot decrypt the private key"},
 		{"no identity", zone.TLSHost{Certificate: cert, SealedKey: mine.seal(t, key)}, nil, now, "no identity"},
-		{"the key of another certificate", zone.TLSHost{Certificate: cert, SealedKey: mine.seal(t, otherKey)}, mine, now, "do not go together"},
-		{"no key inside", zone.TLSHost{Certificate: cert, SealedKey: mine.seal(t, []byte("secret-text"))}, mine, now, "do not go together"},
+		{"the key of another certificate", zone.TLSHost{Certificate: cert, SealedKey: mine.seal(t, otherKey)}, mine, now, "do not form a valid pair"},
+		{"no key inside", zone.TLSHost{Certificate: cert, SealedKey: mine.seal(t, []byte("secret-text"))}, mine, now, "do not form a valid pair"},
 		{"expired since", zone.TLSHost{Certificate: expired, SealedKey: mine.seal(t, expiredKey)}, mine, now.Add(-2 * time.Minute), ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

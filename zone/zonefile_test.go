@@ -143,9 +143,9 @@ line 3, column 1: record www.example.org is outside the zone example.com
 line 4, column 3: class CH: only IN
 line 5, column 8: AAAA: this is an IPv4
 line 6, column 3: record type "NOPE"
-line 7, column 6: MX: it has 1 fields
-line 8, column 1: $INCLUDE is refused
-line 9, column 1: directive "$NOPE"
+line 7, column 6: MX: got 1 fields
+line 8, column 1: $INCLUDE is not supported
+line 9, column 1: unknown directive "$NOPE"
 line 10, column 7: SRV: priority
 line 10, column 7: SRV: weight
 line 10, column 7: SRV: name "a..b.example.com"
@@ -155,24 +155,24 @@ line 13, column 3: class ANY
 line 13, column 7: record type "x"
 line 14, column 3: ttl "99999999999" is over
 line 15, column 3: ttl 0`},
-		{"second SOA", "@ 60 SOA a b 1 2 3 4 5\n@ 60 SOA a b 2 2 3 4 5\n", "line 2: a second SOA record, unlike the one on line 1"},
-		{"SOA elsewhere", "www 60 SOA a b 1 2 3 4 5\n", "line 1: the SOA record of www.example.com"},
+		{"second SOA", "@ 60 SOA a b 1 2 3 4 5\n@ 60 SOA a b 2 2 3 4 5\n", "line 2: a second SOA record differs from the one on line 1"},
+		{"SOA elsewhere", "www 60 SOA a b 1 2 3 4 5\n", "line 1: the SOA record is for www.example.com"},
 		{"SOA fields", "@ 60 SOA a..b first\\300.x x 2 0 4y 5\n", `line 1, column 10: SOA: name "a..b.example.com"
 line 1, column 15: SOA: name "first\\300
 line 1, column 27: SOA: serial
 line 1, column 31: SOA: retry 0
 line 1, column 33: SOA: ttl "4y"`},
 		{"parenthesis not closed", "$TTL 60\n@ A 192.0.2.300\n@ TXT ( a\nb\n", "line 2, column 5\nline 3, column 7: the parenthesis is not closed"},
-		{"parenthesis that closes nothing", "$TTL 60\n@ TXT a )\n@ A x\n", "line 2, column 9: the parenthesis closes nothing\nline 3, column 5"},
+		{"parenthesis that closes nothing", "$TTL 60\n@ TXT a )\n@ A x\n", "line 2, column 9: unmatched closing parenthesis\nline 3, column 5"},
 		{"quote not closed", "$TTL 60\n@ TXT \"a\n@ A x\n", "line 2, column 7: the quote is not closed\nline 3, column 5"},
 		{"nothing to inherit", "$TTL 60\n  A 192.0.2.1\n", "line 2, column 3: the first record has no name"},
 		{"a bad owner is told once", "$TTL 60\na..b A 192.0.2.1\n A 192.0.2.2\n A x\n", "line 2, column 1\nline 4, column 4"},
-		{"proxied and not", "$TTL 60\n@ A 192.0.2.1\n@ A 192.0.2.1 ; proxied\n", "line 3: the record is on line 2 too"},
-		{"other TTL", "$TTL 60\n@ A 192.0.2.1\n@ 61 A 192.0.2.1\n", "line 3: the record is on line 2 too"},
-		{"control character", "$TTL 60\n@ A 192.0.2.1\x1b[2J\n", "line 2, column 14: a control character; write it as \\027"},
+		{"proxied and not", "$TTL 60\n@ A 192.0.2.1\n@ A 192.0.2.1 ; proxied\n", "line 3: duplicate of the record on line 2"},
+		{"other TTL", "$TTL 60\n@ A 192.0.2.1\n@ 61 A 192.0.2.1\n", "line 3: duplicate of the record on line 2"},
+		{"control character", "$TTL 60\n@ A 192.0.2.1\x1b[2J\n", "line 2, column 14: a control character must be escaped as \\027"},
 		{
 			"GENERATE bounds", "$TTL 60\n$GENERATE 1-65536 a$ A 192.0.2.1\n$GENERATE 1-1 b$ A 192.0.2.1\n$GENERATE 0-2147483647 c$ A 192.0.2.1\n",
-			"line 3, column 11: the range makes 1 records\nline 4, column 11: the range makes 2147483648",
+			"line 3, column 11: the range generates 1 records\nline 4, column 11: the range generates 2147483648",
 		},
 		{
 			"GENERATE words", "$TTL 60\n$GENERATE 1 a A b\n$GENERATE 2-1 a A b\n$GENERATE 1-2 a\n$GENERATE 250-260 a$ A 192.0.2.$\n$GENERATE 1-2 ${0,99} A 192.0.2.$\n$GENERATE 1-2 ${-2} A 192.0.2.$\n",
@@ -183,9 +183,9 @@ line 1, column 33: SOA: ttl "4y"`},
 		{"a TTL directive without a number is told once", "$TTL\nwww A 192.0.2.1\n", "line 1: $TTL takes"},
 		{"a TTL directive of zero is told once", "$TTL 0\n@ SOA a b 1 2 3 4 5\nwww A 192.0.2.1\n", "line 1, column 6: ttl 0"},
 		{"a TTL directive in an open quote is told once", "$TTL \"60\nwww A 192.0.2.1\n", "line 1, column 6: the quote is not closed"},
-		{"a directive that is misspelt is told once", "$TLL 60\nwww A 192.0.2.1\n", "line 1, column 1: directive"},
+		{"a directive that is misspelt is told once", "$TLL 60\nwww A 192.0.2.1\n", "line 1, column 1: unknown directive"},
 		{"a bad TTL directive after a good one", "$TTL 60\n@ A 192.0.2.1\nwww 300 A 192.0.2.1\n$TTL 1x\n@ A 192.0.2.1\nwww A 192.0.2.1\n", "line 4, column 6: ttl"},
-		{"a good TTL directive after a bad one", "$TTL 1x\n@ A 192.0.2.1\n$TTL 60\n@ A 192.0.2.1\n@ 61 A 192.0.2.1\n", "line 1, column 6: ttl\nline 5: the record is on line 4 too"},
+		{"a good TTL directive after a bad one", "$TTL 1x\n@ A 192.0.2.1\n$TTL 60\n@ A 192.0.2.1\n@ 61 A 192.0.2.1\n", "line 1, column 6: ttl\nline 5: duplicate of the record on line 4"},
 		{"a record's bad TTL is told once", "@ 1x A 192.0.2.1\nwww A 192.0.2.1\n", "line 1, column 3: ttl"},
 		{
 			"a bad ORIGIN is told once", "$TTL 60\n$ORIGIN a..b.\nwww A 192.0.2.1\n@ MX 10 mail\n@ A x\nx..y A 192.0.2.1\n$ORIGIN c\nwww A 192.0.2.1\n A 192.0.2.2\nwww.example.org. A 192.0.2.1\n",

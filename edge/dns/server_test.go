@@ -245,7 +245,7 @@ func TestConfigErrors(t *testing.T) {
 		want   string
 	}{
 		"no view":    {dns.Config{}, "Live is not set"},
-		"NSID":       {dns.Config{Live: live, NSID: strings.Repeat("x", 129)}, "NSID has 129 bytes"},
+		"NSID":       {dns.Config{Live: live, NSID: strings.Repeat("x", 129)}, "NSID is 129 bytes"},
 		"rate limit": {dns.Config{Live: live, RateLimit: 100_001}, "rate limit of 100001"},
 	} {
 		if _, err := dns.NewServer(row.config); err == nil || !strings.Contains(err.Error(), row.want) {

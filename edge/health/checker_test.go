@@ -301,7 +301,7 @@ func TestWorkers(t *testing.T) {
 		f.wants("zone-1.example", f.verdicts("zone-1.example"))
 		time.Sleep(2 * time.Second)
 		f.wants("zone-1.example", "a unhealthy, b unhealthy, c unhealthy, d unhealthy, e unhealthy")
-		if got := f.monitor.Impaired()[0].Reason; got != "no answer within 1s" {
+		if got := f.monitor.Impaired()[0].Reason; got != "no response within 1s" {
 			t.Errorf("reason %q", got)
 		}
 	})

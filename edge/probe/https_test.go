@@ -118,8 +118,8 @@ func TestHostsOverTLS(t *testing.T) {
 		says      string
 	}{
 		{"a new certificate", false, false, true, "zones 1/1, hosts 1/1"},
-		{"the certificate before", true, false, false, "host " + host + " by https: the node shows another certificate than is published"},
-		{"an origin that fails over HTTPS", false, true, false, "host " + host + ": answers 503 Service Unavailable by https"},
+		{"the certificate before", true, false, false, "host " + host + " over https: the node's certificate does not match the published certificate"},
+		{"an origin that fails over HTTPS", false, true, false, "host " + host + ": returned 503 Service Unavailable over https"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var secure edge.Live
@@ -146,7 +146,7 @@ func TestHostsOverTLS(t *testing.T) {
 		n.serve(one)
 		secure.Store(n.live.Load())
 		n.try(one, two)
-		n.wants(false, "host "+host+" by https: ", "unrecognized name")
+		n.wants(false, "host "+host+" over https: ", "unrecognized name")
 		secure.Store(n.live.Load())
 		n.wants(true, "hosts 1/1")
 	})

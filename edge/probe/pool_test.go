@@ -16,7 +16,7 @@ func TestHealthOfTheNode(t *testing.T) {
 	n.wants(true, "pools 1/1")
 	origin := n.live.Load().Host("zone-001.example").Pools.Pool("main")[0]
 	origin.SetHealth(pool.Unhealthy, "status 500")
-	n.wants(false, "pool main of zone-001.example has no healthy origin: health checks failed")
+	n.wants(false, "pool main of zone-001.example has no healthy origin: all origins failed health checks")
 	origin.SetHealth(pool.Healthy, "")
 	n.wants(true, "pools 1/1")
 

@@ -44,7 +44,7 @@ func TestZones(t *testing.T) {
 
 	// Of zones that go nothing is asked.
 	n.try(three, n.snapshot(site(1, "b")))
-	n.wants(true, "nothing to ask")
+	n.wants(true, "nothing to probe")
 }
 
 func TestHosts(t *testing.T) {
@@ -78,7 +78,7 @@ func TestHosts(t *testing.T) {
 			if row.converged {
 				n.wants(true, "zones 1/1, hosts 1/1")
 			} else {
-				n.wants(false, "host www.zone-001.example: answers 502 Bad Gateway")
+				n.wants(false, "host www.zone-001.example: returned 502 Bad Gateway")
 			}
 		})
 	}
@@ -194,11 +194,11 @@ func TestHealthChecks(t *testing.T) {
 	}{
 		"connects":                {nil, plain.zone(), nil, ""},
 		"tcp":                     {nil, plain.zone(), &zone.HealthCheck{Type: "tcp"}, ""},
-		"http, 503":               {nil, plain.zone(), &zone.HealthCheck{}, "/ answers 503"},
+		"http, 503":               {nil, plain.zone(), &zone.HealthCheck{}, "/ returned 503"},
 		"http, 503 expected":      {nil, plain.zone(), &zone.HealthCheck{ExpectedStatus: []int{503}}, ""},
 		"h2c":                     {nil, h2c, &zone.HealthCheck{}, ""},
 		"https, own roots":        {own, https, &zone.HealthCheck{Path: "/alive"}, ""},
-		"https, another path":     {own, https, &zone.HealthCheck{Path: "/dead"}, "/dead answers 418"},
+		"https, another path":     {own, https, &zone.HealthCheck{Path: "/dead"}, "/dead returned 418"},
 		"https, system's roots":   {nil, https, &zone.HealthCheck{Path: "/alive"}, "certificate"},
 		"https, for another name": {own, other, &zone.HealthCheck{Path: "/alive"}, "other.test"},
 	} {
@@ -242,7 +242,7 @@ func TestWithoutTime(t *testing.T) {
 	n.Prepare(ended, one, two) // nothing is excused
 	n.Begin(one, two, 100)
 	n.serve(two)
-	if r := n.Check(ended); r.Converged || !strings.Contains(r.Detail, "1 of 1 questions have no answer yet") {
+	if r := n.Check(ended); r.Converged || !strings.Contains(r.Detail, "1 of 1 probes have no result yet") {
 		t.Errorf("before any answer: %+v", r)
 	}
 	n.wants(true, "zones 1/1")

@@ -51,7 +51,7 @@ func TestAnswersThatTheOriginBreaksOff(t *testing.T) {
 			}
 			n.ended <- nil
 			m := n.Metrics()
-			if told := strings.Contains(access.b.String(), "the origin broke off its answer after "); told != tc.broken || (m.OriginErrors == 1) != tc.broken {
+			if told := strings.Contains(access.b.String(), "the origin response was truncated after "); told != tc.broken || (m.OriginErrors == 1) != tc.broken {
 				t.Errorf("%d errors of origins; logged %s", m.OriginErrors, access.b.String())
 			}
 			if m.Requests[tc.status/100] != 1 || operator.b.Len() > 0 {
