@@ -14,8 +14,8 @@ type Resolution struct {
 	Reason  string // a reason code such as ReasonNack; empty unless aborted or reverted
 }
 
-// Resolution classifies a finished rollout by matching its stored DecidedBy and Reason text.
-// Earlier releases match the same phrases, so those phrases must not change.
+// Resolution classifies a finished rollout by who decided it and by its stored Cause. Only rows
+// without a Cause, written by the first release, are classified by their Reason text.
 func (r Rollout) Resolution() Resolution {
 	out := Resolution{Outcome: r.State}
 	_, operator := r.DecidedByOperator()
