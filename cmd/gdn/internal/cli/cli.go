@@ -70,17 +70,24 @@ type app struct {
 }
 
 func (a *app) root() *cobra.Command {
-	root := group("gdn", "Configure and run a fleet of DNS and HTTP edge nodes",
-		a.serveCommand(), a.edgeCommand(), a.devCommand(), a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.keysCommand(),
-		a.zoneCommand(), a.recordCommand(), a.rulesCommand(), a.listCommand(), a.poolCommand(),
-		a.balancerCommand(), a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand(), a.settingsCommand(),
-		a.exportAllCommand(), a.syncCommand(),
-		a.planCommand(), a.applyCommand(), a.rollbackCommand(), a.recoverCommand(), a.historyCommand(), a.statusCommand(),
-		a.rolloutCommand(), a.clusterCommand(),
-		a.bridgeCommand(),
-		a.nodeCommand(), a.workspaceCommand(), a.userCommand(), a.tokenCommand(), a.auditCommand(),
-		a.versionCommand(),
-	)
+	root := group("gdn", "Configure and run a fleet of DNS and HTTP edge nodes")
+	section := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, cmd := range commands {
+			cmd.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	section("Run Guardyn", a.devCommand(), a.serveCommand(), a.edgeCommand(), a.bridgeCommand())
+	section("Edit zones and DNS", a.zoneCommand(), a.recordCommand(), a.settingsCommand(), a.exportAllCommand(), a.syncCommand())
+	section("Configure the proxy", a.rulesCommand(), a.listCommand(), a.poolCommand(), a.balancerCommand(),
+		a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand())
+	section("Review and publish", a.statusCommand(), a.planCommand(), a.applyCommand(), a.rolloutCommand(),
+		a.rollbackCommand(), a.historyCommand())
+	section("Manage the fleet", a.nodeCommand(), a.clusterCommand(), a.keysCommand())
+	section("Manage access", a.workspaceCommand(), a.userCommand(), a.tokenCommand(), a.auditCommand())
+	section("Maintain the database", a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.recoverCommand())
+	root.AddCommand(a.versionCommand())
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.SetFlagErrorFunc(flagError)

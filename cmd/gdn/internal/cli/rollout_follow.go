@@ -157,9 +157,9 @@ func (e *endedError) Error() string {
 	what := fmt.Sprintf("rollout %s of version %d", r.ID, r.Version)
 	switch e.exit {
 	case exitAborted:
-		return fmt.Sprintf("%s was aborted: %s", what, r.Reason)
+		return fmt.Sprintf("%s was aborted: %s", what, reasonText(r))
 	case exitReverted:
-		return fmt.Sprintf("%s was reverted: %s", what, r.Reason)
+		return fmt.Sprintf("%s was reverted: %s", what, reasonText(r))
 	}
 	return fmt.Sprintf("%s is still %s after %s", what, stateWord(r), e.after)
 }

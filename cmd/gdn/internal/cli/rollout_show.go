@@ -72,7 +72,7 @@ func rolloutHead(r *api.Rollout) []string {
 		lines = append(lines, fmt.Sprintf("trial      window %s, soak %s, 5xx margin %s", r.ConfirmWindow, r.Soak, r.Margin))
 	}
 	if r.Reason != "" {
-		lines = append(lines, "reason     "+r.Reason)
+		lines = append(lines, "reason     "+reasonText(r))
 	}
 	if len(r.WaitingFor) > 0 {
 		lines = append(lines, "waits for  "+strings.Join(r.WaitingFor, ", "))
@@ -88,7 +88,9 @@ func rolloutTable(r *api.Rollout) []string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tBUILT\tSERVES\tCONVERGED")
+	shown := shownCauses{}
 	for _, m := range r.Members {
+		m.Reason, m.Withdrawn = shown.once(m.Name, m.Reason), shown.once(m.Name, m.Withdrawn)
 		cells := []string{m.Name, builtCell(m), yes(m.Serves), convergedCell(r, m)}
 		for i, cell := range cells {
 			if cells[i] = inert(cell); cell == "" {
@@ -147,6 +149,8 @@ func (a *app) printRollout(r *api.Rollout) {
 type change struct {
 	at   time.Time
 	text string
+	// For a failure, text ends with ": " and the cause. node is empty if the whole rollout failed.
+	node, cause string
 }
 
 // rolloutChanges returns the events between two states of a rollout in chronological order. On the
@@ -165,7 +169,10 @@ func rolloutChanges(before, now *api.Rollout) []change {
 	}
 	var lines []change
 	say := func(at time.Time, format string, args ...any) {
-		lines = append(lines, change{at, inert(fmt.Sprintf(format, args...))})
+		lines = append(lines, change{at: at, text: inert(fmt.Sprintf(format, args...))})
+	}
+	fail := func(at time.Time, node, event, cause string) {
+		lines = append(lines, change{at, inert(event + ": " + cause), inert(node), inert(cause)})
 	}
 	if before == nil {
 		text := fmt.Sprintf("v%d is proposed to %s, which must agree by %s", now.Version, count(now.EpochSize, "node"), moment(now.Deadline))
@@ -181,7 +188,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 			say(m.VotedAt, "%s has built it", m.Name)
 		}
 		if m.Vote == "nack" && b.Vote != "nack" {
-			say(m.VotedAt, "%s rejected it: %s", m.Name, m.Reason)
+			fail(m.VotedAt, m.Name, m.Name+" rejected it", m.Reason)
 		}
 		if m.Restarted && !b.Restarted {
 			say(seen, "%s has restarted since it voted", m.Name)
@@ -203,7 +210,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 			say(m.ConvergedSince, "%s has converged: %s", m.Name, m.Detail)
 		}
 		if m.Withdrawn != "" && b.Withdrawn == "" {
-			say(m.WithdrawnAt, "%s failed the trial: %s", m.Name, m.Withdrawn)
+			fail(m.WithdrawnAt, m.Name, m.Name+" failed the trial", m.Withdrawn)
 		}
 		if b.Converged && !m.Converged && m.Withdrawn == "" && !m.Restarted {
 			say(seen, "%s has stopped reporting that it is healthy", m.Name)
@@ -214,7 +221,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 		case "confirmed":
 			say(now.DecidedAt, "confirmed: it works on every node")
 		case "aborted", "reverted":
-			say(now.DecidedAt, "%s by %s: %s", now.State, now.DecidedBy, now.Reason)
+			fail(now.DecidedAt, "", now.State+" by "+now.DecidedBy, reasonText(now))
 		}
 	}
 	return inOrder(lines)
@@ -244,11 +251,22 @@ type lineView struct {
 	w       io.Writer
 	before  *api.Rollout
 	silence bool // the current outage has already been reported
+	// brief omits the causes of failures, because the command prints them in its final error.
+	brief bool
+	shown shownCauses
 }
 
 func (v *lineView) show(now *api.Rollout) {
 	v.silence = false
+	if v.shown == nil {
+		v.shown = shownCauses{}
+	}
 	for _, c := range rolloutChanges(v.before, now) {
+		if event, ok := strings.CutSuffix(c.text, ": "+c.cause); ok && v.brief {
+			c.text = event
+		} else if c.node != "" {
+			c.text = event + ": " + v.shown.once(c.node, c.cause)
+		}
 		after := ""
 		if !c.at.IsZero() {
 			after = fmt.Sprintf("%.1fs", c.at.Sub(now.ProposedAt).Seconds())
@@ -351,7 +369,7 @@ func (a *app) progressView() rolloutView {
 	case a.StderrIsTerminal:
 		return &tableView{w: a.Stderr, size: a.screen}
 	}
-	return &lineView{w: a.Stderr}
+	return &lineView{w: a.Stderr, brief: true}
 }
 
 // watchView returns a view that writes to standard output, for --watch.
