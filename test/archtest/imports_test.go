@@ -115,9 +115,10 @@ var rooms = []room{
 	}},
 	{"cmd/gdn/internal/cli", []string{
 		"bridge", "bridge/admin", "bridge/document", "bridge/host", "bridge/run", "bridge/session",
-		"cmd/gdn/internal/cli", "cmd/gdn/internal/host", "internal/sqlconn", "api", "node", "edge", "edge/cache", "edge/function", "edge/perzone", "edge/rules", "edge/web", "store", "control", "snapshot", "seal", "zone",
+		"cmd/gdn/internal/cli", "cmd/gdn/internal/host", "cmd/gdn/internal/devfleet", "internal/sqlconn", "api", "node", "edge", "edge/cache", "edge/function", "edge/perzone", "edge/rules", "edge/web", "store", "control", "snapshot", "seal", "zone",
 	}},
 	{"tools/peerbench", []string{"seal", "internal/testing/wat"}},
+	{"cmd/gdn/internal/devfleet", []string{"cmd/gdn/internal/host", "api", "control", "seal", "store"}},
 	{"cmd/gdn", []string{"cmd/gdn/internal/cli"}},
 	{"examples", nil},
 }
@@ -145,7 +146,7 @@ var never = []struct{ from, to string }{
 // only holds the libraries that are the business of one room.
 var only = map[string][]string{
 	"github.com/spf13/cobra":   {"cmd/gdn/internal/cli"},
-	"github.com/coder":         {"cmd/gdn/internal/cli", "examples", "bridge/mqtt"},
+	"github.com/coder":         {"cmd/gdn/internal/devfleet", "examples", "bridge/mqtt"},
 	"github.com/jackc/pgx":     {"store", "barrier/sqlstore", "internal/sqlconn", "internal/testing/testpg"},
 	"github.com/aws":           {"barrier/dynamo", "bridge/source/dynamosource", "internal/testing/testdynamo", "internal/dynamoconn"},
 	"modernc.org/sqlite":       {"store", "barrier/sqlstore", "internal/sqlconn"},

@@ -18,7 +18,7 @@ import (
 )
 
 // bridgeCloseTimeout is longer than any shutdown_timeout that a document can set.
-const bridgeCloseTimeout = document.MaxTimeout + stopTimeout
+const bridgeCloseTimeout = document.MaxTimeout + host.StopTimeout
 
 func (a *app) bridgeRunCommand() *cobra.Command {
 	var cfg host.BridgeConfig

@@ -13,19 +13,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/devfleet"
 	"github.com/guardyn-edge/guardyn/internal/durable"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 )
 
 // devFlags are the flags of gdn dev.
 type devFlags struct {
-	data    string
-	api     string
-	origins [2]string
-	nodes   [2]devNodeFlags
+	devfleet.Addresses
+	data string
 }
-
-type devNodeFlags struct{ dns, http, https, admin string }
 
 func (a *app) devCommand() *cobra.Command {
 	var f devFlags
@@ -42,13 +39,13 @@ the data directory. Once the fleet is ready, load its addresses and token into y
 
 DIR/pool.yaml defines a pool of the demo origins for gdn pool set. DIR/demo.pem and DIR/demo.key are
 a certificate and key for gdn tls add. The certificate covers
-` + strings.Join(devZones(), ", ") + ` and their direct subdomains.
+` + strings.Join(devfleet.Zones(), ", ") + ` and their direct subdomains.
 DIR/ca.pem is its CA certificate, for curl --cacert. The CA's key is discarded. The certificate is
 valid for 30 days and is replaced at startup if fewer than 15 remain. Run gdn tls add again after that.
 
 The demo origins serve these paths:
 
-` + originHelp + `
+` + devfleet.OriginHelp + `
 
 Send the POST requests directly to an origin, not through a node. Use port 0 to pick a free port;
 dev.env records the actual addresses. Unlike gdn serve and gdn edge, gdn dev allows loopback origins
@@ -78,17 +75,17 @@ type devAddress struct {
 // addresses lists every address that gdn dev listens on.
 func (f *devFlags) addresses() []devAddress {
 	list := []devAddress{
-		{&f.api, "api", "127.0.0.1:8080", "the control plane"},
-		{&f.origins[0], "demo-origin", "127.0.0.1:8090", "demo origin 1"},
-		{&f.origins[1], "demo-origin2", "127.0.0.1:8091", "demo origin 2"},
+		{&f.API, "api", "127.0.0.1:8080", "the control plane"},
+		{&f.Origins[0], "demo-origin", "127.0.0.1:8090", "demo origin 1"},
+		{&f.Origins[1], "demo-origin2", "127.0.0.1:8091", "demo origin 2"},
 	}
-	for i := range f.nodes {
-		n, name := &f.nodes[i], fmt.Sprintf("node%d", i+1)
+	for i := range f.Nodes {
+		n, name := &f.Nodes[i], fmt.Sprintf("node%d", i+1)
 		list = append(list,
-			devAddress{&n.dns, name + "-dns", fmt.Sprintf("127.0.0.1:%d", 5301+i), name + "'s DNS, UDP and TCP"},
-			devAddress{&n.http, name + "-http", fmt.Sprintf("127.0.0.1:%d", 8081+i), name + "'s HTTP"},
-			devAddress{&n.https, name + "-https", fmt.Sprintf("127.0.0.1:%d", 8441+i), name + "'s HTTPS"},
-			devAddress{&n.admin, name + "-admin", fmt.Sprintf("127.0.0.1:%d", 9091+i), name + "'s health and metrics"},
+			devAddress{&n.DNS, name + "-dns", fmt.Sprintf("127.0.0.1:%d", 5301+i), name + "'s DNS, UDP and TCP"},
+			devAddress{&n.HTTP, name + "-http", fmt.Sprintf("127.0.0.1:%d", 8081+i), name + "'s HTTP"},
+			devAddress{&n.HTTPS, name + "-https", fmt.Sprintf("127.0.0.1:%d", 8441+i), name + "'s HTTPS"},
+			devAddress{&n.Admin, name + "-admin", fmt.Sprintf("127.0.0.1:%d", 9091+i), name + "'s health and metrics"},
 		)
 	}
 	return list
@@ -121,7 +118,7 @@ func (a *app) dev(ctx context.Context, f devFlags) (err error) {
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	// Remove the previous run's files so that scripts do not read stale addresses.
-	if err := removeRun(dir); err != nil {
+	if err := devfleet.RemoveRunFiles(dir); err != nil {
 		return err
 	}
 	log, err := os.OpenFile(filepath.Join(dir.Path(), "dev.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -130,7 +127,7 @@ func (a *app) dev(ctx context.Context, f devFlags) (err error) {
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 
-	fleet, err := startFleet(ctx, dir, f, log)
+	fleet, err := devfleet.Start(ctx, dir, f.Addresses, log)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // stopped before it was ready
@@ -140,11 +137,11 @@ func (a *app) dev(ctx context.Context, f devFlags) (err error) {
 		}
 		return hint(err, "see %s for details", log.Name())
 	}
-	if err := fleet.writeRun(dir); err != nil {
-		return errors.Join(err, fleet.close(ctx))
+	if err := fleet.WriteRunFiles(dir); err != nil {
+		return errors.Join(err, fleet.Close(ctx))
 	}
-	fmt.Fprint(a.Stdout, inertLines(devReady(fleet, dir.Path())))
-	err = waitAndClose(ctx, fleet.parts()...)
+	fmt.Fprint(a.Stdout, inertLines(devfleet.Banner(fleet, dir.Path())))
+	err = waitAndClose(ctx, fleet.Parts()...)
 	a.printf("stopped\n")
-	return errors.Join(err, removeRun(dir))
+	return errors.Join(err, devfleet.RemoveRunFiles(dir))
 }

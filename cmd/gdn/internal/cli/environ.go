@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/devfleet"
 )
 
 const defaultAPIURL = "http://127.0.0.1:8080"
@@ -56,7 +58,7 @@ func knownEnviron() []string {
 		envNSID, envVersionClients, envOTLPEndpoint, envHTTPSListen, envRecipient, envIdentities, envAccessLog, envMetricsZones,
 		envCacheMemory, envFunctionMemory,
 		envBridgeSource, envBridgeRollouts, envBridgeLeases, envBridgeToken, envBridgeURL,
-		envDemoOrigin, envDemoOrigin2, envDemoCA,
+		devfleet.EnvOrigin, devfleet.EnvOrigin2, devfleet.EnvCA,
 	}
 	for _, node := range []string{"GUARDYN_NODE1_", "GUARDYN_NODE2_"} {
 		known = append(known, node+"DNS", node+"HTTP", node+"HTTPS", node+"ADMIN")

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,9 +14,6 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-// stopTimeout is how long shutdown waits for in-flight requests.
-const stopTimeout = 15 * time.Second
 
 func (a *app) serveCommand() *cobra.Command {
 	return &cobra.Command{
@@ -108,15 +104,9 @@ func splitList(s string) []string {
 	return items
 }
 
-// running is a component of the process. Wait blocks until it stops, and Close stops it.
-type running interface {
-	Wait() error
-	Close(ctx context.Context) error
-}
-
 // waitAndClose waits until ctx is done or any component stops, then closes all components in
 // reverse order.
-func waitAndClose(ctx context.Context, parts ...running) error {
+func waitAndClose(ctx context.Context, parts ...host.Component) error {
 	ended := make(chan error, len(parts))
 	for _, p := range parts {
 		go func() { ended <- p.Wait() }()
@@ -131,7 +121,7 @@ func waitAndClose(ctx context.Context, parts ...running) error {
 			err = errors.New("a component stopped unexpectedly")
 		}
 	}
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), host.StopTimeout)
 	defer cancel()
 	for i := len(parts) - 1; i >= 0; i-- {
 		err = errors.Join(err, parts[i].Close(grace))

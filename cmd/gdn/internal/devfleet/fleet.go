@@ -1,4 +1,5 @@
-package cli
+// Package devfleet runs the local fleet of gdn dev: a control plane, two nodes and two demo origins.
+package devfleet
 
 import (
 	"context"
@@ -28,8 +29,18 @@ const (
 	devInterval = time.Second
 )
 
-// fleet holds the credentials of gdn dev and the components started so far.
-type fleet struct {
+// Addresses holds the listen addresses of a fleet, each as HOST:PORT.
+type Addresses struct {
+	API     string
+	Origins [2]string
+	Nodes   [2]NodeAddresses
+}
+
+// NodeAddresses holds the listen addresses of one node.
+type NodeAddresses struct{ DNS, HTTP, HTTPS, Admin string }
+
+// Fleet holds the credentials of gdn dev and the components started so far.
+type Fleet struct {
 	secrets    devSecrets
 	key        seal.SigningKey
 	trusted    seal.TrustedKeys
@@ -41,10 +52,10 @@ type fleet struct {
 	origins []*demoOrigin
 }
 
-// parts returns the started components, which are closed in reverse order. Demo origins close first
+// Parts returns the started components, which are closed in reverse order. Demo origins close first
 // so that nodes do not wait for open WebSockets.
-func (fl *fleet) parts() []running {
-	var all []running
+func (fl *Fleet) Parts() []host.Component {
+	var all []host.Component
 	if fl.control != nil {
 		all = append(all, fl.control)
 	}
@@ -62,13 +73,13 @@ func devLoopback() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 }
 
-// startFleet starts all components and waits until they are ready. On error it stops any that it
+// Start starts all components and waits until they are ready. On error it stops any that it
 // started.
-func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer) (_ *fleet, err error) {
-	fl := &fleet{}
+func Start(ctx context.Context, dir *durable.Dir, f Addresses, log io.Writer) (_ *Fleet, err error) {
+	fl := &Fleet{}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, fl.close(ctx))
+			err = errors.Join(err, fl.Close(ctx))
 		}
 	}()
 	logger := slog.New(slog.NewTextHandler(log, nil))
@@ -76,7 +87,7 @@ func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer
 		return nil, err
 	}
 	// Start the origins before the nodes so that they pass their first health check.
-	for i, address := range f.origins {
+	for i, address := range f.Origins {
 		o, err := startDemoOrigin(ctx, i+1, address)
 		if err != nil {
 			return nil, fmt.Errorf("demo origin %d: %w", i+1, err)
@@ -88,7 +99,7 @@ func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer
 	}
 	fl.control, err = host.StartControl(ctx, host.ControlConfig{
 		DatabaseURL:     databaseURL(dir, databaseFile),
-		Listen:          f.api,
+		Listen:          f.API,
 		SigningKey:      fl.key,
 		SecretRecipient: fl.recipient,
 		AllowedOrigins:  devLoopback(),
@@ -101,10 +112,10 @@ func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer
 	if err := await(ctx, apiURL+"/readyz"); err != nil {
 		return nil, fmt.Errorf("control plane: %w", err)
 	}
-	if err := fl.secrets.registerNodes(ctx, dir, apiURL, len(f.nodes)); err != nil {
+	if err := fl.secrets.registerNodes(ctx, dir, apiURL, len(f.Nodes)); err != nil {
 		return nil, err
 	}
-	for i, addresses := range f.nodes {
+	for i, addresses := range f.Nodes {
 		if err := fl.startNode(ctx, dir, devNodeName(i), addresses, logger); err != nil {
 			return nil, fmt.Errorf("%s: %w", devNodeName(i), err)
 		}
@@ -119,7 +130,7 @@ func startFleet(ctx context.Context, dir *durable.Dir, f devFlags, log io.Writer
 
 // readSecrets loads the secrets, creating them on the first start, and renews the demo certificate
 // if needed.
-func (fl *fleet) readSecrets(ctx context.Context, dir *durable.Dir) (err error) {
+func (fl *Fleet) readSecrets(ctx context.Context, dir *durable.Dir) (err error) {
 	if fl.secrets, err = firstStart(ctx, dir); err != nil {
 		return err
 	}
@@ -143,17 +154,17 @@ func (fl *fleet) readSecrets(ctx context.Context, dir *durable.Dir) (err error) 
 	return nil
 }
 
-func (fl *fleet) startNode(ctx context.Context, dir *durable.Dir, name string, addresses devNodeFlags, logger *slog.Logger) error {
+func (fl *Fleet) startNode(ctx context.Context, dir *durable.Dir, name string, addresses NodeAddresses, logger *slog.Logger) error {
 	node, err := host.StartEdge(ctx, host.EdgeConfig{
 		APIURL:           "http://" + fl.control.Addr(),
 		Token:            fl.secrets.Nodes[name],
 		PublicKeys:       fl.trusted,
 		StateDir:         filepath.Join(dir.Path(), name),
-		DNSAddr:          addresses.dns,
-		HTTPAddr:         addresses.http,
-		HTTPSAddr:        addresses.https,
+		DNSAddr:          addresses.DNS,
+		HTTPAddr:         addresses.HTTP,
+		HTTPSAddr:        addresses.HTTPS,
 		SecretIdentities: fl.identities,
-		AdminAddr:        addresses.admin,
+		AdminAddr:        addresses.Admin,
 		ServiceAddresses: []netip.Addr{localhost.Addr()},
 		AllowedOrigins:   devLoopback(),
 		RateLimitExempt:  devLoopback(),
@@ -171,12 +182,12 @@ func (fl *fleet) startNode(ctx context.Context, dir *durable.Dir, name string, a
 
 func devNodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
 
-// close stops the components in the reverse order of parts.
-func (fl *fleet) close(ctx context.Context) error {
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+// Close stops the components in the reverse order of parts.
+func (fl *Fleet) Close(ctx context.Context) error {
+	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), host.StopTimeout)
 	defer cancel()
 	var err error
-	for _, p := range slices.Backward(fl.parts()) {
+	for _, p := range slices.Backward(fl.Parts()) {
 		err = errors.Join(err, p.Close(grace))
 	}
 	return err

@@ -1,4 +1,4 @@
-package cli
+package devfleet
 
 import (
 	"context"
@@ -23,8 +23,8 @@ const (
 // farewell is how long a WebSocket client has to complete the closing handshake.
 const farewell = 500 * time.Millisecond
 
-// originHelp documents the demo origin's paths. Keep it in sync with the answer and told methods.
-const originHelp = `  /                            identifies the origin, the request and the client
+// OriginHelp documents the demo origin's paths. Keep it in sync with the answer and told methods.
+const OriginHelp = `  /                            identifies the origin, the request and the client
   /headers                     lists the request headers that the origin received
   /status/CODE                 returns status CODE, from 200 to 599
   /slow?for=2s                 responds after a delay of up to one minute

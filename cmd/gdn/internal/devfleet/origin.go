@@ -1,4 +1,4 @@
-package cli
+package devfleet
 
 import (
 	"context"
@@ -22,7 +22,7 @@ const (
 )
 
 // demoOrigin is an origin server for trying out edge nodes. It identifies itself in every response
-// and can simulate failures and delays. See originHelp for its paths.
+// and can simulate failures and delays. See OriginHelp for its paths.
 type demoOrigin struct {
 	number int
 	addr   string
@@ -109,8 +109,13 @@ func (o *demoOrigin) serve(w http.ResponseWriter, r *http.Request) {
 
 // delayed waits for d. If the request is cancelled first, it responds with 503 and returns false.
 func delayed(w http.ResponseWriter, r *http.Request, d time.Duration) bool {
-	if d == 0 || pause(r.Context(), d) {
+	if d == 0 {
 		return true
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-r.Context().Done():
 	}
 	http.Error(w, "The demo origin is shutting down.", http.StatusServiceUnavailable)
 	return false

@@ -1,4 +1,4 @@
-package cli
+package devfleet
 
 import (
 	"context"
@@ -68,8 +68,8 @@ func firstStart(ctx context.Context, dir *durable.Dir) (devSecrets, error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return s, err
 	case exists(dir, databaseFile):
-		return s, hint(fmt.Errorf("%s has a database, but not the %s that goes with it", dir.Path(), secretsFile),
-			"put the file back, or remove the directory to start afresh")
+		return s, fmt.Errorf("%s has a database, but not the %s that goes with it; restore the file or remove the directory",
+			dir.Path(), secretsFile)
 	default:
 		if s, err = makeSecrets(ctx, dir); err != nil {
 			return s, fmt.Errorf("first start: %w", err)

@@ -1,4 +1,4 @@
-package cli
+package devfleet
 
 import (
 	"errors"
@@ -20,12 +20,13 @@ const (
 
 // Variables that gdn dev exports for scripts. gdn itself does not read them.
 const (
-	envDemoOrigin  = "GUARDYN_DEMO_ORIGIN"
-	envDemoOrigin2 = "GUARDYN_DEMO_ORIGIN2"
-	envDemoCA      = "GUARDYN_DEMO_CA"
+	EnvOrigin  = "GUARDYN_DEMO_ORIGIN"
+	EnvOrigin2 = "GUARDYN_DEMO_ORIGIN2"
+	EnvCA      = "GUARDYN_DEMO_CA"
 )
 
-func (fl *fleet) writeRun(dir *durable.Dir) error {
+// WriteRunFiles writes dev.env and pool.yaml.
+func (fl *Fleet) WriteRunFiles(dir *durable.Dir) error {
 	environ, err := fl.environ(dir)
 	if err != nil {
 		return err
@@ -36,12 +37,13 @@ func (fl *fleet) writeRun(dir *durable.Dir) error {
 	return dir.Write(devEnvFile, environ)
 }
 
-func removeRun(dir *durable.Dir) error {
+// RemoveRunFiles removes the files that WriteRunFiles wrote.
+func RemoveRunFiles(dir *durable.Dir) error {
 	return errors.Join(dir.Remove(devEnvFile), dir.Remove(devPoolFile))
 }
 
 // pool returns a YAML pool of the demo origins, with frequent health checks for interactive use.
-func (fl *fleet) pool() []byte {
+func (fl *Fleet) pool() []byte {
 	text := []byte("# Demo origins for this run of gdn dev. Edit as needed, then run: gdn pool set ZONE NAME FILE\norigins:\n")
 	for _, o := range fl.origins {
 		text = fmt.Appendf(text, "  - {name: demo%d, address: %q}\n", o.number, o.Addr())
@@ -61,15 +63,15 @@ func shellWord(text string) string {
 }
 
 // environ returns the content of dev.env: variable assignments followed by one export line.
-func (fl *fleet) environ(dir *durable.Dir) ([]byte, error) {
+func (fl *Fleet) environ(dir *durable.Dir) ([]byte, error) {
 	ca, err := filepath.Abs(filepath.Join(dir.Path(), devCAFile))
 	if err != nil {
 		return nil, err
 	}
 	values := [][2]string{
-		{envAPIURL, "http://" + fl.control.Addr()},
-		{envToken, fl.secrets.OperatorToken},
-		{envPublicKeys, fl.key.Public().String()},
+		{"GUARDYN_API_URL", "http://" + fl.control.Addr()},
+		{"GUARDYN_TOKEN", fl.secrets.OperatorToken},
+		{"GUARDYN_CONFIG_PUBLIC_KEYS", fl.key.Public().String()},
 	}
 	for i, n := range fl.nodes {
 		prefix := fmt.Sprintf("GUARDYN_NODE%d_", i+1)
@@ -77,10 +79,10 @@ func (fl *fleet) environ(dir *durable.Dir) ([]byte, error) {
 			[2]string{prefix + "DNS", n.DNSAddr()}, [2]string{prefix + "HTTP", n.HTTPAddr()},
 			[2]string{prefix + "HTTPS", n.HTTPSAddr()}, [2]string{prefix + "ADMIN", n.AdminAddr()})
 	}
-	for i, name := range []string{envDemoOrigin, envDemoOrigin2} {
+	for i, name := range []string{EnvOrigin, EnvOrigin2} {
 		values = append(values, [2]string{name, fl.origins[i].Addr()})
 	}
-	values = append(values, [2]string{envDemoCA, ca})
+	values = append(values, [2]string{EnvCA, ca})
 	var text, names strings.Builder
 	for _, kv := range values {
 		fmt.Fprintf(&text, "%s=%s\n", kv[0], shellWord(kv[1]))
@@ -89,8 +91,8 @@ func (fl *fleet) environ(dir *durable.Dir) ([]byte, error) {
 	return []byte(text.String() + "export" + names.String() + "\n"), nil
 }
 
-// devReady returns the startup message, with listen addresses and example commands.
-func devReady(fl *fleet, dir string) string {
+// Banner returns the startup message, with listen addresses and example commands.
+func Banner(fl *Fleet, dir string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "control plane  http://%s\n", fl.control.Addr())
 	for i, n := range fl.nodes {

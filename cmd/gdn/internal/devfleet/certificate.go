@@ -1,4 +1,4 @@
-package cli
+package devfleet
 
 import (
 	"crypto/ecdsa"
@@ -16,6 +16,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
+// maxPEMFile limits the size of the certificate files that are read back.
+const maxPEMFile = 256 << 10
+
 // File names of the demo CA certificate, leaf certificate and leaf key.
 const (
 	devCAFile   = "ca.pem"
@@ -30,9 +33,9 @@ const (
 	devCertificateRenew = 15 * 24 * time.Hour
 )
 
-// devZones returns the zones used in the guides. The demo certificate covers each apex and its
+// Zones returns the zones used in the guides. The demo certificate covers each apex and its
 // wildcard.
-func devZones() []string {
+func Zones() []string {
 	return []string{"amthalgroup.com", "example.com", "example.net", "example.org"}
 }
 
@@ -54,7 +57,7 @@ func keepCertificate(dir *durable.Dir, now time.Time) error {
 		NotBefore: authority.NotBefore, NotAfter: authority.NotAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
-	for _, zone := range devZones() {
+	for _, zone := range Zones() {
 		leaf.DNSNames = append(leaf.DNSNames, zone, "*."+zone)
 	}
 	authorityKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -93,7 +96,7 @@ func keepCertificate(dir *durable.Dir, now time.Time) error {
 	return nil
 }
 
-// certificateGood reports whether the CA, certificate and key match, cover devZones and are not due
+// certificateGood reports whether the CA, certificate and key match, cover Zones and are not due
 // for renewal.
 func certificateGood(dir *durable.Dir, now time.Time) (bool, error) {
 	var texts [3][]byte
@@ -116,7 +119,7 @@ func certificateGood(dir *durable.Dir, now time.Time) (bool, error) {
 	if err != nil || leaf.NotAfter.Sub(now) < devCertificateRenew {
 		return false, nil
 	}
-	for _, zone := range devZones() {
+	for _, zone := range Zones() {
 		if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "www." + zone, CurrentTime: now}); err != nil {
 			return false, nil
 		}
