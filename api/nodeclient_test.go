@@ -215,7 +215,7 @@ func TestNodeClientSilence(t *testing.T) {
 		})
 		start := time.Now()
 		_, err := c.Poll(t.Context(), nodeproto.Poll{Wait: 55 * time.Second})
-		if took := time.Since(start); err == nil || took != 55*time.Second+answerSlack || !strings.Contains(err.Error(), "no answer") {
+		if took := time.Since(start); err == nil || took != 55*time.Second+answerSlack || !strings.Contains(err.Error(), "no response") {
 			t.Errorf("gave up after %s: %v", took, err)
 		}
 	})
@@ -228,8 +228,8 @@ func TestNodeClientToken(t *testing.T) {
 		status        int
 		says, not     string
 	}{
-		{"none such", `{"code":"unauthenticated","detail":"A valid token is needed."}`, http.StatusUnauthorized, "no node has this token; GUARDYN_NODE_TOKEN", ""},
-		{"a person's", `{"code":"not_found","detail":"There is nothing at this path."}`, http.StatusNotFound, "no node has this token; GUARDYN_NODE_TOKEN", ""},
+		{"none such", `{"code":"unauthenticated","detail":"A valid token is needed."}`, http.StatusUnauthorized, "no node has this token; set GUARDYN_NODE_TOKEN", ""},
+		{"a person's", `{"code":"not_found","detail":"There is nothing at this path."}`, http.StatusNotFound, "no node has this token; set GUARDYN_NODE_TOKEN", ""},
 		{"another fault", `{"code":"busy","detail":"try again"}`, http.StatusServiceUnavailable, "try again", "GUARDYN_NODE_TOKEN"},
 	} {
 		t.Run(row.name, func(t *testing.T) {

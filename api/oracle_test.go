@@ -79,8 +79,8 @@ func TestForeignZoneNames(t *testing.T) {
 	}
 	for _, row := range []struct{ name, zone, code, says string }{
 		{"of the same name", "acme.example", "zone_taken", "another workspace has a zone of this name"},
-		{"below", "a.b.acme.example", "zone_not_delegated", "below zone acme.example of another workspace"},
-		{"above", "deep.example", "zone_not_delegated", "a zone below it belongs to another workspace"},
+		{"below", "a.b.acme.example", "zone_not_delegated", "parent zone acme.example belongs to another workspace"},
+		{"above", "deep.example", "zone_not_delegated", "a child zone belongs to another workspace"},
 	} {
 		_, err := stranger.CreateZone(ctx, api.NewZone{Name: row.zone})
 		e := wantProblem(t, err, 422, "problems")

@@ -42,7 +42,7 @@ func TestCreateZoneNames(t *testing.T) {
 	}
 	_, err := w.svc.CreateZone(t.Context(), w.editor, "EXAMPLE.com.")
 	wantError(t, "the same name", err, control.ErrExists)
-	if got := err.Error(); got != "zone example.com exists already" {
+	if got := err.Error(); got != "zone example.com already exists" {
 		t.Errorf("it says %q", got)
 	}
 }
@@ -57,7 +57,7 @@ func TestRecords(t *testing.T) {
 		}
 		_, err := w.svc.AddRecord(ctx, w.editor, string(z.ID), control.RecordInput{Name: "www", Type: "AAAA", Content: "2001:db8::1", TTL: 60})
 		wantError(t, "the same with another ttl", err, control.ErrExists)
-		if want := "record www.example.com AAAA with this content exists already; to change its TTL or proxying, remove it and add it again, or update it by its id"; err.Error() != want {
+		if want := "record www.example.com AAAA with this content already exists; to change its TTL or proxying, remove it and add it again, or update it by its id"; err.Error() != want {
 			t.Errorf("it says %q", err)
 		}
 		up, err := w.svc.UpdateRecord(ctx, w.editor, "example.com", r.ID, control.RecordInput{Name: "www", Type: "AAAA", Content: "2001:db8::1", TTL: 60, Proxied: true})

@@ -319,7 +319,7 @@ func TestCrashingCandidate(t *testing.T) {
 		}
 		c.serves(1, m)
 		c.propose(2, 0)
-		c.ends(barrier.Aborted, "ended this node 2 times")
+		c.ends(barrier.Aborted, "crashed this node 2 times")
 		c.propose(3, 0)
 		c.serves(3, m)
 	})

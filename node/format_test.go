@@ -106,8 +106,8 @@ func TestStateThatIsNotOfItsFormat(t *testing.T) {
 	for _, row := range []struct{ name, text, says string }{
 		{"newer", `{"format":3,"news":true}`, "node state has format 3, this build reads 2; run the newer build"},
 		{"newer, without news", `{"format":3}`, "node state has format 3, this build reads 2; run the newer build"},
-		{"none", `{"marks":{}}`, "cannot be read: it is not of format 0"},
-		{"rollouts in the old format", `{"format":1,"trial":"trial-1-2"}`, "cannot be read: it is not of format 1"},
+		{"none", `{"marks":{}}`, "cannot be read: invalid content for format 0"},
+		{"rollouts in the old format", `{"format":1,"trial":"trial-1-2"}`, "cannot be read: invalid content for format 1"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			path := t.TempDir()

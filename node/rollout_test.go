@@ -213,7 +213,7 @@ func TestCandidateRefused(t *testing.T) {
 		gives        func() (nodeproto.Candidate, error)
 		prepare      func(*seal.Candidate) error
 	}{
-		{name: "not there", reason: "no artefact", gives: func() (nodeproto.Candidate, error) { return nodeproto.Candidate{}, barrier.ErrNoArtefact }},
+		{name: "not there", reason: "artefact not found", gives: func() (nodeproto.Candidate, error) { return nodeproto.Candidate{}, barrier.ErrNoArtefact }},
 		{name: "flipped bit", reason: "does not verify", gives: func() (nodeproto.Candidate, error) {
 			c := good(2)
 			c.Payload = slices.Clone(c.Payload)
@@ -228,8 +228,8 @@ func TestCandidateRefused(t *testing.T) {
 		{name: "a key that is not trusted", reason: "not trusted here", gives: func() (nodeproto.Candidate, error) {
 			return nodeproto.Candidate{Sealed: y.seal(stranger, 2)}, nil
 		}},
-		{name: "another content", reason: "the bytes have the digest", gives: func() (nodeproto.Candidate, error) { return good(5), nil }},
-		{name: "another version", reason: "is version 9, the rollout's is version 2", gives: func() (nodeproto.Candidate, error) {
+		{name: "another content", reason: "artefact has digest", gives: func() (nodeproto.Candidate, error) { return good(5), nil }},
+		{name: "another version", reason: "is version 9, but the rollout is for version 2", gives: func() (nodeproto.Candidate, error) {
 			return nodeproto.Candidate{Sealed: sealAs(testSigner(1), 2, 9)}, nil
 		}},
 		{name: "does not compile", reason: "zone example.test: no", prepare: func(c *seal.Candidate) error {

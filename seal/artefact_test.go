@@ -158,7 +158,7 @@ func refusals(t testing.TB) map[string]refusal {
 			}
 			a.Activation = SignedActivation(f)
 		}), code: CodeActivationInvalid},
-		"activation too long":              {a: with(func(a *Artefact) { a.Activation = SignedActivation(strings.Repeat("A", maxStatement)) + a.Activation }), code: CodeActivationInvalid, says: "the most is 4096"},
+		"activation too long":              {a: with(func(a *Artefact) { a.Activation = SignedActivation(strings.Repeat("A", maxStatement)) + a.Activation }), code: CodeActivationInvalid, says: "the limit is 4096"},
 		"activation not canonical":         {a: statement(func(s string) string { return s[:len(s)-1] + " }" }), code: CodeActivationInvalid, says: "canonical"},
 		"activation reordered":             {a: statement(func(s string) string { return strings.Replace(`{"version":42,`+s[1:], `,"version":42}`, `}`, 1) }), code: CodeActivationInvalid, says: "canonical"},
 		"activation member twice":          {a: statement(func(s string) string { return `{"version":42,` + s[1:] }), code: CodeActivationInvalid, says: "duplicate"},
@@ -186,18 +186,18 @@ func refusals(t testing.TB) map[string]refusal {
 		"payload of another hash":          {a: forge(t, k, good.Payload, 42, strings.Repeat("0", 64)), code: CodeEnvelopeMismatch, says: "content", unpacks: true},
 		"payload is no zstd":               {a: forged([]byte(doc)), code: CodePayloadMalformed, says: "zstd", unpacks: true},
 		"payload is one byte":              {a: forged([]byte{0}), code: CodePayloadMalformed, unpacks: true},
-		"payload truncated, signed":        {a: forged(good.Payload[:len(good.Payload)-5]), code: CodePayloadMalformed, says: "too early", unpacks: true},
+		"payload truncated, signed":        {a: forged(good.Payload[:len(good.Payload)-5]), code: CodePayloadMalformed, says: "frame is truncated", unpacks: true},
 		"payload with bytes after it":      {a: forged(append(slices.Clone(good.Payload), 'x')), code: CodePayloadMalformed, says: "1 bytes follow", unpacks: true},
-		"payload of two frames":            {a: forged(append(slices.Clone(good.Payload), sized(t, " ")...)), code: CodePayloadMalformed, says: "follow its frame", unpacks: true},
-		"payload, then an empty frame":     {a: forged(append(slices.Clone(good.Payload), sized(t, "")...)), code: CodePayloadMalformed, says: "follow its frame", unpacks: true},
-		"payload, then a skippable frame":  {a: forged(append(slices.Clone(good.Payload), 0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0)), code: CodePayloadMalformed, says: "follow its frame", unpacks: true},
+		"payload of two frames":            {a: forged(append(slices.Clone(good.Payload), sized(t, " ")...)), code: CodePayloadMalformed, says: "follow the frame", unpacks: true},
+		"payload, then an empty frame":     {a: forged(append(slices.Clone(good.Payload), sized(t, "")...)), code: CodePayloadMalformed, says: "follow the frame", unpacks: true},
+		"payload, then a skippable frame":  {a: forged(append(slices.Clone(good.Payload), 0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0)), code: CodePayloadMalformed, says: "follow the frame", unpacks: true},
 		"a skippable frame, then payload":  {a: forged(append([]byte{0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0}, good.Payload...)), code: CodePayloadMalformed, says: "skippable", unpacks: true},
 		"payload with a dictionary":        {a: forged(pack(t, doc, zstd.WithEncoderDictRaw(7, []byte(strings.Repeat("zones", 100))))), code: CodePayloadMalformed, says: "dictionary", unpacks: true},
 		"payload with a huge window":       {a: forged(repeated(1, 100, 100, 30<<3)), code: CodePayloadMalformed, says: "window", unpacks: true},
 		"payload with a window over 8 MiB": {a: forged(repeated(1, 100, 100, 13<<3|1)), code: CodePayloadMalformed, says: "window", unpacks: true},
-		"payload without its size":         {a: forged(unsized(t, doc)), code: CodePayloadMalformed, says: "does not say", unpacks: true},
+		"payload without its size":         {a: forged(unsized(t, doc)), code: CodePayloadMalformed, says: "does not declare", unpacks: true},
 		"payload that claims 8 GiB":        {a: forged(repeated(65536, 128<<10, 8<<30, 13<<3)), code: CodePayloadMalformed, says: "8589934592", unpacks: true},
-		"payload that claims 1 GiB":        {a: forged(repeated(80, 128<<10, 1<<30, 13<<3)), code: CodePayloadMalformed, says: "do not hold", unpacks: true},
+		"payload that claims 1 GiB":        {a: forged(repeated(80, 128<<10, 1<<30, 13<<3)), code: CodePayloadMalformed, says: "more content than its blocks", unpacks: true},
 		"payload larger than it claims":    {a: forged(repeated(80, 128<<10, 100, 13<<3)), code: CodePayloadMalformed, unpacks: true},
 		"payload of a block too large":     {a: forged(repeated(1, 128<<10+1, 100, 13<<3)), code: CodePayloadMalformed, says: "too large", unpacks: true},
 		"payload with a checksum error":    {a: forged(flip(good.Payload, len(good.Payload)-1)), code: CodePayloadMalformed, unpacks: true},
@@ -256,7 +256,7 @@ func TestOpenRefuses(t *testing.T) {
 func TestUnpackIsBounded(t *testing.T) {
 	const limit = 1 << 20
 	big := sized(t, strings.Repeat("0123456789abcdef", limit/16)+"x")
-	if _, err := unpack(big, limit); err == nil || !strings.Contains(err.Error(), "the most is 1048576") {
+	if _, err := unpack(big, limit); err == nil || !strings.Contains(err.Error(), "exceeds the limit of 1048576") {
 		t.Errorf("one byte over the limit: %v", err)
 	}
 	if out, err := unpack(sized(t, strings.Repeat("0123456789abcdef", limit/16)), limit); err != nil || len(out) != limit {

@@ -98,8 +98,8 @@ func TestBuildProblems(t *testing.T) {
 		allowing string
 	}{
 		"list unknown":                  {zone: rules(zone.PhaseCustom, block(`in_list(ip.src, "office")`)), want: finding{n, "rule 1 of custom", "list_unknown", `"office"`}},
-		"list unknown in a key":         {zone: rules(zone.PhaseRatelimit, zone.Rule{Expression: "true", Action: zone.ActionRateLimit, Parameters: zone.Parameters{Key: `in_list(ip.src, "office") ? "a" : "b"`, Period: zone.Duration(time.Second), Limit: 1}}), want: finding{n, "rule 1 of ratelimit", "list_unknown", `key names list "office"`}},
-		"rules count as people do":      {zone: rules(zone.PhaseCustom, zone.Rule{Expression: "true", Action: zone.ActionBlock, Enabled: &off}, block(`in_list(ip.src, "x")`)), want: finding{n, "rule 2 of custom", "list_unknown", "create the list"}},
+		"list unknown in a key":         {zone: rules(zone.PhaseRatelimit, zone.Rule{Expression: "true", Action: zone.ActionRateLimit, Parameters: zone.Parameters{Key: `in_list(ip.src, "office") ? "a" : "b"`, Period: zone.Duration(time.Second), Limit: 1}}), want: finding{n, "rule 1 of ratelimit", "list_unknown", `key refers to list "office"`}},
+		"rules count as people do":      {zone: rules(zone.PhaseCustom, zone.Rule{Expression: "true", Action: zone.ActionBlock, Enabled: &off}, block(`in_list(ip.src, "x")`)), want: finding{n, "rule 2 of custom", "list_unknown", "create it or use another list"}},
 		"a disabled rule is not judged": {zone: rules(zone.PhaseCustom, zone.Rule{Expression: `in_list(ip.src, "x")`, Action: zone.ActionBlock, Enabled: &off}), want: finding{code: "list_unknown"}, none: true},
 		"list of the wrong kind for an address": {zone: func(z *zone.Zone) {
 			rules(zone.PhaseCustom, block(`in_list(ip.src, "l")`))(z)
@@ -147,11 +147,11 @@ func TestBuildProblems(t *testing.T) {
 			z.LoadBalancers[zone.MustName("lb."+n)] = lb
 		}, want: finding{n, "load balancer lb", "pool_unknown", `"gone"`}},
 
-		"CNAME beside other data":    {zone: records(rec("www", "CNAME", "a.example.net.", false), rec("www", "TXT", "x", false)), want: finding{n, "record www CNAME", "cname_conflict", "beside"}},
+		"CNAME beside other data":    {zone: records(rec("www", "CNAME", "a.example.net.", false), rec("www", "TXT", "x", false)), want: finding{n, "record www CNAME", "cname_conflict", "cannot coexist"}},
 		"CNAME at the apex":          {zone: records(rec("@", "CNAME", "a.example.net.", false)), want: finding{n, "record @ CNAME", "cname_apex", "apex"}},
 		"proxied CNAME at the apex":  {zone: records(rec("@", "CNAME", "a.example.net.", true)), want: finding{code: "cname_apex"}, none: true},
 		"proxied CNAME beside TXT":   {zone: records(rec("shop", "CNAME", "a.example.net.", true), rec("shop", "TXT", "x", false)), want: finding{code: "cname_conflict"}, none: true},
-		"proxied CNAME beside A":     {zone: records(rec("@", "CNAME", "a.example.net.", true), rec("@", "A", "192.0.2.77", true)), want: finding{n, "record @ CNAME", "cname_conflict", "beside"}},
+		"proxied CNAME beside A":     {zone: records(rec("@", "CNAME", "a.example.net.", true), rec("@", "A", "192.0.2.77", true)), want: finding{n, "record @ CNAME", "cname_conflict", "cannot coexist"}},
 		"two proxied apex CNAMEs":    {zone: records(rec("@", "CNAME", "a.example.net.", true), rec("@", "CNAME", "b.example.net.", true)), want: finding{n, "record @ CNAME", "cname_multiple", "2"}},
 		"two CNAMEs":                 {zone: records(rec("www", "CNAME", "a.example.net.", false), rec("www", "CNAME", "b.example.net.", false)), want: finding{n, "record www CNAME", "cname_multiple", "2 CNAME"}},
 		"NS target is a CNAME":       {zone: records(rec("@", "NS", "ns.example.com.", false), rec("ns", "CNAME", "a.example.net.", false)), want: finding{n, "record @ NS", "ns_target_cname", "ns.example.com"}},
@@ -301,7 +301,7 @@ func TestBuildTogether(t *testing.T) {
 	}{
 		"one name twice, by the greater id": {
 			zones: []snapshot.ZoneInput{{Workspace: "b", Zone: mk(id2, "example.com", proxied("example.com", "www"))}, {Workspace: "a", Zone: mk(id1, "example.com", proxied("example.com", "www"))}},
-			want:  []finding{{"example.com", "", "host_duplicate", "Another zone of this name"}},
+			want:  []finding{{"example.com", "", "host_duplicate", "Another zone with this name"}},
 		},
 		"one host in nested zones": {
 			zones: []snapshot.ZoneInput{{Workspace: "a", Zone: mk(id1, "example.com", proxied("example.com", "www.sub"))}, {Workspace: "a", Zone: mk(id2, "sub.example.com", proxied("sub.example.com", "www"))}},
@@ -334,7 +334,7 @@ func TestBuildTogether(t *testing.T) {
 		},
 		"no zone": {
 			zones: []snapshot.ZoneInput{{Workspace: "a"}},
-			want:  []finding{{"", "", "zone_malformed", "missing"}},
+			want:  []finding{{"", "", "zone_malformed", "nil zone"}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

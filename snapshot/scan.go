@@ -105,7 +105,7 @@ func (s *scanner) value(depth int) ([]byte, error) {
 			continue
 		case '{', '[':
 			if depth == maxNesting {
-				return nil, s.errorf("nesting is deeper than %d", maxNesting)
+				return nil, s.errorf("the document nests deeper than %d", maxNesting)
 			}
 			open[depth] = c + 2 // the closing bracket
 			depth++

@@ -19,8 +19,8 @@ func TestRefused(t *testing.T) {
 		{"a foreign import", `(import "env" "open" (func $o)) ` + start, `imports "open" from "env"`},
 		{"an import that WASI has not", `(import "wasi_snapshot_preview1" "fork" (func $o)) ` + start, `imports "fork"`},
 		{"the host's own function", `(import "guardyn" "yield" (func $o (param i32) (result i32))) ` + start, `imports "yield" from "guardyn"`},
-		{"an import of another type", `(import "wasi_snapshot_preview1" "proc_exit" (func $o (param i64))) ` + start, "another type"},
-		{"an import that returns", `(import "wasi_snapshot_preview1" "proc_exit" (func $o (param i32) (result i32))) ` + start, "another type"},
+		{"an import of another type", `(import "wasi_snapshot_preview1" "proc_exit" (func $o (param i64))) ` + start, "signature that differs"},
+		{"an import that returns", `(import "wasi_snapshot_preview1" "proc_exit" (func $o (param i32) (result i32))) ` + start, "signature that differs"},
 		{"no _start", `(func)`, "_start"},
 		{"a _start with a parameter", `(func (export "_start") (param i32))`, "_start"},
 		{"a _start that returns", `(func (export "_start") (result i32) i32.const 1)`, "_start"},
@@ -30,7 +30,7 @@ func TestRefused(t *testing.T) {
 		{"17 tables", strings.Repeat("(table 1 funcref) ", 17) + start, "17 tables"},
 		{"too many globals", strings.Repeat("(global i32 (i32.const 0)) ", 16_385) + start, "globals"},
 		{"too many locals", `(func (export "_start")` + locals + `)`, "locals"},
-		{"blocks in each other", `(func (export "_start") ` + strings.Repeat("block ", 2001) + strings.Repeat("end ", 2001) + `)`, "blocks in each other"},
+		{"blocks in each other", `(func (export "_start") ` + strings.Repeat("block ", 2001) + strings.Repeat("end ", 2001) + `)`, "nested blocks"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

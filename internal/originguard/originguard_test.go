@@ -69,7 +69,7 @@ func TestCheck(t *testing.T) {
 		{"2002:7f00:1::", "6to4"},
 		{"2002:a00:1::1", "6to4"},
 		{"2001:0:4136:e378:8000:63bf:80ff:fffe", "Teredo"},
-		{"100::1", "discarding"},
+		{"100::1", "discard-only"},
 	} {
 		t.Run(tc.addr, func(t *testing.T) {
 			err := Check(netip.MustParseAddr(tc.addr), nil)
