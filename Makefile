@@ -1,105 +1,122 @@
-# Guardyn. Needs Go 1.26; everything else is fetched or installed by the target that uses it.
+# Requires Go 1.26. Targets install any other programs that they need.
+# See docs/internals/testing.md for the test targets.
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOFUMPT     := mvdan.cc/gofumpt@v0.12.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
-# Packages whose tests also run under the race detector: those that share state between goroutines.
-RACE ?= ./control ./node ./edge/... ./api ./cmd/gdn/internal/host ./internal/durable ./barrier ./barrier/slotfile ./barrier/memory ./barrier/remote \
-	./bridge/host ./bridge/lease ./bridge/mqtt ./bridge/nats ./bridge/route ./bridge/run ./bridge/session ./bridge/webhook
+# Packages to test. The slowest come first, so that their waits overlap with other work.
+PKG ?= ./test/e2e ./cmd/gdn/internal/host ./node ./...
 
-# Half of the packages wait for a server, a lease or a deadline at any time: this many are tested at once. What go test vets, lint has.
-GOTEST := go test -p 4 -vet=off -timeout 15m
+# Packages that share state between goroutines. They are also tested with the race detector.
+RACE ?= ./cmd/gdn/internal/host ./node ./control/... ./edge/... ./api/... ./internal/durable \
+	./barrier ./barrier/slotfile ./barrier/memory ./barrier/remote \
+	./bridge/host ./bridge/lease ./bridge/mqtt ./bridge/nats ./bridge/route ./bridge/run \
+	./bridge/session ./bridge/webhook
 
-# Runs a command with one of each server for all tests in it.
-WITH_SERVERS := go run -tags integration ./internal/testing/testpg/with-postgres go run -tags integration ./internal/testing/testdynamo/with-dynamo
-
-PKG  ?= ./...
 SOAK ?= 10m
 SIM  ?= 1000000
 
+# Many tests wait for a server, lease or deadline, so run more of them at once than a small machine
+# has cores. The lint target runs vet.
+GOTEST := go test -p 4 -parallel 8 -vet=off -timeout 15m
+
+# Command prefixes: put temporary files in memory; let compilers and analysers use more memory to
+# save time; start one PostgreSQL cluster and one DynamoDB Local for the whole command.
+FAST_TMP     := TMPDIR="$$(hack/tmpdir.sh)"
+FAST_TOOLS   := GOGC=400 GOMEMLIMIT=3GiB
+WITH_SERVERS := go run -tags integration ./internal/testing/testpg/with-postgres \
+	go run -tags integration ./internal/testing/testdynamo/with-dynamo
+
 .DEFAULT_GOAL := help
-.PHONY: help build demo demo-bridge test test-integration compat compat-fixtures interop check fmt lint covered race vuln bench bench-peers soak sim docs clean
+.PHONY: help build demo demo-bridge test test-integration compat compat-fixtures interop \
+	check fmt lint covered race vuln bench bench-peers soak sim docs clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build bin/gdn
 	go build -o bin/gdn ./cmd/gdn
 
-demo: build ## try it: a fleet on this machine until Ctrl-C (CHECK=1: assert every answer and end)
-	@hack/need.sh curl
-	@hack/need.sh dig
+demo: build ## run a local fleet until Ctrl-C (CHECK=1: verify the output and exit)
+	@hack/need.sh curl dig
 	@CHECK='$(CHECK)' examples/demo.sh bin/gdn
 
-demo-bridge: build ## try it: a message bridge of three members between two brokers, until Ctrl-C (CHECK=1: assert and end)
+demo-bridge: build ## run a three-member bridge until Ctrl-C (CHECK=1: verify the output and exit)
 	@CHECK='$(CHECK)' examples/demo-bridge.sh bin/gdn
 
-test: ## run the tests that need only Go
-	$(GOTEST) $(PKG)
+test: ## run the tests that need only Go (PKG=./store: one package)
+	$(FAST_TMP) $(GOTEST) $(PKG)
 
 test-integration: ## run the tests that need other programs, and install those that are missing
-	@for program in curl dig ip postgresql java npm knot nsd h2load clang mosquitto; do hack/need.sh $$program || exit; done
+	@hack/need.sh clang curl dig git h2load ip java knot mosquitto npm nsd openssl postgresql zstd
 	go build -o bin/testselect ./internal/testing/suite/testselect
-	dirs=$$(go list -tags integration -f '{{.Dir}}' $(PKG)) && dirs=$$(bin/testselect packages $$dirs) && \
-		$(WITH_SERVERS) $(GOTEST) -tags integration -exec '$(CURDIR)/bin/testselect exec' $$dirs
+	all=$$(go list -tags integration -f '{{.Dir}}' $(PKG)) && \
+		dirs=$$(echo "$$all" | bin/testselect packages) && \
+		$(FAST_TMP) $(WITH_SERVERS) \
+		$(GOTEST) -tags integration -exec '"$(CURDIR)/bin/testselect" exec' $$dirs
 
 compat: ## check interfaces, stored data and mixed fleets against the last release
-	@hack/need.sh postgresql
-	@hack/need.sh java
-	@hack/need.sh npm
-	@hack/need.sh ip
-	$(WITH_SERVERS) $(GOTEST) -count=1 -parallel 4 -tags integration ./test/compat
+	@hack/need.sh git ip java npm postgresql
+	$(WITH_SERVERS) $(GOTEST) -count=1 -tags integration ./test/compat
 
 compat-fixtures: ## regenerate the compatibility fixtures with the released build
+	@hack/need.sh git java npm postgresql
 	$(WITH_SERVERS) $(GOTEST) -count=1 -tags integration,fixtures -run TestGenerate ./test/compat
 
-interop: ## ask a node, Knot and NSD the same 5,000 DNS queries and compare the answers
-	@hack/need.sh knot
-	@hack/need.sh nsd
-	go test -count=1 -run TestInterop -v ./test/e2e
+interop: ## compare a node's answers to 5,000 DNS queries with those of Knot and NSD
+	@hack/need.sh knot nsd
+	go test -tags integration -count=1 -run TestIntegrationInterop -v ./test/e2e
 
-check: fmt lint covered race vuln ## format, vet, staticcheck, race detector, known vulnerabilities
+check: fmt lint covered race vuln ## run gofumpt, vet, staticcheck, and the coverage, race and vulnerability checks
 
 fmt: bin/gofumpt
 	@bad=$$(bin/gofumpt -l . ); [ -z "$$bad" ] || { echo "not formatted (run bin/gofumpt -w):"; echo "$$bad"; exit 1; }
 
+# These tags exclude no test file, so one pass covers both suites.
 lint: bin/staticcheck
-	go vet ./...
-	go vet -tags failpoint ./internal/failpoint
-	bin/staticcheck ./...
+	$(FAST_TOOLS) go vet -tags integration,fixtures ./...
+	go vet -tags failpoint ./internal/failpoint ./internal/testing/suite
+	$(FAST_TOOLS) bin/staticcheck -tags integration,fixtures ./...
 
-# Every statement of the rollout protocol is reached by a test.
+# Tests must cover every statement of the rollout protocol.
 covered:
 	@hack/covered.sh
 
+# SQLite's translated C code is slow to instrument and works on memory that the race detector does
+# not track, so leave it out. The Go driver around it is still instrumented.
 race:
 	@hack/need.sh gcc
-	CGO_ENABLED=1 $(GOTEST) -race -short $(RACE)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(FAST_TMP) $(FAST_TOOLS) $(GOTEST) -race -short \
+		-gcflags=modernc.org/libc=-d=checkptr=0 -gcflags=modernc.org/sqlite/lib=-race=false \
+		-exec 'env -u GOGC -u GOMEMLIMIT' $(RACE)
 
-# The vulnerability database is on the network: without it this step says so and passes.
+# Prints a notice and passes if the vulnerability database is unreachable.
 vuln:
 	@hack/vulnerabilities.sh '$(GOVULNCHECK)'
 
-bench: ## measure build, verify, swap, poll, DNS and proxy, and print a table
+bench: ## benchmark snapshots, polling, DNS and the proxy, and print a table
 	@hack/bench.sh
 
-bench-peers: ## measure a node beside Knot, NSD, BIND, CoreDNS, nginx, HAProxy, Caddy, Varnish and Mosquitto (ONLY=dns|proxy|tls|rules|function|cache|bridge, ROUNDS=5)
+bench-peers: ## compare gdn with other servers (ONLY=dns|proxy|tls|rules|function|cache|bridge, ROUNDS=5)
 	@hack/bench-peers.sh
 
-soak: ## publish under load, to a cohort that is disturbed, and with processes killed, for SOAK=10m each; roll a bridge under traffic
-	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 -run 'AppliesUnderLoad|ProcessesDie|Coordinated$$|CoordinatorsDie|BridgeTraffic' -v ./test/e2e
-	GUARDYN_TEST_SOAK=$(SOAK) go test -tags integration -count=1 -timeout 0 -run BridgeLosesNothing -v ./test/e2e
-	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 -run 'TestSchedules|TestSimulated' ./bridge/mqtt ./bridge/host
+soak: ## run the load, crash and randomised tests at full size (SOAK=10m for each timed test)
+	@hack/need.sh h2load mosquitto postgresql
+	GUARDYN_TEST_SOAK=$(SOAK) go test -tags integration -count=1 -timeout 0 -v ./test/e2e \
+		-run 'AppliesUnderLoad|ProcessesDie|Coordinated$$|CoordinatorsDie|BridgeTraffic'
+	GUARDYN_TEST_SOAK=$(SOAK) go test -tags integration -count=1 -timeout 0 -v ./test/e2e \
+		-run BridgeLosesNothing
+	GUARDYN_TEST_SOAK=$(SOAK) go test -count=1 -timeout 0 ./...
 
 sim: ## run SIM=1000000 schedules of the rollout barrier's simulator
 	go test -count=1 -timeout 0 -run TestSchedules -v ./barrier/sim -sim.count=$(SIM)
 
-docs: ## write the pages of docs/guide that are made from the commands and the language
+docs: ## regenerate the reference pages
 	go run ./cmd/gdn/internal/cli/commandref > docs/guide/commands.md
 	go run ./tools/exprref > docs/guide/expressions.md
 
-clean: ## remove what the other targets made
+clean: ## remove build output
 	rm -rf bin
 
 bin/staticcheck: Makefile

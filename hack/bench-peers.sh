@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Measures this node beside the servers that people run in its place, in turns on this machine, and prints one table:
-# processor time, requests/s and the 99th percentile of each, and the node's processor time over each peer's.
-# ROUNDS=5 rounds, LENGTH=3s each; ONLY=dns|proxy|tls|rules|function|cache|bridge for one row; GDN=PATH measures a program that is built already.
+# Benchmarks gdn and comparable servers in turn. Prints CPU time, requests per second and p99
+# latency for each, and the ratio of gdn's CPU time to each peer's.
+#   ROUNDS=5 LENGTH=3s   number and length of the rounds
+#   ONLY=NAME            run one of dns, proxy, tls, rules, function, cache and bridge
+#   GDN=PATH             use an existing binary
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 hack/need.sh mosquitto
-[ "${ONLY:-}" = bridge ] || for program in nginx dnsperf wrk h2load knot nsd named haproxy varnishd; do
-	hack/need.sh "$program"
-done
+[ "${ONLY:-}" = bridge ] || hack/need.sh nginx dnsperf wrk h2load knot nsd named haproxy varnishd
 # Peers that are written in Go are built once, into bin/.
 build() { # build PROGRAM PACKAGE
 	[ -x "bin/$1" ] && return

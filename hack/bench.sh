@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Measures and prints one table: what a platform of 1,000 to 100,000 zones costs to build, seal, verify, compile
-# and change, and what the processes answer a second. dnsperf and wrk measure DNS and HTTP when they are installed.
-# BENCH selects packages, as in BENCH=./edge make bench.
+# Prints the cost of building, signing, verifying, compiling and changing 1,000 to 100,000 zones,
+# and the throughput of real processes. DNS and HTTP are measured if dnsperf and wrk are installed.
+# BENCH selects packages, for example: BENCH=./edge make bench
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -9,8 +9,9 @@ lines=$(mktemp)
 trap 'rm -f "$lines"' EXIT
 measure() { # measure PACKAGE PATTERN BENCHTIME
 	case " ${BENCH:-$1} " in *" $1 "*) ;; *) return 0 ;; esac
+	[ "$1" != ./test/e2e ] || hack/need.sh postgresql
 	echo "measuring $1" >&2
-	go test -run '^$' -bench "$2" -benchtime "$3" -timeout 60m "$1" | sed -n "s|^Benchmark|$1 |p" >>"$lines"
+	go test -tags integration -run '^$' -bench "$2" -benchtime "$3" -timeout 60m "$1" | sed -n "s|^Benchmark|$1 |p" >>"$lines"
 }
 
 measure ./snapshot 'Build|Parse' 3x
@@ -25,7 +26,7 @@ for tool in 'dnsperf DNS' 'wrk Proxy' 'wrk Poll204'; do
 	if command -v "${tool% *}" >/dev/null; then
 		processes+="${processes:+|}${tool#* }"
 	else
-		echo "not measured, ${tool% *} is not installed: ${tool#* }" >&2
+		echo "skipping the ${tool#* } benchmark: ${tool% *} is not installed" >&2
 	fi
 done
 processes+="${processes:+|}Fleet|Coordinated"

@@ -1,10 +1,11 @@
 #!/bin/sh
-# Fails, with their lines, if the protocol's pure code has statements that no test of package barrier reaches.
+# Lists the statements of the rollout protocol that the tests of ./barrier do not cover, and fails
+# if there are any.
 set -eu
 profile=$(mktemp)
 trap 'rm -f "$profile"' EXIT
-go test -coverprofile="$profile" ./barrier >/dev/null || { echo "the tests of ./barrier fail"; exit 1; }
+go test -vet=off -coverprofile="$profile" ./barrier
 pure='(authority|check|decide|errors|member|note|rollout|step|transition_[a-z]+)'
-[ "$(grep -cE "/barrier/$pure\.go:" "$profile")" -gt 300 ] || { echo "$0: the profile does not show package barrier"; exit 1; }
+[ "$(grep -cE "/barrier/$pure\.go:" "$profile")" -gt 300 ] || { echo "$0: the coverage profile lacks the protocol's files; update the file pattern"; exit 1; }
 missed=$(grep -E "/barrier/$pure\.go:.* 0\$" "$profile" | cut -d' ' -f1 || true)
-[ -z "$missed" ] || { echo "statements of the protocol that no test reaches:"; echo "$missed"; exit 1; }
+[ -z "$missed" ] || { echo "protocol statements without test coverage:"; echo "$missed"; exit 1; }

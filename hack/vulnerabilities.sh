@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Looks for known vulnerabilities when their database can be reached.
+# Runs govulncheck if the vulnerability database is reachable.
 set -euo pipefail
 tool=$1
 if ! curl -fsS --max-time 5 -o /dev/null https://vuln.go.dev/index/modules.json 2>/dev/null; then
-	echo "vulnerabilities: not looked for, https://vuln.go.dev cannot be reached"
+	echo "skipping the vulnerability check: https://vuln.go.dev is unreachable"
 	exit 0
 fi
 [ -x bin/govulncheck ] || GOBIN="$PWD/bin" go install "$tool"

@@ -46,6 +46,7 @@ var rooms = []room{
 	{"internal/testing/withserver", nil},
 	{"internal/testing/testport", nil},
 	{"internal/telemetry", nil},
+	{"internal/testing/testbuild", nil},
 	{"internal/testing/suite", nil},
 	{"internal/testing/suite/testselect", []string{"internal/testing/suite"}},
 	{"internal/testing/testpg", []string{"internal/testing/suite"}},

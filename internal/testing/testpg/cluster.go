@@ -58,8 +58,8 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 		return nil, err
 	}
 	base := os.TempDir()
-	if as != nil {
-		base = "/tmp" // root's own may be closed to the user postgres
+	if as != nil && base != "/dev/shm" {
+		base = "/tmp" // the postgres user may have no access to root's temporary directory
 	}
 	dir, err := os.MkdirTemp(base, "guardyn-postgres-")
 	if err != nil {
@@ -100,6 +100,7 @@ func (c *Cluster) serve(ctx context.Context, postgres string, as *syscall.Creden
 	args := []string{
 		"-D", filepath.Join(c.dir, "data"), "-k", c.dir,
 		"-c", "listen_addresses=", "-c", "max_connections=500", "-c", "log_destination=stderr", "-c", "logging_collector=off",
+		"-c", "max_wal_size=256MB",
 	}
 	if !o.Durable {
 		args = append(args, "-c", "fsync=off", "-c", "full_page_writes=off")

@@ -1,15 +1,17 @@
-// Testselect restricts "go test -tags integration" to the tests that "make test" does not run.
+// Command testselect restricts "go test -tags integration" to the integration suite.
 //
 // Usage:
 //
-//	testselect packages DIR...      print the directories that have integration tests
+//	testselect packages             print the directories from stdin that have integration tests
 //	testselect exec BINARY ARG...   run only the integration tests; for "go test -exec"
 package main
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -17,14 +19,14 @@ import (
 )
 
 func main() {
-	err := errors.New("usage: testselect packages DIR... | testselect exec BINARY ARG")
-	if len(os.Args) > 2 {
-		switch os.Args[1] {
-		case "packages":
-			err = printPackages(os.Args[2:])
-		case "exec":
-			err = execTests(os.Args[2], os.Args[3:])
-		}
+	var err error
+	switch args := os.Args[1:]; {
+	case len(args) == 1 && args[0] == "packages":
+		err = printPackages()
+	case len(args) > 1 && args[0] == "exec":
+		err = execTests(args[1], args[2:])
+	default:
+		err = errors.New("usage: testselect packages | testselect exec BINARY [ARG...]")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testselect:", err)
@@ -32,17 +34,32 @@ func main() {
 	}
 }
 
-func printPackages(dirs []string) error {
-	for _, dir := range dirs {
-		tests, err := suite.IntegrationTests(dir)
+// printPackages prints relative paths, because the checkout's own path may contain spaces.
+func printPackages() error {
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	found := false
+	dirs := bufio.NewScanner(os.Stdin)
+	for dirs.Scan() {
+		tests, err := suite.IntegrationTests(dirs.Text())
+		if err != nil {
+			return err
+		}
+		rel, err := filepath.Rel(root, dirs.Text())
 		if err != nil {
 			return err
 		}
 		if len(tests) > 0 {
-			fmt.Println(dir)
+			found = true
+			fmt.Println("./" + rel)
 		}
 	}
-	return nil
+	if !found {
+		return errors.New("these packages have no integration tests; run make test instead")
+	}
+	return dirs.Err()
 }
 
 // execTests relies on "go test" running each binary in its package's directory. A -test.run flag
