@@ -49,7 +49,7 @@ test: ## run the tests that need only Go (PKG=./store: one package)
 	$(FAST_TMP) $(GOTEST) $(PKG)
 
 test-integration: ## run the tests that need other programs, and install those that are missing
-	@hack/need.sh clang curl dig git h2load ip java knot mosquitto npm nsd openssl postgresql zstd
+	@hack/need.sh clang curl dig git h2load ip java knot mosquitto npm nsd postgresql
 	go build -o bin/testselect ./internal/testing/suite/testselect
 	all=$$(go list -tags integration -f '{{.Dir}}' $(PKG)) && \
 		dirs=$$(echo "$$all" | bin/testselect packages) && \

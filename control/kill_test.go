@@ -113,7 +113,7 @@ func (f *fleet) both() (b both) {
 // in both.
 func TestKilledInADecision(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "control.test")
-	if out, err := exec.Command("go", "test", "-c", "-tags", "failpoint", "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-tags", "failpoint", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("build with failpoints: %v\n%s", err, out)
 	}
 	decided := []failpoint.Point{failpoint.DecideBegin, failpoint.DecideAudited}

@@ -3,8 +3,6 @@ package control_test
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -69,34 +68,11 @@ func migrate(ctx context.Context, url string) error {
 
 var migratedPostgres = testpg.NewTemplate(migrate)
 
-// migratedSQLite is the content of such a file.
-var migratedSQLite = sync.OnceValues(func() ([]byte, error) {
-	dir, err := os.MkdirTemp("", "guardyn-control-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "guardyn.db")
-	if err := migrate(context.Background(), "sqlite:"+path); err != nil {
-		return nil, err
-	}
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
-		return nil, errors.Join(err, errors.New("the database is not one file"))
-	}
-	return os.ReadFile(path)
-})
+var migratedSQLite = testsqlite.NewTemplate(migrate)
 
 func newWorld(t testing.TB) *world {
 	t.Helper()
-	content, err := migratedSQLite()
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "guardyn.db")
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return worldOn(t, "sqlite:"+path)
+	return worldOn(t, migratedSQLite.URL(t))
 }
 
 // worldOn is one on a database that was migrated.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 )
 
 // TestIntegrationDemo runs what make demo and make demo-bridge with CHECK=1 run, with a gdn built from this tree.
@@ -20,9 +22,8 @@ func TestIntegrationDemo(t *testing.T) {
 		}
 	}
 	gdn := filepath.Join(t.TempDir(), "gdn")
-	build := exec.Command("go", "build", "-o", gdn, "../cmd/gdn")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build gdn: %v\n%s", err, out)
+	if err := testbuild.Gdn(gdn); err != nil {
+		t.Fatal(err)
 	}
 	// How many answers each asserts, so that none is passed over.
 	for script, asserted := range map[string]int{"demo.sh": 47, "demo-bridge.sh": 20} {

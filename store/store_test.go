@@ -14,16 +14,19 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/store/storetest"
 )
 
 func TestMain(m *testing.M) { testpg.Main(m) }
 
-// migrated is a Postgres database with the store's schema and a cohort's.
-var migrated = testpg.NewTemplate(func(ctx context.Context, url string) error {
+// migrateAll creates the schemas of the store and the barrier.
+func migrateAll(ctx context.Context, url string) error {
 	return errors.Join(store.Migrate(ctx, url), sqlstore.MigrateURL(ctx, url))
-})
+}
+
+var migrated = testpg.NewTemplate(migrateAll)
 
 // databases holds the database of the current suite.
 var databases = suite.Pick(allDatabases[:1], allDatabases[1:])
@@ -35,7 +38,7 @@ var allDatabases = []struct {
 	made func(t testing.TB) string // as url; it may be migrated already
 	raw  func(t testing.TB, url string) *sql.DB
 }{
-	{"SQLite", sqliteURL, sqliteURL, func(t testing.TB, url string) *sql.DB {
+	{"SQLite", sqliteURL, testsqlite.NewTemplate(migrateAll).URL, func(t testing.TB, url string) *sql.DB {
 		return openSQL(t, "sqlite", url[len("sqlite:"):]+"?_pragma=busy_timeout(10000)")
 	}},
 	{"Postgres", testpg.URL, migrated.URL, func(t testing.TB, url string) *sql.DB { return openSQL(t, "pgx", url) }},

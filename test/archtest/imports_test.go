@@ -47,6 +47,7 @@ var rooms = []room{
 	{"internal/testing/testport", nil},
 	{"internal/telemetry", nil},
 	{"internal/testing/testbuild", nil},
+	{"internal/testing/testsqlite", nil},
 	{"internal/testing/suite", nil},
 	{"internal/testing/suite/testselect", []string{"internal/testing/suite"}},
 	{"internal/testing/testpg", []string{"internal/testing/suite"}},

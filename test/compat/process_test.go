@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
@@ -40,13 +41,8 @@ func TestMain(m *testing.M) {
 
 var buildCurrent = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(buildDir, "gdn")
-	return path, build(moduleRoot, path)
+	return path, testbuild.Gdn(path)
 })
-
-func build(source, path string) error {
-	_, err := tool(source, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", path, "./cmd/gdn")
-	return err
-}
 
 // current returns the path of a binary built from the working tree.
 func current(t *testing.T) string {

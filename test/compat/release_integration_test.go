@@ -69,3 +69,8 @@ func released(t *testing.T) string {
 	check(t, err)
 	return path
 }
+
+func build(source, path string) error {
+	_, err := tool(source, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", path, "./cmd/gdn")
+	return err
+}

@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,16 +13,13 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 )
 
 // failing is gdn built with the failpoints, once.
 var failing = sync.OnceValues(func() (string, error) {
 	binary := filepath.Join(filepath.Dir(gdn), "gdn-failpoint")
-	out, err := exec.Command("go", "build", "-tags", "failpoint", "-o", binary, "github.com/guardyn-edge/guardyn/cmd/gdn").CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("build gdn with failpoints: %w\n%s", err, out)
-	}
-	return binary, err
+	return binary, testbuild.Gdn(binary, "-tags=failpoint")
 })
 
 // TestIntegrationCoordinatorsDie kills and suspends whoever coordinates, at each step of a rollout with a window: between two decisions, and within

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -99,11 +99,7 @@ var older = sync.OnceValues(func() (string, error) {
 	if err := errors.Join(os.WriteFile(replaced, before, 0o600), os.WriteFile(overlay, text, 0o600)); err != nil {
 		return "", err
 	}
-	out, err := exec.Command("go", "build", "-overlay", overlay, "-o", binary, "github.com/guardyn-edge/guardyn/cmd/gdn").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build an older gdn: %w\n%s", err, out)
-	}
-	return binary, nil
+	return binary, testbuild.Gdn(binary, "-overlay", overlay)
 })
 
 // olderBuild: a change needs what the build of one node does not know. Nobody takes it over until that node is upgraded.

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -42,10 +43,8 @@ func TestMain(m *testing.M) {
 		}
 		defer os.RemoveAll(dir)
 		gdn = filepath.Join(dir, "gdn")
-		build := exec.Command("go", "build", "-o", gdn, "github.com/guardyn-edge/guardyn/cmd/gdn")
-		build.Stdout, build.Stderr = os.Stderr, os.Stderr
-		if err := build.Run(); err != nil {
-			fmt.Fprintln(os.Stderr, "build gdn:", err)
+		if err := testbuild.Gdn(gdn); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 		return m.Run()
@@ -140,6 +139,7 @@ type fleet struct {
 	identity string // of age, that nodes open private keys with; empty: they serve no HTTPS
 	// recipient is the identity's.
 	recipient string
+	cohort    bool // whether newFleet adds its nodes to the cohort
 }
 
 type edgeNode struct {
@@ -178,7 +178,7 @@ func newFleet(t testing.TB, database string, n int, change ...func(*fleet)) *fle
 		var added struct {
 			Token string `json:"token"`
 		}
-		if err := json.Unmarshal([]byte(f.gdn("node", "add", name, "--json")), &added); err != nil || added.Token == "" {
+		if err := json.Unmarshal([]byte(f.gdn("node", "add", name, "--json", fmt.Sprintf("--cohort=%t", f.cohort))), &added); err != nil || added.Token == "" {
 			t.Fatalf("node add gave no token: %v", err)
 		}
 		node := &edgeNode{

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -32,6 +33,10 @@ func TestNames(t *testing.T) {
 
 // A build without the tag holds no point and passes over what would arm one.
 func TestPlainBuildHasNone(t *testing.T) {
+	// Not testbuild.Gdn, because this test needs the symbol table.
+	plain := filepath.Join(t.TempDir(), "gdn")
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", plain, "../../cmd/gdn").CombinedOutput()
+	must(t, "build gdn: "+string(out), err)
 	binary, err := os.ReadFile(plain)
 	must(t, "read", err)
 	armed, err := os.ReadFile(gdn)

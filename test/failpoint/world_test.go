@@ -18,25 +18,20 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// gdn is the program with failpoints, plain without, both built once from this tree.
-var gdn, plain string
+// gdn is the path of a binary with failpoints.
+var gdn string
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "guardyn-failpoint-")
 	if err == nil {
-		gdn, plain = filepath.Join(dir, "gdn"), filepath.Join(dir, "plain")
-		for path, tags := range map[string]string{gdn: "failpoint", plain: ""} {
-			build := exec.Command("go", "build", "-tags", tags, "-o", path, "github.com/guardyn-edge/guardyn/cmd/gdn")
-			build.Stdout, build.Stderr = os.Stderr, os.Stderr
-			if err = build.Run(); err != nil {
-				break
-			}
-		}
+		gdn = filepath.Join(dir, "gdn")
+		err = testbuild.Gdn(gdn, "-tags=failpoint")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "build gdn:", err)

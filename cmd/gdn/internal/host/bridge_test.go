@@ -128,6 +128,7 @@ const (
 // TestBridgeCohorts runs whole cohorts of real hosts over real stores: a change by any member, one that is taken back, one that is
 // refused.
 func TestBridgeCohorts(t *testing.T) {
+	t.Parallel()
 	for name, stores := range suite.Databases(map[string]func(t *testing.T) (source, store string){
 		"Postgres": func(t *testing.T) (string, string) { u := testpg.URL(t); return u, u },
 		"SQLite and files": func(t *testing.T) (string, string) {

@@ -235,6 +235,7 @@ func origin(t *testing.T, page string) string {
 
 // Three nodes take changes over together, without and with a window, and back when one does not work.
 func TestRollouts(t *testing.T) {
+	t.Parallel()
 	for _, db := range []string{suite.Pick("sqlite", "postgres")} {
 		t.Run(db, func(t *testing.T) {
 			t.Parallel()

@@ -114,6 +114,7 @@ const callersTrace, callersSpan = "0af7651916cd43dd8448eb211c80319c", "b7ad6b716
 
 // What a collector gets of requests, by sockets on both sides: who is whose parent, and what failed.
 func TestRequestTraces(t *testing.T) {
+	t.Parallel()
 	told := make(chan string, 100) // traceparent and tracestate, as the origin got them
 	origin := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != "" {
@@ -276,6 +277,7 @@ func TestRequestTraces(t *testing.T) {
 
 // A collector that takes nothing slows no request, and what it missed is counted.
 func TestRequestsOutliveTheCollector(t *testing.T) {
+	t.Parallel()
 	origin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer origin.Close()
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

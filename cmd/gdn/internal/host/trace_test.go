@@ -123,6 +123,7 @@ func (c *playedCollector) await(trace string, want map[string]int) map[string][]
 
 // A rollout is one trace over the control plane and the nodes, whose id is in the logs of all.
 func TestRolloutIsOneTrace(t *testing.T) {
+	t.Parallel()
 	c := startCollector(t)
 	var logs lockedBuffer
 	cfg := controlConfig(t)
