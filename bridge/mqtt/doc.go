@@ -1,6 +1,7 @@
 // Package mqtt implements bridge sessions for MQTT 5.0 and 3.1.1 over TCP, TLS or WebSocket.
 // Incoming messages are acknowledged in arrival order, after all their routes have settled them.
-// Outgoing messages stay queued in order until the broker confirms them.
+// Outgoing messages stay queued in order until the broker confirms them. While a rejected message
+// waits for a retry, messages on other topics may overtake it.
 //
 // The package uses the Eclipse Paho packet types, but not the Paho clients. Those block one
 // goroutine per unconfirmed message, which loses the send order, and the two versions retain
@@ -16,7 +17,7 @@
 //     publishes must keep reading to see acknowledgements. Its limits are the 65,535 packet
 //     identifiers and, for QoS 0, the route queues.
 //   - Unconfirmed outgoing messages are limited by the sending routes' in_flight, and on the wire
-//     by the broker's receive maximum.
+//     by the broker's receive maximum, or by qos2_window with MQTT 3.1.1.
 //   - A packet is at most session.MaxMessageBytes.
 //   - Each connection uses three goroutines.
 package mqtt

@@ -216,7 +216,8 @@ func (l *link) unspeakable(m *session.Message) string {
 	return ""
 }
 
-// newID returns an unused packet identifier. It relies on the receive maximum to leave one free.
+// newID returns an unused packet identifier outside the reserved QoS 2 range. hasRoom ensures that
+// one is free.
 func (s *Session) newID() uint16 {
 	for {
 		s.out.last = s.out.last%(s.out.maxID-s.reservedIDs()) + 1

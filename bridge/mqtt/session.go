@@ -197,7 +197,8 @@ func (s *Session) resume(l *link, ack packet) {
 	l.signal()
 }
 
-// lose closes the connection and requeues unconfirmed messages for the next one.
+// lose detaches a closed connection and requeues its unconfirmed messages. It may refuse a message
+// that caused the failure.
 func (s *Session) lose(l *link, err error) {
 	var done after
 	defer done.run()

@@ -78,10 +78,18 @@ func TestWebhookOutageLosesNothing(t *testing.T) {
 	}
 }
 
-func TestWebhookPathIsRefusedWhenOthersPass(t *testing.T) {
-	o, _ := webhookOutage(t, http.StatusNotFound)
+// One replica behind a load balancer can return 404 while the others accept messages.
+func TestWebhookPathIsRetriedWhenOthersPass(t *testing.T) {
+	o, status := webhookOutage(t, http.StatusNotFound)
 	o.in.Publish("ok", "")
-	o.expect(1, 3)
+	testmosquitto.Until(t, "another path passes", func() bool { return o.route("r").Delivered == 1 })
+	retried := o.route("r").Retried
+	testmosquitto.Until(t, "the first paths are tried again", func() bool {
+		r := o.route("r")
+		return r.Retried >= retried+4 || r.Refused > 0
+	})
+	status.Store(http.StatusOK)
+	o.expect(4, 0)
 }
 
 func TestCorrectedRouteTakesOverHeldMessages(t *testing.T) {

@@ -94,7 +94,7 @@ func (u *unit) end(ctx context.Context) error {
 	return nil
 }
 
-// fit updates window and target from the routes in d.
+// fit updates window, target and qos2 from the routes in d.
 func (u *unit) fit(d *document.Document) {
 	window, target, qos2 := 0, false, false
 	for _, r := range d.Routes {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -41,7 +40,6 @@ func New(cfg session.Config) (session.Session, error) {
 	transport.TLSClientConfig, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = config, maxRequests, maxRequests
 	return &poster{
 		cfg: cfg, url: u, credentials: credentials, since: cfg.Now(), wake: make(chan struct{}, 1), transport: transport,
-		evidence: retry.Evidence{Unordered: true},
 		client: &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse
 		}},
@@ -63,15 +61,12 @@ type poster struct {
 	closed  bool
 	since   time.Time
 	err     string // the last attempt's retryable error, if any
-
-	evidence retry.Evidence
 }
 
 // posting is an outgoing message and its idempotency key.
 type posting struct {
 	*session.Outgoing
-	key     string
-	history retry.History
+	key string
 }
 
 // Run implements session.Session.
@@ -138,12 +133,9 @@ func (p *poster) Send(o *session.Outgoing) {
 	}
 }
 
-// deliver POSTs a message until it is confirmed or permanently rejected, or ctx ends.
+// deliver POSTs a message until it is confirmed, permanently rejected or withdrawn, or ctx ends.
 func (p *poster) deliver(ctx context.Context, o *posting) {
 	for attempt := 1; ; attempt++ {
-		p.mu.Lock()
-		p.evidence.Begin(&o.history, o.Topic)
-		p.mu.Unlock()
 		wait, err := p.post(ctx, o)
 		if finished, result := p.conclude(o, err); finished {
 			o.Done(result)

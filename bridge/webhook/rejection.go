@@ -25,12 +25,11 @@ func (p *poster) conclude(o *posting, err error) (finished bool, result error) {
 	var r *rejection
 	switch {
 	case err == nil:
-		p.evidence.Accepted(&o.history)
 		return true, nil
 	case errors.As(err, &refusal):
 		return true, err
 	case !errors.As(err, &r):
-	case p.refuses(o, r.status):
+	case refuses(o, r.status):
 		return true, &session.Refusal{Reason: r.reason}
 	case o.IsWithdrawn():
 		return true, session.ErrStopped
@@ -39,8 +38,8 @@ func (p *poster) conclude(o *posting, err error) (finished bool, result error) {
 	return false, nil
 }
 
-// refuses reports whether a rejection is permanent for this message (RFC 9110 §15.5). mu is held.
-func (p *poster) refuses(o *posting, status int) bool {
+// refuses reports whether a rejection is permanent for this message (RFC 9110 §15.5).
+func refuses(o *posting, status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusProxyAuthRequired,
 		http.StatusMisdirectedRequest, http.StatusUpgradeRequired:
@@ -50,6 +49,6 @@ func (p *poster) refuses(o *posting, status int) bool {
 		http.StatusUnprocessableEntity, http.StatusRequestHeaderFieldsTooLarge:
 		return true
 	}
-	// A redirect, 403 or 404 may concern one path or the whole endpoint.
-	return p.evidence.Denied(&o.history) || !o.NoDeadLetter
+	// A redirect, 403 or 404 may concern one path, one replica or the whole endpoint.
+	return !o.NoDeadLetter
 }

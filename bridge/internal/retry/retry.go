@@ -8,9 +8,6 @@ package retry
 
 // Evidence orders the delivery attempts of one session. The zero value is ready to use.
 type Evidence struct {
-	// Unordered means that the target may handle concurrent attempts in any order.
-	Unordered bool
-
 	attempts uint64
 	accepted uint64          // the latest attempt that succeeded
 	denied   map[string]bool // topics that were rejected while others passed
@@ -57,9 +54,6 @@ func (e *Evidence) Denied(h *History) (atFault bool) {
 func (e *Evidence) Failed(h *History) (atFault bool) {
 	if h.firstFailure == 0 {
 		h.firstFailure = h.attempt
-		if e.Unordered {
-			h.firstFailure = e.attempts
-		}
 	}
 	return h.othersPassed
 }

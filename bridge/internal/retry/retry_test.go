@@ -8,10 +8,10 @@ func TestOnlySuccessBetweenFailuresBlamesAMessage(t *testing.T) {
 		"xXyYxX": true,
 		"xXxX":   false,
 		"yYxXxX": false,
-		"xyXYxX": false, // y may have arrived before the outage
-		"xXxyYX": false, // y may have arrived after it
+		"xyXYxX": true,  // the target handles attempts in order
+		"xXxyYX": false, // y may have arrived after the outage
 	} {
-		e := Evidence{Unordered: true}
+		var e Evidence
 		var x, y History
 		got := false
 		for _, step := range script {
