@@ -85,11 +85,24 @@ func (c *checker) plainText(n, parent *yaml.Node) {
 	case '#':
 		// "# note" is an ordinary comment, unless it closes a quote. "#12" may belong to the value.
 		comment := bytes.TrimLeft(end.restOfLine(), "#")
-		attached := len(comment) > 0 && comment[0] != ' ' && comment[0] != '\t'
+		attached := len(comment) > 0 && comment[0] != ' ' && comment[0] != '\t' && !isNote(comment, n, parent)
 		if quote := openQuote(n.Value); attached || quote != 0 && bytes.ContainsRune(comment, quote) {
 			c.report(end.line, commentMessage)
 		}
 	}
+}
+
+// freeText lists the fields whose values may well contain " #word".
+var freeText = []string{"body", "content", "description", "password", "payload", "token", "value"}
+
+// isNote reports whether text that directly follows a "#" reads as a comment, as in "action: block
+// #temporary": it starts with a letter, and the value before it is one word or a closed expression.
+func isNote(comment []byte, n, parent *yaml.Node) bool {
+	if parent.Kind == yaml.MappingNode && slices.Contains(freeText, parent.Content[slices.Index(parent.Content, n)-1].Value) {
+		return false
+	}
+	complete := n.Value != "" && (!strings.Contains(n.Value, " ") || strings.ContainsAny(n.Value[len(n.Value)-1:], `"')]`))
+	return complete && unicode.IsLetter(bytes.Runes(comment)[0])
 }
 
 // openQuote returns the quotation mark that text leaves open, or 0. It ignores apostrophes.

@@ -44,12 +44,14 @@ func TestAlteredValuesAreRejectedAtTheirLine(t *testing.T) {
 
 func TestAlteredValuesInOtherPositions(t *testing.T) {
 	for text, line := range map[string]int{
-		"! a: b":                  1,
-		"weight: 010":             1,
-		"weight: 1_0":             1,
-		"a: one\n  two #3\n":      2,
-		"a:\n  - one\n   - two\n": 3,
-		"a: 'x\u2028 y'\nb: ! c":  3,
+		"! a: b":                   1,
+		"weight: 010":              1,
+		"weight: 1_0":              1,
+		"password: open #sesame\n": 1,
+		"a: see our #faq\n":        1,
+		"a: one\n  two #3\n":       2,
+		"a:\n  - one\n   - two\n":  3,
+		"a: 'x\u2028 y'\nb: ! c":   3,
 	} {
 		for name, data := range encodings(text) {
 			if p := strictyaml.Read(data).Problems(); len(p) != 1 || p[0].Line != line {
@@ -62,6 +64,7 @@ func TestAlteredValuesInOtherPositions(t *testing.T) {
 func TestUnambiguousValuesAreAccepted(t *testing.T) {
 	for value, want := range map[string]string{
 		`'! a #b'`: `"! a #b"`, `a && !b`: `"a && !b"`, `in/#`: `"in/#"`, `"010" #c`: `"010"`,
+		`block #why`: `"block"`, `a == 'b' #why`: `"a == 'b'"`,
 		`block # why`: `"block"`, `block ## why`: `"block"`, `it's ok # isn't it`: `"it's ok"`,
 		`a == 'b' # or 'c'`: `"a == 'b'"`, "|-\n  ! a #b": `"! a #b"`, "a\n  - b": `"a - b"`,
 		"a\n#b": `"a"`, `0`: `0`, `-10 #c`: `-10`, `0x10`: `16`, `no`: `"no"`, `1:30`: `"1:30"`,
