@@ -24,18 +24,23 @@ func InRequest(h http.Header, query string, except []string) bool {
 		if decoded, err := url.QueryUnescape(name); err == nil {
 			name = decoded
 		}
-		if hasCredentialWord(name) || name == "code" { // OAuth 2.0 and Azure Functions
+		if hasCredentialWord(name) || slices.Contains(parameters[:], name) {
 			return true
 		}
 	}
 	return false
 }
 
+// parameters are credentials only as whole query parameters, in OAuth 2.0 and signed URLs.
+var parameters = [...]string{"client_id", "code", "hash", "md5", "verify"}
+
 // Header reports whether the header with this canonical name is likely to carry a credential.
 func Header(name string) bool {
 	switch name {
 	case "Accept", "Accept-Encoding", "Accept-Language", "Referer", "User-Agent":
 		return false
+	case "Client-Id", "X-Client-Id":
+		return true
 	}
 	return !strings.HasPrefix(name, "Sec-") && hasCredentialWord(name)
 }
@@ -58,15 +63,20 @@ func hasCredentialWord(name string) bool {
 // suffixes also match the end of a compound word, such as "apikey" or "accessToken".
 var suffixes = [...]string{
 	"auth", "authentication", "authorization", "cookie", "credential", "credentials", "hmac", "jwt",
-	"key", "keyid", "passwd", "password", "secret", "sessid", "session", "sessionid", "signature",
-	"ticket", "token", "user", "userid", "username",
+	"key", "passwd", "password", "secret", "sessid", "session", "signature",
+	"ticket", "token", "user", "username",
 }
 
 func credentialWord(word []byte) bool {
+	for _, ending := range [...]string{"id", "guid", "uuid", "code"} { // as in "tenantId"
+		if at := len(word) - len(ending); at > 0 && string(word[at:]) == ending && credentialWord(word[:at]) {
+			return true
+		}
+	}
 	switch string(word) {
 	case "access", "account", "assertion", "bearer", "cert", "email", "exp", "expires", "hdnts",
 		"identity", "login", "oidc", "otp", "pass", "principal", "pwd", "sid", "sig", "sign", "signed",
-		"tenant", "uid":
+		"tenant", "uid", "customer":
 		return true
 	}
 	for _, suffix := range &suffixes {
