@@ -134,3 +134,16 @@ func TestBackupOfNothing(t *testing.T) {
 		}
 	}
 }
+
+// SQLite would apply the log of a deleted database to the restored one.
+func TestRestoreRejectsLeftoverLog(t *testing.T) {
+	url, dir := sqliteURL(t), t.TempDir()
+	backup, target := filepath.Join(dir, "backup"), filepath.Join(dir, "restored.db")
+	err := errors.Join(store.Migrate(t.Context(), url), store.Backup(t.Context(), url, backup), os.WriteFile(target+"-wal", []byte("log"), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := store.Restore(t.Context(), "sqlite:"+target, backup); !errors.Is(err, store.ErrNotEmpty) {
+		t.Errorf("got %v, want ErrNotEmpty", err)
+	}
+}
