@@ -29,7 +29,7 @@ const (
 )
 
 // Ack records the configuration that the calling node serves. The record is durable when Ack
-// returns nil. If a reports an error, Ack logs it and audits it as config.node_rejected.
+// returns nil. If a reports an error, Ack logs and audits it.
 //
 // Ack returns ErrNodeAhead for an epoch, generation or version that was never issued, and ErrBusy
 // if too many nodes are reporting at once.

@@ -21,8 +21,8 @@ const (
 	MessageNotServed   = "Your saved configuration is published, but nodes do not serve all of it."
 )
 
-// ConfigStatus reports whether a workspace has unpublished changes. Live is nil before the first
-// publication.
+// ConfigStatus reports whether a workspace's saved configuration is published and served. Live is
+// nil before the first publication.
 type ConfigStatus struct {
 	Live                  *SnapshotRow
 	HasUnpublishedChanges bool
@@ -185,7 +185,7 @@ const (
 )
 
 // deletedBy reports whether workspace ws deleted a zone whose ID satisfies which. It searches the
-// workspace's audit log back to the creation of the live snapshot.
+// workspace's audit log back to when the live content was built.
 func (s *Service) deletedBy(ctx context.Context, ws string, live *SnapshotRow, which func(zone.ID) bool) (bool, error) {
 	// A resealed version repeats its parent's content, so the deletion may be older than the version.
 	built := *live

@@ -73,7 +73,7 @@ func (s *Service) readRoster(ctx context.Context) (barrier.Roster, error) {
 	})
 }
 
-// NodeSelf returns the calling node's ID, name and cohort membership.
+// NodeSelf returns the calling node's ID, name and cohort membership, and the fleet's recipient.
 func (s *Service) NodeSelf(ctx context.Context, p Principal) (nodeproto.Self, error) {
 	if err := p.isNode(); err != nil {
 		return nodeproto.Self{}, err

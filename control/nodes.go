@@ -88,7 +88,9 @@ func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, err
 		if a := platform.Ahead; a != nil && (a.Node == n.Name || s.roster.polled(n.ID) == issue{a.Epoch, a.Generation}) {
 			st.Ahead = &NodeAhead{Epoch: a.Epoch, Generation: a.Generation, Proven: true}
 		}
-		if a := st.Ahead; a != nil && !newer(a.Epoch, a.Generation, platform.Epoch, platform.Generation) {
+		// A node that proved an equivocation is ahead without having a higher generation.
+		witness := platform.Ahead != nil && platform.Ahead.Node == n.Name
+		if a := st.Ahead; a != nil && !witness && !newer(a.Epoch, a.Generation, platform.Epoch, platform.Generation) {
 			st.Ahead = nil // resolved by raising the epoch
 		}
 		if a := n.Acked; a != nil {

@@ -20,7 +20,8 @@ type PollAnswer struct {
 // date (HTTP 204). Answer.Version is 0 if nothing is published.
 //
 // If q.Epoch and q.Generation are both 0, Poll compares versions for equality. Otherwise it orders
-// by (epoch, generation) and returns ErrNodeAhead if the node is ahead.
+// by (epoch, generation) and returns ErrNodeAhead if the node is ahead. If q.ContentHash is set,
+// the node is current only if that matches too.
 //
 // Poll waits up to q.Wait for a newer activation or, if q.Purged is set, a new purge. It reports no
 // change if ctx is done or Run returns first. If Config.MaxLongPolls polls are already waiting, it

@@ -8,9 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// AheadNode is a node's proof that the database has lost history: an activation signed by the
-// control plane's key that is newer than any in the database. It is stored until the epoch is
-// raised.
+// AheadNode records a signed activation that the database has lost. A node or a control plane may
+// detect the loss. It is stored until the epoch is raised.
 type AheadNode struct {
 	Node       string // empty if a control plane detected the loss itself
 	Epoch      uint64
@@ -23,9 +22,8 @@ type AheadNode struct {
 	Missing bool
 }
 
-// AheadNodeError reports that signing is disabled because the database was restored from an old
-// backup. A node has a newer activation and would reject the next one. To fix it, run gdn recover
-// --bump-epoch. The error matches ErrNodeAhead (HTTP 409).
+// AheadNodeError reports that signing is disabled because the database lost an activation in a
+// failover or restore. To fix it, run gdn recover --bump-epoch. The error matches ErrNodeAhead.
 type AheadNodeError struct{ Ahead AheadNode }
 
 func (e *AheadNodeError) Error() string {

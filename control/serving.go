@@ -57,7 +57,11 @@ func (r *savedRows) nodeProblems(p Principal, n *Node) []Problem {
 		if p.Operator {
 			cause = ": " + e.Message
 		}
-		return []Problem{{Code: "version_rejected", Message: fmt.Sprintf("rejected the published configuration (%s)%s", e.Code, cause)}}
+		what := "the published configuration"
+		if e.Version != 0 && e.Version != r.live.Version {
+			what = fmt.Sprintf("version %d and did not report since", e.Version)
+		}
+		return []Problem{{Code: "version_rejected", Message: fmt.Sprintf("rejected %s (%s)%s", what, e.Code, cause)}}
 	}
 	if ack.FailedHosts == nil {
 		return nil
