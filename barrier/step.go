@@ -100,8 +100,9 @@ func (s Situation) failed(p Pointer) string {
 	return ""
 }
 
-// superseded returns the next action of a process that has been replaced. It reverts any
-// unconfirmed trial and then stops.
+// superseded returns the next action of a process that has been replaced. It reverts an
+// unconfirmed trial and then stops. If the trial may have been confirmed, it keeps running until
+// it can apply the committed generation.
 func (s Situation) superseded() Action {
 	if s.View == nil {
 		return s.alone()

@@ -228,8 +228,8 @@ func (t tally) String() string {
 type evidence struct {
 	failed  []string   // "member: reason" for each member that failed the trial
 	missing []MemberID // no unexpired evidence
-	soaking []MemberID // healthy for less than the soak period
-	until   time.Time  // when the last soaking member will finish
+	soaking []MemberID // renewals do not yet span the soak
+	until   time.Time  // earliest end of all soaks; may be in the past
 	size    bool       // whether the store returned every member
 
 	restarted []int // indexes of the seats that failed by restarting

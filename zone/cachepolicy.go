@@ -5,13 +5,13 @@ import "slices"
 // maxQueryParameters is how many query parameters a cache policy may name.
 const maxQueryParameters = 64
 
-// CachePolicy holds a zone's default cache settings, which cache rules can override. The zero value
-// follows RFC 9111 unmodified.
+// CachePolicy holds a zone's default cache settings, which cache rules can override. The zero
+// value caches only responses whose origin states a lifetime or requires revalidation.
 type CachePolicy struct {
 	// Disabled turns the cache off for the zone.
 	Disabled bool `json:"disabled,omitzero"`
-	// DefaultTTL is the freshness lifetime used when the origin specifies none. MaxTTL caps all
-	// lifetimes.
+	// DefaultTTL is the freshness lifetime used when the origin specifies none, except for
+	// requests with cookies or credentials and for event streams. MaxTTL caps all lifetimes.
 	DefaultTTL           Duration `json:"default_ttl,omitzero"`
 	MaxTTL               Duration `json:"max_ttl,omitzero"`
 	StaleWhileRevalidate Duration `json:"stale_while_revalidate,omitzero"`

@@ -2,6 +2,7 @@ package devfleet
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -86,14 +87,15 @@ func checkCertificate(t *testing.T, dir *durable.Dir, now time.Time) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(readCertificate(t, dir)[0])
 	for _, host := range []string{"amthalgroup.com", "www.amthalgroup.com", "*.example.com", "example.org"} {
-		_, leaf, _, err := readPair(host, filepath.Join(dir.Path(), devCertFile), filepath.Join(dir.Path(), devKeyFile), now)
+		pair, err := tls.LoadX509KeyPair(filepath.Join(dir.Path(), devCertFile), filepath.Join(dir.Path(), devKeyFile))
 		if err != nil {
 			t.Fatal(err)
 		}
+		leaf := pair.Leaf
 		if left := leaf.NotAfter.Sub(now); left < devCertificateRenew || left > devCertificateLife {
 			t.Errorf("it is good for %s more", left)
 		}
-		if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now}); err != nil {
+		if _, err := leaf.Verify(x509.VerifyOptions{DNSName: host, Roots: roots, CurrentTime: now}); err != nil {
 			t.Error(err)
 		}
 	}

@@ -21,7 +21,7 @@ type readiness struct {
 	trusted seal.TrustedKeys
 
 	mu sync.Mutex
-	// The verification result is cached per live version, because verifying a large artefact is
+	// The verification result is cached per activation, because verifying a large artefact is
 	// slow and /readyz is unauthenticated.
 	activation seal.SignedActivation
 	refused    string

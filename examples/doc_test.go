@@ -1,0 +1,2 @@
+// Package examples holds sample configuration and the demos, which the integration suite runs.
+package examples_test
