@@ -95,6 +95,15 @@ type Built struct {
 	Pointer     Pointer
 	BuildDigest string
 	Refusal     string // why the build failed; if set, there is nothing to swap to
+
+	// Deleted means that a later Save may have deleted the artefact from Slots, because the saved
+	// Memory did not refer to it. The member must build it again before it runs it.
+	Deleted bool
+}
+
+// ready reports whether b is a successful build of p whose artefact is still stored.
+func (b *Built) ready(p Pointer) bool {
+	return b != nil && b.Pointer == p && b.Refusal == "" && !b.Deleted
 }
 
 // Failure records why a member cannot build or run Pointer, and when it will retry.

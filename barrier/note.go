@@ -91,6 +91,11 @@ func (s Situation) After(a Action, r Result) Situation {
 	case ActDiscard:
 		l.Built = nil
 	case ActRemember:
+		if l.Built != nil && !a.Memory.Names(l.Built.Pointer.Digest) {
+			built := *l.Built
+			built.Deleted = true
+			l.Built = &built
+		}
 		// A local revert proceeds even if saving fails, because a restarted process runs Confirmed
 		// anyway.
 		left := a.Memory.Trial != nil && a.Memory.Trial.TakenBack != ""

@@ -81,7 +81,7 @@ func (s Situation) run(p Pointer) (Action, bool) {
 		// The store, possibly restored from a backup, requires the older p. Make sure that the disk
 		// refers to p first.
 		return Action{Act: ActRemember, Pointer: p, Memory: s.Memory}, true
-	case b != nil && b.Pointer == p && b.Refusal == "":
+	case b.ready(p):
 		return Action{Act: ActSwap, Ref: b.Ref, Pointer: p}, true
 	}
 	return Action{Act: ActBuild, Pointer: p}, true
@@ -334,7 +334,7 @@ func (s Situation) follow() (Action, bool) {
 	if s.blocked(c) {
 		return Action{}, false
 	}
-	if b := s.Local.Built; b == nil || b.Pointer != c || b.Refusal != "" {
+	if !s.Local.Built.ready(c) {
 		return Action{Act: ActBuild, Pointer: c}, true
 	}
 	m := s.Memory
@@ -360,7 +360,7 @@ func (s Situation) beginTrial() (Action, bool) {
 		return s.withdraw(*ro, s.lowGeneration(*ro)), true
 	}
 	p := ro.Pointer()
-	if b := s.Local.Built; b == nil || b.Pointer != p || b.Refusal != "" || s.failed(p) != "" || ro.ConfirmDeadline.Sub(s.View.Now) < ro.Soak {
+	if !s.Local.Built.ready(p) || s.failed(p) != "" || ro.ConfirmDeadline.Sub(s.View.Now) < ro.Soak {
 		return s.swapTo(p, *ro), true
 	}
 	m := s.Memory
