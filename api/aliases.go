@@ -65,6 +65,11 @@ type (
 	Ruleset             = client.Ruleset
 	SecretRecipient     = client.SecretRecipient
 	SettingsPatch       = client.SettingsPatch
+	SyncEdit            = client.SyncEdit
+	SyncFile            = client.SyncFile
+	SyncRequest         = client.SyncRequest
+	SyncResult          = client.SyncResult
+	SyncZone            = client.SyncZone
 	Token               = client.Token
 	TokenOptions        = client.TokenOptions
 	User                = client.User

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/dberr"
+	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -39,6 +40,9 @@ var sentinels = []struct {
 	{control.ErrExists, http.StatusConflict, "exists", ""},
 	{control.ErrNodeAhead, http.StatusConflict, "node_ahead", "This node is ahead of the control plane, which may have been restored from an old backup. It keeps serving."},
 	{control.ErrConflict, http.StatusConflict, "conflict", ""},
+	{gitops.ErrPruneRequired, http.StatusConflict, "prune_required", ""},
+	{gitops.ErrMassRemoval, http.StatusConflict, "mass_removal", ""},
+	{control.ErrSyncUnsupported, http.StatusNotImplemented, "sync_unsupported", ""},
 	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match the public keys that nodes trust; nothing was published. Check GUARDYN_CONFIG_SIGNING_KEY."},
 	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
 		"different request; nothing was changed."},
@@ -62,6 +66,7 @@ func (c *call) failure(err error) *Error {
 		disruptive *control.DisruptiveError
 		changed    *control.PlanChangedError
 		stale      *control.StaleError
+		edited     *control.ZoneChangedError
 		target     *control.TargetError
 		ahead      *control.AheadNodeError
 		open       *control.RolloutOpenError
@@ -114,6 +119,8 @@ func (c *call) failure(err error) *Error {
 	case c.condition.given() && (errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrExists)):
 		set(http.StatusPreconditionFailed, "precondition_failed", "The object's revision does not match the "+
 			"precondition; read it again and retry.")
+	case errors.As(err, &edited):
+		set(http.StatusPreconditionFailed, "precondition_failed", upper(edited.Error()))
 	case errors.As(err, &rate):
 		set(http.StatusTooManyRequests, "purge_rate", upper(rate.Error()))
 	case errors.As(err, &large):

@@ -14,12 +14,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 )
 
 // Request body size limits in bytes.
 const (
-	MaxBody       = 1 << 20 // JSON bodies except functions and lists
-	MaxLargeBody  = 8 << 20 // functions and lists
+	MaxBody       = kinds.DefaultBytes // JSON bodies except functions and lists
+	MaxLargeBody  = kinds.LargeBytes   // functions and lists
 	maxImportBody = control.MaxImport
 	maxAckBody    = 64 << 10
 )

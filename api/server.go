@@ -127,7 +127,7 @@ func (h *Handler) allRoutes() []*route {
 	var all []*route
 	for _, group := range [][]*route{
 		h.publicRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
-		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(),
+		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(),
 	} {
 		all = append(all, group...)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -81,7 +82,7 @@ func malformed(zoneName, object, code, format string, a ...any) error {
 // one problem per joined error.
 func malformedBy(zn zone.Name, object string, err error) error {
 	var ps []Problem
-	for _, e := range unjoin(err) {
+	for _, e := range kinds.Unjoin(err) {
 		p := Problem{Zone: zn.String(), Object: object, Code: "malformed", Message: e.Error()}
 		var of *zone.ObjectError
 		if errors.As(e, &of) {
@@ -90,18 +91,6 @@ func malformedBy(zn zone.Name, object string, err error) error {
 		ps = append(ps, p)
 	}
 	return &ProblemsError{Problems: ps}
-}
-
-// unjoin flattens errors.Join.
-func unjoin(err error) []error {
-	if j, ok := err.(interface{ Unwrap() []error }); ok {
-		var all []error
-		for _, e := range j.Unwrap() {
-			all = append(all, unjoin(e)...)
-		}
-		return all
-	}
-	return []error{err}
 }
 
 // buildProblems converts snapshot.Problems to a ProblemsError. It returns other errors unchanged.

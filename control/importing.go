@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -98,7 +100,7 @@ func (s *Service) importOnce(ctx context.Context, p Principal, z ZoneRow, file *
 	ch, res := compareRecords(have, file.Records, o.Replace)
 	res.Translated = file.Translated
 	if file.SOA != nil {
-		settings, err := s.Settings().stored(ctx, p.Workspace, z, singletonName)
+		settings, err := s.Settings().stored(ctx, p.Workspace, z, kinds.SingletonName)
 		if err != nil {
 			return ImportResult{}, err
 		}
@@ -110,22 +112,18 @@ func (s *Service) importOnce(ctx context.Context, p Principal, z ZoneRow, file *
 	if o.DryRun || res.Added+res.Removed+res.Updated == 0 && !res.Settings {
 		return res, nil
 	}
-	a := s.entry(p, p.Workspace, "zone.import", z.Name.String())
-	a.Detail = detail(map[string]any{"added": res.Added, "removed": res.Removed, "updated": res.Updated, "replace": o.Replace})
+	a := s.importEntry(p, z.Name, res, o.Replace)
 	if err := s.store.ChangeRecords(ctx, p.Workspace, z.ID, ch, revision, a); err != nil {
 		return ImportResult{}, fmt.Errorf("importing into %s: %w", z.Name, err)
 	}
 	return res, nil
 }
 
-// recordKey holds the fields that identify a record.
-type recordKey struct {
-	name    zone.Name
-	rrtype  zone.RRType
-	content string
+func (s *Service) importEntry(p Principal, apex zone.Name, res ImportResult, replace bool) AuditEntry {
+	a := s.entry(p, p.Workspace, "zone.import", apex.String())
+	a.Detail = detail(map[string]any{"added": res.Added, "removed": res.Removed, "updated": res.Updated, "replace": replace})
+	return a
 }
-
-func keyOf(r zone.Record) recordKey { return recordKey{r.Name, r.Type, r.Content} }
 
 // compareRecords returns the change that turns have into want. If want contains duplicates, the
 // first one wins.
@@ -134,13 +132,13 @@ func compareRecords(have []RecordRow, want []zone.Record, replace bool) (RecordC
 		ch  RecordChange
 		res ImportResult
 	)
-	standing := make(map[recordKey]RecordRow, len(have))
+	standing := make(map[gitops.RecordKey]RecordRow, len(have))
 	for _, r := range have {
-		standing[keyOf(r.Record)] = r
+		standing[gitops.KeyOf(r.Record)] = r
 	}
-	seen := make(map[recordKey]bool, len(want))
+	seen := make(map[gitops.RecordKey]bool, len(want))
 	for _, r := range want {
-		k := keyOf(r)
+		k := gitops.KeyOf(r)
 		if seen[k] {
 			continue
 		}
@@ -157,7 +155,7 @@ func compareRecords(have []RecordRow, want []zone.Record, replace bool) (RecordC
 	}
 	if replace {
 		for _, r := range have {
-			if !seen[keyOf(r.Record)] {
+			if !seen[gitops.KeyOf(r.Record)] {
 				ch.Delete = append(ch.Delete, r.ID)
 			}
 		}
@@ -195,7 +193,7 @@ func (s *Service) ExportZoneFile(ctx context.Context, p Principal, ref string, w
 	if err != nil {
 		return fmt.Errorf("reading records of %s: %w", z.Name, err)
 	}
-	settings, err := s.Settings().stored(ctx, p.Workspace, z, singletonName)
+	settings, err := s.Settings().stored(ctx, p.Workspace, z, kinds.SingletonName)
 	if err != nil {
 		return err
 	}

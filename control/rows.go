@@ -44,22 +44,6 @@ type RecordChange struct {
 	Tell func(a *AuditEntry, was []RecordRow)
 }
 
-// ObjectKind identifies a type of zone configuration other than DNS records.
-type ObjectKind string
-
-// Object kinds. A ruleset is named by its phase. Load balancers and TLS hosts are named by host
-// name. The settings and the cache policy are both named "zone".
-const (
-	KindRuleset      ObjectKind = "ruleset"       // body: []zone.Rule
-	KindList         ObjectKind = "list"          // zone.List
-	KindPool         ObjectKind = "pool"          // zone.Pool
-	KindLoadBalancer ObjectKind = "load_balancer" // zone.LoadBalancer
-	KindCachePolicy  ObjectKind = "cache_policy"  // zone.CachePolicy
-	KindTLSHost      ObjectKind = "tls_host"      // zone.TLSHost
-	KindFunction     ObjectKind = "function"      // zone.Function
-	KindSettings     ObjectKind = "settings"      // zone.Settings
-)
-
 // ObjectRow is a stored object. Body is the JSON encoding of its normalised value.
 type ObjectRow struct {
 	Kind     ObjectKind

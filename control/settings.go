@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -20,7 +21,7 @@ func (s *Service) PatchSettings(ctx context.Context, p Principal, ref string, se
 	}
 	settings := s.Settings()
 	for range editAttempts {
-		have, err := settings.stored(ctx, p.Workspace, z, singletonName)
+		have, err := settings.stored(ctx, p.Workspace, z, kinds.SingletonName)
 		if err != nil {
 			return Object[zone.Settings]{}, err
 		}
@@ -31,7 +32,7 @@ func (s *Service) PatchSettings(ctx context.Context, p Principal, ref string, se
 			return Object[zone.Settings]{}, err
 		}
 		// ErrExists also indicates a concurrent edit, when the settings are first created.
-		out, err := settings.put(ctx, p, z, singletonName, have.Value, have.Revision)
+		out, err := settings.put(ctx, p, z, kinds.SingletonName, have.Value, have.Revision)
 		if !errors.Is(err, ErrConflict) && !errors.Is(err, ErrExists) {
 			return out, err
 		}
@@ -50,7 +51,7 @@ func setAll(zn zone.Name, settings *zone.Settings, set map[string]string) error 
 		if inner := errors.Unwrap(err); inner != nil {
 			err = inner // drop the key prefix; Object already has it
 		}
-		for _, e := range unjoinNil(err) {
+		for _, e := range kinds.Unjoin(err) {
 			problems = append(problems, Problem{
 				Zone: zn.String(), Object: "setting " + key, Code: "setting_invalid", Message: e.Error(),
 			})

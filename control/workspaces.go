@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -188,7 +189,7 @@ func (s *Service) PutPlan(ctx context.Context, p Principal, plan zone.Plan) (zon
 		problems = append(problems, Problem{Object: "plan", Code: "name_invalid", Message: err.Error()})
 	}
 	ceilings, err := plan.Ceilings.Normalize()
-	for _, e := range unjoinNil(err) {
+	for _, e := range kinds.Unjoin(err) {
 		problems = append(problems, Problem{Object: "plan " + plan.Name, Code: "malformed", Message: e.Error()})
 	}
 	if problems != nil {

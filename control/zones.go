@@ -42,23 +42,32 @@ func (s *Service) CreateZone(ctx context.Context, p Principal, name string) (Zon
 	if err := p.may(RoleEditor); err != nil {
 		return ZoneRow{}, err
 	}
-	apex, err := parseApex(name)
+	z, a, err := s.newZone(p, name)
 	if err != nil {
 		return ZoneRow{}, err
 	}
-	z := ZoneRow{ID: zone.ID(newID()), Workspace: p.Workspace, Name: apex, CreatedAt: s.now().UTC()}
-	err = s.store.CreateZone(ctx, p.Workspace, z, s.entry(p, p.Workspace, "zone.create", apex.String()))
+	err = s.store.CreateZone(ctx, p.Workspace, z, a)
 	if errors.Is(err, ErrExists) {
-		return ZoneRow{}, fmt.Errorf("zone %s %w", apex, ErrExists)
+		return ZoneRow{}, fmt.Errorf("zone %s %w", z.Name, ErrExists)
 	}
 	var clash *ZoneClashError
 	if errors.As(err, &clash) {
 		return ZoneRow{}, &ProblemsError{Problems: []Problem{clash.problem()}}
 	}
 	if err != nil {
-		return ZoneRow{}, fmt.Errorf("creating zone %s: %w", apex, err)
+		return ZoneRow{}, fmt.Errorf("creating zone %s: %w", z.Name, err)
 	}
 	return s.store.ZoneByID(ctx, p.Workspace, z.ID)
+}
+
+// newZone returns the row and the audit entry for creating a zone.
+func (s *Service) newZone(p Principal, name string) (ZoneRow, AuditEntry, error) {
+	apex, err := parseApex(name)
+	if err != nil {
+		return ZoneRow{}, AuditEntry{}, err
+	}
+	z := ZoneRow{ID: zone.ID(newID()), Workspace: p.Workspace, Name: apex, CreatedAt: s.now().UTC()}
+	return z, s.entry(p, p.Workspace, "zone.create", apex.String()), nil
 }
 
 // parseApex parses and validates the name of a new zone.
@@ -96,12 +105,16 @@ func (s *Service) DeleteZone(ctx context.Context, p Principal, ref string) error
 	if err != nil {
 		return err
 	}
-	a := s.entry(p, p.Workspace, actionZoneDelete, z.Name.String())
-	a.Detail = detail(map[string]any{detailZoneID: string(z.ID)})
-	if err := s.store.DeleteZone(ctx, p.Workspace, z.ID, a); err != nil {
+	if err := s.store.DeleteZone(ctx, p.Workspace, z.ID, s.zoneDeleteEntry(p, z)); err != nil {
 		return fmt.Errorf("deleting zone %s: %w", z.Name, err)
 	}
 	return nil
+}
+
+func (s *Service) zoneDeleteEntry(p Principal, z ZoneRow) AuditEntry {
+	a := s.entry(p, p.Workspace, actionZoneDelete, z.Name.String())
+	a.Detail = detail(map[string]any{detailZoneID: string(z.ID)})
+	return a
 }
 
 // zoneFor checks that p has role and resolves the zone name or ID ref in p's workspace.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -176,53 +176,13 @@ func (c *configuration) readObjects(ctx context.Context, q querier, where string
 		if !r.fresh {
 			return nil
 		}
-		if err := addObject(r.zone, control.ObjectKind(kind), name, body); err != nil {
+		k, err := kinds.Lookup(kind)
+		if err == nil {
+			err = k.JSON.AddTo(r.zone, name, body)
+		}
+		if err != nil {
 			return fmt.Errorf("stored %s %s of zone %s: %w", kind, name, r.zone.Name, err)
 		}
 		return nil
 	}, `SELECT zone_id, kind, name, body FROM edge.object`+where, args...)
-}
-
-// addObject decodes an object into the field of z for its kind.
-func addObject(z *zone.Zone, kind control.ObjectKind, name string, body []byte) error {
-	switch kind {
-	case control.KindRuleset:
-		return addTo(&z.Rulesets, zone.Phase(name), body)
-	case control.KindList:
-		return addTo(&z.Lists, name, body)
-	case control.KindPool:
-		return addTo(&z.Pools, name, body)
-	case control.KindLoadBalancer:
-		return addToHost(&z.LoadBalancers, name, body)
-	case control.KindTLSHost:
-		return addToHost(&z.TLSHosts, name, body)
-	case control.KindFunction:
-		return addTo(&z.Functions, name, body)
-	case control.KindCachePolicy:
-		return json.Unmarshal(body, &z.CachePolicy, strict)
-	case control.KindSettings:
-		return json.Unmarshal(body, &z.Settings, strict)
-	default:
-		return fmt.Errorf("unknown kind")
-	}
-}
-
-func addTo[K comparable, V any](m *map[K]V, key K, body []byte) error {
-	var v V
-	if err := json.Unmarshal(body, &v, strict); err != nil {
-		return err
-	}
-	if *m == nil {
-		*m = map[K]V{}
-	}
-	(*m)[key] = v
-	return nil
-}
-
-func addToHost[V any](m *map[zone.Name]V, host string, body []byte) error {
-	name, err := zone.ParseName(host)
-	if err != nil {
-		return err
-	}
-	return addTo(m, name, body)
 }

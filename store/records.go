@@ -86,16 +86,22 @@ func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]control
 		if revision, err = q.zoneRevision(ctx, ws, id); err != nil {
 			return err
 		}
-		return q.each(ctx, func(rows *sql.Rows) error {
-			r, err := scanRecord(rows.Scan)
-			records = append(records, r)
-			return err
-		}, `SELECT `+recordColumns+` FROM edge.record WHERE zone_id = $1 ORDER BY name, type, content, id`, string(id))
+		records, err = q.allRecords(ctx, id)
+		return err
 	})
 	if err != nil {
 		return nil, 0, fmt.Errorf("records of zone %s: %w", id, err)
 	}
 	return records, revision, nil
+}
+
+func (q querier) allRecords(ctx context.Context, id zone.ID) (records []control.RecordRow, err error) {
+	err = q.each(ctx, func(rows *sql.Rows) error {
+		r, err := scanRecord(rows.Scan)
+		records = append(records, r)
+		return err
+	}, `SELECT `+recordColumns+` FROM edge.record WHERE zone_id = $1 ORDER BY name, type, content, id`, string(id))
+	return records, err
 }
 
 // ChangeRecords implements control.EditStore. Uniqueness applies only to the final state, so one
@@ -114,39 +120,8 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 		if ch.Tell == nil {
 			keep = nil
 		}
-		if err := q.deleteRecords(ctx, id, ch.Delete, keep); err != nil {
+		if err := q.changeRecords(ctx, id, ch, revision, keep); err != nil {
 			return err
-		}
-		updated := make([]string, len(ch.Update))
-		for i, r := range ch.Update {
-			updated[i] = r.ID
-		}
-		// An update deletes the row and reinserts it with the same ID.
-		if err := q.deleteRecords(ctx, id, updated, keep); err != nil {
-			return err
-		}
-		if err := failpoint.Hit(failpoint.RecordsDeleted); err != nil {
-			return err
-		}
-		if err := q.insertRecords(ctx, id, ch.Update); err != nil {
-			return err
-		}
-		if err := q.insertRecords(ctx, id, ch.Insert); err != nil {
-			return err
-		}
-		if err := failpoint.Hit(failpoint.RecordsInserted); err != nil {
-			return err
-		}
-		if n := len(ch.Insert) - len(ch.Delete); n != 0 {
-			if _, err := q.exec(ctx, `UPDATE edge.zone SET records = records + $2 WHERE id = $1`, string(id), n); err != nil {
-				return err
-			}
-		}
-		if ch.Settings != nil {
-			settings := control.ObjectRow{Kind: control.KindSettings, Name: "zone", Body: ch.Settings}
-			if err := q.upsertObject(ctx, id, settings, revision); err != nil {
-				return err
-			}
 		}
 		a := a
 		if ch.Tell != nil {
@@ -159,6 +134,46 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 	})
 	if err != nil {
 		return fmt.Errorf("change records of zone %s: %w", id, err)
+	}
+	return nil
+}
+
+// changeRecords applies ch to a locked zone. It appends the old values of deleted and updated records
+// to was, if it is non-nil.
+func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.RecordChange, revision int64, was *[]control.RecordRow) error {
+	if err := q.deleteRecords(ctx, id, ch.Delete, was); err != nil {
+		return err
+	}
+	updated := make([]string, len(ch.Update))
+	for i, r := range ch.Update {
+		updated[i] = r.ID
+	}
+	// An update deletes the row and reinserts it with the same ID.
+	if err := q.deleteRecords(ctx, id, updated, was); err != nil {
+		return err
+	}
+	if err := failpoint.Hit(failpoint.RecordsDeleted); err != nil {
+		return err
+	}
+	if err := q.insertRecords(ctx, id, ch.Update); err != nil {
+		return err
+	}
+	if err := q.insertRecords(ctx, id, ch.Insert); err != nil {
+		return err
+	}
+	if err := failpoint.Hit(failpoint.RecordsInserted); err != nil {
+		return err
+	}
+	if n := len(ch.Insert) - len(ch.Delete); n != 0 {
+		if _, err := q.exec(ctx, `UPDATE edge.zone SET records = records + $2 WHERE id = $1`, string(id), n); err != nil {
+			return err
+		}
+	}
+	if ch.Settings != nil {
+		settings := control.ObjectRow{Kind: control.KindSettings, Name: "zone", Body: ch.Settings}
+		if err := q.upsertObject(ctx, id, settings, revision); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -29,34 +29,38 @@ func scanZone(scan func(...any) error) (control.ZoneRow, error) {
 // CreateZone implements control.EditStore. It ignores z.Records and z.Revision: a new zone is empty
 // and has revision 1. It returns ErrNotFound if the workspace does not exist.
 func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a control.AuditEntry) error {
-	err := db.write(ctx, func(q querier) error {
-		if err := q.freeName(ctx, ws, z.Name); err != nil {
-			return err
-		}
-		_, err := q.exec(ctx, `
-			INSERT INTO edge.zone (id, workspace_id, name, backwards, revision, records, created_at) VALUES ($1, $2, $3, $4, 1, 0, $5)`,
-			string(z.ID), ws, z.Name.String(), backwards(z.Name), timeArg(z.CreatedAt))
-		return q.identity(err)
-	}, a)
+	err := db.write(ctx, func(q querier) error { return q.createZone(ctx, ws, z) }, a)
 	if err != nil {
 		return fmt.Errorf("create zone %s: %w", z.Name, err)
 	}
 	return nil
 }
 
+func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) error {
+	if err := q.freeName(ctx, ws, z.Name); err != nil {
+		return err
+	}
+	_, err := q.exec(ctx, `
+			INSERT INTO edge.zone (id, workspace_id, name, backwards, revision, records, created_at) VALUES ($1, $2, $3, $4, 1, 0, $5)`,
+		string(z.ID), ws, z.Name.String(), backwards(z.Name), timeArg(z.CreatedAt))
+	return q.identity(err)
+}
+
 // DeleteZone implements control.EditStore. It also deletes the zone's records and objects.
 func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.AuditEntry) error {
-	err := db.write(ctx, func(q querier) error {
-		n, err := q.exec(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws)
-		if err == nil && n == 0 {
-			err = control.ErrNotFound
-		}
-		return err
-	}, a)
+	err := db.write(ctx, func(q querier) error { return q.deleteZone(ctx, ws, id) }, a)
 	if err != nil {
 		return fmt.Errorf("delete zone %s: %w", id, err)
 	}
 	return nil
+}
+
+func (q querier) deleteZone(ctx context.Context, ws string, id zone.ID) error {
+	n, err := q.exec(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws)
+	if err == nil && n == 0 {
+		err = control.ErrNotFound
+	}
+	return err
 }
 
 // ZoneByName implements control.EditStore.

@@ -15,14 +15,17 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// maxResponse is the largest JSON response that a client reads, in bytes.
-const maxResponse = 256 << 20
+// Limits on the size of a JSON response, in bytes.
+const (
+	maxResponse     int64 = 256 << 20
+	maxBulkResponse int64 = 4 << 30
+)
 
 // Conn sends authenticated requests to a control plane. It is safe for concurrent use.
 type Conn struct {
 	Base        string // URL without a trailing slash
 	token       string
-	http        *http.Client
+	http, bulk  *http.Client
 	maxError    int64
 	decodeError func(*http.Response) error
 }
@@ -45,7 +48,8 @@ func NewConn(baseURL, token string, hc *http.Client, maxError int64, decodeError
 			return nil, errors.New("token contains an invalid character; copy it again without spaces or line breaks")
 		}
 	}
-	if hc == nil {
+	defaults := hc == nil
+	if defaults {
 		t := http.DefaultTransport.(*http.Transport).Clone()
 		t.ResponseHeaderTimeout = 2 * time.Minute
 		hc = &http.Client{Transport: t}
@@ -53,7 +57,11 @@ func NewConn(baseURL, token string, hc *http.Client, maxError int64, decodeError
 	// The API never redirects, and following a redirect could leak the token or the request body.
 	own := *hc
 	own.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &Conn{Base: strings.TrimRight(u.String(), "/"), token: token, http: &own, maxError: maxError, decodeError: decodeError}, nil
+	bulk := own
+	if defaults {
+		bulk.Transport = http.DefaultTransport
+	}
+	return &Conn{Base: strings.TrimRight(u.String(), "/"), token: token, http: &own, bulk: &bulk, maxError: maxError, decodeError: decodeError}, nil
 }
 
 // Request describes an API call. The body is nil, an io.Reader sent as contentType, or a value to
@@ -64,6 +72,8 @@ type Request struct {
 	Header       http.Header
 	ContentType  string
 	Body         any
+	// Bulk marks a call whose size and duration grow with the whole configuration.
+	Bulk bool
 }
 
 // Send performs r and returns the response if it is a 2xx. The caller must close its body.
@@ -99,7 +109,13 @@ func (c *Conn) Send(ctx context.Context, r Request) (*http.Response, error) {
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	resp, err := c.http.Do(req)
+	hc := c.http
+	if r.Bulk {
+		hc = c.bulk
+		// Without this, an early rejection of a large body can surface as a broken pipe.
+		req.Header.Set("Expect", "100-continue")
+	}
+	resp, err := hc.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("control plane at %s: %w", c.Base, err)
 	}
@@ -127,8 +143,12 @@ func (c *Conn) Do(ctx context.Context, r Request, out any) (revision int64, err 
 	if ct, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";"); ct != "application/json" {
 		return 0, fmt.Errorf("%s %s: response has content type %q, expected JSON; check that %s is a control plane", r.Method, r.Path, Inert(ct), c.Base)
 	}
+	limit := maxResponse
+	if r.Bulk {
+		limit = maxBulkResponse
+	}
 	// Ignore unknown fields, which a newer control plane may add.
-	if err := json.UnmarshalRead(io.LimitReader(resp.Body, maxResponse), out); err != nil {
+	if err := json.UnmarshalRead(io.LimitReader(resp.Body, limit), out); err != nil {
 		return 0, fmt.Errorf("%s %s: decode response: %w", r.Method, r.Path, err)
 	}
 	return revision, nil

@@ -14,16 +14,15 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/edge/function"
 	"github.com/guardyn-edge/guardyn/edge/web"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/internal/metering"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (a *app) functionCommand() *cobra.Command {
 	cmd := objectCommand(a, objects[zone.Function, api.FunctionSummary]{
-		verb: "function", short: "Manage WebAssembly functions", noun: "function", arg: "NAME",
-		put: (*api.Client).PutFunction, get: (*api.Client).Function,
-		remove: (*api.Client).DeleteFunction, list: (*api.Client).Functions,
-		size:    func(f zone.Function) string { return fmt.Sprintf("%d bytes", len(f.Module)) },
+		verb: "function", short: "Manage WebAssembly functions", kind: kinds.Function.Kind,
+		size:    kinds.Function.Describe,
 		summary: func(f api.FunctionSummary) string { return fmt.Sprintf("%d bytes", f.Bytes) },
 	})
 	cmd.AddCommand(a.functionAddCommand(), a.functionTestCommand())

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/gitops"
 )
 
 func (a *app) exportAllCommand() *cobra.Command {
@@ -64,7 +65,7 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 		if err != nil {
 			return err
 		}
-		path := zoneFileName(state.name.String())
+		path := zoneFileName(state.Name.String())
 		if _, twice := files[path]; twice {
 			continue
 		}
@@ -93,6 +94,17 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 	}
 	a.printf("%s in %s, %s written\n", count(len(zones), "zone"), dir, count(written, "file"))
 	return a.noteStrangers(dir, files)
+}
+
+// formatZone returns a zone's YAML and the modules that it references, keyed by path.
+func formatZone(z *gitops.Zone) (text string, modules map[string][]byte, err error) {
+	modules = map[string][]byte{}
+	document, err := z.Document(modules)
+	if err != nil {
+		return "", nil, err
+	}
+	text, err = formatYAML(document)
+	return text, modules, err
 }
 
 // noteStrangers warns about other zone files in dir, because a sync could recreate their zones.

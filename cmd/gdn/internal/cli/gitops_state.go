@@ -1,45 +1,26 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-// objectKey identifies an object in a zone. The name is empty for singletons.
-type objectKey struct{ kind, name string }
-
-// object is a normalized JSON body and its revision. The revision is 0 if the object came from a
-// file or was never saved.
-type object struct {
-	body     []byte
-	revision int64
-}
-
-// zoneState is a zone's normalized content, read from the control plane or a file.
-type zoneState struct {
-	name    zone.Name
-	records []zone.Record // sorted, without duplicates
-	objects map[objectKey]object
-	// revision is the zone's revision when it was read, or 0 for a file.
-	revision int64
-}
-
-// emptyBody is the JSON of a singleton that has only default values.
-const emptyBody = "{}"
 
 // readAttempts limits attempts to read a zone that is being edited concurrently.
 const readAttempts = 5
 
 // readZone returns a consistent copy of a zone. It retries until the zone's revision is the same
 // before and after reading.
-func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*zoneState, error) {
+func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*gitops.Zone, error) {
 	before, err := c.Zone(ctx, name)
 	if err != nil {
 		return nil, err
@@ -57,7 +38,6 @@ func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*zoneSt
 			return nil, zoneErr
 		}
 		if err == nil && after.Revision == before.Revision {
-			state.revision = after.Revision
 			return state, nil
 		}
 		before = after
@@ -65,12 +45,12 @@ func (a *app) readZone(ctx context.Context, c *api.Client, name string) (*zoneSt
 	return nil, hint(fmt.Errorf("zone %s kept changing while it was being read", before.Name), "try again")
 }
 
-func (a *app) readZoneOnce(ctx context.Context, c *api.Client, name string) (*zoneState, error) {
+func (a *app) readZoneOnce(ctx context.Context, c *api.Client, name string) (*gitops.Zone, error) {
 	parsed, err := zone.ParseName(name)
 	if err != nil {
 		return nil, fmt.Errorf("invalid zone name from the control plane: %w", err)
 	}
-	s := &zoneState{name: parsed, objects: map[objectKey]object{}}
+	s := gitops.NewZone(parsed)
 	records, err := a.records(ctx, c, name, api.RecordFilter{})
 	if err != nil {
 		return nil, err
@@ -84,48 +64,44 @@ func (a *app) readZoneOnce(ctx context.Context, c *api.Client, name string) (*zo
 		if err != nil {
 			return nil, fmt.Errorf("%s: invalid record %s from the control plane: %w", name, recordLine(r), err)
 		}
-		s.records = append(s.records, record)
+		s.Records = append(s.Records, record)
 	}
-	sortRecords(s.records, parsed)
-	for _, k := range objectKinds() {
-		all := []string{""}
-		if !k.single {
-			if all, err = k.names(ctx, c, name); err != nil {
-				return nil, err
-			}
-		}
-		for _, one := range all {
-			body, revision, err := k.get(ctx, c, name, one)
-			if err != nil {
-				return nil, err
-			}
-			s.objects[objectKey{k.member, one}] = object{body, revision}
+	gitops.SortRecords(s.Records, parsed)
+	for _, k := range kinds.All() {
+		if err := readObjects(ctx, c, k, s); err != nil {
+			return nil, err
 		}
 	}
 	return s, nil
 }
 
-// sortRecords sorts records by name (apex first), type and content.
-func sortRecords(records []zone.Record, apex zone.Name) {
-	slices.SortFunc(records, func(a, b zone.Record) int {
-		if a.Name != b.Name && (a.Name == apex || b.Name == apex) {
-			if a.Name == apex {
-				return -1
-			}
-			return 1
+// readObjects adds the saved objects of one kind to z.
+func readObjects(ctx context.Context, c *api.Client, k *kinds.Kind, z *gitops.Zone) error {
+	objects := rawObjects(c, k)
+	if k.Singleton() {
+		body, _, err := objects.Singleton(ctx, z.Name.String())
+		if err == nil {
+			z.Objects[gitops.ObjectKey{Kind: k, Name: kinds.SingletonName}] = *body
 		}
-		return cmp.Or(a.Name.Compare(b.Name), cmp.Compare(a.Type, b.Type), a.Compare(b))
-	})
-}
-
-// objectNames lists the names of a kind's objects, sorted.
-func (s *zoneState) objectNames(kind string) []string {
-	var out []string
-	for key := range s.objects {
-		if key.kind == kind {
-			out = append(out, key.name)
-		}
+		return err
 	}
-	slices.Sort(out)
-	return out
+	all, err := names(ctx, z.Name.String(), objects.List)
+	if err != nil {
+		return err
+	}
+	for _, name := range all {
+		body, _, err := objects.Get(ctx, z.Name.String(), name)
+		if err != nil {
+			return err
+		}
+		if k.Envelope != "" {
+			var fields map[string]jsontext.Value
+			if err := json.Unmarshal(*body, &fields); err != nil {
+				return fmt.Errorf("%s: %w", k.Title(name), err)
+			}
+			*body = fields[k.Envelope]
+		}
+		z.Objects[gitops.ObjectKey{Kind: k, Name: name}] = *body
+	}
+	return nil
 }

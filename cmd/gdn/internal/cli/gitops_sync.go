@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/internal/gitops"
 )
 
 // syncFlags are the flags of gdn sync.
@@ -40,8 +39,8 @@ left alone.
 With --dry-run, the command prints the changes without saving them. It still fails if a required
 --prune or --yes-delete is missing.
 
-Each zone's records are saved together, and each object separately. A write fails if its target
-changed after the comparison. If a sync is interrupted, run it again to finish.
+All zones are saved in one transaction, so a sync saves everything or nothing. It fails if someone
+else edits a zone after the changes were printed.
 
 Saved changes are not live until you publish them with gdn apply. Review them with gdn plan.`,
 		Example: `  gdn sync -f zones --dry-run
@@ -72,34 +71,44 @@ Saved changes are not live until you publish them with gdn apply. Review them wi
 
 // syncResult is the output of gdn sync --json.
 type syncResult struct {
-	Zones  []*zoneEdits `json:"zones"`
-	Synced bool         `json:"synced"`
+	Zones  []api.SyncZone `json:"zones"`
+	Synced bool           `json:"synced"`
 }
 
-func (a *app) sync(ctx context.Context, c *api.Client, wanted []*zoneState, f syncFlags) error {
-	edits, unnamed, err := a.compareAll(ctx, c, wanted, f.prune)
-	if err != nil {
-		return err
+func (a *app) sync(ctx context.Context, c *api.Client, wanted []*gitops.Zone, f syncFlags) error {
+	request := api.SyncRequest{Prune: f.prune, YesDelete: f.yesDelete}
+	for _, z := range wanted {
+		document, err := z.Document(nil)
+		if err != nil {
+			return err
+		}
+		request.Files = append(request.Files, api.SyncFile{Name: z.Name.String(), JSON: document})
 	}
+	diff, err := c.SyncDiff(ctx, request)
+	if err != nil {
+		return explainSync(ctx, c, err)
+	}
+	edits := diff.Zones
 	if !a.json {
 		for _, z := range edits {
-			a.write(a.paintPlan(inertLines(z.text())))
+			a.write(a.paintPlan(inertLines(formatEdits(z))))
 		}
 	}
-	for _, name := range unnamed {
+	for _, name := range diff.Ignored {
 		a.notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
 	}
 	result := syncResult{Zones: edits}
 	// A dry run must fail here like a real sync, because pre-merge checks rely on its exit code.
-	if err := refuseSync(edits, f); err != nil {
+	if err := refuseSync(diff); err != nil {
 		if a.json {
 			return errors.Join(err, a.printJSON(result))
 		}
 		return err
 	}
 	if len(edits) > 0 && !f.dryRun {
-		if err := a.applyEdits(ctx, c, edits); err != nil {
-			return err
+		request.Expected = diff.Fingerprints
+		if _, err := c.Sync(ctx, request); err != nil {
+			return explainSync(ctx, c, err)
 		}
 		result.Synced = true
 	}
@@ -118,208 +127,63 @@ func (a *app) sync(ctx context.Context, c *api.Client, wanted []*zoneState, f sy
 
 func (a *app) write(text string) { _, _ = io.WriteString(a.Stdout, text) }
 
-// compareAll compares every file with its zone. unnamed are zones without a file that are left
-// alone.
-func (a *app) compareAll(ctx context.Context, c *api.Client, wanted []*zoneState, prune bool) (edits []*zoneEdits, unnamed []string, err error) {
-	rows, err := collect(ctx, 0, c.Zones)
-	if err != nil {
-		return nil, nil, err
+// formatEdits formats a zone's edits in the style of a plan.
+func formatEdits(z api.SyncZone) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "  %s %s", z.Sign, z.Zone)
+	if z.Sign == gitops.Remove {
+		fmt.Fprintf(&b, "  (%s)", count(z.Records, "record"))
 	}
-	stands := map[string]bool{}
-	for _, z := range rows {
-		stands[z.Name] = true
+	b.WriteByte('\n')
+	width := 10
+	for _, e := range z.Edits {
+		width = max(width, len(e.Object))
 	}
-	named := map[string]bool{}
-	slices.SortFunc(wanted, func(a, b *zoneState) int { return a.name.Compare(b.name) })
-	for _, want := range wanted {
-		name := want.name.String()
-		named[name] = true
-		var have *zoneState
-		if stands[name] {
-			if have, err = a.readZone(ctx, c, name); err != nil {
-				return nil, nil, fmt.Errorf("zone %s: %w", name, err)
-			}
-		}
-		if z := compareZones(have, want); z != nil {
-			edits = append(edits, z)
-		}
+	for _, e := range z.Edits {
+		fmt.Fprintf(&b, "     %s %-*s %s\n", e.Sign, width, e.Object, e.Text)
 	}
-	for _, z := range rows {
-		switch {
-		case named[z.Name]:
-		case !prune:
-			unnamed = append(unnamed, z.Name)
-		default:
-			have, err := a.readZone(ctx, c, z.Name)
-			if err != nil {
-				return nil, nil, fmt.Errorf("zone %s: %w", z.Name, err)
-			}
-			edits = append(edits, compareZones(have, nil))
-		}
-	}
-	return edits, unnamed, nil
+	return b.String()
 }
 
 // refuseSync returns an error if the edits require --prune or --yes-delete and the flag is missing.
-func refuseSync(edits []*zoneEdits, f syncFlags) error {
-	var removes, mass []string
-	for _, z := range edits {
-		if z.deletes {
-			removes = append(removes, z.Zone)
-		}
-		if z.mass() {
-			mass = append(mass, fmt.Sprintf("  %s: %d of %s", z.Zone, z.Removed, count(z.Records, "record")))
-		}
-	}
-	switch {
-	case len(removes) > 0 && !f.prune:
-		return hint(fmt.Errorf("the sync would remove records or objects from %s; nothing was changed", strings.Join(removes, ", ")),
+func refuseSync(diff *api.SyncResult) error {
+	if len(diff.NeedPrune) > 0 {
+		return hint(fmt.Errorf("%w from %s; nothing was changed", gitops.ErrPruneRequired, join(diff.NeedPrune)),
 			"review the lines marked -, then run gdn sync with --prune, or update the files with gdn export")
-	case len(mass) > 0 && !f.yesDelete:
-		return &lineErrors{
-			summary: fmt.Sprintf("this removes more than %d%% of a zone's records; nothing was changed", massRemoval),
-			lines:   mass,
-			hint:    "check that the files are complete, then run gdn sync with --prune --yes-delete",
+	}
+	blocked := slices.Sorted(slices.Values(diff.NeedYesDelete))
+	var lines []string
+	for _, z := range diff.Zones {
+		if _, found := slices.BinarySearch(blocked, z.Zone); found {
+			lines = append(lines, fmt.Sprintf("  %s: %d of %s", z.Zone, z.Removed, count(z.Records, "record")))
 		}
 	}
-	return nil
-}
-
-// applyEdits creates, updates and deletes zones, in that order. Within a zone it saves records,
-// saves objects, then removes objects.
-func (a *app) applyEdits(ctx context.Context, c *api.Client, edits []*zoneEdits) error {
-	for _, z := range edits {
-		if err := checkEdits(ctx, c, z); err != nil {
-			return fmt.Errorf("%s: %w; nothing was changed", z.Zone, err)
-		}
-	}
-	var done []string
-	for _, phase := range []string{signAdd, signChange, signRemove} {
-		for _, z := range edits {
-			if z.Sign != phase {
-				continue
-			}
-			if err := applyZone(ctx, c, z); err != nil {
-				return hint(fmt.Errorf("%s: %w", z.Zone, err), "%s", interruptedSync(done))
-			}
-			done = append(done, z.Zone)
-		}
-	}
-	return nil
-}
-
-func interruptedSync(done []string) string {
-	if len(done) == 0 {
-		return "no earlier zone was changed; gdn sync --dry-run shows the remaining changes"
-	}
-	return strings.Join(done, ", ") + " are synced; gdn sync --dry-run shows the remaining changes"
-}
-
-// checkEdits runs a dry-run import to check that the records are valid and that the changes still
-// match the printed edits.
-func checkEdits(ctx context.Context, c *api.Client, z *zoneEdits) error {
-	if z.have == nil || z.want == nil || !z.changes.any() {
+	if lines == nil {
 		return nil
 	}
-	return importRecords(ctx, c, z, true)
+	return &lineErrors{
+		summary: gitops.ErrMassRemoval.Error() + "; nothing was changed",
+		lines:   lines,
+		hint:    "check that the files are complete, then run gdn sync with --prune --yes-delete",
+	}
 }
 
-// importRecords imports the file's records in one transaction. It allows removals only if the
-// printed edits include them, and fails if the zone changed concurrently.
-func importRecords(ctx context.Context, c *api.Client, z *zoneEdits, dryRun bool) error {
-	text, err := recordText(z.want)
-	if err != nil {
-		return err
-	}
-	o := api.ImportOptions{Replace: z.changes.removed > 0, DryRun: dryRun}
-	if !dryRun && z.have != nil {
-		o.IfRevision = z.have.revision
-	}
-	got, err := c.ImportZone(ctx, z.Zone, bytes.NewReader(text), o)
-	var problem *api.Error
-	if errors.As(err, &problem) && problem.Status == http.StatusPreconditionFailed {
-		return hint(errors.New("the zone was edited concurrently"), "run gdn sync again to recompute the changes")
-	}
-	if err != nil {
-		return err
-	}
-	if dryRun && (recordChanges{got.Added, got.Updated, got.Removed}) != z.changes {
-		return hint(errors.New("the records were edited concurrently"), "run gdn sync again to recompute the changes")
-	}
-	return nil
-}
-
-// recordText formats the records as a zone file. It omits the SOA, which is synced through the
-// settings.
-func recordText(s *zoneState) ([]byte, error) {
-	var out bytes.Buffer
-	if err := zone.WriteZoneFile(&out, &zone.Zone{Name: s.name, Records: s.records}); err != nil {
-		return nil, err
-	}
-	lines := bytes.SplitAfterN(out.Bytes(), []byte("\n"), 4)
-	kept := lines[:0]
-	for i, line := range lines {
-		if i < 3 && bytes.Contains(line, []byte("\tSOA\t")) {
-			continue
-		}
-		kept = append(kept, line)
-	}
-	return bytes.Join(kept, nil), nil
-}
-
-func applyZone(ctx context.Context, c *api.Client, z *zoneEdits) error {
-	if z.want == nil {
-		return c.DeleteZone(ctx, z.Zone)
-	}
-	have := z.have
-	if have == nil {
-		if _, err := c.CreateZone(ctx, api.NewZone{Name: z.Zone}); err != nil {
+// explainSync adds the fix to an error from a sync route.
+func explainSync(ctx context.Context, c *api.Client, err error) error {
+	problem, ok := errors.AsType[*api.Error](err)
+	switch {
+	case !ok:
+	case problem.Status == http.StatusPreconditionFailed, problem.Code == "conflict":
+		return hint(err, "run gdn sync again to recompute the changes")
+	case problem.Status == http.StatusRequestEntityTooLarge:
+		return hint(err, "sync fewer zones at a time without --prune, or raise the body limit of any proxy in front of the API")
+	case problem.NothingHere():
+		// The route is also hidden from tokens without a role, but those cannot list zones either.
+		if _, err := c.Zones(ctx, api.PageOptions{Limit: 1}); err != nil {
 			return err
 		}
-		have = &zoneState{name: z.want.name}
-	} else if err := checkEdits(ctx, c, z); err != nil {
-		return err
+		return hint(errors.New("the control plane is too old for this version of gdn sync; nothing was changed"),
+			"upgrade the control plane, or use the gdn binary that matches it")
 	}
-	if z.changes.any() {
-		if err := importRecords(ctx, c, z, false); err != nil {
-			return err
-		}
-	}
-	kinds := objectKinds()
-	for _, k := range kinds {
-		for _, name := range z.want.objectNames(k.member) {
-			if err := putObject(ctx, c, k, z.Zone, name, have, z.want); err != nil {
-				return fmt.Errorf("%s: %w", strings.TrimSpace(k.noun+" "+name), err)
-			}
-		}
-	}
-	for _, k := range slices.Backward(kinds) {
-		for _, name := range have.objectNames(k.member) {
-			key := objectKey{k.member, name}
-			if _, stays := z.want.objects[key]; stays {
-				continue
-			}
-			err := k.remove(ctx, c, z.Zone, name, api.WriteOptions{IfRevision: have.objects[key].revision})
-			var problem *api.Error
-			if err != nil && !(errors.As(err, &problem) && problem.Status == http.StatusNotFound) {
-				return fmt.Errorf("%s %s: %w", k.noun, name, err)
-			}
-		}
-	}
-	return nil
-}
-
-// putObject saves an object if it differs, on condition that it has not changed since it was read.
-func putObject(ctx context.Context, c *api.Client, k objectKind, zoneName, name string, have, want *zoneState) error {
-	key := objectKey{k.member, name}
-	old, stands := have.objects[key]
-	body := want.objects[key].body
-	if stands && bytes.Equal(old.body, body) || !stands && k.single && string(body) == emptyBody {
-		return nil
-	}
-	o := api.WriteOptions{IfRevision: old.revision}
-	if old.revision == 0 {
-		o = api.WriteOptions{IfAbsent: true}
-	}
-	return k.put(ctx, c, zoneName, name, body, o)
+	return err
 }

@@ -1,22 +1,20 @@
 package cli
 
 import (
-	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (a *app) rulesCommand() *cobra.Command {
-	size := func(r api.Ruleset) string { return count(len(r.Rules), "rule") }
+	size := func(r api.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
 	cmd := objectCommand(a, objects[api.Ruleset, api.Ruleset]{
-		verb: "rules", short: "Manage the ruleset of each request phase", noun: "ruleset", arg: "PHASE",
-		put: putRules, get: (*api.Client).Ruleset,
-		remove: (*api.Client).DeleteRuleset, list: (*api.Client).Rulesets,
-		size: size, summary: size,
+		verb: "rules", short: "Manage the ruleset of each request phase", kind: kinds.Ruleset.Kind,
+		size: size, summary: size, check: requireRules,
 	})
 	cmd.AddCommand(a.rulesTestCommand())
 	return cmd
@@ -24,41 +22,25 @@ func (a *app) rulesCommand() *cobra.Command {
 
 func (a *app) listCommand() *cobra.Command {
 	return objectCommand(a, objects[zone.List, api.ListSummary]{
-		verb: "list", short: "Manage lists used by in_list in rules", noun: "list", arg: "NAME",
-		put: (*api.Client).PutList, get: (*api.Client).List,
-		remove: (*api.Client).DeleteList, list: (*api.Client).Lists,
-		size:    func(l zone.List) string { return count(len(l.Items), "item") },
+		verb: "list", short: "Manage lists used by in_list in rules", kind: kinds.List.Kind,
+		size:    kinds.List.Describe,
 		summary: func(l api.ListSummary) string { return count(l.Items, string(l.Kind)+" item") },
 	})
 }
 
 func (a *app) poolCommand() *cobra.Command {
-	size := func(p zone.Pool) string { return count(len(p.Origins), "origin") }
-	cmd := objectCommand(a, objects[zone.Pool, zone.Pool]{
-		verb: "pool", short: "Manage origin pools", noun: "pool", arg: "NAME",
-		put: (*api.Client).PutPool, get: (*api.Client).Pool,
-		remove: (*api.Client).DeletePool, list: (*api.Client).Pools,
-		size: size, summary: size,
-	})
+	cmd := plainCommand(a, kinds.Pool, "pool", "Manage origin pools")
 	cmd.AddCommand(a.poolStatusCommand())
 	return cmd
 }
 
 func (a *app) balancerCommand() *cobra.Command {
-	size := func(b zone.LoadBalancer) string { return "pools " + join(b.Pools) }
-	return objectCommand(a, objects[zone.LoadBalancer, zone.LoadBalancer]{
-		verb: "balancer", short: "Manage load balancers, one per host name", noun: "load balancer", arg: argHost,
-		put: (*api.Client).PutLoadBalancer, get: (*api.Client).LoadBalancer,
-		remove: (*api.Client).DeleteLoadBalancer, list: (*api.Client).LoadBalancers,
-		size: size, summary: size,
-	})
+	return plainCommand(a, kinds.LoadBalancer, "balancer", "Manage load balancers, one per host name")
 }
 
 func (a *app) tlsCommand() *cobra.Command {
 	cmd := objectCommand(a, objects[zone.TLSHost, zone.TLSHost]{
-		verb: "tls", short: "Manage TLS certificates and their encrypted private keys", noun: "TLS host", arg: argHost,
-		put: (*api.Client).PutTLSHost, get: (*api.Client).TLSHost,
-		remove: (*api.Client).DeleteTLSHost, list: (*api.Client).TLSHosts,
+		verb: "tls", short: "Manage TLS certificates and their encrypted private keys", kind: kinds.TLSHost.Kind,
 		size: certificateEnd, summary: certificateEnd,
 	})
 	cmd.AddCommand(a.tlsAddCommand())
@@ -109,10 +91,10 @@ func (a *app) cacheCommand() *cobra.Command {
 	return group("cache", "Manage a zone's cache policy", set, show)
 }
 
-// putRules rejects a file without a rules field, which would otherwise delete every rule.
-func putRules(c *api.Client, ctx context.Context, zone, phase string, v api.Ruleset, o api.WriteOptions) (*api.Ruleset, int64, error) {
+// requireRules rejects a file without a rules field, which would otherwise delete every rule.
+func requireRules(v api.Ruleset) error {
 	if v.Rules == nil {
-		return nil, 0, hint(errors.New("the file has no rules field"), "to remove all rules, write rules: [] or use gdn rules rm")
+		return hint(errors.New("the file has no rules field"), "to remove all rules, write rules: [] or use gdn rules rm")
 	}
-	return c.PutRuleset(ctx, zone, phase, v, o)
+	return nil
 }

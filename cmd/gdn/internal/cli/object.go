@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -15,20 +18,27 @@ import (
 // listing type.
 type objects[T, S any] struct {
 	verb, short string
-	noun        string // "list"
-	arg         string // argument placeholder: NAME, PHASE or HOST
-	put         func(c *api.Client, ctx context.Context, zone, name string, v T, o api.WriteOptions) (*T, int64, error)
-	get         func(c *api.Client, ctx context.Context, zone, name string) (*T, int64, error)
-	remove      func(c *api.Client, ctx context.Context, zone, name string, o api.WriteOptions) error
-	list        func(c *api.Client, ctx context.Context, zone string, o api.PageOptions) (*api.Page[api.Object[S]], error)
+	kind        *kinds.Kind
+	// check, if set, validates a file before it is uploaded.
+	check func(T) error
 	// size describes an object briefly, as in "3 items". summary does the same for a listing entry.
 	size    func(T) string
 	summary func(S) string
 }
 
-// argHost is the placeholder for objects named by host. Like record names, hosts may be relative to
-// the zone.
-const argHost = "HOST"
+func (k objects[T, S]) on(c *api.Client) client.Collection[T, S] {
+	return client.Collection[T, S]{Client: c, Segment: k.kind.Segment()}
+}
+
+// rawObjects accesses the objects of any kind as JSON.
+func rawObjects(c *api.Client, k *kinds.Kind) client.Collection[jsontext.Value, jsontext.Value] {
+	return objects[jsontext.Value, jsontext.Value]{kind: k}.on(c)
+}
+
+// plainCommand builds the commands for a named kind whose API type is its stored type.
+func plainCommand[T any](a *app, k kinds.Of[T], verb, short string) *cobra.Command {
+	return objectCommand(a, objects[T, T]{verb: verb, short: short, kind: k.Kind, size: k.Describe, summary: k.Describe})
+}
 
 // absolute qualifies host with the zone name zoneRef. It returns host unchanged if zoneRef is an ID
 // or either name is invalid, leaving validation to the control plane.
@@ -48,9 +58,10 @@ func absolute(zoneRef, host string) string {
 }
 
 func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
+	arg := strings.ToUpper(string(k.kind.Naming))
 	set := a.jsonFlag(&cobra.Command{
-		Use:   "set ZONE " + k.arg + " FILE",
-		Short: fmt.Sprintf("Create or replace a %s from a YAML file (- is standard input)", k.noun),
+		Use:   "set ZONE " + arg + " FILE",
+		Short: fmt.Sprintf("Create or replace a %s from a YAML file (- is standard input)", k.kind.Noun),
 		Args:  args(3, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var v T
@@ -61,7 +72,12 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			now, _, err := k.put(c, cmd.Context(), args[0], args[1], v, api.WriteOptions{})
+			if k.check != nil {
+				if err := k.check(v); err != nil {
+					return err
+				}
+			}
+			now, _, err := k.on(c).Put(cmd.Context(), args[0], args[1], v, api.WriteOptions{})
 			if err != nil {
 				return err
 			}
@@ -69,16 +85,16 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 				return a.printJSON(now)
 			}
 			name := args[1]
-			if k.arg == argHost {
+			if k.kind.Naming == kinds.ByHost {
 				name = absolute(args[0], name)
 			}
-			a.printf("%s: %s %s has %s; %s\n", args[0], k.noun, name, k.size(*now), nextApply)
+			a.printf("%s: %s %s has %s; %s\n", args[0], k.kind.Noun, name, k.size(*now), nextApply)
 			return nil
 		},
 	})
 	show := a.jsonFlag(&cobra.Command{
-		Use:   "show ZONE [" + k.arg + "]",
-		Short: fmt.Sprintf("Print a %s in the YAML format accepted by set, or list them all", k.noun),
+		Use:   "show ZONE [" + arg + "]",
+		Short: fmt.Sprintf("Print a %s in the YAML format accepted by set, or list them all", k.kind.Noun),
 		Args:  args(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
@@ -86,19 +102,19 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 				return err
 			}
 			if len(args) == 2 {
-				v, _, err := k.get(c, cmd.Context(), args[0], args[1])
+				v, _, err := k.on(c).Get(cmd.Context(), args[0], args[1])
 				if err != nil {
 					return err
 				}
 				return a.printObject(v)
 			}
 			all, err := collect(cmd.Context(), 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Object[S]], error) {
-				return k.list(c, ctx, args[0], o)
+				return k.on(c).List(ctx, args[0], o)
 			})
 			if err != nil {
 				return err
 			}
-			t := &table{head: []string{k.arg, "HOLDS"}}
+			t := &table{head: []string{arg, "HOLDS"}}
 			for _, o := range all {
 				t.row(o.Name, k.summary(o.Value))
 			}
@@ -106,18 +122,18 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 		},
 	})
 	remove := &cobra.Command{
-		Use:   "rm ZONE " + k.arg,
-		Short: "Remove a " + k.noun,
+		Use:   "rm ZONE " + arg,
+		Short: "Remove a " + k.kind.Noun,
 		Args:  args(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()
 			if err != nil {
 				return err
 			}
-			if err := k.remove(c, cmd.Context(), args[0], args[1], api.WriteOptions{}); err != nil {
+			if err := k.on(c).Delete(cmd.Context(), args[0], args[1], api.WriteOptions{}); err != nil {
 				return err
 			}
-			a.printf("%s: removed %s %s; %s\n", args[0], k.noun, args[1], nextApply)
+			a.printf("%s: removed %s %s; %s\n", args[0], k.kind.Noun, args[1], nextApply)
 			return nil
 		},
 	}

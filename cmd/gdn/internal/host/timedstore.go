@@ -16,11 +16,18 @@ import (
 // large reads and each kind of write.
 type timedStore struct {
 	control.Store
+	control.SyncStore
 	seconds *prometheus.HistogramVec
 }
 
-func timed(st control.Store, reg prometheus.Registerer) (*timedStore, error) {
-	t := &timedStore{Store: st, seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+// fullStore is a store with the optional extensions, which timedStore must not hide.
+type fullStore interface {
+	control.Store
+	control.SyncStore
+}
+
+func timed(st fullStore, reg prometheus.Registerer) (*timedStore, error) {
+	t := &timedStore{Store: st, SyncStore: st, seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "guardyn_database_seconds", Help: "Time of a database call, by operation.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .05, .25, 1, 5, 30},
 	}, []string{"operation"})}
@@ -64,4 +71,9 @@ func (t *timedStore) PutObject(ctx context.Context, ws string, id zone.ID, o con
 func (t *timedStore) RecordNodes(ctx context.Context, seen []control.NodeReport, a []control.AuditEntry) error {
 	defer t.since("record_nodes", time.Now())
 	return t.Store.RecordNodes(ctx, seen, a)
+}
+
+func (t *timedStore) ChangeZones(ctx context.Context, ws string, changes []control.ZoneChange) error {
+	defer t.since("change_zones", time.Now())
+	return t.SyncStore.ChangeZones(ctx, ws, changes)
 }

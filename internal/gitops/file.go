@@ -1,4 +1,4 @@
-package cli
+package gitops
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/zeebo/blake3"
 
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -33,38 +34,38 @@ type fileFunction struct {
 // modulesDir holds the modules of functions, each named by its BLAKE3-256.
 const modulesDir = "modules"
 
-// formatZone returns a zone's deterministic YAML and the modules that it references, keyed by path.
-func formatZone(s *zoneState) (text string, modules map[string][]byte, err error) {
+// Document returns the content of the zone's file as deterministic JSON. If modules is nil, function
+// modules are inline. Otherwise they are added to modules, and the document refers to them by path.
+func (s *Zone) Document(modules map[string][]byte) (text []byte, err error) {
 	var out bytes.Buffer
 	e := jsontext.NewEncoder(&out)
 	w := &tokenWriter{e: e}
 	w.token(jsontext.BeginObject)
 	w.token(jsontext.String("zone"))
-	w.token(jsontext.String(s.name.String()))
-	if len(s.records) > 0 {
+	w.token(jsontext.String(s.Name.String()))
+	if len(s.Records) > 0 {
 		w.token(jsontext.String("records"))
 		w.records(s)
 	}
-	modules = map[string][]byte{}
-	for _, k := range objectKinds() {
-		all := s.objectNames(k.member)
-		if k.single {
-			if o, ok := s.objects[objectKey{k.member, ""}]; ok && string(o.body) != emptyBody {
-				w.token(jsontext.String(k.member))
-				w.value(o.body)
+	for _, k := range kinds.All() {
+		all := s.objectNames(k)
+		if k.Singleton() {
+			if o, ok := s.Objects[ObjectKey{k, kinds.SingletonName}]; ok && string(o) != emptyBody {
+				w.token(jsontext.String(k.Key))
+				w.value(o)
 			}
 			continue
 		}
 		if len(all) == 0 {
 			continue
 		}
-		w.token(jsontext.String(k.member))
+		w.token(jsontext.String(k.Key))
 		w.token(jsontext.BeginObject)
 		for _, name := range all {
-			body := s.objects[objectKey{k.member, name}].body
-			if k.member == functionsMember {
+			body := s.Objects[ObjectKey{k, name}]
+			if k == kinds.Function.Kind && modules != nil {
 				if body, err = splitModule(body, modules); err != nil {
-					return "", nil, fmt.Errorf("function %s of %s: %w", name, s.name, err)
+					return nil, fmt.Errorf("function %s of %s: %w", name, s.Name, err)
 				}
 			}
 			w.token(jsontext.String(name))
@@ -74,11 +75,12 @@ func formatZone(s *zoneState) (text string, modules map[string][]byte, err error
 	}
 	w.token(jsontext.EndObject)
 	if w.err != nil {
-		return "", nil, fmt.Errorf("zone %s: %w", s.name, w.err)
+		return nil, fmt.Errorf("zone %s: %w", s.Name, w.err)
 	}
-	text, err = formatYAML(out.Bytes())
-	return text, modules, err
+	return out.Bytes(), nil
 }
+
+func encodeBody(v any) ([]byte, error) { return json.Marshal(v, json.Deterministic(true)) }
 
 // splitModule replaces a function's module by the path of the file that holds it.
 func splitModule(body []byte, modules map[string][]byte) ([]byte, error) {
@@ -112,10 +114,10 @@ func (w *tokenWriter) value(v []byte) {
 
 // records writes the records grouped by name, then type. An unproxied record with automatic TTL is
 // written as a plain string.
-func (w *tokenWriter) records(s *zoneState) {
+func (w *tokenWriter) records(s *Zone) {
 	w.token(jsontext.BeginObject)
-	for group := range groups(s.records, func(r zone.Record) zone.Name { return r.Name }) {
-		w.token(jsontext.String(group[0].Name.In(s.name)))
+	for group := range groups(s.Records, func(r zone.Record) zone.Name { return r.Name }) {
+		w.token(jsontext.String(group[0].Name.In(s.Name)))
 		w.token(jsontext.BeginObject)
 		for set := range groups(group, func(r zone.Record) zone.RRType { return r.Type }) {
 			w.token(jsontext.String(set[0].Type.String()))

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+)
+
+// SyncFile defines one zone in the format of gdn export, with function modules inline. Set exactly
+// one of YAML and JSON.
+type SyncFile struct {
+	Name string         `json:"name"`          // identifies the file in errors
+	YAML string         `json:"yaml,omitzero"` // at most 1 MiB; errors have line numbers
+	JSON jsontext.Value `json:"json,omitzero"`
+}
+
+// SyncRequest is a request to make the workspace's zones match a set of files.
+type SyncRequest struct {
+	Files []SyncFile `json:"files"`
+	// Prune allows removals, and deletes zones that have no file.
+	Prune bool `json:"prune,omitzero"`
+	// YesDelete allows removing more than 30% of a zone's records.
+	YesDelete bool `json:"yes_delete,omitzero"`
+	// Expected, if not nil, holds the Fingerprints of a dry run. The sync fails with 412 if it would
+	// make any other change.
+	Expected map[string]string `json:"expected,omitzero"`
+}
+
+// SyncResult describes the changes of a sync or its dry run.
+type SyncResult struct {
+	Zones  []SyncZone `json:"zones"`
+	Synced bool       `json:"synced"` // changes were saved
+	// Ignored lists the zones that have no file and are not pruned.
+	Ignored []string `json:"ignored,omitempty"`
+	// NeedPrune and NeedYesDelete list the zones that cannot be saved without that option.
+	NeedPrune     []string `json:"need_prune,omitempty"`
+	NeedYesDelete []string `json:"need_yes_delete,omitempty"`
+	// Fingerprints identifies these changes, for SyncRequest.Expected.
+	Fingerprints map[string]string `json:"fingerprints"`
+}
+
+// SyncZone lists the changes to one zone.
+type SyncZone struct {
+	Zone    string     `json:"zone"`
+	Sign    string     `json:"sign"` // + created, - deleted, ~ changed
+	Edits   []SyncEdit `json:"edits,omitempty"`
+	Records int        `json:"records"`         // before the sync
+	Removed int        `json:"records_removed"` // deleted without a replacement
+}
+
+// SyncEdit describes one difference between a saved zone and its file.
+type SyncEdit struct {
+	Sign   string `json:"sign"`   // + added, - removed, ~ changed
+	Object string `json:"object"` // "dns", "pool web"
+	Text   string `json:"text"`
+}
+
+// Sync saves the changes to all zones in one transaction. It requires the editor role. A large sync
+// can take minutes, so the default response header timeout does not apply.
+func (c *Client) Sync(ctx context.Context, r SyncRequest) (*SyncResult, error) {
+	return c.sync(ctx, "/v1/sync", r)
+}
+
+// SyncDiff is the dry run of [Client.Sync]. It requires the viewer role.
+func (c *Client) SyncDiff(ctx context.Context, r SyncRequest) (*SyncResult, error) {
+	return c.sync(ctx, "/v1/sync/diff", r)
+}
+
+func (c *Client) sync(ctx context.Context, path string, r SyncRequest) (*SyncResult, error) {
+	out := new(SyncResult)
+	if _, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodPost, Path: path, Body: r, Bulk: true}, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}

@@ -1,0 +1,144 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/strictyaml"
+	"github.com/guardyn-edge/guardyn/seal"
+)
+
+// Limits of the sync routes.
+const (
+	// maxSyncBody is the size of the largest snapshot. Only one request at a time may exceed
+	// maxImportBody.
+	maxSyncBody = seal.MaxDocument
+	// maxSyncYAML is small because parsing YAML takes many times its size in memory.
+	maxSyncYAML     = 1 << 20
+	maxSyncFileName = 1024
+	maxSyncProblems = 1000
+)
+
+type syncHandler struct {
+	syncer *control.Syncer
+	huge   atomic.Bool // a request larger than maxImportBody is in flight
+}
+
+func (h *Handler) syncRoutes() []*route {
+	s := &syncHandler{syncer: control.NewSyncer(h.svc)}
+	build := func(pattern, role, summary string, dryRun bool) *route {
+		return &route{
+			method: http.MethodPost, pattern: pattern, access: forUsers, role: role, summary: summary,
+			in: reflect.TypeFor[SyncRequest](), out: reflect.TypeFor[SyncResult](),
+			status: http.StatusOK, limit: maxSyncBody, slow: true,
+			serve: func(c *call) error { return s.serve(c, dryRun) },
+		}
+	}
+	return []*route{
+		build("/v1/sync/diff", "viewer", "Return the changes that a sync would make", true),
+		build("/v1/sync", "editor", "Update the workspace's zones to match a set of files, all or nothing", false),
+	}
+}
+
+func (s *syncHandler) serve(c *call, dryRun bool) error {
+	if err := s.syncer.Authorize(c.principal, dryRun); err != nil {
+		return err
+	}
+	limit := int64(maxImportBody)
+	if c.r.ContentLength > limit {
+		if !s.huge.CompareAndSwap(false, true) {
+			return control.ErrBusy
+		}
+		defer s.huge.Store(false)
+		limit = min(c.r.ContentLength, maxSyncBody)
+	}
+	var in SyncRequest
+	strict := json.RejectUnknownMembers(true)
+	if err := c.decodeJSON(&in, limit, strict, limitSyncFiles()); err != nil {
+		return err
+	}
+	wanted, err := readSyncFiles(c.r.Context(), in.Files)
+	if err != nil {
+		return err
+	}
+	o := gitops.Options{DryRun: dryRun, Prune: in.Prune, YesDelete: in.YesDelete, Expected: in.Expected}
+	plan, err := s.syncer.Sync(c.r.Context(), c.principal, wanted, o)
+	if err != nil {
+		return err
+	}
+	// However long the transaction took, the client must learn that it committed.
+	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(slowTimeout + transferTime(limit)))
+	return c.json(http.StatusOK, syncResultOf(plan, o))
+}
+
+// limitSyncFiles stops decoding at the first file over the limit.
+func limitSyncFiles() json.Options {
+	type plainFile SyncFile
+	n := 0
+	return json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, f *SyncFile) error {
+		if n++; n > gitops.MaxFiles {
+			return fmt.Errorf("more than %d files", gitops.MaxFiles)
+		}
+		return json.UnmarshalDecode(d, (*plainFile)(f))
+	}))
+}
+
+// readSyncFiles parses the files. Each problem has its file's name as the object.
+func readSyncFiles(ctx context.Context, files []SyncFile) ([]*gitops.Zone, error) {
+	r := gitops.Reader{MaxProblems: maxSyncProblems}
+	reject := func(file, format string, args ...any) {
+		r.Report(file, strictyaml.Problem{Message: fmt.Sprintf(format, args...)})
+	}
+	if len(files) == 0 {
+		// With prune, an empty request would delete every zone.
+		reject("files", "a sync needs at least one file")
+	}
+	for _, f := range files {
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case f.Name == "" || len(f.Name) > maxSyncFileName:
+			reject("files", "each file needs a name of 1 to %d bytes", maxSyncFileName)
+		case (f.YAML == "") == (f.JSON == nil):
+			reject(f.Name, "set exactly one of yaml and json")
+		case len(f.YAML) > maxSyncYAML:
+			reject(f.Name, "yaml is larger than %d MiB; send the zone as json, or use gdn sync", maxSyncYAML>>20)
+		case f.JSON != nil:
+			r.AddJSON(f.Name, f.JSON)
+		default:
+			r.AddYAML(f.Name, []byte(f.YAML))
+		}
+	}
+	zones, problems := r.Zones()
+	if problems == nil {
+		return zones, nil
+	}
+	err := &control.ProblemsError{}
+	for _, p := range problems {
+		err.Problems = append(err.Problems, control.Problem{Object: p.File, Line: p.Line, Code: "malformed", Message: p.Message})
+	}
+	return nil, err
+}
+
+func syncResultOf(plan *gitops.Plan, o gitops.Options) SyncResult {
+	out := SyncResult{Synced: !o.DryRun && len(plan.Zones) > 0, Ignored: plan.Ignored, Fingerprints: map[string]string{}}
+	out.NeedPrune, out.NeedYesDelete = plan.Blocked(o)
+	for _, d := range plan.Zones {
+		z := SyncZone{Zone: d.Zone, Sign: d.Sign, Records: d.Records, Removed: d.Removed}
+		for _, e := range d.Edits {
+			z.Edits = append(z.Edits, SyncEdit(e))
+		}
+		out.Zones = append(out.Zones, z)
+		out.Fingerprints[d.Zone] = d.Fingerprint
+	}
+	return out
+}

@@ -1,0 +1,224 @@
+package gitops
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Diff markers for edits.
+const (
+	Add    = "+"
+	Remove = "-"
+	Change = "~"
+)
+
+// Edit describes one difference between a saved zone and its file.
+type Edit struct {
+	Sign   string
+	Object string // "dns", "pool web"
+	Text   string
+}
+
+// Put is an object to save. Before is nil for a new object.
+type Put struct {
+	ObjectKey
+	Before, After []byte
+}
+
+// Diff lists the differences in one zone. A Sign of Add or Remove means that the zone itself is
+// created or deleted.
+type Diff struct {
+	Zone  string
+	Sign  string
+	Edits []Edit
+	// Records counts the saved records, and Removed those deleted without a replacement.
+	Records, Removed int
+	// NeedsPrune reports whether anything is removed.
+	NeedsPrune bool
+	Puts       []Put
+	Deletes    []ObjectKey
+	// Fingerprint changes whenever the saved zone or the edits do.
+	Fingerprint string
+}
+
+// Compare returns the edits that turn have into want, or nil if they are equal. A nil zone is absent.
+func Compare(have, want *Zone) *Diff {
+	z := &Diff{Sign: Change}
+	if have == nil {
+		z.Sign, have = Add, NewZone(want.Name)
+	}
+	z.Zone, z.Records = have.Name.String(), len(have.Records)
+	if want == nil {
+		z.Sign, z.Removed, z.NeedsPrune = Remove, z.Records, true
+	} else {
+		z.compareRecords(have.Name, have.Records, want.Records)
+		for _, k := range kinds.All() {
+			z.compareObjects(k, have, want)
+		}
+	}
+	if z.Sign == Change && len(z.Edits) == 0 {
+		return nil
+	}
+	h := blake3.New()
+	fmt.Fprintln(h, have.ID, have.Revision, z.Sign)
+	for _, e := range z.Edits {
+		fmt.Fprintf(h, "%q", e)
+	}
+	for _, p := range z.Puts {
+		fmt.Fprintf(h, "%s", p.After)
+	}
+	z.Fingerprint = hex.EncodeToString(h.Sum(nil)[:16])
+	return z
+}
+
+func (z *Diff) add(sign, object, format string, args ...any) {
+	z.Edits = append(z.Edits, Edit{sign, object, fmt.Sprintf(format, args...)})
+}
+
+// compareRecords diffs records by name and type. A removed record paired with an added one counts
+// as a change. Only unpaired records count as removals.
+func (z *Diff) compareRecords(apex zone.Name, have, want []zone.Record) {
+	type set struct{ gone, came, updated []zone.Record }
+	sets := map[RecordKey]*set{}
+	var order []RecordKey
+	at := func(r zone.Record) *set {
+		k := RecordKey{name: r.Name, rrtype: r.Type}
+		if sets[k] == nil {
+			sets[k] = &set{}
+			order = append(order, k)
+		}
+		return sets[k]
+	}
+	rows := make(map[RecordKey]zone.Record, len(have))
+	for _, r := range have {
+		rows[KeyOf(r)] = r
+	}
+	kept := make(map[RecordKey]bool, len(want))
+	for _, r := range want {
+		row, exists := rows[KeyOf(r)]
+		kept[KeyOf(r)] = true
+		switch {
+		case !exists:
+			s := at(r)
+			s.came = append(s.came, r)
+		case row != r:
+			s := at(r)
+			s.updated = append(s.updated, r)
+		}
+	}
+	for _, r := range have {
+		if !kept[KeyOf(r)] {
+			s := at(r)
+			s.gone = append(s.gone, r)
+		}
+	}
+	sorted := make([]zone.Record, len(order))
+	for i, k := range order {
+		sorted[i] = zone.Record{Name: k.name, Type: k.rrtype}
+	}
+	SortRecords(sorted, apex)
+	for _, k := range sorted {
+		s := sets[RecordKey{name: k.Name, rrtype: k.Type}]
+		for _, r := range s.updated {
+			z.add(Change, "dns", "%-6s %s → %s  %s → %s", r.Type, r.Name, r.Content, timing(rows[KeyOf(r)]), timing(r))
+		}
+		paired := min(len(s.gone), len(s.came))
+		for i := range paired {
+			z.add(Change, "dns", "%-6s %s: %s → %s  %s", k.Type, k.Name, s.gone[i].Content, s.came[i].Content, timing(s.came[i]))
+		}
+		for _, r := range s.gone[paired:] {
+			z.add(Remove, "dns", "%-6s %s → %s  %s", r.Type, r.Name, r.Content, timing(r))
+			z.Removed++
+			z.NeedsPrune = true
+		}
+		for _, r := range s.came[paired:] {
+			z.add(Add, "dns", "%-6s %s → %s  %s", r.Type, r.Name, r.Content, timing(r))
+		}
+	}
+}
+
+func timing(r zone.Record) string {
+	t := fmt.Sprintf("ttl %d", r.EffectiveTTL())
+	if r.Proxied {
+		t += " proxied"
+	}
+	return t
+}
+
+func (z *Diff) compareObjects(k *kinds.Kind, have, want *Zone) {
+	names := append(have.objectNames(k), want.objectNames(k)...)
+	slices.Sort(names)
+	var deletes []ObjectKey
+	for _, name := range slices.Compact(names) {
+		key := ObjectKey{k, name}
+		o, exists := have.Objects[key]
+		n, wanted := want.Objects[key]
+		title := k.Title(name)
+		if bytes.Equal(o, n) {
+			continue
+		}
+		if wanted {
+			z.Puts = append(z.Puts, Put{key, o, n})
+		}
+		switch {
+		case k.Singleton():
+			z.compareSingle(k, o, n)
+		case !exists:
+			z.add(Add, title, "%s", k.JSON.Describe(n))
+		case !wanted:
+			deletes = append(deletes, key)
+			z.add(Remove, title, "%s", k.JSON.Describe(o))
+			z.NeedsPrune = true
+		case k.JSON.Describe(o) != k.JSON.Describe(n):
+			z.add(Change, title, "%s → %s", k.JSON.Describe(o), k.JSON.Describe(n))
+		default:
+			z.add(Change, title, "changed")
+		}
+	}
+	// Kinds are deleted in reverse order of the table.
+	z.Deletes = append(deletes, z.Deletes...)
+}
+
+// compareSingle diffs a per-zone singleton such as settings. An omitted object means the defaults.
+func (z *Diff) compareSingle(k *kinds.Kind, before, after []byte) {
+	switch {
+	case string(after) == emptyBody:
+		z.add(Remove, k.Noun, "back to the defaults")
+		z.NeedsPrune = true
+	case string(before) == emptyBody:
+		z.add(Add, k.Noun, "changed from the defaults")
+	default:
+		z.add(Change, k.Noun, "%s", strings.Join(changedMembers(before, after), ", "))
+	}
+}
+
+// changedMembers returns the sorted names of the fields that differ between two JSON objects.
+func changedMembers(before, after []byte) []string {
+	var o, n map[string]jsontext.Value
+	if json.Unmarshal(before, &o) != nil || json.Unmarshal(after, &n) != nil {
+		return nil
+	}
+	var out []string
+	for name, v := range n {
+		if !bytes.Equal(o[name], v) {
+			out = append(out, name)
+		}
+	}
+	for name := range o {
+		if _, stays := n[name]; !stays {
+			out = append(out, name)
+		}
+	}
+	slices.Sort(out)
+	return out
+}

@@ -1,0 +1,70 @@
+package gitops
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// MassRemovalPercent is the share of a zone's records that a sync may remove without
+// Options.YesDelete. It protects against truncated files.
+const MassRemovalPercent = 30
+
+// Errors of Plan.CheckRemovals.
+var (
+	ErrPruneRequired = errors.New("the sync would remove records or objects")
+	ErrMassRemoval   = fmt.Errorf("this removes more than %d%% of a zone's records", MassRemovalPercent)
+)
+
+// Options controls a sync.
+type Options struct {
+	DryRun    bool
+	Prune     bool // allow removals, and delete zones that have no file
+	YesDelete bool // allow mass removals
+	// Expected, if not nil, holds the fingerprints of the reviewed plan by zone name.
+	Expected map[string]string
+}
+
+// Plan holds the changes of a sync.
+type Plan struct {
+	Zones   []*Diff
+	Ignored []string // zones that have no file and are not pruned
+}
+
+// MassRemoval reports whether the diff removes more than MassRemovalPercent of the zone's records.
+func (z *Diff) MassRemoval() bool { return z.Removed*100 > z.Records*MassRemovalPercent }
+
+// Blocked returns the zones whose changes need Prune or YesDelete, if o lacks that option.
+func (p *Plan) Blocked(o Options) (needPrune, needYesDelete []string) {
+	for _, z := range p.Zones {
+		if z.NeedsPrune && !o.Prune {
+			needPrune = append(needPrune, z.Zone)
+		}
+		if z.MassRemoval() && !o.YesDelete {
+			needYesDelete = append(needYesDelete, z.Zone)
+		}
+	}
+	return needPrune, needYesDelete
+}
+
+// CheckRemovals returns an error if the plan removes more than o allows.
+func (p *Plan) CheckRemovals(o Options) error {
+	switch prune, mass := p.Blocked(o); {
+	case len(prune) > 0:
+		return fmt.Errorf("%w from %s; set prune to allow it", ErrPruneRequired, strings.Join(prune, ", "))
+	case len(mass) > 0:
+		return fmt.Errorf("%w (%s); set yes_delete to allow it", ErrMassRemoval, strings.Join(mass, ", "))
+	}
+	return nil
+}
+
+// ChangedSince returns a zone whose changes are not among those expected. A nil map allows any
+// change. An expected zone that already matches its file is not a conflict, so retries are safe.
+func (p *Plan) ChangedSince(expected map[string]string) (zone string, changed bool) {
+	for _, z := range p.Zones {
+		if expected != nil && expected[z.Zone] != z.Fingerprint {
+			return z.Zone, true
+		}
+	}
+	return "", false
+}

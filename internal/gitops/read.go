@@ -1,0 +1,303 @@
+package gitops
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/internal/strictyaml"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// zoneReader decodes each section of a file separately so that it can report all errors.
+type zoneReader struct {
+	d     *Reader
+	file  string
+	y     *strictyaml.Document // nil for a JSON document
+	state *Zone
+	seen  map[RecordKey]int // the line of each record
+}
+
+func (r *zoneReader) problem(at jsontext.Pointer, format string, args ...any) {
+	r.d.Report(r.file, strictyaml.Problem{Line: r.line(at), Message: fmt.Sprintf(format, args...)})
+}
+
+// zone decodes the document. It returns false if the zone name is missing or invalid.
+func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
+	members, ok := r.mapping("", text)
+	if !ok {
+		return nil, false
+	}
+	byKey := map[string]*kinds.Kind{}
+	for _, k := range kinds.All() {
+		byKey[k.Key] = k
+	}
+	r.state = NewZone(zone.Name{})
+	r.seen = map[RecordKey]int{}
+	named := false
+	for _, m := range members {
+		if m.name == "zone" {
+			named = true
+			r.name(m)
+		}
+	}
+	if !named {
+		r.problem("", "the required field zone is missing")
+	}
+	known := !r.state.Name.IsZero()
+	for _, m := range members {
+		k, isObject := byKey[m.name]
+		switch {
+		case m.name == "zone":
+		case m.name != "records" && !isObject:
+			r.problem(m.at, "unknown field %q", m.name)
+		case !known: // relative names cannot be parsed without the zone name
+		case m.name == "records":
+			r.records(m)
+		case k.Singleton():
+			r.object(k, kinds.SingletonName, m)
+		default:
+			r.objects(k, m)
+		}
+	}
+	SortRecords(r.state.Records, r.state.Name)
+	return r.state, known
+}
+
+func (r *zoneReader) name(m member) {
+	text, ok := r.text(m.at, m.value)
+	if !ok {
+		return
+	}
+	n, err := zone.ParseName(text)
+	if err != nil {
+		r.problem(m.at, "%s", err)
+		return
+	}
+	r.state.Name = n
+}
+
+// records decodes the records, which are grouped by name, then type.
+func (r *zoneReader) records(m member) {
+	byName, _ := r.mapping(m.at, m.value)
+	for _, n := range byName {
+		byType, _ := r.mapping(n.at, n.value)
+		for _, t := range byType {
+			items, _ := r.sequence(t.at, t.value)
+			for i, item := range items {
+				r.record(n.name, t.name, t.at.AppendToken(fmt.Sprint(i)), item)
+			}
+		}
+	}
+}
+
+func (r *zoneReader) record(name, rrtype string, at jsontext.Pointer, item jsontext.Value) {
+	var in fileRecord
+	if item.Kind() == '{' {
+		if err := json.Unmarshal(item, &in, json.RejectUnknownMembers(true)); err != nil {
+			r.decodeProblem(at, err)
+			return
+		}
+	} else {
+		text, ok := r.text(at, item)
+		if !ok {
+			return
+		}
+		in.Content = text
+	}
+	record, err := zone.ParseRecord(r.state.Name, name, rrtype, in.Content, in.TTL, in.Proxied)
+	if err != nil {
+		for _, e := range kinds.Unjoin(err) {
+			r.problem(at, "record %s %s: %s", name, rrtype, e)
+		}
+		return
+	}
+	if line, twice := r.seen[KeyOf(record)]; twice {
+		where := ""
+		if line > 0 {
+			where = fmt.Sprintf(" on line %d", line)
+		}
+		r.problem(at, "record %s %s: already defined%s", name, rrtype, where)
+		return
+	}
+	r.seen[KeyOf(record)] = r.line(at)
+	r.state.Records = append(r.state.Records, record)
+}
+
+func (r *zoneReader) objects(k *kinds.Kind, m member) {
+	named, _ := r.mapping(m.at, m.value)
+	for _, one := range named {
+		name, err := k.ParseName(r.state.Name, one.name)
+		if err != nil {
+			r.problem(one.at, "%s %s: %s", k.Noun, one.name, err)
+			continue
+		}
+		if _, twice := r.state.Objects[ObjectKey{k, name}]; twice {
+			r.problem(one.at, "%s %s is already defined", k.Noun, name)
+			continue
+		}
+		r.object(k, name, one)
+	}
+}
+
+func (r *zoneReader) object(k *kinds.Kind, name string, m member) {
+	value := m.value
+	// A JSON document has no size limit of its own, so check before the costly validation.
+	if r.y == nil && !r.fits(k, name, m.at, value) {
+		return
+	}
+	if k == kinds.Function.Kind {
+		var ok bool
+		if value, ok = r.joinModule(m); !ok {
+			return
+		}
+	}
+	body, err := k.JSON.Normalize(name, value)
+	if err != nil {
+		var semantic *json.SemanticError
+		if errors.As(err, &semantic) {
+			r.decodeProblem(m.at, err)
+			return
+		}
+		for _, e := range kinds.Unjoin(err) {
+			at := m.at
+			if rule, ok := errors.AsType[*kinds.RuleError](e); ok {
+				at, e = at.AppendToken(strconv.Itoa(rule.Index)), rule.Err
+			}
+			r.problem(at, "%s: %s", k.Title(name), e)
+		}
+		return
+	}
+	if r.fits(k, name, m.at, body) {
+		r.state.Objects[ObjectKey{k, name}] = body
+	}
+}
+
+// fits checks an object's size.
+func (r *zoneReader) fits(k *kinds.Kind, name string, at jsontext.Pointer, body []byte) bool {
+	if len(body) > k.MaxBytes {
+		r.problem(at, "%s: %d bytes exceeds the limit of %d", k.Title(name), len(body), k.MaxBytes)
+	}
+	return len(body) <= k.MaxBytes
+}
+
+// line returns the line of a value, or 0 for a JSON document.
+func (r *zoneReader) line(at jsontext.Pointer) int {
+	if r.y == nil {
+		return 0
+	}
+	return r.y.Line(at)
+}
+
+// joinModule replaces a function's module_file with the content of that file.
+func (r *zoneReader) joinModule(m member) (jsontext.Value, bool) {
+	var f fileFunction
+	if err := json.Unmarshal(m.value, &f, json.RejectUnknownMembers(true)); err != nil {
+		r.decodeProblem(m.at, err)
+		return nil, false
+	}
+	if f.ModuleFile == "" {
+		return m.value, true
+	}
+	at := m.at.AppendToken("module_file")
+	if f.Module != nil {
+		r.problem(at, "function %s: give module or module_file, not both", m.name)
+		return nil, false
+	}
+	if r.d.ReadModule == nil {
+		r.problem(at, "function %s: module_file needs a directory; put the module in the field module, as base64", m.name)
+		return nil, false
+	}
+	var err error
+	if f.Module, err = r.d.ReadModule(f.ModuleFile); err != nil {
+		r.problem(at, "function %s: %s", m.name, err)
+		return nil, false
+	}
+	f.ModuleFile = ""
+	body, err := encodeBody(f)
+	if err != nil {
+		r.problem(m.at, "function %s: %s", m.name, err)
+	}
+	return body, err == nil
+}
+
+// decodeProblem records a decoding error at the line of the invalid value.
+func (r *zoneReader) decodeProblem(at jsontext.Pointer, err error) {
+	var semantic *json.SemanticError
+	if !errors.As(err, &semantic) {
+		r.problem(at, "%s", err)
+		return
+	}
+	r.problem(at+semantic.JSONPointer, "%s", strictyaml.Explain(semantic))
+}
+
+// member is a mapping entry and its JSON pointer.
+type member struct {
+	name  string
+	at    jsontext.Pointer
+	value jsontext.Value
+}
+
+// mapping returns the entries of v in document order.
+func (r *zoneReader) mapping(at jsontext.Pointer, v jsontext.Value) ([]member, bool) {
+	d := jsontext.NewDecoder(bytes.NewReader(v))
+	if d.PeekKind() != '{' {
+		r.problem(at, "%sexpected a mapping (NAME: VALUE)", place(at))
+		return nil, false
+	}
+	var out []member
+	err := func() error {
+		if _, err := d.ReadToken(); err != nil {
+			return err
+		}
+		for d.PeekKind() != '}' {
+			name, err := d.ReadToken()
+			if err != nil {
+				return err
+			}
+			key := name.String()
+			value, err := d.ReadValue()
+			if err != nil {
+				return err
+			}
+			out = append(out, member{key, at.AppendToken(key), value.Clone()})
+		}
+		return nil
+	}()
+	if err != nil {
+		r.problem(at, "%s", err)
+	}
+	return out, err == nil
+}
+
+func (r *zoneReader) sequence(at jsontext.Pointer, v jsontext.Value) ([]jsontext.Value, bool) {
+	var out []jsontext.Value
+	if v.Kind() != '[' || json.Unmarshal(v, &out) != nil {
+		r.problem(at, "%sexpected a sequence (- ITEM)", place(at))
+		return nil, false
+	}
+	return out, true
+}
+
+func (r *zoneReader) text(at jsontext.Pointer, v jsontext.Value) (string, bool) {
+	var s string
+	if v.Kind() != '"' || json.Unmarshal(v, &s) != nil {
+		r.problem(at, "%sexpected a string, got a %s; put it in quotes", place(at), strictyaml.KindName(v.Kind()))
+		return "", false
+	}
+	return s, true
+}
+
+// place formats a JSON pointer as a dotted prefix for an error message.
+func place(at jsontext.Pointer) string {
+	if at == "" {
+		return ""
+	}
+	return strings.TrimPrefix(strings.ReplaceAll(string(at), "/", "."), ".") + ": "
+}

@@ -1,0 +1,80 @@
+package kinds
+
+import (
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+type codec[T any] struct{ of Of[T] }
+
+func (codec[T]) decode(body []byte) (v T, err error) {
+	err = json.Unmarshal(body, &v, json.RejectUnknownMembers(true))
+	return v, err
+}
+
+func (c codec[T]) Normalize(name string, body []byte) ([]byte, error) {
+	v, err := c.decode(body)
+	if err != nil {
+		return nil, err
+	}
+	if v, err = c.of.Normalize(name, v); err != nil {
+		return nil, err
+	}
+	return json.Marshal(v, json.Deterministic(true))
+}
+
+func (c codec[T]) Reencode(body []byte) ([]byte, error) {
+	v, err := c.decode(body)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(v, json.Deterministic(true))
+}
+
+func (c codec[T]) CheckWrite(stored, next []byte) error {
+	if c.of.CheckWrite == nil {
+		return nil
+	}
+	var before T
+	after, err := c.decode(next)
+	if err == nil && stored != nil {
+		before, err = c.decode(stored)
+	}
+	if err != nil {
+		return err
+	}
+	return c.of.CheckWrite(before, after)
+}
+
+func (c codec[T]) Describe(body []byte) string {
+	v, err := c.decode(body)
+	if err != nil {
+		return ""
+	}
+	return c.of.Describe(v)
+}
+
+func (c codec[T]) AddTo(z *zone.Zone, name string, body []byte) error {
+	v, err := c.decode(body)
+	if err != nil {
+		return err
+	}
+	return c.of.set(z, name, v)
+}
+
+func put[K comparable, V any](m *map[K]V, key K, v V) error {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = v
+	return nil
+}
+
+func putHost[V any](m *map[zone.Name]V, host string, v V) error {
+	name, err := zone.ParseName(host)
+	if err != nil {
+		return err
+	}
+	return put(m, name, v)
+}

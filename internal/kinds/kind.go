@@ -1,0 +1,113 @@
+package kinds
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Limits on the size of an object's JSON.
+const (
+	DefaultBytes = 1 << 20
+	LargeBytes   = 8 << 20
+)
+
+// SingletonName is the stored name of an object whose kind has exactly one per zone.
+const SingletonName = "zone"
+
+// Naming is how the objects of a kind are named. Its value is the API's path parameter.
+type Naming string
+
+// The ways to name an object. Singletons have the zero Naming.
+const (
+	ByName  Naming = "name"
+	ByHost  Naming = "host"
+	ByPhase Naming = "phase"
+)
+
+// Kind describes one kind of object.
+type Kind struct {
+	ID       string // in the database and in audit actions
+	Noun     string // in messages
+	Key      string // in a zone's YAML file
+	Label    string // in a zone summary; defaults to Key
+	Naming   Naming
+	Envelope string // the field that wraps the value in API bodies, if any
+	MaxBytes int    // defaults to DefaultBytes
+	JSON     Codec
+}
+
+// Codec operates on the JSON of an object, for callers that handle all kinds alike. It rejects
+// unknown fields.
+type Codec interface {
+	// Normalize validates body and returns its normal form, which can be compared byte for byte.
+	Normalize(name string, body []byte) ([]byte, error)
+	// Reencode returns a stored body as this build would encode it, without validating it.
+	Reencode(body []byte) ([]byte, error)
+	// CheckWrite checks that next may replace stored, which is nil for a new object.
+	CheckWrite(stored, next []byte) error
+	// Describe summarises a named object, as in "3 items".
+	Describe(body []byte) string
+	// AddTo decodes a stored object into z.
+	AddTo(z *zone.Zone, name string, body []byte) error
+}
+
+// Of is a kind together with the operations on its Go type.
+type Of[T any] struct {
+	*Kind
+	Normalize func(name string, v T) (T, error)
+	// CheckWrite, if set, checks that next may replace stored, which is zero for a new object.
+	CheckWrite func(stored, next T) error
+	// Describe summarises an object. It is nil for singletons.
+	Describe func(T) string
+	set      func(z *zone.Zone, name string, v T) error
+}
+
+func define[T any](k Kind, of Of[T]) Of[T] {
+	k.Label = cmp.Or(k.Label, k.Key)
+	k.MaxBytes = cmp.Or(k.MaxBytes, DefaultBytes)
+	k.JSON = codec[T]{of}
+	of.Kind = &k
+	return of
+}
+
+// Lookup returns the kind with the given ID.
+func Lookup(id string) (*Kind, error) {
+	for _, k := range All() {
+		if k.ID == id {
+			return k, nil
+		}
+	}
+	return nil, errors.New("unknown kind")
+}
+
+// Singleton reports whether each zone has exactly one object of this kind.
+func (k *Kind) Singleton() bool { return k.Naming == "" }
+
+// Segment returns the kind's path segment in the API.
+func (k *Kind) Segment() string { return strings.ReplaceAll(k.Key, "_", "-") }
+
+// Title names an object in messages, as in "pool web".
+func (k *Kind) Title(name string) string {
+	if k.Singleton() {
+		return k.Noun
+	}
+	return k.Noun + " " + name
+}
+
+// ParseName returns the normal form of an object's name in the zone apex.
+func (k *Kind) ParseName(apex zone.Name, name string) (string, error) {
+	switch k.Naming {
+	case ByName:
+		return zone.ParseObjectName(name)
+	case ByHost:
+		host, err := zone.ParseNameIn(apex, name)
+		return host.String(), err
+	case ByPhase:
+		phase, err := zone.ParsePhase(name)
+		return string(phase), err
+	}
+	return SingletonName, nil
+}

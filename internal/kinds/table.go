@@ -1,0 +1,86 @@
+// Package kinds is the table of zone object kinds: everything in a zone except its DNS records.
+// The control plane, the store, the API, GitOps and the CLI all take their names, limits and
+// validation from it. See docs/internals/extending.md for how to add a kind.
+package kinds
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// All returns every kind, in the order of a zone's YAML file.
+func All() []*Kind {
+	return []*Kind{
+		Ruleset.Kind, List.Kind, Pool.Kind, LoadBalancer.Kind, CachePolicy.Kind, TLSHost.Kind,
+		Function.Kind, Settings.Kind,
+	}
+}
+
+// The kinds. They must not be modified.
+var (
+	Ruleset = define(Kind{
+		ID: "ruleset", Noun: "ruleset", Key: "rulesets", Naming: ByPhase, Envelope: "rules",
+	}, Of[[]zone.Rule]{
+		Normalize: normalizeRules,
+		Describe:  func(r []zone.Rule) string { return plural.Count(len(r), "rule") },
+		set:       func(z *zone.Zone, name string, r []zone.Rule) error { return put(&z.Rulesets, zone.Phase(name), r) },
+	})
+
+	List = define(Kind{
+		ID: "list", Noun: "list", Key: "lists", Naming: ByName, MaxBytes: LargeBytes,
+	}, Of[zone.List]{
+		Normalize: ignoreName(zone.List.Normalize),
+		Describe:  func(l zone.List) string { return plural.Count(len(l.Items), "item") },
+		set:       func(z *zone.Zone, name string, l zone.List) error { return put(&z.Lists, name, l) },
+	})
+
+	Pool = define(Kind{
+		ID: "pool", Noun: "pool", Key: "pools", Naming: ByName,
+	}, Of[zone.Pool]{
+		Normalize: ignoreName(zone.Pool.Normalize),
+		Describe:  func(p zone.Pool) string { return plural.Count(len(p.Origins), "origin") },
+		set:       func(z *zone.Zone, name string, p zone.Pool) error { return put(&z.Pools, name, p) },
+	})
+
+	LoadBalancer = define(Kind{
+		ID: "load_balancer", Noun: "load balancer", Key: "load_balancers", Label: "balancers", Naming: ByHost,
+	}, Of[zone.LoadBalancer]{
+		Normalize: ignoreName(zone.LoadBalancer.Normalize),
+		Describe:  func(b zone.LoadBalancer) string { return "pools " + strings.Join(b.Pools, ", ") },
+		set:       func(z *zone.Zone, name string, b zone.LoadBalancer) error { return putHost(&z.LoadBalancers, name, b) },
+	})
+
+	CachePolicy = define(Kind{
+		ID: "cache_policy", Noun: "cache policy", Key: "cache_policy",
+	}, Of[zone.CachePolicy]{
+		Normalize: ignoreName(zone.CachePolicy.Normalize),
+		set:       func(z *zone.Zone, _ string, p zone.CachePolicy) error { z.CachePolicy = p; return nil },
+	})
+
+	TLSHost = define(Kind{
+		ID: "tls_host", Noun: "TLS host", Key: "tls_hosts", Label: "tls hosts", Naming: ByHost,
+	}, Of[zone.TLSHost]{
+		Normalize:  ignoreName(zone.TLSHost.Normalize),
+		CheckWrite: checkTLSUpload,
+		Describe:   func(h zone.TLSHost) string { return fmt.Sprintf("%d bytes of certificates", len(h.Certificate)) },
+		set:        func(z *zone.Zone, name string, h zone.TLSHost) error { return putHost(&z.TLSHosts, name, h) },
+	})
+
+	Function = define(Kind{
+		ID: "function", Noun: "function", Key: "functions", Naming: ByName, MaxBytes: LargeBytes,
+	}, Of[zone.Function]{
+		Normalize: ignoreName(zone.Function.Normalize),
+		Describe:  func(f zone.Function) string { return fmt.Sprintf("%d bytes", len(f.Module)) },
+		set:       func(z *zone.Zone, name string, f zone.Function) error { return put(&z.Functions, name, f) },
+	})
+
+	Settings = define(Kind{
+		ID: "settings", Noun: "settings", Key: "settings",
+	}, Of[zone.Settings]{
+		Normalize: ignoreName(zone.Settings.Normalize),
+		set:       func(z *zone.Zone, _ string, s zone.Settings) error { z.Settings = s; return nil },
+	})
+)

@@ -1,0 +1,85 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+var _ control.SyncStore = (*DB)(nil)
+
+// ReadZone implements control.SyncStore.
+func (db *DB) ReadZone(ctx context.Context, ws string, id zone.ID) (control.ZoneContent, error) {
+	var c control.ZoneContent
+	err := db.read(ctx, func(q querier) (err error) {
+		if c.Revision, err = q.zoneRevision(ctx, ws, id); err != nil {
+			return err
+		}
+		if c.Records, err = q.allRecords(bulk(ctx), id); err != nil {
+			return err
+		}
+		return q.each(bulk(ctx), func(rows *sql.Rows) error {
+			var o control.ObjectRow
+			err := rows.Scan(&o.Kind, &o.Name, &o.Body, &o.Revision)
+			c.Objects = append(c.Objects, o)
+			return err
+		}, `SELECT kind, name, body, revision FROM edge.object WHERE zone_id = $1`, string(id))
+	})
+	if err != nil {
+		return control.ZoneContent{}, fmt.Errorf("read zone %s: %w", id, err)
+	}
+	return c, nil
+}
+
+// ChangeZones implements control.SyncStore.
+func (db *DB) ChangeZones(ctx context.Context, ws string, changes []control.ZoneChange) error {
+	var entries []control.AuditEntry
+	for _, ch := range changes {
+		entries = append(entries, ch.Audit...)
+	}
+	return db.write(ctx, func(q querier) error {
+		for _, ch := range changes {
+			if err := q.changeZone(ctx, ws, ch); err != nil {
+				return fmt.Errorf("change zone %s: %w", ch.Zone.Name, err)
+			}
+		}
+		return nil
+	}, entries...)
+}
+
+func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChange) (err error) {
+	id, revision := ch.Zone.ID, int64(1)
+	if ch.Create {
+		err = q.createZone(ctx, ws, ch.Zone)
+	} else {
+		revision, err = q.editZone(ctx, ws, id, ch.Zone.Revision)
+	}
+	switch {
+	case errors.Is(err, control.ErrExists), errors.Is(err, control.ErrNotFound), errors.Is(err, control.ErrConflict):
+		return &control.ZoneChangedError{Zone: ch.Zone.Name.String()}
+	case err != nil:
+		return err
+	case ch.Delete:
+		return q.deleteZone(ctx, ws, id)
+	}
+	if err := q.changeRecords(ctx, id, ch.Records, revision, nil); err != nil {
+		return err
+	}
+	for _, o := range ch.PutObjects {
+		if err := q.upsertObject(ctx, id, o, revision); err != nil {
+			return err
+		}
+	}
+	for _, o := range ch.DeleteObjects {
+		_, err := q.exec(ctx, `DELETE FROM edge.object WHERE zone_id = $1 AND kind = $2 AND name = $3`,
+			string(id), string(o.Kind), o.Name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
