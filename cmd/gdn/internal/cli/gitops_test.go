@@ -1,14 +1,18 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -16,8 +20,8 @@ import (
 func roundTrip(t interface {
 	Fatalf(string, ...any)
 	Fatal(...any)
-}, dir string, s *zoneState,
-) *zoneState {
+}, dir string, s *gitops.Zone,
+) *gitops.Zone {
 	text, modules, err := formatZone(s)
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +31,7 @@ func roundTrip(t interface {
 			t.Fatal(err)
 		}
 	}
-	if _, err := writeChanged(filepath.Join(dir, zoneFileName(s.name.String())), []byte(text)); err != nil {
+	if _, err := writeChanged(filepath.Join(dir, zoneFileName(s.Name.String())), []byte(text)); err != nil {
 		t.Fatal(err)
 	}
 	got, err := readDirectory(dir)
@@ -45,10 +49,10 @@ func roundTrip(t interface {
 }
 
 func TestFilesHoldEveryKind(t *testing.T) {
-	s := &zoneState{name: zone.MustName("2.0.192.in-addr.arpa"), objects: map[objectKey]object{}}
-	for _, k := range objectKinds() {
+	s := gitops.NewZone(zone.MustName("2.0.192.in-addr.arpa"))
+	for _, k := range kinds.All() {
 		name, body := "one", ""
-		switch k.member {
+		switch k.Key {
 		case "rulesets":
 			name, body = "custom", `[{"description":"a: b # c","expression":"http.path == \"\\u0000\"","action":"block","parameters":{"body":"two\nlines\n"}}]`
 		case "lists":
@@ -58,29 +62,29 @@ func TestFilesHoldEveryKind(t *testing.T) {
 		case "load_balancers":
 			name, body = "www.2.0.192.in-addr.arpa", `{"pools":["one"]}`
 		case "cache_policy":
-			name, body = "", `{"default_ttl":"5m"}`
+			name, body = kinds.SingletonName, `{"default_ttl":"5m"}`
 		case "tls_hosts":
 			name, body = "www.2.0.192.in-addr.arpa", `{"certificate":"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n","sealed_key":"-----BEGIN AGE ENCRYPTED FILE-----\nYWdlLWVuY3J5cHRpb24ub3JnL3YxCg==\n-----END AGE ENCRYPTED FILE-----\n"}`
 		case "functions":
 			body = `{"module":"AGFzbQEAAAA=","environment":{"A":"1"}}`
 		case "settings":
-			name, body = "", `{"trace_sampling":"50.00%"}`
+			name, body = kinds.SingletonName, `{"trace_sampling":"50.00%"}`
 		}
-		normal, err := k.normal(name, []byte(body))
+		normal, err := k.JSON.Normalize(name, []byte(body))
 		if err != nil {
-			t.Fatalf("%s: %v", k.member, err)
+			t.Fatalf("%s: %v", k.Key, err)
 		}
-		s.objects[objectKey{k.member, name}] = object{body: normal}
+		s.Objects[gitops.ObjectKey{Kind: k, Name: name}] = normal
 	}
 	dir := t.TempDir()
 	got := roundTrip(t, dir, s)
-	if z := compareZones(s, got); z != nil {
-		t.Errorf("differs:\n%s", z.text())
+	if z := gitops.Compare(s, got); z != nil {
+		t.Errorf("differs:\n%v", z.Edits)
 	}
-	if z := compareZones(nil, got); len(z.Edits) != len(objectKinds()) {
-		t.Errorf("a new zone with every kind:\n%s", z.text())
+	if z := gitops.Compare(nil, got); len(z.Edits) != len(kinds.All()) {
+		t.Errorf("a new zone with every kind:\n%v", z.Edits)
 	}
-	modules, err := os.ReadDir(filepath.Join(dir, modulesDir))
+	modules, err := os.ReadDir(filepath.Join(dir, "modules"))
 	if err != nil || len(modules) != 1 {
 		t.Errorf("modules: %v, %v", modules, err)
 	}
@@ -90,13 +94,8 @@ func TestFilesHoldEveryRecord(t *testing.T) {
 	apex := zone.MustName("example.com")
 	dir := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {
-		s := &zoneState{name: apex, objects: map[objectKey]object{}}
-		for _, k := range objectKinds() {
-			if k.single {
-				s.objects[objectKey{k.member, ""}] = object{body: []byte(emptyBody)}
-			}
-		}
-		seen := map[recordKey]bool{}
+		s := gitops.NewZone(apex)
+		seen := map[gitops.RecordKey]bool{}
 		for range rapid.IntRange(0, 20).Draw(t, "records") {
 			name := rapid.SampledFrom([]string{"@", "www", "*", "1", "null", "true", "_dmarc", "a.b", "no", "0x1"}).Draw(t, "name")
 			rrtype, content := "TXT", ""
@@ -113,29 +112,26 @@ func TestFilesHoldEveryRecord(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s %s %q: %v", name, rrtype, content, err)
 			}
-			if !seen[keyOf(r)] {
-				seen[keyOf(r)] = true
-				s.records = append(s.records, r)
+			if !seen[gitops.KeyOf(r)] {
+				seen[gitops.KeyOf(r)] = true
+				s.Records = append(s.Records, r)
 			}
 		}
-		sortRecords(s.records, apex)
+		gitops.SortRecords(s.Records, apex)
 		got := roundTrip(t, dir, s)
-		if z := compareZones(s, got); z != nil {
-			t.Fatalf("differs:\n%s", z.text())
+		if z := gitops.Compare(s, got); z != nil {
+			t.Fatalf("differs:\n%v", z.Edits)
 		}
 		// What is sent to the control plane is read there to the same records.
-		text, err := recordText(got)
+		document, err := got.Document(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		file, err := zone.ReadZoneFile(strings.NewReader(string(text)), apex)
-		if err != nil || file.SOA != nil || len(file.Records) != len(s.records) {
-			t.Fatalf("%v, SOA %v, %d records of %d", err, file.SOA, len(file.Records), len(s.records))
-		}
-		for _, r := range file.Records {
-			if !seen[keyOf(r)] {
-				t.Fatalf("%v is none of the records", r)
-			}
+		var server gitops.Reader
+		server.AddJSON("sent", document)
+		zones, problems := server.Zones()
+		if problems != nil || !slices.Equal(zones[0].Records, s.Records) {
+			t.Fatalf("the records differ (%v): %s", problems, document)
 		}
 	})
 }
@@ -154,45 +150,14 @@ func quoteOctets(octets []byte) string {
 	return b.String()
 }
 
-func TestCompareCountsRemovals(t *testing.T) {
-	apex := zone.MustName("example.com")
-	state := func(records ...string) *zoneState {
-		s := &zoneState{name: apex}
-		for _, text := range records {
-			f := strings.Fields(text)
-			r, err := zone.ParseRecord(apex, f[0], f[1], f[2], 0, false)
-			if err != nil {
-				t.Fatal(err)
-			}
-			s.records = append(s.records, r)
-		}
-		return s
+func TestFilesHaveASizeLimit(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "a.yaml")
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, maxZoneYAML+1)); err != nil {
+		t.Fatal(err)
 	}
-	ten := []string{"a A 192.0.2.1", "b A 192.0.2.1", "c A 192.0.2.1", "d A 192.0.2.1", "e A 192.0.2.1", "f A 192.0.2.1", "g A 192.0.2.1", "h A 192.0.2.1", "i A 192.0.2.1", "j A 192.0.2.1"}
-	for _, tt := range []struct {
-		name    string
-		want    *zoneState
-		removed int
-		deletes bool
-		mass    bool
-		changes recordChanges
-	}{
-		{"nothing", state(ten...), 0, false, false, recordChanges{}},
-		{"another address is a change", state(append([]string{"a A 192.0.2.9"}, ten[1:]...)...), 0, false, false, recordChanges{added: 1, removed: 1}},
-		{"another type is a removal", state(append([]string{"a AAAA 2001:db8::1"}, ten[1:]...)...), 1, true, false, recordChanges{added: 1, removed: 1}},
-		{"30 % is not more than 30 %", state(ten[3:]...), 3, true, false, recordChanges{removed: 3}},
-		{"40 % is", state(ten[4:]...), 4, true, true, recordChanges{removed: 4}},
-		{"all", state(), 10, true, true, recordChanges{removed: 10}},
-		{"the zone", nil, 10, true, true, recordChanges{}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			z := compareZones(state(ten...), tt.want)
-			if z == nil {
-				z = &zoneEdits{}
-			}
-			if z.Removed != tt.removed || z.deletes != tt.deletes || z.mass() != tt.mass || z.changes != tt.changes {
-				t.Errorf("removed %d, deletes %v, mass %v, changes %+v", z.Removed, z.deletes, z.mass(), z.changes)
-			}
-		})
+	_, err := readDirectory(dir)
+	if got := problemsOf(err); len(got) != 1 || got[0].Message != path+": larger than the limit of 64 MiB" {
+		t.Errorf("got %v: %v", err, got)
 	}
 }

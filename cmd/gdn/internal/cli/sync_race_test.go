@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -26,37 +27,21 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name string
-		// at is the request before which the other edit is made.
-		at   func(*http.Request) bool
 		edit func(t *testing.T, p plane) error
-		want []string
 	}{
 		{
-			"a record", func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/import") },
+			"a record",
 			func(t *testing.T, p plane) error {
 				_, err := p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "theirs", Type: "TXT", Content: "x"})
 				return err
 			},
-			[]string{"error: example.com: the records were edited concurrently; nothing was changed", "hint: run gdn sync again"},
 		},
 		{
-			"a record after the check",
-			func(r *http.Request) bool {
-				return strings.HasSuffix(r.URL.Path, "/import") && !r.URL.Query().Has("dry_run")
-			},
-			func(t *testing.T, p plane) error {
-				_, err := p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "theirs", Type: "TXT", Content: "x"})
-				return err
-			},
-			[]string{"error: example.com: the zone was edited concurrently", "hint: no earlier zone was changed; gdn sync --dry-run shows the remaining changes"},
-		},
-		{
-			"an object", func(r *http.Request) bool { return r.Method == http.MethodPut },
+			"an object",
 			func(t *testing.T, p plane) error {
 				_, _, err := p.PutList(t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"192.0.2.99"}}, api.WriteOptions{})
 				return err
 			},
-			[]string{"error: example.com: list office: ", "hint: no earlier zone was changed; gdn sync --dry-run shows the remaining changes"},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -80,7 +65,7 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 			var once sync.Once
 			proxy := httputil.NewSingleHostReverseProxy(target)
 			front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if tt.at(r) {
+				if r.URL.Path == "/v1/sync" {
 					once.Do(func() {
 						if err := tt.edit(t, p); err != nil {
 							t.Error(err)
@@ -99,13 +84,13 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 			code := cli.Run(t.Context(), []string{"sync", "-f", dir, "--prune", "--yes-delete"}, cli.Env{
 				Stdout: &out, Stderr: &errs, Environ: []string{"GUARDYN_API_URL=" + front.URL, "GUARDYN_TOKEN=" + p.token},
 			})
-			for _, want := range tt.want {
+			for _, want := range []string{"example.com was edited concurrently; nothing was changed", "hint: run gdn sync again"} {
 				if code != 1 || !strings.Contains(errs.String(), want) {
 					t.Errorf("%d, want %q in:\n%s", code, want, &errs)
 				}
 			}
 			switch tt.name {
-			case "a record", "a record after the check":
+			case "a record":
 				l, err := p.Records(t.Context(), "example.com", api.RecordFilter{}, api.PageOptions{})
 				if err != nil || len(l.Items) != 3 {
 					t.Errorf("%d records, %v; want the two and theirs", len(l.Items), err)
@@ -117,5 +102,32 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestSyncExplainsAMissingRoute(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("zone: a.example\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for hasRole, want := range map[bool]string{true: "hint: upgrade the control plane", false: "this token may not do that"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if hasRole && r.URL.Path == "/v1/zones" {
+				w.Header().Set("Content-Type", "application/json")
+				fmt.Fprint(w, `{"items":[]}`)
+				return
+			}
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, `{"code":"not_found","detail":"There is nothing at this path."}`)
+		}))
+		t.Cleanup(server.Close)
+		var out bytes.Buffer
+		code := cli.Run(t.Context(), []string{"sync", "-f", dir}, cli.Env{
+			Stdout: &out, Stderr: &out, Environ: []string{"GUARDYN_API_URL=" + server.URL},
+		})
+		if code != 1 || !strings.Contains(out.String(), want) {
+			t.Errorf("exit %d, want 1 and %q in:\n%s", code, want, &out)
+		}
 	}
 }
