@@ -69,7 +69,10 @@ func TestGuessAndFlap(t *testing.T) {
 		nodes[1].prober.set(false, "not yet")
 		ro := c.propose(2, testWindow)
 		c.onTrial(ro, nodes...)
-		c.until("its evidence stands", func() bool { return m.agent.Status().Rollout.Converged })
+		c.until("it has completed the soak", func() bool {
+			row, err := c.store.Current(t.Context())
+			return err == nil && row.Seats[0].Ballot.Soaked(testSoak)
+		})
 		nodes[1].prober.set(true, "")
 		c.until("the other's evidence stands", func() bool { return nodes[1].agent.Status().Rollout.Converged })
 		// The evidence of both is there; what comes after it this node does not learn.

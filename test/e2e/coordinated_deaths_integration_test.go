@@ -94,9 +94,7 @@ func (c *cohortFleet) diesBetween(with syscall.Signal) func([]sample) {
 	c.reaches(r, "staging")
 	first := c.coordinator()
 	c.hit(first, with)
-	c.signal(late.process, syscall.SIGCONT)
-	c.f.await(late.name+" answers again", func() error { return httpOK("http://" + late.admin + "/healthz") })
-	late.up()
+	late.resume(c)
 	c.reaches(r, "committed")
 	if at := c.coordinator(); at == first {
 		c.t.Error("the fallen one coordinates")

@@ -9,7 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
 )
 
 // neverConverges: a change adds a pool that the last node alone cannot reach. All take it over, all go back, and no client notices.
@@ -130,20 +133,19 @@ func (c *cohortFleet) cutOff() func([]sample) {
 	n := c.members[1]
 	flaps := c.flaps()
 	flaps[1]++
-	r := c.propose("--confirm-window", "20s", "--soak", "10s")
-	// Evidence lives for half of the soak, and is renewed three times in that time: what holds for most of the soak lasts to its end.
-	c.f.await("everybody has converged for a while", func() error {
-		var converged int
-		if err := c.db.QueryRow(c.t.Context(), `
-			SELECT count(*) FROM barrier.ballot
-			WHERE generation = $1 AND converged_since < clock_timestamp() - interval '8 s'`, r.Generation).Scan(&converged); err != nil {
-			return err
-		}
-		if converged < len(c.members) {
-			return fmt.Errorf("%d have", converged)
-		}
-		return nil
-	})
+	// A confirm needs n's renewal from the end of its soak. Make another member start its soak
+	// later, which leaves time to cut n off between that renewal and the confirm.
+	late := c.members[3]
+	n.stop(c)
+	r := c.propose("--confirm-window", "26s", "--soak", "10s")
+	c.voted(r, 4)
+	late.stop(c)
+	n.resume(c)
+	c.awaitBallots(r, 4, "converged_since < clock_timestamp() - interval '3 s'")
+	late.resume(c)
+	c.awaitBallots(r, 4, "renewed_at >= converged_since + interval '10 s'")
+	// Evidence is valid for half of the soak, so n's last renewal outlasts the remaining 2 s.
+	c.awaitBallots(r, 5, "converged_since < clock_timestamp() - interval '8 s'")
 	n.away.Store(true)
 	n.gate.cut()
 	mend := sync.OnceFunc(n.gate.mend)
@@ -176,4 +178,28 @@ func (c *cohortFleet) flaps() (all []float64) {
 		all = append(all, n.metric(c.t, "guardyn_rollout_flaps_total"))
 	}
 	return all
+}
+
+// awaitBallots waits until at least want ballots of the rollout satisfy an SQL condition.
+func (c *cohortFleet) awaitBallots(r *api.Rollout, want int, condition string) {
+	c.t.Helper()
+	c.f.await("ballots with "+condition, func() error {
+		var got int
+		query := "SELECT count(*) FROM barrier.ballot WHERE generation = $1 AND " + condition
+		if err := c.db.QueryRow(c.t.Context(), query, r.Generation).Scan(&got); err != nil {
+			return err
+		}
+		if got < want {
+			return fmt.Errorf("got %d, want %d", got, want)
+		}
+		return nil
+	})
+}
+
+// resume continues a node that stop suspended.
+func (n *cohortNode) resume(c *cohortFleet) {
+	c.t.Helper()
+	c.signal(n.process, syscall.SIGCONT)
+	c.f.await(n.name+" responds again", func() error { return httpOK("http://" + n.admin + "/healthz") })
+	n.up()
 }
