@@ -26,6 +26,8 @@ type Request struct {
 	Zone string
 	// Errors counts evaluation errors.
 	Errors int
+	// DryRun excludes this request's errors from [Set.Errors].
+	DryRun bool
 
 	seen  expr.Request
 	ready bool

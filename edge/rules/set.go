@@ -214,7 +214,9 @@ func (rule *Rule) matches(r *Request) bool {
 // Failed records an error in the rule's expression or action.
 func (rule *Rule) Failed(r *Request) {
 	r.Errors++
-	rule.errors.Add(1)
+	if !r.DryRun {
+		rule.errors.Add(1)
+	}
 }
 
 var _ expr.Lists = (*lists)(nil)

@@ -1,6 +1,10 @@
 package web
 
-import "net/http"
+import (
+	"net/http"
+	"strconv"
+	"time"
+)
 
 // busy responds with 503 when the node or zone has reached its concurrent request limit.
 func (x *exchange) busy() {
@@ -28,3 +32,20 @@ func (x *exchange) enter() bool {
 }
 
 func (x *exchange) leave() { x.zone.Handling.Add(-1) }
+
+// withinRate enforces the zone's per-node request_rate ceiling. If it is exceeded, withinRate
+// responds with 503 and returns false.
+func (x *exchange) withinRate(now time.Time) bool {
+	wait := x.zone.Requests.Take(x.zone.Rate, now)
+	if wait == 0 {
+		return true
+	}
+	x.w.Header().Set("Retry-After", retryAfter(wait))
+	x.fail(http.StatusServiceUnavailable, "This site gets more requests than its plan allows.")
+	return false
+}
+
+// retryAfter formats wait as a Retry-After value, rounded up to whole seconds (RFC 9110 §10.2.3).
+func retryAfter(wait time.Duration) string {
+	return strconv.FormatInt(int64((wait+time.Second-1)/time.Second), 10)
+}

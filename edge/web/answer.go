@@ -19,12 +19,9 @@ type recorder struct {
 	hsts    string      // Strict-Transport-Security, empty for none
 	// cacheStatus is this node's Cache-Status entry, or nil.
 	cacheStatus []string
-	// sink, if not nil, receives the body instead of the client. sunk counts those bytes.
-	sink   io.Writer
-	sunk   int64
-	status int // 0 before the header is written
-	bytes  int64
-	failed bool // a write to the client failed
+	status      int // 0 before the header is written
+	bytes       int64
+	failed      bool // a write to the client failed
 }
 
 // WriteHeader implements http.ResponseWriter. It adds the node's headers only to the final
@@ -61,11 +58,6 @@ func (w *recorder) addCacheStatus() {
 
 // Write implements io.Writer.
 func (w *recorder) Write(p []byte) (int, error) {
-	if w.sink != nil {
-		n, err := w.sink.Write(p)
-		w.sunk += int64(n)
-		return n, err
-	}
 	if w.status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
@@ -77,14 +69,11 @@ func (w *recorder) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// flush flushes buffered output to the client, unless the body is diverted to a sink.
-func (w *recorder) flush() {
-	if w.sink == nil {
-		w.flushClient()
-	}
-}
+// SetCacheStatus implements proxycache.ResponseWriter.
+func (w *recorder) SetCacheStatus(entry []string) { w.cacheStatus = entry }
 
-func (w *recorder) flushClient() {
+// Flush implements http.Flusher.
+func (w *recorder) Flush() {
 	if f, ok := w.ResponseWriter.(http.Flusher); ok {
 		f.Flush()
 	}
@@ -95,7 +84,7 @@ func (w *recorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // fail responds with the zone's error page for status, falling back to plain text.
 func (x *exchange) fail(status int, text string) {
-	if x.cache.on && x.failing(status) {
+	if x.cache.HandleError(status) {
 		return
 	}
 	if x.zone != nil {

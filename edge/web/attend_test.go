@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -17,7 +18,7 @@ import (
 // say next.
 func TestSlowOriginOfAPipeliningClient(t *testing.T) {
 	o := startOrigin(t, func(w http.ResponseWriter, r *http.Request) {
-		<-time.After(2 * attendAfter)
+		<-time.After(2 * originclient.WatchDelay)
 		fmt.Fprintf(w, "%s %s", r.Method, r.RequestURI)
 	})
 	n := startNode(t)
@@ -45,7 +46,7 @@ func TestSlowOriginOfATunnel(t *testing.T) {
 		if _, err := http.ReadRequest(b); err != nil {
 			return
 		}
-		<-time.After(2 * attendAfter)
+		<-time.After(2 * originclient.WatchDelay)
 		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 		io.CopyN(c, b, 5) //nolint:errcheck // the client tells
 	})))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -25,7 +26,7 @@ func BenchmarkProxy(b *testing.B) {
 	plain := httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite:    func(r *httputil.ProxyRequest) { r.SetURL(target); r.SetXForwarded() },
 		Transport:  &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true},
-		BufferPool: new(bufferPool),
+		BufferPool: new(originclient.BufferPool),
 	})
 	b.Cleanup(plain.Close)
 	n := startNode(b)

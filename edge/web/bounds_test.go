@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -302,7 +303,7 @@ func TestAnswerThatFallsSilent(t *testing.T) {
 				t.Errorf("got %q, %v", raw, err)
 			}
 			n.end()
-			if m := n.Metrics(); m.OriginErrors != 1 || !strings.Contains(log.b.String(), errIdle.Error()) {
+			if m := n.Metrics(); m.OriginErrors != 1 || !strings.Contains(log.b.String(), originclient.ErrIdle.Error()) {
 				t.Errorf("%d errors of origins; logged %s", m.OriginErrors, log.b.String())
 			}
 		})

@@ -11,11 +11,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 )
 
-// maxHeaderBytes limits the headers of HTTP/2 requests (431, with some slack in net/http) and
-// origin responses (502). HTTP/1.1 requests use http1.MaxHead.
+// maxHeaderBytes limits the headers of HTTP/2 requests (431, with some slack in net/http).
+// HTTP/1.1 requests use http1.MaxHead.
 const maxHeaderBytes = 64 << 10
 
 // Config configures a Server. Zero or negative values select the documented defaults.
@@ -134,6 +135,15 @@ func (c Config) withDefaults() Config {
 		c.Now = time.Now
 	}
 	return c
+}
+
+func (c *Config) originConfig() originclient.Config {
+	return originclient.Config{
+		AllowedOrigins: c.AllowedOrigins, Resolver: c.Resolver, RootCAs: c.OriginRoots,
+		DialTimeout: c.DialTimeout, WriteTimeout: c.WriteStall, HeaderTimeout: c.OriginHeaderTimeout,
+		StreamIdleTimeout: c.StreamIdleTimeout, HalfCloseTimeout: c.IdleTimeout, IdleConnTimeout: c.OriginIdleTimeout,
+		MaxIdleConns: c.MaxIdleOriginConns, MaxIdleConnsPerOrigin: c.MaxIdleConnsPerOrigin,
+	}
 }
 
 // stdLogger returns the logger for net/http's own errors, such as handler panics and accept

@@ -3,6 +3,8 @@ package web
 import (
 	"net"
 	"sync"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 )
 
 // connSet limits client connections across all listeners. It tracks them so that shutdown can also
@@ -61,7 +63,7 @@ type clientConn struct {
 	net.Conn
 	set  *connSet
 	once sync.Once
-	pins pinSet
+	pins originclient.PinSet
 }
 
 // NetConn returns the underlying connection.
@@ -83,7 +85,7 @@ func (c *clientConn) Close() error {
 		delete(c.set.conns, c)
 		c.set.mu.Unlock()
 		<-c.set.slots
-		c.pins.close()
+		c.pins.Close()
 	})
 	return err
 }

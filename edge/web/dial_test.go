@@ -18,6 +18,9 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
+	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -47,6 +50,29 @@ func nameserver(t testing.TB, address func(name string) string) *net.Resolver {
 	}}
 }
 
+// callTarget sends a GET request to target, without failover.
+func callTarget(t *testing.T, client *originclient.Client, target *originclient.Target) error {
+	call := client.NewCall(&canceller{request: t.Context(), cache: new(proxycache.Transaction)}, &exchange{target: new(originclient.Target)})
+	defer call.Close()
+	call.Request = originclient.Request{Target: target, Method: http.MethodGet, Path: "/"}
+	return call.Do()
+}
+
+func TestOriginClientHonoursAllowedOrigins(t *testing.T) {
+	o := startOrigin(t)
+	target := originclient.PoolTarget(&zone.Zone{ID: "z"}, &pool.Origin{Address: o.address()}, "h.example", nil)
+	for wantRefused, allowed := range [][]netip.Prefix{loopback, nil} {
+		c := Config{AllowedOrigins: allowed}.withDefaults()
+		client := originclient.New(c.originConfig())
+		defer client.Close()
+		err := callTarget(t, client, &target)
+		_, refused := errors.AsType[*originguard.RefusedError](err)
+		if refused != (wantRefused == 1) || client.Stats().Refused != uint64(wantRefused) || len(o.take()) != 1-wantRefused {
+			t.Errorf("allowed %v: got %v and %d refusals", allowed, err, client.Stats().Refused)
+		}
+	}
+}
+
 func TestGuardJudgesAddressesAtDial(t *testing.T) {
 	resolver := nameserver(t, func(name string) string {
 		return map[string]string{"inside.example.": "127.0.0.1", "cloud.example.": "169.254.169.254"}[name]
@@ -71,19 +97,19 @@ func TestGuardJudgesAddressesAtDial(t *testing.T) {
 		{"a record's mapped content", "", "::ffff:127.0.0.1"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			var refused atomic.Uint64
 			c := Config{Resolver: resolver}.withDefaults()
-			d := newDialer(&c, &refused)
-			target := &target{host: tc.host}
+			client := originclient.New(c.originConfig())
+			defer client.Close()
+			target := originclient.PoolTarget(&zone.Zone{ID: "z"}, &pool.Origin{Address: tc.host}, "h.example", nil)
 			if tc.address != "" {
-				target = recordTarget(&zone.Zone{ID: "z"}, edge.Origin{Addresses: []netip.Addr{netip.MustParseAddr(tc.address)}}, "h.example")
+				target = originclient.RecordTarget(&zone.Zone{ID: "z"}, edge.Origin{Addresses: []netip.Addr{netip.MustParseAddr(tc.address)}}, "h.example", nil)
 			}
-			conn, err := d.dialTarget(t.Context(), target)
+			err := callTarget(t, client, &target)
 			var refusal *originguard.RefusedError
 			if !errors.As(err, &refusal) {
-				t.Fatalf("got %v, %v; want a refusal", conn, err)
+				t.Fatalf("got %v, want a refusal", err)
 			}
-			if refused.Load() == 0 {
+			if client.Stats().Refused == 0 {
 				t.Error("the refusal was not counted")
 			}
 		})

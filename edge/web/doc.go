@@ -32,6 +32,11 @@
 // client gets the partial response and the connection closes before the body is complete. The
 // failure is logged and counted as an origin error.
 //
+// # Structure
+//
+// Three packages under edge/internal do most of the work. decision evaluates the rules, proxycache
+// serves and fills the cache, and originclient sends requests to origins.
+//
 // # Limits
 //
 // [Config] documents the limits. Excess requests get 503, and excess connections wait in the

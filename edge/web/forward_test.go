@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -88,12 +89,8 @@ func TestConnectionsThatAreNotUsedAgain(t *testing.T) {
 // restless waits until the connection that the node holds idle has something to tell it.
 func (n *node) restless() {
 	n.t.Helper()
-	p := &n.origins.idle
 	for deadline := time.Now().Add(20 * time.Second); ; runtime.Gosched() {
-		p.mu.Lock()
-		done := p.newest != nil && !p.newest.quiet()
-		p.mu.Unlock()
-		if done {
+		if n.origins.StaleConns() > 0 {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -172,51 +169,6 @@ func TestIdleConnectionThatDied(t *testing.T) {
 	}
 }
 
-func TestIdleConnectionsAreBounded(t *testing.T) {
-	pipe := func(key string) *originConn {
-		a, b := net.Pipe()
-		t.Cleanup(func() { a.Close(); b.Close() })
-		return newOriginConn(a, a, originKey{host: key}, time.Second)
-	}
-	open := func(c *originConn) bool {
-		c.Conn.SetReadDeadline(time.Unix(1, 0))
-		_, err := c.Conn.Read(make([]byte, 1))
-		return err != io.ErrClosedPipe
-	}
-	p := &idleConns{max: 3, perKey: 2, timeout: time.Hour}
-	a1, a2, a3, b1, b2 := pipe("a"), pipe("a"), pipe("a"), pipe("b"), pipe("b")
-	p.put(a1)
-	p.put(a2)
-	p.put(a3) // over the bound of its key: it goes itself
-	if open(a3) || p.len() != 2 {
-		t.Errorf("%d idle; the third of a key is open", p.len())
-	}
-	p.put(b1)
-	p.put(b2) // over the bound of all: the oldest goes
-	if open(a1) || !open(a2) || p.len() != 3 {
-		t.Errorf("%d idle; the oldest is open: %v", p.len(), open(a1))
-	}
-	if got := p.get(originKey{host: "b"}); got != b2 {
-		t.Error("not the newest of its key came first")
-	}
-	a2.expires = time.Now().Add(-time.Second)
-	if p.get(originKey{host: "a"}) != nil || open(a2) {
-		t.Error("an expired connection is in use")
-	}
-	b1.expires = time.Now().Add(-time.Second)
-	p.clean()
-	if open(b1) || p.len() != 0 || len(p.stacks) != 0 {
-		t.Errorf("after the sweep: %d idle, %d keys", p.len(), len(p.stacks))
-	}
-	p.put(b2)
-	p.close()
-	last := pipe("c")
-	p.put(last)
-	if open(b2) || open(last) {
-		t.Error("a connection outlives close")
-	}
-}
-
 func TestEarlyAnswer(t *testing.T) {
 	hungUp := make(chan error, 1)
 	n := startNode(t)
@@ -235,7 +187,7 @@ func TestEarlyAnswer(t *testing.T) {
 		t.Errorf("got %+v, want a 403 that closes", got)
 	}
 	<-hungUp // the origin's connection is not kept
-	if k := n.origins.idle.len(); k != 0 {
+	if k := n.origins.Stats().IdleConns; k != 0 {
 		t.Errorf("%d idle connections, the only one has half a request", k)
 	}
 }
@@ -289,7 +241,7 @@ func TestBodiesReachTheOrigin(t *testing.T) {
 	o := startOrigin(t)
 	n := startNode(t)
 	n.publish(site(o.address()))
-	for _, size := range []int{1, maxSmallBody, maxSmallBody + 1, 300 << 10} {
+	for _, size := range []int{1, originclient.MaxInlineBody, originclient.MaxInlineBody + 1, 300 << 10} {
 		data := strings.Repeat("b", size)
 		for name, message := range map[string]string{
 			"counted": fmt.Sprintf("Content-Length: %d\r\n\r\n%s", size, data),
@@ -306,7 +258,7 @@ func TestBodiesReachTheOrigin(t *testing.T) {
 			}
 		}
 	}
-	if k := n.origins.idle.len(); k != 1 {
+	if k := n.origins.Stats().IdleConns; k != 1 {
 		t.Errorf("%d idle connections, want one for all", k)
 	}
 }

@@ -2,43 +2,21 @@ package web
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"net/http"
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
-	"github.com/guardyn-edge/guardyn/zone"
 )
-
-// chooseFunction selects the function named by the first matching rule, to run instead of the
-// origin.
-func (x *exchange) chooseFunction(name zone.Phase) bool {
-	for rule := range x.zone.Rules.Matching(name, &x.rule) {
-		if x.common(rule) {
-			return false
-		}
-		if rule.Action == zone.ActionFunction {
-			x.note(rule)
-			if x.function = x.zone.Functions[rule.Parameters.Function]; x.function == nil {
-				// not possible in a valid snapshot
-				x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
-				return true
-			}
-			return false
-		}
-	}
-	return false
-}
 
 // callFunction runs the selected function and sends its response.
 func (x *exchange) callFunction() {
 	if x.body != nil {
-		defer x.body.stop()
+		defer x.body.Stop()
 	}
 	request := x.functionRequest()
-	ctx, attend, release := x.functionContext()
+	ctx, attend, release := x.canceller.functionContext()
 	request.Attend = attend
 	x.called()
 	resp, err := x.function.Call(ctx, request)
@@ -46,7 +24,7 @@ func (x *exchange) callFunction() {
 	if x.trace != nil {
 		x.returned(functionUsage(resp, err), err)
 	}
-	if x.body != nil && !x.body.ended.Load() {
+	if x.body != nil && !x.body.Ended() {
 		x.closeConnection()
 	}
 	if err != nil {
@@ -54,15 +32,10 @@ func (x *exchange) callFunction() {
 		return
 	}
 	defer resp.Close()
-	h := x.w.Header()
-	x.connection = resp.Header["Connection"]
-	hasBody := FunctionAnswer(h, resp)
-	x.cache.whole = true
-	if !x.cache.on || !x.cacheAnswer(resp.Status) {
-		x.begin(resp.Status)
-	}
+	hasBody := FunctionAnswer(x.w.Header(), resp)
+	x.cache.WriteHead(resp.Status, resp.Header["Connection"], true)
 	if hasBody && x.r.Method != http.MethodHead {
-		x.w.Write(resp.Body) //nolint:errcheck // a client that left needs no answer
+		x.cache.Write(resp.Body) //nolint:errcheck // a client that left needs no answer
 	}
 }
 
@@ -100,19 +73,6 @@ func functionUsage(resp *function.Response, err error) function.Usage {
 	}
 }
 
-// functionContext returns a context that is cancelled when the response is no longer needed. Call
-// attend only when the function blocks or runs long, because watching for disconnection costs more
-// than most calls.
-func (x *exchange) functionContext() (ctx context.Context, attend, release func()) {
-	conn := x.w.conn
-	if conn == nil || x.cache.flight != nil {
-		ctx, release = x.context()
-		return ctx, func() {}, release
-	}
-	ctx, release = leaving(x.r.Context(), conn)
-	return ctx, conn.Attend, release
-}
-
 // functionRequest builds a function's input from the normalised request and the headers an origin
 // would receive.
 func (x *exchange) functionRequest() *function.Request {
@@ -121,7 +81,7 @@ func (x *exchange) functionRequest() *function.Request {
 		Client: x.rule.Client, Header: x.r.Header, Length: x.r.ContentLength,
 	}
 	if x.body != nil {
-		r.Body, r.Interrupt = x.body, x.body.interrupt
+		r.Body, r.Interrupt = x.body, x.body.Interrupt
 	}
 	return r
 }
@@ -142,7 +102,7 @@ func (x *exchange) functionFailed(err error) {
 	case function.Left:
 		x.clientLeft()
 	case function.BodyFailed:
-		if !x.bodyFailed(x.body.failure(), x.body.stalled.Load()) {
+		if !x.bodyFailed(x.body.Err(), x.body.Stalled()) {
 			x.clientLeft()
 		}
 		return

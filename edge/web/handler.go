@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -128,28 +129,19 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	}
 	x.rule.Host, x.rule.Path, x.rule.Query = host, path, query
 	x.receive(start)
-	if x.toHTTPS() {
+	if !x.decide() {
 		return
 	}
-	if !x.limitBody(x.zone.MaxBody) {
-		return
+	x.limitBody()
+	if x.findPin(); x.pin != nil && x.decision.Cache.Bypass == "" {
+		x.decision.Cache.Bypass = decision.BypassConnectionAuth
 	}
-	defer x.closeCache()
-	if !x.run(s.phases) {
+	x.initCache()
+	defer x.cache.Close()
+	if !x.cache.Serve() {
 		x.produce()
 	}
-	x.endCache()
-}
-
-// run passes the request through phases and reports whether one sent a response.
-func (x *exchange) run(phases []phase) bool {
-	for i := range phases {
-		p := &phases[i]
-		if p.request != nil && (p.always || x.zone.Rules != nil && !x.skipped[p.name]) && p.request(x, p.name) {
-			return true
-		}
-	}
-	return false
+	x.cache.Finish()
 }
 
 // peerOf returns the remote IP address, or the zero Addr for a non-IP connection.
@@ -183,6 +175,7 @@ func (x *exchange) receive(start time.Time) {
 	cleanRequestHeader(r, trustedPeer)
 	x.rule.Method, x.rule.Scheme, x.rule.Header = r.Method, x.scheme, r.Header
 	x.rule.Client, x.rule.Zone = client, z.Name.String()
+	x.rule.ContentLength, x.rule.NoCache = r.ContentLength, x.server.config.Cache == nil
 	switch {
 	case r.ProtoMajor == 2:
 		x.rule.Version = "2"

@@ -12,21 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-const (
-	zoneHeader    = "X-Guardyn-Zone"
-	versionHeader = "X-Guardyn-Version"
-)
+const versionHeader = "X-Guardyn-Version"
 
 // maxLoops limits how many Guardyn nodes a request may pass through. It allows one site to proxy to
 // another while stopping infinite loops.
 const maxLoops = 4
-
-// loopToken names this platform in CDN-Loop (RFC 8586).
-const loopToken = "guardyn"
 
 // maxChain limits the X-Forwarded-For addresses that are trusted and forwarded.
 const maxChain = 32
@@ -170,17 +165,12 @@ func dropHopByHop(h http.Header) {
 	}
 }
 
-// safe reports whether method is a safe method (RFC 9110 §9.2.1).
-func safe(method string) bool {
-	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
-}
-
-// loops counts the occurrences of loopToken in CDN-Loop.
+// loops counts the occurrences of this platform in CDN-Loop.
 func loops(h http.Header) int {
 	n := 0
 	for _, v := range h["Cdn-Loop"] {
 		for part := range strings.SplitSeq(v, ",") {
-			if id, _, _ := strings.Cut(part, ";"); strings.EqualFold(strings.TrimSpace(id), loopToken) {
+			if id, _, _ := strings.Cut(part, ";"); strings.EqualFold(strings.TrimSpace(id), originclient.LoopToken) {
 				n++
 			}
 		}

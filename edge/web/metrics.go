@@ -18,11 +18,10 @@ import (
 
 // counters holds a server's cumulative counts.
 type counters struct {
-	ruleMatches   atomic.Uint64
-	ruleErrors    atomic.Uint64
-	originErrors  atomic.Uint64
-	originRefused atomic.Uint64
-	shed          atomic.Uint64
+	ruleMatches  atomic.Uint64
+	ruleErrors   atomic.Uint64
+	originErrors atomic.Uint64
+	shed         atomic.Uint64
 
 	handshakes12      atomic.Uint64
 	handshakes13      atomic.Uint64
@@ -62,10 +61,10 @@ type Metrics struct {
 
 // Metrics returns the server's counts.
 func (s *Server) Metrics() Metrics {
-	c := &s.counters
+	c, origins := &s.counters, s.origins.Stats()
 	m := Metrics{
 		RuleMatches: c.ruleMatches.Load(), RuleErrors: c.ruleErrors.Load(),
-		OriginErrors: c.originErrors.Load(), OriginRefused: c.originRefused.Load(),
+		OriginErrors: c.originErrors.Load(), OriginRefused: origins.Refused,
 		Shed: c.shed.Load(), InFlight: len(s.requests), Connections: s.conns.len(),
 		HandshakesTLS12: c.handshakes12.Load(), HandshakesTLS13: c.handshakes13.Load(), HandshakesResumed: c.resumed.Load(),
 		UnknownNames: c.unknownNames.Load(), HandshakeTimeouts: c.handshakeTimeouts.Load(), HandshakeFailures: c.handshakeFailures.Load(),
@@ -74,7 +73,7 @@ func (s *Server) Metrics() Metrics {
 	for i := range m.Requests {
 		m.Requests[i] = m.RequestSeconds[i].Count
 	}
-	m.OriginConnect = s.origins.connects.Values()
+	m.OriginConnect = origins.Connect
 	return m
 }
 
@@ -141,11 +140,11 @@ func (s *Server) finish(x *exchange, start time.Time) {
 	if x.zone != nil {
 		attrs = append(attrs, slog.String("zone", x.zone.Config.Name.String()), slog.Uint64("version", x.view.Version()))
 	}
-	if x.cache.outcome != "" {
-		attrs = append(attrs, slog.String("cache", x.cache.outcome))
+	if x.cache.Outcome() != "" {
+		attrs = append(attrs, slog.String("cache", x.cache.Outcome()))
 	}
-	if x.target != nil && x.target.origin != nil && x.result.Status != 0 {
-		attrs = append(attrs, slog.String("origin", x.target.origin.Pool+"/"+x.target.origin.Name))
+	if x.target != nil && x.target.Origin != nil && x.result.Status != 0 {
+		attrs = append(attrs, slog.String("origin", x.target.Origin.Pool+"/"+x.target.Origin.Name))
 	}
 	if len(x.logged) > 0 {
 		attrs = append(attrs, slog.Any("rules", x.logged))

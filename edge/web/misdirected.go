@@ -3,12 +3,7 @@ package web
 import (
 	"net/http"
 	"strings"
-
-	"github.com/guardyn-edge/guardyn/zone"
 )
-
-// challengePath is the prefix for ACME HTTP-01 challenges, which use plain HTTP (RFC 8555 §8.3).
-const challengePath = "/.well-known/acme-challenge/"
 
 // overTLS checks a TLS request against its view, which may be newer than the handshake's. The host
 // must share its zone and certificate with the SNI name (RFC 9110 §15.5.20, RFC 9113 §9.1.1), and
@@ -38,28 +33,4 @@ func (x *exchange) overTLS(host string) bool {
 func (x *exchange) misdirected() {
 	x.w.Header().Set("Connection", "close")
 	x.fail(http.StatusMisdirectedRequest, "This host is not served on this connection.")
-}
-
-// toHTTPS redirects a plain HTTP request if the zone requires HTTPS, and reports whether it did. It
-// uses the default port, because the node does not know its public one.
-func (x *exchange) toHTTPS() bool {
-	status, location := ToHTTPS(&x.zone.Config.Settings, x.scheme, x.rule.Host, x.rule.Path, x.rule.Query)
-	if status == 0 {
-		return false
-	}
-	x.redirected(status, location)
-	return true
-}
-
-// ToHTTPS returns the status and location of the always_https redirect, which precedes rule
-// evaluation. status is 0 if no redirect applies.
-func ToHTTPS(s *zone.Settings, scheme, host, path, query string) (status int, location string) {
-	if !s.AlwaysHTTPS || scheme == "https" || strings.HasPrefix(path, challengePath) {
-		return 0, ""
-	}
-	location = "https://" + host + path
-	if query != "" {
-		location += "?" + query
-	}
-	return http.StatusPermanentRedirect, location
 }

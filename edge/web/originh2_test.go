@@ -112,8 +112,8 @@ func TestCallsOverHTTP2(t *testing.T) {
 				}
 				res.Body.Close()
 			}
-			if n.origins.http2.n != 1 {
-				t.Errorf("%d connections, want one for both calls", n.origins.http2.n)
+			if n.origins.Stats().HTTP2Conns != 1 {
+				t.Errorf("%d connections, want one for both calls", n.origins.Stats().HTTP2Conns)
 			}
 		})
 	}

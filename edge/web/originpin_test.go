@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -110,7 +111,7 @@ func TestAuthenticatedConnectionsArePinned(t *testing.T) {
 			waitFor(t, "the pinned connections to close with their clients", func() bool {
 				clients[alice].CloseIdleConnections()
 				clients[bob].CloseIdleConnections()
-				return n.origins.idle.len() == shared
+				return n.origins.Stats().IdleConns == shared
 			})
 		})
 	}
@@ -123,13 +124,13 @@ func TestOldestPinIsEvicted(t *testing.T) {
 	send := func(host int, header string) {
 		fmt.Fprintf(&requests, "GET / HTTP/1.1\r\nHost: h%d.wild.example.com\r\n%s\r\n\r\n", host, header)
 	}
-	for host := range maxPins + 1 {
+	for host := range originclient.MaxPins + 1 {
 		send(host, "Authorization: NTLM hello")
 		send(host, "Authorization: NTLM alice")
 	}
 	send(1, "Accept: */*")
 	send(0, "Connection: close")
-	got := n.exchangeRaw(requests.String())[2*(maxPins+1):]
+	got := n.exchangeRaw(requests.String())[2*(originclient.MaxPins+1):]
 	if got[0].body != "alice" || got[1].status != http.StatusUnauthorized {
 		t.Errorf("got %+v, want only the first host logged out", got)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -181,7 +182,7 @@ func TestSlowBodyOverAReusedConnection(t *testing.T) {
 	o.take()
 	c := n.dial()
 	io.WriteString(c, "POST / HTTP/1.1\r\nHost: www.example.com\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n")
-	pause := time.NewTimer(10 * attendAfter)
+	pause := time.NewTimer(10 * originclient.WatchDelay)
 	defer pause.Stop()
 	<-pause.C
 	io.WriteString(c, "1\r\nb\r\n0\r\n\r\n")

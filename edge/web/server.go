@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Server proxies HTTP/1.1 and, over TLS, HTTP/2. Client and origin connections persist across
@@ -21,14 +22,13 @@ type Server struct {
 	config    Config
 	http1     *http1.Server
 	http2     *http.Server // over TLS
-	origins   *origins
-	buffers   bufferPool
+	origins   *originclient.Client
+	cache     proxycache.Config
 	exchanges sync.Pool // of *exchange
 	meters    meterShares
 	conns     *connSet
 	plain     *listener
-	secure    *tlsListener // nil without Config.TLSAddr
-	phases    []phase
+	secure    *tlsListener       // nil without Config.TLSAddr
 	limits    *ratelimit.Limiter // persists across configuration changes
 	requests  chan struct{}      // semaphore for in-flight requests
 	drained   sync.Once
@@ -36,12 +36,10 @@ type Server struct {
 	// life is cancelled when the shutdown grace period ends.
 	life    context.Context
 	endLife context.CancelFunc
-	// behindCache lists the phases after the cache phase. fetches limits background fetches, and
-	// fetching tracks them.
-	behindCache []phase
-	fetches     chan struct{}
-	fetching    sync.WaitGroup
-	counters    counters
+	// fetches limits background fetches, and fetching tracks them.
+	fetches  chan struct{}
+	fetching sync.WaitGroup
+	counters counters
 }
 
 // lingerTime limits the time spent discarding an unread request body after the response.
@@ -52,16 +50,11 @@ func NewServer(c Config) *Server {
 	s := &Server{config: c.withDefaults()}
 	s.requests = make(chan struct{}, s.config.MaxRequests)
 	s.conns = newConnSet(s.config.MaxConnections)
-	s.phases = phaseTable(zone.Phases())
-	for i := range s.phases {
-		if s.phases[i].name == zone.PhaseCache {
-			s.behindCache = s.phases[i+1:]
-		}
-	}
 	s.life, s.endLife = context.WithCancel(context.Background())
 	s.fetches = make(chan struct{}, maxFetches)
 	s.limits = ratelimit.New(0, s.config.Now())
-	s.origins = newOrigins(&s.config, newDialer(&s.config, &s.counters.originRefused))
+	s.origins = originclient.New(s.config.originConfig())
+	s.cache = proxycache.Config{Store: s.config.Cache, Wait: s.config.CacheWait, View: s.config.View, Now: s.config.Now}
 	logger := s.config.stdLogger()
 	s.http1 = http1.NewServer(context.Background(), http1.Config{
 		Handler:       func(w *http1.Response, r *http.Request) { s.serve(w, r, w.Conn()) },
@@ -218,24 +211,6 @@ func (s *Server) drain() {
 			s.requests <- struct{}{}
 		}
 		s.fetching.Wait()
-		s.origins.close()
+		s.origins.Close()
 	})
-}
-
-// bufferPool pools the buffers used to copy bodies.
-type bufferPool struct{ pool sync.Pool }
-
-const bufferSize = 32 << 10
-
-func (p *bufferPool) Get() []byte {
-	if b, ok := p.pool.Get().(*[bufferSize]byte); ok {
-		return b[:]
-	}
-	return new([bufferSize]byte)[:]
-}
-
-func (p *bufferPool) Put(b []byte) {
-	if len(b) == bufferSize {
-		p.pool.Put((*[bufferSize]byte)(b))
-	}
 }

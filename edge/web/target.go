@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -15,8 +16,8 @@ import (
 func (x *exchange) chooseTarget() bool {
 	z, host := x.zone, x.rule.Host
 	client := x.client()
-	o := z.Pools.PickPool(x.pool, client)
-	if x.pool != "" && o == nil {
+	o := z.Pools.PickPool(x.decision.Pool, client)
+	if x.decision.Pool != "" && o == nil {
 		x.fail(http.StatusServiceUnavailable, "The site has no server for this request.")
 		return false
 	}
@@ -37,17 +38,18 @@ func (x *exchange) chooseTarget() bool {
 	}
 	if o != nil {
 		if x.pin != nil {
-			o = x.pin.stickTo(o)
+			o = x.pin.Prefer(o)
 		}
-		x.target = x.poolTarget(o)
+		x.to = originclient.PoolTarget(z.Config, o, host, x.pin)
+		x.target = &x.to
 		return true
 	}
 	if !proxied {
 		x.fail(http.StatusNotFound, "No site is served at this host.")
 		return false
 	}
-	x.target = recordTarget(z.Config, record, host)
-	x.target.key.pin = x.pin
+	x.to = originclient.RecordTarget(z.Config, record, host, x.pin)
+	x.target = &x.to
 	return true
 }
 
@@ -91,25 +93,24 @@ func (x *exchange) stick(s *pool.Sticky, o *pool.Origin) {
 	}
 }
 
-// next fails over to another origin after the connection error err, when nothing has been sent yet.
-// It returns false if no origin or retry remains.
-func (x *exchange) next(err error) bool {
-	failed := x.target.origin
+// Failover implements originclient.Hooks. It returns nil if no origin or retry remains.
+func (x *exchange) Failover(err error) *originclient.Target {
+	failed := x.target.Origin
 	if failed == nil {
-		return false
+		return nil
 	}
 	x.tried = append(x.tried, failed)
 	o := x.zone.Pools.Next(x.balanced, x.client(), x.tried)
 	if o == nil {
-		return false
+		return nil
 	}
-	if x.pool == "" {
+	if x.decision.Pool == "" {
 		x.stick(x.zone.Pools.Balancer(x.balanced).Sticky(), o)
 	}
 	failed.End(pool.Result{Err: err, Latency: time.Since(x.sent)})
 	x.tryFailed(err)
 	o.Begin()
-	x.sent, x.target = time.Now(), x.poolTarget(o)
+	x.sent, x.to = time.Now(), originclient.PoolTarget(x.zone.Config, o, x.rule.Host, x.pin)
 	x.try()
-	return true
+	return x.target
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -192,8 +193,8 @@ func (x *exchange) try() {
 	}
 	s := Span{ID: newSpanID(), Parent: t.Spans[0].ID, Kind: SpanClient, Start: now}
 	s.Name, s.Attributes = describeMethod(x.r.Method, make([]slog.Attr, 0, 12))
-	s.Attributes = append(x.target.describe(s.Attributes),
-		slog.String("url.full", x.target.urlScheme()+"://"+x.target.hostHeader+x.rule.Path))
+	s.Attributes = append(describeTarget(x.target, s.Attributes),
+		slog.String("url.full", x.target.URLScheme()+"://"+x.target.HostHeader+x.rule.Path))
 	if n := len(t.Spans) - 1; n > 0 {
 		s.Attributes = append(s.Attributes, slog.Int("http.request.resend_count", n))
 	}
@@ -227,26 +228,22 @@ func (x *exchange) returned(used function.Usage, err error) {
 	t.endTry(x.server.config.Now())
 }
 
-// describe appends the span attributes that identify t.
-func (t *target) describe(attributes []slog.Attr) []slog.Attr {
-	address := t.host
-	if address == "" && len(t.addresses) > 0 {
-		address = t.addresses[0].String()
-	}
-	if host, port, err := net.SplitHostPort(address); err == nil {
+// describeTarget appends the span attributes that identify t.
+func describeTarget(t *originclient.Target, attributes []slog.Attr) []slog.Attr {
+	if host, port, err := net.SplitHostPort(t.Address()); err == nil {
 		attributes = append(attributes, slog.String("server.address", host))
 		if n, err := strconv.Atoi(port); err == nil {
 			attributes = append(attributes, slog.Int("server.port", n))
 		}
 	}
-	if t.origin != nil {
-		attributes = append(attributes, slog.String("guardyn.pool", t.origin.Pool), slog.String("guardyn.origin", t.origin.Name))
+	if t.Origin != nil {
+		attributes = append(attributes, slog.String("guardyn.pool", t.Origin.Pool), slog.String("guardyn.origin", t.Origin.Name))
 	}
 	return attributes
 }
 
-// tryConnected records the connection used by the current attempt.
-func (x *exchange) tryConnected(remote net.Addr, version string, reused bool) {
+// Connected implements originclient.Hooks. It records the connection used by the current attempt.
+func (x *exchange) Connected(remote net.Addr, version string, reused bool) {
 	if x.trace == nil {
 		return
 	}
@@ -283,7 +280,7 @@ func (x *exchange) tryFailed(err error) {
 	switch {
 	case errors.As(err, &call):
 		kind = call.Kind.String()
-	case timedOut(err):
+	case originclient.IsTimeout(err):
 		kind = "timeout"
 	case errors.Is(err, errBrokenOff):
 		kind = "broken_off"
@@ -314,11 +311,11 @@ func (x *exchange) endTrace(end time.Time) {
 	if len(t.rules) > 0 {
 		t.attribute(slog.Any("guardyn.rules", t.rules))
 	}
-	if x.cache.outcome != "" {
-		t.attribute(slog.String("guardyn.cache", x.cache.outcome))
+	if x.cache.Outcome() != "" {
+		t.attribute(slog.String("guardyn.cache", x.cache.Outcome()))
 	}
-	if tg := x.target; tg != nil && tg.origin != nil {
-		t.attribute(slog.String("guardyn.pool", tg.origin.Pool), slog.String("guardyn.origin", tg.origin.Name))
+	if tg := x.target; tg != nil && tg.Origin != nil {
+		t.attribute(slog.String("guardyn.pool", tg.Origin.Pool), slog.String("guardyn.origin", tg.Origin.Name))
 	}
 	server := &t.Spans[0]
 	server.End = end

@@ -15,6 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -211,7 +212,7 @@ func TestUntracedDoesNotAllocate(t *testing.T) {
 		{"a malformed one came", http.Header{"Traceparent": {strings.ToUpper(someFrom)}, "Tracestate": {"a=1"}}},
 	} {
 		z := &edge.Zone{Config: &zone.Zone{Settings: zone.Settings{TraceSampling: share(0)}}}
-		x := &exchange{server: NewServer(Config{Trace: func(*Trace) {}}), zone: z, r: &http.Request{}, target: new(target)}
+		x := &exchange{server: NewServer(Config{Trace: func(*Trace) {}}), zone: z, r: &http.Request{}, target: new(originclient.Target)}
 		now := time.Now()
 		if n := testing.AllocsPerRun(1000, func() {
 			x.r.Header = row.h
@@ -365,7 +366,7 @@ func TestTraceIsBounded(t *testing.T) {
 	if s := r.Spans[0]; len(s.Attributes) != maxAttributes || len(s.Events) != maxEvents {
 		t.Errorf("%d attributes, %d events", len(s.Attributes), len(s.Events))
 	}
-	x := &exchange{trace: r, target: new(target), r: &http.Request{Header: http.Header{}}, server: NewServer(Config{})}
+	x := &exchange{trace: r, target: new(originclient.Target), r: &http.Request{Header: http.Header{}}, server: NewServer(Config{})}
 	for range 100 {
 		x.try()
 	}

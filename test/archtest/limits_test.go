@@ -72,15 +72,15 @@ var inOrder = []struct {
 	{"Request body write idle timeout", limit{"edge/web .WriteStall", "t", "edge/web TestOriginThatTakesNothing"}},
 	{"Idle timeout for responses, bidirectional streams and WebSockets", limit{"edge/web .StreamIdleTimeout", "t", "edge/web TestAnswerThatFallsSilent TestStreamsOfBothDirections TestTunnelIdle"}},
 	{"Idle timeout for half-closed WebSockets", limit{"edge/web .IdleTimeout", "t", "edge/web TestTunnelOfWhichOneSideIsSilentEnds"}},
-	{"Response header size", limit{"edge/web maxHeaderBytes", "b", "edge/web TestMalformedAnswers"}},
-	{"Informational (1xx) responses", limit{"edge/web maxInterim", "n", "edge/web TestMalformedAnswers"}},
-	{"NTLM or Negotiate logins per client connection", limit{"edge/web maxPins", "n", "edge/web TestOldestPinIsEvicted"}},
+	{"Response header size", limit{"edge/internal/originclient maxHeaderBytes", "b", "edge/web TestMalformedAnswers"}},
+	{"Informational (1xx) responses", limit{"edge/internal/originclient MaxInterim", "n", "edge/web TestMalformedAnswers"}},
+	{"NTLM or Negotiate logins per client connection", limit{"edge/internal/originclient MaxPins", "n", "edge/web TestOldestPinIsEvicted"}},
 	{"Proxied CNAMEs followed within a zone", limit{"edge/web maxAliases", "n", "edge/web TestProxiedCNAMEUsesOriginOfProxiedTarget"}},
 	{"Response header count", limit{"edge/http1 MaxFields", "n", "edge/web TestMalformedAnswers TestAnswersOfManyFields"}},
-	{"Response trailer size", limit{"edge/web maxHeaderBytes", "b", "edge/web TestTrailersAreBounded"}},
-	{"Idle origin connections per HTTP version", limit{"edge/web .MaxIdleOriginConns", "n", "edge/web TestIdleConnectionsAreBounded"}},
-	{"Idle connections per origin and zone", limit{"edge/web .MaxIdleConnsPerOrigin", "n", "edge/web TestIdleConnectionsAreBounded"}},
-	{"Idle origin connection timeout", limit{"edge/web .OriginIdleTimeout", "t", "edge/web TestIdleConnectionsAreBounded"}},
+	{"Response trailer size", limit{"edge/internal/originclient maxHeaderBytes", "b", "edge/web TestTrailersAreBounded"}},
+	{"Idle origin connections per HTTP version", limit{"edge/web .MaxIdleOriginConns", "n", "edge/internal/originclient TestIdleConnectionsAreBounded"}},
+	{"Idle connections per origin and zone", limit{"edge/web .MaxIdleConnsPerOrigin", "n", "edge/internal/originclient TestIdleConnectionsAreBounded"}},
+	{"Idle origin connection timeout", limit{"edge/web .OriginIdleTimeout", "t", "edge/internal/originclient TestIdleConnectionsAreBounded"}},
 	{"Concurrent health checks", limit{"edge/health DefaultWorkers", "n", "edge/health TestWorkers"}},
 	{"Health check response header size", limit{"edge/health maxHead", "b", "edge/health TestClient"}},
 	{"Health check response body size", limit{"edge/health maxBody", "b", "edge/health TestClient"}},
@@ -235,7 +235,10 @@ var elsewhere = map[string]string{
 	"edge/dns":   "maxPointer",       // of the format
 	"edge/rrset": "MaxName maxLabel", // of the format
 	"edge/probe": "maxDetail",        // of one report
-	"edge/web":   "maxFetches maxRefused maxRounds maxSmallBody maxSweep maxTold",
+	"edge/web":   "maxFetches maxHeaderBytes maxTold",
+
+	"edge/internal/originclient": "MaxInlineBody maxSweep",
+	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }
 
 // ownPages are rooms of the edge whose bounds are on a page of their own, docs/guide/cache.md and docs/guide/functions.md.
@@ -268,6 +271,13 @@ func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
 		if i, err := os.Stat(d); err == nil && i.IsDir() {
 			all = append(all, "edge/"+filepath.Base(d))
 		}
+	}
+	inner, err := os.ReadDir(filepath.Join(top(t), "edge", "internal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range inner {
+		all = append(all, "edge/internal/"+d.Name())
 	}
 	for _, dir := range all {
 		for _, name := range s.bounds(dir) {

@@ -1,4 +1,4 @@
-package web
+package originclient
 
 import (
 	"bytes"
@@ -15,49 +15,49 @@ type bodyState uint8
 const (
 	bodyEnded bodyState = iota
 	bodyCounted
-	bodyToTheEnd // delimited by connection close
+	bodyUntilClose // delimited by connection close
 	bodyChunkSize
 	bodyChunk
 	bodyChunkEnd
 	bodyTrailer
 )
 
-// originBody reads an HTTP/1.1 response body with strict framing checks (RFC 9112 §6, §7.1).
-type originBody struct {
+// bodyReader reads an HTTP/1.1 response body with strict framing checks (RFC 9112 §6, §7.1).
+type bodyReader struct {
 	from io.Reader
 	// buf is the read buffer, and in is its unconsumed data.
 	buf, in []byte
 	state   bodyState
 	left    int64 // bytes remaining in the body or chunk
 	// trailer holds the trailers that followed the last chunk.
-	trailer []field
-	// waits, if not nil, is called before a read that may block.
-	waits func()
+	trailer []Field
+	// unflushed, if not nil, is flushed once before the next read that may block.
+	unflushed BodyWriter
 }
 
 // begin determines the body framing from h and the request method. in is the part of buf already
 // read past the headers.
-func (b *originBody) begin(from io.Reader, h *answerHead, method string, buf, in []byte) {
-	*b = originBody{from: from, buf: buf, in: in}
+func (b *bodyReader) begin(from io.Reader, h *Head, method string, buf, in []byte) {
+	*b = bodyReader{from: from, buf: buf, in: in}
 	switch {
-	case method == http.MethodHead || h.status == http.StatusNoContent || h.status == http.StatusNotModified || h.length == 0:
-	case h.chunked:
+	case method == http.MethodHead || h.Status == http.StatusNoContent || h.Status == http.StatusNotModified || h.Length == 0:
+	case h.Chunked:
 		b.state = bodyChunkSize
-	case h.length > 0:
-		b.state, b.left = bodyCounted, h.length
+	case h.Length > 0:
+		b.state, b.left = bodyCounted, h.Length
 	default:
-		b.state = bodyToTheEnd
+		b.state = bodyUntilClose
 	}
 }
 
 // next returns the next piece of the body, valid until the following call. It returns io.EOF at the
 // end, or another error if the body is truncated or malformed.
-func (b *originBody) next() ([]byte, error) {
+func (b *bodyReader) next() ([]byte, error) {
 	for {
 		switch b.state {
 		case bodyEnded:
 			return nil, io.EOF
-		case bodyToTheEnd:
+		case bodyUntilClose:
 			if len(b.in) == 0 {
 				if err := b.fill(); err == io.EOF {
 					b.state = bodyEnded
@@ -72,7 +72,7 @@ func (b *originBody) next() ([]byte, error) {
 		case bodyCounted, bodyChunk:
 			if len(b.in) == 0 {
 				if err := b.fill(); err != nil {
-					return nil, brokenOff(err)
+					return nil, unexpectedEOF(err)
 				}
 			}
 			n := min(b.left, int64(len(b.in)))
@@ -95,7 +95,7 @@ func (b *originBody) next() ([]byte, error) {
 }
 
 // framing reads a chunk terminator, chunk-size line or trailer section.
-func (b *originBody) framing() error {
+func (b *bodyReader) framing() error {
 	switch b.state {
 	case bodyChunkEnd:
 		line, err := b.line(2)
@@ -148,7 +148,7 @@ func (b *originBody) framing() error {
 var errChunk = errors.New("malformed chunk in the origin response")
 
 // line consumes a line of at most limit bytes, including CRLF, and returns it without the CRLF.
-func (b *originBody) line(limit int) ([]byte, error) {
+func (b *bodyReader) line(limit int) ([]byte, error) {
 	line, err := b.lineAfter(0, limit)
 	if err == nil {
 		b.in = b.in[len(line)+2:]
@@ -157,7 +157,7 @@ func (b *originBody) line(limit int) ([]byte, error) {
 }
 
 // lineAfter returns the line at offset in b.in without consuming it.
-func (b *originBody) lineAfter(offset, limit int) ([]byte, error) {
+func (b *bodyReader) lineAfter(offset, limit int) ([]byte, error) {
 	at := offset
 	for {
 		if i := bytes.IndexByte(b.in[at:], '\n'); i >= 0 {
@@ -175,15 +175,16 @@ func (b *originBody) lineAfter(offset, limit int) ([]byte, error) {
 			return nil, errChunk
 		}
 		if err := b.fill(); err != nil {
-			return nil, brokenOff(err)
+			return nil, unexpectedEOF(err)
 		}
 	}
 }
 
 // fill moves unconsumed data to the front of the buffer, growing it if full, and reads more.
-func (b *originBody) fill() error {
-	if b.waits != nil {
-		b.waits()
+func (b *bodyReader) fill() error {
+	if b.unflushed != nil {
+		b.unflushed.Flush()
+		b.unflushed = nil
 	}
 	if len(b.in) == len(b.buf) {
 		b.buf = make([]byte, max(2*len(b.buf), 4<<10)) // only for trailers, whose size is limited
@@ -202,8 +203,8 @@ func (b *originBody) fill() error {
 	}
 }
 
-// brokenOff converts io.EOF to an unexpected EOF error and returns other errors unchanged.
-func brokenOff(err error) error {
+// unexpectedEOF converts io.EOF to an unexpected EOF error and returns other errors unchanged.
+func unexpectedEOF(err error) error {
 	if err == io.EOF {
 		return fmt.Errorf("the connection ended: %w", io.ErrUnexpectedEOF)
 	}

@@ -1,4 +1,4 @@
-package web
+package originclient
 
 import (
 	"net"
@@ -21,8 +21,8 @@ func newIdleClock(timeout time.Duration) *idleClock {
 	return c
 }
 
-// errIdle reports that a stream exceeded its idle timeout.
-var errIdle error = idleTimeout{}
+// ErrIdle reports that a stream exceeded its idle timeout.
+var ErrIdle error = idleTimeout{}
 
 type idleTimeout struct{}
 
@@ -50,11 +50,11 @@ func (c *idleClock) read(conn net.Conn, until *time.Time, p []byte) (int, error)
 			c.touch(time.Now())
 			return n, err
 		}
-		if err == nil || !timedOut(err) {
+		if err == nil || !IsTimeout(err) {
 			return n, err
 		}
 		if !time.Now().Before(c.end()) {
-			return 0, errIdle
+			return 0, ErrIdle
 		}
 	}
 }

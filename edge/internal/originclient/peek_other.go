@@ -1,6 +1,6 @@
 //go:build !unix
 
-package web
+package originclient
 
 // peek assumes that the connection is open. A closed one is detected on use.
-func (c *originConn) peek(uintptr) { c.calm = true }
+func (c *conn) peek(uintptr) { c.alive = true }

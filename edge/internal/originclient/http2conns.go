@@ -1,10 +1,11 @@
-//lint:file-ignore SA1019 it names net/http, whose client keeps connections by address and not by zone as a node must.
+//lint:file-ignore SA1019 net/http's replacement pools connections by address, not by zone.
 
-package web
+package originclient
 
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -18,9 +19,9 @@ type http2Conns struct {
 
 	mu      sync.Mutex
 	closed  bool
-	n       int
-	conns   map[originKey][]*http2.ClientConn
-	opening map[originKey]chan struct{} // closed when the pending dial completes
+	n       atomic.Int64 // atomic so that Stats never waits for mu
+	conns   map[connKey][]*http2.ClientConn
+	opening map[connKey]chan struct{} // closed when the pending dial completes
 }
 
 // Ping settings for detecting dead origin connections.
@@ -31,18 +32,18 @@ const (
 
 func newHTTP2Conns(c *Config) *http2Conns {
 	return &http2Conns{
-		max: c.MaxIdleOriginConns,
+		max: c.MaxIdleConns,
 		transport: &http2.Transport{
-			AllowHTTP: true, DisableCompression: true, IdleConnTimeout: c.OriginIdleTimeout, MaxHeaderListSize: maxHeaderBytes,
-			ReadIdleTimeout: http2PingAfter, PingTimeout: http2PingTimeout, WriteByteTimeout: c.WriteStall,
+			AllowHTTP: true, DisableCompression: true, IdleConnTimeout: c.IdleConnTimeout, MaxHeaderListSize: maxHeaderBytes,
+			ReadIdleTimeout: http2PingAfter, PingTimeout: http2PingTimeout, WriteByteTimeout: c.WriteTimeout,
 		},
-		conns: make(map[originKey][]*http2.ClientConn), opening: make(map[originKey]chan struct{}),
+		conns: make(map[connKey][]*http2.ClientConn), opening: make(map[connKey]chan struct{}),
 	}
 }
 
 // conn returns a connection to t with a stream reserved. If the origin negotiates HTTP/1.1, it
 // returns plain instead. reused reports whether the connection already existed.
-func (p *http2Conns) conn(ctx context.Context, o *origins, t *target) (cc *http2.ClientConn, plain *originConn, reused bool, err error) {
+func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target) (cc *http2.ClientConn, plain *conn, reused bool, err error) {
 	for {
 		cc, wait := p.reserve(t.key)
 		if cc != nil {
@@ -62,7 +63,7 @@ func (p *http2Conns) conn(ctx context.Context, o *origins, t *target) (cc *http2
 
 // reserve reserves a stream on an existing connection, or returns a channel for a pending dial. If
 // both results are nil, the caller must call open.
-func (p *http2Conns) reserve(key originKey) (*http2.ClientConn, <-chan struct{}) {
+func (p *http2Conns) reserve(key connKey) (*http2.ClientConn, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := p.conns[key]
@@ -73,7 +74,7 @@ func (p *http2Conns) reserve(key originKey) (*http2.ClientConn, <-chan struct{})
 		if s := all[i].State(); s.Closed || s.Closing {
 			all[i] = all[len(all)-1]
 			all = all[:len(all)-1]
-			p.n--
+			p.n.Add(-1)
 			p.keep(key, all)
 			continue
 		}
@@ -86,7 +87,7 @@ func (p *http2Conns) reserve(key originKey) (*http2.ClientConn, <-chan struct{})
 	return nil, nil
 }
 
-func (p *http2Conns) keep(key originKey, all []*http2.ClientConn) {
+func (p *http2Conns) keep(key connKey, all []*http2.ClientConn) {
 	if len(all) == 0 {
 		delete(p.conns, key)
 		return
@@ -95,7 +96,7 @@ func (p *http2Conns) keep(key originKey, all []*http2.ClientConn) {
 }
 
 // open dials t and then wakes the requests waiting for the connection.
-func (p *http2Conns) open(ctx context.Context, o *origins, t *target) (cc *http2.ClientConn, plain *originConn, err error) {
+func (p *http2Conns) open(ctx context.Context, o *Client, t *Target) (cc *http2.ClientConn, plain *conn, err error) {
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -108,11 +109,11 @@ func (p *http2Conns) open(ctx context.Context, o *origins, t *target) (cc *http2
 			cc.Close()
 			return
 		}
-		if p.n >= p.max {
+		if int(p.n.Load()) >= p.max {
 			p.closeIdle()
 		}
 		p.conns[t.key] = append(p.conns[t.key], cc)
-		p.n++
+		p.n.Add(1)
 	}()
 	c, protocol, err := o.dial(ctx, t, []string{"h2", "http/1.1"})
 	if err != nil {
@@ -136,7 +137,7 @@ func (p *http2Conns) closeIdle() {
 			if s := cc.State(); s.StreamsActive+s.StreamsReserved+s.StreamsPending == 0 {
 				cc.Close()
 				all[i] = all[len(all)-1]
-				p.n--
+				p.n.Add(-1)
 				p.keep(key, all[:len(all)-1])
 				return
 			}
@@ -155,5 +156,5 @@ func (p *http2Conns) close() {
 		}
 	}
 	clear(p.conns)
-	p.n = 0
+	p.n.Store(0)
 }

@@ -1,7 +1,6 @@
-package web
+package proxycache
 
 import (
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -15,11 +14,11 @@ const (
 	forwardedURIMiss  = "uri-miss"  // no object has this key
 	forwardedVaryMiss = "vary-miss" // no object matches the Vary headers
 	forwardedStale    = "stale"
-	forwardedRequest  = "request" // what there is may not be served to a request with credentials
+	forwardedRequest  = "request" // the object may not be served to a request with credentials
 )
 
-// told holds the Cache-Status parameters for a response that is not a hit (RFC 9211 §2).
-type told struct {
+// cacheStatus holds the Cache-Status parameters for a response that is not a hit (RFC 9211 §2).
+type cacheStatus struct {
 	forwarded string // empty if the request was not forwarded
 	// status is the origin's status if it differs from the one sent to the client, or 0.
 	status int
@@ -32,13 +31,13 @@ type told struct {
 	ttl                int64 // seconds
 }
 
-// fresh returns t with its ttl parameter set.
-func (t told) fresh(seconds int64) told {
+// withTTL returns t with its ttl parameter set.
+func (t cacheStatus) withTTL(seconds int64) cacheStatus {
 	t.ttl, t.hasTTL = seconds, true
 	return t
 }
 
-func (t *told) String() string {
+func (t *cacheStatus) String() string {
 	var b strings.Builder
 	b.WriteString(cache.Name)
 	if t.forwarded != "" {
@@ -65,30 +64,22 @@ func (t *told) String() string {
 	return b.String()
 }
 
-// tell records the cache result for the access log and Cache-Status.
-func (x *exchange) tell(outcome string, t told) {
-	c := &x.cache
+// setStatus records the cache result for the access log and Cache-Status.
+func (tx *Transaction) setStatus(outcome string, t cacheStatus) {
 	if t.forwarded != "" && !t.collapsed {
-		t.notUsed = c.waited
+		t.notUsed = tx.waited
 	}
-	c.outcome, c.told = outcome, t
-	x.w.cacheStatus = []string{t.String()}
+	tx.outcome, tx.status = outcome, t
+	tx.Writer.SetCacheStatus([]string{t.String()})
 }
 
-// tellOrigins adds fwd-status if the origin's status differs from the one sent to the client (RFC
+// setForwardStatus adds fwd-status if the origin's status differs from the one sent to the client (RFC
 // 9211 §2.3).
-func (x *exchange) tellOrigins(status, client int) {
-	t := &x.cache.told
+func (tx *Transaction) setForwardStatus(status, client int) {
+	t := &tx.status
 	if t.forwarded == "" || t.status != 0 || status == client {
 		return
 	}
 	t.status = status
-	x.w.cacheStatus = []string{t.String()}
-}
-
-// tellMethod reports fwd=method for methods other than GET and HEAD.
-func (x *exchange) tellMethod() {
-	if m := x.r.Method; m != http.MethodGet && m != http.MethodHead {
-		x.w.cacheStatus = []string{cache.Name + "; fwd=" + forwardedMethod}
-	}
+	tx.Writer.SetCacheStatus([]string{t.String()})
 }

@@ -1,4 +1,4 @@
-package web
+package originclient
 
 import (
 	"net"
@@ -10,9 +10,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// originKey is the connection pool key. It includes the zone, so that a connection corrupted by one
+// connKey is the connection pool key. It includes the zone, so that a connection corrupted by one
 // zone's traffic is never used for another.
-type originKey struct {
+type connKey struct {
 	zone   zone.ID
 	scheme zone.Scheme
 	// host is host:port or a list of several addresses. A single address is stored in address
@@ -20,13 +20,13 @@ type originKey struct {
 	host    string
 	address netip.AddrPort
 	sni     string
-	pin     *pin // the only client that may use the connection, or nil
+	pin     *Pin // the only client that may use the connection, or nil
 }
 
-// originConn is a connection to an origin, used by at most one exchange at a time.
-type originConn struct {
+// conn is a connection to an origin, used by at most one call at a time.
+type conn struct {
 	net.Conn
-	key originKey
+	key connKey
 	// reused reports whether the connection served an earlier request.
 	reused bool
 	// release closes the connection, unblocking Read and Write. It may be called from any
@@ -39,40 +39,40 @@ type originConn struct {
 	stall     time.Duration // write timeout
 	until     time.Time     // current write deadline
 
-	raw   syscall.RawConn
-	look  func(fd uintptr)
-	octet [1]byte
-	calm  bool
+	raw      syscall.RawConn
+	peekFunc func(fd uintptr)
+	peekBuf  [1]byte
+	alive    bool
 
 	// These fields are managed by idleConns.
 	expires      time.Time
-	above, below *originConn // per-key stack links
-	newer, older *originConn // global list links
+	above, below *conn // per-key stack links
+	newer, older *conn // global list links
 }
 
-// newOriginConn wraps conn, which is tcp or a TLS connection over it.
-func newOriginConn(conn, tcp net.Conn, key originKey, stall time.Duration) *originConn {
-	c := &originConn{Conn: conn, key: key, stall: stall}
+// newConn wraps stream, which is tcp or a TLS connection over it.
+func newConn(stream, tcp net.Conn, key connKey, stall time.Duration) *conn {
+	c := &conn{Conn: stream, key: key, stall: stall}
 	c.release = func() { tcp.Close() }
 	if s, ok := tcp.(syscall.Conn); ok {
 		c.raw, _ = s.SyscallConn()
 	}
-	c.look = c.peek
+	c.peekFunc = c.peek
 	return c
 }
 
 // quiet reports whether an idle connection is open and has nothing to read. Unsolicited data would
 // be mistaken for the next response.
-func (c *originConn) quiet() bool {
-	c.calm = false
-	return c.raw == nil || c.raw.Control(c.look) == nil && c.calm
+func (c *conn) quiet() bool {
+	c.alive = false
+	return c.raw == nil || c.raw.Control(c.peekFunc) == nil && c.alive
 }
 
 // stream enables the idle timeout once the response headers have arrived.
-func (c *originConn) stream(idle *idleClock) { c.idle, c.readUntil = idle, time.Time{} }
+func (c *conn) stream(idle *idleClock) { c.idle, c.readUntil = idle, time.Time{} }
 
 // Read implements net.Conn.
-func (c *originConn) Read(p []byte) (int, error) {
+func (c *conn) Read(p []byte) (int, error) {
 	if c.idle == nil {
 		return c.Conn.Read(p)
 	}
@@ -80,7 +80,7 @@ func (c *originConn) Read(p []byte) (int, error) {
 }
 
 // Write implements net.Conn. A blocked write fails after between half and all of c.stall.
-func (c *originConn) Write(p []byte) (int, error) {
+func (c *conn) Write(p []byte) (int, error) {
 	if now := time.Now(); c.until.Sub(now) < c.stall/2 {
 		c.until = now.Add(c.stall)
 		if err := c.SetWriteDeadline(c.until); err != nil {
@@ -91,7 +91,7 @@ func (c *originConn) Write(p []byte) (int, error) {
 }
 
 // CloseWrite shuts down the writing side of an upgraded connection.
-func (c *originConn) CloseWrite() error {
+func (c *conn) CloseWrite() error {
 	if t, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return t.CloseWrite()
 	}

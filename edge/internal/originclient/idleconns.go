@@ -1,4 +1,4 @@
-package web
+package originclient
 
 import (
 	"sync"
@@ -14,15 +14,15 @@ type idleConns struct {
 
 	mu     sync.Mutex
 	closed bool
-	stacks map[originKey]idleStack
+	stacks map[connKey]idleStack
 	n      int
-	newest *originConn
-	oldest *originConn
+	newest *conn
+	oldest *conn
 	sweep  *time.Timer // set while there are connections
 }
 
 type idleStack struct {
-	top *originConn
+	top *conn
 	n   int
 }
 
@@ -30,7 +30,7 @@ type idleStack struct {
 const maxSweep = 256
 
 // get removes and returns the newest usable connection for key, or nil.
-func (p *idleConns) get(key originKey) *originConn {
+func (p *idleConns) get(key connKey) *conn {
 	for {
 		p.mu.Lock()
 		c := p.stacks[key].top
@@ -50,7 +50,7 @@ func (p *idleConns) get(key originKey) *originConn {
 
 // put adds c to the pool. It closes c if the per-key limit is reached, or the oldest connection if
 // the total limit is.
-func (p *idleConns) put(c *originConn) {
+func (p *idleConns) put(c *conn) {
 	c.reused, c.idle = true, nil
 	c.expires = time.Now().Add(p.timeout)
 	if spare := p.push(c); spare != nil {
@@ -58,7 +58,7 @@ func (p *idleConns) put(c *originConn) {
 	}
 }
 
-func (p *idleConns) push(c *originConn) (spare *originConn) {
+func (p *idleConns) push(c *conn) (spare *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.stacks[c.key]
@@ -74,7 +74,7 @@ func (p *idleConns) push(c *originConn) (spare *originConn) {
 		c.below.above = c
 	}
 	if p.stacks == nil {
-		p.stacks = make(map[originKey]idleStack)
+		p.stacks = make(map[connKey]idleStack)
 	}
 	p.stacks[c.key] = idleStack{c, s.n + 1}
 	if c.older = p.newest; c.older != nil {
@@ -91,7 +91,7 @@ func (p *idleConns) push(c *originConn) (spare *originConn) {
 }
 
 // remove unlinks c. p.mu must be held.
-func (p *idleConns) remove(c *originConn) {
+func (p *idleConns) remove(c *conn) {
 	s := p.stacks[c.key]
 	if s.n--; s.n == 0 {
 		delete(p.stacks, c.key)
@@ -128,7 +128,7 @@ func (p *idleConns) interval() time.Duration {
 
 // clean closes expired and dead connections. It reschedules itself while the pool is not empty.
 func (p *idleConns) clean() {
-	var gone []*originConn
+	var gone []*conn
 	p.mu.Lock()
 	now := time.Now()
 	for c, i := p.oldest, 0; c != nil && i < maxSweep; i++ {
@@ -155,7 +155,7 @@ func (p *idleConns) close() {
 	if p.sweep != nil {
 		p.sweep.Stop()
 	}
-	var all []*originConn
+	var all []*conn
 	for p.oldest != nil {
 		all = append(all, p.oldest)
 		p.remove(p.oldest)

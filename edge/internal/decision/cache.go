@@ -1,0 +1,118 @@
+package decision
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/internal/credential"
+	"github.com/guardyn-edge/guardyn/internal/fieldname"
+)
+
+// Values of Cache.Bypass. [Uncacheable] returns further reasons.
+const (
+	BypassDisabled       = "disabled" // the zone or node has no cache
+	BypassMethod         = "method"   // neither GET nor HEAD
+	BypassRule           = "rule"
+	BypassBody           = "body"            // the request has a body
+	BypassKey            = "key"             // the key exceeds cache.MaxKey
+	BypassConnectionAuth = "connection-auth" // the client uses NTLM or Negotiate
+)
+
+// Cache describes how the cache handles a forwarded request.
+type Cache struct {
+	// Bypass is the reason not to look up or store the response, or "".
+	Bypass string
+	// Policy is the zone's policy with the rules applied, unless the cache is disabled.
+	Policy cache.Policy
+	// Key and Credentials are valid if Bypass is empty. Credentials reports whether the client sent
+	// something like an API key.
+	Key         cache.Key
+	Credentials bool
+}
+
+// planCache completes d.Cache after the request phases.
+func (d *Decision) planCache(z *edge.Zone, r *Request) {
+	c := &d.Cache
+	c.Key = cache.Key{
+		Zone: z.Config.ID, Apex: z.Config.Name, Scheme: r.Scheme, Host: r.Host, Path: r.Path,
+	}
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		c.Bypass = BypassMethod
+		return
+	}
+	c.Key.Query = c.Policy.Query.Of(r.Query)
+	switch {
+	case c.Policy.Bypass:
+		c.Bypass = BypassRule
+	case r.ContentLength != 0:
+		c.Bypass = BypassBody
+	case c.Key.Len() > cache.MaxKey:
+		c.Bypass = BypassKey
+	default:
+		c.Bypass = Uncacheable(r.Header)
+	}
+	if c.Bypass == "" {
+		c.Credentials = credential.InRequest(r.Header, r.Query, d.ruleCredentials)
+	}
+}
+
+// CachePolicyUnder returns the cache policy that z, a later version of the zone, gives a request
+// that was already forwarded as d. Only the cache phase and later phases are evaluated again.
+// z.Cache must not be nil.
+func (d *Decision) CachePolicyUnder(z *edge.Zone, r *Request) cache.Policy {
+	next := Decision{skipped: d.skippedBeforeCache, Cache: Cache{Policy: *z.Cache}}
+	next.Cache.Policy.Sent = d.Cache.Policy.Sent // the headers were sent under the old rules
+	next.selectBackend(z, r, nil)
+	return next.Cache.Policy
+}
+
+// Uncacheable returns the reason a request with headers h must bypass the cache, or "". Such
+// headers are Upgrade, Expect, conditions that only the origin can evaluate, and overrides of the
+// method, path or host.
+func Uncacheable(h http.Header) string {
+	for name := range h {
+		switch name[0] {
+		case 'X', 'x', 'F', 'f', 'R', 'r':
+			if override(name) {
+				return "override"
+			}
+		case 'A':
+			if name == "Authorization" && credential.ConnectionBound(h[name]) {
+				return BypassConnectionAuth
+			}
+		case 'E':
+			if name == "Expect" {
+				return "expect"
+			}
+		case 'I':
+			if name == "If-Match" || name == "If-Unmodified-Since" {
+				return "conditional"
+			}
+		case 'U':
+			if name == "Upgrade" {
+				return "upgrade"
+			}
+		}
+	}
+	return ""
+}
+
+// override reports whether an origin might treat the header, under any spelling, as overriding the
+// method, path, host, scheme or response format.
+func override(name string) bool {
+	name = fieldname.Read(name)
+	switch name {
+	case "Front-End-Https", "Rsc", "X-Arr-Ssl", "X-Backend-Host", "X-Host", "X-Host-Override", "X-Matched-Path", "X-Method-Override",
+		"X-Nextjs-Data", "X-Now-Route-Matches", "X-Proto", "X-Protocol", "X-Request-Uri", "X-Scheme", "X-Script-Name", "X-Url-Scheme",
+		"X-Waws-Unencoded-Url":
+		return true
+	}
+	for _, prefix := range [...]string{"X-Http-", "X-Invoke-", "X-Middleware-", "X-Original-", "X-Override-", "X-Rewrite-"} {
+		if strings.HasPrefix(name, prefix) {
+			return !fieldname.AddressClaim(name) // a trusted proxy may add these to every request
+		}
+	}
+	return false
+}

@@ -1,0 +1,127 @@
+// Package decision interprets a zone's rule phases. The proxy and the rule simulator both use it,
+// so they agree on what happens to a request.
+//
+// It performs no I/O, reads no clock and holds no state. Rate limit counters, logs and metrics
+// belong to the caller's [Observer].
+package decision
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Request is a normalised request whose reserved and hop-by-hop headers have been removed. Set
+// DryRun unless it is live traffic.
+type Request struct {
+	rules.Request
+	// ContentLength is the size of the body, or -1 if unknown.
+	ContentLength int64
+	// NoCache means that the node has no cache.
+	NoCache bool
+}
+
+// Clone returns an independent copy of r that has not been evaluated.
+func (r *Request) Clone() Request {
+	return Request{
+		Request: rules.Request{
+			Host: r.Host, Method: r.Method, Path: r.Path, Query: r.Query, Scheme: r.Scheme, Version: r.Version,
+			Header: r.Header.Clone(), Client: r.Client, SNI: r.SNI, TLSVersion: r.TLSVersion, Zone: r.Zone,
+			DryRun: r.DryRun,
+		},
+		ContentLength: r.ContentLength, NoCache: r.NoCache,
+	}
+}
+
+// Observer follows an evaluation. With a nil Observer, every rate limit admits the request.
+type Observer interface {
+	// Matched is called for each matching rule, before its action is applied.
+	Matched(rule *rules.Rule)
+	// RateLimit returns 0 if a matching rate_limit rule admits the request, or the time to wait.
+	RateLimit(rule *rules.Rule) time.Duration
+}
+
+// Outcome is the kind of a Decision.
+type Outcome uint8
+
+// Outcomes of a request.
+const (
+	Forward  Outcome = iota // to the cache, an origin or a function
+	Redirect                // by a rule or by always_https
+	Block
+	RateLimited
+	BodyTooLarge // Content-Length exceeds the zone's ceiling
+	UnknownHost  // the view has no zone for the host
+)
+
+// Decision describes what a node does with a request.
+type Decision struct {
+	Outcome Outcome
+	// Status is the status of the node's own response, or 0 for Forward. Rule is the rule that
+	// caused that response, if any.
+	Status     int
+	Rule       *rules.Rule
+	Location   string        // for Redirect
+	RetryAfter time.Duration // for RateLimited
+
+	// Pool and Function name the backends that rules selected, if any. Function takes precedence.
+	Pool, Function string
+	Cache          Cache
+
+	skipped, skippedBeforeCache, ended phaseSet
+	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
+	ruleCredentials []string
+}
+
+// Decide evaluates r against z and overwrites d with the result. z is view.Host(r.Host), and may be
+// nil. Rewrites and header changes are applied to r, which becomes the request to forward. To
+// compare two views, give each a Clone.
+func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
+	*d = Decision{}
+	if z == nil {
+		d.Outcome, d.Status = UnknownHost, http.StatusNotFound
+		return
+	}
+	if d.Status, d.Location = ToHTTPS(&z.Config.Settings, r.Scheme, r.Host, r.Path, r.Query); d.Status != 0 {
+		d.Outcome = Redirect
+		return
+	}
+	if r.ContentLength > z.MaxBody {
+		d.Outcome, d.Status = BodyTooLarge, http.StatusRequestEntityTooLarge
+		return
+	}
+	if r.NoCache || z.Cache == nil {
+		d.Cache.Bypass = BypassDisabled
+		d.skipped.add(zone.PhaseCache)
+	} else {
+		d.Cache.Policy = *z.Cache
+	}
+	if z.Rules != nil {
+		for _, phase := range phases[:cachePhase] {
+			if d.run(phase, z, r, r.Header, o); d.Outcome != Forward {
+				return
+			}
+		}
+		d.skippedBeforeCache = d.skipped
+		d.selectBackend(z, r, o)
+	}
+	if d.Cache.Bypass == "" {
+		d.planCache(z, r)
+	}
+}
+
+// TransformResponse applies the response phase to h, the response headers of a forwarded request.
+func (d *Decision) TransformResponse(z *edge.Zone, r *Request, h http.Header, o Observer) {
+	if z.Rules != nil {
+		d.run(zone.PhaseTransformResponse, z, r, h, o)
+	}
+}
+
+// Skipped reports whether a skip rule, or a disabled cache, excludes the rest of phase.
+func (d *Decision) Skipped(phase zone.Phase) bool { return d.skipped.has(phase) }
+
+// Ended reports whether a final action, such as allow or block, excludes the rest of phase.
+func (d *Decision) Ended(phase zone.Phase) bool { return d.Outcome != Forward || d.ended.has(phase) }

@@ -1,0 +1,241 @@
+package originclient
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"time"
+)
+
+const (
+	// headBufferSize is the initial size of a call's buffers. Larger headers grow them temporarily.
+	headBufferSize = 4 << 10
+	// MaxInlineBody is the largest request body sent in the same write as the headers.
+	MaxInlineBody = 8 << 10
+	// WatchDelay is how long to wait for the origin before calling Canceller.Slow.
+	WatchDelay = 50 * time.Millisecond
+)
+
+// doHTTP1 implements Do over HTTP/1.1. If conn is not nil, it is tried first.
+func (c *Call) doHTTP1(conn *conn) error {
+	streamed, err := c.prepare()
+	if err != nil {
+		if conn != nil {
+			conn.Close()
+		}
+		return err
+	}
+	for fresh := false; ; c.rebuildHead() {
+		if conn == nil {
+			if conn, err = c.getConn(fresh); err != nil {
+				if c.canceller.Cancelled() || !c.failover(err) {
+					return err
+				}
+				if c.Request.usesHTTP2() {
+					if c.inline > 0 {
+						c.Request.Body.source = bytes.NewReader(bytes.Clone(c.out[len(c.out)-c.inline:]))
+					}
+					return c.doHTTP2()
+				}
+				fresh = false
+				continue
+			}
+		}
+		c.hooks.Connected(conn.RemoteAddr(), "1.1", conn.reused)
+		c.canceller.Watch(&conn.release)
+		received, err := c.send(conn, streamed)
+		if err == nil {
+			c.conn = conn
+			return nil
+		}
+		needed := c.canceller.Unwatch()
+		conn.Close()
+		// The origin probably closed the idle connection, so retry a safe request on a new one.
+		if retry := conn.reused && !received && !fresh && needed && c.Request.replayable() && !IsTimeout(err); !retry {
+			return err
+		}
+		conn, fresh = nil, true
+		c.hooks.Retry(err)
+	}
+}
+
+// prepare serialises the request headers and appends a small body, unless Expect is set, so
+// that one write sends both. streamed reports that the body must be streamed instead.
+func (c *Call) prepare() (streamed bool, err error) {
+	r := &c.Request
+	if c.in == nil {
+		c.out, c.in = make([]byte, 0, headBufferSize), make([]byte, headBufferSize)
+	}
+	c.inline = 0
+	switch c.length = r.ContentLength; {
+	case c.Request.Body == nil:
+		if c.length != 0 || len(r.Header["Content-Length"]) == 0 {
+			c.length = noBody
+		}
+	case c.length < 0:
+		c.length, streamed = chunkedBody, true
+	case c.length > MaxInlineBody || len(r.Header["Expect"]) > 0:
+		streamed = true
+	default:
+		c.inline = int(c.length)
+	}
+	c.out = c.Request.appendHead(c.out[:0], c.length)
+	if c.inline == 0 {
+		return streamed, nil
+	}
+	at := len(c.out)
+	c.out = append(c.out, make([]byte, c.inline)...)
+	for at < len(c.out) {
+		n, err := c.Request.Body.Read(c.out[at:])
+		if at += n; err != nil && at < len(c.out) {
+			return false, err
+		}
+	}
+	c.Request.Body.ended.Store(true)
+	return false, nil
+}
+
+// getConn returns an HTTP/1.1 connection to the target. It reuses an idle one unless fresh is
+// true.
+func (c *Call) getConn(fresh bool) (*conn, error) {
+	if !fresh {
+		if conn := c.client.idle.get(c.Request.Target.key); conn != nil {
+			return conn, nil
+		}
+	}
+	ctx, release := c.canceller.Context()
+	defer release()
+	conn, _, err := c.client.dial(ctx, c.Request.Target, nil)
+	return conn, err
+}
+
+// rebuildHead rebuilds the serialised request for a new attempt.
+func (c *Call) rebuildHead() {
+	small := bytes.Clone(c.out[len(c.out)-c.inline:])
+	c.out = append(c.Request.appendHead(c.out[:0], c.length), small...)
+}
+
+// send writes the prepared request and reads the response headers. received reports whether any response
+// bytes arrived.
+func (c *Call) send(conn *conn, streamed bool) (received bool, err error) {
+	if _, err := conn.Write(c.out); err != nil {
+		return false, err
+	}
+	c.Sent = time.Now()
+	if streamed {
+		// Clear the previous request's deadline so that it cannot expire during the upload.
+		if err := conn.SetReadDeadline(time.Time{}); err != nil {
+			return false, err
+		}
+		c.upload = startUpload(c.client, conn, &c.Request)
+	} else if err := conn.SetReadDeadline(c.Sent.Add(min(WatchDelay, c.client.config.HeaderTimeout))); err != nil {
+		return false, err
+	}
+	received, err = c.readHead(conn)
+	if err != nil && c.upload != nil {
+		err = errors.Join(c.upload.failure(), err)
+	}
+	return received, err
+}
+
+// MaxInterim limits the number of 1xx responses per request.
+const MaxInterim = 16
+
+// readHead reads the headers of the final or 101 response, forwarding other 1xx responses.
+func (c *Call) readHead(conn *conn) (received bool, err error) {
+	in := c.in[:0]
+	for range MaxInterim {
+		var scan lineScan
+		var n int
+		for {
+			if n, err = scan.scan(in); err != nil {
+				return true, err
+			}
+			if n > maxHeaderBytes || n == 0 && len(in) >= maxHeaderBytes {
+				return true, malformed("headers exceed 64 KiB")
+			}
+			if n > 0 {
+				break
+			}
+			if len(in) == len(c.in) {
+				c.in = append(c.in, make([]byte, len(c.in))...)
+				in = c.in[:len(in)]
+			}
+			m, err := conn.Read(c.in[len(in):])
+			in = c.in[:len(in)+m]
+			if m == 0 && err != nil {
+				if c.extendDeadline(conn, err) {
+					continue
+				}
+				return received || len(in) > 0, unexpectedEOF(err)
+			}
+		}
+		received = true
+		if err := c.Head.parse(string(in[:n])); err != nil {
+			return true, err
+		}
+		rest := in[n:]
+		if !c.Head.interim() {
+			if c.upload == nil {
+				if more := c.Head.Length < 0 || int64(len(rest)) < c.Head.Length; more {
+					c.canceller.Slow()
+					conn.stream(newIdleClock(c.client.config.StreamIdleTimeout))
+				}
+			} else {
+				idle := newIdleClock(c.client.config.StreamIdleTimeout)
+				if c.Early = c.upload.gotResponse(); c.Early {
+					c.Request.Body.stream(idle)
+				}
+				conn.stream(idle)
+			}
+			c.body.begin(conn, &c.Head, c.Request.Method, c.in, rest)
+			return true, nil
+		}
+		if c.Head.Status != http.StatusContinue {
+			c.hooks.Interim(&c.Head)
+		} else if c.upload != nil {
+			c.upload.continued() // reading the body sends the client its own 100 Continue
+		}
+		in = c.in[:copy(c.in, rest)]
+	}
+	return true, malformed("too many interim responses")
+}
+
+// extendDeadline handles the short initial read timeout. It starts watching for client disconnection,
+// extends the deadline and reports whether to continue reading.
+func (c *Call) extendDeadline(conn *conn, err error) bool {
+	left := c.client.config.HeaderTimeout - time.Since(c.Sent)
+	if c.upload != nil || left <= 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+		return false
+	}
+	c.canceller.Slow()
+	return conn.SetReadDeadline(time.Now().Add(left)) == nil
+}
+
+// copyHTTP1 implements CopyBody over HTTP/1.1.
+func (c *Call) copyHTTP1(w BodyWriter) (written int64, trailer []Field, err error) {
+	b := &c.body
+	if !c.Buffered() {
+		b.buf = c.client.buffers.Get()
+		defer c.client.buffers.Put(b.buf)
+	}
+	streaming := b.state == bodyUntilClose || b.state == bodyChunkSize
+	for {
+		if streaming {
+			b.unflushed = w
+		}
+		p, err := b.next()
+		if err == io.EOF {
+			return written, b.trailer, nil
+		}
+		if err != nil {
+			return written, nil, err
+		}
+		if _, err := w.Write(p); err != nil {
+			return written, nil, ErrWrite
+		}
+		written += int64(len(p))
+	}
+}

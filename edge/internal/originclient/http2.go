@@ -1,0 +1,287 @@
+//lint:file-ignore SA1019 net/http's replacement pools connections by address, not by zone.
+
+package originclient
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// usesHTTP2 reports whether to attempt HTTP/2 (RFC 9113). It is true for h2c targets and for gRPC
+// requests to https targets, which must also negotiate it.
+func (r *Request) usesHTTP2() bool {
+	switch r.Target.scheme {
+	case zone.SchemeH2C:
+		return true
+	case zone.SchemeHTTPS:
+		return isGRPC(r.Header.Get("Content-Type"))
+	default:
+		return false
+	}
+}
+
+// isGRPC reports whether contentType denotes gRPC, excluding gRPC-Web.
+func isGRPC(contentType string) bool {
+	const grpc = "application/grpc"
+	if len(contentType) < len(grpc) || !strings.EqualFold(contentType[:len(grpc)], grpc) {
+		return false
+	}
+	rest := contentType[len(grpc):]
+	return rest == "" || rest[0] == '+' || rest[0] == ';'
+}
+
+// doHTTP2 implements Do over HTTP/2. It falls back to HTTP/1.1 if the origin negotiates that.
+func (c *Call) doHTTP2() error {
+	ctx, release := c.canceller.Context()
+	c.releaseContext = release
+	for retried := false; ; {
+		cc, plain, reused, err := c.client.http2.conn(ctx, c.client, c.Request.Target)
+		if err != nil && (ctx.Err() != nil || !c.failover(err)) {
+			return err
+		}
+		if plain != nil || !c.Request.usesHTTP2() {
+			c.releaseContext = nil
+			release()
+			return c.doHTTP1(plain)
+		}
+		if err != nil {
+			continue
+		}
+		c.hooks.Connected(nil, "2", reused)
+		if err = c.openStream(ctx, cc); err == nil {
+			return c.acceptResponse()
+		}
+		s := &c.stream
+		unread := s.body == nil || !s.body.begun.Load()
+		if retry := !retried && s.ctx.Err() == nil && unread && (IsRefusedStream(err) || c.Request.replayable()); !retry {
+			if cause := context.Cause(s.ctx); cause == errHeaderTimeout {
+				return cause
+			}
+			return err
+		}
+		c.hooks.Retry(err)
+		s.close()
+		retried = true
+	}
+}
+
+// http2Stream holds the resources of one HTTP/2 attempt.
+type http2Stream struct {
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	headerTimer *time.Timer
+	body        *http2Body
+	response    *http.Response
+	idle        *idleClock
+	stopIdle    func()
+}
+
+func (s *http2Stream) close() {
+	if s.stopIdle != nil {
+		s.stopIdle()
+		s.response.Body.Close()
+	}
+	if s.body != nil {
+		s.body.end()
+	}
+	if s.cancel != nil {
+		s.headerTimer.Stop()
+		s.cancel(nil)
+	}
+	*s = http2Stream{}
+}
+
+// openStream sends the request on cc and waits for the response headers.
+func (c *Call) openStream(ctx context.Context, cc *http2.ClientConn) (err error) {
+	// The callbacks below can outlive the pooled call, so they must not capture it.
+	s, from, hooks, timeout := &c.stream, &c.Request, c.hooks, c.client.config.HeaderTimeout
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(errHeaderTimeout) })
+	s.ctx, s.cancel, s.headerTimer = ctx, cancel, timer
+	var interim interimGate
+	r := (&http.Request{
+		Method: from.Method, Host: from.Target.HostHeader, Header: from.http2Header(),
+		URL:   &url.URL{Scheme: from.Target.URLScheme(), Host: from.Target.HostHeader, Opaque: from.Path, RawQuery: from.Query},
+		Proto: "HTTP/2.0", ProtoMajor: 2,
+	}).WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		Got1xxResponse: func(status int, h textproto.MIMEHeader) error { return interim.pass(hooks, status, http.Header(h)) },
+	}))
+	delete(r.Header, "Expect") // reading the client's body sends 100 Continue
+	if _, ok := r.Header["User-Agent"]; !ok {
+		r.Header["User-Agent"] = []string{""} // suppress the library's default User-Agent
+	}
+	if from.Body != nil {
+		timer.Stop()
+		s.body = &http2Body{body: from.Body, ended: func() { timer.Reset(timeout) }}
+		r.Body, r.ContentLength = s.body, from.ContentLength
+		from.Body.enableFullDuplex()
+	}
+	c.Sent = time.Now()
+	s.response, err = cc.RoundTrip(r)
+	interim.close()
+	if s.body != nil {
+		s.body.answered.Store(true)
+	}
+	timer.Stop()
+	return err
+}
+
+// acceptResponse starts the stream's idle timeout, then fills in and validates c.Head.
+func (c *Call) acceptResponse() error {
+	s := &c.stream
+	res, cancel := s.response, s.cancel
+	s.idle = newIdleClock(c.client.config.StreamIdleTimeout)
+	if b := c.Request.Body; b != nil && !b.Ended() {
+		b.stream(s.idle)
+		c.Early = !isGRPC(c.Request.Header.Get("Content-Type")) // gRPC streams in both directions
+	}
+	s.stopIdle = s.idle.guard(func() { cancel(ErrIdle) })
+	c.Head = Head{Status: res.StatusCode, Length: res.ContentLength, Chunked: true, Fields: fieldsOf(res.Header)}
+	for name := range res.Trailer {
+		c.Head.Fields = append(c.Head.Fields, Field{"Trailer", name})
+	}
+	switch {
+	case len(c.Head.Fields) > http1.MaxFields:
+		return malformed("more than 256 headers")
+	case res.StatusCode == http.StatusSwitchingProtocols:
+		return malformed("status 101 is not allowed in HTTP/2")
+	}
+	return nil
+}
+
+// copyHTTP2 implements CopyBody over HTTP/2.
+func (c *Call) copyHTTP2(w BodyWriter) (written int64, trailer []Field, err error) {
+	s, streaming := &c.stream, c.Head.Length < 0
+	if streaming {
+		w.Flush()
+	}
+	buf := c.client.buffers.Get()
+	defer c.client.buffers.Put(buf)
+	for {
+		n, err := s.response.Body.Read(buf)
+		if n > 0 {
+			s.idle.touch(time.Now())
+			if _, err := w.Write(buf[:n]); err != nil {
+				return written, nil, ErrWrite
+			}
+			written += int64(n)
+			if streaming {
+				w.Flush()
+			}
+			s.idle.touch(time.Now())
+		}
+		if err == io.EOF {
+			return written, fieldsOf(s.response.Trailer), nil
+		}
+		if err != nil {
+			if cause := context.Cause(s.ctx); cause == ErrIdle {
+				err = cause
+			}
+			return written, nil, err
+		}
+	}
+}
+
+// errHeaderTimeout reports a response header timeout.
+var errHeaderTimeout error = headerTimeoutError{}
+
+type headerTimeoutError struct{}
+
+func (headerTimeoutError) Error() string {
+	return "timed out waiting for the origin's response headers"
+}
+func (headerTimeoutError) Timeout() bool { return true }
+
+// IsRefusedStream reports whether the origin sent REFUSED_STREAM, meaning that it did not process the
+// request (RFC 9113 §8.7).
+func IsRefusedStream(err error) bool {
+	var stream http2.StreamError
+	return errors.As(err, &stream) && stream.Code == http2.ErrCodeRefusedStream
+}
+
+func fieldsOf(h http.Header) []Field {
+	fields := make([]Field, 0, len(h))
+	for name, values := range h {
+		for _, v := range values {
+			fields = append(fields, Field{name, v})
+		}
+	}
+	return fields
+}
+
+// interimGate forwards 1xx responses until the final response arrives.
+type interimGate struct {
+	mu     sync.Mutex
+	closed bool
+	n      int
+}
+
+func (g *interimGate) pass(hooks Hooks, status int, h http.Header) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.n++; g.n > MaxInterim {
+		return malformed("too many interim responses")
+	}
+	if !g.closed && status != http.StatusContinue {
+		hooks.Interim(&Head{Status: status, Fields: fieldsOf(h), Length: -1})
+	}
+	return nil
+}
+
+func (g *interimGate) close() {
+	g.mu.Lock()
+	g.closed = true
+	g.mu.Unlock()
+}
+
+// http2Body wraps a request body that the HTTP/2 transport reads on its own goroutine.
+type http2Body struct {
+	body     *RequestBody
+	ended    func() // starts the response header timeout
+	begun    atomic.Bool
+	answered atomic.Bool
+	closed   atomic.Bool
+	mu       sync.Mutex
+}
+
+// Read implements io.Reader.
+func (b *http2Body) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	b.begun.Store(true)
+	n, err := b.body.Read(p)
+	if err == io.EOF && !b.answered.Load() {
+		b.ended()
+	}
+	return n, err
+}
+
+// Close implements io.Closer. It does nothing, because the caller owns the client's body.
+func (b *http2Body) Close() error { return nil }
+
+// end interrupts and waits for any pending Read. Later reads fail.
+func (b *http2Body) end() {
+	b.closed.Store(true)
+	if !b.body.ended.Load() {
+		b.body.Interrupt()
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+}

@@ -1,0 +1,118 @@
+package originclient
+
+import (
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// RequestBody enforces the zone's size limit and a read timeout on a request body.
+type RequestBody struct {
+	source  io.Reader
+	w       http.ResponseWriter
+	stall   time.Duration
+	timer   *time.Timer
+	stalled atomic.Bool
+	ended   atomic.Bool // EOF was reached
+	// Interrupt unblocks a pending Read. An HTTP/1.1 connection cannot be reused afterwards.
+	Interrupt func()
+
+	mu      sync.Mutex
+	err     error
+	reading bool
+	idle    *idleClock // set once the exchange is a bidirectional stream
+}
+
+// NewRequestBody wraps the body of the request that w responds to. Reads fail after limit bytes.
+// interrupt must unblock a pending read, and is called if one lasts longer than timeout.
+func NewRequestBody(w http.ResponseWriter, body io.ReadCloser, limit int64, timeout time.Duration, interrupt func()) *RequestBody {
+	b := &RequestBody{source: http.MaxBytesReader(w, body, limit), w: w, stall: timeout, Interrupt: interrupt}
+	b.timer = time.AfterFunc(timeout, b.expire)
+	b.timer.Stop()
+	return b
+}
+
+// Read implements io.Reader.
+func (b *RequestBody) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	b.reading = true
+	wait := b.stall
+	if b.idle != nil {
+		wait = time.Duration(b.idle.timeout.Load())
+	}
+	b.timer.Reset(wait)
+	b.mu.Unlock()
+	n, err := b.source.Read(p)
+	if err == io.EOF {
+		b.ended.Store(true)
+	}
+	b.mu.Lock()
+	b.reading = false
+	b.timer.Stop()
+	if err != nil && err != io.EOF {
+		b.err = err
+	}
+	if n > 0 && b.idle != nil {
+		b.idle.touch(time.Now())
+	}
+	b.mu.Unlock()
+	return n, err
+}
+
+// expire interrupts a Read that has timed out.
+func (b *RequestBody) expire() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.reading {
+		return
+	}
+	if b.idle != nil {
+		if left := time.Until(b.idle.end()); left > 0 {
+			b.timer.Reset(left)
+			return
+		}
+	}
+	b.stalled.Store(true)
+	b.Interrupt()
+}
+
+// stream switches to a shared idle timeout when the response starts before the request body ends.
+// Traffic in either direction then resets the timeout.
+func (b *RequestBody) stream(idle *idleClock) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.idle = idle
+	if b.reading {
+		b.timer.Reset(time.Until(idle.end()))
+	}
+}
+
+// Err returns the body's read error, if any.
+func (b *RequestBody) Err() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.err
+}
+
+// Stop releases the read timer.
+func (b *RequestBody) Stop() { b.timer.Stop() }
+
+// Reading reports whether a Read is in progress.
+func (b *RequestBody) Reading() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reading
+}
+
+// Ended reports whether the whole body has been read.
+func (b *RequestBody) Ended() bool { return b.ended.Load() }
+
+// Stalled reports whether a Read timed out.
+func (b *RequestBody) Stalled() bool { return b.stalled.Load() }
+
+// enableFullDuplex stops the server from consuming the rest of the body before it responds.
+func (b *RequestBody) enableFullDuplex() {
+	http.NewResponseController(b.w).EnableFullDuplex() //nolint:errcheck // HTTP/2 is always full duplex
+}

@@ -1,0 +1,88 @@
+package originclient
+
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Target is the upstream destination of a request. Targets with equal keys share connections.
+type Target struct {
+	scheme zone.Scheme
+	// addresses lists the IP addresses to try. If it is empty, host is resolved on each dial.
+	addresses []netip.AddrPort
+	host      string // host:port
+	// sni is the TLS server name.
+	sni        string
+	HostHeader string
+	key        connKey
+	Origin     *pool.Origin // nil if the target comes from a proxied record
+}
+
+// PoolTarget returns the target for pool origin o. pin may be nil.
+func PoolTarget(z *zone.Zone, o *pool.Origin, host string, pin *Pin) Target {
+	t := Target{scheme: o.Scheme, host: o.Address, HostHeader: host, Origin: o}
+	if o.HostHeader != "" {
+		t.HostHeader = o.HostHeader
+	}
+	if t.scheme == zone.SchemeHTTPS {
+		if t.sni = o.SNI; t.sni == "" {
+			if t.sni, _, _ = strings.Cut(t.HostHeader, ":"); strings.HasPrefix(t.HostHeader, "[") {
+				t.sni = t.HostHeader
+			}
+		}
+	}
+	t.key = connKey{zone: z.ID, scheme: t.scheme, host: t.host, sni: t.sni, pin: pin}
+	if pin != nil {
+		pin.remember(o)
+	}
+	return t
+}
+
+// RecordTarget returns the target for a proxied record, using plain HTTP on port 80. pin may be
+// nil.
+func RecordTarget(z *zone.Zone, o rrset.Origin, host string, pin *Pin) Target {
+	t := Target{scheme: zone.SchemeHTTP, HostHeader: host}
+	t.key = connKey{zone: z.ID, scheme: t.scheme, pin: pin}
+	if o.Target != "" {
+		t.host = o.Target + ":80"
+		t.key.host = t.host
+		return t
+	}
+	t.addresses = make([]netip.AddrPort, len(o.Addresses))
+	var all []byte
+	for i, a := range o.Addresses {
+		t.addresses[i] = netip.AddrPortFrom(a, 80)
+		if len(o.Addresses) > 1 {
+			all = append(t.addresses[i].AppendTo(all), ' ')
+		}
+	}
+	if len(o.Addresses) == 1 {
+		t.key.address = t.addresses[0]
+	} else {
+		t.key.host = string(all)
+	}
+	return t
+}
+
+// secure reports whether the target uses TLS.
+func (t *Target) secure() bool { return t.scheme == zone.SchemeHTTPS }
+
+// URLScheme returns the value of the :scheme pseudo-header.
+func (t *Target) URLScheme() string {
+	if t.secure() {
+		return "https"
+	}
+	return "http"
+}
+
+// Address returns the target's host and port, or its first address if it has several.
+func (t *Target) Address() string {
+	if t.host == "" && len(t.addresses) > 0 {
+		return t.addresses[0].String()
+	}
+	return t.host
+}

@@ -1,0 +1,200 @@
+package proxycache
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/cache"
+)
+
+// hit serves the cached object o.
+func (tx *Transaction) hit(o *cache.Object, now time.Time, kind cache.Kind) {
+	tx.Config.Store.Count(kind)
+	tx.outcome = "hit"
+	if kind == cache.StaleHit {
+		tx.outcome = "stale"
+	}
+	age, status := o.HitStatus(now)
+	tx.Writer.Header()["Age"] = age
+	tx.Writer.SetCacheStatus(status)
+	tx.status = cacheStatus{}
+	conditions := cache.ConditionsOf(tx.Request.Header)
+	tx.serve(o, &conditions)
+}
+
+// serve responds with an object whose body is complete.
+func (tx *Transaction) serve(o *cache.Object, conditions *cache.Conditions) {
+	tx.served = true
+	if part, body := tx.serveHead(o, conditions, int64(len(o.Body))); body {
+		tx.Writer.Write(o.Body[part.Start:part.End]) //nolint:errcheck // a client that left needs no answer
+	}
+}
+
+// serveHead sends o's status and headers. It returns the byte range to send and whether a body
+// follows. size is the body length, or -1 if unknown.
+func (tx *Transaction) serveHead(o *cache.Object, conditions *cache.Conditions, size int64) (part cache.Part, body bool) {
+	h := tx.Writer.Header()
+	status, part := o.Answer(tx.Request.Method, conditions, size)
+	tx.sentStatus = status
+	tx.setForwardStatus(o.Status, status)
+	if status == http.StatusRequestedRangeNotSatisfiable {
+		h["Content-Range"] = []string{cache.ContentRange(status, part, size)}
+		tx.Proxy.Respond(status, "text/plain; charset=utf-8", http.StatusText(status)+"\n")
+		return part, false
+	}
+	for i := range o.Fields {
+		if f := &o.Fields[i]; status != http.StatusNotModified || !describesBody(f.Name) {
+			h[f.Name] = f.Values
+		}
+	}
+	switch {
+	case status == http.StatusNotModified || status == http.StatusNoContent:
+		tx.Proxy.WriteHead(status)
+		return part, false
+	case status == http.StatusPartialContent:
+		h["Content-Range"] = []string{cache.ContentRange(status, part, size)}
+		h["Content-Length"] = []string{strconv.FormatInt(part.End-part.Start, 10)}
+	case o.ContentLength() != nil:
+		h["Content-Length"] = o.ContentLength()
+	case size >= 0:
+		h["Content-Length"] = []string{strconv.FormatInt(size, 10)}
+	}
+	tx.Proxy.WriteHead(status)
+	return part, tx.Request.Method != http.MethodHead && size != 0
+}
+
+// describesBody reports whether a header describes the body and must be omitted from a 304 (RFC 9110
+// §15.4.5).
+func describesBody(name string) bool {
+	switch name {
+	case "Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Content-Md5", "Content-Digest", "Repr-Digest":
+		return true
+	}
+	return false
+}
+
+// await waits for another transaction's flight and serves its result. If again is true, the result did
+// not match and the caller should repeat the lookup. If both results are false, the caller should
+// contact the origin. own indicates a background fetch started for this range request.
+func (tx *Transaction) await(f *cache.Flight, own bool) (answered, again bool) {
+	outcome := "miss"
+	if !own {
+		outcome = "collapsed"
+		tx.Config.Store.Collapse()
+	}
+	left, stopWatch := tx.watchDisconnect()
+	defer stopWatch()
+	defer f.Leave()
+	a := f.Head(tx.Config.Wait, left)
+	now := tx.Config.Now()
+	switch a.Turn {
+	case cache.Left:
+		tx.Proxy.ClientGone()
+	case cache.Served:
+		if !a.Object.Matches(tx.asked.Header) {
+			return false, true
+		}
+		if !own && !a.Object.Coalescible(&tx.asked) {
+			return false, false
+		}
+		tx.setStatus(outcome, cacheStatus{forwarded: tx.forwarded, status: a.Status, collapsed: !own}.withTTL(a.Object.TTLSeconds(now)))
+		tx.setAge(a.Object, now)
+		conditions := cache.ConditionsOf(tx.Request.Header)
+		if a.Object.ContentLength() != nil && a.Length == int64(len(a.Object.Body)) {
+			tx.serve(a.Object, &conditions)
+			return true, false
+		}
+		if part, body := tx.serveHead(a.Object, &conditions, a.Length); body {
+			if err := copyFlight(tx.Writer, f, part, left); err != nil {
+				tx.Writer.Flush()
+				panic(http.ErrAbortHandler) // the response cannot be completed
+			}
+		}
+		return true, false
+	case cache.ServedStale:
+		if o := tx.found.Object; o != nil && o.OnError(a.Status, now) {
+			tx.serveStale(o, a.Status, !own, now)
+			return true, false
+		}
+		return false, false
+	case cache.Failed:
+		if o := tx.found.Object; o != nil && o.OnError(a.Status, now) {
+			tx.serveStale(o, a.Status, !own, now)
+			return true, false
+		}
+		tx.setStatus(outcome, cacheStatus{forwarded: tx.forwarded, collapsed: !own})
+		tx.Proxy.Fail(a.Status, "The site's server could not be reached.")
+		return true, false
+	}
+	return false, false
+}
+
+// serveStale serves o after the origin failed with status. collapsed indicates that another request
+// saw the failure.
+func (tx *Transaction) serveStale(o *cache.Object, status int, collapsed bool, now time.Time) {
+	tx.Config.Store.Count(cache.StaleHit)
+	tx.setStatus("stale", cacheStatus{forwarded: forwardedStale, status: status, collapsed: collapsed, detail: "stale-if-error"}.withTTL(o.TTLSeconds(now)))
+	tx.setAge(o, now)
+	conditions := tx.conditions
+	if tx.flight == nil {
+		conditions = cache.ConditionsOf(tx.Request.Header)
+	}
+	tx.serve(o, &conditions)
+}
+
+// setAge sets the Age header if o is at least one second old.
+func (tx *Transaction) setAge(o *cache.Object, now time.Time) {
+	if age := o.Age(now); age >= time.Second {
+		tx.Writer.Header()["Age"] = []string{strconv.FormatInt(int64(age/time.Second), 10)}
+	}
+}
+
+// watchDisconnect returns a channel that is closed when the client disconnects. Call stopWatch to stop
+// watching.
+func (tx *Transaction) watchDisconnect() (left <-chan struct{}, stopWatch func()) {
+	conn := tx.Conn
+	if conn == nil {
+		return tx.Context.Done(), func() {}
+	}
+	gone := make(chan struct{})
+	leave := sync.OnceFunc(func() { close(gone) })
+	conn.OnLeave(&leave)
+	conn.Attend()
+	return gone, func() { conn.OnLeave(nil) }
+}
+
+var errFlight = errors.New("the in-flight response ended prematurely")
+
+// copyFlight streams a byte range of f to w as it arrives. If the length is unknown, it streams the
+// whole body.
+func copyFlight(w ResponseWriter, f *cache.Flight, part cache.Part, left <-chan struct{}) error {
+	for at := part.Start; part.End < 0 || at < part.End; {
+		p, more, ended, whole := f.Next(at)
+		if part.End >= 0 {
+			p = p[:min(int64(len(p)), part.End-at)]
+		}
+		if len(p) > 0 {
+			if _, err := w.Write(p); err != nil {
+				return err
+			}
+			at += int64(len(p))
+			continue
+		}
+		if ended {
+			if whole {
+				return nil
+			}
+			return errFlight
+		}
+		w.Flush()
+		select {
+		case <-more:
+		case <-left:
+			return errFlight
+		}
+	}
+	return nil
+}

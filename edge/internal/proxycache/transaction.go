@@ -1,0 +1,151 @@
+// Package proxycache puts the HTTP cache between a client and its origin or function. It serves
+// hits, collapses concurrent misses, revalidates stale objects and fills the cache. Package cache
+// provides the storage and the freshness rules.
+package proxycache
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+)
+
+// Config holds what all transactions of a server share.
+type Config struct {
+	Store *cache.Cache
+	// Wait is how long a collapsed request waits before contacting the origin itself.
+	Wait time.Duration
+	// View returns the live view.
+	View func() *edge.View
+	Now  func() time.Time
+}
+
+// ResponseWriter receives the headers and body for the client. The status goes through [Proxy].
+type ResponseWriter interface {
+	io.Writer
+	Header() http.Header
+	Flush()
+	// SetCacheStatus sets this node's Cache-Status entry. entry must not be modified.
+	SetCacheStatus(entry []string)
+}
+
+// Proxy is what a transaction needs from the request's handler.
+type Proxy interface {
+	// WriteHead applies the response rules and sends the status and headers.
+	WriteHead(status int)
+	// Respond sends a complete, uncacheable response without applying rules.
+	Respond(status int, contentType, body string)
+	// Fail sends an error page.
+	Fail(status int, text string)
+	// ClientGone aborts the handler after the client disconnected. It does not return.
+	ClientGone()
+	// Fetch fills f in the background. It returns false if there is no capacity.
+	Fetch(f *cache.Flight) bool
+}
+
+// Transaction is the cache's part in one request. Set the exported fields and call Serve. If that
+// sends no response, call BeginFetch and pass the upstream response to WriteHead and Write. Then
+// call Finish. Always call Close.
+//
+// A response that cannot be completed aborts the handler with http.ErrAbortHandler.
+type Transaction struct {
+	Config   *Config
+	View     *edge.View
+	Zone     *edge.Zone
+	Request  *decision.Request
+	Decision *decision.Decision
+	Writer   ResponseWriter
+	Proxy    Proxy
+	// Conn detects client disconnection. If it is nil, Context does.
+	Conn    *http1.Conn
+	Context context.Context
+
+	enabled    bool // the zone and the node have a cache
+	background bool // there is no client
+	asked      cache.Asked
+	found      cache.Found
+	// conditions holds the client's conditional headers, which are withheld from the origin when
+	// filling the cache.
+	conditions cache.Conditions
+	forwarded  string    // the fwd reason in Cache-Status
+	requested  time.Time // start of the upstream request
+
+	flight      *cache.Flight // cache fill led by this transaction, or nil
+	validating  bool          // revalidating flight.Base
+	retry       bool          // the 304 did not match; retry without validators
+	conditional bool          // the client's conditional headers were removed
+	ended       bool          // the flight has ended or was released
+	served      bool          // the client's response is complete
+	waited      bool          // waited for a response that it could not use
+	object      *cache.Object // object being filled
+	setCookie   []string      // Set-Cookie values, which are not cached
+	sink        io.Writer     // if not nil, receives the upstream body instead of the client
+	sentStatus  int           // status with which an object was served
+	status      cacheStatus   // Cache-Status details, unless a hit
+	stream      *clientStream // copies the flight to the client, or nil
+	stopWatch   func()        // stops watching for client disconnection
+	outcome     string
+}
+
+// LeadInBackground replaces Serve in a transaction that fills f on behalf of parent.
+func (tx *Transaction) LeadInBackground(parent *Transaction, f *cache.Flight) {
+	tx.enabled, tx.background = true, true
+	tx.asked, tx.found, tx.forwarded = parent.asked, parent.found, parent.forwarded
+	tx.asked.Header = tx.Request.Header.Clone()
+	tx.lead(f)
+}
+
+// Background reports whether the transaction has no client.
+func (tx *Transaction) Background() bool { return tx.background }
+
+// Flight returns the cache fill that the transaction leads, or nil.
+func (tx *Transaction) Flight() *cache.Flight { return tx.flight }
+
+// Outcome returns the cache result for logs and traces, or "" if the cache was not involved.
+func (tx *Transaction) Outcome() string { return tx.outcome }
+
+// BeginFetch records the start of the upstream request, which counts towards the response's age.
+func (tx *Transaction) BeginFetch() { tx.requested = tx.Config.Now() }
+
+// PrepareRetry reports whether the upstream request must be repeated because its 304 response did
+// not match the cached object. If so, it removes the validators from the request.
+func (tx *Transaction) PrepareRetry() bool {
+	if !tx.retry {
+		return false
+	}
+	tx.retry, tx.validating, tx.sink = false, false, nil
+	delete(tx.Request.Header, "If-None-Match")
+	delete(tx.Request.Header, "If-Modified-Since")
+	return true
+}
+
+// WriteHead starts the upstream response, whose headers must already be in Writer.Header().
+// connection is its Connection header. buffered reports that the whole body has already arrived.
+func (tx *Transaction) WriteHead(status int, connection []string, buffered bool) {
+	if !tx.enabled || !tx.intercept(status, connection, buffered) {
+		tx.Proxy.WriteHead(status)
+	}
+}
+
+// Intercepting reports whether the upstream body is being stored or discarded instead of relayed.
+func (tx *Transaction) Intercepting() bool { return tx.sink != nil }
+
+// Write passes part of the upstream body to the cache or the client.
+func (tx *Transaction) Write(p []byte) (int, error) {
+	if tx.sink != nil {
+		return tx.sink.Write(p)
+	}
+	return tx.Writer.Write(p)
+}
+
+// Flush flushes a body that is relayed directly to the client.
+func (tx *Transaction) Flush() {
+	if tx.sink == nil {
+		tx.Writer.Flush()
+	}
+}

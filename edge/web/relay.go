@@ -1,0 +1,169 @@
+package web
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/internal/fieldname"
+)
+
+// errBrokenOff is wrapped by errors for truncated origin responses.
+var errBrokenOff = errors.New("the origin response was truncated")
+
+// relay sends the origin's response to the client, through the cache. It returns false if only part
+// of it could be sent.
+func (x *exchange) relay(call *originclient.Call) bool {
+	if call.Early {
+		x.closeConnection()
+	}
+	head := &call.Head
+	announced := x.answerHeader(head)
+	x.recordResponse(call)
+	x.cache.WriteHead(head.Status, head.Connection, call.Buffered())
+	written, trailer, err := call.CopyBody(&x.cache)
+	if err == nil {
+		return x.relayTrailer(head, trailer, announced)
+	}
+	if errors.Is(err, originclient.ErrWrite) {
+		return false
+	}
+	// A truncated response is an origin error, unless the client caused it.
+	if !x.canceller.Cancelled() && (x.body == nil || x.body.Err() == nil) {
+		x.result.Err = err
+		x.originErr = fmt.Errorf("%w after %d bytes: %w", errBrokenOff, written, err)
+		x.tryFailed(x.originErr)
+		x.server.counters.originErrors.Add(1)
+	}
+	x.cache.Flush() // aborting would discard buffered data
+	return false
+}
+
+// begin runs the response phase rules and writes the status and headers.
+func (x *exchange) begin(status int) {
+	x.runResponsePhases()
+	if h := x.w.Header(); len(h["Content-Type"]) == 0 {
+		h["Content-Type"] = nil // disable net/http's content sniffing on HTTP/2
+	}
+	x.w.WriteHeader(status)
+}
+
+// recordResponse records the status and latency of an origin response.
+func (x *exchange) recordResponse(call *originclient.Call) {
+	status, now := call.Head.Status, time.Now()
+	x.result.Status, x.result.Latency = status, now.Sub(x.sent)
+	x.meters.firstByte.Observe(now.Sub(call.Sent))
+	x.tryAnswered(status, now)
+}
+
+// answerHeader copies the origin's headers to the response, except hop-by-hop headers and those
+// reserved for the node. It returns the declared trailer names.
+func (x *exchange) answerHeader(a *originclient.Head) (announced []string) {
+	h := x.w.Header()
+	values := make([]string, len(a.Fields))
+	for i := range a.Fields {
+		f := &a.Fields[i]
+		switch {
+		case f.Name == "Trailer" && a.Chunked:
+			announced = appendAnnounced(announced, a, f.Value)
+			continue
+		case f.Name == "Content-Length":
+			if a.Status == http.StatusNoContent || len(h[f.Name]) > 0 {
+				continue
+			}
+		case f.Name == "Upgrade" && x.tellsUpgrade(a.Status):
+		case fieldname.HopByHop(f.Name) || fieldname.Node(f.Name) || listed(a.Connection, f.Name):
+			continue
+		}
+		if v, ok := h[f.Name]; ok {
+			h[f.Name] = append(v, f.Value)
+			continue
+		}
+		values[i] = f.Value
+		h[f.Name] = values[i : i+1 : i+1]
+	}
+	if len(announced) > 0 {
+		h["Trailer"] = []string{strings.Join(announced, ", ")}
+	}
+	return announced
+}
+
+// tellsUpgrade reports whether to forward the Upgrade header of a 426 response. If so, it adds the
+// matching Connection option (RFC 9110 §7.8, §15.5.22).
+func (x *exchange) tellsUpgrade(status int) bool {
+	tells := status == http.StatusUpgradeRequired && x.r.ProtoMajor == 1 // HTTP/2 forbids Upgrade (RFC 9113 §8.2.2)
+	if h := x.w.Header(); tells && !http1.Lists(h["Connection"], "upgrade") {
+		h["Connection"] = append(h["Connection"], "Upgrade")
+	}
+	return tells
+}
+
+// listed reports whether the Connection header lists name.
+func listed(connection []string, name string) bool {
+	return len(connection) > 0 && http1.Lists(connection, name)
+}
+
+// appendAnnounced appends the forwardable names in a Trailer header value (RFC 9110 §6.6.2).
+func appendAnnounced(names []string, a *originclient.Head, value string) []string {
+	for part := range strings.SplitSeq(value, ",") {
+		if name := http.CanonicalHeaderKey(http1.Trim(part)); trailerPasses(a, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// trailerPasses reports whether a trailer may be forwarded. Framing headers, reserved headers and
+// those listed in Connection may not.
+func trailerPasses(a *originclient.Head, name string) bool {
+	return fieldname.SettableInRequest(name) && !listed(a.Connection, name)
+}
+
+// relayTrailer forwards the response trailers.
+func (x *exchange) relayTrailer(a *originclient.Head, trailer []originclient.Field, announced []string) bool {
+	if len(trailer) == 0 && len(announced) == 0 {
+		return true
+	}
+	if x.cache.Intercepting() {
+		if len(trailer) == 0 {
+			return true
+		}
+		if toClient, left := x.cache.Trailers(); left || !toClient {
+			return !left
+		}
+	}
+	x.w.Flush() // otherwise net/http adds Content-Length to a short HTTP/2 body
+	h := x.w.Header()
+	for _, name := range announced {
+		delete(h, name) // remove any header with the same name
+	}
+	for _, f := range trailer {
+		if !trailerPasses(a, f.Name) {
+			continue
+		}
+		name := http.TrailerPrefix + f.Name
+		if slices.Contains(announced, f.Name) {
+			name = f.Name
+		}
+		h[name] = append(h[name], f.Value)
+	}
+	return true
+}
+
+// Interim implements originclient.Hooks. It forwards a 1xx response (RFC 9110 §15.2).
+func (x *exchange) Interim(a *originclient.Head) {
+	h := x.w.Header()
+	before := maps.Clone(h)
+	clear(h)
+	x.answerHeader(a)
+	delete(h, "Content-Length")
+	x.w.WriteHeader(a.Status)
+	clear(h)
+	maps.Copy(h, before)
+}
