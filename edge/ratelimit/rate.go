@@ -53,7 +53,7 @@ func NewRule(zone, identity string, limit uint32, period time.Duration) *Rule {
 
 // Meter is a rate limiter for a single key that is never evicted. The zero value is ready to use,
 // and it is safe for concurrent use. If the clock moves backwards, the returned wait is at most one
-// request interval.
+// request interval, and requests are admitted again within one period plus that interval.
 type Meter struct{ count atomic.Int64 }
 
 // Take admits a request and returns 0, or rejects it and returns the time to wait.
@@ -65,7 +65,9 @@ func (m *Meter) Take(r Rate, now time.Time) time.Duration {
 	for {
 		was := m.count.Load()
 		next, wait := r.admit(was, at)
-		if wait > 0 || m.count.CompareAndSwap(was, next) {
+		// Store the clamped time of a rejection only after a real clock step. Concurrent callers
+		// arrive slightly out of order, and following them back would admit extra requests.
+		if wait > 0 && was-next <= r.period || m.count.CompareAndSwap(was, next) {
 			return wait
 		}
 	}
