@@ -227,11 +227,11 @@ func (e *Engine) forget(f forgotten) {
 // Prune deletes unused compiled code from the disk cache. A node calls it after startup and after
 // each configuration change.
 func (e *Engine) Prune() error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	if e.disk == nil {
 		return nil
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
 	return e.disk.prune(func(key [32]byte) bool { return e.programs[key].Value() != nil })
 }
 
