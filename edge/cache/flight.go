@@ -14,6 +14,8 @@ const flightShards = 64
 type flightShard struct {
 	mu sync.Mutex
 	m  map[flightKey]*Flight
+	// unshared holds flights that cannot be joined, so that Invalidate still finds them.
+	unshared map[*Flight]struct{}
 }
 
 type flightKey struct{ hash, variant uint64 }
@@ -80,6 +82,7 @@ func (c *Cache) Join(k *Key, p *Policy, found *Found) (f *Flight, leads bool) {
 			return f, false
 		}
 		f.registered = false
+		s.unshared[f] = struct{}{}
 	}
 	f = c.flight(k, p, found)
 	f.registered = true
@@ -95,8 +98,15 @@ func (f *Flight) Share() {
 	f.waited = true
 }
 
-// Alone returns a flight that other requests cannot join.
-func (c *Cache) Alone(k *Key, p *Policy, found *Found) *Flight { return c.flight(k, p, found) }
+// Alone returns a flight that other requests cannot join. The caller must end it.
+func (c *Cache) Alone(k *Key, p *Policy, found *Found) *Flight {
+	f := c.flight(k, p, found)
+	s := &c.flights[f.id.hash%flightShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unshared[f] = struct{}{}
+	return f
+}
 
 func (c *Cache) flight(k *Key, p *Policy, found *Found) *Flight {
 	policy := *p
@@ -113,6 +123,7 @@ func (f *Flight) unregister() {
 	defer s.mu.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	delete(s.unshared, f)
 	if f.registered {
 		f.registered = false
 		delete(s.m, f.id)
@@ -126,11 +137,26 @@ func (c *Cache) spoil(hash uint64, which func(*Flight) bool) {
 	defer s.mu.Unlock()
 	for id, f := range s.m {
 		if id.hash == hash && which(f) {
-			f.mu.Lock()
-			f.spoilt = true
-			f.mu.Unlock()
+			f.spoil()
 		}
 	}
+	for f := range s.unshared {
+		if f.id.hash == hash && which(f) {
+			f.spoil()
+		}
+	}
+}
+
+func (f *Flight) spoil() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.spoilt = true
+}
+
+func (f *Flight) isSpoilt() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.spoilt
 }
 
 func (c *Cache) spoilAll(which func(*Flight) bool) {
@@ -139,9 +165,7 @@ func (c *Cache) spoilAll(which func(*Flight) bool) {
 		s.mu.Lock()
 		for _, f := range s.m {
 			if which(f) {
-				f.mu.Lock()
-				f.spoilt = true
-				f.mu.Unlock()
+				f.spoil()
 			}
 		}
 		s.mu.Unlock()
@@ -311,10 +335,7 @@ func (f *Flight) Complete(o *Object, settled Settled) (why string) {
 }
 
 func (f *Flight) settle(o *Object, status int, settled Settled) (why string) {
-	f.mu.Lock()
-	spoilt := f.spoilt
-	f.mu.Unlock()
-	if why = settled.Discard; why == "" && spoilt {
+	if why = settled.Discard; why == "" && f.isSpoilt() {
 		why = ReasonOvertaken
 	}
 	if why == "" {
@@ -328,6 +349,10 @@ func (f *Flight) settle(o *Object, status int, settled Settled) (why string) {
 		}
 		if as != nil {
 			why = f.cache.purges.admit(f.cache, k, as, f.since)
+			if why == "" && f.isSpoilt() { // invalidated since the check above
+				f.cache.Discard(&k, as)
+				why = ReasonOvertaken
+			}
 		}
 	}
 	if why == "" || why == ReasonRoom {
