@@ -67,7 +67,7 @@ func (l *tlsListener) serve(raw *clientConn) {
 	conn := tls.Server(shaking, l.config)
 	err := l.shakeHands(conn)
 	shaking.end()
-	l.server.counters.handshake(conn, err)
+	l.server.counters.handshake(conn, shaking.unknownName, err)
 	if err != nil {
 		raw.Close()
 		return
@@ -114,6 +114,8 @@ type handshakeConn struct {
 	slots chan struct{}
 	held  bool // holds a slot; used only by the handshake goroutine
 	over  atomic.Bool
+	// unknownName is set during the handshake if the server name has no certificate.
+	unknownName bool
 }
 
 // Read implements net.Conn.
@@ -149,7 +151,7 @@ func http2Bounds(c *Config) *http.HTTP2Config {
 }
 
 // handshake counts the outcome of a TLS handshake.
-func (c *counters) handshake(conn *tls.Conn, err error) {
+func (c *counters) handshake(conn *tls.Conn, unknownName bool, err error) {
 	if err == nil {
 		state := conn.ConnectionState()
 		if state.Version == tls.VersionTLS13 {
@@ -165,13 +167,9 @@ func (c *counters) handshake(conn *tls.Conn, err error) {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		c.handshakeTimeouts.Add(1)
-	case err.Error() == noCertificate:
+	case unknownName:
 		c.unknownNames.Add(1)
 	default:
 		c.handshakeFailures.Add(1)
 	}
 }
-
-// noCertificate is the error text from crypto/tls after it sends unrecognized_name. The error value
-// is not exported.
-const noCertificate = "tls: no certificates configured"

@@ -36,6 +36,9 @@ func (s *Server) tlsConfig() *tls.Config {
 		}
 		host, zone := view.Certificate(strings.ToLower(hello.ServerName))
 		if host == nil {
+			if conn, ok := hello.Conn.(*handshakeConn); ok {
+				conn.unknownName = true
+			}
 			// With no certificate, crypto/tls sends unrecognized_name (RFC 6066 §3). Allow all
 			// supported versions and suites so that no other alert takes precedence.
 			return &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true}, nil
