@@ -59,6 +59,7 @@ func routeTable() map[string]routeRow {
 		"PUT /v1/zones/{zone}/cache-policy":    {who: "editor", body: `{"query_mode":"no such"}`},
 
 		"GET /v1/zones/{zone}/pools/{name}/status": {who: "viewer"},
+		"POST /v1/zones/{zone}/rule-test":          {who: "viewer", body: `{"url":"http://example.com/"}`},
 		"GET /v1/zones/{zone}/pool-status":         {who: "viewer"},
 
 		"GET /v1/zones/{zone}/purges":      {who: "viewer"},

@@ -21,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/edge/simulator"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -58,12 +59,13 @@ type planeConfig struct {
 	now    func() time.Time
 	server func(*http.Server)
 	logs   io.Writer
+	rules  api.RuleSimulator
 	ready  func(context.Context) []api.Problem
 }
 
 func newPlane(t testing.TB, opts ...planeOption) *plane {
 	t.Helper()
-	var cfg planeConfig
+	cfg := planeConfig{rules: simulator.Run}
 	for _, o := range opts {
 		o(&cfg)
 	}
@@ -106,7 +108,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 		t.Fatal(err)
 	}
 	draining, drain := context.WithCancel(context.Background())
-	h, err := api.NewHandler(svc, api.Options{Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, Rollouts: rollouts})
+	h, err := api.NewHandler(svc, api.Options{Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, SimulateRules: cfg.rules, Rollouts: rollouts})
 	if err != nil {
 		t.Fatal(err)
 	}

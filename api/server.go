@@ -58,6 +58,8 @@ type Options struct {
 	Rollouts barrier.Store
 	// SecretRecipient is the optional age public key that clients use to encrypt TLS private keys.
 	SecretRecipient string
+	// SimulateRules serves POST /v1/zones/{zone}/rule-test. If nil, that route is disabled.
+	SimulateRules RuleSimulator
 }
 
 // Handler serves the API. It is safe for concurrent use. If Options.Rollouts is set, call Close
@@ -75,6 +77,7 @@ type Handler struct {
 	metrics  *metrics
 	fleet    headerCache
 	large    largeBodies
+	simulate RuleSimulator
 	barrier  *remote.Handler // nil without Options.Rollouts
 	undrain  func() bool     // unregisters the callback on draining
 	// recipient is Options.SecretRecipient.
@@ -87,7 +90,7 @@ type Handler struct {
 func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 	h := &Handler{
 		svc: svc, log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
-		routes: newRouter(), recipient: o.SecretRecipient,
+		routes: newRouter(), recipient: o.SecretRecipient, simulate: o.SimulateRules,
 	}
 	if h.log == nil {
 		h.log = slog.New(slog.DiscardHandler)
@@ -127,7 +130,7 @@ func (h *Handler) allRoutes() []*route {
 	var all []*route
 	for _, group := range [][]*route{
 		h.publicRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
-		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(),
+		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.ruleTestRoutes(),
 	} {
 		all = append(all, group...)
 	}

@@ -158,6 +158,11 @@ var inOrder = []struct {
 	{"Apply message length", limit{"control MaxMessage", "b", "control TestApplyRefusesMalformedRequests"}},
 	{"Idempotency key length", limit{"control MaxIdempotencyKey", "b", "api TestIdempotencyKey"}},
 	{"Open long polls", limit{"control DefaultMaxLongPolls", "n", "control TestLongPollEnds"}},
+	{"Rule test request size", limit{"api maxRuleTestBody", "b", "api TestRuleTest"}},
+	{"Concurrent rule tests", limit{"api maxLargeBodies", "n", "api TestRuleTestLimits TestLargeBodiesAreBounded"}},
+	{"Concurrent rule tests per user", limit{"api maxLargeBodiesPerUser", "n", "api TestRuleTestLimits"}},
+	{"Rule test timeout, checked between explanations", limit{"api ruleTestTimeout", "t", "api TestRuleTestLimits"}},
+	{"Explanations in a rule test result", limit{"edge/simulator maxExplanation", "b", "edge/simulator TestExplanationsAreLimited"}},
 	{"Purges per zone per minute", limit{"control MaxZonePurges", "n", "control TestPurgeRate"}},
 	{"Purges per workspace per minute", limit{"control MaxWorkspacePurges", "n", "store TestStore"}},
 }

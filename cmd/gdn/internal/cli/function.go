@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/edge/function"
+	"github.com/guardyn-edge/guardyn/edge/simulator"
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/internal/metering"
@@ -136,7 +137,7 @@ To call the function, add a rule to the function phase.`,
 
 // functionRequest is the file that gdn function test reads.
 type functionRequest struct {
-	testRequest
+	simulator.Request
 	Body string `json:"body"`
 }
 
@@ -189,7 +190,7 @@ FILE has the same format as for gdn rules test, plus a request body:
 					return err
 				}
 			}
-			seen, err := in.request(name, settings)
+			seen, err := simulator.Parse(in.Request, name, settings)
 			if err != nil {
 				return fmt.Errorf("%s: %w", file, err)
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/metrics"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/edge/simulator"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 	"github.com/guardyn-edge/guardyn/store"
@@ -112,7 +113,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	draining, drain := context.WithCancel(context.Background())
 	handler, err := api.NewHandler(c.svc, api.Options{
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
-		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient,
+		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run,
 	})
 	if err != nil {
 		drain()

@@ -1,0 +1,97 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/ruletest"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	maxRuleTestBody = 128 << 10
+	ruleTestTimeout = 30 * time.Second
+)
+
+// RuleSimulator simulates a request against a zone. Run in package edge/simulator implements it.
+type RuleSimulator func(context.Context, *zone.Zone, client.RuleTestRequest) (*client.RuleTestResult, error)
+
+func (h *Handler) ruleTestRoutes() []*route {
+	if h.simulate == nil {
+		return nil
+	}
+	// A simulation holds the zone's lists in memory, so it is limited like a large upload.
+	var running largeBodies
+	return []*route{
+		write(route{
+			method: http.MethodPost, pattern: "/v1/zones/{zone}/rule-test", access: forUsers, role: "viewer",
+			limit: maxRuleTestBody, summary: "Simulate a request against the zone's saved rules",
+		}, func(c *call, in client.RuleTestRequest) (*client.RuleTestResult, error) {
+			if !running.enter(c.principal.UserID) {
+				return nil, control.ErrBusy
+			}
+			defer running.leave(c.principal.UserID)
+			ctx, cancel := context.WithTimeout(c.r.Context(), ruleTestTimeout)
+			defer cancel()
+			z, err := h.savedRules(ctx, c.principal, c.param("zone"))
+			if err != nil {
+				return nil, err
+			}
+			result, err := h.simulate(ctx, z, in)
+			if invalid, ok := errors.AsType[*ruletest.InputError](err); ok {
+				return nil, ruleTestProblems(z.Name, invalid)
+			}
+			return result, err
+		}),
+	}
+}
+
+// ruleTestProblems lists each line of a joined error as a problem.
+func ruleTestProblems(name zone.Name, invalid *ruletest.InputError) error {
+	all := new(control.ProblemsError)
+	for line := range strings.SplitSeq(invalid.Error(), "\n") {
+		all.Problems = append(all.Problems, control.Problem{Zone: name.String(), Code: invalid.Code, Message: line})
+	}
+	return all
+}
+
+// savedRules reads a zone's rulesets, lists, cache policy and settings with p's permissions.
+func (h *Handler) savedRules(ctx context.Context, p control.Principal, ref string) (*zone.Zone, error) {
+	row, err := h.svc.Zone(ctx, p, ref)
+	if err != nil {
+		return nil, err
+	}
+	id := string(row.ID)
+	rulesets, err := h.svc.Rulesets().List(ctx, p, id)
+	if err != nil {
+		return nil, err
+	}
+	lists, err := h.svc.Lists().List(ctx, p, id)
+	if err != nil {
+		return nil, err
+	}
+	policy, err := h.svc.CachePolicy().Get(ctx, p, id, "")
+	if err != nil {
+		return nil, err
+	}
+	settings, err := h.svc.Settings().Get(ctx, p, id, "")
+	if err != nil {
+		return nil, err
+	}
+	z := &zone.Zone{
+		ID: row.ID, Name: row.Name, CachePolicy: policy.Value, Settings: settings.Value,
+		Rulesets: map[zone.Phase][]zone.Rule{}, Lists: map[string]zone.List{},
+	}
+	for _, o := range rulesets {
+		z.Rulesets[zone.Phase(o.Name)] = o.Value
+	}
+	for _, o := range lists {
+		z.Lists[o.Name] = o.Value
+	}
+	return z, nil
+}

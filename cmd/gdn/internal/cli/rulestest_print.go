@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func (a *app) printRuleTest(o *client.RuleTestResult) error {
+	if o.Proxy != "" {
+		a.printf("client %s, forwarded by trusted proxy %s\n", o.Client, o.Proxy)
+	}
+	var phase zone.Phase
+	for _, rule := range o.Rules {
+		if rule.Phase != phase {
+			phase = rule.Phase
+			a.printf("%s\n", string(phase))
+		}
+		a.printf("  %d  %s  %s", rule.Rule, string(rule.Action), rule.State)
+		if rule.Does != "" {
+			a.printf(": %s", rule.Does)
+		}
+		a.printf("\n")
+		for _, why := range rule.Why {
+			a.printf("       %s\n", why)
+		}
+	}
+	if o.Truncated {
+		a.printf("some explanations were omitted because they are too long\n")
+	}
+	switch {
+	case o.Location != "":
+		a.printf("answered %d to %s\n", o.Status, o.Location)
+	case o.Status != 0:
+		a.printf("answered %d\n", o.Status)
+	default:
+		a.printf("%s\n", describeCacheOutcome(o.Cache))
+		where := "the host's origin"
+		switch {
+		case o.Function != "":
+			where = "function " + o.Function
+		case o.Pool != "":
+			where = "pool " + o.Pool
+		}
+		target := o.Path
+		if o.Query != "" {
+			target += "?" + o.Query
+		}
+		a.printf("goes to %s: %s %s, host %s\n", where, o.Method, target, o.Host)
+		for _, name := range slices.Sorted(maps.Keys(o.Headers)) {
+			a.printf("  %s: %s\n", name, strings.Join(o.Headers[name], ", "))
+		}
+	}
+	return nil
+}
+
+// describeCacheOutcome returns a one-line description of the outcome.
+func describeCacheOutcome(c *client.CacheOutcome) string {
+	switch c.Without {
+	case "":
+	case "disabled":
+		return "not cached: the zone's cache is turned off"
+	case "method":
+		return "not cached: only GET and HEAD responses are cached"
+	case "rule":
+		return "not cached: bypassed by a rule"
+	default:
+		return "not cached because of the request: " + c.Without
+	}
+	var b strings.Builder
+	b.WriteString("cached as " + c.Key)
+	switch {
+	case c.Function != "":
+		b.WriteString(" for function " + c.Function)
+	case c.Pool != "":
+		b.WriteString(" for pool " + c.Pool)
+	}
+	if len(c.Fields) > 0 {
+		b.WriteString(", keyed on the rule-modified headers " + join(c.Fields))
+	}
+	switch {
+	case c.TTL > 0:
+		b.WriteString(", fresh for " + c.TTL.String() + " regardless of response headers")
+	case c.DefaultTTL > 0:
+		b.WriteString(", TTL from the response headers, default " + c.DefaultTTL.String())
+	case c.Credentials:
+		b.WriteString(", only if the response states a lifetime (the request has cookies or credentials)")
+	case c.Heuristic:
+		b.WriteString(", fresh for the response's lifetime, or else one estimated from Last-Modified")
+	default:
+		b.WriteString(", TTL from the response headers")
+	}
+	for _, part := range []struct {
+		d    zone.Duration
+		text string
+	}{
+		{c.MaxTTL, " at most"}, {c.StaleWhileRevalidate, " stale-while-revalidate"}, {c.StaleIfError, " stale-if-error"},
+	} {
+		if part.d > 0 {
+			b.WriteString(", " + part.d.String() + part.text)
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,116 @@
+package simulator
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/ruletest"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// describe returns the effect of a rule that is about to be applied, and notes changed headers.
+func (s *simulation) describe(rule *rules.Rule) string {
+	r, action, response := &s.request, rule.Action, rule.Phase == zone.PhaseTransformResponse
+	p := rule.Parameters.Effective(action, rule.Phase)
+	name := http.CanonicalHeaderKey(p.Name)
+	switch action {
+	case zone.ActionRedirect:
+		return fmt.Sprintf("answers %d to %s", p.Status, decision.Location(p, r.Query))
+	case zone.ActionBlock:
+		return fmt.Sprintf("answers %d", p.Status)
+	case zone.ActionAllow:
+		return "ends the phase"
+	case zone.ActionSkip:
+		words := make([]string, len(p.Phases))
+		for i, phase := range p.Phases {
+			words[i] = string(phase)
+		}
+		return "skips " + strings.Join(words, ", ")
+	case zone.ActionLog:
+		return "is named in the access log"
+	case zone.ActionRewrite:
+		path, query, err := decision.Rewritten(p, r.Path, r.Query)
+		if err != nil {
+			return "does nothing: " + err.Error()
+		}
+		return "rewrites to " + target(path, query)
+	case zone.ActionRateLimit:
+		return fmt.Sprintf("counts by %s; answers %d above %d requests in %s", p.Key, p.Status, p.Limit, p.Period)
+	case zone.ActionRoute:
+		return "goes to pool " + p.Pool
+	case zone.ActionFunction:
+		return "calls function " + p.Function
+	case zone.ActionCache:
+		return cacheRule(p)
+	case zone.ActionSetHeader, zone.ActionRemoveHeader:
+		settable := response && fieldname.SettableInAnswer(name) || !response && fieldname.SettableInRequest(name)
+		if !settable {
+			return "does nothing: " + name + " is reserved for the node"
+		}
+		if !response && !slices.Contains(s.changed, name) {
+			s.changed = append(s.changed, name)
+		}
+		verb := "removes " + name
+		if action == zone.ActionSetHeader {
+			verb = "sets " + name + ": " + p.Value
+		}
+		if response {
+			return verb + " in the response"
+		}
+		return verb
+	}
+	return ""
+}
+
+func target(path, query string) string {
+	if query != "" {
+		return path + "?" + query
+	}
+	return path
+}
+
+// cacheRule describes the effect of a cache rule.
+func cacheRule(p zone.Parameters) string {
+	if p.Bypass {
+		return "bypasses the cache"
+	}
+	var parts []string
+	for _, part := range []struct {
+		d    time.Duration
+		text string
+	}{
+		{time.Duration(p.TTL), "fresh for "},
+		{time.Duration(p.StaleWhileRevalidate), "stale-while-revalidate "},
+		{time.Duration(p.StaleIfError), "stale-if-error "},
+	} {
+		if part.d > 0 {
+			parts = append(parts, part.text+zone.Duration(part.d).String())
+		}
+	}
+	return "caches the response: " + strings.Join(parts, ", ")
+}
+
+// cacheOutcome describes how the cache handles a forwarded request.
+func (s *simulation) cacheOutcome() *ruletest.CacheOutcome {
+	r, c, p := &s.request, &s.decision.Cache, &s.decision.Cache.Policy
+	if c.Bypass != "" {
+		return &ruletest.CacheOutcome{Without: c.Bypass}
+	}
+	out := &ruletest.CacheOutcome{
+		Key: r.Scheme + "://" + r.Host + target(r.Path, c.Key.Query), Pool: p.Pool, Function: p.Function, Fields: s.changed,
+		TTL: zone.Duration(p.TTL), DefaultTTL: zone.Duration(p.DefaultTTL), MaxTTL: zone.Duration(p.MaxTTL),
+		StaleWhileRevalidate: zone.Duration(p.StaleWhileRevalidate), StaleIfError: zone.Duration(p.StaleIfError),
+	}
+	personal := len(r.Header["Cookie"])+len(r.Header["Authorization"]) > 0 || c.Credentials
+	out.Heuristic = p.HeuristicFreshness && !personal
+	if personal && (p.DefaultTTL > 0 || p.HeuristicFreshness) {
+		out.DefaultTTL, out.Credentials = 0, true
+	}
+	return out
+}

@@ -1,0 +1,135 @@
+// Package simulator explains how a node would handle a request. It runs the proxy's own rule
+// evaluation, but contacts no origin and counts no rate limits.
+package simulator
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/ruletest"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+type (
+	// Request describes a request to simulate.
+	Request = ruletest.RuleTestRequest
+	// Result lists the outcome of every rule and the final decision.
+	Result = ruletest.RuleTestResult
+	// InputError reports an invalid request, or rules that do not compile.
+	InputError = ruletest.InputError
+)
+
+// maxExplanation limits the total bytes of explanations, each of which can quote the request.
+const maxExplanation = 1 << 20
+
+// Run simulates in against z's rulesets, lists, cache policy and settings. The error is an
+// *InputError or that of ctx.
+func Run(ctx context.Context, z *zone.Zone, in Request) (*Result, error) {
+	parsed, err := Parse(in, z.Name, &z.Settings)
+	if err != nil {
+		return nil, &InputError{Code: ruletest.InvalidRequest, Err: err}
+	}
+	set, err := rules.Compile(z, rules.Options{})
+	if err != nil {
+		return nil, &InputError{Code: ruletest.InvalidRules, Err: err}
+	}
+	s := &simulation{
+		ctx: ctx,
+		// The workspace plan's ceilings are not simulated.
+		zone:    &edge.Zone{Config: z, Rules: set, Cache: cache.NewPolicy(z.CachePolicy), MaxBody: math.MaxInt64},
+		request: decision.Request{Request: *parsed, ContentLength: contentLength(in)},
+		result:  &Result{Rules: []ruletest.RuleOutcome{}, Client: parsed.Client.String()},
+	}
+	d, r, out := &s.decision, &s.request, s.result
+	r.DryRun = true
+	for _, phase := range zone.Phases() {
+		for i, rule := range z.Rulesets[phase] {
+			out.Rules = append(out.Rules, ruletest.RuleOutcome{Phase: phase, Rule: i + 1, Action: rule.Action})
+		}
+	}
+	decision.Decide(d, s.zone, r, s)
+	if d.Outcome == decision.Forward {
+		d.TransformResponse(s.zone, r, http.Header{}, s)
+		out.Cache = s.cacheOutcome()
+	}
+	for i := s.next; i < len(out.Rules); i++ {
+		s.explainMiss(&out.Rules[i])
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if peer, _ := peerOf(in); peer != r.Client { // Parse has validated the address
+		out.Proxy = peer.String()
+	}
+	out.Status, out.Location, out.Pool, out.Function = d.Status, d.Location, d.Pool, d.Function
+	out.Method, out.Host, out.Path, out.Query, out.Headers = r.Method, r.Host, r.Path, r.Query, r.Header
+	return out, nil
+}
+
+// simulation is a decision.Observer that records the outcome of each rule.
+type simulation struct {
+	ctx       context.Context
+	zone      *edge.Zone
+	request   decision.Request
+	decision  decision.Decision
+	result    *Result
+	next      int      // first entry of result.Rules without a state
+	explained int      // bytes of explanations so far
+	changed   []string // request headers modified by rules
+}
+
+// RateLimit admits every request.
+func (s *simulation) RateLimit(*rules.Rule) time.Duration { return 0 }
+
+// Matched records rule and the rules since the previous match. Only a match changes the request or
+// the decision, so both are still as those rules saw them.
+func (s *simulation) Matched(rule *rules.Rule) {
+	for {
+		o := &s.result.Rules[s.next]
+		s.next++
+		if o.Phase == rule.Phase && o.Rule == rule.Index+1 {
+			o.State = "matched"
+			if does := s.describe(rule); s.fits(does) {
+				o.Does = does
+			}
+			return
+		}
+		s.explainMiss(o)
+	}
+}
+
+// explainMiss records why a rule was not applied.
+func (s *simulation) explainMiss(o *ruletest.RuleOutcome) {
+	switch rule := &s.zone.Config.Rulesets[o.Phase][o.Rule-1]; {
+	case rule.Enabled != nil && !*rule.Enabled:
+		o.State = "disabled"
+	case s.decision.Ended(o.Phase):
+		o.State = "not reached"
+	case s.decision.Skipped(o.Phase):
+		o.State = "skipped"
+	case s.ctx.Err() == nil:
+		o.State = "not matched"
+		_, why, err := s.zone.Rules.Why(&s.request.Request, rule.Expression)
+		if err != nil {
+			o.State, why = "erred", []string{err.Error()}
+		}
+		if s.fits(why...) {
+			o.Why = why
+		}
+	}
+}
+
+// fits counts texts against maxExplanation and reports whether they may be included.
+func (s *simulation) fits(texts ...string) bool {
+	for _, text := range texts {
+		s.explained += len(text)
+	}
+	s.result.Truncated = s.explained > maxExplanation
+	return !s.result.Truncated
+}
