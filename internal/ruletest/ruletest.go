@@ -30,7 +30,8 @@ type RuleOutcome struct {
 	Does   string      `json:"does,omitempty"`
 }
 
-// RuleTestResult is the result of simulating a request. Status is 0 if the request would be forwarded.
+// RuleTestResult is the result of simulating a request. Status is 0 if the request would be
+// forwarded.
 type RuleTestResult struct {
 	Rules []RuleOutcome `json:"rules"`
 	// Client is the client's address. Proxy is the trusted proxy that supplied it, if any.

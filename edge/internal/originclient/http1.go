@@ -117,8 +117,8 @@ func (c *Call) rebuildHead() {
 	c.out = append(c.Request.appendHead(c.out[:0], c.length), small...)
 }
 
-// send writes the prepared request and reads the response headers. received reports whether any response
-// bytes arrived.
+// send writes the prepared request and reads the response headers. received reports whether any
+// response bytes arrived.
 func (c *Call) send(conn *conn, streamed bool) (received bool, err error) {
 	if _, err := conn.Write(c.out); err != nil {
 		return false, err
@@ -203,8 +203,8 @@ func (c *Call) readHead(conn *conn) (received bool, err error) {
 	return true, malformed("too many interim responses")
 }
 
-// extendDeadline handles the short initial read timeout. It starts watching for client disconnection,
-// extends the deadline and reports whether to continue reading.
+// extendDeadline handles the short initial read timeout. It starts watching for client
+// disconnection, extends the deadline and reports whether to continue reading.
 func (c *Call) extendDeadline(conn *conn, err error) bool {
 	left := c.client.config.HeaderTimeout - time.Since(c.Sent)
 	if c.upload != nil || left <= 0 || !errors.Is(err, os.ErrDeadlineExceeded) {

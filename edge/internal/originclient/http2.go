@@ -206,8 +206,8 @@ func (headerTimeoutError) Error() string {
 }
 func (headerTimeoutError) Timeout() bool { return true }
 
-// IsRefusedStream reports whether the origin sent REFUSED_STREAM, meaning that it did not process the
-// request (RFC 9113 §8.7).
+// IsRefusedStream reports whether the origin sent REFUSED_STREAM, meaning that it did not process
+// the request (RFC 9113 §8.7).
 func IsRefusedStream(err error) bool {
 	var stream http2.StreamError
 	return errors.As(err, &stream) && stream.Code == http2.ErrCodeRefusedStream

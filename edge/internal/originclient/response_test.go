@@ -39,7 +39,7 @@ func TestAnswersDoNotDependOnHowTheyArrive(t *testing.T) {
 	}
 }
 
-// FuzzAnswerHead holds that what is accepted is what net/http reads, too: status, length and framing.
+// FuzzAnswerHead checks that net/http agrees on the status and framing of accepted responses.
 func FuzzAnswerHead(f *testing.F) {
 	for _, tc := range origintest.Malformed(MaxInterim) {
 		f.Add([]byte(tc.Text))

@@ -106,8 +106,8 @@ func (u *upload) failure() error {
 	return u.err
 }
 
-// chunk frames buf[offset:offset+n] as a chunk in place (RFC 9112 §7.1). It uses the space before the
-// data and 2 bytes after it.
+// chunk frames buf[offset:offset+n] as a chunk in place (RFC 9112 §7.1). It uses the space before
+// the data and 2 bytes after it.
 func chunk(buf []byte, offset, n int) []byte {
 	var line [16]byte
 	head := append(strconv.AppendInt(line[:0], int64(n), 16), "\r\n"...)
@@ -134,8 +134,8 @@ func (u *upload) continued() {
 	}
 }
 
-// gotResponse records that the response headers arrived, and reports whether the request body is still
-// incomplete.
+// gotResponse records that the response headers arrived, and reports whether the request body is
+// still incomplete.
 func (u *upload) gotResponse() (early bool) {
 	u.mu.Lock()
 	u.answered = true

@@ -38,9 +38,9 @@ func (f *fillWriter) Write(p []byte) (int, error) {
 	return tx.Writer.Write(p)
 }
 
-// Trailers abandons a cache fill because the response has trailers, and finishes sending the body to
-// the client. toClient reports whether the trailers may be forwarded, and left whether the client
-// has disconnected.
+// Trailers abandons a cache fill because the response has trailers, and finishes sending the body
+// to the client. toClient reports whether the trailers may be forwarded, and left whether the
+// client has disconnected.
 func (tx *Transaction) Trailers() (toClient, left bool) {
 	if tx.object == nil || tx.ended {
 		return false, false // the response is being discarded

@@ -149,8 +149,8 @@ func (tx *Transaction) fallBackToStale(status int) {
 	tx.sink = new(discarder)
 }
 
-// HandleError updates the flight before the node sends its own error response. It returns true if it
-// served a stale object instead.
+// HandleError updates the flight before the node sends its own error response. It returns true if
+// it served a stale object instead.
 func (tx *Transaction) HandleError(status int) bool {
 	if tx.flight == nil {
 		if o := tx.found.Object; o != nil && tx.forwarded != "" && tx.Request.Method == http.MethodHead {
@@ -177,8 +177,8 @@ func (tx *Transaction) HandleError(status int) bool {
 	return false
 }
 
-// storageTerms determines how to store the response under the live view, which may have changed since the
-// request began.
+// storageTerms determines how to store the response under the live view, which may have changed
+// since the request began.
 func (tx *Transaction) storageTerms() cache.Settled {
 	settled := cache.Settled{Policy: tx.flight.Policy(), Query: tx.Decision.Cache.Key.Query, Generation: tx.View.Generation()}
 	view := tx.Config.View()

@@ -66,8 +66,8 @@ func (tx *Transaction) serveHead(o *cache.Object, conditions *cache.Conditions, 
 	return part, tx.Request.Method != http.MethodHead && size != 0
 }
 
-// describesBody reports whether a header describes the body and must be omitted from a 304 (RFC 9110
-// §15.4.5).
+// describesBody reports whether a header describes the body and must be omitted from a 304 (RFC
+// 9110 §15.4.5).
 func describesBody(name string) bool {
 	switch name {
 	case "Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Content-Md5", "Content-Digest", "Repr-Digest":
@@ -76,9 +76,9 @@ func describesBody(name string) bool {
 	return false
 }
 
-// await waits for another transaction's flight and serves its result. If again is true, the result did
-// not match and the caller should repeat the lookup. If both results are false, the caller should
-// contact the origin. own indicates a background fetch started for this range request.
+// await waits for another transaction's flight and serves its result. If again is true, the result
+// did not match and the caller should repeat the lookup. If both results are false, the caller
+// should contact the origin. own indicates a background fetch started for this range request.
 func (tx *Transaction) await(f *cache.Flight, own bool) (answered, again bool) {
 	outcome := "miss"
 	if !own {
@@ -152,8 +152,8 @@ func (tx *Transaction) setAge(o *cache.Object, now time.Time) {
 	}
 }
 
-// watchDisconnect returns a channel that is closed when the client disconnects. Call stopWatch to stop
-// watching.
+// watchDisconnect returns a channel that is closed when the client disconnects. Call stopWatch to
+// stop watching.
 func (tx *Transaction) watchDisconnect() (left <-chan struct{}, stopWatch func()) {
 	conn := tx.Conn
 	if conn == nil {

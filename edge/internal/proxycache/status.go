@@ -73,8 +73,8 @@ func (tx *Transaction) setStatus(outcome string, t cacheStatus) {
 	tx.Writer.SetCacheStatus([]string{t.String()})
 }
 
-// setForwardStatus adds fwd-status if the origin's status differs from the one sent to the client (RFC
-// 9211 §2.3).
+// setForwardStatus adds fwd-status if the origin's status differs from the one sent to the client
+// (RFC 9211 §2.3).
 func (tx *Transaction) setForwardStatus(status, client int) {
 	t := &tx.status
 	if t.forwarded == "" || t.status != 0 || status == client {
