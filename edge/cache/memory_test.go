@@ -31,10 +31,14 @@ func TestMemoryBound(t *testing.T) {
 			}
 		}
 	})
+	fills := 1500
+	if testing.Short() {
+		fills = 300
+	}
 	for w := range 8 {
 		work.Go(func() {
 			random := rand.New(rand.NewPCG(1, uint64(w)))
-			for range 1500 {
+			for range fills {
 				asked := &Asked{Header: http.Header{"A": {path(random.IntN(3))}}, Generation: 1}
 				k := key(path(random.IntN(2000)))
 				found := c.Lookup(k, p, asked, noon)
@@ -45,6 +49,7 @@ func TestMemoryBound(t *testing.T) {
 				}
 				o, _ := p.Judge(asked, answer("Cache-Control", "max-age=60", "Vary", "A"))
 				if f.Begin(o, -1) != "" {
+					f.Release(noon, false)
 					continue
 				}
 				if why, _ := f.Write(make([]byte, size)); why != "" {

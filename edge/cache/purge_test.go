@@ -234,7 +234,11 @@ func TestPurgedStaysGone(t *testing.T) {
 			}
 		})
 	}
-	for i := range uint64(300) {
+	purges := uint64(300)
+	if testing.Short() {
+		purges = 30
+	}
+	for i := range purges {
 		n := content.Add(1)
 		c.Purge([]zone.Purge{purge(i+1, zone.PurgeAll)})
 		purged.Store(n)
@@ -243,7 +247,7 @@ func TestPurgedStaysGone(t *testing.T) {
 	work.Wait()
 }
 
-// TestPurgeOfMany measures what the issue asks: 100,000 objects are purged within a second.
+// TestPurgeOfMany checks and times each kind of purge on a large cache.
 func TestPurgeOfMany(t *testing.T) {
 	c := New(1 << 30)
 	p := policyOf(t, zone.CachePolicy{})

@@ -41,7 +41,10 @@ func (n *node) serve(ctx context.Context, path string, fields ...string) *httpte
 
 // TestTenThousandClients: one of them asks the origin for what has expired.
 func TestTenThousandClients(t *testing.T) {
-	const clients = 10_000
+	clients := 10_000
+	if testing.Short() {
+		clients = 500
+	}
 	for _, tc := range []struct {
 		name   string
 		again  int // status of the origin's second answer
@@ -84,10 +87,10 @@ func TestTenThousandClients(t *testing.T) {
 				})
 			}
 			<-entered
-			waitFor(t, "the others", func() bool { return n.config.Cache.Stats().Collapsed == clients-1 })
+			waitFor(t, "the others", func() bool { return n.config.Cache.Stats().Collapsed == uint64(clients-1) })
 			close(release)
 			all.Wait()
-			if asked.Load() != 2 || right.Load() != clients {
+			if asked.Load() != 2 || right.Load() != int64(clients) {
 				t.Errorf("the origin was asked %d times, %d of %d clients were answered right", asked.Load(), right.Load(), clients)
 			}
 		})

@@ -75,7 +75,10 @@ func TestClientsProcess(t *testing.T) {
 // TestTenThousandConnections: of as many clients, each with a connection of its own over loopback and all there at one time, one asks
 // the origin for what has expired.
 func TestTenThousandConnections(t *testing.T) {
-	const clients = 10_000
+	clients := 10_000
+	if testing.Short() {
+		clients = 500
+	}
 	var c clock
 	entered, release := make(chan struct{}, 1), make(chan struct{})
 	o, asked := gatedOrigin(t, func(n int64, w http.ResponseWriter, _ *http.Request) {
@@ -111,7 +114,7 @@ func TestTenThousandConnections(t *testing.T) {
 	<-entered
 	most, tick := uint64(0), time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for most < clients-1 {
+	for int(most) < clients-1 {
 		select {
 		case <-tick.C:
 			most = n.config.Cache.Stats().Collapsed
