@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
+
 // Limits on the size of an object's JSON.
 const (
 	DefaultBytes = 1 << 20
@@ -32,7 +33,6 @@ type Kind struct {
 	ID       string // in the database and in audit actions
 	Noun     string // in messages
 	Key      string // in a zone's YAML file
-	Label    string // in a zone summary; defaults to Key
 	Naming   Naming
 	Envelope string // the field that wraps the value in API bodies, if any
 	MaxBytes int    // defaults to DefaultBytes
@@ -66,7 +66,6 @@ type Of[T any] struct {
 }
 
 func define[T any](k Kind, of Of[T]) Of[T] {
-	k.Label = cmp.Or(k.Label, k.Key)
 	k.MaxBytes = cmp.Or(k.MaxBytes, DefaultBytes)
 	k.JSON = codec[T]{of}
 	of.Kind = &k

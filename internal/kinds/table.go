@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
+
 // All returns every kind, in the order of a zone's YAML file.
 func All() []*Kind {
 	return []*Kind{
@@ -46,7 +47,7 @@ var (
 	})
 
 	LoadBalancer = define(Kind{
-		ID: "load_balancer", Noun: "load balancer", Key: "load_balancers", Label: "balancers", Naming: ByHost,
+		ID: "load_balancer", Noun: "load balancer", Key: "load_balancers", Naming: ByHost,
 	}, Of[zone.LoadBalancer]{
 		Normalize: ignoreName(zone.LoadBalancer.Normalize),
 		Describe:  func(b zone.LoadBalancer) string { return "pools " + strings.Join(b.Pools, ", ") },
@@ -61,7 +62,7 @@ var (
 	})
 
 	TLSHost = define(Kind{
-		ID: "tls_host", Noun: "TLS host", Key: "tls_hosts", Label: "tls hosts", Naming: ByHost,
+		ID: "tls_host", Noun: "TLS host", Key: "tls_hosts", Naming: ByHost,
 	}, Of[zone.TLSHost]{
 		Normalize:  ignoreName(zone.TLSHost.Normalize),
 		CheckWrite: checkTLSUpload,

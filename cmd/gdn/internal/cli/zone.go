@@ -2,16 +2,12 @@ package cli
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"strconv"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
 )
 
 func (a *app) zoneCommand() *cobra.Command {
@@ -80,6 +76,17 @@ func (a *app) zoneCommand() *cobra.Command {
 	return group("zone", "Manage zones and zone files", create, list, show, remove, a.importCommand(), a.exportCommand())
 }
 
+// zoneSummary is the output of gdn zone show.
+type zoneSummary struct {
+	*api.Zone
+	Rulesets      []string `json:"rulesets"`
+	Lists         []string `json:"lists"`
+	Pools         []string `json:"pools"`
+	LoadBalancers []string `json:"load_balancers"`
+	TLSHosts      []string `json:"tls_hosts"`
+	Functions     []string `json:"functions"`
+}
+
 func (a *app) showZone(cmd *cobra.Command, args []string) error {
 	c, err := a.client()
 	if err != nil {
@@ -90,31 +97,33 @@ func (a *app) showZone(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	s := zoneSummary{Zone: z}
+	for _, kind := range []struct {
+		into *[]string
+		read func() ([]string, error)
+	}{
+		{&s.Rulesets, func() ([]string, error) { return names(ctx, name, c.Rulesets) }},
+		{&s.Lists, func() ([]string, error) { return names(ctx, name, c.Lists) }},
+		{&s.Pools, func() ([]string, error) { return names(ctx, name, c.Pools) }},
+		{&s.LoadBalancers, func() ([]string, error) { return names(ctx, name, c.LoadBalancers) }},
+		{&s.TLSHosts, func() ([]string, error) { return names(ctx, name, c.TLSHosts) }},
+		{&s.Functions, func() ([]string, error) { return names(ctx, name, c.Functions) }},
+	} {
+		if *kind.into, err = kind.read(); err != nil {
+			return err
+		}
+	}
 	t := &table{head: []string{"zone", z.Name}}
 	t.row("id", z.ID)
 	t.row("created", moment(z.CreatedAt))
 	t.row("records", strconv.Itoa(z.Records))
-	// The JSON output has the zone's fields, followed by one field per kind.
-	summary, err := json.Marshal(z)
-	if err != nil {
-		return err
-	}
-	for _, k := range kinds.All() {
-		if k.Singleton() {
-			continue
-		}
-		all, err := names(ctx, name, rawObjects(c, k).List)
-		if err != nil {
-			return err
-		}
-		t.row(k.Label, join(all))
-		list, err := json.Marshal(all)
-		if err != nil {
-			return err
-		}
-		summary = fmt.Appendf(bytes.TrimSuffix(summary, []byte("}")), ",%q:%s}", k.Key, list)
-	}
-	return a.printTable(t, jsontext.Value(summary))
+	t.row("rulesets", join(s.Rulesets))
+	t.row("lists", join(s.Lists))
+	t.row("pools", join(s.Pools))
+	t.row("balancers", join(s.LoadBalancers))
+	t.row("tls hosts", join(s.TLSHosts))
+	t.row("functions", join(s.Functions))
+	return a.printTable(t, s)
 }
 
 func (a *app) exportCommand() *cobra.Command {
