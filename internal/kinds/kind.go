@@ -8,7 +8,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-
 // Limits on the size of an object's JSON.
 const (
 	DefaultBytes = 1 << 20

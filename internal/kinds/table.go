@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-
 // All returns every kind, in the order of a zone's YAML file.
 func All() []*Kind {
 	return []*Kind{
