@@ -151,7 +151,7 @@ func TestBuildProblems(t *testing.T) {
 		"CNAME at the apex":          {zone: records(rec("@", "CNAME", "a.example.net.", false)), want: finding{n, "record @ CNAME", "cname_apex", "apex"}},
 		"proxied CNAME at the apex":  {zone: records(rec("@", "CNAME", "a.example.net.", true)), want: finding{code: "cname_apex"}, none: true},
 		"proxied CNAME beside TXT":   {zone: records(rec("shop", "CNAME", "a.example.net.", true), rec("shop", "TXT", "x", false)), want: finding{code: "cname_conflict"}, none: true},
-		"proxied CNAME beside A":     {zone: records(rec("@", "CNAME", "a.example.net.", true), rec("@", "A", "192.0.2.77", true)), want: finding{n, "record @ CNAME", "cname_conflict", "cannot coexist"}},
+		"proxied CNAME beside A":     {zone: records(rec("@", "CNAME", "a.example.net.", true), rec("@", "A", "192.0.2.77", true)), want: finding{n, "record @ CNAME", "cname_conflict", "not allowed beside an A record"}},
 		"two proxied apex CNAMEs":    {zone: records(rec("@", "CNAME", "a.example.net.", true), rec("@", "CNAME", "b.example.net.", true)), want: finding{n, "record @ CNAME", "cname_multiple", "2"}},
 		"two CNAMEs":                 {zone: records(rec("www", "CNAME", "a.example.net.", false), rec("www", "CNAME", "b.example.net.", false)), want: finding{n, "record www CNAME", "cname_multiple", "2 CNAME"}},
 		"NS target is a CNAME":       {zone: records(rec("@", "NS", "ns.example.com.", false), rec("ns", "CNAME", "a.example.net.", false)), want: finding{n, "record @ NS", "ns_target_cname", "ns.example.com"}},
