@@ -14,14 +14,13 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/strictyaml"
-	"github.com/guardyn-edge/guardyn/seal"
 )
 
 // Limits of the sync routes.
 const (
-	// maxSyncBody is the size of the largest snapshot. Only one request at a time may exceed
-	// maxImportBody.
-	maxSyncBody = seal.MaxDocument
+	// maxSyncBody limits the memory that a tenant can make the server allocate. Only one request
+	// at a time may exceed maxImportBody.
+	maxSyncBody = 256 << 20
 	// maxSyncYAML is small because parsing YAML takes many times its size in memory.
 	maxSyncYAML     = 1 << 20
 	maxSyncFileName = 1024

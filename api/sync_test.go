@@ -252,7 +252,7 @@ func TestSyncLimits(t *testing.T) {
 			t.Errorf("got %.300s, want %s", a.body, tt.want)
 		}
 	}
-	if a := p.request("editor", "POST", "/v1/sync", "", "Content-Length: 1073741825"); a.status != 413 {
+	if a := p.request("editor", "POST", "/v1/sync", "", "Content-Length: 268435457"); a.status != 413 {
 		t.Errorf("a body over the limit: %s", a.wire)
 	}
 }
