@@ -22,11 +22,11 @@ SIM  ?= 1000000
 GOTEST := go test -p 4 -parallel 8 -vet=off -timeout 15m
 
 # Command prefixes: put temporary files in memory; let compilers and analysers use more memory to
-# save time; start one PostgreSQL cluster and one DynamoDB Local for the whole command.
-FAST_TMP     := TMPDIR="$$(hack/tmpdir.sh)"
-FAST_TOOLS   := GOGC=400 GOMEMLIMIT=3GiB
-WITH_SERVERS := go run -tags integration ./internal/testing/testpg/with-postgres \
-	go run -tags integration ./internal/testing/testdynamo/with-dynamo
+# save time; start one PostgreSQL cluster or one DynamoDB Local for the whole command.
+FAST_TMP      := TMPDIR="$$(hack/tmpdir.sh)"
+FAST_TOOLS    := GOGC=400 GOMEMLIMIT=3GiB
+WITH_POSTGRES := go run -tags integration ./internal/testing/testpg/with-postgres
+WITH_DYNAMO   := go run -tags integration ./internal/testing/testdynamo/with-dynamo
 
 .DEFAULT_GOAL := help
 .PHONY: help build demo demo-bridge test test-integration compat compat-fixtures interop \
@@ -48,21 +48,22 @@ demo-bridge: build ## run a three-member bridge until Ctrl-C (CHECK=1: verify th
 test: ## run the tests that need only Go (PKG=./store: one package)
 	$(FAST_TMP) $(GOTEST) $(PKG)
 
+# Each package starts its own DynamoDB Local, so that one's load cannot time out another's requests.
 test-integration: ## run the tests that need other programs, and install those that are missing
 	@hack/need.sh clang curl dig git h2load ip java knot mosquitto npm nsd postgresql
 	go build -o bin/testselect ./internal/testing/suite/testselect
 	all=$$(go list -tags integration -f '{{.Dir}}' $(PKG)) && \
 		dirs=$$(echo "$$all" | bin/testselect packages) && \
-		$(FAST_TMP) $(WITH_SERVERS) \
+		$(FAST_TMP) $(WITH_POSTGRES) \
 		$(GOTEST) -tags integration -exec '"$(CURDIR)/bin/testselect" exec' $$dirs
 
 compat: ## check interfaces, stored data and mixed fleets against the last release
 	@hack/need.sh git ip java npm postgresql
-	$(WITH_SERVERS) $(GOTEST) -count=1 -tags integration ./test/compat
+	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -count=1 -tags integration ./test/compat
 
 compat-fixtures: ## regenerate the compatibility fixtures with the released build
 	@hack/need.sh git java npm postgresql
-	$(WITH_SERVERS) $(GOTEST) -count=1 -tags integration,fixtures -run TestGenerate ./test/compat
+	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -count=1 -tags integration,fixtures -run TestGenerate ./test/compat
 
 interop: ## compare a node's answers to 5,000 DNS queries with those of Knot and NSD
 	@hack/need.sh knot nsd

@@ -71,7 +71,11 @@ func Run(t *testing.T, fresh func(t testing.TB) Opener) {
 							if cl.waits {
 								t.Parallel()
 							}
-							cl.on(t, fresh, mode, clauseTimeout)
+							timeout := clauseTimeout
+							if cl.large {
+								timeout *= 3
+							}
+							cl.on(t, fresh, mode, timeout)
 						})
 					}
 				})

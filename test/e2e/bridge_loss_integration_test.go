@@ -57,7 +57,9 @@ routes:
 func (c lossCase) run(t *testing.T, kills, resetsPerKill int) {
 	const batch = 100
 	source := testmosquitto.Start(t, "persistence false", "set_tcp_nodelay true")
-	target := testmosquitto.Start(t, "persistence false", "set_tcp_nodelay true", "max_inflight_messages 10")
+	// Do not log each packet: a restarted two-way session sends 65,535 PUBRELs.
+	target := testmosquitto.Start(t, "persistence false", "set_tcp_nodelay true", "max_inflight_messages 10",
+		"log_type none", "log_type information", "log_type subscribe")
 	proxies := []*testmosquitto.Proxy{testmosquitto.NewProxy(t, source.Addr), testmosquitto.NewProxy(t, target.Addr)}
 	in, out := testmosquitto.Dial(t, source.Addr, "command"), testmosquitto.Dial(t, target.Addr, "out")
 	dir := t.TempDir()
@@ -71,7 +73,7 @@ func (c lossCase) run(t *testing.T, kills, resetsPerKill int) {
 	bridge := start()
 	source.Await(t, 0, "Sending SUBACK to gdn-a")
 	if c.twoWay {
-		target.Await(t, 0, "Sending SUBACK to gdn-b")
+		target.Await(t, 0, " command") // the bridge's subscription
 	}
 	faults := kills * (resetsPerKill + 1)
 	sent, resets := 0, 0

@@ -82,7 +82,8 @@ var older = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	before := regexp.MustCompile(`(?m)^.*cel\.Function\("glob".*\n`).ReplaceAll(now, nil)
+	// Leave an empty line. Shifting line numbers would recompile every indirect importer.
+	before := regexp.MustCompile(`(?m)^.*cel\.Function\("glob".*`).ReplaceAll(now, nil)
 	if len(before) == len(now) {
 		return "", errors.New("the function glob is not where it was in " + source)
 	}

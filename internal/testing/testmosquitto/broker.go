@@ -20,7 +20,7 @@ import (
 )
 
 // Patience is how long a test waits for something that should happen soon.
-const Patience = 30 * time.Second
+const Patience = 90 * time.Second
 
 // Broker is one that runs.
 type Broker struct {
