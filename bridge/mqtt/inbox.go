@@ -75,6 +75,10 @@ func (s *Session) take(l *link, p packet) {
 	s.delivering.Lock()
 	defer s.delivering.Unlock()
 	s.mu.Lock()
+	if l.leaving { // too late to acknowledge it
+		s.mu.Unlock()
+		return
+	}
 	m := (*incoming)(nil)
 	if p.msg.QoS > 0 {
 		if s.in.received[p.id] {

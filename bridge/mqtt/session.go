@@ -98,8 +98,9 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	var work sync.WaitGroup
 	var writeErr error
 	work.Go(func() {
-		writeErr = s.write(l)
-		l.close()
+		if writeErr = s.write(l); writeErr != nil {
+			l.close()
+		}
 	})
 	work.Go(func() { s.ping(l) })
 	leave := context.AfterFunc(ctx, func() { s.leave(l) })
@@ -219,13 +220,16 @@ func (s *Session) lose(l *link, err error) {
 	}
 }
 
-// leave queues a DISCONNECT. The writer closes the connection after sending it.
+// leave queues a DISCONNECT and gives the broker disconnectTimeout to close the connection. Closing
+// first would reset a connection that has incoming data. The broker could then miss the last
+// acknowledgements and deliver those messages again.
 func (s *Session) leave(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.codec.disconnect(&l.buf)
 	l.leaving = true
 	_ = l.nc.SetWriteDeadline(time.Now().Add(disconnectTimeout))
+	time.AfterFunc(disconnectTimeout, l.close)
 	l.signal()
 }
 
