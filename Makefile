@@ -6,7 +6,8 @@ GOFUMPT     := mvdan.cc/gofumpt@v0.12.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # Packages to test. The slowest come first, so that their waits overlap with other work.
-PKG ?= ./test/e2e ./cmd/gdn/internal/host ./node ./...
+# test/e2e stays near the end, because its fleets have real deadlines and need the CPU.
+PKG ?= ./test/failpoint ./test/compat ./barrier/dynamo ./cmd/gdn/internal/host ./...
 
 # Packages that share state between goroutines. They are also tested with the race detector.
 RACE ?= ./cmd/gdn/internal/host ./node ./control/... ./edge/... ./api/... ./internal/durable \

@@ -44,7 +44,7 @@ func TestIntegrationCoordinatorsDie(t *testing.T) {
 			// They wait for leases nearly all of the time.
 			t.Parallel()
 			c := newCohortFleet(t)
-			c.watch(100 * time.Millisecond)
+			c.watch(200 * time.Millisecond) // four fleets share the CPU
 			soak(t, func() {
 				c.scenario(t, "rollout", func() func([]sample) { return tt.run(c, tt.signal) })
 			})

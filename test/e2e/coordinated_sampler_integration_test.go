@@ -89,7 +89,7 @@ func (s *sampler) write(ctx context.Context, file *os.File) error {
 	defer file.Close()
 	w := bufio.NewWriter(file)
 	out := json.NewEncoder(w)
-	tick := time.NewTicker(samplePace)
+	tick := time.NewTicker(max(samplePace, s.c.traffic.pace))
 	defer tick.Stop()
 	for {
 		look, err := s.look(ctx)
