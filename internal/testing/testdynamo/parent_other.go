@@ -4,5 +4,5 @@ package testdynamo
 
 import "syscall"
 
-// endWithParent: elsewhere the kernel offers nothing of the kind.
+// endWithParent does nothing, because parent-death signals are used only on Linux.
 func endWithParent(*syscall.SysProcAttr) {}

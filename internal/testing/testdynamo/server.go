@@ -20,21 +20,22 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
 
-// maxStarts is how many ports are tried: another process can take one between its choice and the start.
+// maxStarts limits start attempts. Another process may take the chosen port before the server binds
+// it.
 const maxStarts = 5
 
-// Server is a running DynamoDB Local of one's own, whose tables are in memory. It listens on all interfaces, as
-// it offers no choice, at a port that nobody knows, and holds nothing but what tests put there.
+// Server is a private, in-memory DynamoDB Local on a random port. It cannot be restricted to
+// loopback and listens on all interfaces, so store only test data in it.
 type Server struct {
 	port    string
-	release func() // of the port
+	release func() // releases the port reservation
 	process *os.Process
-	exited  chan struct{} // closed when it is gone
+	exited  chan struct{} // closed when the process exits
 	log     *tail
 }
 
-// Start fetches the server if this user's cache does not have it, and returns when it answers. The caller must Stop it;
-// should this process die first, the server ends with it (on Linux).
+// Start downloads the server if it is not cached, starts it and waits until it is ready. The caller
+// must call Stop. On Linux the server also exits if this process dies.
 func Start(ctx context.Context) (*Server, error) {
 	if err := suite.Require("DynamoDB Local"); err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func start(ctx context.Context, java, dir string) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{port: port, release: release, exited: make(chan struct{}), log: &tail{most: 16 << 10}}
-	// Its runs are short: what the compiler and the collector for long ones cost is never earned back.
+	// Tests are short, so tune the JIT and garbage collector for fast startup.
 	cmd := exec.Command(java, "-Xmx768m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.library.path="+filepath.Join(dir, "DynamoDBLocal_lib"), "-jar", jar,
 		"-port", port, "-inMemory", "-sharedDb", "-disableTelemetry")
 	cmd.Dir = dir
@@ -75,13 +76,13 @@ func start(ctx context.Context, java, dir string) (*Server, error) {
 	endWithParent(cmd.SysProcAttr)
 	started := make(chan error, 1)
 	go func() {
-		// The signal that ends the server with its parent is sent when the thread that started it ends.
+		// Pdeathsig fires when the starting thread exits, so keep this thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := cmd.Start()
 		started <- err
 		if err == nil {
-			_ = cmd.Wait() // how it ended is told by the log
+			_ = cmd.Wait() // the log explains any failure
 			close(s.exited)
 		}
 	}()
@@ -103,7 +104,7 @@ func start(ctx context.Context, java, dir string) (*Server, error) {
 	return s, nil
 }
 
-// answers tells whether the server lists its tables, as a DynamoDB would.
+// answers reports whether a ListTables request succeeds.
 func (s *Server) answers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -122,7 +123,7 @@ func (s *Server) answers(ctx context.Context) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// Stop ends the server at once, with all that it holds.
+// Stop kills the server, discarding its data.
 func (s *Server) Stop() error {
 	err := s.process.Kill()
 	if errors.Is(err, os.ErrProcessDone) {
@@ -135,7 +136,7 @@ func (s *Server) Stop() error {
 	return err
 }
 
-// URL is where the server answers.
+// URL returns the server's endpoint.
 func (s *Server) URL() string { return "http://127.0.0.1:" + s.port }
 
 // tail keeps the end of a log.

@@ -1,4 +1,4 @@
-// Package testdynamo gives tests a real DynamoDB-compatible server, DynamoDB Local, that is started for them.
+// Package testdynamo runs DynamoDB Local for tests.
 package testdynamo
 
 import (
@@ -18,20 +18,20 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
-// EnvURL names the environment variable that holds the URL of a running DynamoDB Local. Tests then make their
-// tables there instead of starting one.
+// EnvURL names the environment variable that holds the URL of a running DynamoDB Local. Tests then
+// make their tables there instead of starting one.
 const EnvURL = "GUARDYN_TEST_DYNAMO_URL"
 
-// StartTimeout bounds how long it may take to fetch a server and until it answers.
+// StartTimeout limits the time to download and start the server.
 const StartTimeout = 4 * time.Minute
 
-const region = "us-east-1" // any; DynamoDB Local answers for all
+const region = "us-east-1" // DynamoDB Local accepts any region
 
-// Main runs a package's tests with one server for all of them, for TestMain:
+// Main runs a package's tests with a shared server. Call it from TestMain:
 //
 //	func TestMain(m *testing.M) { testdynamo.Main(m) }
 //
-// The first test that asks for a client starts it. A server that cannot be started fails those tests alone.
+// The server starts on first use. If it cannot start, only the tests that need it fail.
 func Main(m *testing.M) {
 	defer func() {
 		if shared.server != nil {
@@ -40,7 +40,7 @@ func Main(m *testing.M) {
 			}
 		}
 	}()
-	m.Run() // its code becomes the process's when TestMain returns
+	m.Run() // sets the exit code when TestMain returns
 }
 
 // shared is this process's own server, which Main stops.
@@ -50,8 +50,8 @@ var shared struct {
 	err    error
 }
 
-// URL returns where a server answers. Without one the test fails: it is never skipped. Only packages that have Main
-// may call it.
+// URL returns the shared server's endpoint. It fails the test, rather than skipping it, if no
+// server is available. The package must use Main.
 func URL(t testing.TB) string {
 	t.Helper()
 	if err := suite.Require("DynamoDB Local"); err != nil {
@@ -71,7 +71,7 @@ func URL(t testing.TB) string {
 	return shared.server.URL()
 }
 
-// Client returns a client of the server, changed by each of with.
+// Client returns a client for the shared server with the given options applied.
 func Client(t testing.TB, with ...func(*dynamodb.Options)) *dynamodb.Client {
 	t.Helper()
 	transport := &http.Transport{MaxIdleConnsPerHost: 64}
@@ -85,5 +85,5 @@ func Client(t testing.TB, with ...func(*dynamodb.Options)) *dynamodb.Client {
 	return dynamodb.New(o, with...)
 }
 
-// Name returns a new name for a table.
+// Name returns a unique table name.
 func Name() string { return "guardyn-test-" + rand.Text() }

@@ -1,5 +1,5 @@
-// Package testmosquitto runs a Mosquitto broker for a test, with a log that can be waited for, a proxy that cuts connections, and a client of
-// another make than the bridge's own.
+// Package testmosquitto runs a Mosquitto broker for tests. It can wait for log lines, and provides
+// a proxy that drops connections and an MQTT client independent of the bridge's.
 package testmosquitto
 
 import (
@@ -22,7 +22,7 @@ import (
 // Patience is how long a test waits for something that should happen soon.
 const Patience = 90 * time.Second
 
-// Broker is one that runs.
+// Broker is a running Mosquitto process.
 type Broker struct {
 	Addr string // host:port, MQTT
 	dir  string
@@ -34,7 +34,7 @@ type Broker struct {
 	more  chan struct{} // closed and replaced with each line
 }
 
-// find is where Debian and others put the broker.
+// find locates the mosquitto binary in PATH or /usr/sbin.
 func find() (string, error) {
 	if path, err := exec.LookPath("mosquitto"); err == nil {
 		return path, nil
@@ -42,8 +42,8 @@ func find() (string, error) {
 	return exec.LookPath("/usr/sbin/mosquitto")
 }
 
-// Start runs a broker until the test ends. config are lines of its configuration beside those that every broker here has. Without the
-// program the test fails.
+// Start runs a broker until the test ends. The config lines are appended to the default
+// configuration. The test fails if Mosquitto is not installed.
 func Start(t testing.TB, config ...string) *Broker {
 	t.Helper()
 	if err := suite.Require("Mosquitto"); err != nil {
@@ -72,7 +72,7 @@ func Start(t testing.TB, config ...string) *Broker {
 	return b
 }
 
-// URL is the broker's.
+// URL returns the broker's mqtt:// URL.
 func (b *Broker) URL() string { return "mqtt://" + b.Addr }
 
 func (b *Broker) start(t testing.TB, program string) {
@@ -121,10 +121,10 @@ func (b *Broker) stop(s syscall.Signal) {
 	}
 }
 
-// Kill ends the broker at once.
+// Kill stops the broker with SIGKILL.
 func (b *Broker) Kill() { b.stop(syscall.SIGKILL) }
 
-// Restart runs it again, with what it has persisted.
+// Restart starts a killed broker again with its persisted state.
 func (b *Broker) Restart(t testing.TB) {
 	t.Helper()
 	program, err := find()
@@ -134,14 +134,15 @@ func (b *Broker) Restart(t testing.TB) {
 	b.start(t, program)
 }
 
-// Mark is the place that the log has come to.
+// Mark returns the current log position.
 func (b *Broker) Mark() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.lines)
 }
 
-// Await waits for a line behind a mark that has all the words, and returns the place behind it.
+// Await waits for a log line after mark that contains all the words, and returns the position after
+// it.
 func (b *Broker) Await(t testing.TB, mark int, words ...string) int {
 	t.Helper()
 	return b.await(t, mark, words...)
@@ -180,7 +181,7 @@ func hasAll(line string, words []string) bool {
 	return true
 }
 
-// Count is how many lines behind a mark have all the words.
+// Count returns the number of log lines after mark that contain all the words.
 func (b *Broker) Count(mark int, words ...string) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -193,7 +194,7 @@ func (b *Broker) Count(mark int, words ...string) int {
 	return n
 }
 
-// Lines returns those behind a mark that have all the words.
+// Lines returns the log lines after mark that contain all the words.
 func (b *Broker) Lines(mark int, words ...string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -206,14 +207,14 @@ func (b *Broker) Lines(mark int, words ...string) []string {
 	return out
 }
 
-// Tail is the end of the log.
+// Tail returns the last n log lines.
 func (b *Broker) Tail(n int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return strings.Join(b.lines[max(0, len(b.lines)-n):], "\n")
 }
 
-// FreeAddr is an address of loopback that nothing listens on, the test's until its end.
+// FreeAddr reserves an unused loopback address until the test ends.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	addr, release, err := testport.Reserve()
@@ -224,7 +225,7 @@ func FreeAddr(t testing.TB) string {
 	return addr
 }
 
-// Until waits, polling, until f is true; what says what is waited for.
+// Until polls until f returns true. On timeout it fails the test with the description what.
 func Until(t testing.TB, what string, f func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)

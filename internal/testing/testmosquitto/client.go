@@ -11,7 +11,7 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 )
 
-// Client is an MQTT 5 client, the Paho library's.
+// Client is an MQTT 5 client based on the Paho library.
 type Client struct {
 	t testing.TB
 	c *paho.Client
@@ -21,7 +21,8 @@ type Client struct {
 	more chan struct{}
 }
 
-// Dial connects a client until the test ends. subscriptions are what it takes, with QoS 2 at most, as topics.
+// Dial connects a client and subscribes to the given topic filters at QoS 2. It disconnects when
+// the test ends.
 func Dial(t testing.TB, addr string, subscriptions ...string) *Client {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
@@ -64,7 +65,7 @@ func (c *Client) Publish(topic, payload string, properties ...string) {
 	c.Send(p)
 }
 
-// Send sends a message as it is.
+// Send publishes p unmodified.
 func (c *Client) Send(p *paho.Publish) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
@@ -74,14 +75,14 @@ func (c *Client) Send(p *paho.Publish) {
 	}
 }
 
-// Got returns what came so far.
+// Got returns the messages received so far.
 func (c *Client) Got() []*paho.Publish {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]*paho.Publish(nil), c.got...)
 }
 
-// Await waits until enough is true of what came, and returns that.
+// Await waits until the received messages satisfy enough, and returns them.
 func (c *Client) Await(what string, enough func([]*paho.Publish) bool) []*paho.Publish {
 	c.t.Helper()
 	timeout := time.NewTimer(Patience)
@@ -101,7 +102,7 @@ func (c *Client) Await(what string, enough func([]*paho.Publish) bool) []*paho.P
 	}
 }
 
-// AwaitCount waits for so many messages.
+// AwaitCount waits until at least n messages have been received.
 func (c *Client) AwaitCount(n int) []*paho.Publish {
 	c.t.Helper()
 	return c.Await("so many messages", func(got []*paho.Publish) bool { return len(got) >= n })

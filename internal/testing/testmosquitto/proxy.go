@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Proxy passes TCP connections on to an address, until they are cut.
+// Proxy is a TCP proxy that can drop or refuse connections.
 type Proxy struct {
 	Addr string
 	to   string
@@ -19,11 +19,11 @@ type Proxy struct {
 	conns  map[net.Conn]bool
 	closed bool
 	refuse bool
-	limit  int // bytes from the server that pass on a connection before it is cut; 0: no limit
+	limit  int // set by CutAfter
 	served int
 }
 
-// NewProxy serves until the test ends.
+// NewProxy starts a proxy to the given address. It stops when the test ends.
 func NewProxy(t testing.TB, to string) *Proxy {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -43,7 +43,7 @@ func NewProxy(t testing.TB, to string) *Proxy {
 	return p
 }
 
-// URL is the proxy's, of MQTT.
+// URL returns the proxy's mqtt:// URL.
 func (p *Proxy) URL() string { return "mqtt://" + p.Addr }
 
 func (p *Proxy) run() {
@@ -110,7 +110,7 @@ func (p *Proxy) Pause(f func()) {
 	f()
 }
 
-// Cut ends every connection.
+// Cut closes all open connections.
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -133,21 +133,22 @@ func (p *Proxy) Reset() bool {
 	return open
 }
 
-// Refuse says whether connections are taken.
+// Refuse sets whether new connections are closed immediately.
 func (p *Proxy) Refuse(refuse bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.refuse = refuse
 }
 
-// CutAfter has each new connection cut when so many bytes have come from the server; 0: not.
+// CutAfter closes each new connection once the server has sent the given number of bytes. Zero
+// removes the limit.
 func (p *Proxy) CutAfter(bytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.limit = bytes
 }
 
-// Served is how many connections there were.
+// Served returns the number of connections proxied so far.
 func (p *Proxy) Served() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -22,19 +22,19 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
-// ErrNotInstalled says what to install.
+// ErrNotInstalled means that the PostgreSQL server binaries were not found.
 var ErrNotInstalled = errors.New("PostgreSQL is not installed: apt-get install postgresql (no initdb in PATH or under /usr/lib/postgresql)")
 
-// Options of a cluster.
+// Options configures a Cluster.
 type Options struct {
-	// Durable keeps fsync on, as in production. Without it a commit costs no disk write.
+	// Durable enables fsync, as in production. By default commits do not wait for the disk.
 	Durable bool
 	// StandbyOf makes the cluster an asynchronous streaming replica of another one.
 	StandbyOf *Cluster
 }
 
-// Cluster is a running PostgreSQL server of one's own. Only a Unix socket in a private directory leads to
-// it, so any number can run at once.
+// Cluster is a private PostgreSQL server. It listens only on a Unix socket in its directory, so
+// several can run at once.
 type Cluster struct {
 	dir    string
 	server *os.Process
@@ -42,9 +42,9 @@ type Cluster struct {
 	log    *tail
 }
 
-// Start makes a cluster in a new temporary directory and returns when it accepts connections. It works as
-// root too, where the server runs as the user postgres. The caller must Stop it; should this process die
-// first, the server ends with it (on Linux).
+// Start creates a cluster in a temporary directory and waits until it accepts connections. If the
+// caller is root, the server runs as the postgres user. The caller must call Stop. On Linux the
+// server also exits if this process dies.
 func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	if err := suite.Require("PostgreSQL"); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (c *Cluster) serve(ctx context.Context, postgres string, as *syscall.Creden
 	ready := make(chan struct{})
 	started := make(chan error, 1)
 	go func() {
-		// The signal that ends the server with its parent is sent when the thread that started it ends.
+		// Pdeathsig fires when the starting thread exits, so keep this thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := cmd.Start()
@@ -124,7 +124,7 @@ func (c *Cluster) serve(ctx context.Context, postgres string, as *syscall.Creden
 			return
 		}
 		c.log.follow(stderr, "database system is ready to accept", ready)
-		_ = cmd.Wait() // how it ended is told by the log
+		_ = cmd.Wait() // the log explains any failure
 		close(c.exited)
 	}()
 	if err := <-started; err != nil {
@@ -141,9 +141,9 @@ func (c *Cluster) serve(ctx context.Context, postgres string, as *syscall.Creden
 	}
 }
 
-// Stop ends the server at once, with every connection, and removes its directory.
+// Stop shuts the server down immediately and removes its directory.
 func (c *Cluster) Stop() error {
-	err := c.server.Signal(syscall.SIGQUIT) // "immediate shutdown": what it holds is thrown away anyway
+	err := c.server.Signal(syscall.SIGQUIT) // immediate shutdown; the data is discarded anyway
 	if errors.Is(err, os.ErrProcessDone) {
 		err = nil
 	}
@@ -153,13 +153,14 @@ func (c *Cluster) Stop() error {
 	return errors.Join(err, os.RemoveAll(c.dir))
 }
 
-// URL leads the superuser to the database of that name.
+// URL returns a superuser connection URL for the named database.
 func (c *Cluster) URL(database string) string {
 	u := url.URL{Scheme: "postgres", Path: "/" + database, RawQuery: url.Values{"host": {c.dir}, "user": {"postgres"}}.Encode()}
 	return u.String()
 }
 
-// binaries finds the directory of the server's programs, the newest when there are several.
+// binaries returns the directory of the server binaries: from PATH, or else the newest installed
+// version.
 func binaries() (string, error) {
 	if initdb, err := exec.LookPath("initdb"); err == nil {
 		if _, err := os.Stat(filepath.Join(filepath.Dir(initdb), "pg_basebackup")); err == nil {
@@ -171,14 +172,15 @@ func binaries() (string, error) {
 		return "", ErrNotInstalled
 	}
 	version := func(path string) int {
-		n, _ := strconv.Atoi(filepath.Base(filepath.Dir(filepath.Dir(path)))) // not a number: the oldest
+		n, _ := strconv.Atoi(filepath.Base(filepath.Dir(filepath.Dir(path)))) // non-numeric versions sort first
 		return n
 	}
 	newest := slices.MaxFunc(found, func(a, b string) int { return version(a) - version(b) })
 	return filepath.Dir(newest), nil
 }
 
-// serverUser is whom the server runs as: nil for oneself, since PostgreSQL refuses to run as root only.
+// serverUser returns the postgres user's credentials if this process is root, because PostgreSQL
+// refuses to run as root. Otherwise it returns nil.
 func serverUser() (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
@@ -206,7 +208,7 @@ type tail struct {
 	last []byte
 }
 
-// follow reads r to its end and closes seen at the first line that holds text.
+// follow reads r until EOF and closes seen at the first line that contains text.
 func (t *tail) follow(r io.Reader, text string, seen chan<- struct{}) {
 	lines := bufio.NewReader(r)
 	for {

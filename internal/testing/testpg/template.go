@@ -12,15 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
-// Template is a database of which tests get copies: what it takes long to prepare is prepared once in a process. It stays
-// until its cluster ends. Only packages that have Main may use one.
+// Template is a database that is prepared once per process and copied for each test. It lasts as
+// long as the cluster. The package must use Main.
 type Template struct {
 	prepare func(ctx context.Context, url string) error
 	mu      sync.Mutex
 	name    string // empty until it is prepared
 }
 
-// NewTemplate returns a template that prepare fills when the first copy is asked for; prepare leaves no connection open.
+// NewTemplate returns a template that calls prepare on first use. prepare must close all its
+// connections.
 func NewTemplate(prepare func(ctx context.Context, url string) error) *Template {
 	return &Template{prepare: prepare}
 }

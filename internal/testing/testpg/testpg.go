@@ -1,4 +1,4 @@
-// Package testpg gives tests real PostgreSQL databases on a private server that is started for them.
+// Package testpg runs a private PostgreSQL server and creates databases for tests.
 package testpg
 
 import (
@@ -16,18 +16,18 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
-// EnvURL names the environment variable that holds a superuser's URL of a running private cluster. Tests
-// then make their databases there instead of starting one.
+// EnvURL names the environment variable that holds a superuser's URL of a running private cluster.
+// Tests then make their databases there instead of starting one.
 const EnvURL = "GUARDYN_TEST_POSTGRES_URL"
 
-// startTimeout bounds how long a cluster may take until it accepts connections.
+// startTimeout limits the wait for a cluster to accept connections.
 const startTimeout = 2 * time.Minute
 
-// Main runs a package's tests with one cluster for all of them, for TestMain:
+// Main runs a package's tests with a shared cluster. Call it from TestMain:
 //
 //	func TestMain(m *testing.M) { testpg.Main(m) }
 //
-// A cluster that cannot be started fails those tests alone that ask for a database.
+// If the cluster cannot start, only the tests that need a database fail.
 func Main(m *testing.M) {
 	if os.Getenv(EnvURL) == "" {
 		ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
@@ -44,17 +44,17 @@ func Main(m *testing.M) {
 			}
 		}
 	}
-	m.Run() // its code becomes the process's when TestMain returns
+	m.Run() // sets the exit code when TestMain returns
 }
 
-// URL returns the URL of a new, empty database that is dropped when the test ends. Without PostgreSQL the
-// test fails: it is never skipped.
+// URL returns the URL of a new, empty database that is dropped when the test ends. Without
+// PostgreSQL the test fails: it is never skipped.
 func URL(t testing.TB) string {
 	t.Helper()
 	return create(t, "")
 }
 
-// create makes a database as URL does, a copy of template unless that is empty.
+// create creates a database for the test, copying template if it is not empty.
 func create(t testing.TB, template string) string {
 	t.Helper()
 	if err := suite.Require("PostgreSQL"); err != nil {

@@ -1,4 +1,4 @@
-// Package testport gives tests ports for servers that must be told which one to listen on.
+// Package testport reserves ports for test servers that need a port number before they start.
 package testport
 
 import (
@@ -9,16 +9,16 @@ import (
 	"runtime"
 )
 
-// Ports from first to last are below those that Linux gives to connections and to listeners that ask for any: a port of those can be
-// taken before its server listens, or while the server is started again.
+// The port range is below Linux's ephemeral range. An ephemeral port could be reassigned before the
+// server binds it or while it restarts.
 const (
 	first, last = 10_240, 32_767
-	// attempts bounds how many ports are tried.
+	// attempts is the maximum number of ports tried.
 	attempts = 200
 )
 
-// Reserve returns an address of loopback whose port nothing listens on by TCP or UDP, and that no other caller on this machine gets (on
-// Linux) until release, or the end of this process.
+// Reserve returns a loopback address whose port is free for TCP and UDP. On Linux, no other caller
+// on the machine gets that port until release is called or this process exits.
 func Reserve() (addr string, release func(), err error) {
 	for range attempts {
 		port := first + rand.IntN(last-first+1)
@@ -35,7 +35,8 @@ func Reserve() (addr string, release func(), err error) {
 	return "", nil, errors.New("no port was found that is free for TCP and UDP")
 }
 
-// hold takes a name that stands for the port. Names of this kind end with who holds them.
+// hold locks a port by binding an abstract Unix socket named after it. The kernel releases the
+// socket when the process exits.
 func hold(port int) (release func(), err error) {
 	if runtime.GOOS != "linux" {
 		return func() {}, nil

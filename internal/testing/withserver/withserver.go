@@ -1,4 +1,5 @@
-// Package withserver runs a command beside a server that its tests need: the body of with-postgres and with-dynamo.
+// Package withserver starts a test server and runs a command against it. It implements
+// with-postgres and with-dynamo.
 package withserver
 
 import (
@@ -12,15 +13,15 @@ import (
 	"time"
 )
 
-// Server is how to start what a command needs.
+// Server describes how to start a test server.
 type Server struct {
-	Name    string        // of the program, for its messages
-	Env     string        // the variable that names the server; when it is set already, nothing is started
-	Timeout time.Duration // of the start
+	Name    string        // program name used in messages
+	Env     string        // variable for the server's URL; if already set, no server is started
+	Timeout time.Duration // startup timeout
 	Start   func(ctx context.Context) (url string, stop func() error, err error)
 }
 
-// Main runs the command of os.Args with the server and ends with the command's exit code.
+// Main starts the server, runs the command in os.Args and exits with the command's exit code.
 func Main(s Server) {
 	args := os.Args[1:]
 	if len(args) > 0 && args[0] == "--" {
@@ -39,7 +40,7 @@ func Main(s Server) {
 }
 
 func run(s Server, args []string) (code int, err error) {
-	// An interrupt reaches the command too; this process stays to clean up after it.
+	// Catch signals so that this process outlives the command and can stop the server.
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer signal.Stop(signals)
@@ -66,8 +67,8 @@ func run(s Server, args []string) (code int, err error) {
 	for {
 		select {
 		case got := <-signals:
-			if got != os.Interrupt { // which the terminal sends to the whole group
-				_ = cmd.Process.Signal(got) // it may have ended already
+			if got != os.Interrupt { // the terminal already sends interrupts to the whole group
+				_ = cmd.Process.Signal(got) // the command may have exited
 			}
 		case err := <-done:
 			if exit, ok := errors.AsType[*exec.ExitError](err); ok {

@@ -1,5 +1,5 @@
-// Command with-dynamo runs a command with a private DynamoDB Local, which tests find by
-// GUARDYN_TEST_DYNAMO_URL, and ends with the command's exit code.
+// Command with-dynamo starts a private DynamoDB Local and runs a command with
+// GUARDYN_TEST_DYNAMO_URL set. It exits with the command's exit code.
 package main
 
 import (

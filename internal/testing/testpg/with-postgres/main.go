@@ -1,5 +1,5 @@
-// Command with-postgres runs a command with a private PostgreSQL cluster, which tests find by
-// GUARDYN_TEST_POSTGRES_URL, and ends with the command's exit code.
+// Command with-postgres starts a private PostgreSQL cluster and runs a command with
+// GUARDYN_TEST_POSTGRES_URL set. It exits with the command's exit code.
 package main
 
 import (
