@@ -137,7 +137,7 @@ func (c *call) page() (control.Page, error) {
 	return p, nil
 }
 
-// cursor is the opaque form of a page key.
+// cursor encodes a page key as an opaque string.
 func cursor(key string) string {
 	if key == "" {
 		return ""

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// CoordinatorOptions are what a Coordinator runs on.
+// CoordinatorOptions configures a Coordinator.
 //
 // A newly elected coordinator waits for one Lease before it decides anything, so that its
 // predecessor's requests can arrive. The first rollout after a start or a failover therefore takes

@@ -171,7 +171,7 @@ func matrix(t *testing.T, want map[string]outcome, call func(h barrier.Head) (ba
 				t.Errorf("the head that was given was written to")
 			}
 			if want[state].err == nil && want[state].effect {
-				// I4: the same call again is a success without effect.
+				// Repeating the call succeeds without effect.
 				repeated, err := call(after)
 				judge(t, again, after, repeated, err)
 			}

@@ -74,7 +74,7 @@ func TestVote(t *testing.T) {
 	t.Run("nack", func(t *testing.T) {
 		ballots(t, want, func(h barrier.Head) (barrier.Ballot, error) { return h.Nack(ref, seat("a"), "a.1", "no", now) })
 	})
-	// I5: the same vote again is a success in every state; its answer may have been lost.
+	// A repeated vote succeeds in every state, because the first response may have been lost.
 	t.Run("ack again", func(t *testing.T) {
 		ballots(t, except(everywhere(nil), fails(barrier.ErrUnknown), none), func(h barrier.Head) (barrier.Ballot, error) {
 			return h.Ack(ref, seat("a", acked), "a.1", "built", deadline.Add(time.Hour))

@@ -75,7 +75,7 @@ func (a *Agent) remembersTrial() bool {
 	return a.state.Rollout.Trial != nil
 }
 
-// waitForNews returns when pause is over, something was installed, or ctx ended.
+// waitForNews waits until pause elapses, a snapshot is installed or ctx is done.
 func (a *Agent) waitForNews(ctx context.Context, pause time.Duration) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()

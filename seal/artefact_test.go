@@ -293,7 +293,7 @@ func TestOpenTooLarge(t *testing.T) {
 	}
 }
 
-// The order is the one of the specification: of an artefact with several faults, the first is told.
+// If an artefact has several faults, the first in the order of docs/spec/snapshot.md is reported.
 func TestOpenOrder(t *testing.T) {
 	k, thief := key(t, 1), key(t, 3)
 	trusted := trust(t, k)

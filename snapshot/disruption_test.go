@@ -2,7 +2,7 @@ package snapshot
 
 import "testing"
 
-// What has a mark is a promise to operators; this is the table once more, in the words of the specification.
+// Operators rely on the disruption marks, so this test restates the table independently.
 func TestDisruptions(t *testing.T) {
 	marked := map[string][]string{
 		"zone":      {"removed"},

@@ -191,7 +191,7 @@ func restoreSQLite(ctx context.Context, path, rawURL, backup string) error {
 	})
 }
 
-// emptySQLite reports whether the file holds no table.
+// emptySQLite reports whether the database has no tables.
 func emptySQLite(ctx context.Context, rawURL string, size int64) (bool, error) {
 	if size == 0 {
 		return true, nil

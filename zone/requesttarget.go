@@ -214,7 +214,7 @@ const (
 	refuse byte = iota
 	escape
 	keep
-	unreserved // keep, and decode its escape
+	unreserved // leave unescaped, and decode if percent-encoded
 )
 
 var (

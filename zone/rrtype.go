@@ -86,7 +86,7 @@ func (t RRType) Storable() error {
 // MarshalText returns the text form.
 func (t RRType) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
 
-// UnmarshalText reads as ParseRRType does.
+// UnmarshalText accepts the same syntax as ParseRRType.
 func (t *RRType) UnmarshalText(b []byte) error { return unmarshal(t, string(b), ParseRRType) }
 
 // MarshalJSONTo writes the text form as a JSON string.

@@ -156,7 +156,7 @@ func (p Percent) String() string { return fmt.Sprintf("%d.%02d%%", p/100, p%100)
 // MarshalText returns the text form.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText reads as ParseDuration does.
+// UnmarshalText accepts the same syntax as ParseDuration.
 func (d *Duration) UnmarshalText(b []byte) error { return unmarshal(d, string(b), ParseDuration) }
 
 // MarshalJSONTo writes the text form as a JSON string.
@@ -172,7 +172,7 @@ func (d *Duration) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 // MarshalText returns the text form.
 func (z Size) MarshalText() ([]byte, error) { return []byte(z.String()), nil }
 
-// UnmarshalText reads as ParseSize does.
+// UnmarshalText accepts the same syntax as ParseSize.
 func (z *Size) UnmarshalText(b []byte) error { return unmarshal(z, string(b), ParseSize) }
 
 // MarshalJSONTo writes the text form as a JSON string.
@@ -188,7 +188,7 @@ func (z *Size) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 // MarshalText returns the text form.
 func (p Percent) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText reads as ParsePercent does.
+// UnmarshalText accepts the same syntax as ParsePercent.
 func (p *Percent) UnmarshalText(b []byte) error { return unmarshal(p, string(b), ParsePercent) }
 
 // MarshalJSONTo writes the text form as a JSON string.

@@ -11,13 +11,14 @@ import (
 	"github.com/miekg/dns"
 )
 
-// ReadZoneFile reads an RFC 1035 §5 zone file ($ORIGIN, $TTL, bounded $GENERATE; $INCLUDE refused). The
-// error is LineErrors, holding every bad line, unless reading from r itself failed.
+// ReadZoneFile parses a zone file (RFC 1035 §5). It supports $ORIGIN, $TTL and a size-limited
+// $GENERATE, and rejects $INCLUDE. Unless reading r fails, the error is a LineErrors that lists the
+// invalid lines.
 //
-// A record without a TTL takes $TTL, else the last TTL that a record before it wrote (RFC 1035 §5.1); TTLs
-// may have BIND's units. Names are read against $ORIGIN, which is the zone at first. Exact duplicates are
-// one record. A record whose line ends in the comment "; proxied" is proxied, when its type can be. The
-// serial of the SOA is not kept.
+// A record without a TTL uses $TTL, or else the last explicit TTL (RFC 1035 §5.1). TTLs may use
+// BIND's units. Names are relative to $ORIGIN, which defaults to the zone. Exact duplicates are
+// merged. The comment "; proxied" marks a record as proxied if its type allows that. The SOA serial
+// is discarded.
 //
 // Cloudflare exports are recognized and translated; see [Translations].
 func ReadZoneFile(r io.Reader, zone Name) (*ZoneFile, error) {

@@ -1,9 +1,9 @@
-// Package dynamo keeps a barrier's row, lease and artefacts in one Amazon DynamoDB table.
+// Package dynamo stores a barrier's row, lease and artefacts in one Amazon DynamoDB table.
 //
 // # Items
 //
-// The table has the key (pk, sk), both strings, no index and no stream; several cohorts share it. A cohort's row is the partition
-// "COHORT#cohort":
+// The table's key is (pk, sk), both strings. It needs no index or stream, and several cohorts can
+// share it. A cohort's row is stored in the partition "COHORT#cohort":
 //
 //	sk                                   attributes
 //	HEAD                                 format 1, rev, doc: barrier.Head as JSON, durations as "1m30s";
@@ -12,55 +12,64 @@
 //	REGISTRATION#member                  boot, incarnation, joined
 //	EPOCH#generation#rollout             members: sorted list; the generation has 20 digits
 //	BALLOT#generation#rollout#member     doc: barrier.Ballot as JSON
-//	LEASE                                holder (empty: given back), lease_token, lease_ms
+//	LEASE                                holder (empty: released), lease_token, lease_ms
 //
-// and its artefacts are the partition "ARTEFACTS#cohort":
+// Its artefacts are stored in the partition "ARTEFACTS#cohort":
 //
 //	MANIFEST#digest                      upload, chunks, bytes, since_ms: Unix time of the last Put
 //	CHUNK#upload#0000                    body: up to 350 KiB of the artefact
-//	UPLOAD#upload                        chunks, since_ms: chunks that no manifest names (yet, or any more)
+//	UPLOAD#upload                        chunks, since_ms: chunks without a manifest
 //
-// Every item that changes has a nonce: the random name of the call that wrote it last.
+// Every mutable item has a nonce, a random ID of the call that last wrote it.
 //
 // # Writes
 //
-// A call reads, runs barrier's transition, and writes under the condition that what it read still stands: the head by its revision,
-// everything else by its nonce. Roster, epoch, Join and Withdraw are written in one transaction with the head; votes and
-// evidence in one with a check of their own member's registration, so that a thousand members do not stand in line
-// for the head. The manifest comes last, after its chunks. A request to write is sent once. If its answer is lost, the
-// call reads again, finds its own nonce or decides anew, at most 8 times; a lost race is run again at most 60 times.
-// HEAD, REGISTRATION and LEASE items are never deleted.
+// A call reads the items, runs the barrier transition, and writes only if those items are
+// unchanged. The condition checks the head's revision and the other items' nonces.
+//
+// Roster, epoch, Join and Withdraw writes share a transaction with the head. Votes and evidence
+// check only their member's registration, so members do not contend for the head. A manifest is
+// written after its chunks. HEAD, REGISTRATION and LEASE items are never deleted.
+//
+// Each write request is sent once. If the response is lost, the call reads again and repeats the
+// transition unless it finds its own nonce, up to 8 times. Conflicts are retried up to 60 times.
 //
 // # Reads
 //
-// All reads ask for strong consistency, each item on its own: there is no instant over a whole cohort. A row is read between two
-// looks at a head that did not change. Votes that arrive meanwhile may be seen or not; what is read is no older than the
-// call.
+// Reads are strongly consistent per item, but are not a snapshot of the cohort. The store reads the
+// head before and after a row to check that it is unchanged. The result includes all writes
+// completed before the call, and may include concurrent votes.
 //
 // # Time
 //
-// DynamoDB has no clock that a condition could test. The store's time is each process's own, and the deployment owes
-// that all of them are kept by NTP (chrony, or the provider's time service) within Options.ClockSkew of each other. Deadlines, soak
-// and the age of evidence are judged with barrier.Row.Margin, which is ClockSkew + RequestTimeout, to spare, so a decision is only
-// sent if it must arrive in time. It follows that a deadline shorter than the margin can never be met, and that
-// evidence must live longer than the margin: propose an EvidenceTTL of at least the margin and two polls. If
-// the bound is broken a Confirm can be written up to the excess after its deadline, against expired evidence
-// likewise, and a member's deadman can revert so much before D + grace; which of Confirm and Revert stands is still one
-// conditional write, and members that reach the table agree on it. Tokens, generations, revisions and votes do
-// not depend on clocks at all.
+// DynamoDB conditions cannot test the time, so each process uses its own clock. Synchronise all
+// clocks to within Options.ClockSkew, for example with NTP.
 //
-// The lease does not either; see Store.Acquire for what that costs.
+// Checks of deadlines, soak and evidence age allow a safety margin, barrier.Row.Margin, of
+// ClockSkew + RequestTimeout. A decision is therefore sent only if it will arrive in time, and a
+// deadline shorter than the margin can never be met. Set EvidenceTTL to at least the margin plus
+// two poll intervals.
+//
+// If clocks differ by more than ClockSkew, a Confirm can be late or use expired evidence, and a
+// member can revert early, each by up to the excess. One conditional write still decides between
+// Confirm and Revert, so members that reach the table agree on the outcome.
+//
+// Tokens, generations, revisions, votes and the lease do not depend on synchronised clocks. See
+// [Store.Acquire] for the effect on the lease.
 //
 // # Deletion
 //
-// Propose deletes what it supersedes: epochs and ballots of earlier rollouts, at most 2,000, and artefacts that the row does not
-// name and that were not put for barrier.ArtefactRetention, at most 16, for at most 10 seconds. What is left is
-// deleted by a later one. No TTL attribute is used: the newest rollout's items must stay as long as it is the newest. Items of a
-// removed member's registration stay (about 150 bytes): its number of incarnations refuses delayed calls of its old
+// Propose deletes up to 2,000 epochs and ballots of earlier rollouts, and up to 16 unreferenced
+// artefacts whose last Put is older than barrier.ArtefactRetention. It stops after 10 seconds and
+// leaves the rest to a later Propose.
+//
+// DynamoDB TTL is not used, because the newest rollout's items must never expire. A removed
+// member's registration (about 150 bytes) is retained to reject delayed calls from its old
 // processes.
 //
 // # Deployment
 //
-// One region: Open refuses a global table, and nothing may make it one afterwards. The permissions are DescribeTable,
-// GetItem, BatchGetItem, Query, PutItem, DeleteItem, BatchWriteItem and ConditionCheckItem, and for CreateTable that.
+// Use a single region. Open rejects a global table; do not convert the table to one later. The
+// store needs the permissions DescribeTable, GetItem, BatchGetItem, Query, PutItem, DeleteItem,
+// BatchWriteItem and ConditionCheckItem. Creating the table also needs CreateTable.
 package dynamo

@@ -1,14 +1,16 @@
-// Package remote carries a cohort's barrier over HTTP: a Handler in front of a store, and a Client that is one.
+// Package remote provides access to a barrier store over HTTP. A [Handler] serves a store, and a
+// [Client] implements the store's interfaces by calling it.
 //
-// # The wire
+// # Protocol
 //
-// A Handler serves one cohort under a prefix that its host chooses, for example /v1/barrier/edge. Who may make a call
-// is in the column *who*: m the member that the request names and no other, c a coordinator, o an operator; rights add up.
+// A Handler serves one cohort under a path prefix, such as /v1/barrier/edge. The "who" column lists
+// the permitted roles: m is the member named in the request, c a coordinator and o an operator. A
+// caller can have several roles.
 //
-//	method and path       who    body                                              answer, 200
+//	method and path       who    body                                              200 response
 //	GET  /row             c o                                                      Row
 //	GET  /view?member=M   m c o                                                    View
-//	GET  /watch?topic=T   m c o  (votes: c o); &seen=S with what was seen last     {"seen":S}, or 204
+//	GET  /watch?topic=T   m c o  (votes: c o); &seen=S is the previous cursor      {"seen":S}, or 204
 //	POST /join            m      {member, boot, incarnation}                       Registration
 //	POST /ack             m      {rollout, member, boot, build_digest}             {}
 //	POST /nack            m      {rollout, member, boot, reason}                   {}
@@ -28,30 +30,35 @@
 //	PUT  /artefact?digest=D  c o  the bytes                                        {}
 //	GET  /artefact?digest=D  m c                                                   the bytes
 //
-// Names in capitals are types of package barrier in their JSON. rollout is {id, generation}. Times are RFC 3339 in
-// UTC with up to nine digits of a second, durations (…_ms) whole milliseconds, numbers whole and up to 2^64−1. by is one of
-// {token}, of a coordinator; {operator}, whose name is that of the credentials and may be left out; {member, boot}, of the
-// member's deadman, which reverts only. What is proposed by an operator who is no coordinator has his name as
-// its proposer. A member gets only artefacts that the row names: the committed one, the newest rollout's and
-// the one's before it; others are no_artefact to it.
+// Capitalised names are types of package barrier, encoded as JSON. The rollout field is {id,
+// generation}. Times are RFC 3339 in UTC with up to nanosecond precision. Durations (…_ms) are
+// whole milliseconds, and numbers are integers up to 2^64−1.
+//
+// The by field is {token} for a coordinator, {operator} for an operator, or {member, boot} for a
+// member that reverts an expired trial. An operator's name is optional and must match the
+// credentials. It is also recorded as the proposer, unless the operator is a coordinator too.
+//
+// A member can fetch only the committed artefact and those of the two newest rollouts. Other
+// digests return no_artefact.
 //
 // A coordinator sends the barrier.Cause of an abort or revert in the optional header Barrier-Cause.
 //
-// A body is application/json, or application/octet-stream for an artefact; it says each thing once and nothing
-// that is not listed. It has at most 64 KiB; a roster 71,096 bytes, which is 1,000 ids of 64 bytes; an artefact
-// 4 MiB. Anything else, and a query with other parameters, is the error invalid. Answers may gain members.
+// Bodies are application/json, or application/octet-stream for artefacts. They are limited to 64
+// KiB, except for rosters (71,096 bytes, enough for 1,000 IDs of 64 bytes) and artefacts (4 MiB).
+// Other bodies, duplicate or unknown fields, and unknown query parameters return the error invalid.
+// Later versions may add response fields.
 //
-// # The word
+// # Request IDs
 //
-// A client makes up a word for each request, 1 to 64 letters, digits, '.', '_' and '-', and sends it as Barrier-Request;
-// each answer to a request whose credentials are good has it as Barrier-Answer. An answer without its word was not
-// made for the request, by a proxy or out of a cache, and says nothing about the call. Answers are no-store
-// and have a Content-Length.
+// The client sends a new ID in each request's Barrier-Request header: 1 to 64 letters, digits, '.',
+// '_' and '-'. The Handler echoes it in Barrier-Answer if the request is authenticated. A response
+// without that ID may come from a proxy or cache, so the call's outcome is unknown. Responses have
+// Cache-Control: no-store and a Content-Length.
 //
 // # Errors
 //
-// An error is application/problem+json (RFC 9457): title, status, code, and mostly detail, for people. The codes of
-// barrier's errors have these statuses:
+// Errors are application/problem+json (RFC 9457) with title, status, code and usually a
+// human-readable detail. Barrier error codes map to these statuses:
 //
 //	400  invalid
 //	404  no_artefact
@@ -59,24 +66,28 @@
 //	     not_converged, withdrawn, no_window, late, early, lease_held
 //	412  roster_changed, stale, fenced, superseded, lease_lost
 //
-// open has the rollout in the way as rollout, decided has decided: {rollout, state, reason}, lease_held has holder.
-// These are the Handler's own, and the call had no effect:
+// Three errors have an extra field: open has the conflicting rollout in rollout, decided has
+// decided: {rollout, state, reason}, and lease_held has holder.
 //
-//	401  unauthenticated     the credentials are not good: the same for every path, with no word and no detail
+// The following errors come from the Handler itself and mean that the call had no effect:
+//
+//	401  unauthenticated     invalid credentials, on any path; no request ID or detail
 //	403  forbidden           the credentials do not allow it
 //	404  no_such_path        also where the Handler has no leases or artefacts
 //	405  method_not_allowed
 //	503  unavailable         too many watches, the Handler is closing, or credentials cannot be checked: Retry-After
 //
-// 500 is outcome_unknown. That, any other status or body, a broken connection and no answer in time leave open
-// whether the call took effect: read the row again before anything else.
+// Status 500 has the code outcome_unknown. The outcome is also unknown after any other status or
+// body, a broken connection or a timeout. Read the row again before continuing.
 //
 // # Watching
 //
-// A watch is answered when the topic, head or votes, may have changed since the answer that gave seen: at once if it has
-// already, or when it does; with 204 after 25 s at most if it has not. Without seen it is answered at once. seen is opaque,
-// at most 256 bytes, and good at any Handler of the cohort: what happens between two polls is told by the next.
-// A Handler holds 4,096 watches and 8 of one principal, unless its host says otherwise; what is more is 503, and
-// the client asks again after Retry-After and a random time, which grows to 30 s. A client whose watches fail goes
-// on polling the row.
+// A watch is a long poll on the topic head or votes. It returns as soon as the topic may have
+// changed since the cursor in seen, or with 204 after at most 25 s. Without seen it returns
+// immediately. The cursor is opaque, at most 256 bytes, and valid at any Handler of the cohort, so
+// changes between polls are not missed.
+//
+// By default a Handler allows 4,096 watches, and 8 per principal. Further watches get 503. The
+// client retries after Retry-After plus a random backoff of up to 30 s, and continues to poll the
+// row while watches fail.
 package remote

@@ -147,7 +147,7 @@ routes:
 	}
 }
 
-// TestSpecimen: the document of the specification is one.
+// TestSpecimen checks that the sample document is valid.
 func TestSpecimen(t *testing.T) {
 	d := parse(t, full)
 	if d.Version != 7 || d.Bridge.Cluster.Soak.String() != "20s" || len(d.Sessions) != 5 || len(d.Routes) != 4 {

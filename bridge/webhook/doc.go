@@ -1,29 +1,33 @@
-// Package webhook is the session with HTTP clients and servers: it POSTs messages to a URL, or listens and takes what is POSTed, and serves
-// events to those who watch.
+// Package webhook implements the bridge's HTTP sessions. A session either POSTs messages to a URL,
+// or listens for POSTed messages and serves an event stream.
 //
 // # Sending
 //
-// A message is POSTed to the session's URL with the topic as the path below it. 2xx confirms it. 408, 425, 429 and 5xx, and a connection
-// that fails, are tried again, after Retry-After if it is given. So are responses that concern the
-// account, such as 401. Responses that concern the content, such as 400 and 422, refuse the message.
-// Any other status refuses it if it has a dead-letter destination or other messages are accepted.
-// Idempotency-Key is the same at each attempt.
+// The topic is appended to the path of the session's URL. A 2xx response confirms the message.
+// Connection failures, 408, 425, 429, 5xx and account errors such as 401 are retried, honouring
+// Retry-After. Every attempt has the same Idempotency-Key.
 //
-// # Taking
+// Content errors, such as 400 and 422, reject the message. Any other status rejects it if it has a
+// dead-letter destination or the server accepts other messages.
 //
-// POST /TOPIC is answered when every route that takes the topic has settled the message: with 204; 404 when none takes it; 503 with
-// Retry-After when it is not settled within answerTimeout, or intake is stopped: who sends sends again.
+// # Receiving
+//
+// POST /TOPIC returns 204 once every matching route has settled the message, 422 if a route drops
+// it, or 404 if no route matches. It returns 503 with Retry-After if intake is stopped or
+// answerTimeout passes; the client should then retry.
 //
 // # Watching
 //
-// GET /?topic=FILTER (WHATWG HTML §9.2, server-sent events) streams what routes send to a session that listens: one JSON object for
-// each message. A message counts as confirmed when it is among the last maxEvents that are kept in memory for those who come back with
-// Last-Event-ID. Nobody need be watching: it is for looking on, not a way to deliver.
+// GET /?topic=FILTER streams the messages routed to a listening session as server-sent events
+// (WHATWG HTML §9.2), one JSON object each. The last maxEvents messages are buffered for clients
+// that reconnect with Last-Event-ID. A message is confirmed once buffered, even with no watchers,
+// so the stream does not guarantee delivery.
 //
-// # Bounds
+// # Limits
 //
-// Bodies: session.MaxMessageBytes. POSTs under way, in and out: maxRequests for a session. Watchers: maxWatchers; one that is maxEvents behind
-// is cut off and may come back.
+// Bodies are limited to session.MaxMessageBytes. A session allows maxRequests concurrent POSTs,
+// incoming or outgoing, and maxWatchers watchers. A watcher that falls maxEvents behind is
+// disconnected and may reconnect.
 package webhook
 
 import "time"

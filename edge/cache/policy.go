@@ -14,8 +14,9 @@ type Policy struct {
 	// Bypass disables both lookup and storage.
 	Bypass bool
 	// TTL is set by a rule and overrides the origin's lifetime for successful responses and
-	// permanent redirects. DefaultTTL applies to those responses if the origin gives no lifetime.
-	// MaxTTL caps every lifetime. Zero means unset.
+	// permanent redirects. DefaultTTL applies to those responses if the origin gives no lifetime,
+	// except for event streams and requests with credentials. MaxTTL caps every lifetime. Zero
+	// means unset.
 	TTL, DefaultTTL, MaxTTL time.Duration
 	// StaleWhileRevalidate and StaleIfError apply to responses without those directives. When set
 	// by a rule, they override the directives.

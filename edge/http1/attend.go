@@ -75,11 +75,11 @@ func (c *Conn) unattend() {
 	if c.reading == nil {
 		return
 	}
-	c.nc.SetReadDeadline(time.Unix(1, 0)) //nolint:errcheck // of a connection that is closed the read is over
+	c.nc.SetReadDeadline(time.Unix(1, 0)) //nolint:errcheck // a closed connection has no read to interrupt
 	<-c.reading
 	c.reading = nil
 	if !c.broken.Load() {
-		c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // the next read says so
+		c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // the next read reports the error
 	}
 }
 

@@ -174,7 +174,7 @@ func (c *Conn) await(begun bool) error {
 		// The interrupter sets its deadline under the lock, so take the lock before clearing it.
 		c.attend.Lock()
 		expired := c.wait.Swap(waitNone) == waitExpired
-		c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // of a connection that is closed the next read says so
+		c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // the next read reports a closed connection
 		c.attend.Unlock()
 		if expired {
 			return os.ErrDeadlineExceeded
@@ -273,7 +273,7 @@ func (c *Conn) drain() (whole bool) {
 	if c.body.buffered() {
 		return true
 	}
-	c.nc.SetReadDeadline(time.Now().Add(c.server.config.Linger)) //nolint:errcheck // of a connection that is closed the read says so
+	c.nc.SetReadDeadline(time.Now().Add(c.server.config.Linger)) //nolint:errcheck // the read reports a closed connection
 	buf := c.server.buffer()
 	defer c.server.writers.Put(buf)
 	for n := 0; n < maxDrain; {

@@ -367,6 +367,6 @@ func (w *Response) Hijack() *Conn {
 	c.unattend()
 	c.taken = true
 	c.server.remove(c)
-	c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // who took it over sees
+	c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // the hijacker sees any connection error
 	return c
 }

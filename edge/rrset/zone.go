@@ -65,7 +65,8 @@ type Set struct {
 type Origin struct {
 	// Addresses holds the values of the proxied A and AAAA records, in normalised order.
 	Addresses []netip.Addr
-	// Target is the normalised host name in the proxied CNAME record.
+	// Target is the normalised host name in the proxied CNAME record. If that name is also proxied
+	// in this zone, the proxy uses its origin instead of resolving it through DNS.
 	Target string
 }
 

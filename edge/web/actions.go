@@ -30,8 +30,8 @@ func ToHTTPS(s *zone.Settings, scheme, host, path, query string) (status int, lo
 }
 
 // Uncacheable returns the reason a request with headers h must bypass the cache, or "". Such
-// headers are Upgrade, Expect, conditions that only the origin can evaluate, and overrides of the
-// method, path or host.
+// headers are Upgrade, Expect, NTLM or Negotiate authorization, conditions that only the origin can
+// evaluate, and overrides of the method, path or host.
 func Uncacheable(h http.Header) string {
 	return decision.Uncacheable(h)
 }

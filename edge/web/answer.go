@@ -122,6 +122,6 @@ func (x *exchange) write(status int, contentType, cacheControl, body string) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	x.w.WriteHeader(status)
 	if x.r.Method != http.MethodHead {
-		io.WriteString(x.w, body) //nolint:errcheck // a client that left needs no answer
+		io.WriteString(x.w, body) //nolint:errcheck // fails only if the client disconnected
 	}
 }

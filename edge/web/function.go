@@ -35,7 +35,7 @@ func (x *exchange) callFunction() {
 	hasBody := FunctionAnswer(x.w.Header(), resp)
 	x.cache.WriteHead(resp.Status, resp.Header["Connection"], true)
 	if hasBody && x.r.Method != http.MethodHead {
-		x.cache.Write(resp.Body) //nolint:errcheck // a client that left needs no answer
+		x.cache.Write(resp.Body) //nolint:errcheck // fails only if the client disconnected
 	}
 }
 

@@ -31,7 +31,7 @@ func (w *streamWriter) reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.ended {
-		http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Unix(1, 0)) //nolint:errcheck // the stream is gone then
+		http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Unix(1, 0)) //nolint:errcheck // fails only if the stream is closed
 	}
 }
 

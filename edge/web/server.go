@@ -155,7 +155,7 @@ func (s *Server) shutdown() {
 	}
 	s.plain.Close() //nolint:errcheck // it ends
 	var ending sync.WaitGroup
-	ending.Go(func() { s.http1.Shutdown(ctx) }) //nolint:errcheck // what it could not end is closed below
+	ending.Go(func() { s.http1.Shutdown(ctx) }) //nolint:errcheck // remaining connections are closed below
 	s.http2.Shutdown(ctx)                       //nolint:errcheck // the same
 	ending.Wait()
 	s.awaitTLS(ctx)

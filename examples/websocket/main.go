@@ -66,7 +66,7 @@ func talk(ctx context.Context, url string, options *websocket.DialOptions, in io
 	if err != nil {
 		return err
 	}
-	defer c.CloseNow() //nolint:errcheck // it may be closed
+	defer c.CloseNow() //nolint:errcheck // may already be closed
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		answer, err := say(ctx, c, lines.Bytes())
 		if err != nil {

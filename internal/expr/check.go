@@ -70,7 +70,7 @@ func unparse(a *cel.Ast) (string, error) {
 
 // Checked is an expression that type-checks.
 type Checked struct {
-	// Text is the normal form.
+	// Text is the expression in canonical formatting.
 	Text string
 	// Lists holds the distinct in_list references in source order.
 	Lists []ListRef

@@ -1,2 +1,2 @@
-// Package archtest holds the tests of the whole tree: which way imports point, and what no file may hold.
+// Package archtest checks import rules and forbidden file content across the repository.
 package archtest

@@ -69,8 +69,8 @@ func (d *Decision) CachePolicyUnder(z *edge.Zone, r *Request) cache.Policy {
 }
 
 // Uncacheable returns the reason a request with headers h must bypass the cache, or "". Such
-// headers are Upgrade, Expect, conditions that only the origin can evaluate, and overrides of the
-// method, path or host.
+// headers are Upgrade, Expect, NTLM or Negotiate authorization, conditions that only the origin can
+// evaluate, and overrides of the method, path or host.
 func Uncacheable(h http.Header) string {
 	for name := range h {
 		switch name[0] {

@@ -230,7 +230,7 @@ func (tx *Transaction) Finish() {
 			tx.served = true
 			tx.setStatus("miss", withStoreResult(cacheStatus{forwarded: tx.forwarded}, o, why, tx.Config.Now()))
 			if part, body := tx.serveLeaderHead(int64(len(o.Body))); body {
-				tx.Writer.Write(o.Body[part.Start:part.End]) //nolint:errcheck // a client that left needs no answer
+				tx.Writer.Write(o.Body[part.Start:part.End]) //nolint:errcheck // fails only if the client disconnected
 			}
 		}
 	}
@@ -261,7 +261,7 @@ func (tx *Transaction) Close() {
 		}
 		f.Fail(http.StatusBadGateway, nil)
 	}
-	tx.waitForStream() //nolint:errcheck // it has ended, which is all that counts
+	tx.waitForStream() //nolint:errcheck // only completion matters
 	if tx.stopWatch != nil {
 		tx.stopWatch()
 	}

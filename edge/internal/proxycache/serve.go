@@ -29,7 +29,7 @@ func (tx *Transaction) hit(o *cache.Object, now time.Time, kind cache.Kind) {
 func (tx *Transaction) serve(o *cache.Object, conditions *cache.Conditions) {
 	tx.served = true
 	if part, body := tx.serveHead(o, conditions, int64(len(o.Body))); body {
-		tx.Writer.Write(o.Body[part.Start:part.End]) //nolint:errcheck // a client that left needs no answer
+		tx.Writer.Write(o.Body[part.Start:part.End]) //nolint:errcheck // fails only if the client disconnected
 	}
 }
 

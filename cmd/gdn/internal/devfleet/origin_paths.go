@@ -164,7 +164,7 @@ func (o *demoOrigin) webSocket(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // Accept has written the error response
 	}
-	defer c.CloseNow() //nolint:errcheck // it may be closed
+	defer c.CloseNow() //nolint:errcheck // may already be closed
 	// Cancelling the context closes the connection, so keep this one alive until the close frame is
 	// sent.
 	talk, cut := context.WithCancel(context.WithoutCancel(r.Context()))
