@@ -54,7 +54,7 @@ func newMetrics(reg *prometheus.Registry, svc *control.Service, now func() time.
 		m.refusals.WithLabelValues(reason)
 	}
 	polls := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "guardyn_polls_total", Help: "Polls of nodes, by result: current (204), artefact (200), ahead (409) or refused.",
+		Name: "guardyn_polls_total", Help: "Node polls, by result: current (204), artefact (200), ahead (409) or refused.",
 	}, []string{"result"})
 	for i, result := range []string{"current", "artefact", "ahead", "refused"} {
 		m.polls[i] = polls.WithLabelValues(result)
@@ -147,10 +147,10 @@ func (s *stats) Collect(ch chan<- prometheus.Metric) {
 	send(counter, "guardyn_node_rejections_total", "Artefact rejections reported by nodes.", float64(st.NodeRejections))
 	send(counter, "guardyn_builds_total", "Snapshots built.", float64(st.Builds))
 	send(counter, "guardyn_build_seconds_total", "Time spent building snapshots.", st.BuildSeconds)
-	send(counter, "guardyn_apply_failures_total", "Requests to publish that failed.", float64(st.ApplyFailures))
+	send(counter, "guardyn_apply_failures_total", "Failed publish requests.", float64(st.ApplyFailures))
 	send(counter, "guardyn_purges_total", "Purges made by this process.", float64(st.Purges))
 	send(counter, "guardyn_purge_answers_total", "Signed purge statements sent to nodes.", float64(st.PurgeAnswers))
-	send(gauge, "guardyn_purge_sequence", "Number of the newest purge, 0 for none.", float64(st.PurgeSequence))
+	send(gauge, "guardyn_purge_sequence", "Sequence number of the newest purge, or 0.", float64(st.PurgeSequence))
 	send(gauge, "guardyn_live_version", "The version that is live, 0 for none.", float64(st.LiveVersion))
 	send(gauge, "guardyn_live_generation", "The generation that is live, 0 for none.", float64(st.LiveGeneration))
 	if fleet, behind, err := s.nodes(); err == nil {

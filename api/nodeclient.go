@@ -168,7 +168,7 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 		return ans, fmt.Errorf("control plane at %s answered a poll with %s", n.c.Base, resp.Status)
 	}
 	if ct := resp.Header.Get("Content-Type"); ct != "application/octet-stream" {
-		return ans, fmt.Errorf("control plane at %s answered a poll with content of type %q", n.c.Base, httpapi.Inert(ct))
+		return ans, fmt.Errorf("control plane at %s returned a poll response with unexpected content type %q", n.c.Base, httpapi.Inert(ct))
 	}
 	a, err := seal.ReadHeader(resp.Header)
 	if err != nil {

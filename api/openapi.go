@@ -228,8 +228,8 @@ func pathParameters() map[string]string {
 // headerParameters describes every request header that a route takes.
 func headerParameters() map[string]string {
 	return map[string]string{
-		"If-Match":        "The ETag that the object must still have, else 412.",
-		"If-None-Match":   "With *, the object must not exist, else 412.",
+		"If-Match":        "Return 412 unless the object has this ETag.",
+		"If-None-Match":   "If set to *, return 412 when the object exists.",
 		"Idempotency-Key": "A unique key of 1 to 128 characters. A retry with the same key returns the original response.",
 		headerTrustedKeys: "The ids of the keys that the node trusts, separated by commas.",
 		headerPurges: "The last purge log position that the node has applied, or none. The poll returns " +

@@ -42,7 +42,7 @@ type CohortTx interface {
 // in binds the cohort to a write transaction. Call JoinCohort once, before using the DB.
 func (db *DB) JoinCohort(in func(tx *sql.Tx) CohortTx) { db.cohort = in }
 
-var errNoCohort = errors.New("the store was not joined to a cohort")
+var errNoCohort = errors.New("the store has no rollout cohort attached")
 
 // withCohort runs f with the cohort locked and converts barrier errors to those of package control.
 func (q querier) withCohort(ctx context.Context, f func(CohortTx) error) error {

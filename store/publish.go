@@ -181,7 +181,7 @@ func checkPublication(p control.Publication) error {
 		return fmt.Errorf("generation %d must be greater than %d", p.Activation.Generation, p.SeenGeneration)
 	}
 	if p.At.IsZero() {
-		return errors.New("the activation has no time")
+		return errors.New("the activation has no timestamp")
 	}
 	if r := p.Reseal; r != nil && (p.Insert != nil || r.Version != p.Activation.Version) {
 		return fmt.Errorf("cannot reseal version %d while inserting or activating version %d", r.Version, p.Activation.Version)

@@ -302,13 +302,13 @@ func (h *Host) create(ctx context.Context) (reason string) {
 		defer cancel()
 		memory, err := r.Slots.Load(call)
 		if err != nil {
-			return fmt.Sprintf("%s, and the initial one is not created: cannot read the member's saved state: %v", missing, err)
+			return fmt.Sprintf("%s, and the initial document was not created: cannot read the member's saved state: %v", missing, err)
 		}
 		had := !memory.Confirmed.IsZero()
 		if !had && h.cfg.Source.Shared() { // other members cannot have initialized an unshared source
 			row, err := r.Store.Current(call)
 			if err != nil {
-				return fmt.Sprintf("%s, and the initial one is not created: cannot check the rollout store for "+
+				return fmt.Sprintf("%s, and the initial document was not created: cannot check the rollout store for "+
 					"an earlier document: %v", missing, err)
 			}
 			had = !row.Committed.IsZero()
@@ -317,7 +317,7 @@ func (h *Host) create(ctx context.Context) (reason string) {
 			h.mu.Lock()
 			h.seen.verb = stayIdle // permanent, so do not retry
 			h.mu.Unlock()
-			return fmt.Sprintf("%s, and the initial one is not created: cohort %s has run a document that was "+
+			return fmt.Sprintf("%s, and the initial document was not created: cohort %s has run a document that was "+
 				"later deleted. To start again, save a document to the source", missing, h.cfg.Name)
 		}
 	}

@@ -156,7 +156,7 @@ func TestInitialAfterDeletion(t *testing.T) {
 		w.rest(time.Minute)
 		for i, m := range w.members {
 			s := m.host.Status()
-			if s.Phase != host.Idle || !strings.Contains(strings.Join(s.Degraded, "\n"), "the initial one is not created") {
+			if s.Phase != host.Idle || !strings.Contains(strings.Join(s.Degraded, "\n"), "the initial document was not created") {
 				t.Errorf("member %d is %s, degraded by %q", i, s.Phase, s.Degraded)
 			}
 			if _, err := m.home.Read(t.Context()); !errors.Is(err, source.ErrMissing) {

@@ -37,7 +37,7 @@ func PlanChange(old, next *document.Document) Plan {
 	case p.Change.Class == document.Replacement:
 		p.Takes, p.How = false, "cannot be rolled out to a running cohort: "+replaceCoordinated
 	case rung == Window:
-		p.How = "coordinated rollout, on trial for " + old.Bridge.Cluster.ConfirmWindow.String() + " at most: every member keeps it, or none"
+		p.How = "coordinated rollout, on trial for " + old.Bridge.Cluster.ConfirmWindow.String() + " at most: all members confirm it, or all revert"
 	default:
 		p.How = "coordinated rollout: every member applies it, or none"
 	}

@@ -115,7 +115,7 @@ func (r *Route) countLoop(d *session.Delivery) {
 	}
 	r.mu.Unlock()
 	if due {
-		r.cfg.Log.Info("dropped a looping message: it has passed this route, its target broker or too many bridges",
+		r.cfg.Log.Info("dropped a looping message: it already passed through this route or its target broker, or exceeded the hop limit",
 			"route", r.cfg.Route.ID, "topic", d.Topic, "looped", total)
 	}
 }

@@ -33,7 +33,7 @@ func (s *simulation) describe(rule *rules.Rule) string {
 		}
 		return "skips " + strings.Join(words, ", ")
 	case zone.ActionLog:
-		return "is named in the access log"
+		return "records the match in the access log"
 	case zone.ActionRewrite:
 		path, query, err := decision.Rewritten(p, r.Path, r.Query)
 		if err != nil {

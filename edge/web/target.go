@@ -18,7 +18,7 @@ func (x *exchange) chooseTarget() bool {
 	client := x.client()
 	o := z.Pools.PickPool(x.decision.Pool, client)
 	if x.decision.Pool != "" && o == nil {
-		x.fail(http.StatusServiceUnavailable, "The site has no server for this request.")
+		x.fail(http.StatusServiceUnavailable, "No origin server is configured for this request.")
 		return false
 	}
 	if o == nil {

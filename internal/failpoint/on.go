@@ -24,7 +24,7 @@ func Hit(p Point) error {
 	name, action, _ := strings.Cut(os.Getenv(env), "=")
 	if name == "" || name != p.String() {
 		if name != "" && !slices.Contains(names[:], name) {
-			panic(fmt.Sprintf("%s: there is no point %q", env, name))
+			panic(fmt.Sprintf("%s: unknown failpoint %q", env, name))
 		}
 		return nil
 	}

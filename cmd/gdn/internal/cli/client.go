@@ -81,7 +81,7 @@ func explainAPI(err error) (message, next string) {
 	case e.Status == http.StatusForbidden:
 		return "", "the token's role in the workspace does not allow this; ask an admin of the workspace"
 	case e.NothingHere():
-		return "this token may not do that", "gdn status shows the token's workspace; publishing and managing " +
+		return "this token does not have the required permission", "gdn status shows the token's workspace; publishing and managing " +
 			"nodes, users and workspaces need an operator's token"
 	case e.Status == http.StatusNotFound:
 		return "", "check the name and the token's workspace (see gdn status); some commands need an operator's token"

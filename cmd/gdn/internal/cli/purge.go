@@ -162,7 +162,7 @@ func purgeDone(p *api.Purge) string {
 	line := fmt.Sprintf("✓ done by %s", count(p.Done, "node"))
 	switch {
 	case p.Nodes == 0 && p.Silent == 0:
-		line = "✓ no node caches anything"
+		line = "✓ no node has a cache enabled"
 	case p.Silent > 0:
 		line += fmt.Sprintf("; not seen for a minute: %d", p.Silent)
 	}

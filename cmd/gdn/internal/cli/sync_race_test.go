@@ -110,7 +110,7 @@ func TestSyncExplainsAMissingRoute(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("zone: a.example\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for hasRole, want := range map[bool]string{true: "hint: upgrade the control plane", false: "this token may not do that"} {
+	for hasRole, want := range map[bool]string{true: "hint: upgrade the control plane", false: "this token does not have the required permission"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if hasRole && r.URL.Path == "/v1/zones" {
 				w.Header().Set("Content-Type", "application/json")

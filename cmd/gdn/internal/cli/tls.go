@@ -243,7 +243,7 @@ func certificateEnd(h zone.TLSHost) string {
 	}
 	leaf, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return "a certificate that does not parse"
+		return "an invalid certificate"
 	}
 	return "a certificate until " + leaf.NotAfter.UTC().Format(time.DateOnly)
 }

@@ -206,7 +206,7 @@ func (c *Control) Close(ctx context.Context) error {
 		c.drain()
 		err := c.server.Shutdown(ctx)
 		if err != nil {
-			err = errors.Join(fmt.Errorf("requests were cut off: %w", err), c.server.Close())
+			err = errors.Join(fmt.Errorf("shutdown interrupted active requests: %w", err), c.server.Close())
 		}
 		c.stopWork()
 		<-c.ended
@@ -221,7 +221,7 @@ func (c *Control) release() error {
 		c.handler.Close()
 	}
 	if err := c.tracer.Close(); err != nil {
-		c.cfg.Logger.Warn("traces of rollouts were dropped", "error", err)
+		c.cfg.Logger.Warn("rollout traces were dropped", "error", err)
 	}
 	return errors.Join(c.cohort.Close(), c.db.Close())
 }

@@ -266,7 +266,7 @@ func (e *Edge) Close(ctx context.Context) error {
 		select {
 		case <-e.ended:
 		case <-ctx.Done():
-			err = errors.Join(err, fmt.Errorf("requests were cut off: %w", ctx.Err()), e.web.Close())
+			err = errors.Join(err, fmt.Errorf("shutdown interrupted active requests: %w", ctx.Err()), e.web.Close())
 			<-e.ended
 		}
 		e.err = errors.Join(err, e.release())

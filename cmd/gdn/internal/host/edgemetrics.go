@@ -24,7 +24,7 @@ var (
 	descVersion    = desc("config_version", "Snapshot version being served, or 0 for none.")
 	descGeneration = desc("config_generation", "Activation generation being served.")
 	descZones      = desc("zones", "Zones that are served.")
-	descPollAge    = desc("poll_age_seconds", "Time since the control plane answered a poll; absent before the first.")
+	descPollAge    = desc("poll_age_seconds", "Time since the last poll response; absent until the first one.")
 	descPollFailed = desc("polls_failed", "Consecutive failed polls.")
 	descStale      = desc("freshness_stale", "1 if no valid freshness proof has arrived for three freshness intervals.")
 	descAhead      = desc("ahead_of_control_plane", "1 while the control plane reports that it never issued "+
@@ -36,13 +36,13 @@ var (
 	descHostsFailed = desc("tls_hosts_failed", "Number of TLS hosts whose private key could not be loaded.")
 	descDNSQueries  = desc("dns_queries_total", "DNS messages received.", "transport")
 	descDNSAnswers  = desc("dns_answers_total", "DNS answers sent.", "rcode")
-	descDNSTrunc    = desc("dns_truncated_total", "DNS answers sent with TC.")
+	descDNSTrunc    = desc("dns_truncated_total", "DNS answers sent with the truncation (TC) flag.")
 	descDNSLimited  = desc("dns_rate_limited_total", "DNS responses dropped or truncated by rate limiting.", "how")
 	descDNSPanics   = desc("dns_panics_total", "Panics while handling DNS messages.")
 	descDNSConns    = desc("dns_connections", "Open DNS connections over TCP.")
 	descDNSSeconds  = desc("dns_udp_answer_seconds", "Time from reading a batch of up to 32 UDP queries to "+
 		"sending their responses.")
-	descHTTP        = desc("http_requests_total", "HTTP requests by status class; none when the client left first.", "class")
+	descHTTP        = desc("http_requests_total", "HTTP requests by status class; none if the client disconnected before the response.", "class")
 	descHTTPSeconds = desc("http_request_duration_seconds", "Time from receiving request headers to finishing "+
 		"the response, by status class. Class 1xx measures whole WebSocket sessions.", "class")
 	descRuleMatches = desc("rule_matches_total", "Rules that matched.")
