@@ -17,7 +17,7 @@ const (
 	BypassRule           = "rule"
 	BypassBody           = "body"            // the request has a body
 	BypassKey            = "key"             // the key exceeds cache.MaxKey
-	BypassConnectionAuth = "connection-auth" // the client uses NTLM or Negotiate
+	BypassConnectionAuth = "connection-auth" // NTLM, Negotiate or a pinned origin connection
 )
 
 // Cache describes how the cache handles a forwarded request.
