@@ -84,8 +84,9 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	if !o.timing.explicit && !byHeuristic(h.Status) && !d.public {
 		return nil, reasonStatus
 	}
-	// A response that arrives stale is useful only if it can be revalidated or served stale.
-	validated := h.Status == http.StatusOK && (o.etag != "" || o.lastModified != "")
+	// A response that arrives stale is useful only if it can be revalidated or served stale. An event
+	// stream cannot be revalidated: later clients would join the first client's stream.
+	validated := h.Status == http.StatusOK && !isEventStream(h.Header) && (o.etag != "" || o.lastModified != "")
 	lasting := !o.strict && max(o.revalidate, o.onError) > 0 && o.timing.explicit
 	if o.TTL(h.Received) <= 0 && !lasting && !(validated && (o.timing.explicit || d.noCache)) {
 		if o.personal && !o.timing.explicit && (p.DefaultTTL > 0 || p.HeuristicFreshness) {

@@ -62,6 +62,7 @@ func TestImpliedLifetimeExcludesCredentials(t *testing.T) {
 		shared("header set by a rule", "GET /", "200", sets("true", "X-Origin-Token", "a")),
 		shared("event stream with a rule", "GET /", "200 | Content-Type: text/event-stream", ttlRule),
 		notStored("event stream", "200 | Content-Type: Text/Event-Stream; charset=utf-8", defaultTTL),
+		notStored("event stream with a validator", `200 | Content-Type: text/event-stream | Cache-Control: no-cache | ETag: "1"`),
 		notStored("multipart stream", "200 | Content-Type: multipart/x-mixed-replace;boundary=a", defaultTTL),
 	))
 }
