@@ -72,7 +72,8 @@ func (r *savedRows) nodeProblems(p Principal, n *Node) []Problem {
 		if in, ok := r.byID[h.Zone]; ok && in.Workspace == p.Workspace {
 			problems = append(problems, Problem{
 				Zone: in.Zone.Name.String(), Object: "TLS host " + h.Host, Code: nodeproto.CodeHostFailed,
-				Message: "cannot load the host: " + h.Message + "; upload it again with gdn tls add",
+				Message: "cannot load the host: " + h.Message + "; upload it again with gdn tls add " +
+					"(a previous certificate works only until nodes restart)",
 			})
 		}
 	}

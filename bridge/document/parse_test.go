@@ -127,7 +127,7 @@ routes:
 	want := []string{
 		`line 1: version: "seven" is not valid: use a whole number from 0 to 9007199254740991 in decimal digits, or remove the field`,
 		"line 2: bridge.cluster.members: required for coordinated rollouts: list every member's id",
-		"line 4: sessions.0.url: a number does not belong here; put text in quotes",
+		"line 4: sessions.0.url: a number is not allowed here; put text in quotes",
 		`line 5: sessions.a.id: "a" is already defined on line 4`,
 		`line 5: sessions.a.kind: "smtp" is not mqtt, http or nats`,
 		"line 6: sessions.2.id: required: use 1 to 64 letters, digits, '.', '_' and '-'",

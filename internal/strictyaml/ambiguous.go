@@ -12,7 +12,7 @@ import (
 
 // Messages never include the value, which may be a password.
 const (
-	tagMessage     = `tags are not read: YAML would drop the leading "!"; put the whole value in quotes`
+	tagMessage     = `YAML tags are not supported, and the leading "!" would be lost; put the whole value in quotes`
 	numberMessage  = "ambiguous number: write decimal digits without leading zeros or underscores, or quote it if it is text"
 	commentMessage = `" #" starts a comment and cuts this value short; put the value in quotes`
 	commaMessage   = "a comma splits this value in two; put the whole value in quotes"
@@ -33,6 +33,7 @@ func ambiguities(source []byte, root *yaml.Node) []Problem {
 type checker struct {
 	cursor
 	problems []Problem
+	key      string // the nearest mapping key before the cursor
 }
 
 func (c *checker) report(line int, message string) {
@@ -43,6 +44,9 @@ func (c *checker) report(line int, message string) {
 
 func (c *checker) walk(n, parent *yaml.Node, isKey bool) {
 	c.seek(n.Line, n.Column)
+	if isKey {
+		c.key = n.Value
+	}
 	switch {
 	case c.peek() == '!':
 		c.report(n.Line, tagMessage)
@@ -85,7 +89,7 @@ func (c *checker) plainText(n, parent *yaml.Node) {
 	case '#':
 		// "# note" is an ordinary comment, unless it closes a quote. "#12" may belong to the value.
 		comment := bytes.TrimLeft(end.restOfLine(), "#")
-		attached := len(comment) > 0 && comment[0] != ' ' && comment[0] != '\t' && !isNote(comment, n, parent)
+		attached := len(comment) > 0 && comment[0] != ' ' && comment[0] != '\t' && !isNote(comment, c.key, n)
 		if quote := openQuote(n.Value); attached || quote != 0 && bytes.ContainsRune(comment, quote) {
 			c.report(end.line, commentMessage)
 		}
@@ -93,12 +97,12 @@ func (c *checker) plainText(n, parent *yaml.Node) {
 }
 
 // freeText lists the fields whose values may well contain " #word".
-var freeText = []string{"body", "content", "description", "password", "payload", "token", "value"}
+var freeText = []string{"body", "content", "description", "password", "payload", "token", "txt", "value"}
 
 // isNote reports whether text that directly follows a "#" reads as a comment, as in "action: block
 // #temporary": it starts with a letter, and the value before it is one word or a closed expression.
-func isNote(comment []byte, n, parent *yaml.Node) bool {
-	if parent.Kind == yaml.MappingNode && slices.Contains(freeText, parent.Content[slices.Index(parent.Content, n)-1].Value) {
+func isNote(comment []byte, key string, n *yaml.Node) bool {
+	if slices.Contains(freeText, strings.ToLower(key)) {
 		return false
 	}
 	complete := n.Value != "" && (!strings.Contains(n.Value, " ") || strings.ContainsAny(n.Value[len(n.Value)-1:], `"')]`))

@@ -44,14 +44,15 @@ func TestAlteredValuesAreRejectedAtTheirLine(t *testing.T) {
 
 func TestAlteredValuesInOtherPositions(t *testing.T) {
 	for text, line := range map[string]int{
-		"! a: b":                   1,
-		"weight: 010":              1,
-		"weight: 1_0":              1,
-		"password: open #sesame\n": 1,
-		"a: see our #faq\n":        1,
-		"a: one\n  two #3\n":       2,
-		"a:\n  - one\n   - two\n":  3,
-		"a: 'x\u2028 y'\nb: ! c":   3,
+		"! a: b":                     1,
+		"weight: 010":                1,
+		"weight: 1_0":                1,
+		"TXT:\n  - color=red #fff\n": 2,
+		"password: open #sesame\n":   1,
+		"a: see our #faq\n":          1,
+		"a: one\n  two #3\n":         2,
+		"a:\n  - one\n   - two\n":    3,
+		"a: 'x\u2028 y'\nb: ! c":     3,
 	} {
 		for name, data := range encodings(text) {
 			if p := strictyaml.Read(data).Problems(); len(p) != 1 || p[0].Line != line {

@@ -200,10 +200,12 @@ func Explain(err *json.SemanticError) string {
 			return err.Err.Error()
 		}
 		return member + ": " + err.Err.Error()
+	case member == "" && err.GoType != nil && err.GoType.Kind() == reflect.Slice:
+		return "expected a list here (- ITEM), without an enclosing field"
 	case member == "":
 		return "the file must contain a mapping (NAME: VALUE)"
 	case err.GoType != nil && err.GoType.Kind() == reflect.String:
-		return fmt.Sprintf("%s: a %s does not belong here; put text in quotes", member, KindName(err.JSONKind))
+		return fmt.Sprintf("%s: a %s is not allowed here; put text in quotes", member, KindName(err.JSONKind))
 	default:
 		return fmt.Sprintf("%s: a %s is not allowed here", member, KindName(err.JSONKind))
 	}
