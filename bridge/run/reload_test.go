@@ -77,6 +77,7 @@ func testReloadTouchesOnlyWhatChanges(t *testing.T, broker startBroker) {
 	markA, markB = a.Mark(), b.Mark()
 	m.swap(strings.Replace(text("true", ""), "client_id: bridge-b", "client_id: bridge-c", 1))
 	m.converge()
+	testmosquitto.Until(t, "the broker logs the new client", func() bool { return b.Count(markB, "New client connected", "bridge-c") > 0 })
 	if b.Count(markB, "Received DISCONNECT from bridge-b") != 1 || b.Count(markB, "New client connected", "bridge-c") != 1 || a.Count(markA, "Received DISCONNECT from") != 0 {
 		t.Errorf("the brokers saw %q and %q", a.Lines(markA, "DISCONNECT"), b.Lines(markB, "bridge-"))
 	}

@@ -66,7 +66,7 @@ var (
 // moved to another package. apidiff reports that even if an alias remains.
 func onlyMoved(line string) bool {
 	m := changedType.FindStringSubmatch(movedTypePackage.ReplaceAllString(line, ""))
-	return m != nil && strings.Replace(m[1], "[T any]", "[T]", 1) == m[2]
+	return m != nil && (m[1] == m[2] || strings.Replace(m[1], "[T any]", "[T]", 1) == m[2])
 }
 
 // typeText prints a type without parameter names, and without the package of moved types.

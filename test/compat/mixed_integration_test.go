@@ -82,10 +82,16 @@ func TestIntegrationMixedVersions(t *testing.T) {
 			for _, command := range []string{
 				"status", "plan", "history", "audit", "node list", "keys check", "rollout status",
 				"rollout history", "pool status example.com", "purge list example.com",
-				"zone export example.com", "export -o zones", "sync -f zones",
+				"zone export example.com", "export -o zones",
 				"rollback --accept-disruption --wait",
 			} {
 				g.run(command)
+			}
+			// A transactional sync needs the current control plane.
+			if _, err := g.try("sync -f zones"); binaries[0] == current(t) {
+				check(t, err)
+			} else if !strings.Contains(fmt.Sprint(err), "upgrade the control plane") {
+				t.Errorf("sync against the released control plane: %v", err)
 			}
 			for _, n := range nodes {
 				n.expectDNS(t, "example.com", dns.TypeTXT, "")
