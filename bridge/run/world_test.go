@@ -71,7 +71,12 @@ func (m *member) swap(text string) {
 func (m *member) converge() *member {
 	m.t.Helper()
 	var last bridge.Status
-	testmosquitto.Until(m.t, fmt.Sprintf("everything converges: %+v", &last), func() bool {
+	defer func() {
+		if m.t.Failed() {
+			m.t.Logf("last status: %+v", last)
+		}
+	}()
+	testmosquitto.Until(m.t, "everything converges", func() bool {
 		last = m.Status()
 		for _, s := range last.Sessions {
 			if !s.Converged {

@@ -51,6 +51,7 @@ func declarations(t *testing.T, root string) (found [][]string) {
 	check(t, err)
 	files := map[*ast.File]string{}
 	structs := map[string][]*ast.StructType{}
+	var aliases []*ast.TypeSpec
 	prefixes := map[[2]string]string{} // by directory and function that prefixes metric names
 	for path := range strings.Lines(paths) {
 		file, err := parser.ParseFile(token.NewFileSet(), strings.TrimSpace(path), nil, 0)
@@ -68,9 +69,14 @@ func declarations(t *testing.T, root string) (found [][]string) {
 			case *ast.TypeSpec:
 				if s, ok := n.Type.(*ast.StructType); ok {
 					structs[n.Name.Name] = append(structs[n.Name.Name], s)
+				} else if n.Assign.IsValid() {
+					aliases = append(aliases, n)
 				}
 			}
 		}
+	}
+	for _, a := range aliases {
+		structs[a.Name.Name] = append(structs[a.Name.Name], structs[baseName(a.Type)]...)
 	}
 	for file, dir := range files {
 		for n := range ast.Preorder(file) {

@@ -24,7 +24,7 @@ func Pick[T any](plain, integration T) T {
 func Databases[T any](table map[string]T) map[string]T {
 	rows := map[string]T{}
 	for name, row := range table {
-		if strings.EqualFold(name, "postgres") == Integration {
+		if postgres := strings.EqualFold(name, "postgres"); Pick(!postgres, postgres) {
 			rows[name] = row
 		}
 	}

@@ -64,6 +64,13 @@ func (*logHook) OnConnectAuthenticate(*mochi.Client, packets.Packet) bool { retu
 func (*logHook) OnACLCheck(*mochi.Client, string, bool) bool              { return true }
 
 func (h *logHook) OnConnect(c *mochi.Client, _ packets.Packet) error {
+	// Each direction has its own packet identifiers (MQTT 5.0 §2.2.1), but mochi rejects a
+	// SUBSCRIBE whose identifier equals that of a message it sent. Keep the two ranges apart.
+	for range 1 << 14 {
+		if _, err := c.NextPacketID(); err != nil {
+			return err
+		}
+	}
 	h.broker.log("New client connected as " + c.ID + " (in process)")
 	return nil
 }
