@@ -71,3 +71,21 @@ func TestLivenessAfterFaultsInFlight(t *testing.T) {
 		})
 	}
 }
+
+// A restore can return a trial to its vote, which then times out. A delayed revert that finds the
+// rollout aborted has not lost a race against a confirmation.
+func TestRevertOfAbortedRolloutIsNotCountedAsLost(t *testing.T) {
+	w := idleWorld()
+	m := w.machines[0]
+	w.machines[1].proc.cutOut = true
+	_, err := w.store.propose(barrier.Proposal{
+		ID: "unanswered", Proposer: "test", Digest: w.store.head.Committed.Digest, Deadline: 5 * time.Second,
+		RosterRevision: w.store.roster.Revision, Seen: w.store.head.Generation,
+	})
+	w.check.must(err)
+	w.until(w.now+time.Minute, w.decided)
+	err = w.store.revertByDeadman(w.store.head.Rollout.Ref, m.id, m.proc.boot, "late")
+	if barrier.Code(err) != "decided" || w.cov[DeadmanLost] != 0 {
+		t.Errorf("error %v, counted %d times", err, w.cov[DeadmanLost])
+	}
+}

@@ -281,7 +281,7 @@ func (s *store) revertByDeadman(r barrier.Ref, m barrier.MemberID, boot barrier.
 		s.w.cov.add(DeadmanRepeated)
 	case barrier.Code(err) == "early":
 		s.w.cov.add(DeadmanEarly)
-	case barrier.Code(err) == "decided":
+	case barrier.Code(err) == "decided" && s.head.Rollout.State != barrier.Aborted:
 		s.w.cov.add(DeadmanLost)
 	}
 	if err != nil {
