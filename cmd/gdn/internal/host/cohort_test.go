@@ -26,22 +26,21 @@ func TestControlGivesTheLeaseBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		// A lease that this test got before the coordinator did ends within milliseconds.
-		_, err := other.Acquire(t.Context(), "test", barrier.MinLease)
-		if errors.Is(err, barrier.ErrHeld) {
-			break
-		}
+	// Wait for the coordinator's claim. Polling with Acquire could take the lease first and keep renewing it.
+	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+		row, err := other.Current(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		select {
-		case <-tick.C:
-		case <-t.Context().Done():
-			t.Fatal("the coordinator does not take the lease")
+		if row.Claim != 0 {
+			break
 		}
+		if time.Now().After(deadline) {
+			t.Fatal("the coordinator did not acquire the lease")
+		}
+	}
+	if _, err := other.Acquire(t.Context(), "test", time.Second); !errors.Is(err, barrier.ErrHeld) {
+		t.Fatalf("before the stop: got %v, want ErrHeld", err)
 	}
 	if err := c.Close(context.Background()); err != nil {
 		t.Fatal(err)
