@@ -213,7 +213,7 @@ func (n *NodeClient) payload(ctx context.Context, cancel context.CancelCauseFunc
 	defer stop()
 	payload, err := io.ReadAll(io.LimitReader(&body, n.maxPayload+1))
 	if err != nil {
-		return nil, fmt.Errorf("payload from the control plane at %s: %w", n.c.Base, causeOf(ctx, err))
+		return nil, fmt.Errorf("read the snapshot payload from the control plane at %s: %w", n.c.Base, causeOf(ctx, err))
 	}
 	if int64(len(payload)) > n.maxPayload {
 		return nil, n.tooLarge()

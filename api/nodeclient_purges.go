@@ -30,7 +30,7 @@ func (n *NodeClient) Purges(ctx context.Context, after *seal.PurgeMark) (string,
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, seal.MaxPurgeStatement+1))
 	if err != nil {
-		return "", fmt.Errorf("purges from the control plane at %s: %w", n.c.Base, err)
+		return "", fmt.Errorf("read purges from the control plane at %s: %w", n.c.Base, err)
 	}
 	return string(body), nil // verification rejects an oversized statement
 }

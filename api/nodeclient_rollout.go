@@ -51,7 +51,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 	}
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusNotFound {
-		return nodeproto.Candidate{}, fmt.Errorf("%w: the control plane at %s has no open rollout for this node that carries %s", barrier.ErrNoArtefact, n.c.Base, clip(digest))
+		return nodeproto.Candidate{}, fmt.Errorf("%w: the control plane at %s has no open rollout for this node with candidate digest %s", barrier.ErrNoArtefact, n.c.Base, clip(digest))
 	}
 	if err != nil {
 		return nodeproto.Candidate{}, causeOf(ctx, err)
@@ -59,7 +59,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 	defer resp.Body.Close()
 	c, err := candidateHeader(resp)
 	if err != nil {
-		return nodeproto.Candidate{}, fmt.Errorf("candidate from the control plane at %s: %w", n.c.Base, err)
+		return nodeproto.Candidate{}, fmt.Errorf("fetch the rollout candidate from the control plane at %s: %w", n.c.Base, err)
 	}
 	c.Payload, err = n.payload(ctx, cancel, resp)
 	return c, err

@@ -64,9 +64,9 @@ func (a Authority) check() error {
 	case n != 1:
 		return fmt.Errorf("%w: authority must be exactly one of a coordinator token, an operator or a member", ErrInvalid)
 	case deadman && (checkID(string(a.Member)) != "" || checkID(string(a.Boot)) != ""):
-		return fmt.Errorf("%w: a deadman authority requires a valid member ID and boot ID", ErrInvalid)
+		return fmt.Errorf("%w: a decision made by a member requires a valid member ID and boot ID", ErrInvalid)
 	case a.Cause != "" && (!claim || !a.Cause.valid()):
-		return fmt.Errorf("%w: cause %.40q must be a reason code given by a coordinator", ErrInvalid, a.Cause)
+		return fmt.Errorf("%w: cause %.40q is not allowed: only a coordinator can set a cause, and it must be a valid reason code", ErrInvalid, a.Cause)
 	case len(a.Operator) > MaxNameBytes:
 		return fmt.Errorf("%w: operator name exceeds %d bytes", ErrInvalid, MaxNameBytes)
 	case textProblem("", a.Operator) != "":

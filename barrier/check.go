@@ -163,7 +163,7 @@ func (p Proposal) Check() error {
 		add(fmt.Sprintf("version is %d, more than %d", p.Version, uint64(MaxNumber)))
 	}
 	if p.After > 1<<62 {
-		add(fmt.Sprintf("after is %d, more than %d", p.After, uint64(1)<<62))
+		add(fmt.Sprintf("the generation in field after is %d, more than %d", p.After, uint64(1)<<62))
 	}
 	between := func(what string, d, low, high time.Duration) {
 		switch {

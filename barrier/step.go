@@ -134,7 +134,7 @@ func (s Situation) superseded() Action {
 	if t := s.Memory.Trial; t != nil && s.Local.Running == t.Pointer {
 		return s.wait("cannot revert: " + s.Local.Failure.Reason)
 	}
-	return Action{Act: ActStop, Reason: "another process of this member has joined"}
+	return Action{Act: ActStop, Reason: "another process has joined with this member's ID"}
 }
 
 // alone returns the next action while the store is unreachable. The member starts the confirmed
@@ -393,7 +393,7 @@ func (s Situation) vote() (Action, bool) {
 		return nack(why + "; retry without a confirm window")
 	} else if c := s.View.Committed; why == "" && !c.IsZero() && s.Local.Running != c {
 		if f := s.Local.Failure; f.Pointer == c && f.Terminal {
-			return nack(fmt.Sprintf("does not run generation %d, which is committed: %s", c.Generation, f.Reason))
+			return nack(fmt.Sprintf("this member does not run generation %d, which is committed: %s", c.Generation, f.Reason))
 		}
 		return s.wait("not yet running the committed artefact"), true
 	}

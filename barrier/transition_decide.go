@@ -9,10 +9,10 @@ import (
 // WithClaim makes t the only token allowed to decide, and moves a Proposed rollout to Staging.
 func (h Head) WithClaim(t Token) (Head, error) {
 	if t == 0 {
-		return h, fmt.Errorf("%w: token must not be 0", ErrInvalid)
+		return h, fmt.Errorf("%w: coordinator lease token must not be 0", ErrInvalid)
 	}
 	if t > MaxNumber {
-		return h, fmt.Errorf("%w: token %d is more than %d", ErrInvalid, t, uint64(MaxNumber))
+		return h, fmt.Errorf("%w: coordinator lease token %d is more than %d", ErrInvalid, t, uint64(MaxNumber))
 	}
 	if t < h.Claim {
 		return h, h.fenced(t)
@@ -70,7 +70,7 @@ func (h Head) Commit(r Ref, t Token, seats []Seat, rosterRevision uint64, now ti
 	case ro.State != Staging:
 		return h, ro.decided()
 	case rosterRevision != ro.RosterRevision:
-		return h, fmt.Errorf("%w: current revision is %d, but %v was proposed for revision %d", ErrRoster, rosterRevision, ro.Ref, ro.RosterRevision)
+		return h, fmt.Errorf("%w: the roster's current revision is %d, but %v was proposed for revision %d", ErrRoster, rosterRevision, ro.Ref, ro.RosterRevision)
 	case now.Add(margin).After(ro.Deadline):
 		return h, fmt.Errorf("%w: for %v", ErrLate, ro.Ref)
 	}

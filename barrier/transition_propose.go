@@ -14,7 +14,7 @@ func (h Head) Propose(roster Roster, p Proposal, now time.Time) (Head, error) {
 	p = p.WithDefaults()
 	if h.Rollout != nil && h.Rollout.ID == p.ID {
 		if h.Rollout.Digest != p.Digest {
-			return h, fmt.Errorf("%w: id %s was proposed with another digest", ErrInvalid, p.ID)
+			return h, fmt.Errorf("%w: rollout id %s was proposed with another digest: use a new id", ErrInvalid, p.ID)
 		}
 		return h, nil
 	}
@@ -92,7 +92,7 @@ func (h Head) WithDecision(p Pointer) (Head, error) {
 		return h, &OpenError{Rollout: *open}
 	}
 	if p.Generation <= h.Generation {
-		return h, fmt.Errorf("%w: generation %d is not above %d", ErrInvalid, p.Generation, h.Generation)
+		return h, fmt.Errorf("%w: generation %d is not above %d, the current generation", ErrInvalid, p.Generation, h.Generation)
 	}
 	h.Committed, h.Generation = p, p.Generation
 	return h.touch(), nil

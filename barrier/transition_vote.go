@@ -24,7 +24,7 @@ func (h Head) Join(reg Registration, seated bool, boot BootID, incarnation uint6
 		return h, reg, nil
 	}
 	if reg.Incarnation != incarnation {
-		return h, reg, fmt.Errorf("%w: process %s at incarnation %d", ErrSuperseded, reg.Boot, reg.Incarnation)
+		return h, reg, fmt.Errorf("%w: the registered process has boot ID %s (incarnation %d)", ErrSuperseded, reg.Boot, reg.Incarnation)
 	}
 	if seated && h.open() != nil {
 		h = h.touch()

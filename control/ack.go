@@ -206,7 +206,7 @@ func (s *Service) foundAhead(p *Principal, l *live, epoch, generation uint64) {
 	e := s.entry(*p, "", actionAhead, fmt.Sprintf("epoch %d generation %d", epoch, generation))
 	e.Outcome = "node_ahead"
 	if s.roster.complain(p, actionAhead+" "+e.Target, s.stored.at(s.now()), e) {
-		s.log.Error("a node is ahead of this control plane", "node", p.NodeName, "node_epoch", epoch,
+		s.log.Error("a node is ahead of this control plane: it reports a newer configuration than the database contains", "node", p.NodeName, "node_epoch", epoch,
 			"node_generation", generation, "epoch", l.epochNow, "generation", l.generation)
 	}
 }

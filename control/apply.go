@@ -415,7 +415,7 @@ func (s *Service) auditRefusal(ctx context.Context, p Principal, action, target 
 	a := s.entry(p, "", action, target)
 	a.Outcome = outcome(why)
 	if err := s.store.Append(ctx, a); err != nil {
-		s.log.LogAttrs(ctx, slog.LevelError, "audit entry lost", slog.String("action", action),
+		s.log.LogAttrs(ctx, slog.LevelError, "audit entry lost: could not write it to the database", slog.String("action", action),
 			slog.String("outcome", a.Outcome), slog.Any("error", err))
 	}
 }

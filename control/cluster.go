@@ -79,7 +79,7 @@ func given[T any](v *T, otherwise T) T {
 const maxMargin = 10_000
 
 // noCohort is the error message for requesting a coordinated rollout without a cohort.
-const noCohort = "this control plane has no cohort and can only publish directly"
+const noCohort = "coordinated rollouts are unavailable: this control plane has no cohort and can only publish directly"
 
 func rolloutProblem(object, code, format string, a ...any) *Problem {
 	return &Problem{Object: object, Code: code, Message: fmt.Sprintf(format, a...)}

@@ -133,7 +133,7 @@ func (s *Service) readLive(ctx context.Context) (Platform, *SnapshotRow, error) 
 	for range liveAttempts {
 		platform, err := s.checkedPlatform(ctx)
 		if err != nil {
-			return Platform{}, nil, fmt.Errorf("reading the platform: %w", err)
+			return Platform{}, nil, fmt.Errorf("reading the platform state: %w", err)
 		}
 		row, err := s.store.Live(ctx)
 		switch {
@@ -142,7 +142,7 @@ func (s *Service) readLive(ctx context.Context) (Platform, *SnapshotRow, error) 
 				return platform, nil, nil
 			}
 		case err != nil:
-			return Platform{}, nil, fmt.Errorf("reading the live row: %w", err)
+			return Platform{}, nil, fmt.Errorf("reading the live version from the database: %w", err)
 		case len(row.Generations) > 0 && row.Generations[len(row.Generations)-1] == platform.Generation:
 			return platform, &row, nil
 		}

@@ -103,7 +103,7 @@ func (s *Service) recordLoss(ctx context.Context, by Principal, n AheadNode) err
 	// Read first: the write notifies every control plane, which would then run this check again.
 	platform, err := s.store.Platform(ctx)
 	if err != nil {
-		return fmt.Errorf("reading the platform: %w", err)
+		return fmt.Errorf("reading the platform state: %w", err)
 	}
 	if a := platform.Ahead; platform.Epoch > n.Epoch || a != nil && !newer(n.Epoch, n.Generation, a.Epoch, a.Generation) {
 		return nil

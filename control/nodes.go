@@ -66,7 +66,7 @@ func (s *Service) ListNodes(ctx context.Context, p Principal) ([]NodeStatus, err
 	}
 	platform, err := s.store.Platform(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("reading the platform: %w", err)
+		return nil, fmt.Errorf("reading the platform state: %w", err)
 	}
 	roster, err := s.readRoster(ctx)
 	if err != nil {

@@ -116,7 +116,7 @@ func (s *Service) Purges(ctx context.Context, p Principal, after *seal.PurgeMark
 func (s *Service) readPurges(ctx context.Context) (purgeReading, error) {
 	platform, err := s.store.Platform(ctx)
 	if err != nil {
-		return purgeReading{}, fmt.Errorf("reading the platform: %w", err)
+		return purgeReading{}, fmt.Errorf("reading the platform state: %w", err)
 	}
 	h, err := s.refreshPurges(ctx)
 	if err != nil {

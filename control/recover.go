@@ -91,7 +91,7 @@ func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (R
 func (s *Service) recoverEpoch(ctx context.Context, p Principal, r RecoverRequest) (RecoverResult, error) {
 	platform, err := s.checkedPlatform(ctx)
 	if err != nil {
-		return RecoverResult{}, fmt.Errorf("reading the platform: %w", err)
+		return RecoverResult{}, fmt.Errorf("reading the platform state: %w", err)
 	}
 	res := RecoverResult{EpochBefore: platform.Epoch, Epoch: platform.Epoch + 1, Ahead: platform.Ahead}
 	b := EpochBump{SeenEpoch: platform.Epoch}

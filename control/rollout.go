@@ -110,11 +110,11 @@ func (e *RolloutStateError) Error() string {
 	s := fmt.Sprintf("rollout %s (generation %d, version %d) is %s", e.Rollout.ID, e.Rollout.Generation, e.Rollout.Version, e.Rollout.State)
 	switch {
 	case e.Verb == "abort" && e.Rollout.OnTrial():
-		return s + ", on trial: revert it"
+		return s + ", on trial: revert it instead of aborting it"
 	case e.Verb == "revert" && e.Rollout.Voting():
-		return s + ", not on trial: abort it"
+		return s + ", not on trial: abort it instead of reverting it"
 	case e.Verb == "revert" && e.Rollout.State == barrier.Committed:
-		return s + " without a confirm window: roll back"
+		return s + " without a confirm window: roll back to an earlier version instead of reverting"
 	}
 	return s
 }

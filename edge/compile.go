@@ -132,7 +132,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 	v.index = before.with(removed, added)
 	v.collectTLSFailures(old, added)
 	if v.index.n != s.Len() {
-		return nil, fmt.Errorf("compile: the snapshot has %d zones, the view would have %d", s.Len(), v.index.n)
+		return nil, fmt.Errorf("compile: internal error: the snapshot has %d zones, but the compiled configuration has %d", s.Len(), v.index.n)
 	}
 	return v, nil
 }

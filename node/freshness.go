@@ -38,7 +38,7 @@ func (f *freshness) nonce(a *Agent) string {
 	}
 	var b [16]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		a.log.Warn("could not generate a freshness nonce", "error", err)
+		a.log.Warn("could not generate a freshness nonce to check that the configuration is current", "error", err)
 		return ""
 	}
 	return hex.EncodeToString(b[:])
@@ -53,7 +53,7 @@ func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 	}
 	st, _, err := seal.VerifyFreshness(header, a.cfg.Keys, nonce)
 	if err != nil {
-		a.log.Warn("freshness statement refused", "error", err)
+		a.log.Warn("freshness statement refused; cannot verify that the control plane's response is current", "error", err)
 		return
 	}
 	if a.home != nil {
@@ -70,7 +70,7 @@ func (f *freshness) hear(a *Agent, nonce, header string, offered bool) {
 			next := a.state
 			next.Rebuilt = false
 			if err := a.save(next); err != nil {
-				a.log.Error("could not save node state after a freshness proof", "error", err)
+				a.log.Error("could not save node state after verifying that the configuration is current", "error", err)
 			}
 		}
 	}

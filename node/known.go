@@ -65,7 +65,7 @@ func (a *Agent) payloadOf(i *installed) ([]byte, error) {
 		return nil, &diskError{err}
 	}
 	if hashOf(art.Payload) != i.Candidate().PayloadBLAKE3() {
-		return nil, &diskError{fmt.Errorf("slot %s: its payload is damaged", i.slot())}
+		return nil, &diskError{fmt.Errorf("snapshot slot %s: its payload is damaged (hash mismatch)", i.slot())}
 	}
 	return art.Payload, nil
 }

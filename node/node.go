@@ -128,7 +128,7 @@ func New(cfg Config) (*Agent, error) {
 		cfg.Interval = nodeproto.DefaultInterval
 	}
 	if cfg.Interval < 0 || cfg.Wait < 0 || cfg.Wait > nodeproto.MaxWait {
-		return nil, fmt.Errorf("node: interval must be positive and wait between 0 and %s", nodeproto.MaxWait)
+		return nil, fmt.Errorf("node: the poll interval must be positive, and the long-poll wait must be between 0 and %s", nodeproto.MaxWait)
 	}
 	if err := cfg.checkPurges(); err != nil {
 		return nil, err
@@ -230,7 +230,7 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 	}
 	act := v.Activation()
 	if act.Kind == seal.KindProvisional {
-		return nil, fmt.Errorf("slot %s: cannot boot from a provisional activation", name)
+		return nil, fmt.Errorf("snapshot slot %s: cannot boot from a provisional activation (an unconfirmed trial)", name)
 	}
 	prepared, err := a.prepare(ctx, v.Candidate(), act.Epoch, act.Generation)
 	var disk *diskError

@@ -110,7 +110,7 @@ func (c *cohort) fetch(ctx context.Context, d barrier.Digest) ([]byte, error) {
 	c.a.work.Unlock()
 	switch {
 	case unproven:
-		return nil, errors.New("this node cannot vote until it has a snapshot that is proven to be live")
+		return nil, errors.New("this node cannot vote until it has a snapshot that is proven to be live by a signed statement from the control plane")
 	case provisional:
 		return nil, errors.New("this node has no snapshot to revert to until the confirmation of its last trial arrives")
 	}
@@ -289,7 +289,7 @@ func (c *cohort) Converged(ctx context.Context) (barrier.Health, error) {
 		return barrier.Health{Detail: "this node is no longer serving the trial: a newer activation went live"}, nil
 	}
 	if c.cfg.Prober == nil {
-		return barrier.Health{Converged: true, Detail: "no prober is configured"}, nil
+		return barrier.Health{Converged: true, Detail: "no prober is configured, so health checks are skipped"}, nil
 	}
 	// Exceeding CallTimeout fails the trial for the whole cohort. A shorter deadline lets a slow
 	// prober return partial results in time.

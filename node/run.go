@@ -159,7 +159,7 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	}
 	a.update(func(s *Status) { s.Ahead = ahead })
 	if ahead {
-		a.log.Error("the control plane is behind this node; still serving the current configuration", "error", err)
+		a.log.Error("the control plane is behind this node (was its database restored?); still serving the current configuration", "error", err)
 		a.reportAgain() // the ack carries the signed activation as proof
 		return outcomeFailed
 	}
@@ -281,7 +281,7 @@ func (a *Agent) sendAck(ctx context.Context) {
 	err := a.cfg.Source.Ack(ctx, ack)
 	a.work.Lock()
 	if err != nil {
-		a.log.Warn("could not send acknowledgement; will retry", "error", err)
+		a.log.Warn("could not send acknowledgement to the control plane; will retry", "error", err)
 		return
 	}
 	if a.pending == pending {

@@ -79,7 +79,7 @@ func decodeSlot(raw []byte) (_ seal.Artefact, margin int, _ error) {
 	head, payload, ok := bytes.Cut(raw, []byte{'\n'})
 	var e envelope
 	if !ok || json.Unmarshal(head, &e, json.RejectUnknownMembers(true)) != nil {
-		return seal.Artefact{}, 0, errors.New("the slot file's header line is corrupt")
+		return seal.Artefact{}, 0, errors.New("the stored snapshot file's header line is corrupt")
 	}
 	return seal.Artefact{Sealed: seal.Sealed{
 		Payload: payload, PayloadBLAKE3: e.Payload, Version: e.Version,

@@ -97,7 +97,7 @@ func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, err
 		return fail("no dictionary is available")
 	}
 	if !key.verify(signedCoding(id, c.Body), sig) {
-		return fail("its signature does not verify with key %s over this body for this dictionary", key.ID())
+		return fail("its signature does not verify with key %s; the body or the compression dictionary may differ from the signed one", key.ID())
 	}
 	act, _, err := openActivation(a.Activation, []PublicKey{key})
 	if err != nil {

@@ -77,7 +77,7 @@ func checkFrame(payload []byte, limit int64, window int) error {
 		rest = rest[4:]
 	}
 	if len(rest) > 0 {
-		return fmt.Errorf("%d bytes follow the frame", len(rest))
+		return fmt.Errorf("unexpected trailing data: %d bytes follow the frame", len(rest))
 	}
 	if int64(h.FrameContentSize) > most {
 		return errors.New("frame declares more content than its blocks can hold")

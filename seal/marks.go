@@ -45,7 +45,7 @@ func (m Marks) Highest(t TrustedKeys) (Mark, bool) {
 // Any error is a *Refusal with code stale_generation, equivocation or generation_jump.
 func (m Marks) Admit(a Activation, t TrustedKeys) (install bool, err error) {
 	if a.Epoch > maxInteger || a.Generation > maxInteger {
-		return false, refuse(CodeGenerationJump, "epoch %d generation %d is beyond 2^53-1", a.Epoch, a.Generation)
+		return false, refuse(CodeGenerationJump, "epoch %d generation %d is beyond 2^53-1, the maximum for either counter", a.Epoch, a.Generation)
 	}
 	high, ok := m.Highest(t)
 	if !ok {

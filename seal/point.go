@@ -17,7 +17,7 @@ func checkPoint(enc [32]byte) error {
 	y := new(big.Int).SetBytes(be)
 	p := new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 255), big.NewInt(19))
 	if y.Cmp(p) >= 0 {
-		return errors.New("not the canonical encoding of a point")
+		return errors.New("not the canonical encoding of a point on the Ed25519 curve")
 	}
 	// -x² + y² = 1 + d·x²·y² with d = -121665/121666, so x² = (y²-1) / (d·y²+1).
 	one := big.NewInt(1)
@@ -31,10 +31,10 @@ func checkPoint(enc [32]byte) error {
 	x2.Mod(x2, p)
 	x := new(big.Int).ModSqrt(x2, p)
 	if x == nil {
-		return errors.New("not a point on the curve")
+		return errors.New("not a point on the curve, so not a valid Ed25519 public key")
 	}
 	if x.Sign() == 0 && sign == 1 {
-		return errors.New("not the canonical encoding of a point")
+		return errors.New("not the canonical encoding of a point on the Ed25519 curve")
 	}
 	// Doubling three times gives the identity (0, 1) exactly for the eight points of small order.
 	// The sign of x does not matter to that.

@@ -102,12 +102,12 @@ func (p *PurgeStatement) validate() error {
 func (p *PurgeStatement) validateRange() error {
 	if p.Floor {
 		if len(p.Purges) > 0 {
-			return errors.New("floor is set, but the statement contains purges")
+			return errors.New("the field floor is set, but the statement contains purges; it must then contain none")
 		}
 		return nil
 	}
 	if p.After == nil {
-		return errors.New("after is required unless floor is set")
+		return errors.New("the starting position is missing: the field after is required unless floor is set")
 	}
 	for i, one := range p.Purges {
 		if want := p.After.Sequence + uint64(i) + 1; one.Sequence != want {
@@ -118,7 +118,7 @@ func (p *PurgeStatement) validateRange() error {
 		return fmt.Errorf("purges end at %d, but the declared end is %d", want, p.To.Sequence)
 	}
 	if len(p.Purges) == 0 && (p.To != *p.After || p.More) {
-		return errors.New("an empty statement must not change the position or set more")
+		return errors.New("an empty statement must not change the position in the purge log or report that more purges follow")
 	}
 	return nil
 }

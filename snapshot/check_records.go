@@ -64,7 +64,7 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 	if r.Type == zone.TypeCNAME {
 		switch {
 		case r.Name == j.z.Name && !r.Proxied:
-			j.problem(j.label(r), "cname_apex", "a CNAME cannot stand at the apex, beside the zone's SOA and NS records (RFC 1034 §3.6.2); make it proxied, or use A and AAAA records")
+			j.problem(j.label(r), "cname_apex", "a CNAME is not allowed at the apex, where it would conflict with the zone's SOA and NS records (RFC 1034 §3.6.2); make it proxied, or use A and AAAA records")
 		case cnames > 1:
 			j.problem(j.label(r), "cname_multiple", "the name has %d CNAME records, but only one is allowed (RFC "+
 				"2181 §10.1); remove the others", cnames)

@@ -170,7 +170,7 @@ func (s *scanner) object(depth int, value func(name string) error) error {
 func (s *scanner) end() error {
 	s.space()
 	if s.pos < len(s.b) {
-		return s.errorf("%d bytes follow the document", len(s.b)-s.pos)
+		return s.errorf("unexpected trailing data: %d bytes follow the document", len(s.b)-s.pos)
 	}
 	return nil
 }

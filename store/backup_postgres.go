@@ -46,7 +46,7 @@ func restorePostgres(ctx context.Context, rawURL, backup string) error {
 		return err
 	}
 	if things > 0 {
-		return fmt.Errorf("schemas edge and barrier: %w", ErrNotEmpty)
+		return fmt.Errorf("restore needs empty PostgreSQL schemas edge and barrier: %w", ErrNotEmpty)
 	}
 	contents, err := runPostgresTool(ctx, "pg_restore", "", "--list", backup)
 	if err != nil {

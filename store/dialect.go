@@ -215,7 +215,7 @@ func (c timeColumn) Scan(v any) error {
 	case int64:
 		*c.to = time.UnixMicro(v).UTC()
 	default:
-		return errors.New("not a time")
+		return errors.New("the database value is not a timestamp")
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func (c textColumn) Scan(v any) error {
 	case []byte:
 		*c.to = string(v)
 	default:
-		return errors.New("not a text value")
+		return errors.New("the database column is not a text value")
 	}
 	return nil
 }

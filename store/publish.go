@@ -191,10 +191,10 @@ func checkPublication(p control.Publication) error {
 	}
 	row, sealed, act := p.Insert.Row, p.Insert.Sealed, p.Activation
 	if row.Version != act.Version || sealed.Version != act.Version {
-		return fmt.Errorf("version mismatch: the row has %d, the seal %d and the activation %d", row.Version, sealed.Version, act.Version)
+		return fmt.Errorf("version mismatch: the database row has %d, the signed snapshot %d and the activation %d", row.Version, sealed.Version, act.Version)
 	}
 	if row.ContentHash != sealed.ContentHash {
-		return fmt.Errorf("version %d has content hash %s, but its seal has %s", row.Version, row.ContentHash, sealed.ContentHash)
+		return fmt.Errorf("version %d has content hash %s, but its signed snapshot has %s", row.Version, row.ContentHash, sealed.ContentHash)
 	}
 	return nil
 }

@@ -237,7 +237,7 @@ func (db *DB) PurgeIDs(ctx context.Context, numbers []uint64) (map[uint64]string
 			return err
 		}, `SELECT sequence, id FROM edge.purge WHERE sequence IN (`+places(len(chunk), 1)+`)`, args...)
 		if err != nil {
-			return nil, fmt.Errorf("ids of purges: %w", err)
+			return nil, fmt.Errorf("read the ids of purges: %w", err)
 		}
 	}
 	return ids, nil

@@ -71,7 +71,7 @@ func (db *DB) BumpEpoch(ctx context.Context, b control.EpochBump) error {
 		}
 		n, err := q.exec(ctx, `UPDATE edge.platform SET epoch = $1 WHERE epoch = $2`, int64(b.Epoch), int64(b.SeenEpoch))
 		if err == nil && n == 0 {
-			err = fmt.Errorf("%w: the epoch is not %d", control.ErrConflict, b.SeenEpoch)
+			err = fmt.Errorf("%w: the current epoch is no longer %d", control.ErrConflict, b.SeenEpoch)
 		}
 		if err != nil {
 			return err

@@ -125,9 +125,9 @@ func checkCandidate(n control.NewRollout) error {
 	case n.Reseal != nil && n.Reseal.Version != r.Version:
 		return fmt.Errorf("cannot reseal version %d while proposing version %d", n.Reseal.Version, r.Version)
 	case n.Insert != nil && (n.Insert.Row.Version != r.Version || n.Insert.Sealed.Version != r.Version):
-		return fmt.Errorf("version mismatch: the row has %d, the seal %d and the proposal %d", n.Insert.Row.Version, n.Insert.Sealed.Version, r.Version)
+		return fmt.Errorf("version mismatch: the database row has %d, the signed snapshot %d and the proposal %d", n.Insert.Row.Version, n.Insert.Sealed.Version, r.Version)
 	case n.Insert != nil && (n.Insert.Row.ContentHash != r.ContentHash || n.Insert.Sealed.ContentHash != r.ContentHash):
-		return fmt.Errorf("content hash mismatch for version %d: the row has %s, the seal %s and the proposal %s",
+		return fmt.Errorf("content hash mismatch for version %d: the database row has %s, the signed snapshot %s and the proposal %s",
 			r.Version, n.Insert.Row.ContentHash, n.Insert.Sealed.ContentHash, r.ContentHash)
 	}
 	return nil
@@ -302,7 +302,7 @@ func (db *DB) PutClusterSettings(ctx context.Context, c control.ClusterSettings,
 				settings_revision = settings_revision + 1 WHERE settings_revision = $6 RETURNING settings_revision`,
 			string(c.Rollout), c.ConfirmWindow.Milliseconds(), c.Deadline.Milliseconds(), c.Soak.Milliseconds(), c.Margin, c.Revision).Scan(&revision)
 		if errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("%w: the revision is not %d", control.ErrConflict, c.Revision)
+			return fmt.Errorf("%w: the stored settings are not at the expected revision %d", control.ErrConflict, c.Revision)
 		}
 		return err
 	}, a)

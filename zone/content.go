@@ -97,7 +97,7 @@ func parseAAAA(s string) (string, error) {
 	case a.Is4():
 		return "", errors.New("this is an IPv4 address; its record type is A")
 	case a.Zone() != "":
-		return "", errors.New("a record cannot hold an address with a zone (%)")
+		return "", errors.New("a record cannot hold an address with a zone (%); remove the IPv6 scope suffix")
 	}
 	return printAddr(a, s), nil
 }

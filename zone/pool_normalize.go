@@ -306,7 +306,7 @@ func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 	if b.Sticky != nil {
 		s := *b.Sticky
 		if s.Cookie != "" && !isToken(s.Cookie) {
-			bad.addf("sticky: cookie %s is not a token (RFC 6265 §4.1.1)", quote(s.Cookie))
+			bad.addf("sticky: cookie %s is not a token (RFC 6265 §4.1.1); use a name without spaces or separators", quote(s.Cookie))
 		}
 		inRange(&bad, "sticky: ttl", s.TTL, second, 7*day, Duration.String)
 		if s.TTL%second != 0 {

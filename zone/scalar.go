@@ -39,7 +39,7 @@ func ParseDuration(s string) (Duration, error) {
 		}
 		n, err := strconv.ParseUint(head, 10, 16)
 		if err != nil {
-			return bad("write a whole number before w or d, as in 7d")
+			return bad("weeks and days must be integers: write a whole number before w or d, as in 7d")
 		}
 		days += int64(n) * u.days
 		rest = tail

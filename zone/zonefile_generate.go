@@ -123,7 +123,7 @@ func formatNumber(spec string, n int64) (string, error) {
 	}
 	n += offset
 	if n < 0 {
-		return "", fmt.Errorf("${%s}: the number is negative", spec)
+		return "", fmt.Errorf("${%s}: the number is negative after adding the offset", spec)
 	}
 	switch base {
 	case "d", "o", "x", "X":

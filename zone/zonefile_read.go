@@ -263,7 +263,7 @@ func (f *fileReader) record(e entry) {
 		case f.lastTTL != 0:
 			ttl = f.lastTTL
 		default:
-			f.report(e.line, 0, "the record has no ttl, and there is neither a $TTL nor a ttl before it")
+			f.report(e.line, 0, "the record has no ttl, and there is neither a $TTL nor a ttl before it; add a ttl to the record or a $TTL line above it")
 		}
 	}
 	if t == TypeSOA {

@@ -157,7 +157,7 @@ func decodeHead(it item) (h storedHead, err error) {
 		h.Rollout.Cause = barrier.Cause(f.text(attrCause))
 	}
 	if revision := f.number(attrRevision); f.err == nil && revision != h.Revision {
-		f.err = fmt.Errorf("attribute %s is %d, but the document has %d", attrRevision, revision, h.Revision)
+		f.err = fmt.Errorf("attribute %s is %d, but the rollout state in the same item has revision %d", attrRevision, revision, h.Revision)
 	}
 	if f.err == nil && h.nonce == "" {
 		f.err = errors.New("missing nonce")

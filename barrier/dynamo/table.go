@@ -69,7 +69,7 @@ func (s *Store) checkTable(ctx context.Context) error {
 // tableProblems lists the reasons why t is unsuitable.
 func tableProblems(t *types.TableDescription) []string {
 	if t == nil {
-		return []string{"it has no description"}
+		return []string{"DynamoDB returned no description of the table"}
 	}
 	var problems []string
 	if len(t.Replicas) > 0 || t.GlobalTableVersion != nil {

@@ -178,7 +178,7 @@ func (x *exchange) watch() error {
 		return invalid("unknown topic %.40q", name)
 	}
 	if name != barrier.TopicHead && !x.p.is(coordinator|operator) {
-		return forbidden("members can watch only the head topic")
+		return forbidden("members can watch only the head topic; other topics require coordinator or operator credentials")
 	}
 	if err := x.hub.enter(x.p); err != nil {
 		return err

@@ -109,7 +109,7 @@ func (t *Tx) Propose(ctx context.Context, p barrier.Proposal) (barrier.Rollout, 
 		switch err := t.tx.QueryRowContext(ctx, t.s.dialect.rewrite(`SELECT generation FROM barrier.rollout WHERE cohort = $1 AND id = $2`),
 			t.s.cohort, string(p.ID)).Scan(column[uint64]{&earlier}); {
 		case err == nil:
-			return next, fmt.Errorf("%w: id %s was proposed before, as generation %d", barrier.ErrInvalid, p.ID, earlier)
+			return next, fmt.Errorf("%w: rollout id %s was proposed before, as generation %d: use a new id", barrier.ErrInvalid, p.ID, earlier)
 		case !errors.Is(err, sql.ErrNoRows):
 			return next, err
 		}

@@ -107,7 +107,7 @@ func connectPostgres(ctx context.Context, rawURL string, maxConns int) (pools, e
 		maxConns = DefaultMaxConns
 	}
 	if maxConns < 2 {
-		return pools{}, fmt.Errorf("at least 2 connections are needed, not %d", maxConns)
+		return pools{}, fmt.Errorf("the connection pool is too small: at least 2 connections are needed, not %d", maxConns)
 	}
 	pool, _, err := sqlconn.Postgres(ctx, rawURL, sqlconn.PostgresOptions{MaxConns: maxConns, Name: "barrier"})
 	if err != nil {

@@ -44,7 +44,7 @@ func flatten(d *Document) map[unit]map[string]jsontext.Value {
 func fieldsOf(v any) map[string]jsontext.Value {
 	text, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
-		panic(fmt.Sprintf("document: a parsed document has no normal form: %v", err)) // unreachable; see Canonical
+		panic(fmt.Sprintf("document: cannot encode a parsed document as canonical JSON: %v", err)) // unreachable; see Canonical
 	}
 	out := map[string]jsontext.Value{}
 	flattenInto(out, "", text)

@@ -18,7 +18,7 @@ func (d *Document) Canonical() []byte {
 	}
 	if err != nil {
 		// all values were validated during parsing
-		panic(fmt.Sprintf("document: a parsed document has no normal form: %v", err))
+		panic(fmt.Sprintf("document: cannot encode a parsed document as canonical JSON: %v", err))
 	}
 	return text
 }

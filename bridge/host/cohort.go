@@ -107,7 +107,7 @@ func (h *Host) enter(ctx context.Context, d *document.Document) error {
 		}
 	}
 	if !slices.Equal(row.Roster.Members, members) {
-		return fmt.Errorf("cohort %s has the roster %s, and the document has %s: %s", h.cfg.Name, names(row.Roster.Members), names(members), replaceCoordinated)
+		return fmt.Errorf("the member lists differ: cohort %s has the roster %s, and the document has %s: %s", h.cfg.Name, names(row.Roster.Members), names(members), replaceCoordinated)
 	}
 	return h.adopt(call, d, row)
 }

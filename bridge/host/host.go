@@ -90,7 +90,7 @@ func New(cfg Config) (*Host, error) {
 	if cfg.Rollouts != nil {
 		r := *cfg.Rollouts
 		if r.Store == nil || r.Leases == nil || r.Artefacts == nil || r.Slots == nil {
-			return nil, errors.New("bridge: rollouts need a store, leases, artefacts and slots")
+			return nil, errors.New("bridge: rollouts need a store, leases, artefacts and slots: set all four in Config.Rollouts")
 		}
 		if cfg.Process.MemberID == "" {
 			return nil, errors.New("bridge: coordinated rollouts need a member id")
@@ -109,7 +109,7 @@ func New(cfg Config) (*Host, error) {
 		cfg:      cfg,
 		watched:  store,
 		observer: &source.Observer{Source: cfg.Source, Poll: cfg.Poll, Timeout: cfg.Timeout, Now: cfg.Now},
-		phase:    Idle, problem: "the source has not responded yet",
+		phase:    Idle, problem: "the configuration source has not responded yet",
 	}
 	h.outcomes.init()
 	return h, nil

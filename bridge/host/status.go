@@ -143,7 +143,7 @@ func (r *RolloutStatus) degraded() []string {
 		all = append(all, "the rollout store is not responding")
 	}
 	if r.TerminalReason != "" {
-		all = append(all, "cannot run the decided version: "+r.TerminalReason)
+		all = append(all, "cannot run the version that the cohort decided on: "+r.TerminalReason)
 	}
 	if r.Diverged != "" {
 		all = append(all, r.Diverged)

@@ -113,7 +113,7 @@ func publish5(first byte, b []byte, now func() time.Time) (packet, error) {
 				rest = rest[4:]
 			}
 		case packets.PropTopicAlias:
-			return p, fmt.Errorf("%w: a topic alias, which the session does not allow", errMalformed)
+			return p, fmt.Errorf("%w: it uses a topic alias, which the session does not allow", errMalformed)
 		case packets.PropResponseTopic:
 			m.ResponseTopic, rest, ok = textUTF8(rest)
 		case packets.PropCorrelationData:

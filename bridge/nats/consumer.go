@@ -166,7 +166,7 @@ func streamOf(ctx context.Context, js jetstream.JetStream, subjects string) (str
 	case err != nil:
 		return "", fmt.Errorf("look up the stream for %s: %w", subjects, err)
 	case len(all) == 0:
-		return "", fmt.Errorf("no stream matches %s", subjects)
+		return "", fmt.Errorf("no stream matches %s: create a JetStream stream that covers this subject", subjects)
 	case len(all) > 1:
 		return "", fmt.Errorf("several streams match %s: %s: name one of them in from.stream", subjects, strings.Join(all, ", "))
 	}

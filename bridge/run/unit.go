@@ -122,7 +122,7 @@ func (u *unit) status() bridge.SessionStatus {
 	}
 	s.State, s.Holder, s.Converged, s.Detail = bridge.Standby, standing.Holder, standing.Holder != "", ""
 	if !s.Converged {
-		s.Detail = "no member is known to hold the session"
+		s.Detail = "no member is known to hold the session's exclusive lease"
 		if standing.Err != "" {
 			s.Detail, s.LastError = "cannot determine whether another member holds the session: "+standing.Err, standing.Err
 		}

@@ -220,7 +220,7 @@ func (l *listener) post(w http.ResponseWriter, r *http.Request) {
 		}
 		w.WriteHeader(http.StatusNoContent)
 	case <-limited.Done():
-		again("the message is not confirmed yet: send it again")
+		again("delivery of the message is not confirmed yet: send it again")
 	}
 }
 

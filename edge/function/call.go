@@ -119,7 +119,7 @@ func (c *call) answer(r *Request) (*Response, *Error) {
 	defer e.admission.leave(&c.f.state.place)
 	if !e.processors.take(&c.turn, c.waits) {
 		e.processors.give(&c.turn)
-		return nil, c.over("timed out waiting for a processor")
+		return nil, c.over("timed out waiting for a processor to run the function")
 	}
 	failed := c.run()
 	e.processors.give(&c.turn)

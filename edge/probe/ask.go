@@ -69,7 +69,7 @@ func (p *Prober) askSOA(ctx context.Context, network, apex string, serial uint32
 	case err != nil:
 		return fmt.Errorf("SOA over %s: %w", network, err)
 	case answer.Rcode != dns.RcodeSuccess || !answer.Authoritative || len(answer.Answer) != 1:
-		return fmt.Errorf("SOA over %s: %s with %d records, authoritative %t", network, dns.RcodeToString[answer.Rcode], len(answer.Answer), answer.Authoritative)
+		return fmt.Errorf("SOA over %s: %s with %d records, authoritative %t; expected an authoritative NOERROR answer with one record", network, dns.RcodeToString[answer.Rcode], len(answer.Answer), answer.Authoritative)
 	}
 	soa, ok := answer.Answer[0].(*dns.SOA)
 	if !ok || soa.Serial != serial {

@@ -27,7 +27,7 @@ func refusedHTTP2(r *http.Request) (text string) {
 		return "The request target is malformed."
 	}
 	if hosts := r.Header["Host"]; len(hosts) > 1 || len(hosts) == 1 && !sameHost(hosts[0], r.Host) {
-		return "The request has two hosts."
+		return "The Host header is repeated or does not match :authority."
 	}
 	if lengths := r.Header["Content-Length"]; len(lengths) > 0 {
 		// ContentLength is 0 if the HEADERS frame ended the stream.

@@ -125,7 +125,7 @@ func CreateFile(path string, data []byte, mode fs.FileMode) error {
 
 func writeFile(dir, name string, mode fs.FileMode, place func(temp, path string) error, after func(string, Step) error, parts ...[]byte) (err error) {
 	if name == "" || name != filepath.Base(name) || strings.HasPrefix(name, ".") {
-		return fmt.Errorf("write %q: not a plain file name", name)
+		return fmt.Errorf("write %q: not a plain file name; it must not be empty, include a directory or start with a dot", name)
 	}
 	done := func(s Step) error {
 		if after == nil {

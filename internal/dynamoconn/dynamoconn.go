@@ -19,7 +19,7 @@ import (
 func Open(ctx context.Context, rawURL string) (client *dynamodb.Client, table string, err error) {
 	rest, ok := strings.CutPrefix(rawURL, "dynamodb:")
 	if !ok {
-		return nil, "", errors.New("the URL is not dynamodb:TABLE")
+		return nil, "", errors.New("the DynamoDB URL must have the form dynamodb:TABLE")
 	}
 	table, query, _ := strings.Cut(rest, "?")
 	q, err := url.ParseQuery(query)

@@ -117,7 +117,7 @@ func expandInList(h parser.ExprHelper, _ ast.Expr, args []ast.Expr) (ast.Expr, *
 func inList(args ...ref.Val) ref.Val {
 	lists, ok := args[0].(listsValue)
 	if !ok || lists.of == nil {
-		return types.NewErr("no lists are bound")
+		return types.NewErr("in_list cannot be evaluated: the zone's lists are not available")
 	}
 	name := text(args[2])
 	var in, known bool
@@ -128,7 +128,7 @@ func inList(args ...ref.Val) ref.Val {
 		in, known = lists.of.ContainsString(name, string(v))
 	}
 	if !known {
-		return types.NewErr("there is no list %q of this kind", name)
+		return types.NewErr("there is no list %q of this kind; an address needs an ip list, and a string needs a hostname or string list", name)
 	}
 	return types.Bool(in)
 }
@@ -186,7 +186,7 @@ func parsePrefix(s string) (netip.Prefix, error) {
 	}
 	if p.Addr().Is4In6() {
 		if p.Bits() < 96 {
-			return netip.Prefix{}, errors.New("a prefix of mapped addresses needs a length of 96 or more")
+			return netip.Prefix{}, errors.New("a prefix of IPv4-mapped addresses needs a length of 96 or more")
 		}
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 	}

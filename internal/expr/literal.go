@@ -51,7 +51,7 @@ func (literalValidator) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, 
 
 func validatePattern(e ast.Expr, issues *cel.Issues) {
 	if e.Kind() != ast.LiteralKind || e.AsLiteral().Type() != types.StringType {
-		issues.ReportErrorAtID(e.ID(), "the pattern of matches must be a string in quotes")
+		issues.ReportErrorAtID(e.ID(), "the pattern passed to matches() must be a string in quotes")
 		return
 	}
 	if _, err := regexp.Compile(text(e.AsLiteral())); err != nil {

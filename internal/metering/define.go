@@ -58,7 +58,7 @@ func (m *module) rewriteMemory(r *reader) ([]byte, error) {
 			return nil, err
 		}
 		if least > m.pages {
-			return nil, fmt.Errorf("the module begins with %d KiB of memory, above the limit of %d KiB", least*64, m.pages*64)
+			return nil, fmt.Errorf("the module requests %d KiB of initial memory, above the limit of %d KiB", least*64, m.pages*64)
 		}
 	}
 	// The host enforces the memory limit, so that it can detect attempts to exceed it.

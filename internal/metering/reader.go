@@ -56,7 +56,7 @@ func (r *reader) u32() uint32 {
 			return uint32(v)
 		}
 	}
-	r.fail(errors.New("a number has more than 32 bits"))
+	r.fail(errors.New("malformed WebAssembly: a number has more than 32 bits"))
 	return 0
 }
 
@@ -73,7 +73,7 @@ func (r *reader) i32() int32 {
 			return int32(v)
 		}
 	}
-	r.fail(errors.New("a number has more than 32 bits"))
+	r.fail(errors.New("malformed WebAssembly: a number has more than 32 bits"))
 	return 0
 }
 
@@ -84,7 +84,7 @@ func (r *reader) skipLEB(most int) {
 			return
 		}
 	}
-	r.fail(errors.New("a number is too long"))
+	r.fail(errors.New("malformed WebAssembly: a number is too long"))
 }
 
 // count reads a vector length and fails if it exceeds most. The what argument names the elements in

@@ -74,7 +74,7 @@ func Check(a netip.Addr, allowed []netip.Prefix) error {
 		return &RefusedError{Addr: a, Reason: "not an address"}
 	}
 	if a.Zone() != "" {
-		return &RefusedError{Addr: a, Reason: "scoped to one link"}
+		return &RefusedError{Addr: a, Reason: "scoped to one link (it has an IPv6 zone ID)"}
 	}
 	bare := a.Unmap()
 	for _, p := range allowed {

@@ -75,7 +75,7 @@ func explainAPI(err error) (message, next string) {
 	case e.Code == "ahead_node":
 		return "", "if the database was restored from a backup, gdn recover --bump-epoch and then gdn apply; if not, look for a second control plane that has the same key"
 	case e.Code == "disruptive":
-		return "", "review the lines marked !, then run it with --accept-disruption"
+		return "", "review the lines marked !, then run the command again with --accept-disruption"
 	case e.Status == http.StatusUnauthorized:
 		return "", "set GUARDYN_TOKEN (or --token-file) to a token of this control plane; gdn dev writes one to dev.env"
 	case e.Status == http.StatusForbidden:

@@ -98,7 +98,7 @@ func (a *app) edgeConfig() (host.EdgeConfig, error) {
 	for i, text := range splitList(a.Getenv(envEdgeAddresses)) {
 		addr, err := netip.ParseAddr(text)
 		if err != nil || addr.Zone() != "" {
-			note(fmt.Errorf("%s: entry %d: %q is not an address", envEdgeAddresses, i+1, text))
+			note(fmt.Errorf("%s: entry %d: %q is not an address; use an IP address without a port, prefix length or IPv6 zone", envEdgeAddresses, i+1, text))
 			continue
 		}
 		cfg.ServiceAddresses = append(cfg.ServiceAddresses, addr)

@@ -158,7 +158,7 @@ func (a *app) warnAhead(nodes []api.Node) {
 	case proven:
 		a.notef("warning: nodes ahead of this database: %s; publishing is blocked until you run gdn recover --bump-epoch\n", strings.Join(names, ", "))
 	case names != nil:
-		a.notef("warning: nodes ahead of this database: %s; they have no proof from this control plane's key, so "+
+		a.notef("warning: nodes ahead of this database: %s; they reported no activation signed with this control plane's key, so "+
 			"check whether they used another control plane\n",
 			strings.Join(names, ", "))
 	}

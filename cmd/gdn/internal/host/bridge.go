@@ -76,12 +76,12 @@ func (c BridgeConfig) check() error {
 		}
 	}
 	if c.RolloutStore != "" && c.Member == "" {
-		errs = append(errs, errors.New("a member of a cohort needs a member id: --member-id"))
+		errs = append(errs, errors.New("a member of a cohort needs a member id: --member-id is required with --rollout-store"))
 	}
 	if c.Initial != nil {
 		// never store a document this process cannot run
 		if _, err := document.ParseFor(c.Initial, c.process()); err != nil {
-			errs = append(errs, fmt.Errorf("the initial document: %w", err))
+			errs = append(errs, fmt.Errorf("validate the initial document: %w", err))
 		}
 	}
 	if c.Baseline != "" && (!strings.HasPrefix(string(c.Baseline), "sha256:") || len(c.Baseline) != len("sha256:")+64) {

@@ -110,7 +110,7 @@ func (c EdgeConfig) withDefaults() (EdgeConfig, error) {
 		}
 	}
 	if v4 > maxServiceAddresses || v6 > maxServiceAddresses {
-		errs = append(errs, fmt.Errorf("%d IPv4 and %d IPv6 service addresses: at most %d of each", v4, v6, maxServiceAddresses))
+		errs = append(errs, fmt.Errorf("%d IPv4 and %d IPv6 service addresses: at most %d of each are allowed", v4, v6, maxServiceAddresses))
 	}
 	if c.CacheMemory > 0 && c.CacheMemory < MinCacheMemory {
 		errs = append(errs, fmt.Errorf("cache memory is %s, but must be at least %s unless caching is disabled", c.CacheMemory, MinCacheMemory))
