@@ -27,7 +27,9 @@ func TestControlGivesTheLeaseBack(t *testing.T) {
 	}
 	defer other.Close()
 	// Wait for the coordinator's claim. Polling with Acquire could take the lease first and keep renewing it.
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(30 * time.Second); ; <-tick.C {
 		row, err := other.Current(t.Context())
 		if err != nil {
 			t.Fatal(err)
