@@ -17,12 +17,12 @@ var (
 	ErrDecided      = errors.New("the rollout is already decided") // see DecidedError
 	ErrFenced       = errors.New("another coordinator holds the claim to decide rollouts")
 	ErrStranger     = errors.New("not a member of the rollout")
-	ErrSuperseded   = errors.New("a newer process of the member has joined") // the caller must stop
-	ErrJoinedLate   = errors.New("the process joined after the proposal, so it cannot vote on this rollout")    // it cannot vote
+	ErrSuperseded   = errors.New("a newer process of the member has joined")                                 // the caller must stop
+	ErrJoinedLate   = errors.New("the process joined after the proposal, so it cannot vote on this rollout") // it cannot vote
 	ErrVoted        = errors.New("the process has already voted differently")
 	ErrBarrier      = errors.New("not every member has acknowledged")              // from Commit
 	ErrNotConverged = errors.New("not every member has converged for long enough") // from Confirm
-	ErrWithdrawn    = errors.New("the process has withdrawn from the trial")                      // from Converge
+	ErrWithdrawn    = errors.New("the process has withdrawn from the trial")       // from Converge
 	ErrNoWindow     = errors.New("no confirm window is open")
 	ErrLate         = errors.New("the deadline has passed")             // by the store's clock
 	ErrEarly        = errors.New("the deadline has not passed")         // see Rollout.RevertDue

@@ -24,7 +24,7 @@ func TestRefused(t *testing.T) {
 		{"no _start", `(func)`, "_start"},
 		{"a _start with a parameter", `(func (export "_start") (param i32))`, "_start"},
 		{"a _start that returns", `(func (export "_start") (result i32) i32.const 1)`, "_start"},
-		{"more memory than it may have", `(memory 65) ` + start, "begins with 4160 KiB"},
+		{"more memory than it may have", `(memory 65) ` + start, "requests 4160 KiB"},
 		{"a table beyond the bound", `(table 131073 funcref) ` + start, "tables have more than"},
 		{"tables beyond the bound together", strings.Repeat("(table 70000 funcref) ", 2) + start, "tables have more than"},
 		{"17 tables", strings.Repeat("(table 1 funcref) ", 17) + start, "17 tables"},
