@@ -129,7 +129,8 @@ func (s *Store) repeat(ctx context.Context, what string, try func(ctx context.Co
 // changeHead writes the head that decide returns, if it changed, together with the extra actions.
 // The optional load function reads other inputs, after the head is read and before the clock is.
 //
-// The head write is conditional only on the Revision. See Commit for why that is safe.
+// The write succeeds only if the Revision of the head item has not changed since it was read.
+// Commit explains why no other condition is needed.
 func (s *Store) changeHead(ctx context.Context, what string, load func(context.Context, storedHead) error,
 	decide func(h barrier.Head, now time.Time, nonce string) (barrier.Head, []action, error),
 ) (barrier.Head, error) {

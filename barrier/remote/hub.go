@@ -143,8 +143,8 @@ func (h *hub) leave(p Principal) {
 	}
 }
 
-// mark is a watch cursor: a hub ID, that hub's notification count and, optionally, the head's
-// revision.
+// mark records what a watching client has already seen: the ID of the hub that served it, the
+// number of notifications from that hub and, optionally, the revision of the rollout state.
 type mark struct {
 	instance string
 	count    uint64
