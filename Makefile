@@ -7,6 +7,11 @@ GOFUMPT     := mvdan.cc/gofumpt@v0.12.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 NFPM        := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
+# With -trimpath, checkouts in different directories share the build, vet and staticcheck caches.
+# The environment passes it on to the builds that tests start.
+override GOFLAGS := -trimpath $(filter-out -trimpath,$(or $(GOFLAGS),$(shell go env GOFLAGS)))
+export GOFLAGS
+
 # Packages to test.
 PKG ?= ./...
 
