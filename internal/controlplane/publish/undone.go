@@ -111,7 +111,7 @@ func (s *Builder) findUndone(ctx context.Context, c *snapshot.Composition, only 
 			}
 		case a.Rollout == "":
 			u.how, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
-		case ro.State == barrier.Reverted:
+		case ro.State == barrier.Reverted && !ro.nodeFailure():
 			u.how, u.version, u.reason = undoneReverted, a.Version, ro.revertReason(cmp.Or(z.served, z.live).Name)
 		case ro.State == barrier.Aborted:
 			_, byOperator := ro.DecidedByOperator()
@@ -160,6 +160,7 @@ type rolloutOutcome struct {
 	blame []nodeproto.Blame
 	harm  *Impact                    // set if replay predicted harm that was not accepted
 	trial *evidence.HealthAssessment // of a reverted rollout
+	acked bool                       // some member accepted the change
 }
 
 func (o rolloutOutcomes) get(ctx context.Context, s *Builder, id barrier.RolloutID) (rolloutOutcome, error) {
@@ -180,6 +181,7 @@ func (o rolloutOutcomes) get(ctx context.Context, s *Builder, id barrier.Rollout
 	out.Rollout = ro
 	for _, seat := range seats {
 		out.blame = append(out.blame, nodeproto.ParseBlame(seat.Ballot.Reason)...)
+		out.acked = out.acked || seat.Ballot.Vote == barrier.Acked
 	}
 	if failed(ro) {
 		e, err := s.evidence.results(ctx, ro, seats, barrier.Stages{})

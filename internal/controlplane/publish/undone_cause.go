@@ -1,0 +1,30 @@
+package publish
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/verdict"
+)
+
+// nodeFailure reports whether the rollout ended because of nodes, the control plane or the store.
+// The same change can then be tried again without new consent. It is false if an operator ended the
+// rollout, or if the change may be the cause, as when a node crashes while it serves the change.
+func (o rolloutOutcome) nodeFailure() bool {
+	if o.harm != nil || o.State == barrier.Aborted && len(o.blame) > 0 ||
+		o.State == barrier.Reverted && (o.trial == nil || o.trial.Verdict == verdict.Harmful) {
+		return false
+	}
+	switch o.Resolution().Reason {
+	case barrier.ReasonRestarted, barrier.ReasonDeadline, barrier.ReasonDeadman, barrier.ReasonRoster, barrier.ReasonBuild:
+		return true
+	case barrier.ReasonNack:
+		return o.acked // the refusal names no zone, and another node could build the change
+	case barrier.ReasonFailed:
+		// Without such a finding, on_inconclusive reverted the trial.
+		return o.trial != nil &&
+			slices.ContainsFunc(o.trial.Findings, func(f evidence.HealthFinding) bool { return f.Signal == evidence.NodeFailed })
+	}
+	return false
+}
