@@ -83,7 +83,10 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 			method: http.MethodPost, pattern: "/v1/members/{email}/tokens", access: forUsers, role: "admin", status: http.StatusCreated,
 			summary: "Create a token for a member; its secret is returned only once",
 		}, func(c *call, in client.NewMemberToken) (CreatedToken, error) {
-			r := tokenRequest(NewToken{Name: in.Name, User: c.param("email"), ExpiresAt: in.ExpiresAt, Scope: in.Scope})
+			r, err := tokenRequest(NewToken{Name: in.Name, User: c.param("email"), ExpiresAt: in.ExpiresAt, Scope: in.Scope})
+			if err != nil {
+				return CreatedToken{}, err
+			}
 			t, err := accounts.CreateMemberToken(c.r.Context(), c.principal, r)
 			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),

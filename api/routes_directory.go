@@ -134,7 +134,11 @@ func (h *Handler) tokenRoutes() []*route {
 			method: http.MethodPost, pattern: "/v1/tokens", access: forUsers, role: "admin", scope: scopeAny, status: http.StatusCreated,
 			summary: "Create a token; its secret is returned only once",
 		}, func(c *call, in NewToken) (CreatedToken, error) {
-			t, err := h.plane.Access().Tokens.CreateToken(c.r.Context(), c.principal, tokenRequest(in))
+			r, err := tokenRequest(in)
+			if err != nil {
+				return CreatedToken{}, err
+			}
+			t, err := h.plane.Access().Tokens.CreateToken(c.r.Context(), c.principal, r)
 			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),
 		remove(route{

@@ -18,25 +18,25 @@ func (h *Handler) recordRoutes() []*route {
 			return c.taggedRecord(records.Get(c.r.Context(), c.principal, c.param("zone"), c.param("id")))
 		}),
 		write(route{
-			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true,
+			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true,
 			summary: "Replace a record",
 		}, func(c *call, in RecordEdit) (Record, error) {
 			return c.taggedRecord(records.Update(c.r.Context(), c.principal, c.param("zone"), c.param("id"), control.RecordInput(in), c.condition.revision))
 		}),
 		remove(route{
-			pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true, summary: "Delete a record",
+			pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true, summary: "Delete a record",
 		}, func(c *call) error {
 			return records.Delete(c.r.Context(), c.principal, c.param("zone"), c.param("id"), c.condition.revision)
 		}),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-sets", access: forUsers, role: "editor", scope: scopeEdit,
+			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-sets", access: forUsers, role: "editor", scope: scopeEditRecords,
 			summary: "Create or replace all the records of one name and type",
 		}, func(c *call, in client.RecordSet) (Page[Record], error) {
 			rows, err := records.Set(c.r.Context(), c.principal, c.param("zone"), control.RecordSet(in))
 			return pageOf(control.Listing[control.RecordRow]{Items: rows}, recordOf), err
 		}),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-check", access: forUsers, role: "editor", scope: scopeEdit, slow: true,
+			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-check", access: forUsers, role: "editor", scope: scopeEditRecords, slow: true,
 			summary: "List the problems that an edit of one record would cause, without saving it",
 		}, func(c *call, in client.RecordCheck) (client.RecordCheckResult, error) {
 			problems, err := h.plane.RecordChecker().Check(c.r.Context(), c.principal, c.param("zone"), in.ID, (*control.RecordInput)(in.Record))

@@ -51,7 +51,7 @@ func (h *Handler) zoneRoutes() []*route {
 			query: []string{"name", "type", "search", "limit", "cursor"}, summary: "List a zone's records",
 		}, h.listRecords),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/zones/{zone}/records", access: forUsers, role: "editor", scope: scopeEdit,
+			method: http.MethodPost, pattern: "/v1/zones/{zone}/records", access: forUsers, role: "editor", scope: scopeEditRecords,
 			status: http.StatusCreated, summary: "Add a record",
 		}, func(c *call, in RecordEdit) (Record, error) {
 			r, err := h.plane.Edit().Records.AddRecord(c.r.Context(), c.principal, c.param("zone"), control.RecordInput(in))

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // tokenScope lists the actions that give access to a route. A scoped token needs any one of them.
@@ -19,7 +20,11 @@ var (
 	scopeStatus      = tokenScope{control.TokenRead, control.TokenPlan}
 	scopePlan        = tokenScope{control.TokenPlan}
 	scopePublish     = tokenScope{control.TokenPublish}
-	scopeAny         = tokenScope(control.TokenActions())
+	// These two also admit tokens that are limited to records. See model.TokenEditRecords.
+	scopeEditRecords    = tokenScope{model.TokenEditRecords}
+	scopePublishRecords = tokenScope{model.TokenPublishRecords}
+
+	scopeAny = tokenScope(control.TokenActions())
 )
 
 // admit returns the principal with which p may use the route.
@@ -38,20 +43,22 @@ func tokenScopeOf(s *control.TokenScope) *client.TokenScope {
 	if s == nil {
 		return nil
 	}
-	out := &client.TokenScope{Zones: s.Zones}
+	s, limits := model.SplitScope(s)
+	out := &client.TokenScope{Zones: s.Zones, RecordNames: limits.Names, RecordTypes: limits.Types}
 	for _, a := range s.Actions {
 		out.Actions = append(out.Actions, string(a))
 	}
 	return out
 }
 
-func tokenRequest(in NewToken) control.TokenRequest {
-	r := control.TokenRequest{Name: in.Name, User: in.User, Workspace: in.Workspace, ExpiresAt: in.ExpiresAt}
+func tokenRequest(in NewToken) (r control.TokenRequest, err error) {
+	r = control.TokenRequest{Name: in.Name, User: in.User, Workspace: in.Workspace, ExpiresAt: in.ExpiresAt}
 	if in.Scope != nil {
 		r.Scope = &control.TokenScope{Zones: in.Scope.Zones}
 		for _, a := range in.Scope.Actions {
 			r.Scope.Actions = append(r.Scope.Actions, control.TokenAction(a))
 		}
+		r.Scope, err = model.LimitScope(r.Scope, model.RecordLimits{Names: in.Scope.RecordNames, Types: in.Scope.RecordTypes})
 	}
-	return r
+	return r, err
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 )
@@ -107,4 +108,75 @@ func TestChildTokens(t *testing.T) {
 	p.expect("grandchild", "GET /v1/zones", 200)
 	p.expect("admin", "DELETE /v1/tokens/"+parent, 204)
 	p.expect("grandchild", "GET /v1/zones", 401)
+}
+
+const acmeScope = `{"zones":["example.com"],"actions":["edit","publish"],"record_names":["_ACME-challenge.*"],"record_types":["txt"]}`
+
+func TestRecordLimits(t *testing.T) {
+	p := newSuitePlane(t)
+	p.publish("first")
+	p.issue("operator", `POST /v1/tokens {"name":"acme","scope":`+acmeScope+`}`)
+	p.expect("acme", "GET /v1/whoami", 200, `"actions":["edit","publish"]`, `"record_names":["_acme-challenge.*"]`, `"record_types":["TXT"]`)
+
+	const records = "/v1/zones/example.com/records"
+	const allowed = `{"name":"_acme-challenge.www","type":"TXT","content":"a"}`
+	own, err := p.client("acme").AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "_acme-challenge", Type: "TXT", Content: "a"})
+	p.must(err)
+	other, err := p.client("editor").AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "mail", Type: "TXT", Content: "a"})
+	p.must(err)
+	for _, set := range []string{`"name":"www","type":"TXT"`, `"name":"_acme-challenge","type":"CNAME"`, `"name":"_acme-challenge\\.a","type":"TXT"`} {
+		p.expect("acme", "POST "+records+` {`+set+`,"content":"a.example."}`, 403, "out_of_scope")
+		p.expect("acme", "PUT "+records+"/"+own.ID+` {`+set+`,"content":"a.example."}`, 403, "out_of_scope")
+		p.expect("acme", `POST /v1/zones/example.com/record-sets {`+set+`,"contents":["a.example."]}`, 403, "out_of_scope")
+	}
+	p.expect("acme", "PUT "+records+"/"+other.ID+" "+allowed, 403, "mail.example.com TXT")
+	p.expect("acme", "DELETE "+records+"/"+other.ID, 403)
+	p.expect("acme", "PUT "+records+"/"+own.ID+" "+allowed, 200)
+	p.expect("acme", "DELETE "+records+"/"+own.ID, 204)
+	p.expect("acme", `POST /v1/zones/example.com/record-sets {"name":"_acme-challenge","type":"TXT","contents":["b"]}`, 200)
+
+	for route, row := range routeTable() {
+		method, pattern, _ := strings.Cut(route, " ")
+		target := strings.NewReplacer("{zone}", "example.com", "{phase}", "custom", "{version}", "1", "{", "", "}", "").Replace(pattern)
+		a := p.request("acme", method, target+row.query, row.body)
+		admitted := a.status != 403 && !strings.Contains(a.body, httpapi.NothingHere)
+		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record")
+		if admitted != want {
+			t.Errorf("%s: %d %s, want admitted=%t", route, a.status, a.body, want)
+		}
+	}
+}
+
+func TestRecordLimitsOfNewTokens(t *testing.T) {
+	p := newSuitePlane(t)
+	create := func(fields string) string {
+		return `POST /v1/tokens {"name":"new","scope":{"zones":["example.com"],` + fields + `}}`
+	}
+	const edit = `"actions":["edit"],`
+	for fields, cause := range map[string]string{
+		`"actions":["read"],"record_types":["TXT"]`:           "needs the action edit",
+		`"actions":["edit","purge"],"record_types":["TXT"]`:   "only read and publish",
+		`"actions":["edit","publish"],"record_types":["TXT"]`: "operator_required",
+		edit + `"record_types":[""]`:                          "scope_invalid",
+		edit + `"record_names":[""]`:                          "scope_invalid",
+		edit + `"record_names":["www"]`:                       "full name",
+		edit + `"record_names":["*.example.org"]`:             "full name",
+		edit + `"record_names":["a*.example.com"]`:            "whole label",
+		edit + `"record_names":["*.a.*"]`:                     "at most once",
+	} {
+		p.expect("admin", create(fields), 422, cause)
+	}
+	p.issue("operator", `POST /v1/tokens {"name":"acme","scope":`+acmeScope+`}`)
+	for fields, status := range map[string]int{
+		`"actions":["edit"]`:                                             403,
+		`"actions":["publish"]`:                                          403,
+		`"actions":["plan"]`:                                             403,
+		edit + `"record_types":["TXT"]`:                                  403,
+		edit + `"record_names":["_acme-challenge.*"]`:                    403,
+		edit + `"record_names":["*.example.com"],"record_types":["TXT"]`: 403,
+		edit + `"record_names":["_acme-challenge.*.dev.example.com"],"record_types":["TXT"]`: 201,
+		`"actions":["read"]`: 201,
+	} {
+		p.expect("acme", create(fields), status)
+	}
 }

@@ -15,6 +15,10 @@ import (
 type TokenScope struct {
 	Actions []string `json:"actions"`         // read, edit, purge, plan, publish
 	Zones   []string `json:"zones,omitempty"` // empty for the whole workspace
+	// RecordNames and RecordTypes limit the token to changing matching records. A name is a full
+	// name, in which one label can be * to match one or more labels.
+	RecordNames []string `json:"record_names,omitempty" doc:"Limits changes to records with these full names. One label can be *, which matches one or more labels."`
+	RecordTypes []string `json:"record_types,omitempty" doc:"Limits changes to records of these types."`
 }
 
 // UserPatch is a request to update a user.

@@ -102,8 +102,11 @@ func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.
 	t.Hash = HashSecret(t.Secret)
 	a := s.audit.Entry(p, t.Workspace, "token.create", t.ID)
 	fields := map[string]any{"name": t.Name, "user": email, "parent": t.Parent, "delegated": t.Delegated}
-	if t.Scope != nil {
-		fields["scope"] = t.Scope
+	if scope, limits := model.SplitScope(t.Scope); scope != nil {
+		fields["scope"] = scope
+		if !limits.IsZero() {
+			fields["records"] = limits
+		}
 	}
 	a.Detail = model.AuditDetail(fields)
 	if err := s.store.CreateToken(ctx, t.Token, a); err != nil {

@@ -13,6 +13,11 @@ const maxTokenZones = 100
 
 // scopeIncludes reports whether s, which must not be nil, allows everything that other does.
 func scopeIncludes(s *model.TokenScope, other *model.TokenScope) bool {
+	s, limits := model.SplitScope(s)
+	other, otherLimits := model.SplitScope(other)
+	if other != nil && !limits.Includes(otherLimits) && !slices.Equal(other.Actions, []model.TokenAction{model.TokenRead}) {
+		return false
+	}
 	if other == nil || slices.ContainsFunc(other.Actions, func(a model.TokenAction) bool { return !model.ScopeAllows(s, a) }) {
 		return false
 	}
@@ -25,6 +30,7 @@ func normalizeScope(s *model.TokenScope) (*model.TokenScope, error) {
 	if s == nil {
 		return nil, nil
 	}
+	s, limits := model.SplitScope(s)
 	unknown := func(a model.TokenAction) bool { return !slices.Contains(model.TokenActions(), a) }
 	if len(s.Actions) == 0 || slices.ContainsFunc(s.Actions, unknown) {
 		return nil, model.Malformed("", "scope", "scope_invalid", "actions must be one or more of read, edit, purge, plan and publish")
@@ -42,7 +48,12 @@ func normalizeScope(s *model.TokenScope) (*model.TokenScope, error) {
 	}
 	slices.Sort(out.Zones)
 	out.Zones = slices.Compact(out.Zones)
-	return out, nil
+	return model.LimitScope(out, limits)
+}
+
+// needsGrant reports whether only an operator can grant an action.
+func needsGrant(a model.TokenAction) bool {
+	return a == model.TokenPlan || a == model.TokenPublish || a == model.TokenPublishRecords
 }
 
 // limitedBy applies the restrictions of t to its user's principal.
@@ -54,8 +65,7 @@ func limitedBy(p model.Principal, t model.Token) model.Principal {
 	}
 	p.Scope, p.ScopeExpires, p.GrantedBy = t.Scope, t.ExpiresAt, t.GrantedBy
 	if t.GrantedBy == "" || p.Role == "" && !p.Operator {
-		p.Scope = &model.TokenScope{Zones: t.Scope.Zones, Actions: slices.DeleteFunc(slices.Clone(t.Scope.Actions),
-			func(a model.TokenAction) bool { return a == model.TokenPlan || a == model.TokenPublish })}
+		p.Scope = &model.TokenScope{Zones: t.Scope.Zones, Actions: slices.DeleteFunc(slices.Clone(t.Scope.Actions), needsGrant)}
 	}
 	p.Operator = false
 	return p
@@ -69,14 +79,14 @@ func restrict(t *model.Token, p model.Principal, scope *model.TokenScope) (err e
 	t.Delegated = t.Delegated || p.Delegated
 	switch {
 	case p.Scope == nil:
-		if t.Scope != nil && model.ScopeAllows(t.Scope, model.TokenPlan) {
+		if t.Scope != nil && slices.ContainsFunc(t.Scope.Actions, needsGrant) {
 			if !p.Operator {
 				return model.Malformed("", "scope", "operator_required", "only an operator can grant the actions plan and publish")
 			}
 			t.GrantedBy = p.UserID
 		}
 	case !scopeIncludes(p.Scope, t.Scope):
-		return fmt.Errorf("a token with more zones or actions is %w", model.ErrOutOfScope)
+		return fmt.Errorf("a token with more zones, actions or records is %w", model.ErrOutOfScope)
 	case !p.ScopeExpires.IsZero() && (t.ExpiresAt.IsZero() || t.ExpiresAt.After(p.ScopeExpires)):
 		return fmt.Errorf("a token that is valid after %s is %w", p.ScopeExpires.Format(time.RFC3339), model.ErrOutOfScope)
 	default:

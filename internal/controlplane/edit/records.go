@@ -82,6 +82,9 @@ func (s *Records) AddRecord(ctx context.Context, p model.Principal, ref string, 
 	if err != nil {
 		return model.RecordRow{}, err
 	}
+	if err := model.MayChangeRecord(p, r.Name, r.Type); err != nil {
+		return model.RecordRow{}, err
+	}
 	row := model.RecordRow{ID: model.NewID(), Record: r}
 	ch := model.RecordChange{Insert: []model.RecordRow{row}, Tell: func(a *model.AuditEntry, _ []model.RecordRow) {
 		a.Detail = model.AuditDetail(map[string]any{"record": row.ID, "after": recordDetail(r)})
@@ -102,6 +105,9 @@ func (s *Records) Update(ctx context.Context, p model.Principal, ref, id string,
 	}
 	r, err := in.parse(z.Name)
 	if err != nil {
+		return model.RecordRow{}, err
+	}
+	if err := model.MayChangeRecord(p, r.Name, r.Type); err != nil {
 		return model.RecordRow{}, err
 	}
 	row := model.RecordRow{ID: id, Record: r}
@@ -138,7 +144,7 @@ func (s *Records) replace(ctx context.Context, p model.Principal, z model.ZoneRo
 		}
 		a.Detail = model.AuditDetail(told)
 	}
-	if ifTag == model.Any {
+	if ifTag == model.Any && !model.LimitsRecords(p) {
 		return s.changeRecord(ctx, p, z, ch, model.Any, title, action)
 	}
 	return s.withSaved(ctx, p, z, func(saved []model.RecordRow, revision int64) error {
@@ -146,7 +152,10 @@ func (s *Records) replace(ctx context.Context, p model.Principal, z model.ZoneRo
 		if err != nil {
 			return err
 		}
-		if current.Tag() != ifTag {
+		if err := model.MayChangeRecord(p, current.Name, current.Type); err != nil {
+			return err
+		}
+		if ifTag != model.Any && current.Tag() != ifTag {
 			return fmt.Errorf("record %s: %w", id, model.ErrConflict)
 		}
 		return s.changeRecord(ctx, p, z, ch, revision, title, action)

@@ -74,6 +74,9 @@ func (s *Records) Set(ctx context.Context, p model.Principal, ref string, set Re
 	if err != nil {
 		return nil, err
 	}
+	if err := model.MayChangeRecord(p, first.Name, first.Type); err != nil {
+		return nil, err
+	}
 	err = s.withSaved(ctx, p, z, func(saved []model.RecordRow, revision int64) error {
 		saved = slices.DeleteFunc(saved, func(r model.RecordRow) bool { return r.Name != first.Name || r.Type != first.Type })
 		want, err := set.records(z.Name, saved)

@@ -19,7 +19,7 @@ const (
 	TokenPublish TokenAction = "publish"
 )
 
-// TokenActions returns every action.
+// TokenActions returns every action that a request for a token can name.
 func TokenActions() []TokenAction {
 	return []TokenAction{TokenRead, TokenEdit, TokenPurge, TokenPlan, TokenPublish}
 }
@@ -34,8 +34,19 @@ type TokenScope struct {
 
 // ScopeAllows reports whether s permits an action.
 func ScopeAllows(s *TokenScope, a TokenAction) bool {
-	return s == nil || slices.Contains(s.Actions, a) ||
-		a == TokenRead && ScopeAllows(s, TokenEdit) || a == TokenPlan && ScopeAllows(s, TokenPublish)
+	if s == nil || slices.Contains(s.Actions, a) {
+		return true
+	}
+	switch a {
+	case TokenRead:
+		return ScopeAllows(s, TokenEdit)
+	case TokenPlan, TokenPublishRecords:
+		return ScopeAllows(s, TokenPublish)
+	case TokenEditRecords:
+		_, limited := recordGrant(s)
+		return limited || ScopeAllows(s, TokenEdit)
+	}
+	return false
 }
 
 // ScopeNamesZones reports whether s is limited to some zones.

@@ -42,7 +42,8 @@ func (a *app) tokenCommand() *cobra.Command {
 			return c.CreateToken(ctx, api.NewToken{Name: t.Name, User: user, Workspace: workspace, ExpiresAt: t.ExpiresAt, Scope: t.Scope})
 		})
 	create.Example = `  gdn token create cache --allow purge
-  gdn token create deploy --zone example.com --allow edit,publish --expires 720h`
+  gdn token create deploy --zone example.com --allow edit,publish --expires 720h
+  gdn token create acme --zone example.com --allow edit,publish --record-name '_acme-challenge.*' --record-type TXT`
 	create.Flags().StringVar(&user, "user", "", "`EMAIL` of the user who owns the token (operators)")
 	create.Flags().StringVar(&workspace, "workspace", "", "`WORKSPACE` that the token can access (operators)")
 	remove := &cobra.Command{
@@ -81,9 +82,12 @@ func (a *app) newTokenCommand(use, short string, n int, issue tokenIssuer) *cobr
 		if expires > 0 {
 			t.ExpiresAt = time.Now().Add(expires).UTC()
 		}
-		if cmd.Flags().Changed("allow") {
+		switch {
+		case cmd.Flags().Changed("allow"):
 			t.Scope = &scope
-		} else if scope.Zones != nil {
+		case scope.RecordNames != nil || scope.RecordTypes != nil:
+			scope.Actions, t.Scope = []string{"edit"}, &scope
+		case scope.Zones != nil:
 			t.Scope = &client.TokenScope{Zones: scope.Zones, Actions: []string{"edit", "purge"}}
 		}
 		k, err := issue(ctx, c, args, t)
@@ -96,6 +100,9 @@ func (a *app) newTokenCommand(use, short string, n int, issue tokenIssuer) *cobr
 	cmd.Flags().StringArrayVar(&scope.Zones, "zone", nil, "limit the token to this `ZONE` (repeatable)")
 	cmd.Flags().StringSliceVar(&scope.Actions, "allow", nil,
 		"limit the token to these `ACTIONS`: read, edit, purge, plan, publish (default with --zone: edit,purge)")
+	cmd.Flags().StringArrayVar(&scope.RecordNames, "record-name", nil,
+		"allow changes only to records whose full name matches `PATTERN`, in which * is one or more labels (repeatable)")
+	cmd.Flags().StringArrayVar(&scope.RecordTypes, "record-type", nil, "allow changes only to records of this `TYPE` (repeatable)")
 	return cmd
 }
 
@@ -127,5 +134,9 @@ func scopeText(s *client.TokenScope) string {
 	if s == nil {
 		return ""
 	}
-	return cmp.Or(join(s.Actions), "nothing") + " on " + cmp.Or(join(s.Zones), "all zones")
+	text := cmp.Or(join(s.Actions), "nothing") + " on " + cmp.Or(join(s.Zones), "all zones")
+	if len(s.RecordNames)+len(s.RecordTypes) > 0 {
+		text += ", only " + cmp.Or(join(s.RecordTypes), "the") + " records of " + cmp.Or(join(s.RecordNames), "any name")
+	}
+	return text
 }

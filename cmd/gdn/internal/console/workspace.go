@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,7 +110,11 @@ func scopeText(s *client.TokenScope) string {
 	if s == nil {
 		return "All rights of its user"
 	}
-	return capitalize(some(s.Actions)) + " in " + cmp.Or(some(s.Zones), "all zones")
+	text := capitalize(some(s.Actions)) + " in " + cmp.Or(some(s.Zones), "all zones")
+	if limits := slices.Concat(s.RecordNames, s.RecordTypes); len(limits) > 0 {
+		text += ", limited to records: " + some(limits)
+	}
+	return text
 }
 
 func showQuotas(r *request) error {
