@@ -43,6 +43,16 @@ func routeTable() map[string]routeRow {
 		"POST /v1/sync":      {who: "editor", body: `{"files":[]}`},
 		"POST /v1/sync/diff": {who: "viewer", body: `{"files":[]}`},
 
+		"GET /v1/workspaces/{workspace}": {who: "operator"},
+		"GET /v1/users/{email}":          {who: "operator"},
+		"GET /v1/nodes/{node}":           {who: "operator"},
+		"GET /v1/members/{email}":        {who: "admin"},
+		"GET /v1/tokens/{id}":            {who: "admin"},
+
+		"GET /v1/zones/{zone}/record-sets/{name}/{type}":    {who: "viewer"},
+		"PUT /v1/zones/{zone}/record-sets/{name}/{type}":    {who: "editor", body: `{}`},
+		"DELETE /v1/zones/{zone}/record-sets/{name}/{type}": {who: "editor"},
+
 		"GET /v1/quota":                     {who: "viewer"},
 		"GET /v1/members":                   {who: "admin"},
 		"PUT /v1/members/{email}":           {who: "admin", body: `{"role":""}`},
@@ -235,7 +245,7 @@ func TestAuthorization(t *testing.T) {
 	}
 	// Another workspace's zone is used for what would delete, so that who is admitted still deletes nothing.
 	values := strings.NewReplacer("{zone}", "example.com", "{id}", "018f0000-0000-7000-8000-000000000000", "{phase}", "custom", "{host}", "none.example.com",
-		"{workspace}", "none", "{email}", "none@example.com", "{node}", "none", "{name}", "none", "{variable}", "NONE", "{version}", "1")
+		"{workspace}", "none", "{email}", "none@example.com", "{node}", "none", "{name}", "none", "{variable}", "NONE", "{type}", "TXT", "{version}", "1")
 	for _, r := range slices.Sorted(maps.Keys(table)) {
 		method, pattern, _ := strings.Cut(r, " ")
 		target := values.Replace(pattern)

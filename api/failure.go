@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/archive"
 	"github.com/guardyn-edge/guardyn/internal/dberr"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/memory"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -54,6 +55,8 @@ var sentinels = []struct {
 	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match the public keys that nodes trust; nothing was published. Check GUARDYN_CONFIG_SIGNING_KEY."},
 	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
 		"different request; nothing was changed."},
+	{idempotency.ErrInUse, http.StatusConflict, "idempotency_key_in_use", "A request with this Idempotency-Key has taken effect, but " +
+		"its response is not available. Try again; if this persists, look up what the request created."},
 	{memory.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy: other imports or syncs are using its memory. " +
 		"Try again when they finish."},
 	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy; try again."},

@@ -27,7 +27,7 @@ func describe(routes []*route, operators bool) ([]byte, error) {
 		Info: &huma.Info{
 			Title: "Guardyn control plane", Version: "1",
 			Description: "Edit and publish zones, and inspect the live configuration. Errors are RFC 9457 " +
-				"problem documents. Unknown and duplicate JSON fields are rejected.",
+				"problem documents. Unknown and duplicate JSON fields are rejected in requests. Responses may gain fields.",
 		},
 		Servers: []*huma.Server{{URL: "/"}},
 		Components: &huma.Components{
@@ -49,6 +49,7 @@ func describe(routes []*route, operators bool) ([]byte, error) {
 		// nil collections are written as empty ones; null is never sent and never read.
 		notNull(s)
 	}
+	allowNewFields(doc, reg)
 	if status := reg.Map()["ConfigStatus"]; status != nil {
 		live := status.Properties["live"] // null before the first apply
 		live.Ref, live.AnyOf = "", []*huma.Schema{{Ref: live.Ref}, {Type: "null"}}
@@ -62,6 +63,43 @@ func describe(routes []*route, operators bool) ([]byte, error) {
 		return nil, fmt.Errorf("openapi document: %w", err)
 	}
 	return append(body, '\n'), nil
+}
+
+// allowNewFields opens every schema that a response uses, because later releases may add fields.
+// Schemas that only requests use stay closed.
+func allowNewFields(doc *huma.OpenAPI, reg huma.Registry) {
+	seen := map[*huma.Schema]bool{}
+	var open func(*huma.Schema)
+	open = func(s *huma.Schema) {
+		if s == nil || seen[s] {
+			return
+		}
+		seen[s] = true
+		if s.Ref != "" {
+			open(reg.SchemaFromRef(s.Ref))
+		}
+		if values, ok := s.AdditionalProperties.(*huma.Schema); ok {
+			open(values)
+		} else {
+			s.AdditionalProperties = nil
+		}
+		open(s.Items)
+		for _, p := range s.Properties {
+			open(p)
+		}
+	}
+	for _, path := range doc.Paths {
+		for _, op := range []*huma.Operation{path.Get, path.Put, path.Post, path.Patch, path.Delete} {
+			if op == nil {
+				continue
+			}
+			for _, r := range op.Responses {
+				for _, content := range r.Content {
+					open(content.Schema)
+				}
+			}
+		}
+	}
 }
 
 func notNull(s *huma.Schema) {
@@ -115,7 +153,7 @@ func operation(rt *route, reg huma.Registry) *huma.Operation {
 	}
 	op.Security = []map[string][]string{{}}
 	if rt.scope != nil {
-		op.Description += fmt.Sprintf(" A scoped token needs one of the actions %v.", rt.scope)
+		op.Description += fmt.Sprintf(" A scoped token needs one of the actions %v.", rt.scope.requestable())
 	}
 	if rt.access != public {
 		op.Security = []map[string][]string{{"token": {}}}
@@ -243,6 +281,7 @@ func pathParameters() map[string]string {
 		"variable":  "The name of the environment variable.",
 		"phase":     "The phase at which the rules run.",
 		"name":      "The object's name.",
+		"type":      "The record type.",
 		"host":      "The host name.",
 		"workspace": "The workspace's name or id.",
 		"email":     "The user's email address.",

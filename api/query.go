@@ -128,6 +128,9 @@ func (c *call) flag(name string) (bool, error) {
 	}
 }
 
+// maxPageKey is the size in bytes of the longest page key, which is that of a record.
+const maxPageKey = 4096
+
 // page reads limit and cursor.
 func (c *call) page() (control.Page, error) {
 	p := control.Page{Limit: control.DefaultPage}
@@ -143,7 +146,7 @@ func (c *call) page() (control.Page, error) {
 	}
 	if v, ok := c.args["cursor"]; ok {
 		key, err := base64.RawURLEncoding.Strict().DecodeString(v)
-		if err != nil || len(key) == 0 || len(key) > 512 || !utf8.Valid(key) {
+		if err != nil || len(key) == 0 || len(key) > maxPageKey || !utf8.Valid(key) {
 			return p, badQuery([]Problem{{
 				Object: "parameter cursor", Code: "bad_cursor", Message: "invalid cursor; use the next field from the previous page",
 			}})

@@ -59,6 +59,7 @@ type route struct {
 	summary         string
 	query           []string // accepted parameters; keys of queryParameters
 	conditional     bool     // takes If-Match and If-None-Match
+	creates         bool     // honours Idempotency-Key; implied by status 201
 	slow            bool     // uses slowTimeout, for full scans and large responses
 	foreign         bool     // another package parses the query and responds
 	serve           func(*call) error
@@ -97,10 +98,16 @@ func write[In, Out any](rt route, f func(*call, In) (Out, error)) *route {
 	if rt.limit == 0 {
 		rt.limit = MaxBody
 	}
+	if rt.creates = rt.creates || rt.status == http.StatusCreated; rt.creates {
+		rt.headers = append(rt.headers, headerIdempotencyKey)
+	}
 	rt.serve = func(c *call) error {
 		var in In
 		if err := c.readJSON(&in, rt.limit); err != nil {
 			return err
+		}
+		if rt.creates {
+			return c.createOnce(in, func() (any, error) { return f(c, in) })
 		}
 		out, err := f(c, in)
 		if err != nil {

@@ -67,6 +67,12 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 				return client.Member{Email: m.Email, Role: string(m.Role)}
 			}), err
 		}),
+		read(route{
+			pattern: "/v1/members/{email}", access: forUsers, role: "admin", summary: "Return a member",
+		}, func(c *call) (client.Member, error) {
+			m, err := accounts.Member(c.r.Context(), c.principal, c.param("email"))
+			return client.Member{Email: m.Email, Role: string(m.Role)}, err
+		}),
 		write(route{
 			method: http.MethodPut, pattern: "/v1/members/{email}", access: forUsers, role: "admin",
 			summary: "Add a member or change their role",

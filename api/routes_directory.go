@@ -36,6 +36,12 @@ func (h *Handler) workspaceRoutes() []*route {
 			w, err := h.plane.Access().Workspaces.CreateWorkspace(c.r.Context(), c.principal, in.Name, in.Plan)
 			return workspaceOf(w), err
 		}),
+		read(route{
+			pattern: "/v1/workspaces/{workspace}", access: forOperators, summary: "Return a workspace",
+		}, func(c *call) (Workspace, error) {
+			w, err := h.plane.Access().Workspaces.Workspace(c.r.Context(), c.principal, c.param("workspace"))
+			return workspaceOf(w), err
+		}),
 		write(route{
 			method: http.MethodPatch, pattern: "/v1/workspaces/{workspace}", access: forOperators,
 			summary: "Rename a workspace or change its plan",
@@ -93,6 +99,12 @@ func (h *Handler) userRoutes() []*route {
 			return userOf(u), err
 		}),
 		read(route{
+			pattern: "/v1/users/{email}", access: forOperators, summary: "Return a user",
+		}, func(c *call) (User, error) {
+			u, err := h.plane.Access().Users.User(c.r.Context(), c.principal, c.param("email"))
+			return userOf(u), err
+		}),
+		read(route{
 			pattern: "/v1/users/{email}/memberships", access: forOperators, query: []string{"limit", "cursor"},
 			summary: "List a user's workspaces and roles",
 		}, func(c *call) (Page[Membership], error) {
@@ -141,6 +153,12 @@ func (h *Handler) tokenRoutes() []*route {
 			t, err := h.plane.Access().Tokens.CreateToken(c.r.Context(), c.principal, r)
 			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),
+		read(route{
+			pattern: "/v1/tokens/{id}", access: forUsers, role: "admin", summary: "Return a token, without its secret",
+		}, func(c *call) (Token, error) {
+			t, err := h.plane.Access().Tokens.Token(c.r.Context(), c.principal, c.param("id"))
+			return tokenOf(t), err
+		}),
 		remove(route{
 			pattern: "/v1/tokens/{id}", access: forUsers, role: "admin", summary: "Revoke a token",
 		}, func(c *call) error {
@@ -172,6 +190,12 @@ func (h *Handler) fleetRoutes() []*route {
 			n, err := create(c.r.Context(), c.principal, in.Name)
 			return CreatedNode{Node: nodeOf(control.NodeStatus{Node: n.Node}), Secret: n.Secret}, err
 		}),
+		read(route{
+			pattern: "/v1/nodes/{node}", access: forOperators, summary: "Return a node",
+		}, func(c *call) (Node, error) {
+			n, err := h.plane.Fleet().Nodes.Node(c.r.Context(), c.principal, c.param("node"))
+			return h.nodeAfter(c, n, err)
+		}),
 		remove(route{
 			pattern: "/v1/nodes/{node}", access: forOperators, summary: "Delete a node and revoke its tokens",
 		}, func(c *call) error {
@@ -192,7 +216,7 @@ func (h *Handler) fleetRoutes() []*route {
 	}
 }
 
-// nodeAfter returns a node's full status after an update.
+// nodeAfter returns the full status of the node that an operation returned.
 func (h *Handler) nodeAfter(c *call, n control.Node, err error) (Node, error) {
 	if err != nil {
 		return Node{}, err

@@ -3,9 +3,11 @@ package api
 import (
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 )
 
 func (h *Handler) recordRoutes() []*route {
@@ -30,9 +32,12 @@ func (h *Handler) recordRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-sets", access: forUsers, role: "editor", scope: scopeEditRecords,
-			summary: "Create or replace all the records of one name and type",
+			conditional: true, summary: "Create or replace all the records of one name and type",
 		}, func(c *call, in client.RecordSet) (Page[Record], error) {
-			rows, err := records.Set(c.r.Context(), c.principal, c.param("zone"), control.RecordSet(in))
+			rows, err := records.SetIf(c.r.Context(), c.principal, c.param("zone"), control.RecordSet(in), c.condition.revision)
+			if err == nil {
+				c.setRevision(edit.SetTag(rows))
+			}
 			return pageOf(control.Listing[control.RecordRow]{Items: rows}, recordOf), err
 		}),
 		write(route{
@@ -53,4 +58,44 @@ func (c *call) taggedRecord(r control.RecordRow, err error) (Record, error) {
 		c.condition = condition{} // a duplicate of another record is not a failed precondition
 	}
 	return recordOf(r), err
+}
+
+func (h *Handler) recordSetRoutes() []*route {
+	const one = "/v1/zones/{zone}/record-sets/{name}/{type}"
+	records := h.plane.Edit().Records
+	return []*route{
+		read(route{
+			pattern: one, access: forUsers, role: "viewer", scope: scopeRead, summary: "Return the records of one name and type, and their ETag",
+		}, func(c *call) (client.RecordSetValue, error) {
+			return c.taggedSet(records.GetSet(c.r.Context(), c.principal, c.param("zone"), c.param("name"), c.param("type")))
+		}),
+		write(route{
+			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true,
+			summary: "Create or replace the records of one name and type",
+		}, func(c *call, in client.RecordSetValue) (client.RecordSetValue, error) {
+			set := control.RecordSet{Name: in.Name, Type: in.Type, Contents: in.Contents, TTL: &in.TTL, Proxied: &in.Proxied, ZeroTTL: in.ZeroTTL}
+			return c.taggedSet(records.PutSet(c.r.Context(), c.principal, c.param("zone"), c.param("name"), c.param("type"), set, c.condition.revision))
+		}),
+		remove(route{
+			pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true,
+			summary: "Delete the records of one name and type",
+		}, func(c *call) error {
+			return records.DeleteSet(c.r.Context(), c.principal, c.param("zone"), c.param("name"), c.param("type"), c.condition.revision)
+		}),
+	}
+}
+
+// taggedSet converts the result of a record set operation and sets its ETag.
+func (c *call) taggedSet(rows []control.RecordRow, err error) (client.RecordSetValue, error) {
+	if err != nil {
+		return client.RecordSetValue{}, err
+	}
+	c.setRevision(edit.SetTag(rows))
+	r := recordOf(rows[0])
+	set := client.RecordSetValue{Name: r.Name, Type: r.Type, TTL: r.TTL, Proxied: r.Proxied, ZeroTTL: r.ZeroTTL}
+	for _, row := range rows {
+		set.Contents = append(set.Contents, row.Content)
+	}
+	slices.Sort(set.Contents)
+	return set, nil
 }

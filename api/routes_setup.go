@@ -10,7 +10,7 @@ import (
 func (h *Handler) setupRoutes() []*route {
 	return []*route{
 		write(route{
-			method: http.MethodPost, pattern: "/v1/sites", access: forUsers, role: "editor", scope: scopeEdit,
+			method: http.MethodPost, pattern: "/v1/sites", access: forUsers, role: "editor", scope: scopeEdit, creates: true,
 			summary: "Proxy a host to its origins, creating its zone, record, pool and certificate",
 		}, func(c *call, in client.NewSite) (client.Site, error) {
 			s, err := h.plane.Sites().AddSite(c.r.Context(), c.principal, control.SiteRequest(in))

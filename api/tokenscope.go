@@ -1,6 +1,8 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -26,6 +28,15 @@ var (
 
 	scopeAny = tokenScope(control.TokenActions())
 )
+
+// requestable returns s with the actions that a request for a token names.
+func (s tokenScope) requestable() (out tokenScope) {
+	whole := map[control.TokenAction]control.TokenAction{model.TokenEditRecords: control.TokenEdit, model.TokenPublishRecords: control.TokenPublish}
+	for _, a := range s {
+		out = append(out, cmp.Or(whole[a], a))
+	}
+	return out
+}
 
 // admit returns the principal with which p may use the route.
 func (rt *route) admit(p control.Principal) (control.Principal, error) {

@@ -129,6 +129,8 @@ func TestRecordLimits(t *testing.T) {
 		p.expect("acme", "PUT "+records+"/"+own.ID+` {`+set+`,"content":"a.example."}`, 403, "out_of_scope")
 		p.expect("acme", `POST /v1/zones/example.com/record-sets {`+set+`,"contents":["a.example."]}`, 403, "out_of_scope")
 	}
+	p.expect("acme", `PUT /v1/zones/example.com/record-sets/mail/TXT {"contents":["b"]}`, 403)
+	p.expect("acme", "DELETE /v1/zones/example.com/record-sets/mail/TXT", 403)
 	p.expect("acme", "PUT "+records+"/"+other.ID+" "+allowed, 403, "mail.example.com TXT")
 	p.expect("acme", "DELETE "+records+"/"+other.ID, 403)
 	p.expect("acme", "PUT "+records+"/"+own.ID+" "+allowed, 200)

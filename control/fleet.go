@@ -158,9 +158,13 @@ func (s *Service) Purges(ctx context.Context, p Principal, after *seal.PurgeMark
 	return s.plane().Fleet().PurgeLog.Statement(ctx, p, after)
 }
 
-// ListPurges calls [fleet.Purges.ListPurges].
+// ListPurges calls [fleet.Purges.ListPurges]. The page key is the ID.
 func (s *Service) ListPurges(ctx context.Context, p Principal, ref string, page Page) (Listing[PurgeStatus], error) {
-	return s.plane().Fleet().Purges.ListPurges(ctx, p, ref, page)
+	l, err := s.plane().Fleet().Purges.ListPurges(ctx, p, ref, page)
+	if l.Next != "" {
+		l.Next = l.Items[len(l.Items)-1].ID
+	}
+	return l, err
 }
 
 // Purge calls [fleet.Purges.Purge].

@@ -24,7 +24,7 @@ func adapt(st Store) (controlplane.Stores, controlplane.Tables) {
 		SyncStore:        optional[SyncStore](st, noSync{}),
 		TrafficStore:     optional[TrafficStore](st, noTraffic{}),
 	}
-	tables := controlplane.Tables{Certificates: noCertificates{}}
+	tables := controlplane.Tables{Certificates: noCertificates{}, Index: unindexed{full}}
 	if db, ok := st.(interface{ Tables() controlplane.Tables }); ok {
 		// With an archive, the first apply after a recovery can need AcceptDisruption. Callers of this
 		// package do not expect that.

@@ -38,15 +38,21 @@ const aboutZone = `workspace <> '' AND action NOT LIKE 'workspace.%'`
 
 // SearchAudit implements control.AuditSearchStore.
 func (db *DB) SearchAudit(ctx context.Context, ws string, f control.AuditFilter, p control.Page) ([]control.AuditEntry, error) {
+	l, err := index{db}.AuditPage(ctx, ws, f, p)
+	return l.Items, err
+}
+
+// AuditPage implements access.Index.
+func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, p control.Page) (none control.Listing[control.AuditEntry], err error) {
 	if err := checkPage(p); err != nil {
-		return nil, fmt.Errorf("list audit: %w", err)
+		return none, fmt.Errorf("list audit: %w", err)
 	}
 	var w where
 	if ws != "" {
 		w.and(`workspace = ?`, ws)
 	}
 	if f.Zone != "" {
-		w.and(db.dialect.auditZone()+` = ? AND `+aboutZone, f.Zone)
+		w.and(x.dialect.auditZone()+` = ? AND `+aboutZone, f.Zone)
 	}
 	if f.Actor != "" {
 		w.and(`lower(actor) = lower(?)`, f.Actor)
@@ -57,9 +63,14 @@ func (db *DB) SearchAudit(ctx context.Context, ws string, f control.AuditFilter,
 	if !f.Until.IsZero() {
 		w.and(`at < ?`, timeArg(f.Until))
 	}
-	var entries []control.AuditEntry
-	err := db.read(ctx, func(q querier) error {
-		if p.After != "" {
+	var (
+		entries []control.AuditEntry
+		last    int64 // position
+	)
+	err = x.read(ctx, func(q querier) error {
+		if position, ok := sortKeyOf[int64](p); ok {
+			w.and(`position < ?`, position)
+		} else if p.After != "" {
 			if err := q.hasRow(ctx, `edge.audit`, w, p.After); err != nil {
 				return err
 			}
@@ -67,16 +78,16 @@ func (db *DB) SearchAudit(ctx context.Context, ws string, f control.AuditFilter,
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
 			var a control.AuditEntry
-			err := rows.Scan(&a.ID, timeColumn{&a.At}, &a.Workspace, &a.Actor, &a.From, &a.Action, &a.Target, &a.Outcome, &a.Detail)
+			err := rows.Scan(&last, &a.ID, timeColumn{&a.At}, &a.Workspace, &a.Actor, &a.From, &a.Action, &a.Target, &a.Outcome, &a.Detail)
 			entries = append(entries, a)
 			return err
-		}, `SELECT id, at, workspace, actor, origin, action, target, outcome, detail FROM edge.audit`+w.String()+
+		}, `SELECT position, id, at, workspace, actor, origin, action, target, outcome, detail FROM edge.audit`+w.String()+
 			` ORDER BY position DESC LIMIT `+w.arg(p.Limit), w.args...)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list audit: %w", err)
+		return none, fmt.Errorf("list audit: %w", err)
 	}
-	return entries, nil
+	return listing(entries, p, func(control.AuditEntry) int64 { return last })
 }
 
 // ZoneEditors implements control.AuditSearchStore.

@@ -191,15 +191,23 @@ func (db *DB) Purge(ctx context.Context, ws string, of zone.Name, purge string) 
 
 // ListPurges implements control.PurgeStore.
 func (db *DB) ListPurges(ctx context.Context, ws string, of zone.Name, p control.Page) ([]control.PurgeRow, error) {
+	l, err := index{db}.PurgePage(ctx, ws, of, p)
+	return l.Items, err
+}
+
+// PurgePage implements fleet.PurgeIndex.
+func (x index) PurgePage(ctx context.Context, ws string, of zone.Name, p control.Page) (none control.Listing[control.PurgeRow], err error) {
 	if err := checkPage(p); err != nil {
-		return nil, fmt.Errorf("list purges: %w", err)
+		return none, fmt.Errorf("list purges: %w", err)
 	}
 	var w where
 	w.and(`zone = ?`, of.String())
 	w.and(`workspace_id = ?`, ws)
 	var all []control.PurgeRow
-	err := db.read(ctx, func(q querier) error {
-		if p.After != "" {
+	err = x.read(ctx, func(q querier) error {
+		if sequence, ok := sortKeyOf[int64](p); ok {
+			w.and(`sequence < ?`, sequence)
+		} else if p.After != "" {
 			if err := q.hasRow(ctx, `edge.purge`, w, p.After); err != nil {
 				return err
 			}
@@ -212,9 +220,9 @@ func (db *DB) ListPurges(ctx context.Context, ws string, of zone.Name, p control
 		}, `SELECT `+purgeColumns+` FROM edge.purge`+w.String()+` ORDER BY sequence DESC LIMIT `+w.arg(p.Limit), w.args...)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list purges: %w", err)
+		return none, fmt.Errorf("list purges: %w", err)
 	}
-	return all, nil
+	return listing(all, p, func(r control.PurgeRow) int64 { return int64(r.Sequence) })
 }
 
 // PurgeIDs implements control.PurgeStore.

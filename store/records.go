@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -42,22 +43,62 @@ func contentKey(content string) string {
 // ListRecords implements control.EditStore. It returns ErrNotFound if the page key is not an
 // existing record of the zone.
 func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f control.RecordFilter, p control.Page) ([]control.RecordRow, error) {
+	l, err := index{db}.RecordPage(ctx, ws, id, f, p)
+	return l.Items, err
+}
+
+// recordKey is the sort key of a record. Content that is too long for a cursor is cut short, and
+// Hash then identifies the whole of it.
+type recordKey struct {
+	Name    string `json:"n"`
+	Type    int64  `json:"t"`
+	Content string `json:"c"`
+	Hash    string `json:"h,omitempty"`
+}
+
+const maxKeyContent = 256
+
+func recordKeyOf(r control.RecordRow) recordKey {
+	k := recordKey{Name: r.Name.String(), Type: int64(r.Type), Content: r.Content}
+	if len(r.Content) > maxKeyContent {
+		k.Content, k.Hash = strings.ToValidUTF8(r.Content[:maxKeyContent], ""), contentKey(r.Content)
+	}
+	return k
+}
+
+// afterRecord adds the condition that selects the records after the page key.
+func (q querier) afterRecord(ctx context.Context, w *where, id zone.ID, p control.Page) error {
+	k, ok := sortKeyOf[recordKey](p)
+	var err error
+	switch {
+	case p.After == "":
+		return nil
+	case !ok:
+		err = q.row(ctx, `SELECT name, type, content FROM edge.record WHERE zone_id = $1 AND id = $2`,
+			string(id), p.After).Scan(&k.Name, &k.Type, &k.Content)
+	case k.Hash != "":
+		// If the record is gone, the page repeats those that share its prefix, and skips none.
+		err = q.row(ctx, `SELECT coalesce((SELECT content FROM edge.record
+			WHERE zone_id = $1 AND name = $2 AND type = CAST($3 AS bigint) AND content_key = $4), $5)`,
+			string(id), k.Name, k.Type, k.Hash, k.Content).Scan(&k.Content)
+	}
+	w.and(`(name, type, content) > (?, CAST(? AS bigint), ?)`, k.Name, k.Type, k.Content)
+	return during("page after "+p.After, missing(err))
+}
+
+// RecordPage implements edit.Index.
+func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f control.RecordFilter, p control.Page) (none control.Listing[control.RecordRow], err error) {
 	if err := checkPage(p); err != nil {
-		return nil, fmt.Errorf("list records: %w", err)
+		return none, fmt.Errorf("list records: %w", err)
 	}
 	var records []control.RecordRow
-	err := db.read(ctx, func(q querier) error {
+	err = x.read(ctx, func(q querier) (err error) {
 		if _, err := q.zoneRevision(ctx, ws, id); err != nil {
 			return err
 		}
-		var w where
-		w.and(`zone_id = ?`, string(id))
-		if p.After != "" {
-			if err := q.hasRow(ctx, `edge.record`, w, p.After); err != nil {
-				return err
-			}
-			w.and(`(name, type, content, id) > (SELECT name, type, content, id FROM edge.record WHERE zone_id = ? AND id = ?)`,
-				string(id), p.After)
+		w := inZone(id)
+		if err := q.afterRecord(ctx, &w, id, p); err != nil {
+			return err
 		}
 		if !f.Name.IsZero() {
 			w.and(`name = ?`, f.Name.String())
@@ -69,29 +110,46 @@ func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f control.
 		if f.Type != 0 {
 			w.and(`type = ?`, int64(f.Type))
 		}
-		return q.each(ctx, func(rows *sql.Rows) error {
-			r, err := scanRecord(rows.Scan)
-			records = append(records, r)
-			return err
-		}, `SELECT `+recordColumns+` FROM edge.record`+w.String()+` ORDER BY name, type, content, id LIMIT `+w.arg(p.Limit), w.args...)
+		records, err = q.records(ctx, w, p.Limit)
+		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list records of zone %s: %w", id, err)
+		return none, fmt.Errorf("list records of zone %s: %w", id, err)
 	}
-	return records, nil
+	return listing(records, p, recordKeyOf)
 }
 
 // ReadRecords implements control.EditStore. It uses the same order as ListRecords.
 func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]control.RecordRow, int64, error) {
-	var (
-		records  []control.RecordRow
-		revision int64
-	)
-	err := db.read(ctx, func(q querier) (err error) {
+	return db.readRecords(ctx, ws, id, inZone(id))
+}
+
+// FindRecords implements edit.Index.
+func (x index) FindRecords(ctx context.Context, ws string, id zone.ID, s edit.Selector) ([]control.RecordRow, int64, error) {
+	return x.readRecords(ctx, ws, id, selected(id, s))
+}
+
+func selected(id zone.ID, s edit.Selector) where {
+	w := inZone(id)
+	if s.ID != "" {
+		w.and(`id = ?`, s.ID)
+	} else {
+		w.and(`name = ? AND type = ?`, s.Name.String(), int64(s.Type))
+	}
+	return w
+}
+
+func inZone(id zone.ID) (w where) {
+	w.and(`zone_id = ?`, string(id))
+	return w
+}
+
+func (db *DB) readRecords(ctx context.Context, ws string, id zone.ID, w where) (records []control.RecordRow, revision int64, err error) {
+	err = db.read(ctx, func(q querier) (err error) {
 		if revision, err = q.zoneRevision(ctx, ws, id); err != nil {
 			return err
 		}
-		records, err = q.allRecords(ctx, id)
+		records, err = q.records(ctx, w, 0)
 		return err
 	})
 	if err != nil {
@@ -100,12 +158,21 @@ func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]control
 	return records, revision, nil
 }
 
-func (q querier) allRecords(ctx context.Context, id zone.ID) (records []control.RecordRow, err error) {
+func (q querier) allRecords(ctx context.Context, id zone.ID) ([]control.RecordRow, error) {
+	return q.records(ctx, inZone(id), 0)
+}
+
+// records returns the records that match w, in order. A limit of 0 returns them all.
+func (q querier) records(ctx context.Context, w where, limit int) (records []control.RecordRow, err error) {
+	query := `SELECT ` + recordColumns + ` FROM edge.record` + w.String() + ` ORDER BY name, type, content, id`
+	if limit > 0 {
+		query += ` LIMIT ` + w.arg(limit)
+	}
 	err = q.each(ctx, func(rows *sql.Rows) error {
 		r, err := scanRecord(rows.Scan)
 		records = append(records, r)
 		return err
-	}, `SELECT `+recordColumns+` FROM edge.record WHERE zone_id = $1 ORDER BY name, type, content, id`, string(id))
+	}, query, w.args...)
 	return records, err
 }
 
@@ -146,15 +213,16 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 // changeRecords applies ch to a locked zone. It appends the old values of deleted and updated records
 // to was, if it is non-nil.
 func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.RecordChange, revision int64, was *[]control.RecordRow) error {
-	if err := q.deleteRecords(ctx, id, ch.Delete, was); err != nil {
-		return err
-	}
 	updated := make([]string, len(ch.Update))
 	for i, r := range ch.Update {
 		updated[i] = r.ID
 	}
 	// An update deletes the row and reinserts it with the same ID.
-	if err := q.deleteRecords(ctx, id, updated, was); err != nil {
+	removed := slices.Concat(ch.Delete, updated)
+	if err := q.rememberRecords(ctx, id, removed, revision); err != nil {
+		return err
+	}
+	if err := q.deleteRecords(ctx, id, removed, was); err != nil {
 		return err
 	}
 	if err := failpoint.Hit(failpoint.RecordsDeleted); err != nil {

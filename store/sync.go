@@ -56,9 +56,10 @@ func (db *DB) ChangeZones(ctx context.Context, ws string, changes []control.Zone
 }
 
 func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChange) (err error) {
-	id, revision := ch.Zone.ID, int64(1)
+	id := ch.Zone.ID
+	var revision int64
 	if ch.Create {
-		err = q.createZone(ctx, ws, ch.Zone)
+		revision, err = q.createZone(ctx, ws, ch.Zone)
 	} else {
 		revision, err = q.editZone(ctx, ws, id, ch.Zone.Revision)
 	}

@@ -71,38 +71,65 @@ func (q querier) insertToken(ctx context.Context, t control.Token) error {
 // ListTokens implements control.DirectoryStore. It includes revoked tokens and returns ErrNotFound
 // for an unknown page key.
 func (db *DB) ListTokens(ctx context.Context, ws string, p control.Page) ([]control.Token, error) {
+	l, err := index{db}.TokenPage(ctx, ws, p)
+	return l.Items, err
+}
+
+// tokenKey is the sort key of a token.
+type tokenKey struct {
+	CreatedAt time.Time `json:"at"`
+	ID        string    `json:"id"`
+}
+
+// TokenPage implements access.Index.
+func (x index) TokenPage(ctx context.Context, ws string, p control.Page) (none control.Listing[control.Token], err error) {
 	if err := checkPage(p); err != nil {
-		return nil, fmt.Errorf("list tokens: %w", err)
+		return none, fmt.Errorf("list tokens: %w", err)
 	}
-	var w where
-	if ws != "" {
-		w.and(`workspace_id = ?`, ws)
-	}
+	w := tokensOf(ws)
 	var tokens []control.Token
-	err := db.read(ctx, func(q querier) error {
-		if p.After != "" {
+	err = x.read(ctx, func(q querier) error {
+		if k, ok := sortKeyOf[tokenKey](p); ok {
+			w.and(`(created_at, id) < (?, ?)`, timeArg(k.CreatedAt), k.ID)
+		} else if p.After != "" {
 			if err := q.hasRow(ctx, `edge.token`, w, p.After); err != nil {
 				return err
 			}
 			w.and(`(created_at, id) < (SELECT created_at, id FROM edge.token WHERE id = ?)`, p.After)
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
-			var (
-				t    control.Token
-				hash []byte
-			)
-			if err := rows.Scan(tokenTargets(&t, &hash)...); err != nil {
-				return err
-			}
-			copy(t.Hash[:], hash)
+			t, err := scanToken(rows.Scan)
 			tokens = append(tokens, t)
-			return nil
+			return err
 		}, `SELECT `+tokenColumns+` FROM edge.token t`+w.String()+` ORDER BY created_at DESC, id DESC LIMIT `+w.arg(p.Limit), w.args...)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list tokens: %w", err)
+		return none, fmt.Errorf("list tokens: %w", err)
 	}
-	return tokens, nil
+	return listing(tokens, p, func(t control.Token) tokenKey { return tokenKey{t.CreatedAt, t.ID} })
+}
+
+// TokenByID implements access.Index.
+func (x index) TokenByID(ctx context.Context, ws, id string) (control.Token, error) {
+	w := tokensOf(ws)
+	w.and(`id = ?`, id)
+	t, err := scanToken(x.single().row(ctx, `SELECT `+tokenColumns+` FROM edge.token t`+w.String(), w.args...).Scan)
+	return t, during("read token "+id, missing(err))
+}
+
+// tokensOf selects the tokens of ws, or all tokens if ws is empty.
+func tokensOf(ws string) (w where) {
+	if ws != "" {
+		w.and(`workspace_id = ?`, ws)
+	}
+	return w
+}
+
+func scanToken(scan func(...any) error) (t control.Token, err error) {
+	var hash []byte
+	err = scan(tokenTargets(&t, &hash)...)
+	copy(t.Hash[:], hash)
+	return t, err
 }
 
 // RevokeToken implements control.DirectoryStore. It returns ErrNotFound for a token outside ws. An

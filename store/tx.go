@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/sqlconn"
 )
 
@@ -126,7 +127,7 @@ func (db *DB) read(ctx context.Context, f func(querier) error) error {
 
 // write runs f and appends the audit entries in one transaction, which is rolled back on error. It
 // retries transient conflicts, so f must not depend on state from an earlier attempt. After
-// maxAttempts it returns ErrConflict.
+// maxAttempts it returns ErrConflict. The transaction also claims the idempotency key of ctx.
 func (db *DB) write(ctx context.Context, f func(querier) error, entries ...control.AuditEntry) error {
 	for attempt := 1; ; attempt++ {
 		err := db.writeOnce(ctx, f, entries)
@@ -155,7 +156,10 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 	if db.cohort != nil {
 		q.cohort = func() CohortTx { return db.cohort(tx) }
 	}
-	err = f(q)
+	claim := idempotency.PendingClaim(ctx)
+	if err = q.claim(ctx, claim); err == nil {
+		err = f(q)
+	}
 	for i := 0; err == nil && i < len(entries); i++ {
 		err = q.appendAudit(ctx, entries[i])
 	}
@@ -163,7 +167,9 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 		_ = tx.Rollback() // err is more informative than a rollback failure
 		return err
 	}
-	err = tx.Commit()
+	if err = tx.Commit(); err == nil && claim != nil {
+		claim.Committed()
+	}
 	if *q.touched {
 		db.hints.tell() // the commit may have succeeded despite an error
 	}

@@ -27,10 +27,11 @@ func scanZone(scan func(...any) error) (control.ZoneRow, error) {
 }
 
 // CreateZone implements control.EditStore. It ignores z.Records and z.Revision: a new zone is empty
-// and has revision 1. It returns ErrNotFound if the workspace does not exist.
+// and has revision 1, unless it continues from a deleted zone of the same name.
+// It returns ErrNotFound if the workspace does not exist.
 func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
-		if err := q.createZone(ctx, ws, z); err != nil {
+		if _, err := q.createZone(ctx, ws, z); err != nil {
 			return err
 		}
 		return q.checkZoneCeiling(ctx, ws)
@@ -41,14 +42,24 @@ func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a co
 	return nil
 }
 
-func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) error {
+// createZone inserts a zone and returns its first revision.
+func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) (revision int64, err error) {
 	if err := q.freeName(ctx, ws, z); err != nil {
-		return err
+		return 0, err
 	}
-	_, err := q.exec(ctx, `
+	_, err = q.exec(ctx, `
 			INSERT INTO edge.zone (id, workspace_id, name, backwards, revision, records, created_at) VALUES ($1, $2, $3, $4, 1, 0, $5)`,
 		string(z.ID), ws, z.Name.String(), backwards(z.Name), timeArg(z.CreatedAt))
-	return q.identity(err)
+	if err != nil {
+		return 0, q.identity(err)
+	}
+	// This follows the insertion, which may have waited for the deletion of the previous zone.
+	err = q.row(ctx, `SELECT coalesce(max(revision), 0) + 1 FROM edge.deleted_zone WHERE name = $1 AND workspace_id = $2`,
+		z.Name.String(), ws).Scan(&revision)
+	if err == nil && revision > 1 {
+		_, err = q.exec(ctx, `UPDATE edge.zone SET revision = $2 WHERE id = $1`, string(z.ID), revision)
+	}
+	return revision, err
 }
 
 // DeleteZone implements control.EditStore. It also deletes the zone's records and objects.
@@ -61,16 +72,13 @@ func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.A
 }
 
 func (q querier) deleteZone(ctx context.Context, ws string, id zone.ID) error {
-	_, err := q.exec(ctx, `
-		INSERT INTO edge.deleted_zone (id, workspace_id, name)
-		SELECT id, workspace_id, name FROM edge.zone WHERE id = $1 AND workspace_id = $2 ON CONFLICT DO NOTHING`, string(id), ws)
+	z, err := scanZone(q.row(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2 RETURNING `+zoneColumns, string(id), ws).Scan)
 	if err != nil {
-		return err
+		return missing(err)
 	}
-	n, err := q.exec(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws)
-	if err == nil && n == 0 {
-		err = control.ErrNotFound
-	}
+	_, err = q.exec(ctx, `
+		INSERT INTO edge.deleted_zone (id, workspace_id, name, revision) VALUES ($1, $2, $3, $4)
+		ON CONFLICT (id) DO UPDATE SET revision = excluded.revision`, string(id), ws, z.Name.String(), z.Revision)
 	return err
 }
 

@@ -83,6 +83,11 @@ func (c *Client) Members(ctx context.Context, o PageOptions) (*Page[Member], err
 	return get[Page[Member]](ctx, c, "/v1/members", o.values(nil))
 }
 
+// Member returns a member of the workspace. Admins only.
+func (c *Client) Member(ctx context.Context, email string) (*Member, error) {
+	return get[Member](ctx, c, path("v1", "members", email), nil)
+}
+
 // SetMember adds a member to the workspace or changes their role. Admins only.
 func (c *Client) SetMember(ctx context.Context, email, role string) (*Member, error) {
 	return exchange[Member](ctx, c, http.MethodPut, path("v1", "members", email), MemberEdit{Role: role})

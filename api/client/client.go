@@ -25,7 +25,10 @@ const maxProblem = 64 << 20
 
 // Client calls a control plane's API. It is safe for concurrent use. Its methods return an *[Error]
 // for every unsuccessful response.
-type Client struct{ conn *httpapi.Conn }
+type Client struct {
+	conn *httpapi.Conn
+	key  string // see WithIdempotencyKey
+}
 
 // New returns a client for the control plane at baseURL, which must be an http or https URL
 // without a query. It authenticates with token. If hc is nil, it uses a copy of
@@ -35,8 +38,13 @@ func New(baseURL, token string, hc *http.Client) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{conn}, nil
+	return &Client{conn: conn}, nil
 }
+
+// WithIdempotencyKey returns a client for one call that creates or publishes something. Repeating
+// the call with the same key and token within 24 hours returns the first result, and changes
+// nothing. Older control planes ignore the key when they create something.
+func (c *Client) WithIdempotencyKey(key string) *Client { return &Client{conn: c.conn, key: key} }
 
 // ResponseError reads the body of an unsuccessful API response and returns it as an *[Error].
 func ResponseError(resp *http.Response) error {
@@ -77,7 +85,11 @@ func get[T any](ctx context.Context, c *Client, path string, q url.Values) (*T, 
 // exchange sends body and decodes the response into a new T.
 func exchange[T any](ctx context.Context, c *Client, method, path string, body any) (*T, error) {
 	out := new(T)
-	if _, err := c.conn.Do(ctx, httpapi.Request{Method: method, Path: path, Body: body}, out); err != nil {
+	req := httpapi.Request{Method: method, Path: path, Body: body}
+	if c.key != "" {
+		req.Header = http.Header{httpapi.HeaderIdempotencyKey: {c.key}}
+	}
+	if _, err := c.conn.Do(ctx, req, out); err != nil {
 		return nil, err
 	}
 	return out, nil

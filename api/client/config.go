@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -70,7 +71,7 @@ func postOnce[T any](ctx context.Context, c *Client, path string, body any) (*T,
 	out := new(T)
 	req := httpapi.Request{
 		Method: http.MethodPost, Path: path, Body: body,
-		Header: http.Header{httpapi.HeaderIdempotencyKey: {newIdempotencyKey()}},
+		Header: http.Header{httpapi.HeaderIdempotencyKey: {cmp.Or(c.key, newIdempotencyKey())}},
 	}
 	_, err := c.conn.Do(ctx, req, out)
 	var problem *Error

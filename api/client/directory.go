@@ -14,6 +14,11 @@ func (c *Client) Workspaces(ctx context.Context, o PageOptions) (*Page[Workspace
 	return get[Page[Workspace]](ctx, c, "/v1/workspaces", o.values(nil))
 }
 
+// Workspace returns the workspace with the given name or ID. Operators only.
+func (c *Client) Workspace(ctx context.Context, ref string) (*Workspace, error) {
+	return get[Workspace](ctx, c, path("v1", "workspaces", ref), nil)
+}
+
 // CreateWorkspace creates a workspace. Operators only.
 func (c *Client) CreateWorkspace(ctx context.Context, w NewWorkspace) (*Workspace, error) {
 	return exchange[Workspace](ctx, c, http.MethodPost, "/v1/workspaces", w)
@@ -43,6 +48,11 @@ func (c *Client) PutPlan(ctx context.Context, p zone.Plan) (*zone.Plan, error) {
 // Users lists users by email. Operators only.
 func (c *Client) Users(ctx context.Context, o PageOptions) (*Page[User], error) {
 	return get[Page[User]](ctx, c, "/v1/users", o.values(nil))
+}
+
+// User returns a user. Operators only.
+func (c *Client) User(ctx context.Context, email string) (*User, error) {
+	return get[User](ctx, c, path("v1", "users", email), nil)
 }
 
 // CreateUser creates a user. Operators only.
@@ -77,6 +87,11 @@ func (c *Client) Tokens(ctx context.Context, o TokenOptions) (*Page[Token], erro
 	return get[Page[Token]](ctx, c, "/v1/tokens", o.values(q))
 }
 
+// Token returns a token without its secret, even if it is revoked. Admins only.
+func (c *Client) Token(ctx context.Context, id string) (*Token, error) {
+	return get[Token](ctx, c, path("v1", "tokens", id), nil)
+}
+
 // CreateToken creates a token. Its secret is returned only once. Admins only.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (*CreatedToken, error) {
 	return exchange[CreatedToken](ctx, c, http.MethodPost, "/v1/tokens", t)
@@ -90,6 +105,11 @@ func (c *Client) RevokeToken(ctx context.Context, id string) error {
 // Nodes lists registered nodes by name. Operators only.
 func (c *Client) Nodes(ctx context.Context, o PageOptions) (*Page[Node], error) {
 	return get[Page[Node]](ctx, c, "/v1/nodes", o.values(nil))
+}
+
+// Node returns the node with the given name or ID. Operators only.
+func (c *Client) Node(ctx context.Context, ref string) (*Node, error) {
+	return get[Node](ctx, c, path("v1", "nodes", ref), nil)
 }
 
 // CreateNode registers a node. The node's token is returned only once. Operators only.

@@ -22,6 +22,33 @@ func (c *Client) SetRecords(ctx context.Context, zoneName string, set RecordSet)
 	return exchange[Page[Record]](ctx, c, http.MethodPost, path("v1", "zones", zoneName, "record-sets"), set)
 }
 
+// RecordSetValue is the complete state of the records of one name and type.
+type RecordSetValue struct {
+	Name     string   `json:"name,omitempty" doc:"The full name. Optional in a request."`
+	Type     string   `json:"type,omitempty" doc:"The record type. Optional in a request."`
+	Contents []string `json:"contents" doc:"The content of each record in zone file syntax. Sorted in a response."`
+	TTL      uint32   `json:"ttl,omitzero" doc:"The TTL in seconds. Omit it for the default."`
+	Proxied  bool     `json:"proxied,omitzero" doc:"Answer with the addresses of the edge nodes."`
+	ZeroTTL  bool     `json:"zero_ttl,omitzero" doc:"Serve a TTL of 0, which forbids caching."`
+}
+
+// RecordSet returns the records of one name and type, and an opaque revision for [WriteOptions].
+// The name of the apex is "@".
+func (c *Client) RecordSet(ctx context.Context, zoneName, name, recordType string) (*RecordSetValue, int64, error) {
+	return getObject[RecordSetValue](ctx, c, path("v1", "zones", zoneName, "record-sets", name, recordType))
+}
+
+// PutRecordSet creates or replaces the records of one name and type. Unlike [Client.SetRecords], it
+// does not keep the saved TTL and proxying.
+func (c *Client) PutRecordSet(ctx context.Context, zoneName, name, recordType string, v RecordSetValue, o WriteOptions) (*RecordSetValue, int64, error) {
+	return putObject(ctx, c, path("v1", "zones", zoneName, "record-sets", name, recordType), v, o)
+}
+
+// DeleteRecordSet deletes the records of one name and type.
+func (c *Client) DeleteRecordSet(ctx context.Context, zoneName, name, recordType string, o WriteOptions) error {
+	return c.delete(ctx, path("v1", "zones", zoneName, "record-sets", name, recordType), o)
+}
+
 // Record returns a record and an opaque revision for [WriteOptions].
 func (c *Client) Record(ctx context.Context, zoneName, id string) (*Record, int64, error) {
 	return getObject[Record](ctx, c, path("v1", "zones", zoneName, "records", id))

@@ -31,6 +31,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/zoneowners"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -62,6 +63,16 @@ type Tables struct {
 	Archive archive.Store
 	// ZoneOwners is for zoneowners.Run, which the host starts.
 	ZoneOwners zoneowners.Store
+	Index      Index
+	// RequestKeys may be nil. Requests that create something then ignore their idempotency key.
+	RequestKeys idempotency.Store
+}
+
+// Index reads pages by sort key, and single rows without their collection.
+type Index interface {
+	access.Index
+	edit.Index
+	fleet.PurgeIndex
 }
 
 // Config configures a Plane. Stores, Tables and SigningKey are required.
@@ -102,6 +113,7 @@ type Plane struct {
 	sites    *edit.Sites
 	consents consent.Store
 	archive  *archive.Keeper
+	keys     idempotency.Store
 
 	store     ChangeStore
 	cohort    model.Cohort
@@ -124,7 +136,7 @@ func New(cfg Config) (*Plane, error) {
 	}
 	clock, log := model.NewClock(cfg.Now), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	p := &Plane{
-		store: cfg.Stores.Changes, cohort: cfg.Cohort, consents: cfg.Tables.Consents,
+		store: cfg.Stores.Changes, cohort: cfg.Cohort, consents: cfg.Tables.Consents, keys: cfg.Tables.RequestKeys,
 		log: log, refresh: cmp.Or(cfg.Refresh, DefaultRefresh),
 	}
 	keys, err := live.NewKeys(cfg.Stores.Live, cfg.SigningKey, cfg.TrustedKeys, cfg.RetiredKeys)
@@ -136,14 +148,14 @@ func New(cfg Config) (*Plane, error) {
 	}
 
 	reports := fleet.NewReports(cfg.Stores.Fleet, clock)
-	p.access = access.New(cfg.Stores.Access, clock, log)
+	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, clock, log)
 	p.live = live.New(live.Config{
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck,
 	}, p.access)
-	p.edit = edit.New(cfg.Stores.Edit, clock, p.access)
+	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
-		Store: cfg.Stores.Fleet, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
+		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
@@ -186,6 +198,9 @@ func (p *Plane) Sites() *edit.Sites { return p.sites }
 
 // Consents returns the consents to child zones, or nil if the database stores none.
 func (p *Plane) Consents() consent.Store { return p.consents }
+
+// RequestKeys returns the idempotency keys of creations, or nil if the database stores none.
+func (p *Plane) RequestKeys() idempotency.Store { return p.keys }
 
 // Archive returns the keeper of lost and damaged versions, or nil if the database has none.
 func (p *Plane) Archive() *archive.Keeper { return p.archive }

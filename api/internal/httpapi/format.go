@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// HeaderIdempotencyKey makes a publishing request safe to repeat.
+// HeaderIdempotencyKey makes a request that creates or publishes safe to repeat.
 const HeaderIdempotencyKey = "Idempotency-Key"
 
 // FormatETag formats a revision as a quoted decimal entity tag (RFC 9110 §8.8.3).

@@ -20,12 +20,12 @@ type Services struct {
 }
 
 // New connects the parts of this package. It does not access the store.
-func New(store Store, clock *model.Clock, log *slog.Logger) Services {
-	audit := &AuditLog{store: store, clock: clock, log: log}
+func New(store Store, index Index, clock *model.Clock, log *slog.Logger) Services {
+	audit := &AuditLog{store: store, index: index, clock: clock, log: log}
 	auth := &Authenticator{store: store, clock: clock, lookups: make(chan struct{}, maxLookups)}
 	workspaces := &Workspaces{store: store, clock: clock, audit: audit}
 	users := &Users{store: store, clock: clock, audit: audit, auth: auth, workspaces: workspaces}
-	tokens := &Tokens{store: store, clock: clock, audit: audit, auth: auth, users: users, workspaces: workspaces}
+	tokens := &Tokens{store: store, index: index, clock: clock, audit: audit, auth: auth, users: users, workspaces: workspaces}
 	return Services{
 		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens,
 		Accounts: &Accounts{store: store, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},

@@ -38,7 +38,8 @@ func (c *Accounts) member(ctx context.Context, p model.Principal, email string) 
 	return m, err
 }
 
-func (c *Accounts) existingMember(ctx context.Context, p model.Principal, email string) (WorkspaceMember, error) {
+// Member returns a member of the caller's workspace. It requires the admin role.
+func (c *Accounts) Member(ctx context.Context, p model.Principal, email string) (WorkspaceMember, error) {
 	m, err := c.member(ctx, p, email)
 	if err == nil && m.Role == "" {
 		err = fmt.Errorf("member %s: %w", m.Email, model.ErrNotFound)
@@ -65,7 +66,7 @@ func unknownRole() error {
 
 // RemoveMember removes a member from the caller's workspace. It requires the admin role.
 func (c *Accounts) RemoveMember(ctx context.Context, p model.Principal, email string) error {
-	m, err := c.existingMember(ctx, p, email)
+	m, err := c.Member(ctx, p, email)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func (c *Accounts) setRole(ctx context.Context, p model.Principal, m WorkspaceMe
 // CreateMemberToken issues a token for the member r.User of the caller's workspace. The token gains
 // no rights if that user later becomes an operator. It requires the admin role.
 func (c *Accounts) CreateMemberToken(ctx context.Context, p model.Principal, r TokenRequest) (NewToken, error) {
-	m, err := c.existingMember(ctx, p, r.User)
+	m, err := c.Member(ctx, p, r.User)
 	if err != nil {
 		return NewToken{}, err
 	}

@@ -19,6 +19,7 @@ type AuditFilter struct {
 // AuditLog builds audit entries and searches the stored ones.
 type AuditLog struct {
 	store Store
+	index Index
 	clock *model.Clock
 	log   *slog.Logger
 }
@@ -46,16 +47,11 @@ func (s *AuditLog) SearchAudit(ctx context.Context, p model.Principal, all bool,
 		}
 		f.Zone = apex.String()
 	}
-	var rows []model.AuditEntry
-	if f == (AuditFilter{}) {
-		rows, err = s.store.ListAudit(ctx, ws, page)
-	} else {
-		rows, err = s.store.SearchAudit(ctx, ws, f, page)
-	}
+	l, err := s.index.AuditPage(ctx, ws, f, page)
 	if err != nil {
 		return model.Listing[model.AuditEntry]{}, fmt.Errorf("reading the audit log: %w", err)
 	}
-	return model.NewListing(rows, page, func(a model.AuditEntry) string { return a.ID }), nil
+	return l, nil
 }
 
 // Entry returns the audit entry for a successful action by p in workspace ws, which is empty for

@@ -30,9 +30,6 @@ type Store interface {
 	SetMembership(ctx context.Context, m model.Membership, a model.AuditEntry) error
 	ListMemberships(ctx context.Context, userID string) ([]model.Membership, error)
 	CreateToken(ctx context.Context, t model.Token, a model.AuditEntry) error
-	// ListTokens lists the tokens of ws, or all tokens if ws is empty, newest first. The page key
-	// is the ID.
-	ListTokens(ctx context.Context, ws string, p model.Page) ([]model.Token, error)
 	// RevokeToken revokes a token. The audit entry goes to the token's workspace, regardless of the
 	// caller's.
 	RevokeToken(ctx context.Context, ws, id string, at time.Time, a model.AuditEntry) error
@@ -41,9 +38,6 @@ type Store interface {
 	TokenByHash(ctx context.Context, hash [32]byte) (model.Token, model.Principal, error)
 
 	Append(ctx context.Context, a model.AuditEntry) error
-	// ListAudit lists the entries of ws, or all entries if ws is empty, newest first. The page key
-	// is the ID.
-	ListAudit(ctx context.Context, ws string, p model.Page) ([]model.AuditEntry, error)
 
 	// SetOperator and DeleteUser return ErrInUse if no operator would remain.
 	SetOperator(ctx context.Context, userID string, operator bool, a model.AuditEntry) error
@@ -60,9 +54,6 @@ type Store interface {
 	// removes the member and, unless they are an operator, revokes their tokens for ws. It returns
 	// ErrInUse if no admin would remain, and a *ProblemsError if it would exceed limit members.
 	PutWorkspaceMember(ctx context.Context, ws string, u model.User, role model.Role, limit int, a model.AuditEntry) error
-
-	// SearchAudit is like ListAudit, but returns only the entries that match f.
-	SearchAudit(ctx context.Context, ws string, f AuditFilter, p model.Page) ([]model.AuditEntry, error)
 
 	// ZoneOwners returns the workspaces of saved and deleted zones. It omits unknown IDs.
 	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)
@@ -87,4 +78,13 @@ type Store interface {
 	// the address of u, who is inserted if g grants anything. It returns ErrIdentityEmail if a new
 	// identity has no address, ErrIdentityTaken or ErrIdentityNoRole.
 	SyncIdentity(ctx context.Context, issuer, subject string, u model.User, g Grants, a model.AuditEntry) (model.User, error)
+}
+
+// Index reads the tokens and audit entries of workspace ws, or of the platform if ws is empty.
+type Index interface {
+	// TokenPage lists tokens, newest first. It includes revoked ones, as does TokenByID.
+	TokenPage(ctx context.Context, ws string, p model.Page) (model.Listing[model.Token], error)
+	TokenByID(ctx context.Context, ws, id string) (model.Token, error)
+	// AuditPage lists the entries that match f, newest first.
+	AuditPage(ctx context.Context, ws string, f AuditFilter, p model.Page) (model.Listing[model.AuditEntry], error)
 }

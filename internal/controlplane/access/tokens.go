@@ -28,6 +28,7 @@ type NewToken struct {
 // Tokens issues, lists and revokes the tokens of users.
 type Tokens struct {
 	store      Store
+	index      Index
 	clock      *model.Clock
 	audit      *AuditLog
 	auth       *Authenticator
@@ -51,11 +52,11 @@ func (s *Tokens) ListTokens(ctx context.Context, p model.Principal, all bool, pa
 	if err != nil {
 		return model.Listing[model.Token]{}, err
 	}
-	rows, err := s.store.ListTokens(ctx, ws, page)
+	l, err := s.index.TokenPage(ctx, ws, page)
 	if err != nil {
 		return model.Listing[model.Token]{}, fmt.Errorf("listing tokens: %w", err)
 	}
-	return model.NewListing(rows, page, func(t model.Token) string { return t.ID }), nil
+	return l, nil
 }
 
 // CreateToken creates a token. The caller must be an admin or an operator. The token's user must be
@@ -164,20 +165,43 @@ func (s *Tokens) tokenWorkspace(ctx context.Context, p model.Principal, ref stri
 // RevokeToken revokes a token. An admin can revoke tokens in their workspace, and an operator can
 // revoke any. Other processes stop accepting the token within Config.Refresh.
 func (s *Tokens) RevokeToken(ctx context.Context, p model.Principal, id string) error {
-	ws := p.Workspace
-	if model.RequireOperator(p) == nil {
-		ws = ""
-	} else if err := model.Require(p, model.RoleAdmin); err != nil {
+	ws, id, err := managedToken(p, id)
+	if err != nil {
 		return err
 	}
-	tokenID, err := zone.ParseID(id)
-	if err != nil {
-		return fmt.Errorf("token %q: %w", id, model.ErrNotFound)
+	a := s.audit.Entry(p, p.Workspace, "token.revoke", id)
+	if err := s.store.RevokeToken(ctx, ws, id, s.clock.Now().UTC(), a); err != nil {
+		return fmt.Errorf("token %s: %w", id, model.Unrepeated(err))
 	}
-	a := s.audit.Entry(p, p.Workspace, "token.revoke", string(tokenID))
-	if err := s.store.RevokeToken(ctx, ws, string(tokenID), s.clock.Now().UTC(), a); err != nil {
-		return fmt.Errorf("token %s: %w", tokenID, model.Unrepeated(err))
-	}
-	s.auth.Revoke(string(tokenID))
+	s.auth.Revoke(id)
 	return nil
+}
+
+// Token returns a token that the caller could revoke, even if it is already revoked.
+func (s *Tokens) Token(ctx context.Context, p model.Principal, id string) (model.Token, error) {
+	ws, id, err := managedToken(p, id)
+	if err != nil {
+		return model.Token{}, err
+	}
+	t, err := s.index.TokenByID(ctx, ws, id)
+	if err != nil {
+		return t, fmt.Errorf("token %s: %w", id, model.Unrepeated(err))
+	}
+	return t, nil
+}
+
+// managedToken normalises a token ID, and returns the workspace whose tokens p manages. That is
+// empty for an operator.
+func managedToken(p model.Principal, ref string) (ws, id string, err error) {
+	if model.RequireOperator(p) != nil {
+		if err := model.Require(p, model.RoleAdmin); err != nil {
+			return "", "", err
+		}
+		ws = p.Workspace
+	}
+	parsed, err := zone.ParseID(ref)
+	if err != nil {
+		return "", "", fmt.Errorf("token %q: %w", ref, model.ErrNotFound)
+	}
+	return ws, string(parsed), nil
 }

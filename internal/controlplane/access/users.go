@@ -144,3 +144,11 @@ func (s *Users) roleOf(ctx context.Context, userID, ws string) (model.Role, erro
 	}
 	return "", nil
 }
+
+// User returns a user by email address. The caller must be an operator.
+func (s *Users) User(ctx context.Context, p model.Principal, email string) (model.User, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return model.User{}, err
+	}
+	return s.find(ctx, email)
+}

@@ -111,6 +111,14 @@ func (s *Workspaces) checkWorkspace(ctx context.Context, w model.Workspace) erro
 	return nil
 }
 
+// Workspace returns a workspace by ID or name. The caller must be an operator.
+func (s *Workspaces) Workspace(ctx context.Context, p model.Principal, ref string) (model.Workspace, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return model.Workspace{}, err
+	}
+	return s.Find(ctx, ref)
+}
+
 // Find reads a workspace by id or name.
 func (s *Workspaces) Find(ctx context.Context, ref string) (model.Workspace, error) {
 	var (

@@ -1,6 +1,7 @@
 package edit
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -69,4 +70,29 @@ func (s *Zones) change(p model.Principal, row model.ZoneRow, records []model.Rec
 		ch.Audit = append(ch.Audit, s.objectEntry(p, want.Name, o.Kind, o.Name, o.Before, nil))
 	}
 	return ch, nil
+}
+
+// ReuseRecordIDs gives the records that ch inserts the IDs that they had before they were changed
+// or deleted, unless another record keeps that ID. saved holds the zone's records before ch.
+func (s *Zones) ReuseRecordIDs(ctx context.Context, ch *model.ZoneChange, saved []model.RecordRow) error {
+	if ch.Create || len(ch.Records.Insert) == 0 {
+		return nil
+	}
+	former, err := s.index.FormerIDs(ctx, ch.Zone.ID, ch.Records.Insert)
+	if err != nil {
+		return err
+	}
+	taken := make(map[string]bool, len(saved))
+	for _, r := range saved {
+		taken[r.ID] = true
+	}
+	for _, id := range ch.Records.Delete {
+		delete(taken, id)
+	}
+	for i, id := range former {
+		if id != "" && !taken[id] {
+			ch.Records.Insert[i].ID, taken[id] = id, true
+		}
+	}
+	return nil
 }

@@ -26,11 +26,11 @@ type Services struct {
 }
 
 // New connects the parts of this package. It does not access the store.
-func New(store Store, clock *model.Clock, a access.Services) Services {
-	zones := &Zones{store: store, clock: clock, audit: a.Audit, resolver: a.Resolver}
+func New(store Store, index Index, clock *model.Clock, a access.Services) Services {
+	zones := &Zones{store: store, index: index, clock: clock, audit: a.Audit, resolver: a.Resolver}
 	return Services{
 		Zones:   zones,
-		Records: &Records{store: store, audit: a.Audit, resolver: a.Resolver},
+		Records: &Records{store: store, index: index, audit: a.Audit, resolver: a.Resolver},
 		Syncer:  &Syncer{store: store, zones: zones},
 		Secrets: FunctionSecrets{ObjectsOf(zones, kinds.Function)},
 	}

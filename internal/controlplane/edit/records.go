@@ -33,6 +33,7 @@ type RecordQuery struct {
 // Records reads and edits DNS records.
 type Records struct {
 	store    Store
+	index    Index
 	audit    *access.AuditLog
 	resolver *access.Resolver
 }
@@ -64,11 +65,11 @@ func (s *Records) ListRecords(ctx context.Context, p model.Principal, ref string
 		return model.Listing[model.RecordRow]{}, &model.ProblemsError{Problems: problems}
 	}
 	f.Search = q.Search
-	rows, err := s.store.ListRecords(ctx, p.Workspace, z.ID, f, page)
+	l, err := s.index.RecordPage(ctx, p.Workspace, z.ID, f, page)
 	if err != nil {
 		return model.Listing[model.RecordRow]{}, fmt.Errorf("listing records of %s: %w", z.Name, err)
 	}
-	return model.NewListing(rows, page, func(r model.RecordRow) string { return r.ID }), nil
+	return l, nil
 }
 
 // AddRecord adds a record. It returns ErrExists if a record has the same name, type and content;
@@ -147,7 +148,7 @@ func (s *Records) replace(ctx context.Context, p model.Principal, z model.ZoneRo
 	if ifTag == model.Any && !model.LimitsRecords(p) {
 		return s.changeRecord(ctx, p, z, ch, model.Any, title, action)
 	}
-	return s.withSaved(ctx, p, z, func(saved []model.RecordRow, revision int64) error {
+	return s.withSaved(ctx, p, z, Selector{ID: id}, func(saved []model.RecordRow, revision int64) error {
 		current, err := recordByID(saved, id)
 		if err != nil {
 			return err

@@ -20,8 +20,6 @@ type Store interface {
 	ZoneByName(ctx context.Context, ws string, name zone.Name) (model.ZoneRow, error)
 	ZoneByID(ctx context.Context, ws string, id zone.ID) (model.ZoneRow, error)
 	ListZones(ctx context.Context, ws string, p model.Page) ([]model.ZoneRow, error)
-	// ListRecords lists records by name, type, content and ID. The page key is the record ID.
-	ListRecords(ctx context.Context, ws string, id zone.ID, f model.RecordFilter, p model.Page) ([]model.RecordRow, error)
 	// ReadRecords returns a zone's records and revision from one consistent read.
 	ReadRecords(ctx context.Context, ws string, id zone.ID) ([]model.RecordRow, int64, error)
 	// ChangeRecords atomically deletes, updates and inserts records, in that order. It returns
@@ -46,4 +44,22 @@ type Store interface {
 	// returns a *ZoneChangedError if a new zone already exists in ws, or if any other zone is not in
 	// ws at the given revision. It returns a *ZoneClashError as CreateZone does.
 	ChangeZones(ctx context.Context, ws string, changes []model.ZoneChange) error
+}
+
+// Selector selects one record by ID or, if that is empty, the records of one name and type.
+type Selector struct {
+	ID   string
+	Name zone.Name
+	Type zone.RRType
+}
+
+// Index reads some of a zone's records.
+type Index interface {
+	// RecordPage lists records by name, type and content.
+	RecordPage(ctx context.Context, ws string, id zone.ID, f model.RecordFilter, p model.Page) (model.Listing[model.RecordRow], error)
+	// FindRecords is like Store.ReadRecords for the selected records.
+	FindRecords(ctx context.Context, ws string, id zone.ID, s Selector) ([]model.RecordRow, int64, error)
+	// FormerIDs returns, for each record, the ID that last had its name, type and content before a
+	// recent edit, or "". It may return nil if it knows none.
+	FormerIDs(ctx context.Context, id zone.ID, records []model.RecordRow) ([]string, error)
 }

@@ -16,6 +16,7 @@ import (
 // Zones creates, lists and deletes zones, and turns differences between zones into rows.
 type Zones struct {
 	store    Store
+	index    Index
 	clock    *model.Clock
 	audit    *access.AuditLog
 	resolver *access.Resolver

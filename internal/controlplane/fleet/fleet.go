@@ -18,6 +18,7 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store           Store
+	Index           PurgeIndex
 	Certificates    CertificateStore
 	Cohort          model.Cohort // may be nil
 	Reports         *Reports
@@ -57,7 +58,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		keys: l.Keys, state: l.State, waiters: l.Waiters, reports: c.Reports, purgeLog: s.PurgeLog,
 	}
 	s.Purges = &Purges{
-		store: c.Store, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit, resolver: a.Resolver,
+		store: c.Store, index: c.Index, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit, resolver: a.Resolver,
 		state: l.State, versions: l.Versions, nodes: s.Nodes,
 	}
 	s.Pools = &Pools{

@@ -202,6 +202,14 @@ func (s *Nodes) DeleteNode(ctx context.Context, p model.Principal, ref string) e
 	return nil
 }
 
+// Node returns a node by ID or name. The caller must be an operator.
+func (s *Nodes) Node(ctx context.Context, p model.Principal, ref string) (model.Node, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return model.Node{}, err
+	}
+	return s.findNode(ctx, ref)
+}
+
 // findNode finds a node by id or name.
 func (s *Nodes) findNode(ctx context.Context, ref string) (model.Node, error) {
 	nodes, err := s.store.ListNodes(ctx)

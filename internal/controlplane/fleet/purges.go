@@ -58,6 +58,7 @@ type PurgeStatus struct {
 // Purges records cache purges and reports their progress.
 type Purges struct {
 	store    Store
+	index    PurgeIndex
 	clock    *model.Clock
 	log      *slog.Logger
 	count    *model.Counters
@@ -174,8 +175,7 @@ func (s *Purges) purgeStatus(ctx context.Context, p model.Principal, row model.P
 	return all[0], nil
 }
 
-// ListPurges lists a zone's retained purges, newest first. The page key is the ID. It requires the
-// viewer role.
+// ListPurges lists a zone's retained purges, newest first. It requires the viewer role.
 func (s *Purges) ListPurges(ctx context.Context, p model.Principal, ref string, page model.Page) (model.Listing[PurgeStatus], error) {
 	name, err := s.purgeable(ctx, p, model.RoleViewer, ref)
 	if err != nil {
@@ -184,15 +184,15 @@ func (s *Purges) ListPurges(ctx context.Context, p model.Principal, ref string, 
 	if page, err = model.CheckPage(page); err != nil {
 		return model.Listing[PurgeStatus]{}, err
 	}
-	rows, err := s.store.ListPurges(ctx, p.Workspace, name, page)
+	l, err := s.index.PurgePage(ctx, p.Workspace, name, page)
 	if err != nil {
 		return model.Listing[PurgeStatus]{}, fmt.Errorf("listing purges of %s: %w", name, err)
 	}
-	all, err := s.purgeStatuses(ctx, p, rows, false)
+	all, err := s.purgeStatuses(ctx, p, l.Items, false)
 	if err != nil {
 		return model.Listing[PurgeStatus]{}, err
 	}
-	return model.NewListing(all, page, func(st PurgeStatus) string { return st.ID }), nil
+	return model.Listing[PurgeStatus]{Items: all, Next: l.Next}, nil
 }
 
 // purgeStatuses computes each purge's progress from the nodes' latest acknowledgements. If names is

@@ -47,8 +47,6 @@ type Store interface {
 	PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes int) (model.PurgeBatch, error)
 	// Purge returns a purge by ID, or ErrNotFound if the workspace and zone have no such purge.
 	Purge(ctx context.Context, ws string, of zone.Name, purge string) (model.PurgeRow, error)
-	// ListPurges lists a workspace's purges of a zone, newest first. The page key is the ID.
-	ListPurges(ctx context.Context, ws string, of zone.Name, p model.Page) ([]model.PurgeRow, error)
 	// PurgeIDs maps sequence numbers to purge IDs, omitting numbers that are not in the log.
 	PurgeIDs(ctx context.Context, numbers []uint64) (map[uint64]string, error)
 
@@ -76,4 +74,10 @@ type CertificateStore interface {
 	ReportChallenges(ctx context.Context, nodeID string, sequences []uint64) error
 	// RequestRenewal sets the host's Requested field, if the host is stored.
 	RequestRenewal(ctx context.Context, k certstate.Key, a model.AuditEntry) error
+}
+
+// PurgeIndex lists purges.
+type PurgeIndex interface {
+	// PurgePage lists a workspace's purges of a zone, newest first.
+	PurgePage(ctx context.Context, ws string, of zone.Name, p model.Page) (model.Listing[model.PurgeRow], error)
 }

@@ -138,21 +138,24 @@ func (r *restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 	want.ID = z.ID
 	if r.action != actionRestore && have.zone != nil && have.row.ID != z.ID {
 		// The zone was deleted and created again. Its new ID is a pending change too.
-		if err := r.add(p, have, nil, version); err != nil {
+		if err := r.add(ctx, p, have, nil, version); err != nil {
 			return err
 		}
 		have = savedContent{}
 	}
-	return r.add(p, have, want, version)
+	return r.add(ctx, p, have, want, version)
 }
 
 // add adds the change from have to want, which is nil to delete the zone.
-func (r *restoration) add(p model.Principal, have savedContent, want *gitops.Zone, version uint64) error {
+func (r *restoration) add(ctx context.Context, p model.Principal, have savedContent, want *gitops.Zone, version uint64) error {
 	diff := gitops.Compare(have.zone, want)
 	if diff == nil {
 		return nil
 	}
 	change, err := r.zones.Change(p, have.row, have.records, want, diff)
+	if err == nil {
+		err = r.zones.ReuseRecordIDs(ctx, &change, have.records)
+	}
 	if err != nil {
 		return err
 	}
@@ -203,7 +206,7 @@ func (r *restoration) loadAll(ctx context.Context, p model.Principal, t *target,
 		}
 		have, err := r.read(ctx, p.Workspace, t.old.Zone(c.Zone).Name)
 		if err == nil && have.row.ID == c.Zone {
-			err = r.add(p, have, nil, t.versionOf(c.Zone))
+			err = r.add(ctx, p, have, nil, t.versionOf(c.Zone))
 		}
 		if err != nil {
 			return err

@@ -1,0 +1,31 @@
+package store
+
+import (
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+)
+
+// index implements controlplane.Index. Its page keys hold the sort key of the last row as JSON, so
+// that a listing continues after that row has changed or been deleted. It also accepts the ID of an
+// existing row, which is the page key of the methods of DB.
+type index struct{ *DB }
+
+// listing returns a page of rows whose next page starts after the given sort key.
+func listing[Row, Key any](rows []Row, p model.Page, sortKey func(last Row) Key) (l model.Listing[Row], err error) {
+	l = model.NewListing(rows, p, func(last Row) string {
+		var text []byte
+		text, err = json.Marshal([]Key{sortKey(last)})
+		return string(text)
+	})
+	return l, err
+}
+
+// sortKeyOf returns the sort key in p. It returns false for the first page and for a row ID.
+func sortKeyOf[Key any](p model.Page) (Key, bool) {
+	var key [1]Key
+	ok := strings.HasPrefix(p.After, "[") && json.Unmarshal([]byte(p.After), &key) == nil
+	return key[0], ok
+}
