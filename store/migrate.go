@@ -60,7 +60,10 @@ func Migrate(ctx context.Context, rawURL string) (err error) {
 	if err := checkSchema(have, schema.Latest()); err != nil {
 		return err
 	}
-	return db.migratePayloads(ctx)
+	if err := db.migratePayloads(ctx); err != nil {
+		return err
+	}
+	return db.markRollbacks(ctx)
 }
 
 // SchemaVersion returns the version of the database's schema, 0 when it was never migrated.

@@ -96,6 +96,10 @@ func (q querier) pruneVersions(ctx context.Context, p control.Pruning) (res cont
 	if err != nil {
 		return res, err
 	}
+	recent, err := q.recentZoneVersions(ctx, p.Keep)
+	if err != nil {
+		return res, err
+	}
 	res.AuditBefore = p.Before
 	seen := 0
 	err = q.each(bulk(ctx), func(r *sql.Rows) error {
@@ -106,7 +110,10 @@ func (q querier) pruneVersions(ctx context.Context, p control.Pruning) (res cont
 		)
 		err := r.Scan(&version, timeColumn{&created}, &protected)
 		if seen++; seen > p.Keep && created.Before(p.Before) && !protected && !baking[version] {
-			res.Versions = append(res.Versions, version)
+			// The last versions of a quiet zone must not prevent archiving the audit log.
+			if !recent[version] {
+				res.Versions = append(res.Versions, version)
+			}
 		} else if created.Before(res.AuditBefore) {
 			res.AuditBefore = created
 		}

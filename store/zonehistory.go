@@ -3,7 +3,9 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -20,20 +22,14 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 	if r == nil {
 		return nil
 	}
-	var changed, attempts [][]any
+	var changed [][]any
 	for _, c := range r.Changed {
 		changed = append(changed, []any{string(c.Zone), int64(version), c.Action, int64(c.RestoredFrom)})
-	}
-	for _, a := range r.Proposed {
-		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason})
-	}
-	for _, a := range r.RolledBack {
-		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), "", a.Edits, int64(a.Version), a.Reason})
 	}
 	if err := q.insertAll(ctx, `edge.zone_version (zone_id, version, action, restored_from)`, changed); err != nil {
 		return err
 	}
-	if err := q.insertAll(ctx, `edge.zone_attempt (id, zone_id, version, rollout, edits, cleared_by, reason)`, attempts); err != nil {
+	if err := q.recordAttempts(ctx, rollout, r); err != nil {
 		return err
 	}
 	retry := fmt.Sprintf(`UPDATE edge.zone_attempt SET cleared_by = %d WHERE id IN (?)`, version)
@@ -53,8 +49,45 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 	return q.putSources(ctx, version, r.Sources)
 }
 
-// putSources stores the sources that differ from the newest stored ones.
+func (q querier) recordAttempts(ctx context.Context, rollout barrier.RolloutID, r *control.ZoneRecord) error {
+	var attempts [][]any
+	for _, a := range r.Proposed {
+		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason})
+	}
+	for _, a := range r.RolledBack {
+		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), "", a.Edits, int64(a.Version), a.Reason})
+	}
+	return q.insertAll(ctx, `edge.zone_attempt (id, zone_id, version, rollout, edits, cleared_by, reason)`, attempts)
+}
+
+// inheritSources gives a new version the sources of its parent, wherever a version between them
+// stored others. Those versions were rolled back or never went live. The newest row up to a version
+// is thus always that of its ancestry. If the parent has no source, the row gets a body that is not
+// JSON, which readers treat as unknown.
+func (q querier) inheritSources(ctx context.Context, version uint64) error {
+	var parent int64
+	err := q.row(ctx, `SELECT parent_version FROM edge.snapshot
+		WHERE version = $1 AND NOT EXISTS (SELECT 1 FROM edge.activation WHERE version = $1)`, int64(version)).Scan(&parent)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil // the version is not new
+	}
+	if err != nil || parent+1 == int64(version) {
+		return err
+	}
+	_, err = q.exec(bulk(ctx), `
+		INSERT INTO edge.zone_source (zone_id, served, version, body)
+		SELECT zone_id, served, CAST($1 AS bigint), coalesce((SELECT body FROM edge.zone_source p
+			WHERE p.zone_id = s.zone_id AND p.served = s.served AND p.version <= $2 ORDER BY p.version DESC LIMIT 1), 'unknown')
+		FROM edge.zone_source s WHERE version > $2 AND version < $1 GROUP BY zone_id, served
+		ON CONFLICT DO NOTHING`, int64(version), parent)
+	return err
+}
+
+// putSources stores the sources that differ from those of the version's parent.
 func (q querier) putSources(ctx context.Context, version uint64, sources []control.ZoneSource) error {
+	if err := q.inheritSources(ctx, version); err != nil {
+		return err
+	}
 	ids, isNew := make([]any, len(sources)), make(map[control.ZoneSource]bool, len(sources))
 	for i, s := range sources {
 		ids[i], isNew[s] = string(s.Zone), true
@@ -72,10 +105,18 @@ func (q querier) putSources(ctx context.Context, version uint64, sources []contr
 	var rows [][]any
 	for _, s := range sources {
 		if isNew[s] {
+			delete(isNew, s)
 			rows = append(rows, []any{string(s.Zone), s.Served, int64(version), s.Body})
 		}
 	}
-	return q.insertAll(bulk(ctx), `edge.zone_source (zone_id, served, version, body)`, rows)
+	for batch := range slices.Chunk(rows, chunkRows) {
+		_, err := q.exec(bulk(ctx), `INSERT INTO edge.zone_source (zone_id, served, version, body) VALUES `+tuples(len(batch), 4)+`
+			ON CONFLICT (zone_id, served, version) DO UPDATE SET body = excluded.body`, slices.Concat(batch...)...)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ZoneSource implements control.HistoryStore.

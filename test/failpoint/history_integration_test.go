@@ -88,14 +88,14 @@ func migrateAndPrune(t *testing.T, newURL func(testing.TB) string, reached map[f
 	w.stop()
 	for _, p := range []failpoint.Point{failpoint.PruneMarked, failpoint.PruneSwept, failpoint.PruneCommitted} {
 		w.start(p.String() + "=" + kill)
-		if _, err := w.client.Prune(ctx, api.PruneRequest{Keep: 3}); err == nil {
+		if _, err := w.client.Prune(ctx, api.PruneRequest{Keep: 1}); err == nil {
 			t.Fatalf("%s was not reached", p)
 		}
 		w.died()
 		reached[p] = true
 		want := []uint64{1, 2, 3, 4}
 		if p == failpoint.PruneCommitted {
-			want = want[1:]
+			want = want[2:]
 		}
 		if got := w.retained(); !slices.Equal(got, want) {
 			t.Fatalf("after %s, versions %v are left, want %v", p, got, want)
@@ -112,7 +112,7 @@ func migrateAndPrune(t *testing.T, newURL func(testing.TB) string, reached map[f
 		w.database = "sqlite:" + filepath.Join(w.dir, "restored.db")
 	}
 	must(t, "restore", store.Restore(ctx, w.database, backup))
-	if got := w.retained(); len(got) != 3 {
+	if got := w.retained(); len(got) != 2 {
 		t.Errorf("the backup holds versions %v", got)
 	}
 }

@@ -38,10 +38,11 @@ func sourceOf(saved, served *zone.Zone) (model.ZoneSource, error) {
 // recordedSources remembers the saved zones whose sources this process has stored, so that an apply
 // encodes only those that were edited.
 type recordedSources struct {
-	mu    sync.Mutex
-	epoch uint64
-	zones map[zone.ID]*zone.Zone
-	isSet map[*zone.Zone]bool // the values of zones, which are cheaper to look up
+	mu      sync.Mutex
+	epoch   uint64
+	version uint64 // the newest that stored them; an older live version does not have them
+	zones   map[zone.ID]*zone.Zone
+	isSet   map[*zone.Zone]bool // the values of zones, which are cheaper to look up
 }
 
 // add registers the result of recordApply once it is stored.
@@ -71,10 +72,10 @@ func (s *Applier) recordApply(c *candidate, pre preview, coordinated bool) (zone
 	known := &s.sources
 	known.mu.Lock()
 	defer known.mu.Unlock()
-	if known.zones == nil || known.epoch != pre.platform.Epoch {
+	if known.zones == nil || known.epoch != pre.platform.Epoch || pre.live == nil || pre.live.Version < known.version {
 		known.epoch, known.zones, known.isSet = pre.platform.Epoch, map[zone.ID]*zone.Zone{}, map[*zone.Zone]bool{}
 	}
-	zones = map[zone.ID]*zone.Zone{}
+	known.version, zones = c.row.Version, map[zone.ID]*zone.Zone{}
 	for z := range pre.built.Selected() {
 		if z.Held || !z.Pending && known.isSet[z.Saved] {
 			continue

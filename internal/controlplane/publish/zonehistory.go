@@ -179,3 +179,8 @@ func incompleteNote(z *zone.Zone, version uint64) string {
 	return fmt.Sprintf("version %d does not record the rule descriptions, disabled rules and disabled origins of %s, "+
 		"so they cannot be restored", version, z.Name)
 }
+
+// UndoneEdits returns the attempts that a rollback from undone to restored records.
+func UndoneEdits(restored, undone *snapshot.Snapshot) ([]model.ZoneAttempt, error) {
+	return attemptsOf(restored, undone)
+}
