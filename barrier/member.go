@@ -34,11 +34,12 @@ type Trial struct {
 // TakenBack is the reason a member reverted a trial locally, without a decision in the store.
 type TakenBack string
 
-// Reasons for a local revert. Only ByGuess can count as a flap, because a restart fails the trial.
+// Reasons for a local revert. Only ByGuess can count as a flap, because the others fail the trial.
 const (
 	ByGuess    TakenBack = "guess"      // the store was unreachable when the trial became overdue
 	ByRestart  TakenBack = "restart"    // the member restarted and runs Confirmed
 	BySupplant TakenBack = "superseded" // another process of the member has joined
+	ByFailure  TakenBack = "failed"     // the member knows that the trial can never be confirmed
 )
 
 // equal reports whether a and b describe the same state.
@@ -87,6 +88,12 @@ type Local struct {
 
 	Health  Health  // latest health check of the running trial
 	Failure Failure // latest failure to build, save or swap
+
+	// SentEvidence means that the store may hold this process's evidence for the saved trial. Sending
+	// Converge sets it, because a call can take effect long after it has failed.
+	SentEvidence bool
+	// TrialFailure, if set, is why the saved trial can never be confirmed.
+	TrialFailure string
 }
 
 // Built is the result of building an artefact.

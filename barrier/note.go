@@ -1,6 +1,7 @@
 package barrier
 
 import (
+	"cmp"
 	"errors"
 	"time"
 )
@@ -39,7 +40,7 @@ func (s Situation) Observe(v View, at time.Duration) Situation {
 	t := s.Memory.Trial
 	switch {
 	case t == nil:
-		s.Local.Revert, s.Local.RevertFails = 0, 0
+		s.Local.Revert, s.Local.RevertFails, s.Local.SentEvidence, s.Local.TrialFailure = 0, 0, false, ""
 	case v.Rollout != nil && v.Rollout.Ref == t.Ref && v.Rollout.OnTrial():
 		due := max(at+v.Rollout.RevertDue().Sub(v.Now), 1)
 		if s.Local.Revert > 0 {
@@ -47,7 +48,7 @@ func (s Situation) Observe(v View, at time.Duration) Situation {
 			// backwards since the last one.
 			due = min(due, s.Local.Revert)
 		}
-		s.Local.Revert = due
+		s.Local.Revert, s.Local.TrialFailure = due, cmp.Or(s.Local.TrialFailure, v.Ballot.Withdrawn)
 	case v.confirmed(*t):
 		// The trial is confirmed. Stop the deadman timer now, in case saving fails and the store
 		// becomes unreachable. Also cancel a local revert that has not swapped yet.
@@ -58,6 +59,8 @@ func (s Situation) Observe(v View, at time.Duration) Situation {
 		if _, known := v.outcome(t.Ref); !known {
 			s.resumeTrial(*t)
 		}
+	case s.fate(*t) == reverted:
+		s.Local.TrialFailure = "the trial was reverted"
 	}
 	return s
 }
@@ -66,7 +69,7 @@ func (s Situation) Observe(v View, at time.Duration) Situation {
 func (s *Situation) resumeTrial(t Trial) {
 	if s.Local.Running == t.Pointer {
 		t.TakenBack = ""
-		s.Memory.Trial = &t
+		s.Memory.Trial, s.Local.SentEvidence, s.Local.TrialFailure = &t, true, ""
 	}
 }
 
@@ -99,6 +102,9 @@ func (s Situation) After(a Action, r Result) Situation {
 		// A local revert proceeds even if saving fails, because a restarted process runs Confirmed
 		// anyway.
 		left := a.Memory.Trial != nil && a.Memory.Trial.TakenBack != ""
+		if left && a.Memory.Trial.TakenBack == ByFailure {
+			l.TrialFailure = cmp.Or(l.TrialFailure, a.Reason)
+		}
 		switch {
 		case r.Err == nil:
 			s.Memory, l.Unsure = a.Memory, Pointer{}
@@ -120,8 +126,14 @@ func (s Situation) After(a Action, r Result) Situation {
 		} else {
 			s.fail(a.Pointer, r.Err, true)
 		}
-	case ActAck, ActNack, ActConverge, ActWithdraw:
+	case ActAck, ActNack:
 		// The next read of the row shows the result.
+	case ActConverge:
+		l.SentEvidence = true
+	case ActWithdraw:
+		if r.Err == nil || !l.SentEvidence {
+			l.TrialFailure = a.Reason
+		}
 	case ActRevert:
 		if r.Err != nil && Code(r.Err) == "" {
 			l.RevertFails++

@@ -67,6 +67,9 @@ type Voter interface {
 	// buildDigest identifies the build in 0 to MaxDigestBytes bytes. The rollout commits only if
 	// all build digests match.
 	//
+	// During a trial, a new process may vote in place of an earlier one that acked and wrote
+	// nothing else. Its build digest must be the same.
+	//
 	// Errors: ErrUnknown, ErrStranger, ErrSuperseded, ErrJoinedLate, ErrDecided, ErrLate, ErrVoted.
 	Ack(ctx context.Context, r Ref, m MemberID, boot BootID, buildDigest string) error
 
@@ -222,7 +225,8 @@ type Host interface {
 	Prepare(ctx context.Context, p Pointer, artefact []byte) (Prepared, error)
 
 	// Converged checks the health of the artefact installed by the most recent Swap. The Member
-	// calls it at every poll during a trial. An error counts as unhealthy.
+	// calls it at each poll of a trial, and may do so while the store is unreachable. An error counts
+	// as unhealthy.
 	Converged(ctx context.Context) (Health, error)
 }
 
@@ -232,7 +236,7 @@ type Health struct {
 	Detail    string // what was checked or what failed, for display
 
 	// Failed reports that the trial cannot succeed. The member withdraws at once instead of waiting
-	// to converge.
+	// to converge. If it has never reported healthy, it reverts even without the store.
 	Failed bool
 }
 

@@ -1,12 +1,19 @@
 package barrier
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 // Review is an application's assessment of an open rollout, from evidence that no single member
 // has. It can stop or delay a rollout, but never advance it. The zero value raises no objection.
 type Review struct {
 	Fail string // if set, why the rollout must be aborted or reverted now
 	Hold string // if set, why it must not yet commit, start another stage or be confirmed
+
+	// Cause is the reason code for Fail. The default is ReasonNack during the vote, and ReasonFailed
+	// during the trial.
+	Cause Cause
 }
 
 // Reviewer assesses the open rollout in row. next is the action that the coordinator would take:
@@ -23,9 +30,9 @@ func (r Review) Amend(d Decision, row Row, stages Stages) Decision {
 			d.Reason = "the deadline passed: " + r.Hold
 		}
 	case r.Fail != "" && ro.Voting():
-		return Decision{Verb: Abort, Ref: ro.Ref, Cause: ReasonNack, Reason: r.Fail}
+		return Decision{Verb: Abort, Ref: ro.Ref, Cause: cmp.Or(r.Cause, ReasonNack), Reason: r.Fail}
 	case r.Fail != "":
-		return Decision{Verb: Revert, Ref: ro.Ref, Cause: ReasonFailed, Reason: r.Fail}
+		return Decision{Verb: Revert, Ref: ro.Ref, Cause: cmp.Or(r.Cause, ReasonFailed), Reason: r.Fail}
 	case r.Hold != "" && d.Verb != Wait:
 		return Decision{Verb: Wait, Reason: r.Hold}
 	}

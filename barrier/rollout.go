@@ -237,6 +237,13 @@ type Seat struct {
 // Counts reports whether the member's current process wrote the ballot.
 func (s Seat) Counts() bool { return s.Ballot.Boot != "" && s.Ballot.Boot == s.Registration.Boot }
 
+// replaceable reports whether the seat holds an earlier process's Ack and nothing else. During a
+// trial, the current process may vote in its place.
+func (s Seat) replaceable() bool {
+	b := s.Ballot
+	return !s.Counts() && b.Vote == Acked && b.RenewedAt.IsZero() && b.Withdrawn == ""
+}
+
 // Row is a consistent snapshot of a cohort's state, from which a coordinator decides.
 type Row struct {
 	Head

@@ -188,15 +188,14 @@ func (m *Member) look(ctx context.Context) {
 	if err != nil {
 		m.sit = m.sit.Missed()
 		m.o.Logger.DebugContext(ctx, "could not read the rollout store", "error", err)
-		return
+	} else {
+		m.sit = m.sit.Observe(v, m.sit.Clock)
+		m.last, m.seen = v, m.sit.Clock
 	}
-	m.sit = m.sit.Observe(v, m.sit.Clock)
-	m.last, m.seen = v, m.sit.Clock
-	if !m.sit.running() {
-		return
+	if m.sit.ChecksHealth() {
+		m.sit.Local.Health = m.judge(ctx)
+		m.sit.Clock = m.o.Clock()
 	}
-	m.sit.Local.Health = m.judge(ctx)
-	m.sit.Clock = m.o.Clock()
 }
 
 // do performs one action.

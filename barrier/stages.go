@@ -10,8 +10,9 @@ import (
 // Stages divides a trial's members into groups that start it one after another. The zero value
 // starts all members together.
 //
-// Stages only delay the moment at which a member learns of the commit. Voting, confirmation and
-// reverting are unchanged, and members need no support for stages.
+// Stages delay the moment at which a member learns of the commit. A member that restarts before
+// that moment votes again. Confirmation and reverting are unchanged, and members need no support
+// for stages.
 type Stages struct {
 	// Members lists each stage's members, sorted. Every member of the rollout is in one stage.
 	Members [][]MemberID
@@ -44,11 +45,17 @@ func (s Stages) Admits(m MemberID) bool { return s.Of(m) <= s.Started }
 // View returns the view to give to m. Until m's stage starts, the rollout appears to be collecting
 // votes, so m holds its build and waits. After the confirm deadline m sees the trial, which it can
 // then revert but not start.
+//
+// If m has restarted while it waits, its new process appears to have joined before the proposal,
+// and the vote lasts until the confirm deadline.
 func (s Stages) View(v View, m MemberID) View {
 	if v.Rollout == nil || !v.Rollout.OnTrial() || s.Admits(m) || v.Now.After(v.Rollout.ConfirmDeadline) {
 		return v
 	}
 	ro := *v.Rollout
+	if (Seat{Registration: v.Registration, Ballot: v.Ballot}).replaceable() {
+		v.Registration.Joined, ro.Deadline = ro.Generation-1, ro.ConfirmDeadline
+	}
 	ro.State, ro.DecidedBy = Staging, ""
 	ro.CommittedAt, ro.ConfirmDeadline, ro.DecidedAt = time.Time{}, time.Time{}, time.Time{}
 	v.Rollout, v.AwaitingStage = &ro, true
@@ -64,17 +71,38 @@ func (s Stages) started(row Row) Row {
 	return row
 }
 
-// Decide is like [Decide], but returns StartStage when all started stages have completed the soak
-// and another stage remains.
-func (s Stages) Decide(row Row, term Term) Decision {
-	whole := Decide(row, term)
-	if s.Started >= len(s.Members) || row.Rollout == nil || !row.Rollout.OnTrial() {
-		return whole
+// excuseRestarts returns the members that restarted while waiting for their stage and have yet to
+// vote again, and row as if they had not restarted.
+func (s Stages) excuseRestarts(row Row) (_ Row, restarted []MemberID) {
+	row.Seats = slices.Clone(row.Seats)
+	for i, seat := range row.Seats {
+		if seat.replaceable() && !s.Admits(seat.Member) {
+			row.Seats[i].Ballot.Boot, restarted = seat.Registration.Boot, append(restarted, seat.Member)
+		}
 	}
-	d := Decide(s.started(row), term)
-	// A member that is waiting for its stage can also force a revert, for example by restarting.
-	// After a restart, always use the whole row's decision, because the cause identifies the member
-	// by its index among all seats.
+	return row, restarted
+}
+
+// Decide is like [Decide], but returns StartStage when all started stages have completed the soak
+// and another stage remains. A member that restarts while it waits for its stage does not fail the
+// trial, but no stage starts until it has voted again.
+func (s Stages) Decide(row Row, term Term) Decision {
+	if s.Started >= len(s.Members) || row.Rollout == nil || !row.Rollout.OnTrial() {
+		return Decide(row, term)
+	}
+	row, restarted := s.excuseRestarts(row)
+	whole, d := Decide(row, term), Decide(s.started(row), term)
+	if restarted != nil && (d.Verb == Confirm || d.Cause == ReasonDeadline && membersReady(row, s)) {
+		missing := "no new vote after a restart from " + names(restarted)
+		if d.Verb == Confirm {
+			d = Decision{Verb: Wait, Reason: missing, Waiting: restarted, Again: row.Rollout.ConfirmDeadline.Add(-row.Margin)}
+		} else {
+			d.Reason = "not confirmed in time: " + missing
+		}
+	}
+	// A member that is waiting for its stage can also force a revert, for example by refusing after
+	// a restart. After a restart, always use the whole row's decision, because the cause identifies
+	// the member by its index among all seats.
 	if whole.Verb == Revert && (d.Verb != Revert || whole.Cause.code() == ReasonRestarted) {
 		d = whole
 	}

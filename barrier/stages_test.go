@@ -34,7 +34,7 @@ func TestStagesDecide(t *testing.T) {
 		"first stage soaked":       {1, rowAt(trial, now, waiting, soaked), barrier.StartStage, ""},
 		"evidence expired":         {1, rowAt(trial, now.Add(2*ttl), waiting, soaked), barrier.Wait, ""},
 		"first stage failed":       {1, rowAt(trial, now, waiting, seat("b", withdrawn)), barrier.Revert, "stage 1 of 2: failed on b"},
-		"waiting member restarted": {1, rowAt(trial, now, seat("a", acked, restarted), soaked), barrier.Revert, "a: restarted"},
+		"waiting member restarted": {1, rowAt(trial, now, seat("a", acked, restarted), soaked), barrier.Wait, "no new vote after a restart from a"},
 		"deadline passed":          {1, rowAt(trial, late, waiting, seat("b", converged(late))), barrier.Revert, "stage 1 of 2"},
 		"last stage unresponsive":  {2, rowAt(trial, now, waiting, soaked), barrier.Wait, ""},
 		"all stages soaked":        {2, rowAt(trial, now, seat("a", converged(now)), soaked), barrier.Confirm, ""},

@@ -1,6 +1,7 @@
 package barrier
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -8,6 +9,13 @@ import (
 // guessAfter is how many store calls must fail before a member reverts an overdue trial locally. A
 // single lost response does not indicate a partition.
 const guessAfter = 2
+
+// withdrawnPolls is how many poll intervals a member gives the coordinator to act on its
+// withdrawal, before it reverts locally.
+const withdrawnPolls = 2
+
+// unhealthy is the reason for a failed health check that gives no detail.
+const unhealthy = "this member is no longer healthy"
 
 // Step returns a member's next action. It is a pure function of s. The caller performs the action,
 // records the result with [Situation.After], reads the row and calls Step again. [Member]
@@ -57,7 +65,20 @@ func (s Situation) running() bool {
 // observed before the next action.
 func (s Situation) Leaving() bool {
 	t := s.Memory.Trial
-	return s.View == nil && t != nil && t.TakenBack == ByGuess && s.Local.Running == t.Pointer
+	return s.View == nil && t != nil && (t.TakenBack == ByGuess || t.TakenBack == ByFailure) && s.Local.Running == t.Pointer
+}
+
+// ChecksHealth reports whether the caller must update Local.Health before the next [Step]. Without
+// the store, a check matters only until the member has first reported healthy.
+func (s Situation) ChecksHealth() bool {
+	return s.running() && (s.View != nil || !s.Local.SentEvidence)
+}
+
+// giveUp returns the action that reverts a trial which can never be confirmed.
+func (s Situation) giveUp(reason string) Action {
+	a := s.takeBack(ByFailure)
+	a.Reason = reason
+	return a
 }
 
 // takeBack returns the action that records a local revert before the swap.
@@ -139,8 +160,15 @@ func (s Situation) superseded() Action {
 }
 
 // alone returns the next action while the store is unreachable. The member starts the confirmed
-// artefact if necessary and reverts an overdue trial.
+// artefact if necessary, and reverts a trial that has failed or is overdue.
 func (s Situation) alone() Action {
+	switch l := s.Local; {
+	case s.running() && l.TrialFailure != "":
+		return s.giveUp(l.TrialFailure)
+	case s.running() && l.Health.Failed && !l.SentEvidence:
+		// Confirm needs this member's evidence, and it never sends any after a local revert.
+		return s.giveUp(cmp.Or(l.Health.Detail, unhealthy))
+	}
 	overdue := s.Local.Revert > 0 && s.Clock >= s.Local.Revert && s.Local.Misses >= guessAfter
 	if t := s.Memory.Trial; t != nil && t.TakenBack == "" && overdue {
 		return s.takeBack(ByGuess)
@@ -225,6 +253,10 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 		if a, ok := s.run(s.Memory.Confirmed); ok {
 			return a
 		}
+		if b := s.View.Ballot; t.TakenBack == ByFailure && b.Boot == s.Boot && b.Withdrawn == "" {
+			// Do this even if the trial is overdue, so that it is not taken for a mere timeout.
+			return s.withdraw(ro, s.Local.TrialFailure)
+		}
 		if overdue {
 			return s.revert(ro, fmt.Sprintf("not confirmed in time; this member had already reverted the "+
 				"change locally (cause: %s)", t.TakenBack))
@@ -251,6 +283,8 @@ func (s Situation) onTrial(t Trial, ro Rollout) Action {
 		renewIn = min(renewIn, b.ConvergedSince.Add(ro.Soak).Sub(s.View.Now))
 	}
 	switch h := s.Local.Health; {
+	case s.Local.TrialFailure != "" && (b.Withdrawn == "" || s.View.Now.Sub(b.WithdrawnAt) > withdrawnPolls*s.Timing.Poll):
+		return s.giveUp(s.Local.TrialFailure) // the store rejects writes, or no coordinator is deciding
 	case b.Withdrawn != "":
 		return s.wait("withdrawn: " + b.Withdrawn)
 	case h.Failed, !h.Converged && !b.ConvergedSince.IsZero():
@@ -299,10 +333,7 @@ func (s Situation) withdraw(ro Rollout, why string) Action {
 	if w := s.View.Ballot.Withdrawn; w != "" {
 		return s.wait("withdrawn: " + w)
 	}
-	if why == "" {
-		why = "this member is no longer healthy"
-	}
-	return Action{Act: ActWithdraw, Ref: ro.Ref, Reason: why}
+	return Action{Act: ActWithdraw, Ref: ro.Ref, Reason: cmp.Or(why, unhealthy)}
 }
 
 // diverged explains why the member cannot apply the committed pointer, or returns "". This happens
@@ -408,6 +439,8 @@ func (s Situation) vote() (Action, bool) {
 	switch built := s.Local.Built; {
 	case built != nil && built.Ref == ro.Ref && built.Refusal != "":
 		return nack(built.Refusal)
+	case built != nil && built.Ref == ro.Ref && s.View.AwaitingStage && built.BuildDigest != b.BuildDigest:
+		return nack(fmt.Sprintf("this process built %q, but the cohort committed %q", built.BuildDigest, b.BuildDigest))
 	case built != nil && built.Ref == ro.Ref:
 		return Action{Act: ActAck, Ref: ro.Ref, BuildDigest: built.BuildDigest}, true
 	case s.blocked(p):

@@ -457,7 +457,7 @@ func TestAfter(t *testing.T) {
 			s.Local.Built, s.Local.Failure = nil, failure(1, "bad", time.Second)
 		}},
 		{"acked", situation(staging), act(barrier.ActAck), barrier.Result{}, nil},
-		{"not converged", situation(trial), act(barrier.ActConverge), barrier.Result{Err: bad}, nil},
+		{"not converged", situation(trial), act(barrier.ActConverge), barrier.Result{Err: bad}, func(s *barrier.Situation) { s.Local.SentEvidence = true }},
 		{"a Revert that was not answered", situation(trial), act(barrier.ActRevert), barrier.Result{Err: bad}, func(s *barrier.Situation) { s.Local.RevertFails = 1 }},
 		{"a Revert that was refused", situation(trial, func(s *barrier.Situation) { s.Local.RevertFails = 1 }), act(barrier.ActRevert), barrier.Result{Err: barrier.ErrEarly}, func(s *barrier.Situation) { s.Local.RevertFails = 0 }},
 		{"reverted", situation(trial, func(s *barrier.Situation) { s.Local.RevertFails = 1 }), act(barrier.ActRevert), barrier.Result{}, func(s *barrier.Situation) { s.Local.RevertFails = 0 }},

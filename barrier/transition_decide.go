@@ -246,6 +246,9 @@ func weigh(ro Rollout, seats []Seat, now time.Time, margin time.Duration) eviden
 	for i, s := range seats {
 		b := s.Ballot
 		switch {
+		case s.Counts() && b.Vote == Nacked:
+			e.failed = append(e.failed, fmt.Sprintf("%s: restarted, and then refused the change: %s", s.Member, b.Reason))
+			e.restarted = append(e.restarted, i)
 		case !s.Counts() || b.Vote != Acked:
 			e.failed = append(e.failed, string(s.Member)+RestartedInWindow)
 			e.restarted = append(e.restarted, i)

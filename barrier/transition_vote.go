@@ -53,7 +53,7 @@ func (s *Seat) speaks(ro Rollout, boot BootID) error {
 		return fmt.Errorf("%w: of %v", ErrStranger, ro.Ref)
 	case s.Registration.Boot != boot:
 		return fmt.Errorf("%w: process %s", ErrSuperseded, s.Registration.Boot)
-	case s.Registration.Joined >= ro.Generation:
+	case s.Registration.Joined >= ro.Generation && !s.Counts():
 		return fmt.Errorf("%w of %v", ErrJoinedLate, ro.Ref)
 	}
 	return nil
@@ -78,6 +78,9 @@ func (h Head) vote(r Ref, seat *Seat, b Ballot) (Ballot, error) {
 	if err != nil {
 		return Ballot{}, err
 	}
+	if ro.OnTrial() && seat != nil && seat.Registration.Boot == b.Boot && seat.replaceable() {
+		return ro.voteAgain(seat.Ballot, b)
+	}
 	if err := seat.speaks(ro, b.Boot); err != nil {
 		return Ballot{}, err
 	}
@@ -93,6 +96,19 @@ func (h Head) vote(r Ref, seat *Seat, b Ballot) (Ballot, error) {
 	}
 	if b.VotedAt.After(ro.Deadline) {
 		return Ballot{}, fmt.Errorf("%w: cannot vote on %v", ErrLate, ro.Ref)
+	}
+	return b, nil
+}
+
+// voteAgain replaces the Ack of a process that restarted during the trial. Members do this only
+// while they wait for their stage; see [Stages.View]. The new ballot has no evidence, so it cannot
+// shorten the member's soak.
+func (r Rollout) voteAgain(old, b Ballot) (Ballot, error) {
+	switch {
+	case b.VotedAt.After(r.ConfirmDeadline):
+		return Ballot{}, fmt.Errorf("%w: cannot vote on %v", ErrLate, r.Ref)
+	case b.Vote == Acked && b.BuildDigest != old.BuildDigest:
+		return Ballot{}, fmt.Errorf("%w: an earlier process built %q", ErrVoted, old.BuildDigest)
 	}
 	return b, nil
 }

@@ -36,6 +36,7 @@ var bends = []struct{ clause, rule string }{
 	{"Ack/is idempotent after the deadline", "a vote again is refused"},
 	{"Ack/rejects a delayed call from an old process", "processes are not compared"},
 	{"Ack/counts in the proposed and staging states", "votes are for staging only"},
+	{"Ack/during a trial replaces the vote of a process that restarted", "a late joiner may vote"},
 	{"Ack/records the vote, build digest and time", "any build digest"},
 	{"Ack/with another build digest returns ErrVoted", "any build digest"},
 	{"Ack/accepts a build digest of 0 to MaxDigestBytes bytes", "any build digest"},

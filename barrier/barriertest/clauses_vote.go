@@ -120,6 +120,17 @@ func nackVote(c *cohort, r barrier.Ref, m *member) error {
 }
 
 var ackClauses = append(voteErrors("Ack", ackVote, nackVote),
+	clause{name: "during a trial replaces the vote of a process that restarted", run: func(c *cohort) {
+		ms := c.members(2)
+		ro, _ := c.commit(ms, window)
+		digest := c.row().Seats[1].Ballot.BuildDigest
+		c.join(ms[1])
+		c.refused(barrier.ErrVoted, func() error { return c.Store.Ack(c.ctx, ro.Ref, ms[1].id, ms[1].boot, "another build") })
+		c.ok(c.Store.Ack(c.ctx, ro.Ref, ms[1].id, ms[1].boot, digest))
+		c.ok(c.Store.Converge(c.ctx, ro.Ref, ms[1].id, ms[1].boot, "healthy"))
+		c.join(ms[1])
+		c.refused(barrier.ErrJoinedLate, func() error { return c.Store.Ack(c.ctx, ro.Ref, ms[1].id, ms[1].boot, digest) })
+	}},
 	clause{name: "records the vote, build digest and time", run: func(c *cohort) {
 		ms := c.members(2)
 		ro := c.propose()

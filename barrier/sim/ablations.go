@@ -36,6 +36,9 @@ const (
 	StaleStages
 	// UncheckedStage starts a stage without testing its conditions during the write.
 	UncheckedStage
+	// revertAfterEvidence reverts locally after a failed health check during a store outage, even if
+	// the member has reported healthy.
+	revertAfterEvidence
 )
 
 var ablationNames = map[Ablation]string{
@@ -43,6 +46,7 @@ var ablationNames = map[Ablation]string{
 	AnyBootsVotes: "any boot's votes", AnyBootsEvidence: "any boot's evidence", NewestOnly: "newest only",
 	PointerLater: "pointer later", SaveLater: "save later", SlotIsRunning: "slot is running", NoClaim: "no claim",
 	IgnoredStages: "ignored stages", StaleStages: "stale stages", UncheckedStage: "unchecked stage",
+	revertAfterEvidence: "revert after evidence",
 }
 
 func (a Ablation) String() string { return ablationNames[a] }

@@ -25,8 +25,9 @@ func TestAblations(t *testing.T) {
 		{PointerLater, []Property{Pointers}, []Property{S5}, 60},
 		{SaveLater, nil, []Property{Durable}, 5},
 		{SaveLater, []Property{Durable}, []Property{Highest}, 20},
-		{SlotIsRunning, []Property{Goes}, []Property{S6}, 10},
+		{SlotIsRunning, []Property{Goes}, []Property{S6, Boots}, 10},
 		{NoClaim, nil, []Property{I3}, 800},
+		{revertAfterEvidence, nil, []Property{S4, S5}, 3000},
 	}
 	for _, tt := range tests {
 		name := tt.ablation.String()

@@ -38,6 +38,8 @@ type record struct {
 	waiting []barrier.MemberID // members whose stage has not started
 	older   bool               // predates a store restore, so members may run something else
 	ended   time.Duration      // simulated time at which it finished
+
+	restarted bool // a member has voted again
 }
 
 func (r *record) open() bool {
@@ -159,6 +161,11 @@ func (c *checker) moved(old, next barrier.Head, token barrier.Token) {
 			c.running(ro)
 		}
 		c.final(r.pointer)
+		if r.restarted {
+			c.w.cov.add(confirmedAfterRestart)
+		}
+	case barrier.Reverted:
+		c.blamed(ro)
 	}
 	if !r.open() {
 		r.ended = c.w.now
@@ -285,6 +292,9 @@ func (c *checker) ballot(h barrier.Head, m barrier.MemberID, boot barrier.BootID
 		c.broken(I5, "%s voted %q and then %q", boot, cast, b.Vote)
 	}
 	c.votes[key] = b.Vote
+	if h.Rollout.OnTrial() && b.Boot != old.Boot {
+		c.votedAgain(h.Rollout.Ref, m, old, b)
+	}
 	if b.Vote == barrier.Acked && old.Vote != barrier.Acked {
 		c.w.event("ack")
 	}

@@ -117,3 +117,11 @@ func (c *checker) settled(p *member) {
 	}
 	c.broken(S7, "%s stays on %v, and %v is committed", p.name, running, want)
 }
+
+// stranded checks that an idle process has left a failed trial, if it safely can.
+func (c *checker) stranded(p *member) {
+	if t := p.sit.Memory.Trial; p.sit.View == nil && p.onTrial() && p.host.running == t.Pointer && p.vouched != t.Ref &&
+		p.sit.Local.Health.Failed && !p.told {
+		c.broken(escapes, "%s stays on %v", p.name, t.Pointer)
+	}
+}

@@ -47,6 +47,9 @@ const (
 	AwayDuringDecision
 	Restored
 	Diverged
+	revertedOnFailure
+	votedAgain
+	confirmedAfterRestart
 	lastCase
 )
 
@@ -59,6 +62,7 @@ var caseNames = [lastCase]string{
 	"deadman won", "deadman after another's revert", "deadman too early", "deadman lost to a confirm", "guess", "flap healed",
 	"superseded process stopped", "call of a superseded process", "second process", "disk lost", "wrong bytes fetched",
 	"member missed two rollouts", "store restored", "member ahead of a restored store",
+	"failed trial reverted locally", "voted again after a restart", "confirmed after a waiting member restarted",
 }
 
 func (c Case) String() string { return caseNames[c] }

@@ -88,9 +88,10 @@ func (h *host) converged() barrier.Health {
 	case h.w.now-h.swapped < 50*time.Millisecond:
 		return barrier.Health{Detail: "warming up"}
 	case h.is(d, sickOn):
-		return barrier.Health{Detail: "the origin does not answer"}
+		// On every other machine the check gives up. On the rest, it stays inconclusive.
+		return barrier.Health{Detail: "the origin does not answer", Failed: h.machine%2 == 0 && h.w.now-h.swapped > time.Second}
 	case h.is(d, flapsOn) && h.w.chance(0.2), !h.w.healed && h.w.chance(h.w.cfg.flaps):
-		return barrier.Health{Detail: "the origin does not answer now"}
+		return barrier.Health{Detail: "the origin does not answer now", Failed: h.machine%2 == 0}
 	}
 	return barrier.Health{Converged: true, Detail: "all well"}
 }

@@ -67,6 +67,8 @@ type member struct {
 	beside    *aside          // pending background read during a local revert
 	missed    int             // process.missed at the last Step
 	acts      int
+
+	vouched barrier.Ref // the last trial for which it sent Converge
 }
 
 // told reports whether v shows the outcome of t.
@@ -174,13 +176,13 @@ func (p *member) observe(v *sight, err error) {
 	p.sit.Clock = p.mono()
 	if err != nil {
 		p.sit = p.sit.Missed()
-		return
+	} else {
+		p.sit = p.sit.Observe(v.view, p.sit.Clock)
+		p.committed = v.committed
+		p.away(v.view)
+		p.told = p.told || told(v.view, p.sit.Memory.Trial)
 	}
-	p.sit = p.sit.Observe(v.view, p.sit.Clock)
-	p.committed = v.committed
-	p.away(v.view)
-	p.told = p.told || told(v.view, p.sit.Memory.Trial)
-	if t := p.sit.Memory.Trial; t != nil && t.TakenBack == "" && p.sit.Local.Running == t.Pointer {
+	if p.sit.ChecksHealth() || p.w.opt.Ablation == revertAfterEvidence && p.onTrial() {
 		p.sit.Local.Health = p.host.converged()
 	}
 }
@@ -199,9 +201,14 @@ func (p *member) judge() {
 	if p.w.opt.Ablation == DeadmanReads && a.Act == barrier.ActRevert && p.onTrial() {
 		a = p.takeBack()
 	}
+	if p.w.opt.Ablation == revertAfterEvidence && p.sit.View == nil && p.onTrial() && p.sit.Local.Health.Failed {
+		a = p.takeBack()
+		a.Memory.Trial.TakenBack = barrier.ByFailure
+	}
 	switch a.Act {
 	case barrier.ActWait:
 		p.w.check.settled(p)
+		p.w.check.stranded(p)
 		p.rest(a.Until - p.mono())
 	case barrier.ActStop:
 		p.w.trace.add(p.w.now, p.name, "stops: %s", a.Reason)
@@ -280,6 +287,9 @@ func (p *member) do(a barrier.Action) {
 	}
 	if p.w.trace.on {
 		p.w.trace.add(p.w.now, p.name, "→ %s %v %s", a.Act, a.Ref, a.Reason)
+	}
+	if a.Act == barrier.ActConverge {
+		p.vouched = a.Ref
 	}
 	if a.Act == barrier.ActRevert {
 		p.w.event("deadman-sent")
@@ -388,6 +398,9 @@ func (p *member) tally(m barrier.Memory) {
 	}
 	if t := m.Trial; t != nil && t.TakenBack == barrier.ByGuess {
 		p.w.cov.add(Guess)
+	}
+	if t := m.Trial; t != nil && t.TakenBack == barrier.ByFailure {
+		p.w.cov.add(revertedOnFailure)
 	}
 }
 

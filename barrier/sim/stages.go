@@ -105,3 +105,23 @@ func (c *checker) stageStarted(row *barrier.Row, old, next barrier.Stages, t bar
 func laterStages(s barrier.Stages) []barrier.MemberID {
 	return slices.Concat(s.Members[min(1, len(s.Members)):]...)
 }
+
+// votedAgain checks a vote that replaces an earlier process's during a trial.
+func (c *checker) votedAgain(ref barrier.Ref, m barrier.MemberID, old, b barrier.Ballot) {
+	r := c.records[ref]
+	if !r.older && !slices.Contains(r.waiting, m) || b.Vote == barrier.Acked && b.BuildDigest != old.BuildDigest {
+		c.broken(secondVote, "%s votes on the trial of %v with the build %q", b.Boot, ref, b.BuildDigest)
+	}
+	r.restarted, r.acked[b.Boot] = true, b.Vote == barrier.Acked
+	c.w.cov.add(votedAgain)
+}
+
+// blamed checks the members whose restart reverted a trial.
+func (c *checker) blamed(ro barrier.Rollout) {
+	r := c.records[ro.Ref]
+	for _, m := range ro.Restarted(c.w.store.seats()) {
+		if !r.older && slices.Contains(r.waiting, m) && c.w.store.ballots[m].Vote == barrier.Acked {
+			c.broken(blameless, "%v was reverted because %s restarted before its stage", ro.Ref, m)
+		}
+	}
+}
