@@ -36,6 +36,7 @@ type session struct {
 	overload   overload
 	marks      [2]map[[2]string]evidence.TrafficCounts // counts at the start of the last two periods
 	periods    int
+	unsent     *Evidence // a report of a failure, if no report has been delivered since
 
 	mu      sync.Mutex // also guards the results of probes
 	terms   Terms
@@ -59,9 +60,16 @@ func (s *session) run(ctx context.Context) {
 	bake := time.Duration(s.terms.BakeMS) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, s.rollout.Deadline+s.rollout.Window+bake+sessionSlack)
 	defer cancel()
+	probeCtx, stopProbes := context.WithCancel(ctx)
+	defer stopProbes()
 	for switched := s.watch.Switched; ; {
 		phase := s.watch.Phase()
-		if phase == traffic.Ended || phase == traffic.Confirmed && bake == 0 {
+		if phase == traffic.Ended {
+			stopProbes()
+			s.sendFailure(ctx)
+			return
+		}
+		if phase == traffic.Confirmed && bake == 0 {
 			return
 		}
 		// Continue until this node has left the trial, because the watch is what caps DNS TTLs.
@@ -77,7 +85,7 @@ func (s *session) run(ctx context.Context) {
 			return
 		case <-switched:
 			switched, s.switchedAt = nil, s.m.c.Now()
-			probing.Go(func() { s.runProbes(ctx) })
+			probing.Go(func() { s.runProbes(probeCtx) })
 		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval))):
 		}
 	}
@@ -86,14 +94,9 @@ func (s *session) run(ctx context.Context) {
 // report sends the current evidence and updates the status. It reports whether the rollout is over.
 func (s *session) report(ctx context.Context) (done bool) {
 	e, terms := s.evidence(), s.terms
+	sent := s.alone
 	if !s.alone {
-		call, cancel := context.WithTimeout(ctx, max(callTimeout, evidence.ReportInterval(s.rollout.Members, false)))
-		defer cancel()
-		if next, err := s.m.c.Collector.ReportEvidence(call, s.rollout.ID, e); err == nil {
-			terms = next
-		} else {
-			s.m.c.Logger.DebugContext(ctx, "could not report trial evidence; will retry", "rollout", s.rollout.ID, "error", err)
-		}
+		terms, sent = s.send(ctx, e)
 	}
 	var failures []string
 	harmful := false
@@ -103,6 +106,11 @@ func (s *session) report(ctx context.Context) (done bool) {
 		if !slices.Contains(terms.Excused, f.Host) {
 			failures, harmful = append(failures, f.Message), harmful || f.Verdict == verdict.Harmful
 		}
+	}
+	if sent {
+		s.unsent = nil
+	} else if harmful {
+		s.unsent = e
 	}
 	if !harmful {
 		failures = nil
@@ -120,6 +128,35 @@ func (s *session) report(ctx context.Context) (done bool) {
 	s.terms, s.traffic = terms, trafficText(e.Subjects)
 	s.failure = cmp.Or(s.failure, clipFailures(strings.Join(failures, "; "), len(failures)))
 	return terms.Done
+}
+
+// send sends a report and returns the current terms, or the previous ones if that fails.
+func (s *session) send(ctx context.Context, e *Evidence) (_ Terms, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, max(callTimeout, evidence.ReportInterval(s.rollout.Members, false)))
+	defer cancel()
+	terms, err := s.m.c.Collector.ReportEvidence(ctx, s.rollout.ID, e)
+	if err != nil {
+		s.m.c.Logger.DebugContext(ctx, "could not report trial evidence; will retry", "rollout", s.rollout.ID, "error", err)
+		return s.terms, false
+	}
+	return terms, true
+}
+
+// sendFailure delivers the report for which the node left the trial while the control plane was
+// unreachable. It names the zones at fault.
+func (s *session) sendFailure(ctx context.Context) {
+	for s.unsent != nil {
+		if _, ok := s.send(ctx, s.unsent); ok {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.stopped:
+			return
+		case <-time.After(evidence.ReportInterval(s.rollout.Members, false)):
+		}
+	}
 }
 
 func (s *session) margin() float64 { return float64(s.rollout.Margin) / 10_000 }

@@ -40,9 +40,9 @@ type Criteria struct {
 const (
 	// minTraffic is the number of requests and queries that a healthy verdict needs.
 	minTraffic = 10
-	// patience limits, in multiples of the soak, how long a trial waits for more evidence. It waits
-	// for requests to a quiet host, and to see whether a slight rise in failures persists.
-	patience = 3
+	// Patience limits, in multiples of the soak, how long a stage waits for more evidence. It waits
+	// for requests to a quiet host, and to see whether a rise in failures persists.
+	Patience = 3
 	// thinBaseline is the number of requests below which a baseline also includes the counts of
 	// other nodes.
 	thinBaseline = 30

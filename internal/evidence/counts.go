@@ -36,7 +36,7 @@ const (
 const (
 	ProbeFailed Signal = "probe"
 	Overloaded  Signal = "overload"
-	NodeFailed  Signal = "node" // the node restarted or withdrew from the trial
+	NodeFailed  Signal = "node" // the node restarted, withdrew from the trial or is unreachable
 )
 
 // LatencySteps is the number of latency thresholds.

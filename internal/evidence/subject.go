@@ -18,7 +18,7 @@ func (a *assessor) evaluate(s *pooled) {
 	} else {
 		a.out.Requests += s.After.Requests
 	}
-	if s.HTTPChanged && s.own.Requests > 0 && s.After.Requests < minTraffic && a.newest < patience*a.Soak {
+	if s.HTTPChanged && s.own.Requests > 0 && s.After.Requests < minTraffic && a.newest < Patience*a.Soak {
 		a.out.Waiting = true
 	}
 	// Nodes differ in their clients and their distance to origins, so the best baseline is the
@@ -62,7 +62,7 @@ func (a *assessor) rising(s *pooled, m *measure) bool {
 	}
 	t := a.test
 	t.Sensitive = true
-	return a.newest < patience*a.Soak && m.compare(t, &s.own, &s.After) > verdict.None
+	return a.newest < Patience*a.Soak && m.compare(t, &s.own, &s.After) > verdict.None
 }
 
 // noteMissingBaseline records a gap in the evidence if a host fails often but has no baseline. Such
@@ -154,7 +154,7 @@ func (a *assessor) shared(s *pooled, m *measure, level verdict.Level, trial verd
 	// Reports are taken at slightly different times, so the rates need only be similar. Once every
 	// node has switched, the counts without the change stop growing, so they are used only for a
 	// limited time.
-	current := a.staged || rise == verdict.Clear && a.newest < patience*a.Soak
+	current := a.staged || rise == verdict.Clear && a.newest < Patience*a.Soak
 	return current && trial.Rate() <= 2*m.of(&s.Waiting).Rate()+a.Margin
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 func (g gdn) using(binary string) gdn {
@@ -111,6 +113,21 @@ func TestIntegrationStagesWithAReleasedNode(t *testing.T) {
 		g.run("record set example.com @ TXT next")
 		g.run("apply --coordinated --confirm-window 1h --soak 10m --canary role=canary")
 		nodes[1].expectDNS(t, "example.com", dns.TypeTXT, `"next"`)
+		nodes[0].expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
+
+		// The released node votes again after a restart, and the trial continues.
+		nodes[0].stop()
+		nodes[0] = g.using(r.binary(t)).startNode("old-node")
+		testwait.Eventually(t, "the second vote", func() error {
+			health, err := request("GET", "http://"+nodes[0].admin+"/deephealth", "", nil)
+			if err != nil || decode[object](t, health)["rollout"].(object)["acked"] != true {
+				return fmt.Errorf("%s, %v", health, err)
+			}
+			return nil
+		})
+		if status := decode[object](t, g.run("rollout status --json")); status["on_trial"] != true {
+			t.Errorf("the trial has ended: %v", status)
+		}
 		nodes[0].expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
 		g.run("rollback --emergency --wait")
 		for _, n := range nodes {

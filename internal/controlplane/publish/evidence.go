@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -66,7 +65,7 @@ type Evidence struct {
 	clock *model.Clock
 	nodes *fleet.Nodes
 
-	firstHarm atomic.Pointer[sighting]
+	harm, silence lasting
 }
 
 // observe returns the observation to store with a proposal, or nil if it needs none. A rollback may

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -24,8 +25,12 @@ type observed struct {
 	Observation
 	rollout barrier.Rollout
 	seats   []barrier.Seat
+	stages  barrier.Stages
 	members []evidence.Member // parallel to seats
+	heard   []time.Time       // parallel to seats: when each member last reported, if it has
 	stored  RolloutEvidence
+
+	unreachable []barrier.MemberID // the members for which the review ends the trial
 }
 
 func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier.Seat, stages barrier.Stages) (*observed, error) {
@@ -33,11 +38,17 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 	if err != nil {
 		return nil, err
 	}
-	o := &observed{rollout: ro, seats: seats, stored: stored}
+	o := &observed{rollout: ro, seats: seats, stages: stages, stored: stored}
 	if o.Observation, err = e.store.Observation(ctx, string(ro.ID)); err != nil {
 		return nil, err
 	}
 	o.Open = o.Open || len(reports) > 0 // it was closed between the two reads
+	if o.Open && ro.State == barrier.Reverted && stages.Members == nil {
+		// They show which members never served the change.
+		if o.stages, err = e.store.RolloutStages(ctx, ro.ID); err != nil {
+			return nil, err
+		}
+	}
 	names, err := e.nodes.Names(ctx)
 	if err != nil {
 		return nil, err
@@ -57,14 +68,19 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 			m.Missing = olderNode
 		case !reported, ro.OnTrial() && stages.Admits(seat.Member) && !r.Evidence.Switched:
 			m.Missing, m.Late = noReport, true
-		case now.Sub(r.At) > time.Second+2*evidence.ReportInterval(ro.EpochSize, baking):
+		case now.Sub(r.At) > reportLifetime(ro, baking):
 			// Reports that cover the soak suffice, as long as the barrier accepts the member's health.
 			covered := time.Duration(r.Evidence.ElapsedMS)*time.Millisecond + evidence.ReportInterval(ro.EpochSize, false)
 			m.Missing, m.Late = "has stopped reporting", baking || covered < ro.Soak
 		}
-		o.members = append(o.members, m)
+		o.members, o.heard = append(o.members, m), append(o.heard, r.At)
 	}
 	return o, nil
+}
+
+// reportLifetime is the age at which a member's report is out of date.
+func reportLifetime(ro barrier.Rollout, baking bool) time.Duration {
+	return time.Second + 2*evidence.ReportInterval(ro.EpochSize, baking)
 }
 
 func (o *observed) bakes() bool { return o.rollout.State == barrier.Confirmed && o.Terms.BakeMS > 0 }
@@ -73,23 +89,12 @@ func (o *observed) criteria() evidence.Criteria {
 	return evidence.Criteria{Margin: float64(o.Margin) / maxMargin, Soak: o.rollout.Soak, AcceptImpact: o.Terms.AcceptImpact, Rollback: o.Rollback}
 }
 
-// assessTrial returns the pooled verdict. A member that withdrew or restarted also makes it
-// harmful.
+// assessTrial returns the pooled verdict, with a finding for each member that failed.
 func (o *observed) assessTrial(final bool) *evidence.HealthAssessment {
 	c := o.criteria()
 	c.Final = final
 	a := evidence.Assess(c, o.members)
-	restarted := o.rollout.Restarted(o.seats)
-	for i, seat := range o.seats {
-		f := evidence.HealthFinding{Verdict: verdict.Harmful, Signal: evidence.NodeFailed, Node: o.members[i].Name, Message: seat.Ballot.Withdrawn}
-		if slices.Contains(restarted, seat.Member) {
-			f.Message = "restarted during the trial"
-		}
-		if f.Message != "" && a.Verdict != verdict.Harmful {
-			a.Verdict, a.Summary, a.Waiting = verdict.Harmful, f.Node+": "+f.Message, false
-			a.Findings = slices.Insert(a.Findings, 0, f)
-		}
-	}
+	o.addNodeFailures(a)
 	a.Waiting = a.Waiting && o.rollout.Open()
 	return a
 }
@@ -102,6 +107,11 @@ func (o *observed) complete(out *RolloutEvidence) {
 	}
 	if ro.Window > 0 && !ro.CommittedAt.IsZero() && (out.Trial == nil || ro.Open()) {
 		out.Trial = o.assessTrial(false)
+	} else if ro.State == barrier.Reverted && restsOnNodeFailure(out.Trial) {
+		// A member that reverted on its own may report the cause just after it withdraws.
+		if late := o.assessTrial(false); late.Verdict == verdict.Harmful && !restsOnNodeFailure(late) {
+			out.Trial = late
+		}
 	}
 	if !o.bakes() {
 		return
@@ -162,24 +172,34 @@ func (e *Evidence) reviewTrial(ctx context.Context, o *observed, now time.Time, 
 	laterStages := time.Duration(max(len(stages.Members)-stages.Started, 0))
 	left := ro.ConfirmDeadline.Sub(now) - laterStages*(ro.Soak+stageDelay)
 	final := next != barrier.Wait && left <= min(lastLook, ro.Window/4)
+	mustConclude := o.RevertInconclusive && laterStages == 0
+	final = final || (next == barrier.StartStage || next == barrier.Confirm) && !mustConclude && o.outOfPatience(now)
+	// After an outage, members do not all reconnect at the same moment.
+	if silent := o.silentMembers(now); e.silence.holds(silent != nil, ro.ID, now, 2*reportLifetime(ro, false)) || now.After(ro.ConfirmDeadline) {
+		o.unreachable = silent
+	}
 	a := o.assessTrial(final)
-	strict := a.Verdict == verdict.Inconclusive && o.RevertInconclusive && laterStages == 0
+	strict := a.Verdict == verdict.Inconclusive && mustConclude
+	// Waiting for one more report lets nodes on the old configuration report the same failure, which
+	// would show that the change is not the cause.
+	harmPersists := e.harm.holds(a.Verdict == verdict.Harmful, ro.ID, now, evidence.ReportInterval(ro.EpochSize, false))
+	var stage string
+	if len(stages.Members) > 1 {
+		stage = fmt.Sprintf("stage %d of %d: ", stages.Started, len(stages.Members))
+	}
 
 	var r barrier.Review
 	switch {
-	case a.Verdict == verdict.Harmful && (leftToMembers(a) || laterStages > 0 && !e.harmPersists(ro, now)):
+	case o.unreachable != nil:
+		r.Fail, r.Cause = stage+a.Summary, barrier.ReasonDeadline
+	case a.Verdict == verdict.Harmful && (leftToMembers(a) || laterStages > 0 && !harmPersists):
 		r.Hold = a.Summary
 	case a.Verdict == verdict.Harmful:
-		if r.Fail = "harmful: " + a.Summary; len(stages.Members) > 1 {
-			r.Fail = fmt.Sprintf("stage %d of %d: %s", stages.Started, len(stages.Members), r.Fail)
-		}
+		r.Fail = stage + "harmful: " + a.Summary
 	case strict && final:
 		r.Fail = "inconclusive, and on_inconclusive is revert: " + a.Summary
 	case strict || a.Waiting:
 		r.Hold = "waiting for more evidence: " + a.Summary
-	}
-	if a.Verdict != verdict.Harmful {
-		e.firstHarm.Store(nil)
 	}
 	ends := r.Fail != "" || next == barrier.Revert || next == barrier.Confirm && r.Hold == ""
 	if !ends && slices.Equal(a.Excused(), o.Terms.Excused) {
@@ -196,6 +216,23 @@ func (e *Evidence) reviewTrial(ctx context.Context, o *observed, now time.Time, 
 	return r, err
 }
 
+// outOfPatience reports whether the started stages have been healthy for so long that the trial
+// stops waiting for more evidence. It still waits for a member that shows no sign of life, so that
+// the stage of a dead node does not start.
+func (o *observed) outOfPatience(now time.Time) bool {
+	for i, seat := range o.seats {
+		switch since := seat.Ballot.ConvergedSince; {
+		case !o.stages.Admits(seat.Member):
+			if o.members[i].Late {
+				return false
+			}
+		case since.IsZero() || now.Sub(since) < evidence.Patience*o.rollout.Soak:
+			return false
+		}
+	}
+	return true
+}
+
 // leftToMembers reports whether every harmful finding is one that makes a member withdraw by
 // itself, such as a failed probe. Waiting for the withdrawal lets the member record the failure in
 // its ballot and trace.
@@ -205,20 +242,25 @@ func leftToMembers(a *evidence.HealthAssessment) bool {
 	})
 }
 
-// sighting is the moment at which a rollout first looked harmful.
+// sighting is the moment at which the review of a rollout first saw a condition.
 type sighting struct {
 	rollout barrier.RolloutID
 	at      time.Time
 }
 
-// harmPersists reports whether a report interval has passed since its first call for ro. The delay
-// lets nodes on the old configuration report the same failure, which would show that the change is
-// not the cause.
-func (e *Evidence) harmPersists(ro barrier.Rollout, now time.Time) bool {
-	first := e.firstHarm.Load()
-	if first == nil || first.rollout != ro.ID {
-		e.firstHarm.Store(&sighting{ro.ID, now})
-		return false
+// lasting tracks for how long successive reviews have seen a condition.
+type lasting struct{ first atomic.Pointer[sighting] }
+
+// holds records whether the condition is seen now, and reports whether it has lasted for d.
+func (l *lasting) holds(seen bool, rollout barrier.RolloutID, now time.Time, d time.Duration) bool {
+	first := l.first.Load()
+	switch {
+	case !seen:
+		l.first.Store(nil)
+	case first == nil || first.rollout != rollout:
+		l.first.Store(&sighting{rollout, now})
+	default:
+		return now.Sub(first.at) >= d
 	}
-	return now.Sub(first.at) >= evidence.ReportInterval(ro.EpochSize, false)
+	return false
 }

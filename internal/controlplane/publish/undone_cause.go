@@ -1,10 +1,7 @@
 package publish
 
 import (
-	"slices"
-
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/verdict"
 )
 
@@ -22,9 +19,7 @@ func (o rolloutOutcome) nodeFailure() bool {
 	case barrier.ReasonNack:
 		return o.acked // the refusal names no zone, and another node could build the change
 	case barrier.ReasonFailed:
-		// Without such a finding, on_inconclusive reverted the trial.
-		return o.trial != nil &&
-			slices.ContainsFunc(o.trial.Findings, func(f evidence.HealthFinding) bool { return f.Signal == evidence.NodeFailed })
+		return restsOnNodeFailure(o.trial) // otherwise on_inconclusive reverted it
 	}
 	return false
 }

@@ -22,7 +22,8 @@ type Node struct {
 	Name, ID, Token string
 	Host            *memnet.Host
 
-	fleet *Fleet
+	fleet  *Fleet
+	config edgehost.EdgeConfig
 }
 
 // AddNode registers a node, starts it and appends it to f.Nodes.
@@ -53,8 +54,8 @@ func (f *Fleet) StartNode(token string) *Node {
 	for _, change := range f.options.nodes {
 		change(&cfg)
 	}
-	n.Edge, err = edgehost.StartEdge(f.t.Context(), cfg)
-	f.Must(nil, err)
+	n.config = cfg
+	n.Start()
 	f.t.Cleanup(func() {
 		n.Host.Reconnect(f.controlHost)
 		n.Stop()
@@ -80,6 +81,17 @@ func (f *Fleet) Disconnect(name string) { f.Node(name).Host.Disconnect(f.control
 
 // Reconnect undoes Disconnect, and delivers the data that was held back.
 func (f *Fleet) Reconnect(name string) { f.Node(name).Host.Reconnect(f.controlHost) }
+
+// Start starts a new process on the state directory of a stopped node.
+func (n *Node) Start() {
+	n.fleet.t.Helper()
+	started, err := edgehost.StartEdge(n.fleet.t.Context(), n.config)
+	n.fleet.Must(nil, err)
+	n.Edge = started
+}
+
+// StateDir returns the node's state directory.
+func (n *Node) StateDir() string { return n.config.StateDir }
 
 // Stop shuts the node down.
 func (n *Node) Stop() {
