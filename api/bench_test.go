@@ -66,3 +66,20 @@ func benchPoll(b *testing.B, conns int) {
 	clients.Wait()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "requests/s")
 }
+
+// BenchmarkReadRecord reads one record by ID, and one record set, from a zone of 9,000 records.
+func BenchmarkReadRecord(b *testing.B) {
+	p := newPlane(b)
+	var file strings.Builder
+	for i := range 9000 {
+		fmt.Fprintf(&file, "r%d 300 IN A 192.0.2.1\n", i)
+	}
+	p.expect("editor", "POST "+exampleZone+"/import?create=true "+file.String(), 200)
+	for name, path := range map[string]string{"record": "/records/" + p.addTXT("a", "1").ID, "set": "/record-sets/a/TXT"} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				p.expect("viewer", "GET "+exampleZone+path, 200)
+			}
+		})
+	}
+}

@@ -2,11 +2,13 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
 )
 
@@ -53,6 +55,9 @@ func (c *call) createOnce(in any, create func() (any, error)) error {
 		revision, _ := httpapi.ParseETag(c.w.Header().Get("ETag"))
 		return json.Marshal(storedResponse{revision, string(body)})
 	})
+	if errors.Is(err, idempotency.ErrReused) {
+		return control.ErrKeyReused
+	}
 	if err != nil {
 		return err
 	}

@@ -171,6 +171,13 @@ func TestRecordIDsSurviveDiscard(t *testing.T) {
 	p.expect("editor", "DELETE "+exampleZone+"/records/"+deleted.ID, 204)
 	p.expect("editor", "POST "+exampleZone+"/discard {}", 200)
 	p.expect("viewer", "GET "+exampleZone+"/records", 200, published)
+
+	// Old IDs are forgotten after 1,000 edits.
+	p.expect("editor", "DELETE "+exampleZone+"/records/"+deleted.ID, 204)
+	p.exec("UPDATE " + p.table("zone") + " SET revision = revision + 999")
+	p.expect("editor", "DELETE "+exampleZone+"/records/"+changed.ID, 204)
+	p.expect("editor", "POST "+exampleZone+"/discard {}", 200)
+	p.expect("viewer", "GET "+exampleZone+"/records", 200, changed.ID, "!"+deleted.ID)
 }
 
 func TestETagsAreNotReusedByANewZone(t *testing.T) {

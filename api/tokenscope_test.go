@@ -168,6 +168,7 @@ func TestRecordLimitsOfNewTokens(t *testing.T) {
 	} {
 		p.expect("admin", create(fields), 422, cause)
 	}
+	p.expect("admin", create(edit+`"record_types":[`+strings.Repeat(`"A",`, 100)+`"A"]`), 422, "at most 100")
 	p.issue("operator", `POST /v1/tokens {"name":"acme","scope":`+acmeScope+`}`)
 	for fields, status := range map[string]int{
 		`"actions":["edit"]`:                                             403,
@@ -181,4 +182,13 @@ func TestRecordLimitsOfNewTokens(t *testing.T) {
 	} {
 		p.expect("acme", create(fields), status)
 	}
+}
+
+func TestLimitedTokenLosesPublishWithItsOperator(t *testing.T) {
+	p := newSuitePlane(t)
+	p.expect("operator", `PATCH /v1/users/admin@example.com {"operator":true}`, 200)
+	p.issue("admin", `POST /v1/tokens {"name":"acme","scope":`+acmeScope+`}`)
+	p.expect("acme", "GET /v1/whoami", 200, `"publish"`)
+	p.expect("operator", `PATCH /v1/users/admin@example.com {"operator":false}`, 200)
+	p.expect("acme", "GET /v1/whoami", 200, `"actions":["edit"]`, `"record_types":["TXT"]`)
 }

@@ -12,25 +12,20 @@ import (
 // formerRevisions is the number of edits of a zone for which a record's old ID is remembered.
 const formerRevisions = 1000
 
-// rememberRecords stores the IDs of records that the edit with this revision is about to replace.
-func (q querier) rememberRecords(ctx context.Context, id zone.ID, records []string, revision int64) error {
-	for len(records) > 0 {
-		chunk := records[:min(len(records), chunkRows)]
-		records = records[len(chunk):]
-		_, err := q.exec(ctx, `
-			INSERT INTO edge.former_record (zone_id, name, type, content_key, id, revision)
-			SELECT zone_id, name, type, content_key, id, CAST($2 AS bigint) FROM edge.record
-			WHERE zone_id = $1 AND id IN (`+places(len(chunk), 3)+`)
-			ON CONFLICT (zone_id, name, type, content_key) DO UPDATE SET id = excluded.id, revision = excluded.revision`,
-			append([]any{string(id), revision}, textArgs(chunk)...)...)
-		if err == nil && len(records) == 0 {
-			_, err = q.exec(bulk(ctx), `DELETE FROM edge.former_record WHERE zone_id = $1 AND revision <= $2`, string(id), revision-formerRevisions)
-		}
-		if err != nil {
-			return err
-		}
+// rememberRecords stores the IDs of up to chunkRows records that the edit with this revision removed.
+func (q querier) rememberRecords(ctx context.Context, id zone.ID, removed []control.RecordRow, revision int64) error {
+	const columns = 6
+	args := make([]any, 0, len(removed)*columns)
+	for _, r := range removed {
+		args = append(args, string(id), r.Name.String(), int64(r.Type), contentKey(r.Content), r.ID, revision)
 	}
-	return nil
+	_, err := q.exec(ctx, `
+		INSERT INTO edge.former_record (zone_id, name, type, content_key, id, revision) VALUES `+tuples(len(removed), columns)+`
+		ON CONFLICT (zone_id, name, type, content_key) DO UPDATE SET id = excluded.id, revision = excluded.revision`, args...)
+	if err == nil && revision > formerRevisions {
+		_, err = q.exec(bulk(ctx), `DELETE FROM edge.former_record WHERE zone_id = $1 AND revision <= $2`, string(id), revision-formerRevisions)
+	}
+	return err
 }
 
 // FormerIDs implements edit.Index.

@@ -218,11 +218,7 @@ func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.Recor
 		updated[i] = r.ID
 	}
 	// An update deletes the row and reinserts it with the same ID.
-	removed := slices.Concat(ch.Delete, updated)
-	if err := q.rememberRecords(ctx, id, removed, revision); err != nil {
-		return err
-	}
-	if err := q.deleteRecords(ctx, id, removed, was); err != nil {
+	if err := q.deleteRecords(ctx, id, slices.Concat(ch.Delete, updated), revision, was); err != nil {
 		return err
 	}
 	if err := failpoint.Hit(failpoint.RecordsDeleted); err != nil {
@@ -253,11 +249,7 @@ func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.Recor
 
 // deleteRecords deletes records and appends their old values to was, if it is non-nil. It returns
 // ErrNotFound for an unknown or repeated ID.
-func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, was *[]control.RecordRow) error {
-	returning := `id`
-	if was != nil {
-		returning = recordColumns
-	}
+func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, revision int64, was *[]control.RecordRow) error {
 	for chunk := range slices.Chunk(ids, chunkRows) {
 		args := make([]any, 0, len(chunk)+1)
 		args = append(args, string(id))
@@ -266,18 +258,13 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, wa
 			args = append(args, record)
 			left[record]++
 		}
+		removed := make([]control.RecordRow, 0, len(chunk))
 		err := q.each(ctx, func(rows *sql.Rows) error {
-			if was == nil {
-				var record string
-				err := rows.Scan(&record)
-				left[record]--
-				return err
-			}
 			r, err := scanRecord(rows.Scan)
 			left[r.ID]--
-			*was = append(*was, r)
+			removed = append(removed, r)
 			return err
-		}, `DELETE FROM edge.record WHERE zone_id = $1 AND id IN (`+places(len(chunk), 2)+`) RETURNING `+returning, args...)
+		}, `DELETE FROM edge.record WHERE zone_id = $1 AND id IN (`+places(len(chunk), 2)+`) RETURNING `+recordColumns, args...)
 		if err != nil {
 			return err
 		}
@@ -285,6 +272,12 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, wa
 			if left[record] > 0 {
 				return fmt.Errorf("record %s: %w", record, control.ErrNotFound)
 			}
+		}
+		if was != nil {
+			*was = append(*was, removed...)
+		}
+		if err := q.rememberRecords(ctx, id, removed, revision); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -2,9 +2,10 @@ package store
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
 )
 
@@ -15,12 +16,15 @@ func (s requestKeys) Find(ctx context.Context, id []byte, since time.Time) (idem
 	r := idempotency.Row{ID: id}
 	err := s.db.single().row(ctx, `SELECT user_id, request, response, at FROM edge.request_key WHERE id = $1 AND at > $2`,
 		id, timeArg(since)).Scan(&r.UserID, &r.Request, &r.Response, timeColumn{&r.At})
-	return r, during("look up the idempotency key", missing(err))
+	if errors.Is(err, sql.ErrNoRows) {
+		return r, idempotency.ErrUnknown
+	}
+	return r, during("look up the idempotency key", err)
 }
 
 func (s requestKeys) Finish(ctx context.Context, r idempotency.Row) error {
 	return during("store the response for the idempotency key", s.db.write(ctx, func(q querier) error {
-		_, err := q.exec(ctx, `DELETE FROM edge.request_key WHERE at <= $1`, timeArg(r.At.Add(-control.ReplayAge)))
+		_, err := q.exec(ctx, `DELETE FROM edge.request_key WHERE at <= $1`, timeArg(r.At.Add(-idempotency.MaxAge)))
 		if err != nil {
 			return err
 		}
@@ -48,7 +52,7 @@ func (q querier) claim(ctx context.Context, c *idempotency.Claim) error {
 	n, err := q.exec(ctx, `
 		INSERT INTO edge.request_key AS k (id, user_id, request, at) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (id) DO UPDATE SET request = excluded.request, response = NULL, at = excluded.at WHERE k.at <= $5`,
-		c.ID, c.UserID, c.Request, timeArg(c.At), timeArg(c.At.Add(-control.ReplayAge)))
+		c.ID, c.UserID, c.Request, timeArg(c.At), timeArg(c.At.Add(-idempotency.MaxAge)))
 	if err == nil && n == 0 {
 		return idempotency.ErrInUse
 	}

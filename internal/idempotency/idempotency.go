@@ -16,12 +16,13 @@ import (
 	"time"
 
 	"github.com/zeebo/blake3"
-
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// MaxPerUser limits the results that are retained for one user, for up to model.ReplayAge.
-const MaxPerUser = 1000
+// The newest MaxPerUser keys of each user are retained for up to MaxAge.
+const (
+	MaxPerUser = 1000
+	MaxAge     = 24 * time.Hour
+)
 
 // A retry checks this often, for up to patience, whether the first attempt has stored its response.
 const (
@@ -29,8 +30,14 @@ const (
 	patience     = 2 * time.Second
 )
 
-// ErrInUse means that a request with this key has taken effect, but its response is not stored.
-var ErrInUse = errors.New("the idempotency key belongs to a request that has not finished")
+var (
+	// ErrInUse means that a request with this key has taken effect, but its response is not stored.
+	ErrInUse = errors.New("the idempotency key belongs to a request that has not finished")
+	// ErrReused means that the key belongs to a different request.
+	ErrReused = errors.New("the idempotency key belongs to another request")
+	// ErrUnknown means that no request with this key has taken effect.
+	ErrUnknown = errors.New("unknown idempotency key")
+)
 
 // Row is a claimed key.
 type Row struct {
@@ -44,7 +51,7 @@ type Row struct {
 // Store holds claimed keys. Its database must also insert the row of PendingClaim in each write
 // transaction, and fail the transaction with ErrInUse if the ID is taken.
 type Store interface {
-	// Find returns a row that is newer than since, or model.ErrNotFound.
+	// Find returns a row that is newer than since, or ErrUnknown.
 	Find(ctx context.Context, id []byte, since time.Time) (Row, error)
 	// Finish stores the row with its response, and deletes rows beyond the limits.
 	Finish(ctx context.Context, r Row) error
@@ -95,7 +102,7 @@ type Result struct {
 }
 
 // Do returns the stored response to r, or calls create and stores its response. create must make
-// its change in one transaction. Do returns model.ErrKeyReused if the key was used for another
+// its change in one transaction. Do returns ErrReused if the key was used for another
 // request, and ErrInUse if an earlier attempt took effect without storing a response.
 func Do(ctx context.Context, store Store, r Request, create func(context.Context) ([]byte, error)) (Result, error) {
 	block, err := aes.NewCipher(r.derive("response", nil))
@@ -107,7 +114,7 @@ func Do(ctx context.Context, store Store, r Request, create func(context.Context
 		return Result{}, err
 	}
 	claim := &Claim{Row: Row{ID: r.derive("id", nil), UserID: r.UserID, Request: r.derive("request", r.Content), At: r.At}}
-	if first, err := replay(ctx, store, claim.Row, box); !errors.Is(err, model.ErrNotFound) {
+	if first, err := replay(ctx, store, claim.Row, box); !errors.Is(err, ErrUnknown) {
 		return first, err
 	}
 	// Finish even if the client disconnects, because that is when it will retry.
@@ -120,22 +127,22 @@ func Do(ctx context.Context, store Store, r Request, create func(context.Context
 	if !claim.committed.Load() {
 		// The cause may be a concurrent attempt of the same request.
 		first, other := replay(ctx, store, claim.Row, box)
-		if other == nil || errors.Is(other, ErrInUse) || errors.Is(other, model.ErrKeyReused) {
+		if other == nil || errors.Is(other, ErrInUse) || errors.Is(other, ErrReused) {
 			return first, other
 		}
 	}
 	return Result{}, err
 }
 
-// replay returns the response of an earlier attempt, or model.ErrNotFound if none took effect.
+// replay returns the response of an earlier attempt, or ErrUnknown if none took effect.
 func replay(ctx context.Context, store Store, want Row, box cipher.AEAD) (Result, error) {
 	for waited := time.Duration(0); ; waited += pollInterval {
-		first, err := store.Find(ctx, want.ID, want.At.Add(-model.ReplayAge))
+		first, err := store.Find(ctx, want.ID, want.At.Add(-MaxAge))
 		switch {
 		case err != nil:
 			return Result{}, err
 		case !bytes.Equal(first.Request, want.Request):
-			return Result{}, model.ErrKeyReused
+			return Result{}, ErrReused
 		case first.Response != nil:
 			response, err := box.Open(nil, nil, first.Response, nil)
 			if err != nil {

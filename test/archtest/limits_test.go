@@ -211,6 +211,8 @@ var inOrder = []struct {
 	{"Rows per page", limit{"internal/controlplane/model MaxPage", "n", "api TestMalformedRequests"}},
 	{"Apply message length", limit{"internal/controlplane/model MaxMessage", "b", "control TestApplyRefusesMalformedRequests"}},
 	{"Idempotency key length", limit{"internal/controlplane/model MaxIdempotencyKey", "b", "api TestIdempotencyKey"}},
+	{"Idempotency keys of creations, per user", limit{"internal/idempotency MaxPerUser", "n", "store TestRequestKeysAreLimitedPerUser"}},
+	{"Edits of a zone after which a discard restores record IDs", limit{"store formerRevisions", "n", "api TestRecordIDsSurviveDiscard"}},
 	{"Open long polls", limit{"internal/controlplane DefaultMaxLongPolls", "n", "control TestLongPollEnds"}},
 	{"Rule test request size", limit{"api maxRuleTestBody", "b", "api TestRuleTest"}},
 	{"Concurrent rule tests", limit{"api maxLargeBodies", "n", "api TestRuleTestLimits TestLargeBodiesAreBounded"}},
@@ -224,6 +226,7 @@ var inOrder = []struct {
 	{"Members per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},
 	{"Consents per parent zone", limit{"internal/consent MaxPerZone", "n", "api TestConsentsAreLimited"}},
 	{"Zones per scoped token", limit{"internal/controlplane/access maxTokenZones", "n", "api TestAccountAndReviewLimits"}},
+	{"Record names, and record types, per token", limit{"internal/controlplane/model maxRecordLimits", "n", "api TestRecordLimitsOfNewTokens"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/publish maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
 	{"Each side of a change in an audit entry", limit{"internal/controlplane/edit maxAuditBytes", "b", "api TestAuditChangesAndFilters TestAccountAndReviewLimits"}},
 	// Managed certificates.
