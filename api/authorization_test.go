@@ -40,6 +40,14 @@ func routeTable() map[string]routeRow {
 		"PUT /v1/consents/{child}":           {who: "editor", body: `{"workspace":""}`},
 		"POST /v1/consents/{child}/withdraw": {who: "editor"},
 
+		"POST /v1/zones/{zone}/changes":    {who: "editor", body: `{"operations":[]}`},
+		"GET /v1/changes":                  {who: "viewer"},
+		"GET /v1/changes/{change}":         {who: "viewer"},
+		"POST /v1/changes/{change}/cancel": {who: "viewer"},
+		"POST /v1/changes/{change}/revert": {who: "editor", body: `{}`},
+		"GET /v1/freeze":                   {who: "viewer"},
+		"PUT /v1/freeze":                   {who: "operator", body: `{"frozen":false}`},
+
 		"POST /v1/sync":      {who: "editor", body: `{"files":[]}`},
 		"POST /v1/sync/diff": {who: "viewer", body: `{"files":[]}`},
 

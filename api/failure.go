@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -13,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/archive"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/dberr"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
@@ -87,6 +90,8 @@ func (c *call) failure(err error) *Error {
 		refusal    *seal.Refusal
 		damage     *archive.DamageError
 		rate       *control.PurgeRateError
+		limit      *change.LimitError
+		reason     *change.Reason
 		large      *errTooLarge
 		media      *errMediaType
 		broken     *errBody
@@ -111,6 +116,13 @@ func (c *call) failure(err error) *Error {
 		for _, l := range lines {
 			e.Errors = append(e.Errors, Problem{Code: "malformed", Message: l.Message, Line: l.Line, Column: l.Column})
 		}
+	case errors.As(err, &reason):
+		set(reasonStatus(reason), reason.Code, upper(reason.Message))
+		if e.Errors = problemsOf(reason.Problems); reason.Code == change.CodeProblems {
+			e.Detail = ""
+		}
+	case errors.As(err, &limit):
+		set(http.StatusTooManyRequests, limit.Code, upper(limit.Message))
 	case errors.As(err, &disruptive):
 		set(http.StatusConflict, "disruptive", "The plan can interrupt traffic. Set accept_disruption to proceed.")
 		e.Plan = planOf(disruptive.Plan, nil)
@@ -207,6 +219,9 @@ func (c *call) fail(err error) {
 		hd["Retry-After"] = []string{"1"}
 	case http.StatusTooManyRequests:
 		hd["Retry-After"] = []string{"10"}
+		if limit, ok := errors.AsType[*change.LimitError](err); ok {
+			hd["Retry-After"] = []string{strconv.Itoa(int(limit.RetryAfter/time.Second) + 1)}
+		}
 	}
 	body, merr := json.Marshal(e, json.Deterministic(true))
 	if merr != nil {

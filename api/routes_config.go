@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -131,11 +132,11 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	// Finish the apply even if the client disconnects. A retry with the same idempotency key
 	// returns the outcome.
 	ctx := context.WithoutCancel(c.r.Context())
-	res, err := h.plane.Publish().Applier.Apply(ctx, c.principal, control.ApplyRequest{
+	res, queued, err := h.plane.Publish().Applier.Submit(ctx, c.principal, publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, ApplyRequest: control.ApplyRequest{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly, Scope: scopeOf(in.Scope),
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
-	})
+	}})
 	if err != nil {
 		if !in.DryRun {
 			h.metrics.apply(c.failure(err).Code)
@@ -151,10 +152,14 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	default:
 		h.metrics.apply(res.Reason)
 	}
-	return &ApplyResult{
+	out := &ApplyResult{
 		Applied: res.Applied, Reason: res.Reason, Version: res.Version, Generation: res.Generation,
 		ContentHash: res.ContentHash, Zones: res.Zones, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout),
-	}, nil
+	}
+	if queued != nil {
+		c.accepted, out.Change = c.accepted || res.Reason == publish.ReasonQueued, changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
+	}
+	return out, nil
 }
 
 // proposed converts r for the response and, if r is not nil, selects status 202.

@@ -16,8 +16,11 @@ func scopeRow(route string, row routeRow) string {
 	switch {
 	case row.who == "public", route == "GET /v1/whoami", route == "POST /v1/tokens", path == "/v1/console/links":
 		return "read edit purge plan publish"
-	case path == "/v1/config", path == "/v1/zone-states", path == "/v1/zones/{zone}/status":
+	case path == "/v1/config", path == "/v1/zone-states", path == "/v1/zones/{zone}/status",
+		strings.HasPrefix(route, "GET /v1/changes"), route == "GET /v1/freeze":
 		return "read edit plan publish"
+	case strings.HasPrefix(route, "POST /v1/changes"):
+		return "publish"
 	case path == "/v1/config/plan":
 		return "plan publish"
 	case path == "/v1/config/apply", path == "/v1/rollouts/{id}":
@@ -142,7 +145,7 @@ func TestRecordLimits(t *testing.T) {
 		target := strings.NewReplacer("{zone}", "example.com", "{phase}", "custom", "{version}", "1", "{", "", "}", "").Replace(pattern)
 		a := p.request("acme", method, target+row.query, row.body)
 		admitted := a.status != 403 && !strings.Contains(a.body, httpapi.NothingHere)
-		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record")
+		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record") || strings.Contains(pattern, "/changes")
 		if admitted != want {
 			t.Errorf("%s: %d %s, want admitted=%t", route, a.status, a.body, want)
 		}

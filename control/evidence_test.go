@@ -143,13 +143,10 @@ func TestEvidenceBake(t *testing.T) {
 		id = confirmed()
 		open := f.propose(0)
 		f.reportErrors(second, f.members[0], id, 50, 50)
-		testwait.Until(f.t, "the rollback waits for the open rollout", func() bool {
-			r := f.evidenceOf(id).Bake.Rollbacks
-			return len(r) == 1 && r[0].Error != ""
-		})
-		_, err := f.svc.AbortRollout(f.t.Context(), f.operator, string(open.ID), "")
-		f.ok(err)
 		state(id, evidence.BakeRolledBack)
+		if ro := got(f.svc.Rollout(f.t.Context(), f.operator, string(open.ID)))(f.t); ro.State != barrier.Aborted {
+			f.t.Errorf("the rollout that was open during the rollback is %s", ro.State)
+		}
 		if live, r := f.liveRow(f.t), f.evidenceOf(id).Bake.Rollbacks; live.ContentHash != good.ContentHash || len(r) != 1 || r[0].Version != live.Version {
 			f.t.Errorf("version %d is live after %+v", live.Version, r)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/archive"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -70,11 +71,15 @@ func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 // ErrNotFound if the version to activate does not, and ErrConflict if the activation is not in the
 // platform's epoch.
 func (db *DB) Publish(ctx context.Context, p control.Publication) error {
+	return batch{db: db}.Publish(ctx, p)
+}
+
+func (b batch) Publish(ctx context.Context, p control.Publication) error {
 	if err := checkPublication(p); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
 	act := p.Activation
-	err := db.write(ctx, func(q querier) error {
+	err := b.db.write(ctx, func(q querier) error {
 		if err := failpoint.Hit(failpoint.PublishBegin); err != nil {
 			return err
 		}
@@ -82,7 +87,13 @@ func (db *DB) Publish(ctx context.Context, p control.Publication) error {
 		if err := q.advance(ctx, p); err != nil {
 			return err
 		}
-		return q.publish(ctx, p)
+		if err := q.publish(ctx, p); err != nil {
+			return err
+		}
+		if err := b.move(ctx, q, change.Progress{State: change.Published, UpdatedAt: p.At, Version: act.Version, Epoch: act.Epoch, Generation: act.Generation}); err != nil {
+			return err
+		}
+		return q.takeEffect(ctx, b.changes, act.Version)
 	})
 	if err == nil {
 		err = failpoint.Hit(failpoint.PublishCommitted)
@@ -144,6 +155,9 @@ func (q querier) publish(ctx context.Context, p control.Publication) error {
 		return err
 	}
 	if _, err := q.exec(bulk(ctx), `DELETE FROM edge.zone_attempt WHERE cleared_by = $1`, int64(act.Version)); err != nil {
+		return err
+	}
+	if err := q.undoChangesAfter(ctx, act.Version); err != nil {
 		return err
 	}
 	if err := q.deleteCopy(ctx, archive.PositionOf(act)); err != nil {

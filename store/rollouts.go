@@ -9,16 +9,21 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
 )
 
 // ProposeRollout implements control.RolloutStore.
 func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier.Rollout, error) {
+	return batch{db: db}.ProposeRollout(ctx, n)
+}
+
+func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier.Rollout, error) {
 	var ro barrier.Rollout
 	if err := checkCandidate(n); err != nil {
 		return ro, fmt.Errorf("propose: %w", err)
 	}
-	err := db.write(ctx, func(q querier) error {
+	err := b.db.write(ctx, func(q querier) error {
 		err := q.withCohort(ctx, func(c CohortTx) error {
 			if err := q.proposable(ctx, n); err != nil {
 				return err
@@ -46,7 +51,12 @@ func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier
 		if err != nil {
 			return err
 		}
-		return q.keepCandidate(ctx, n, ro)
+		if err := q.keepCandidate(ctx, n, ro); err != nil {
+			return err
+		}
+		return b.move(ctx, q, change.Progress{
+			State: change.OnTrial, UpdatedAt: n.Row.CreatedAt, Version: ro.Version, Epoch: n.Row.Epoch, Generation: ro.Generation, Rollout: ro.ID,
+		})
 	})
 	if err == nil {
 		err = failpoint.Hit(failpoint.RolloutCommitted)
@@ -242,6 +252,11 @@ func (q querier) decide(ctx context.Context, before, after barrier.Head,
 	if d.Publish != nil {
 		if err := q.publish(ctx, *d.Publish); err != nil {
 			return err
+		}
+		if act := d.Publish.Activation; after.Rollout.State != barrier.Reverted {
+			if err := q.confirmChanges(ctx, d.Rollout, act.Version, d.Publish.At); err != nil {
+				return err
+			}
 		}
 		if err := failpoint.Hit(failpoint.DecidePublished); err != nil {
 			return err

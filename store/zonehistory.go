@@ -201,9 +201,10 @@ func whereZones(ids []zone.ID) where {
 // zoneVersions lists versions, newest first. Replacing one of the zones by another is a change.
 func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []control.ZoneVersion, err error) {
 	query := `
-		SELECT s.version, s.parent_version, s.created_at, s.created_by, s.message, s.pruned_at IS NOT NULL,
+		SELECT s.version, s.parent_version, s.created_at, coalesce(z.author, s.created_by), coalesce(z.message, s.message), s.pruned_at IS NOT NULL,
 			EXISTS (SELECT 1 FROM edge.activation WHERE version = s.version), z.action, z.restored_from
-		FROM (SELECT version, CASE count(*) WHEN 1 THEN min(action) ELSE 'change' END AS action, max(restored_from) AS restored_from
+		FROM (SELECT version, CASE count(*) WHEN 1 THEN min(action) ELSE 'change' END AS action, max(restored_from) AS restored_from,
+				max(author) AS author, max(message) AS message
 			FROM edge.zone_version` + w.String() + ` GROUP BY version ORDER BY version DESC LIMIT ` + w.arg(limit) + `) z
 		JOIN edge.snapshot s ON s.version = z.version ORDER BY s.version DESC`
 	err = db.single().each(ctx, func(r *sql.Rows) error {

@@ -13,7 +13,7 @@ import (
 
 // TokenScope limits a token to some actions on the zones of its workspace.
 type TokenScope struct {
-	Actions []string `json:"actions"`         // read, edit, purge, plan, publish
+	Actions []string `json:"actions"`         // read, edit, purge, plan, publish, republish
 	Zones   []string `json:"zones,omitempty"` // empty for the whole workspace
 	// RecordNames and RecordTypes limit the token to changing matching records. A name is a full
 	// name, in which one label can be * to match one or more labels.

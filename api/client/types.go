@@ -126,6 +126,11 @@ type ApplyRequest struct {
 	LiveOnly bool `json:"live_only,omitzero"`
 	// Scope limits the apply to some zones. All others stay as they are published.
 	Scope *Scope `json:"scope,omitzero"`
+	// Queue makes the apply wait for its turn, instead of failing with rollout_open or
+	// publishing_frozen. If the result has a Change, follow that to learn the outcome.
+	Queue bool `json:"queue,omitzero" doc:"Wait in the queue instead of failing with rollout_open or publishing_frozen. The apply can then share a rollout with other changes, and is retried if it is not to blame for a failure."`
+	// AcceptRolledBack lets a token with the republish action repeat an edit that was rolled back.
+	AcceptRolledBack bool `json:"accept_rolled_back,omitzero" doc:"Lets a scoped token with the action republish repeat an edit that was rolled back. Operators need only accept_disruption."`
 }
 
 // ApplyResult is the outcome of an apply. If Applied is false, Reason is one of:
@@ -133,6 +138,7 @@ type ApplyRequest struct {
 //   - no_changes: Version is the live version.
 //   - rollout: a rollout has started, and Version and Generation refer to it.
 //   - dry_run: nothing was published.
+//   - queued: the request set Queue, and Change is waiting or on trial.
 //
 // The output of gdn apply --wait sets Applied once the rollout has gone live.
 type ApplyResult struct {
@@ -145,6 +151,8 @@ type ApplyResult struct {
 	Plan        *Plan  `json:"plan,omitempty"`
 	// Rollout is the current state of the coordinated rollout, if the request started one.
 	Rollout *Rollout `json:"rollout,omitempty"`
+	// Change is set if the apply went through the queue.
+	Change *Change `json:"change,omitzero" doc:"The apply's change, if it went through the queue."`
 }
 
 // RollbackRequest makes an older snapshot live again.

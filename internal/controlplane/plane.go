@@ -4,9 +4,10 @@
 //	model    rows, errors and principals
 //	access   tokens, users, workspaces, sessions and the audit log
 //	live     the live version, the trial and the signing keys
+//	change   the content, order and blame of queued changes
 //	edit     zones, records, objects, imports and syncs
 //	fleet    polls, acknowledgements, purges, certificates and traffic
-//	publish  plans, applies, rollbacks, rollouts and evidence
+//	publish  plans, the queue, applies, rollbacks, rollouts and evidence
 //
 // None of them contains SQL or HTTP code, and all their services are safe for concurrent use.
 // Methods that take a principal check its permissions. They return ErrNoRoute or ErrNotFound if the
@@ -63,7 +64,9 @@ type Tables struct {
 	Archive archive.Store
 	// ZoneOwners is for zoneowners.Run, which the host starts.
 	ZoneOwners zoneowners.Store
-	Index      Index
+	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
+	Queue publish.QueueStore
+	Index Index
 	// RequestKeys may be nil. Requests that create something then ignore their idempotency key.
 	RequestKeys idempotency.Store
 }
@@ -160,7 +163,7 @@ func New(cfg Config) (*Plane, error) {
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
 	p.publish = publish.New(publish.Config{
-		Store: cfg.Stores.Publish, Cohort: cfg.Cohort, Consents: p.consents, Archive: p.archive,
+		Store: cfg.Stores.Publish, Cohort: cfg.Cohort, Consents: p.consents, Archive: p.archive, Queue: cfg.Tables.Queue,
 		Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds), Refresh: p.refresh,
 	}, p.access, p.live, p.edit.Zones, p.fleet)

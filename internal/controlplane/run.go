@@ -30,6 +30,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	var observing sync.WaitGroup
 	defer observing.Wait()
 	observing.Go(func() { p.publish.Bakes.Run(ctx) })
+	observing.Go(func() { p.publish.Queue.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
 	watchCtx, cancel := context.WithCancel(ctx)
 	all := p.store.Changes(watchCtx)
@@ -56,6 +57,7 @@ func (p *Plane) Run(ctx context.Context) error {
 		err := p.follow(ctx)
 		if err == nil {
 			p.refreshed.Store(new(time.Now()))
+			p.publish.Queue.Wake()
 		}
 		if !hinted {
 			err = errors.Join(err, p.fleet.Reports.Flush(ctx))

@@ -33,7 +33,7 @@ func normalizeScope(s *model.TokenScope) (*model.TokenScope, error) {
 	s, limits := model.SplitScope(s)
 	unknown := func(a model.TokenAction) bool { return !slices.Contains(model.TokenActions(), a) }
 	if len(s.Actions) == 0 || slices.ContainsFunc(s.Actions, unknown) {
-		return nil, model.Malformed("", "scope", "scope_invalid", "actions must be one or more of read, edit, purge, plan and publish")
+		return nil, model.Malformed("", "scope", "scope_invalid", "actions must be one or more of read, edit, purge, plan, publish and republish")
 	}
 	if len(s.Zones) > maxTokenZones {
 		return nil, model.Malformed("", "scope", "scope_invalid", "a token can name at most %d zones", maxTokenZones)
@@ -53,7 +53,7 @@ func normalizeScope(s *model.TokenScope) (*model.TokenScope, error) {
 
 // needsGrant reports whether only an operator can grant an action.
 func needsGrant(a model.TokenAction) bool {
-	return a == model.TokenPlan || a == model.TokenPublish || a == model.TokenPublishRecords
+	return a == model.TokenPlan || a == model.TokenPublish || a == model.TokenRepublish || a == model.TokenPublishRecords
 }
 
 // limitedBy applies the restrictions of t to its user's principal.

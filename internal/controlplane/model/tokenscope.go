@@ -17,11 +17,13 @@ const (
 	TokenPurge   TokenAction = "purge"
 	TokenPlan    TokenAction = "plan"
 	TokenPublish TokenAction = "publish"
+	// TokenRepublish includes TokenPublish, and can also repeat an edit that was rolled back.
+	TokenRepublish TokenAction = "republish"
 )
 
 // TokenActions returns every action that a request for a token can name.
 func TokenActions() []TokenAction {
-	return []TokenAction{TokenRead, TokenEdit, TokenPurge, TokenPlan, TokenPublish}
+	return []TokenAction{TokenRead, TokenEdit, TokenPurge, TokenPlan, TokenPublish, TokenRepublish}
 }
 
 // TokenScope limits a token to some actions on the zones of its workspace. A nil *TokenScope is
@@ -42,6 +44,8 @@ func ScopeAllows(s *TokenScope, a TokenAction) bool {
 		return ScopeAllows(s, TokenEdit)
 	case TokenPlan, TokenPublishRecords:
 		return ScopeAllows(s, TokenPublish)
+	case TokenPublish:
+		return ScopeAllows(s, TokenRepublish)
 	case TokenEditRecords:
 		_, limited := recordGrant(s)
 		return limited || ScopeAllows(s, TokenEdit)

@@ -67,7 +67,7 @@ func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverReques
 	c.zones.Edits, c.detail["adopted_version"] = edits.changes, t.row.Version
 	pub, err := s.publisher.activate(p, h, c, saved.live)
 	if err == nil {
-		err = model.ClashToProblem(s.publisher.commit(ctx, pub))
+		err = model.ClashToProblem(s.publisher.commit(ctx, c, pub))
 	}
 	if err != nil {
 		return res, err

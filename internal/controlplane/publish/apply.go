@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/archive"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // ApplyRequest is a request to publish the saved configuration.
@@ -23,7 +24,8 @@ type ApplyRequest struct {
 	// Reseal publishes with the current signing key even if the content is unchanged.
 	Reseal bool
 	// ExpectedContentHash, if set, is the content hash of the reviewed plan. Apply refuses to
-	// publish any other content. With the plan's PlanHash, the live content must be unchanged too.
+	// publish any other content. With the plan's PlanHash, only the zones of the plan must be
+	// unchanged, both live and saved.
 	ExpectedContentHash string
 	// HoldBroken publishes the valid zones and leaves invalid zones at their live configuration.
 	HoldBroken bool
@@ -70,9 +72,22 @@ type ApplyResult struct {
 // actionApply is the audit log action for an apply.
 const actionApply = "config.apply"
 
+// Submission is an ApplyRequest with the options of the queue.
+type Submission struct {
+	ApplyRequest
+	// Queue makes the request wait in the queue if a rollout is open or publishing is frozen.
+	Queue bool
+	// AcceptRolledBack lets a token with the republish action repeat an edit that was rolled back.
+	AcceptRolledBack bool
+
+	recorded map[zone.ID]*zone.Zone // set by changeOf; see sourcesOf
+}
+
+// ReasonQueued is the ApplyResult.Reason of a Submission whose change has no outcome yet.
+const ReasonQueued = "queued"
+
 // Applier publishes the saved configuration.
 type Applier struct {
-	log       *slog.Logger
 	count     *model.Counters
 	audit     *access.AuditLog
 	settings  *Settings
@@ -80,6 +95,7 @@ type Applier struct {
 	previews  *Previews
 	publisher *Publisher
 	rollouts  *Rollouts
+	queue     *Queue
 
 	sources recordedSources
 }
@@ -94,74 +110,90 @@ type Applier struct {
 // An error means that nothing was published, unless the store's commit response was lost and the
 // follow-up query also failed. In that case, check History.
 func (s *Applier) Apply(ctx context.Context, p model.Principal, r ApplyRequest) (ApplyResult, error) {
+	res, _, err := s.Submit(ctx, p, Submission{ApplyRequest: r})
+	return res, err
+}
+
+// Submit is like Apply. It also returns the request's change, if it went through the queue.
+func (s *Applier) Submit(ctx context.Context, p model.Principal, r Submission) (ApplyResult, *change.Change, error) {
 	if p.Scope != nil {
 		return s.applyWithToken(ctx, p, r)
 	}
 	if err := model.RequireOperator(p); err != nil {
-		return ApplyResult{}, err
+		return ApplyResult{}, nil, err
 	}
 	return s.applyAs(ctx, p, r)
 }
 
-// applyAs is Apply without authorisation. The zero Principal is the system.
-func (s *Applier) applyAs(ctx context.Context, p model.Principal, r ApplyRequest) (ApplyResult, error) {
+// applyAs is Submit without authorisation.
+func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
 	if err := cmp.Or(r.Rollout.mayOverride(p), r.check()); err != nil {
-		return ApplyResult{}, err
+		return res, nil, err
 	}
-	done, err := s.builder.buildSlot(ctx)
-	if err != nil {
-		return ApplyResult{}, err
-	}
-	defer done()
+	r.Queue = r.Queue && s.queue.store != nil
 	if r.DryRun {
-		return s.apply(ctx, p, r, keeper[ApplyResult]{})
+		return s.apply(ctx, p, &r, keeper[ApplyResult]{})
 	}
-	res, err := once(ctx, s.publisher, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (ApplyResult, error) {
-		return s.apply(ctx, p, r, keep)
+	res, err = once(ctx, s.publisher, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
+		var out queueResult
+		res, out, err = throughQueue(ctx, s.queue, keep, func() (ApplyResult, *change.Change, error) { return s.apply(ctx, p, &r, keep) })
+		if c = out.change; c != nil {
+			if res.complete(out); res.Applied {
+				s.sources.add(r.recorded, res.Version)
+			}
+		}
+		return res, err
 	})
 	if err == nil {
 		res.Rollout, err = s.rollouts.proposed(ctx, res.RolloutID, res.Rollout)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		s.count.Failures.Add(1)
 		s.audit.RecordRefusal(ctx, p, actionApply, "", err)
-	case res.Replayed:
-	case res.Applied:
-		s.count.Applies.Add(1)
-		s.log.Info("configuration applied", "version", res.Version, "generation", res.Generation, "content_hash", res.ContentHash,
-			"zones", res.Zones, "changes", res.Plan.Changes, "held", len(res.Plan.Held), "by", model.Actor(p))
 	}
-	return res, err
+	return res, c, err
 }
 
-// apply carries out a valid request: it builds, decides, signs and publishes.
-func (s *Applier) apply(ctx context.Context, p model.Principal, r ApplyRequest, keep keeper[ApplyResult]) (ApplyResult, error) {
-	method, pre, err := s.build(ctx, &r)
+// apply carries out a valid request: it builds, decides, signs and publishes. If the request goes
+// through the queue, it returns a change to submit instead of signing.
+func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (res ApplyResult, _ *change.Change, err error) {
+	done, err := s.queue.begin(ctx, r.Scope == nil && !r.DryRun, false)
 	if err != nil {
-		return ApplyResult{}, err
+		return res, nil, err
 	}
-	res := ApplyResult{ContentHash: pre.snap.ContentHash(), Zones: pre.snap.Len(), Plan: pre.plan}
+	defer done()
+	method, pre, blocked, err := s.build(ctx, r)
+	if err != nil {
+		return res, nil, err
+	}
+	res = ApplyResult{ContentHash: pre.snap.ContentHash(), Zones: pre.snap.Len(), Plan: pre.plan}
 	if pre.changesNothing() && !r.Reseal {
 		res.Reason, res.Version, res.Generation = ReasonNoChanges, pre.live.Version, pre.platform.Generation
-		return res, keep.saveUnchanged(ctx, res)
+		return res, nil, keep.saveUnchanged(ctx, res)
 	}
 
-	if err := s.decide(ctx, method, &pre, &r); err != nil {
-		return ApplyResult{}, err
+	if err := s.decide(ctx, method, &pre, r); err != nil {
+		return ApplyResult{}, nil, err
 	}
 	if r.DryRun {
 		res.Reason = ReasonDryRun
-		return res, nil
+		return res, nil, nil
+	}
+	if s.queue.store != nil && (r.Scope != nil || blocked) {
+		c, err := s.changeOf(p, &pre, r)
+		return res, c, err
 	}
 
-	c, err := s.publisher.sign(ctx, p, pre, r)
+	c, err := s.publisher.sign(ctx, p, pre, r.ApplyRequest)
 	if err != nil {
-		return ApplyResult{}, err
+		return ApplyResult{}, nil, err
 	}
-	sources, err := s.recordApply(&c, pre, method.coordinated())
+	var recorded map[zone.ID]*zone.Zone
+	if c.zones.Sources, recorded, err = s.sourcesOf(&pre); err == nil {
+		err = recordAttempts(&c, &pre, method.coordinated())
+	}
 	if err != nil {
-		return ApplyResult{}, err
+		return ApplyResult{}, nil, err
 	}
 
 	res.Version, res.Applied = c.sealed.Version, !method.coordinated()
@@ -173,13 +205,24 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r ApplyRequest, 
 		return keep.with(res)
 	})
 	if err != nil {
-		return ApplyResult{}, staleIfConflict(err, func() (*snapshot.Plan, error) {
-			again, err := s.builder.preview(ctx, &r)
+		return ApplyResult{}, nil, staleIfConflict(err, func() (*snapshot.Plan, error) {
+			again, err := s.builder.preview(ctx, &r.ApplyRequest)
 			return again.plan, err
 		})
 	}
-	s.sources.add(sources)
-	return res, nil
+	s.sources.add(recorded, res.Version)
+	return res, nil, nil
+}
+
+// recordAttempts notes which edits a candidate tries, so that they are recognised if it is undone.
+func recordAttempts(c *candidate, pre *preview, coordinated bool) (err error) {
+	for _, u := range pre.undone {
+		c.zones.Retried = append(c.zones.Retried, u.attempts...)
+	}
+	if coordinated {
+		c.zones.Proposed, err = attemptsOf(pre.old, c.snap)
+	}
+	return err
 }
 
 func (r ApplyRequest) check() error {
@@ -187,36 +230,47 @@ func (r ApplyRequest) check() error {
 }
 
 // identity returns the fields that must match when an idempotency key is reused.
-func (r ApplyRequest) identity() any {
+func (r Submission) identity() any {
 	how := r.Rollout.identity()
 	r.IdempotencyKey, r.Rollout = "", nil
 	return struct {
-		ApplyRequest
+		Submission
 		How *rolloutIdentity
 	}{r, how}
 }
 
 // build resolves the rollout settings and builds the preview for an apply. It combines the problems
-// from both steps in one *ProblemsError. The caller must hold a build slot.
-func (s *Applier) build(ctx context.Context, r *ApplyRequest) (*publishing, preview, error) {
+// from both steps in one *ProblemsError. blocked means that the request must wait in the queue. The
+// caller must hold a build slot.
+func (s *Applier) build(ctx context.Context, r *Submission) (_ *publishing, _ preview, blocked bool, err error) {
 	method, err := s.settings.resolve(ctx, r.Rollout)
+	if err == nil {
+		err = s.queue.checkFreeze(ctx, method)
+	}
+	var obstacle error
+	if _, frozen := errors.AsType[*change.Reason](err); r.Queue && (frozen || errors.Is(err, model.ErrRolloutOpen)) {
+		obstacle, err = err, nil
+	}
 	badSettings, _ := errors.AsType[*model.ProblemsError](err)
 	if err != nil && badSettings == nil {
-		return nil, preview{}, err
+		return nil, preview{}, false, err
 	}
-	pre, err := s.builder.preview(ctx, r)
+	pre, err := s.builder.preview(ctx, &r.ApplyRequest)
 	if badZones, ok := errors.AsType[*model.ProblemsError](err); ok && badSettings != nil {
 		err = &model.ProblemsError{Problems: slices.Concat(badSettings.Problems, badZones.Problems)}
 	} else if err == nil && badSettings != nil {
 		err = badSettings
 	}
+	if err == nil && pre.repairs {
+		err = obstacle // the queue builds on the live version, so it cannot repair it
+	}
 	if err != nil {
-		return nil, preview{}, err
+		return nil, preview{}, false, err
 	}
 	if pre.live == nil {
 		method.unmet = nil // the first version can only be published directly
 	}
-	return method, pre, nil
+	return method, pre, obstacle != nil, nil
 }
 
 // changesNothing reports whether the live version already is what the preview would publish.
@@ -227,8 +281,7 @@ func (pre *preview) changesNothing() bool {
 
 // decide returns an error if the preview must not be published. It runs before a version number is
 // allocated, so a refusal uses none.
-func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, r *ApplyRequest) error {
-	expected := r.ExpectedContentHash
+func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, r *Submission) error {
 	switch {
 	case pre.forTenant && (pre.outdated() || pre.plan.SigningKey != nil):
 		return model.Malformed("", "", "operator_required", "the platform is recovering or changing its signing key; retry after an operator has published")
@@ -236,11 +289,12 @@ func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, 
 		return s.publisher.maySign(pre.platform)
 	case pre.unverified != nil && pre.repairs && method.coordinated():
 		return model.Malformed("", "", archive.CodeDamaged, "nodes cannot take part in a rollout while the live version is damaged; repeat the apply with --direct")
-	case expected != "" && expected != pre.snap.ContentHash() && expected != pre.plan.PlanHash,
-		r.Scope != nil && r.Scope.ids != nil && slices.ContainsFunc(pre.plan.Zones, pre.needsReview):
+	case !pre.matches(r.ExpectedContentHash):
 		return &model.PlanChangedError{Plan: pre.plan}
 	case pre.plan.Disruptive && !r.AcceptDisruption && !r.DryRun:
 		return &model.DisruptiveError{Plan: pre.plan}
+	case pre.forTenant && !r.AcceptRolledBack && !r.DryRun && slices.ContainsFunc(pre.plan.Zones, wasRolledBack):
+		return errRolledBack()
 	}
 	if err := cmp.Or(method.checkMethod(), s.publisher.maySign(pre.platform)); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -44,11 +44,10 @@ type AutoPublisher struct {
 	log        *slog.Logger
 	audit      *access.AuditLog
 	workspaces *access.Workspaces
-	keys       *live.Keys
 	settings   *Settings
 	builder    *Builder
 	previews   *Previews
-	applier    *Applier
+	queue      *Queue
 
 	pending map[zone.ID]pendingZone
 	// Step is idle until recheckAt, unless the newest audit entry is no longer lastAudit.
@@ -103,8 +102,8 @@ func (a *AutoPublisher) Run(ctx context.Context) {
 	}
 }
 
-// Step publishes, as one version, the safe changes of the zones that have not been edited since the
-// previous Step.
+// Step queues the safe edits of the zones that have not been edited since the previous Step, as one
+// change for each workspace. It publishes them too, unless they have to wait.
 func (a *AutoPublisher) Step(ctx context.Context) error {
 	enabled, err := a.enabledZones(ctx)
 	if err != nil || enabled == nil {
@@ -114,20 +113,24 @@ func (a *AutoPublisher) Step(ctx context.Context) error {
 	if due, err := a.due(ctx); err != nil || !due {
 		return err
 	}
-	ids, generation, err := a.choose(ctx, enabled)
-	if err != nil || len(ids) == 0 {
+	pre, err := a.choose(ctx, enabled)
+	if err != nil || pre == nil {
 		return err
 	}
 	now := a.clock.DatabaseNow()
-	if claimed, err := a.store.ClaimAutoPublish(ctx, generation, now, now.Add(autoRecheck)); !claimed {
+	if claimed, err := a.store.ClaimAutoPublish(ctx, pre.platform.Generation, now, now.Add(autoRecheck)); !claimed {
 		return err
 	}
-	// The apply builds again, and refuses the batch if an edit has made it disruptive since.
-	_, err = a.applier.applyAs(ctx, model.Principal{}, ApplyRequest{Message: "automatic publishing", HoldBroken: true, Scope: &Scope{ids: ids}})
-	if errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrRolloutOpen) {
-		return nil
+	changes := map[string]*change.Change{}
+	for z := range pre.built.Selected() {
+		if changes[z.Workspace] == nil {
+			changes[z.Workspace] = a.queue.newChange(model.Principal{}, change.KindAutomatic, "automatic publishing", nil)
+		}
+		if err := addPending(changes[z.Workspace], z); err != nil {
+			return err
+		}
 	}
-	return err
+	return a.queue.submitAll(ctx, slices.Collect(maps.Values(changes)))
 }
 
 // enabledZones returns a filter for the zones that may be published, or nil if there are none.
@@ -152,10 +155,7 @@ func (a *AutoPublisher) due(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	h, err := a.settings.resolve(ctx, nil)
-	if errors.Is(err, model.ErrRolloutOpen) {
-		return false, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, model.ErrRolloutOpen) {
 		return false, err
 	}
 	a.lastAudit, a.recheckAt = newest[0].ID, now.Add(autoRecheck)
@@ -166,44 +166,52 @@ func (a *AutoPublisher) due(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// choose returns the zones to publish on top of the returned generation.
-func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (map[zone.ID]string, uint64, error) {
+// choose returns a preview of the zones to publish, or nil if there are none.
+func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *preview, err error) {
+	busy, err := a.queue.busyZones(ctx)
+	if err != nil {
+		return nil, err
+	}
 	done, err := a.builder.buildSlot(ctx)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer done()
 	saved, err := a.builder.readSaved(ctx)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	// An operator completes a recovery, a repair or a key rotation.
-	if l := saved.live; saved.recovering() || saved.unreadable || l != nil && l.KeyID != a.keys.Signing.ID() {
-		return nil, 0, nil
+	if a.builder.needsOperator(saved) {
+		return nil, nil
 	}
 	sel := &selection{ids: a.settled(a.builder.compose(saved, snapshot.Sources{Saved: enabled}, true))}
+	maps.DeleteFunc(sel.ids, func(id zone.ID, _ string) bool { return busy[id] })
+	var pre preview
 	// Leaving a zone out can make another one invalid or disruptive, so repeat until none is.
 	for before := 0; len(sel.ids) > 0 && len(sel.ids) != before; {
 		before = len(sel.ids)
-		pre, err := a.builder.previewFrom(ctx, saved, snapshot.Sources{Saved: sel.includes, HoldBroken: true})
+		pre, err = a.builder.previewFrom(ctx, saved, snapshot.Sources{Saved: sel.includes, HoldBroken: true})
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 		for _, held := range pre.plan.Held {
 			delete(sel.ids, held.ID)
 		}
 		for _, z := range pre.plan.Zones {
-			if pre.needsReview(z) {
+			if pre.needsReview(z) || pre.undone[z.ID].onTrial {
 				delete(sel.ids, z.ID)
 			}
 		}
 		if len(sel.ids) == before {
 			if err := a.withholdHarmful(ctx, &pre, sel); err != nil {
-				return nil, 0, err
+				return nil, err
 			}
 		}
 	}
-	return sel.ids, saved.platform.Generation, nil
+	if len(sel.ids) == 0 {
+		return nil, nil
+	}
+	return &pre, nil
 }
 
 // withholdHarmful removes from sel the zones for which replay would refuse the whole batch. It

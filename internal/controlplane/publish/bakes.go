@@ -3,11 +3,9 @@ package publish
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -15,7 +13,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
 	"github.com/guardyn-edge/guardyn/internal/verdict"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -31,21 +28,21 @@ const (
 )
 
 // Bakes closes the observations of ended rollouts, and watches confirmed rollouts during their
-// bake. Every control plane runs one. A zone is still rolled back only once, because a rollback
-// republishes the zone and republished zones are skipped.
+// bake. Every control plane runs one. A zone is still rolled back only once, because the change
+// that rolls it back has an idempotency key.
 type Bakes struct {
-	store     Store
-	cohort    model.Cohort // may be nil
-	clock     *model.Clock
-	log       *slog.Logger
-	state     *live.State
-	versions  *live.Versions
-	presence  *fleet.Presence
-	builder   *Builder
-	evidence  *Evidence
-	previews  *Previews
-	rollbacks *Rollbacks
-	events    *events
+	store    Store
+	cohort   model.Cohort // may be nil
+	clock    *model.Clock
+	log      *slog.Logger
+	state    *live.State
+	versions *live.Versions
+	presence *fleet.Presence
+	builder  *Builder
+	evidence *Evidence
+	previews *Previews
+	queue    *Queue
+	events   *events
 
 	cache map[string]*bake // by rollout ID; only Run uses it
 }
@@ -227,91 +224,6 @@ func (b *Bakes) partition(ctx context.Context, o *observed, state *bake, names [
 		}
 	}
 	return ids, republished, nil
-}
-
-// rollBack carries out rollback i of the bake.
-func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) error {
-	if b.clock.DatabaseNow().Before(state.retryAt) {
-		return nil
-	}
-	wanted := o.stored.Bake.Rollbacks[i]
-	version, err := b.publishRollback(ctx, o, state, wanted)
-	_, raced := errors.AsType[*model.PlanChangedError](err)
-	_, invalid := errors.AsType[*model.ProblemsError](err)
-	_, gone := errors.AsType[*model.TargetError](err)
-	switch {
-	case raced || errors.Is(err, model.ErrConflict):
-		return nil
-	case err != nil && !invalid && !gone && !errors.Is(err, model.ErrRolloutOpen):
-		state.retryAt = b.clock.DatabaseNow().Add(bakeRetry)
-		b.log.Error("a bake found harm but could not roll back; will retry", "rollout", o.ID, "error", err)
-	}
-	if version == 0 && (err == nil || invalid || gone) {
-		// A control plane may have published this rollback without having recorded it yet.
-		var lookup error
-		if version, lookup = b.earlierRollback(ctx, o, state, wanted); lookup != nil {
-			return lookup
-		} else if version != 0 {
-			err = nil
-		}
-	}
-	rows, stored := b.store.RolloutRows(ctx, []barrier.RolloutID{o.rollout.ID})
-	if stored != nil {
-		return stored
-	}
-	var event string
-	stored = b.store.UpdateObservation(ctx, o.ID, func(observation *Observation, results *RolloutEvidence) {
-		o.complete(results)
-		if event = results.Bake.Attempted(i, version, err, invalid || gone); event != "" && len(rows) > 0 {
-			observation.Event = b.events.event(rows[0], event, barrier.ReasonFailed, wanted.Reason)
-		}
-	})
-	if stored == nil && event != "" {
-		b.log.Warn("a bake found harm", "rollout", o.ID, "result", event, "zones", wanted.Zones, "reason", wanted.Reason, "error", err)
-	}
-	return stored
-}
-
-// earlierRollback returns the version in which the system undid the rollout's change to one of the
-// zones of r, or 0.
-func (b *Bakes) earlierRollback(ctx context.Context, o *observed, state *bake, r evidence.BakeRollback) (uint64, error) {
-	for _, name := range r.Zones {
-		versions, err := b.store.ZoneVersions(ctx, state.zones[name], model.Page{Limit: model.MaxPage})
-		if err != nil {
-			return 0, err
-		}
-		for _, v := range versions {
-			if v.RestoredFrom != o.Base || v.CreatedBy != model.Actor((model.Principal{})) {
-				continue
-			}
-			undone, err := b.store.LastZoneVersion(ctx, state.zones[name], v.ParentVersion)
-			if err != nil || undone.Version == o.rollout.Version {
-				return v.Version, err
-			}
-		}
-	}
-	return 0, nil
-}
-
-// publishRollback returns the new version, or 0 if all the zones have been published again.
-func (b *Bakes) publishRollback(ctx context.Context, o *observed, state *bake, r evidence.BakeRollback) (uint64, error) {
-	l, t, err := b.state.RefreshBoth(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if t.Rollout.Open() {
-		return 0, &model.RolloutOpenError{Rollout: t.Rollout}
-	}
-	ids, _, err := b.partition(ctx, o, state, r.Zones, l.Version)
-	if err != nil || len(ids) == 0 {
-		return 0, err
-	}
-	message := fmt.Sprintf("bake of v%d: %s", o.rollout.Version, strings.Join(strings.Fields(r.Reason), " "))
-	result, err := b.rollbacks.rollbackAs(ctx, model.Principal{}, RollbackRequest{
-		Scope: &Scope{Zones: ids, findings: r.Findings}, Version: o.Base, ExpectedGeneration: l.Generation, AcceptDisruption: true,
-		Message: safetext.Clip(message, model.MaxMessage), Rollout: &RolloutRequest{Mode: RolloutDirect},
-	})
-	return result.Version, err
 }
 
 // update changes the stored status of the bake, and refreshes o.stored.

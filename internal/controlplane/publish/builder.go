@@ -126,22 +126,45 @@ func (s *Builder) previewFrom(ctx context.Context, saved *savedRows, src snapsho
 	pre.plan.Held = pre.built.Held()
 	labelUndone(pre.plan, pre.undone)
 	pre.markUnseenChanges()
-	return pre, s.markTakeovers(ctx, &pre)
+	err = s.markTakeovers(ctx, &pre)
+	pre.plan.PlanHash = pre.planHash()
+	return pre, err
 }
 
 // diff returns the plan from the live snapshot old to next. A new signing key counts as a change.
 func (s *Builder) diff(live *model.SnapshotRow, old, next *snapshot.Snapshot) *snapshot.Plan {
 	plan := snapshot.Diff(old, next)
-	from := ""
-	if old != nil {
-		from = old.ContentHash()
-	}
-	plan.PlanHash = fmt.Sprintf("%x", blake3.Sum256([]byte(from+plan.ContentHash)))
 	if live != nil && live.KeyID != s.keys.Signing.ID() {
 		plan.SigningKey = &snapshot.KeyChange{From: string(live.KeyID), To: string(s.keys.Signing.ID())}
 		plan.Changes++
 	}
 	return plan
+}
+
+// planHash identifies the old and new content of the zones that change, and how that can interrupt
+// traffic. Publishing other zones leaves it the same.
+func (pre *preview) planHash() string {
+	h := blake3.New()
+	if old := pre.baseline(); old == nil {
+		fmt.Fprintln(h, pre.snap.ContentHash())
+	} else {
+		before, _ := old.Changes(pre.snap)
+		after, _ := pre.snap.Changes(old)
+		fmt.Fprintln(h, before.ContentHash(), after.ContentHash())
+	}
+	fmt.Fprintln(h, pre.plan.Disruptive, disruptions(pre.plan.Zones))
+	return fmt.Sprintf("%x", h.Sum(nil))
+}
+
+// matches reports whether the preview is what a reviewer saw. expected may be empty.
+func (pre *preview) matches(expected string) bool {
+	content, from := pre.snap.ContentHash(), ""
+	if old := pre.baseline(); old != nil {
+		from = old.ContentHash()
+	}
+	// The last form is the plan hash of earlier releases.
+	return expected == "" || expected == content || expected == pre.plan.PlanHash ||
+		expected == fmt.Sprintf("%x", blake3.Sum256([]byte(from+content)))
 }
 
 // editors looks up in the audit log who has edited a zone since it was last published.

@@ -3,11 +3,13 @@ package publish
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
+
+const emergencyReason = "superseded by an emergency rollback"
 
 // withDefaults returns r with the settings that Emergency implies. Any rollback ignores the
 // cluster's default stages, which would leave the faulty version on most nodes for longer, and
@@ -37,27 +39,26 @@ func (r RollbackRequest) withDefaults(p model.Principal) (RollbackRequest, error
 // aimPastRollout is like aim, but ends an open rollout once an emergency rollback has passed all
 // other checks.
 func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r RollbackRequest) (*publishing, *target, error) {
-	const reason = "superseded by an emergency rollback"
 	h, t, err := s.aim(ctx, p, r)
 	if err != nil || h.head.Rollout == nil || !h.head.Rollout.Open() {
 		return h, t, err
 	}
 	open := h.head.Rollout
-	if open.Voting() {
-		_, err = s.rollouts.AbortRollout(ctx, p, string(open.ID), reason)
+	if t.row.Version != t.live.Version { // otherwise the rollout itself is being undone
+		undone := changedIDs(t.old, t.snap)
+		if err := s.queue.spare(ctx, open, func(z change.ZoneRef) bool { return undone[z.ID] }); err != nil {
+			return nil, nil, err
+		}
 	}
-	var reverted Rollout
-	if open.OnTrial() || errors.Is(err, model.ErrRolloutState) {
-		reverted, err = s.rollouts.RevertRollout(ctx, p, string(open.ID), reason)
-	}
-	if err != nil && !errors.Is(err, model.ErrRolloutState) {
+	reverted, err := s.rollouts.supersede(ctx, p, open, emergencyReason)
+	if err != nil {
 		return nil, nil, err
 	}
 	// A revert raises the generation, so the caller's expected generation may no longer match. Use
 	// the content hash instead to detect a change of the rollback's target.
 	r.ExpectedGeneration, r.ExpectedContentHash = 0, t.snap.ContentHash()
 	if h, t, err = s.aim(ctx, p, r); err == nil {
-		t.revertedTrial = reverted.Version
+		t.revertedTrial = reverted
 	}
 	return h, t, err
 }

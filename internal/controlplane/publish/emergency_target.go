@@ -7,9 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -23,7 +21,7 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 	if err != nil || live == nil {
 		return r, err
 	}
-	open, isRollback, err := s.openRollout(ctx)
+	open, isRollback, err := s.rollouts.open(ctx)
 	undone, what := s.justUndone(ctx, live)
 	switch onTrial := open != nil && open.OnTrial() && !isRollback; {
 	case err != nil:
@@ -33,7 +31,7 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 		r = r.afterUndo(live.Version, undone, what)
 	case r.Scope != nil:
 	case onTrial:
-		r.Version = live.Version
+		r.Version, err = live.Version, s.requireTarget(ctx, open.Version)
 	case isRollback: // ending it would leave the faulty version live
 		r.Version, r.Rollout.Override = open.Version, cmp.Or(r.Rollout.Override, r.Message, "rollback")
 	default:
@@ -43,24 +41,6 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 		}
 	}
 	return r, err
-}
-
-// openRollout returns the rollout in progress, or nil.
-func (s *Rollbacks) openRollout(ctx context.Context) (ro *barrier.Rollout, isRollback bool, err error) {
-	if s.cohort == nil {
-		return nil, false, nil
-	}
-	view, err := s.cohort.Look(ctx, "")
-	if ro = view.Head.Rollout; err != nil || ro == nil || !ro.Open() {
-		return nil, false, err
-	}
-	isRollback, err = s.isRollback(ctx, ro.ID)
-	return ro, isRollback, err
-}
-
-func (s *Rollbacks) isRollback(ctx context.Context, id barrier.RolloutID) (bool, error) {
-	rows, err := s.store.RolloutRows(ctx, []barrier.RolloutID{id})
-	return len(rows) > 0 && rows[0].Kind == seal.KindRollback, err
 }
 
 // lastServedApply finds the newest apply that has not been undone, and returns its parent. If zone
@@ -80,7 +60,7 @@ func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow
 		switch {
 		case len(changed) > 0 && s.isZoneRollback(ctx, changed[0].Zone, version):
 		case version == live.Version:
-			return parent, nil, nil
+			return parent, nil, s.requireTarget(ctx, version)
 		default:
 			ids := map[zone.ID]string{}
 			for _, c := range changed {
@@ -94,7 +74,7 @@ func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow
 				for id := range ids {
 					ids[id] = owners[id]
 				}
-				return parent, &Scope{ids: ids}, err
+				return parent, &Scope{ids: ids}, cmp.Or(err, s.requireTarget(ctx, version))
 			}
 		}
 		v, version, parent = before, parent, before.Row.ParentVersion

@@ -33,14 +33,12 @@ func once[T answered](ctx context.Context, s *Publisher, p model.Principal, acti
 	if key == "" {
 		return do(keeper[T]{})
 	}
-	// Omit zero fields so that a newer release with more fields computes the same hash.
-	body, err := json.Marshal(request, json.Deterministic(true), json.OmitZeroStructFields(true))
+	first, err := requestOf(p, action, key, request)
 	if err != nil {
-		return none, fmt.Errorf("hashing the request: %w", err)
+		return none, err
 	}
-	keep := keeper[T]{s, model.Replay{
-		UserID: p.UserID, Key: key, Request: blake3.Sum256(append([]byte(action+"\n"), body...)), At: s.clock.Now().UTC(),
-	}}
+	first.At = s.clock.Now().UTC()
+	keep := keeper[T]{s, first}
 	if first, found, err := keep.find(ctx); found || err != nil {
 		return first, err
 	}
@@ -54,6 +52,20 @@ func once[T answered](ctx context.Context, s *Publisher, p model.Principal, acti
 	return res, err
 }
 
+// requestOf returns what identifies a request with an idempotency key.
+func requestOf(p model.Principal, action, key string, request any) (model.Replay, error) {
+	// Omit zero fields so that a newer release with more fields computes the same hash.
+	body, err := json.Marshal(request, json.Deterministic(true), json.OmitZeroStructFields(true))
+	if err != nil {
+		return model.Replay{}, fmt.Errorf("hashing the request: %w", err)
+	}
+	return model.Replay{UserID: p.UserID, Key: key, Request: blake3.Sum256(append([]byte(action+"\n"), body...))}, nil
+}
+
+func keyReused(key string) error {
+	return fmt.Errorf("%w: %q; use a new key for each new request", model.ErrKeyReused, key)
+}
+
 // find returns the stored result, or ErrKeyReused if the key belongs to a different request.
 func (k keeper[T]) find(ctx context.Context) (first T, found bool, err error) {
 	r, err := k.store.Replay(ctx, k.first.UserID, k.first.Key, k.clock.Now())
@@ -63,10 +75,16 @@ func (k keeper[T]) find(ctx context.Context) (first T, found bool, err error) {
 	case err != nil:
 		return first, false, fmt.Errorf("looking up the idempotency key: %w", err)
 	case r.Request != k.first.Request:
-		return first, false, fmt.Errorf("%w: %q; use a new key for each new request", model.ErrKeyReused, k.first.Key)
+		return first, false, keyReused(k.first.Key)
 	}
-	if err := json.Unmarshal(r.Answer, &first); err != nil {
-		return first, false, fmt.Errorf("decoding the stored result for idempotency key %q: %w", k.first.Key, err)
+	first, err = k.replay(r.Answer)
+	return first, err == nil, err
+}
+
+// replay decodes a stored result.
+func (k keeper[T]) replay(answer []byte) (first T, err error) {
+	if err := json.Unmarshal(answer, &first); err != nil {
+		return first, fmt.Errorf("decoding the stored result for idempotency key %q: %w", k.first.Key, err)
 	}
 	switch f := any(&first).(type) {
 	case *ApplyResult:
@@ -74,7 +92,7 @@ func (k keeper[T]) find(ctx context.Context) (first T, found bool, err error) {
 	case *RollbackResult:
 		f.Replayed = true
 	}
-	return first, true, nil
+	return first, nil
 }
 
 // with returns the Replay to store for res, or nil if the request has no idempotency key.

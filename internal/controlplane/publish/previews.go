@@ -127,21 +127,36 @@ func (s *Previews) SignedPreview(ctx context.Context, p model.Principal, id stri
 	return s.store.SignedPreview(ctx, id)
 }
 
-// requireReplay enforces require_replay for a direct apply. Rollouts replay during their vote.
+const codeImpactUnknown = "impact_unknown"
+
+// needsReplay reports whether require_replay applies before publishing. Rollouts replay during
+// their vote.
+func (h *publishing) needsReplay() bool {
+	return h.Policy.RequiresReplay() && !h.coordinated() && !h.acceptImpact
+}
+
+// requireReplay enforces require_replay for a direct apply.
 func (s *Previews) requireReplay(ctx context.Context, h *publishing, pre *preview) error {
-	if !h.Policy.RequiresReplay() || h.coordinated() || h.acceptImpact {
+	if !h.needsReplay() {
 		return nil
 	}
-	switch impact, err := s.replay(ctx, pre.baseline(), pre.snap); {
-	case err != nil:
+	impact, err := s.replay(ctx, pre.baseline(), pre.snap)
+	if err != nil {
 		return err
+	}
+	return replayProblem(impact)
+}
+
+// replayProblem returns an error unless a replay satisfies require_replay.
+func replayProblem(impact *Impact) error {
+	switch {
 	case impact.Harmful:
 		return model.Malformed("", "impact", codeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
 			"see gdn plan --impact, and use --accept-impact if this is intended", impact.Harm())
 	case impact.Nodes == 0 && len(impact.Missing) > 0:
-		return model.Malformed("", "impact", "impact_unknown", "%s", noReplay(impact))
+		return model.Malformed("", "impact", codeImpactUnknown, "%s", noReplay(impact))
 	case len(impact.Unreplayed) > 0:
-		return model.Malformed("", "impact", "impact_unknown", "%s; publish fewer zones at a time, or use --accept-impact", impact.Gap())
+		return model.Malformed("", "impact", codeImpactUnknown, "%s; publish fewer zones at a time, or use --accept-impact", impact.Gap())
 	}
 	return nil
 }

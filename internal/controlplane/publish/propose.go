@@ -26,7 +26,7 @@ func (s *Publisher) propose(ctx context.Context, p model.Principal, h *publishin
 			Message: c.message, By: model.Actor(p), Margin: h.Margin, Trial: h.Policy.Trial, CreatedAt: c.at,
 		},
 		SeenGeneration: c.platform.Generation, Insert: c.insert, Zones: &c.zones, Stages: h.stages,
-		Also: s.overrideEntries(p, h, c.sealed.Version),
+		Also: append(s.overrideEntries(p, h, c.sealed.Version), c.also...),
 		Proposal: barrier.Proposal{
 			Proposer: model.Actor(p), Digest: barrier.Digest(nodeproto.CandidateDigest(c.sealed.ContentHash)), Version: c.sealed.Version,
 			RosterRevision: h.roster.Revision, Seen: h.head.Generation, After: c.platform.Generation, Deadline: h.Deadline, Window: h.ConfirmWindow,
@@ -53,7 +53,7 @@ func (s *Publisher) propose(ctx context.Context, p model.Principal, h *publishin
 		r, err := keep(ro.Generation, ro.ID)
 		return a, r, err
 	}
-	ro, err := s.store.ProposeRollout(ctx, n)
+	ro, err := s.committer(c).ProposeRollout(ctx, n)
 	if err != nil {
 		if ro, err = s.proposedAfterAll(ctx, n, err); err != nil {
 			return nil, err

@@ -23,6 +23,7 @@ type Config struct {
 	Cohort         model.Cohort    // may be nil
 	Consents       consent.Reader  // may be nil
 	Archive        *archive.Keeper // may be nil
+	Queue          QueueStore      // may be nil
 	Clock          *model.Clock
 	Log            *slog.Logger
 	Counters       *model.Counters
@@ -37,6 +38,8 @@ type Services struct {
 	Settings    *Settings
 	Status      *Status
 	Reviewer    *Reviewer
+	Queue       *Queue
+	Changes     *Changes // nil without Config.Queue
 	Applier     *Applier
 	Rollbacks   *Rollbacks
 	Recovery    *Recovery
@@ -86,14 +89,29 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		nodes: f.Nodes, stages: stages,
 	}
 
+	s.Queue = &Queue{
+		store: c.Queue, clock: c.Clock, log: c.Log, settings: s.Settings, builder: builder, rollouts: s.Rollouts,
+		turns: turns{c.Queue}, wake: make(chan struct{}, 1),
+		merger: &merger{
+			store: c.Store, clock: c.Clock, audit: a.Audit,
+			settings: s.Settings, builder: builder, previews: s.Previews, publisher: publisher, restorer: restorer,
+		},
+	}
+	if c.Queue != nil {
+		s.Changes = &Changes{
+			store: c.Queue, cohort: c.Cohort, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
+			state: l.State, waiters: l.Waiters, zones: zones, nodes: f.Nodes, presence: f.Presence, queue: s.Queue,
+		}
+	}
+
 	s.Applier = &Applier{
-		log: c.Log, count: c.Counters, audit: a.Audit,
+		count: c.Counters, audit: a.Audit, queue: s.Queue,
 		settings: s.Settings, builder: builder, previews: s.Previews, publisher: publisher, rollouts: s.Rollouts,
 	}
 	s.Rollbacks = &Rollbacks{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
 		keys: l.Keys, state: l.State, versions: l.Versions, nodes: f.Nodes,
-		settings: s.Settings, builder: builder, publisher: publisher, restorer: restorer, rollouts: s.Rollouts,
+		settings: s.Settings, builder: builder, publisher: publisher, restorer: restorer, rollouts: s.Rollouts, queue: s.Queue,
 	}
 	s.Recovery = &Recovery{
 		store: c.Store, log: c.Log, audit: a.Audit, keys: l.Keys, state: l.State,
@@ -105,11 +123,11 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	}
 	s.Bakes = &Bakes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions,
-		presence: f.Presence, builder: builder, evidence: s.Evidence, previews: s.Previews, rollbacks: s.Rollbacks, events: events,
+		presence: f.Presence, builder: builder, evidence: s.Evidence, previews: s.Previews, queue: s.Queue, events: events,
 	}
 	s.auto = AutoPublisher{
-		store: c.Store, clock: c.Clock, log: c.Log, audit: a.Audit, workspaces: a.Workspaces, keys: l.Keys,
-		settings: s.Settings, builder: builder, previews: s.Previews, applier: s.Applier,
+		store: c.Store, clock: c.Clock, log: c.Log, audit: a.Audit, workspaces: a.Workspaces,
+		settings: s.Settings, builder: builder, previews: s.Previews, queue: s.Queue,
 	}
 	s.notifier = Notifier{clock: c.Clock, log: c.Log, nodes: f.Nodes, refresh: c.Refresh}
 	return s

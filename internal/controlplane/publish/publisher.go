@@ -49,6 +49,8 @@ type candidate struct {
 	message  string
 	at       time.Time
 	detail   map[string]any // for the audit entry
+	also     []model.AuditEntry
+	to       Committer // nil selects the Store
 }
 
 // maySign returns an error if a node is known to be ahead or the signing key is not trusted.
@@ -115,7 +117,7 @@ func (s *Publisher) publish(ctx context.Context, p model.Principal, h *publishin
 	if h.coordinated() {
 		ro, err = s.propose(ctx, p, h, c, keep)
 	} else {
-		err = s.publishDirectly(ctx, p, h, c, pre.live, keep)
+		err = s.publishDirectly(ctx, p, h, c, pre, keep)
 	}
 	if err != nil {
 		return nil, model.ClashToProblem(err)
@@ -124,19 +126,40 @@ func (s *Publisher) publish(ctx context.Context, p model.Principal, h *publishin
 	return ro, nil
 }
 
-func (s *Publisher) publishDirectly(ctx context.Context, p model.Principal, h *publishing, c candidate, current *model.SnapshotRow, keep receipt) error {
-	pub, err := s.activate(p, h, c, current)
+func (s *Publisher) publishDirectly(ctx context.Context, p model.Principal, h *publishing, c candidate, pre *preview, keep receipt) error {
+	pub, err := s.activate(p, h, c, pre.live)
 	if err != nil {
 		return err
 	}
 	if pub.Replay, err = keep(pub.Activation.Generation, ""); err != nil {
 		return err
 	}
-	if err := s.commit(ctx, pub); err != nil {
+	if err := s.commit(ctx, c, pub); err != nil {
 		return err
 	}
-	s.versions.Published(pub, live.Version{Row: c.row, Sealed: c.sealed, Snap: c.snap}, model.Given(current, model.SnapshotRow{}).Version)
+	s.versions.Published(pub, live.Version{Row: c.row, Sealed: c.sealed, Snap: c.snap}, model.Given(pre.live, model.SnapshotRow{}).Version)
+	s.announce(p, c, pub.Activation.Generation, pre.plan)
 	return nil
+}
+
+// announce counts and logs a direct publication.
+func (s *Publisher) announce(p model.Principal, c candidate, generation uint64, plan *snapshot.Plan) {
+	log := s.log.With("version", c.sealed.Version, "generation", generation, "content_hash", c.sealed.ContentHash,
+		"zones", c.snap.Len(), "changes", plan.Changes, "by", model.Actor(p))
+	if c.kind == seal.KindRollback {
+		s.count.Rollbacks.Add(1)
+		log.Info("rolled back", "resealed", c.reseal)
+	} else {
+		s.count.Applies.Add(1)
+		log.Info("configuration applied", "held", len(plan.Held))
+	}
+}
+
+func (s *Publisher) committer(c candidate) Committer {
+	if c.to != nil {
+		return c.to
+	}
+	return s.store
 }
 
 // activate builds the direct publication of c and verifies it as a node would.
@@ -165,7 +188,7 @@ func (s *Publisher) activate(p model.Principal, h *publishing, c candidate, live
 	pub := model.Publication{
 		SeenGeneration: c.platform.Generation, Insert: c.insert, Activation: act, Signed: signed, By: model.Actor(p), At: c.at,
 		Audit: s.audit.Entry(p, "", action, fmt.Sprintf("version %d", c.sealed.Version)), Zones: &c.zones,
-		Also: append(s.keySwitch(p, live), s.overrideEntries(p, h, c.sealed.Version)...),
+		Also: slices.Concat(s.keySwitch(p, live), s.overrideEntries(p, h, c.sealed.Version), c.also),
 	}
 	if c.reseal {
 		pub.Reseal = &c.sealed
@@ -215,8 +238,8 @@ const publishCheck = 5 * time.Second
 // commit makes pub live. A store error may only mean that the commit response was lost, so commit
 // then checks whether the commit happened. It compares both version and generation, because a
 // concurrent publication may have used the same generation.
-func (s *Publisher) commit(ctx context.Context, pub model.Publication) error {
-	err := s.store.Publish(ctx, pub)
+func (s *Publisher) commit(ctx context.Context, c candidate, pub model.Publication) error {
+	err := s.committer(c).Publish(ctx, pub)
 	if err == nil || errors.Is(err, model.ErrConflict) {
 		return err
 	}

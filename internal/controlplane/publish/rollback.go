@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -26,7 +27,7 @@ type RollbackRequest struct {
 	// AcceptDisruption allows a plan that can interrupt traffic.
 	AcceptDisruption bool
 	// ExpectedContentHash, if set, is the content hash of the reviewed plan. The target must match
-	// it.
+	// it. For a rollback of single zones, it can also be the plan's PlanHash.
 	ExpectedContentHash string
 	// ExpectedGeneration, if non-zero, is the generation that the reviewed plan was based on. It
 	// must still be live.
@@ -97,6 +98,7 @@ type Rollbacks struct {
 	publisher *Publisher
 	restorer  *Restorer
 	rollouts  *Rollouts
+	queue     *Queue
 }
 
 // Rollback publishes a stored version under the next generation, directly or by starting a
@@ -112,11 +114,6 @@ func (s *Rollbacks) Rollback(ctx context.Context, p model.Principal, r RollbackR
 	if err := model.RequireOperator(p); err != nil {
 		return RollbackResult{}, err
 	}
-	return s.rollbackAs(ctx, p, r)
-}
-
-// rollbackAs is Rollback without authorisation. The zero Principal is the system.
-func (s *Rollbacks) rollbackAs(ctx context.Context, p model.Principal, r RollbackRequest) (RollbackResult, error) {
 	if err := model.JoinProblems(checkMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey)); err != nil {
 		return RollbackResult{}, err
 	}
@@ -125,35 +122,31 @@ func (s *Rollbacks) rollbackAs(ctx context.Context, p model.Principal, r Rollbac
 	if err != nil {
 		return RollbackResult{}, err
 	}
-	done, err := s.builder.buildSlot(ctx)
-	if err != nil {
-		return RollbackResult{}, err
-	}
-	defer done()
 	if r.DryRun {
-		if r, err = s.withEmergencyTarget(ctx, r); err != nil {
-			return RollbackResult{}, err
-		}
-		_, t, err := s.aim(ctx, p, r)
-		if err != nil {
-			return RollbackResult{}, err
-		}
-		return t.result(t.platform.Generation), nil
+		res, _, err := s.rollback(ctx, p, r, keeper[RollbackResult]{})
+		return res, err
 	}
 	res, err := once(ctx, s.publisher, p, actionRollback, r.IdempotencyKey, identity, func(keep keeper[RollbackResult]) (RollbackResult, error) {
-		return s.rollback(ctx, p, r, keep)
+		res, out, err := throughQueue(ctx, s.queue, keep, func() (res RollbackResult, c *change.Change, err error) {
+			// An emergency may take the turn from a publisher that then commits first.
+			for range maxEvaluations {
+				if res, c, err = s.rollback(ctx, p, r, keep); !r.Emergency || !errors.Is(err, model.ErrConflict) && !errors.Is(err, model.ErrRolloutOpen) {
+					break
+				}
+			}
+			return res, c, err
+		})
+		if out.change != nil {
+			res.complete(out)
+		}
+		return res, err
 	})
 	if err == nil {
 		res.Rollout, err = s.rollouts.proposed(ctx, res.RolloutID, res.Rollout)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		s.count.RollbackFailures.Add(1)
 		s.audit.RecordRefusal(ctx, p, actionRollback, r.target(), err)
-	case res.RolledBack && !res.Replayed:
-		s.count.Rollbacks.Add(1)
-		s.log.Info("rolled back", "version", res.Version, "generation", res.Generation, "content_hash", res.ContentHash,
-			"zones", res.Zones, "changes", res.Plan.Changes, "resealed", res.Resealed, "by", model.Actor(p))
 	}
 	return res, err
 }
@@ -186,8 +179,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 	t, err := s.findTarget(ctx, r)
 	switch {
 	case err != nil:
-	case r.ExpectedContentHash != "" && r.ExpectedContentHash != t.snap.ContentHash(),
-		r.ExpectedGeneration != 0 && r.ExpectedGeneration != t.platform.Generation:
+	case !t.matches(r.ExpectedContentHash), r.ExpectedGeneration != 0 && r.ExpectedGeneration != t.platform.Generation:
 		err = &model.PlanChangedError{Plan: t.plan}
 	case t.platform.Ahead != nil && t.plan.Disruptive:
 		err = s.publisher.maySign(t.platform)
@@ -218,28 +210,42 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 }
 
 // rollback validates the request, signs the target again if necessary, and proposes or publishes
-// it.
-func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackRequest, keep keeper[RollbackResult]) (RollbackResult, error) {
-	r, err := s.withEmergencyTarget(ctx, r)
+// it. For a rollback of single zones, it returns a change to submit instead.
+func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackRequest, keep keeper[RollbackResult]) (res RollbackResult, _ *change.Change, err error) {
+	done, err := s.queue.begin(ctx, r.Scope == nil && !r.DryRun, r.Emergency)
 	if err != nil {
-		return RollbackResult{}, err
+		return res, nil, err
+	}
+	defer done()
+	if r, err = s.withEmergencyTarget(ctx, r); err != nil {
+		return res, nil, err
+	}
+	if r.DryRun || r.Scope != nil && s.queue.store != nil {
+		switch _, t, err := s.aim(ctx, p, r); {
+		case err != nil:
+			return res, nil, err
+		case r.DryRun:
+			return t.result(t.platform.Generation), nil, nil
+		default:
+			return t.result(0), s.changeOf(p, t, r), nil
+		}
 	}
 	h, t, err := s.aimPastRollout(ctx, p, r)
 	if err != nil {
-		return RollbackResult{}, err
+		return res, nil, err
 	}
 	c, err := s.prepareTarget(ctx, p, t, r)
 	if err != nil {
-		return RollbackResult{}, err
+		return res, nil, err
 	}
-	res := t.result(0)
+	res = t.result(0)
 	res.RolledBack = !h.coordinated()
 	res.Rollout, err = s.publisher.publish(ctx, p, h, c, &t.preview, func(generation uint64, id barrier.RolloutID) (*model.Replay, error) {
 		res.Generation, res.RolloutID = generation, id
 		return keep.with(res)
 	})
 	if err != nil {
-		return RollbackResult{}, staleIfConflict(err, func() (*snapshot.Plan, error) {
+		return RollbackResult{}, nil, staleIfConflict(err, func() (*snapshot.Plan, error) {
 			again, err := s.findTarget(ctx, r)
 			if err != nil {
 				return nil, err
@@ -247,7 +253,7 @@ func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackR
 			return again.plan, nil
 		})
 	}
-	return res, nil
+	return res, nil, nil
 }
 
 // checkFleetSupports runs the fleet's ZoneCheck on a stored snapshot, which is published without a
@@ -279,6 +285,9 @@ func (s *Rollbacks) checkRollbackMethod(ctx context.Context, h *publishing, r Ro
 			return cmp.Or(err, refusal)
 		}
 	}
-	h.override = cmp.Or(r.Message, "rollback")
+	h.override = rollbackOverride(r.Message)
 	return nil
 }
+
+// rollbackOverride returns the reason to record if a rollback weakens the required method.
+func rollbackOverride(message string) string { return cmp.Or(message, "rollback") }

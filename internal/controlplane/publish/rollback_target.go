@@ -11,7 +11,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -25,6 +24,8 @@ type target struct {
 	sealed  seal.Sealed
 	reseal  bool
 	earlier map[zone.ID]*snapshot.Snapshot // the source of each zone; nil for a whole version
+	from    map[zone.ID]uint64             // the versions of those sources
+	owners  map[zone.ID]string             // the workspaces of those zones
 	expired []*model.Problem               // hosts that would lose a valid certificate
 	discard *restoration
 
@@ -39,8 +40,8 @@ func (t *target) result(generation uint64) RollbackResult {
 	}
 	var versions []uint64
 	for _, z := range t.plan.Zones {
-		if from := t.earlier[z.ID]; from != nil {
-			versions = append(versions, from.Meta().Version)
+		if from := t.from[z.ID]; from != 0 {
+			versions = append(versions, from)
 		}
 	}
 	if len(slices.Compact(versions)) == 1 {
@@ -54,8 +55,8 @@ func (t *target) result(generation uint64) RollbackResult {
 
 // versionOf returns the version that a changed zone returns to.
 func (t *target) versionOf(id zone.ID) uint64 {
-	if t.earlier != nil {
-		return t.earlier[id].Meta().Version
+	if t.from != nil {
+		return t.from[id]
 	}
 	return t.row.Version
 }
@@ -72,6 +73,9 @@ func (s *Rollbacks) findTarget(ctx context.Context, r RollbackRequest) (*target,
 		return nil, err
 	}
 	if r.Scope == nil && r.Version == 0 {
+		if err := s.requireTarget(ctx, t.live.Version); err != nil {
+			return nil, err
+		}
 		t = s.skipUnbaked(ctx, t)
 	}
 	if r.alreadyUndone != "" && t.plan.Changes == 0 {
@@ -153,7 +157,7 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 	if saved.live == nil {
 		return nil, &model.TargetError{Code: model.CodeNoParent, Version: r.Version}
 	}
-	t, opened := &target{earlier: map[zone.ID]*snapshot.Snapshot{}}, map[uint64]live.Version{}
+	t, opened := &target{earlier: map[zone.ID]*snapshot.Snapshot{}, from: map[zone.ID]uint64{}, owners: sel.ids}, map[uint64]live.Version{}
 	for i, zones := range sel.named {
 		ids, version := slices.Collect(maps.Keys(zones)), r.Version
 		if version == 0 {
@@ -174,7 +178,7 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 			}
 		}
 		for _, id := range ids {
-			t.earlier[id] = opened[version].Snap
+			t.earlier[id], t.from[id] = opened[version].Snap, version
 		}
 	}
 	maps.Copy(sel.ids, saved.deleted)
@@ -258,8 +262,14 @@ func (s *Rollbacks) prepareTarget(ctx context.Context, p model.Principal, t *tar
 	} else if c, err = s.prepareStored(ctx, t, r.Message); err != nil {
 		return c, err
 	}
+	err = t.markRollback(&c, r.Discard, r.AllowExpired)
+	return c, err
+}
+
+// markRollback records in c what a rollback to t restores and undoes.
+func (t *target) markRollback(c *candidate, discard, allowExpired bool) (err error) {
 	c.kind = seal.KindRollback
-	maps.Copy(c.detail, map[string]any{"from_version": t.live.Version, "discard": r.Discard, "allow_expired": r.AllowExpired})
+	maps.Copy(c.detail, map[string]any{"from_version": t.live.Version, "discard": discard, "allow_expired": allowExpired})
 	for i, changed := range c.zones.Changed {
 		c.zones.Changed[i].RestoredFrom = t.versionOf(changed.Zone)
 	}
@@ -269,13 +279,7 @@ func (s *Rollbacks) prepareTarget(ctx context.Context, p model.Principal, t *tar
 	c.zones.RolledBack, err = attemptsOf(t.snap, t.old)
 	// Moving to a newer version undoes nothing.
 	c.zones.RolledBack = slices.DeleteFunc(c.zones.RolledBack, func(a model.ZoneAttempt) bool { return t.versionOf(a.Zone) > a.Version })
-	if r.Scope != nil {
-		for i, a := range c.zones.RolledBack {
-			z := cmp.Or(t.old.Zone(a.Zone), t.snap.Zone(a.Zone))
-			c.zones.RolledBack[i].Reason = evidence.HarmTo(z.Name.String(), r.Scope.findings)
-		}
-	}
-	return c, err
+	return err
 }
 
 func (s *Rollbacks) prepareStored(ctx context.Context, t *target, message string) (candidate, error) {

@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/seal"
 )
 
 // Rollouts describes coordinated rollouts, and lets an operator end one.
@@ -255,18 +256,21 @@ func (s *Rollouts) AwaitRollout(ctx context.Context, p model.Principal, id, seen
 // AbortRollout cancels a rollout that has not committed. It succeeds if the rollout is already
 // aborted, and returns a *RolloutStateError for any other outcome. The caller must be an operator.
 func (s *Rollouts) AbortRollout(ctx context.Context, p model.Principal, id, reason string) (Rollout, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return Rollout{}, err
+	}
 	return s.end(ctx, p, "abort", actionAbort, id, reason)
 }
 
 // RevertRollout undoes a trial. Its permissions and errors are those of AbortRollout.
 func (s *Rollouts) RevertRollout(ctx context.Context, p model.Principal, id, reason string) (Rollout, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return Rollout{}, err
+	}
 	return s.end(ctx, p, "revert", actionRevert, id, reason)
 }
 
 func (s *Rollouts) end(ctx context.Context, p model.Principal, verb, action, id, reason string) (Rollout, error) {
-	if err := model.RequireOperator(p); err != nil {
-		return Rollout{}, err
-	}
 	if err := model.JoinProblems(checkMessage(reason)); err != nil {
 		return Rollout{}, err
 	}
@@ -311,6 +315,40 @@ func (s *Rollouts) end(ctx context.Context, p model.Principal, verb, action, id,
 		s.log.Warn("the rollout could not be read after it was ended", "error", err) // Plane.Run retries
 	}
 	return after, nil
+}
+
+// open returns the rollout in progress, or nil.
+func (s *Rollouts) open(ctx context.Context) (ro *barrier.Rollout, isRollback bool, err error) {
+	if s.cohort == nil {
+		return nil, false, nil
+	}
+	view, err := s.cohort.Look(ctx, "")
+	if ro = view.Head.Rollout; err != nil || ro == nil || !ro.Open() {
+		return nil, false, err
+	}
+	isRollback, err = s.isRollback(ctx, ro.ID)
+	return ro, isRollback, err
+}
+
+func (s *Rollouts) isRollback(ctx context.Context, id barrier.RolloutID) (bool, error) {
+	rows, err := s.store.RolloutRows(ctx, []barrier.RolloutID{id})
+	return len(rows) > 0 && rows[0].Kind == seal.KindRollback, err
+}
+
+// supersede aborts or reverts a rollout, unless it has ended. It returns the version whose trial it
+// reverted, or 0.
+func (s *Rollouts) supersede(ctx context.Context, p model.Principal, open *barrier.Rollout, reason string) (version uint64, err error) {
+	if open.Voting() {
+		_, err = s.end(ctx, p, "abort", actionAbort, string(open.ID), reason)
+	}
+	var reverted Rollout
+	if open.OnTrial() || errors.Is(err, model.ErrRolloutState) {
+		reverted, err = s.end(ctx, p, "revert", actionRevert, string(open.ID), reason)
+	}
+	if errors.Is(err, model.ErrRolloutState) {
+		err = nil
+	}
+	return reverted.Version, err
 }
 
 // proposed returns the rollout to include in a result. It loads the rollout by ID if the result was

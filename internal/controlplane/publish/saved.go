@@ -90,13 +90,24 @@ func (s *Builder) addLive(ctx context.Context, r *savedRows) error {
 // find returns a saved or live zone. Zone is nil if it has no rows or is excluded, and Workspace is
 // empty if the zone is unknown.
 func (r *savedRows) find(id zone.ID) snapshot.ZoneInput {
-	if i, ok := slices.BinarySearchFunc(r.zones, id, func(in snapshot.ZoneInput, id zone.ID) int { return cmp.Compare(in.Zone.ID, id) }); ok {
+	if i, ok := r.index(id); ok {
 		return r.zones[i]
 	}
 	if e := r.excluded[id]; e != nil {
 		return snapshot.ZoneInput{Workspace: e.Workspace}
 	}
 	return snapshot.ZoneInput{Workspace: r.deleted[id]}
+}
+
+// index returns the position that a zone has, or would have, in r.zones.
+func (r *savedRows) index(id zone.ID) (i int, found bool) {
+	return slices.BinarySearchFunc(r.zones, id, func(in snapshot.ZoneInput, id zone.ID) int { return cmp.Compare(in.Zone.ID, id) })
+}
+
+// needsOperator reports whether the next publication completes a recovery, a repair or a key
+// rotation.
+func (s *Builder) needsOperator(r *savedRows) bool {
+	return r.recovering() || r.unreadable || r.live != nil && r.live.KeyID != s.keys.Signing.ID()
 }
 
 // parentOf returns the nearest saved zone above name. Zone is nil if there is none.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -19,11 +18,10 @@ type Scope struct {
 	Zones     []string // names or IDs, including those of deleted zones
 	Workspace string   // name or ID
 
-	ids       map[zone.ID]string       // set instead of Zones by the control plane itself
-	findings  []evidence.HealthFinding // why a bake rolls the zones back
-	undone    uint64                   // a version that is being undone, or just was; for an emergency rollback
-	optional  bool                     // ignore the Zones that do not exist
-	forTenant bool                     // problems must not name nodes
+	ids       map[zone.ID]string // set instead of Zones by the control plane itself
+	undone    uint64             // a version that is being undone, or just was; for an emergency rollback
+	optional  bool               // ignore the Zones that do not exist
+	forTenant bool               // problems must not name nodes
 }
 
 // String describes the scope for the audit log. It is empty if sc is nil.

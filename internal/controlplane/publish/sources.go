@@ -45,10 +45,11 @@ type recordedSources struct {
 	isSet   map[*zone.Zone]bool // the values of zones, which are cheaper to look up
 }
 
-// add registers the result of recordApply once it is stored.
-func (r *recordedSources) add(zones map[zone.ID]*zone.Zone) {
+// add registers the result of sourcesOf once a version has stored it.
+func (r *recordedSources) add(zones map[zone.ID]*zone.Zone, version uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.version = max(r.version, version)
 	for id, z := range zones {
 		delete(r.isSet, r.zones[id])
 		delete(r.zones, id)
@@ -58,24 +59,16 @@ func (r *recordedSources) add(zones map[zone.ID]*zone.Zone) {
 	}
 }
 
-// recordApply completes the ZoneRecord of an apply. It returns the zones whose sources it included,
-// with nil for deleted zones.
-func (s *Applier) recordApply(c *candidate, pre preview, coordinated bool) (zones map[zone.ID]*zone.Zone, err error) {
-	if coordinated {
-		if c.zones.Proposed, err = attemptsOf(pre.old, c.snap); err != nil {
-			return nil, err
-		}
-	}
-	for _, u := range pre.undone {
-		c.zones.Retried = append(c.zones.Retried, u.attempts...)
-	}
+// sourcesOf returns the sources to store with an apply. It also returns the zones whose sources it
+// included, with nil for deleted zones.
+func (s *Applier) sourcesOf(pre *preview) (sources []model.ZoneSource, zones map[zone.ID]*zone.Zone, err error) {
 	known := &s.sources
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	if known.zones == nil || known.epoch != pre.platform.Epoch || pre.live == nil || pre.live.Version < known.version {
-		known.epoch, known.zones, known.isSet = pre.platform.Epoch, map[zone.ID]*zone.Zone{}, map[*zone.Zone]bool{}
+		known.epoch, known.version, known.zones, known.isSet = pre.platform.Epoch, 0, map[zone.ID]*zone.Zone{}, map[*zone.Zone]bool{}
 	}
-	known.version, zones = c.row.Version, map[zone.ID]*zone.Zone{}
+	zones = map[zone.ID]*zone.Zone{}
 	for z := range pre.built.Selected() {
 		if z.Held || !z.Pending && known.isSet[z.Saved] {
 			continue
@@ -83,12 +76,12 @@ func (s *Applier) recordApply(c *candidate, pre preview, coordinated bool) (zone
 		if zones[z.ID] = z.Saved; z.Saved != nil {
 			source, err := sourceOf(z.Saved, z.Served)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
-			c.zones.Sources = append(c.zones.Sources, source)
+			sources = append(sources, source)
 		}
 	}
-	return zones, nil
+	return sources, zones, nil
 }
 
 // sources returns the earlier sources of the zones that a rollback of single zones restores.

@@ -81,9 +81,7 @@ func (s *Status) StateAfter(ctx context.Context, p model.Principal, row model.Zo
 		return state, err
 	}
 	z := zone.Zone{ID: row.ID, Name: row.Name}
-	start, exists := slices.BinarySearchFunc(saved.zones, z.ID, func(in snapshot.ZoneInput, id zone.ID) int {
-		return cmp.Compare(in.Zone.ID, id)
-	})
+	start, exists := saved.index(z.ID)
 	end := start
 	if exists {
 		z, end = *saved.zones[start].Zone, start+1

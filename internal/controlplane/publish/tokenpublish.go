@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -44,25 +45,41 @@ func publishScope(p model.Principal, action model.TokenAction, requested *Scope)
 	return sc, nil
 }
 
-// applyWithToken is Apply for a scoped token, which cannot bypass the cluster's rollout settings.
-func (s *Applier) applyWithToken(ctx context.Context, p model.Principal, r ApplyRequest) (res ApplyResult, err error) {
+// mayConsent checks the options that only operators and some tokens may use.
+func mayConsent(p model.Principal, method *RolloutRequest, acceptRolledBack bool) error {
+	switch {
+	case p.Scope == nil:
+	case method != nil:
+		return fmt.Errorf("overriding the rollout settings or accepting a predicted impact is %w; ask an operator to apply the change", model.ErrOutOfScope)
+	case acceptRolledBack && !model.ScopeAllows(p.Scope, model.TokenRepublish):
+		return fmt.Errorf("repeating a rolled-back edit is %w; ask an operator to publish it, or for a token with the action republish", model.ErrOutOfScope)
+	}
+	return nil
+}
+
+// applyWithToken is Submit for a scoped token, which cannot bypass the cluster's rollout settings.
+func (s *Applier) applyWithToken(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
 	if r.Scope, err = publishScope(p, model.TokenPublish, r.Scope); err != nil {
-		return res, err
+		return res, nil, err
 	}
 	if r.Reseal || r.LiveOnly {
-		return res, fmt.Errorf("resealing is %w", model.ErrOutOfScope)
+		return res, nil, fmt.Errorf("resealing is %w", model.ErrOutOfScope)
 	}
-	if r.Rollout != nil {
-		return res, fmt.Errorf("overriding the rollout settings or accepting a predicted impact is %w; ask an operator to apply the change", model.ErrOutOfScope)
+	if err := mayConsent(p, r.Rollout, r.AcceptRolledBack); err != nil {
+		return res, nil, err
 	}
-	if res, err = s.applyAs(ctx, p, r); err != nil {
-		return ApplyResult{}, concealError(err)
+	if res, c, err = s.applyAs(ctx, p, r); err != nil {
+		return ApplyResult{}, nil, concealError(err)
 	}
 	concealPlan(res.Plan)
-	if res.Zones = len(res.Plan.Zones); res.Rollout != nil {
+	switch res.Zones = len(res.Plan.Zones); {
+	case res.Rollout == nil:
+	case r.Queue: // the rollout may contain the changes of others
+		res.Reason, res.Rollout, res.RolloutID = ReasonQueued, nil, ""
+	default:
 		res.Rollout = new(concealRollout(*res.Rollout))
 	}
-	return res, nil
+	return res, c, nil
 }
 
 // The conceal functions remove what could tell a scoped token about other zones.
@@ -107,7 +124,7 @@ func concealMessage(code, message string) string {
 	switch code {
 	case codeImpactHarmful:
 		return "replay of recent traffic predicts harm; ask an operator to review the change"
-	case "impact_unknown", "cohort_unreachable", "canary_unmatched":
+	case codeImpactUnknown, "cohort_unreachable", "canary_unmatched":
 		return "the nodes are not ready for this change; retry later or ask an operator"
 	case "host_duplicate", "zone_not_delegated", model.CodeConsentMissing:
 		return "the zone conflicts with a parent or child zone; a workspace member can see the details with gdn status"

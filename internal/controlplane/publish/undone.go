@@ -24,6 +24,7 @@ type undone struct {
 	reason    string   // why it was undone, if known
 	rejection string   // why nodes or automatic publishing refused the zone, if they did
 	code      string   // the problem code of the rejection
+	onTrial   bool     // an open rollout contains some of the edits
 	cancelled bool     // an operator aborted the rollout
 }
 
@@ -109,6 +110,8 @@ func (s *Builder) findUndone(ctx context.Context, c *snapshot.Composition, only 
 				u.code, u.rejection = codeImpactHarmful, "not published automatically because replay of recent traffic predicts harm: "+
 					a.Reason+"; edit the zone, or ask an operator to publish it"
 			}
+		case ro.Open():
+			u.onTrial = true
 		case a.Rollout == "":
 			u.how, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
 		case ro.State == barrier.Reverted && !ro.nodeFailure():

@@ -99,7 +99,7 @@ func (a *app) newTokenCommand(use, short string, n int, issue tokenIssuer) *cobr
 	cmd.Flags().Var(durationFlag(&expires, 0), "expires", "token lifetime, such as 720h (default: never expires)")
 	cmd.Flags().StringArrayVar(&scope.Zones, "zone", nil, "limit the token to this `ZONE` (repeatable)")
 	cmd.Flags().StringSliceVar(&scope.Actions, "allow", nil,
-		"limit the token to these `ACTIONS`: read, edit, purge, plan, publish (default with --zone: edit,purge)")
+		"limit the token to these `ACTIONS`: read, edit, purge, plan, publish, republish (default with --zone: edit,purge)")
 	cmd.Flags().StringArrayVar(&scope.RecordNames, "record-name", nil,
 		"allow changes only to records whose full name matches `PATTERN`, in which * is one or more labels (repeatable)")
 	cmd.Flags().StringArrayVar(&scope.RecordTypes, "record-type", nil, "allow changes only to records of this `TYPE` (repeatable)")

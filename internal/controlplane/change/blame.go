@@ -1,0 +1,84 @@
+package change
+
+import (
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Ending describes a rollout that was aborted or reverted.
+type Ending struct {
+	Reverted   bool // nodes have served the changes
+	ByOperator bool
+	// NodeFailure means that the rollout ended without a verdict on its content.
+	NodeFailure bool
+	// Blamed maps each zone that nodes refused or found harmful to the reason.
+	Blamed map[zone.ID]string
+}
+
+// A change is retried maxNodeFailures times after failures of nodes, with a doubling pause.
+const (
+	maxNodeFailures  = 3
+	nodeFailurePause = 5 * time.Second
+)
+
+// Settle decides what becomes of the changes of a failed rollout, and updates their progress. It
+// returns the workspaces that are to blame.
+//
+// A change is blamed only if nothing else explains the failure. Otherwise the suspects are split in
+// two groups. The other changes are retried as one group, so that no new harmful change joins them.
+func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
+	end := func(c *Change, why *Reason) {
+		if c.State, c.Reason = Failed, why; e.Reverted {
+			c.State = Reverted
+		}
+	}
+	retry := func(c *Change, group, why string) {
+		c.State, c.Group, c.Reason = Queued, group, Because(CodeRetrying, "%s; it will be tried again", why)
+	}
+	users := map[zone.ID]int{}
+	for _, c := range changes {
+		for _, z := range c.Zones {
+			users[z.ID]++
+		}
+	}
+	var suspects []*Change
+	for _, c := range changes {
+		i := slices.IndexFunc(c.Zones, func(z ZoneRef) bool { return e.Blamed[z.ID] != "" })
+		switch {
+		case i >= 0 && users[c.Zones[i].ID] == 1:
+			end(c, Because(CodeHarmful, "%s: %s", c.Zones[i].Name, e.Blamed[c.Zones[i].ID]))
+			guilty = append(guilty, c.Workspace)
+		case c.Interrupted:
+			retry(c, string(c.Rollout), "a rollback interrupted its rollout")
+		case e.ByOperator:
+			if end(c, Because(CodeCancelled, "an operator ended its rollout")); !e.Reverted {
+				c.State = Cancelled
+			}
+		case i < 0 && len(e.Blamed) > 0:
+			retry(c, string(c.Rollout), "its rollout failed for a reason outside this change")
+		case i < 0 && e.NodeFailure && !c.Immediate && c.NodeFailures < maxNodeFailures:
+			retry(c, string(c.Rollout), "a node failed during its rollout")
+			c.NotBefore = now.Add(nodeFailurePause << c.NodeFailures)
+			c.NodeFailures++
+		case i < 0 && e.NodeFailure:
+			end(c, Because(CodeNodes, "nodes failed during its rollout; the change is not to blame, so send it again"))
+		case len(changes) == 1:
+			end(c, Because(CodeHarmful, "nodes refused it or its trial failed; an operator can see why with gdn rollout show"))
+			guilty = append(guilty, c.Workspace)
+		default:
+			suspects = append(suspects, c)
+		}
+		c.Interrupted = false
+	}
+	for i, c := range suspects {
+		half := "/1"
+		if i >= len(suspects)/2 {
+			half = "/2"
+		}
+		retry(c, string(c.Rollout)+half, "its rollout failed, and the cause is not known yet")
+	}
+	slices.Sort(guilty)
+	return slices.Compact(guilty)
+}

@@ -1,0 +1,246 @@
+// Package change defines the changes that wait in the publishing queue: their content, their
+// states, the order in which they are published, and what follows a failed rollout. It has no I/O.
+package change
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Limits of the queue. Rollbacks are exempt from the first three.
+const (
+	MaxOpen          = 5000 // unfinished changes
+	MaxOpenWorkspace = 1000 // unfinished changes of one workspace
+	MaxPerMinute     = 1200 // new changes from one token that is not an operator's
+	MaxBatch         = 500  // changes in one version
+	MaxOps           = 1000 // operations in one change
+	// MaxWait is how long a change may stay in the queue.
+	MaxWait = 24 * time.Hour
+	// Retention is how long a finished change is stored.
+	Retention = 30 * 24 * time.Hour
+)
+
+// Kind says how a change was requested.
+type Kind string
+
+// The kinds of changes.
+const (
+	KindOps       Kind = "operations" // a list of operations on one zone
+	KindApply     Kind = "apply"      // the saved content of some zones
+	KindAutomatic Kind = "automatic"  // the same, chosen by automatic publishing
+	KindRollback  Kind = "rollback"   // the content that some zones had in an earlier version
+	KindRevert    Kind = "revert"     // the inverse of another change
+)
+
+// State is the position of a change in its life cycle. All but Queued and OnTrial are final.
+type State string
+
+// The states of a change.
+const (
+	Queued    State = "queued"
+	OnTrial   State = "on_trial" // in a rollout, from the proposal to the outcome
+	Published State = "published"
+	Reverted  State = "reverted" // nodes served it in a trial that failed
+	Failed    State = "failed"   // it was refused, or its rollouts could not finish
+	Cancelled State = "cancelled"
+)
+
+// Final reports whether a change never leaves this state.
+func (s State) Final() bool { return s != Queued && s != OnTrial }
+
+// Change is a request to publish some zones.
+type Change struct {
+	ID        string
+	Workspace string // empty if the zones belong to several
+	CreatedAt time.Time
+	// Key is the author's idempotency key, if any. Digest identifies the request that it came with.
+	Key    string
+	Digest [32]byte
+	Request
+	Progress
+
+	Content *Content // nil unless it was requested from the store
+	// Revoked means that the author may no longer publish. Only a Backlog sets it.
+	Revoked bool
+}
+
+// Request is the part of a change that its author decides.
+type Request struct {
+	Kind    Kind      `json:"kind"`
+	Author  Author    `json:"author"`
+	Message string    `json:"message,omitempty"`
+	Zones   []ZoneRef `json:"zones"`
+	Consent Consent   `json:"consent,omitzero"`
+	// Method is the encoding of the author's rollout options. Changes share a version only if it is
+	// equal, so an accepted impact or an override never covers another change.
+	Method string `json:"method,omitempty"`
+
+	// Urgent marks a rollback that ends an open rollout.
+	Urgent bool `json:"urgent,omitzero"`
+	// Immediate marks a change whose author waits for the result and does not follow the queue. It
+	// fails instead of waiting for a rollout, and has a rollout of its own that is not retried.
+	Immediate bool `json:"immediate,omitzero"`
+
+	// IfContentHash, if set, is the content hash that the whole version must have.
+	IfContentHash string `json:"content_hash,omitempty"`
+
+	Reverts string `json:"reverts,omitempty"` // the ID of the change that a KindRevert undoes
+	Reseal  bool   `json:"reseal,omitzero"`
+	Discard bool   `json:"discard,omitzero"` // a rollback also resets the saved zones
+	Scope   string `json:"scope,omitempty"`  // for the audit log
+}
+
+// Consent lists what an author accepts for the zones of one change.
+type Consent struct {
+	Disruption bool `json:"disruption,omitzero"`
+	RolledBack bool `json:"rolled_back,omitzero"` // repeating an edit that was rolled back
+	Expired    bool `json:"expired,omitzero"`     // rolling back to an expired certificate
+}
+
+// Author identifies who requested a change. The zero value is the system.
+type Author struct {
+	UserID   string `json:"user,omitempty"`
+	TokenID  string `json:"token,omitempty"`
+	Email    string `json:"email,omitempty"`
+	From     string `json:"from,omitempty"`
+	Operator bool   `json:"operator,omitzero"`
+}
+
+// AuthorOf returns p as an author.
+func AuthorOf(p model.Principal) Author {
+	return Author{UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator}
+}
+
+// Principal returns the author for use in audit entries. It has no rights.
+func (a Author) Principal() model.Principal {
+	return model.Principal{UserID: a.UserID, Email: a.Email, From: a.From}
+}
+
+// String returns the author's name in the audit log.
+func (a Author) String() string { return model.Actor(a.Principal()) }
+
+// ZoneRef names a zone of a change.
+type ZoneRef struct {
+	ID        zone.ID   `json:"id"`
+	Name      zone.Name `json:"name"`
+	Workspace string    `json:"workspace"`
+}
+
+// Touches reports whether the change includes a zone.
+func (r *Request) Touches(id zone.ID) bool {
+	return slices.ContainsFunc(r.Zones, func(z ZoneRef) bool { return z.ID == id })
+}
+
+// Unattended reports whether a program is likely to have made the change.
+func (r *Request) Unattended() bool { return r.Kind != KindRollback && !r.Author.Operator }
+
+// Progress is the part of a change that the queue updates.
+type Progress struct {
+	State     State
+	UpdatedAt time.Time
+	// These fields describe the last version that contained the change.
+	Version           uint64
+	Epoch, Generation uint64
+	Rollout           barrier.RolloutID
+	// Interrupted means that an urgent rollback of other zones is ending the rollout.
+	Interrupted bool
+	// Undone means that a rollback or revert has undone the published change.
+	Undone bool
+	Retry
+}
+
+// Retry holds what the queue has learned from earlier attempts to publish a change.
+type Retry struct {
+	// Reason explains a final state other than Published, or why the change is waiting.
+	Reason *Reason `json:"reason,omitzero"`
+	// Group, if set, restricts the change to versions with other changes of the same group.
+	Group     string    `json:"group,omitempty"`
+	NotBefore time.Time `json:"not_before,omitzero"`
+	// NodeFailures counts the rollouts that ended without a verdict on the change.
+	NodeFailures int `json:"node_failures,omitzero"`
+}
+
+// Content holds what a change does to its zones.
+type Content struct {
+	Zones []ZoneContent `json:"zones"` // in the order of Request.Zones
+	// Sources holds the descriptions and disabled objects of the zones.
+	Sources []model.ZoneSource `json:"sources,omitempty"`
+	// Reviewed identifies the disruptive lines of an apply's plan. Its consent covers no others.
+	Reviewed []string `json:"reviewed,omitempty"`
+	// Answer is the response to a request with an idempotency key, without the version.
+	Answer []byte `json:"answer,omitempty"`
+}
+
+// ZoneContent is what a change does to one zone. The change's kind determines which fields are set.
+type ZoneContent struct {
+	Ops []Op `json:"ops,omitempty"`
+	// Edits turn the live zone into the new one. For Ops, they are set on publication.
+	Edits  []Edit `json:"edits,omitempty"`
+	Add    bool   `json:"add,omitzero"`
+	Remove bool   `json:"remove,omitzero"`
+
+	// From is the version that a rollback restores.
+	From uint64 `json:"from,omitzero"`
+	// Base, if set, is the hash that the live zone must have for a rollback.
+	Base string `json:"base,omitempty"`
+	// Undoes, if set, limits a rollback to the edits between From and this version.
+	Undoes uint64 `json:"undoes,omitzero"`
+	// Harm is why a bake rolls the zone back.
+	Harm string `json:"harm,omitempty"`
+
+	// Saves are applied to the saved zone in the transaction that makes the change live. They are
+	// set on publication, with the audit entry that records them.
+	Saves []Edit            `json:"saves,omitempty"`
+	Audit *model.AuditEntry `json:"audit,omitzero"`
+}
+
+// Reason explains the state of a change to the members of its workspace. It never mentions a node
+// or another workspace. A *Reason is also the error for a refused change.
+type Reason struct {
+	Code     string          `json:"code"`
+	Message  string          `json:"message"`
+	Problems []model.Problem `json:"problems,omitempty"`
+}
+
+func (r *Reason) Error() string { return r.Message }
+
+// Because returns a Reason with a formatted message.
+func Because(code, format string, a ...any) *Reason {
+	return &Reason{Code: code, Message: fmt.Sprintf(format, a...)}
+}
+
+// Values of Reason.Code.
+const (
+	CodeProblems     = "problems"
+	CodePrecondition = "precondition_failed"
+	CodeDraft        = "draft_conflict"
+	CodeConflict     = "conflict"
+	CodePlanChanged  = "plan_changed"
+	CodeDisruptive   = "disruptive"
+	CodeRolledBack   = "rolled_back"
+	CodeHarmful      = "harmful"
+	CodeNodes        = "nodes_failed"
+	CodeOperator     = "operator_required"
+	CodeCancelled    = "cancelled"
+	CodeExpired      = "expired"
+	CodeRevoked      = "revoked"
+	CodeRetrying     = "retrying"
+	CodeRolloutOpen  = "rollout_open"
+	CodeFrozen       = "publishing_frozen"
+	CodeFailing      = "workspace_failing"
+	CodeNoChanges    = "no_changes"
+	CodeState        = "change_state"
+)
+
+// LimitError reports that the queue accepts no more changes for now.
+type LimitError struct {
+	Code, Message string
+	RetryAfter    time.Duration
+}
+
+func (e *LimitError) Error() string { return e.Message }

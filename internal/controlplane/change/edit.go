@@ -1,0 +1,237 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/internal/pair"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Item is a record set or an object. It is the unit in which changes and drafts conflict.
+type Item struct {
+	Kind string      `json:"kind,omitempty"` // the ID of an object kind, or empty for a record set
+	Name string      `json:"name"`
+	Type zone.RRType `json:"type,omitzero"`
+}
+
+// IsRecords reports whether the item is a record set.
+func (i Item) IsRecords() bool { return i.Kind == "" }
+
+func (i Item) String() string {
+	if k, err := kinds.Lookup(i.Kind); err == nil {
+		return k.Title(i.Name)
+	}
+	return fmt.Sprintf("record %s %s", i.Name, i.Type)
+}
+
+func (i Item) compare(o Item) int {
+	return cmp.Or(strings.Compare(i.Kind, o.Kind), strings.Compare(i.Name, o.Name), cmp.Compare(i.Type, o.Type))
+}
+
+func setOf(r zone.Record) Item { return Item{Name: r.Name.String(), Type: r.Type} }
+
+// Value is the content of an item. The zero value is an absent item, or a singleton with defaults.
+type Value struct {
+	Records []zone.Record `json:"records,omitempty"` // in the order of zone.Record.Compare
+	Body    string        `json:"body,omitempty"`    // JSON
+}
+
+// ObjectValue returns the value of an object, given its JSON.
+func ObjectValue(k *kinds.Kind, body []byte) Value {
+	if k.Singleton() && string(body) == "{}" {
+		return Value{}
+	}
+	return Value{Body: string(body)}
+}
+
+// Exists reports whether v is not the zero value.
+func (v Value) Exists() bool { return len(v.Records) > 0 || v.Body != "" }
+
+// Equal reports whether two values are identical.
+func (v Value) Equal(o Value) bool { return v.Body == o.Body && slices.Equal(v.Records, o.Records) }
+
+// JSON returns the body of an object, or nil if it is absent.
+func (v Value) JSON() []byte {
+	if v.Body == "" {
+		return nil
+	}
+	return []byte(v.Body)
+}
+
+// Edit replaces the value of one item.
+type Edit struct {
+	Item
+	Before Value `json:"before,omitzero"`
+	After  Value `json:"after,omitzero"`
+}
+
+// Inverse returns the edits that undo the given ones.
+func Inverse(edits []Edit) []Edit {
+	inverse := make([]Edit, len(edits))
+	for i, e := range edits {
+		inverse[i] = Edit{e.Item, e.After, e.Before}
+	}
+	return inverse
+}
+
+// Items gives access to the items of a zone, whose records must be sorted. It never modifies the
+// zone.
+type Items struct {
+	zone    *zone.Zone
+	objects map[Item]Value // nil until an object is needed
+}
+
+// ItemsOf returns the items of z. A nil zone has none.
+func ItemsOf(z *zone.Zone) *Items { return &Items{zone: cmp.Or(z, new(zone.Zone))} }
+
+func (s *Items) loadObjects() error {
+	if s.objects != nil {
+		return nil
+	}
+	bare := *s.zone
+	bare.Records = nil
+	all, err := gitops.FromConfig(&bare)
+	if err != nil {
+		return err
+	}
+	s.objects = map[Item]Value{}
+	for key, body := range all.Objects {
+		if v := ObjectValue(key.Kind, body); v.Exists() {
+			s.objects[Item{Kind: key.Kind.ID, Name: key.Name}] = v
+		}
+	}
+	return nil
+}
+
+// Get returns the value of an item.
+func (s *Items) Get(i Item) (Value, error) {
+	if !i.IsRecords() {
+		err := s.loadObjects()
+		return s.objects[i], err
+	}
+	records := s.zone.Records
+	start, _ := slices.BinarySearchFunc(records, i, func(r zone.Record, i Item) int { return setOf(r).compare(i) })
+	end := start
+	for end < len(records) && setOf(records[end]) == i {
+		end++
+	}
+	return Value{Records: records[start:end:end]}, nil
+}
+
+// With returns a copy of the zone in which each edited item has its new value.
+func (s *Items) With(edits []Edit) (*zone.Zone, error) {
+	next, sets := new(*s.zone), map[Item]bool{}
+	var added []zone.Record
+	var objects map[Item]Value
+	for _, e := range edits {
+		if e.IsRecords() {
+			sets[e.Item], added = true, append(added, e.After.Records...)
+			continue
+		}
+		if objects == nil {
+			if err := s.loadObjects(); err != nil {
+				return nil, err
+			}
+			objects = maps.Clone(s.objects)
+		}
+		objects[e.Item] = e.After
+	}
+	if objects != nil {
+		next = &zone.Zone{ID: next.ID, Name: next.Name, Records: next.Records, Ceilings: next.Ceilings}
+		for item, v := range objects {
+			if err := addObject(next, item, v); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(sets) > 0 {
+		kept := slices.DeleteFunc(slices.Clone(next.Records), func(r zone.Record) bool { return sets[setOf(r)] })
+		next.Records = append(kept, added...)
+		slices.SortFunc(next.Records, zone.Record.Compare)
+	}
+	return next, nil
+}
+
+func addObject(z *zone.Zone, i Item, v Value) error {
+	k, err := kinds.Lookup(i.Kind)
+	if err == nil && v.Exists() {
+		err = k.JSON.AddTo(z, i.Name, v.JSON())
+	}
+	if err != nil {
+		return fmt.Errorf("decoding %s: %w", i, err)
+	}
+	return nil
+}
+
+// Between returns the edits that turn one zone into another. Either may be nil.
+func Between(before, after *zone.Zone) (edits []Edit, err error) {
+	from, to := ItemsOf(before), ItemsOf(after)
+	bySet := func(a, b *zone.Record) int { return setOf(*a).compare(setOf(*b)) }
+	pair.Groups(from.zone.Records, to.zone.Records, bySet, func(old, next []zone.Record) {
+		if !slices.Equal(old, next) {
+			edits = append(edits, Edit{setOf(slices.Concat(old, next)[0]), Value{Records: old}, Value{Records: next}})
+		}
+	})
+	if err := cmp.Or(from.loadObjects(), to.loadObjects()); err != nil {
+		return nil, err
+	}
+	pair.Maps(from.objects, to.objects, Item.compare, func(i Item, _, _ *Value) {
+		if old, next := from.objects[i], to.objects[i]; !old.Equal(next) {
+			edits = append(edits, Edit{i, old, next})
+		}
+	})
+	return edits, nil
+}
+
+// ServesAs reports whether nodes cannot tell two values of an item apart. They may differ in
+// descriptions and disabled entries.
+func (i Item) ServesAs(a, b Value) bool {
+	if i.IsRecords() || a.Equal(b) {
+		return a.Equal(b)
+	}
+	served := func(v Value) (Value, error) {
+		z := new(zone.Zone)
+		if err := addObject(z, i, v); err != nil {
+			return v, err
+		}
+		return ItemsOf(z.Served()).Get(i)
+	}
+	a, errA := served(a)
+	b, errB := served(b)
+	return errA == nil && errB == nil && a.Equal(b)
+}
+
+// Rebase returns the edit that has e's effect on the current value of its item. It fails if
+// another edit has changed the item to a third value.
+func (e Edit) Rebase(current Value) (_ Edit, ok bool) {
+	return Edit{e.Item, current, e.After}, e.ServesAs(current, e.Before) || e.ServesAs(current, e.After)
+}
+
+// Merge is like Rebase, but preserves the records that others have added to the set or removed from
+// it. It fails if they have replaced a record that e changes.
+func (e Edit) Merge(current Value) (_ Edit, ok bool) {
+	if rebased, ok := e.Rebase(current); ok || !e.IsRecords() {
+		return rebased, ok
+	}
+	without := func(records, others []zone.Record) []zone.Record {
+		return slices.DeleteFunc(slices.Clone(records), func(r zone.Record) bool { return slices.Contains(others, r) })
+	}
+	removed, added := without(e.Before.Records, e.After.Records), without(e.After.Records, e.Before.Records)
+	if len(without(removed, current.Records)) > 0 {
+		return Edit{}, false
+	}
+	merged := without(current.Records, removed)
+	for _, r := range added {
+		if !slices.ContainsFunc(merged, func(have zone.Record) bool { return have.Content == r.Content }) {
+			merged = append(merged, r)
+		}
+	}
+	slices.SortFunc(merged, zone.Record.Compare)
+	return Edit{e.Item, current, Value{Records: merged}}, true
+}

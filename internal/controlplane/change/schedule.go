@@ -1,0 +1,149 @@
+package change
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Backlog is the state of the queue.
+type Backlog struct {
+	Changes    []*Change // the unfinished changes, oldest first, without content
+	Workspaces map[string]Standing
+	Freeze     Freeze
+}
+
+// Freeze says who has stopped publishing. It is zero while publishing is allowed.
+type Freeze struct {
+	By     string    `json:"by,omitempty"`
+	Reason string    `json:"reason,omitempty"`
+	Since  time.Time `json:"since,omitzero"`
+}
+
+// Active reports whether publishing is frozen.
+func (f Freeze) Active() bool { return f.By != "" }
+
+// Standing is what the queue remembers about a workspace.
+type Standing struct {
+	Turn uint64 // the last version that contained one of its changes
+	// Failures counts the rollouts that it has failed since its last published change.
+	Failures int
+	FailedAt time.Time
+}
+
+// A workspace that fails failingAfter rollouts in a row is tried alone. It waits firstPause after
+// the last one, and twice as long after each further one.
+const (
+	failingAfter = 2
+	firstPause   = 30 * time.Second
+	longestPause = 10 * time.Minute
+)
+
+// Failing reports whether the workspace's changes are tried apart from those of others.
+func (s Standing) Failing() bool { return s.Failures >= failingAfter }
+
+// PausedUntil returns when the workspace may start its next rollout.
+func (s Standing) PausedUntil() time.Time {
+	if !s.Failing() {
+		return time.Time{}
+	}
+	return s.FailedAt.Add(min(firstPause<<min(s.Failures-failingAfter, 10), longestPause))
+}
+
+// Priorities of changes. A higher one goes first.
+const (
+	PriorityNormal   = iota
+	PriorityRetry    // it has already waited for its turn once
+	PriorityOperator // an operator's apply or rollback
+	PriorityUrgent
+)
+
+// Priority returns the change's priority.
+func (c *Change) Priority() int {
+	switch {
+	case c.Urgent:
+		return PriorityUrgent
+	case c.Author.Operator && c.Kind != KindOps:
+		return PriorityOperator
+	case c.Group != "":
+		return PriorityRetry
+	}
+	return PriorityNormal
+}
+
+// Alone reports whether the change needs a version of its own with every rollout method.
+func (c *Change) Alone() bool {
+	return c.Kind == KindRollback || c.Reseal || c.IfContentHash != ""
+}
+
+// Paused reports whether the change must wait because its workspace keeps failing. Operators and
+// the changes that survived a rollout are exempt.
+func (c *Change) Paused(s Standing, now time.Time) bool {
+	return c.Priority() == PriorityNormal && !c.Author.Operator && now.Before(s.PausedUntil())
+}
+
+// Next returns the changes to try in the next version. held reports whether a change must wait for
+// a reason outside the backlog, and coordinated whether its method needs a rollout.
+//
+// Workspaces take turns, starting with the one that has waited longest. The first change decides
+// which others can join it. No change overtakes an earlier one of its zone and priority.
+func (b *Backlog) Next(now time.Time, held, coordinated func(*Change) bool) (batch []*Change) {
+	var first *Change
+	blocked, users := map[zone.ID]bool{}, map[zone.ID]*Change{}
+	for _, c := range b.inTurns() {
+		ready := !held(c) && !now.Before(c.NotBefore) && !c.Paused(b.Workspaces[c.Workspace], now) &&
+			!slices.ContainsFunc(c.Zones, func(z ZoneRef) bool { return blocked[z.ID] || !c.sharesZoneWith(users[z.ID]) })
+		if ready && first == nil {
+			if first = c; c.Alone() || c.Immediate && coordinated(c) {
+				return []*Change{c}
+			}
+		}
+		ready = ready && b.fitTogether(first, c) && !(c.Immediate && coordinated(c))
+		for _, z := range c.Zones {
+			if blocked[z.ID] = blocked[z.ID] || !ready; ready {
+				users[z.ID] = c
+			}
+		}
+		if ready {
+			if batch = append(batch, c); len(batch) == MaxBatch {
+				break
+			}
+		}
+	}
+	return batch
+}
+
+// inTurns orders the queued changes by priority, and then takes one from each workspace in turn.
+func (b *Backlog) inTurns() []*Change {
+	type lane struct {
+		workspace string
+		priority  int
+	}
+	queued := slices.DeleteFunc(slices.Clone(b.Changes), func(c *Change) bool { return c.State != Queued })
+	lengths, round := map[lane]int{}, map[*Change]int{}
+	for _, c := range queued {
+		l := lane{c.Workspace, c.Priority()}
+		round[c] = lengths[l]
+		lengths[l]++
+	}
+	slices.SortStableFunc(queued, func(x, y *Change) int {
+		return cmp.Or(cmp.Compare(y.Priority(), x.Priority()), cmp.Compare(round[x], round[y]),
+			cmp.Compare(b.Workspaces[x.Workspace].Turn, b.Workspaces[y.Workspace].Turn))
+	})
+	return queued
+}
+
+// fitTogether reports whether c can be in the same version as first.
+func (b *Backlog) fitTogether(first, c *Change) bool {
+	failing := b.Workspaces[first.Workspace].Failing() || b.Workspaces[c.Workspace].Failing()
+	return !c.Alone() && c.Method == first.Method && c.Group == first.Group &&
+		(c.Workspace == first.Workspace || c.Group != "" || !failing)
+}
+
+// sharesZoneWith reports whether c can edit a zone in the same version as other, which may be nil.
+// A plan marks whole zones, so both must have given the same consent.
+func (c *Change) sharesZoneWith(other *Change) bool {
+	return other == nil || c.Kind == KindOps && other.Kind == KindOps && c.Consent == other.Consent
+}

@@ -1,0 +1,27 @@
+package change
+
+// Turn says which process may build the next version. It only prevents wasted work: a publication
+// is safe without it, because the store rejects one that is not based on the live version.
+type Turn struct {
+	Holder string // empty if the turn is free
+	Wanted string // who goes next, if anyone has asked
+	Beat   int64  // rises while the holder is alive
+}
+
+// Summary is the part of the queue's state that is cheap to read.
+type Summary struct {
+	Turn   Turn
+	Freeze Freeze
+	Queued map[string]bool // by ID
+	Open   int             // unfinished changes
+	Urgent bool            // one of the queued changes is urgent
+}
+
+// Filter selects changes in a listing. Zero fields match everything.
+type Filter struct {
+	Workspace string
+	// Zones matches the changes of one of these zones, and every change of several zones.
+	Zones   []string
+	Open    bool // only unfinished changes
+	Version uint64
+}

@@ -1,0 +1,79 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// rollBack carries out rollback i of the bake.
+func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) error {
+	if b.clock.DatabaseNow().Before(state.retryAt) {
+		return nil
+	}
+	wanted := o.stored.Bake.Rollbacks[i]
+	var version uint64
+	c, err := b.submitRollback(ctx, o, state, i)
+	refused := err == nil && c.State.Final() && c.State != change.Published
+	switch {
+	case err != nil:
+		state.retryAt = b.clock.DatabaseNow().Add(bakeRetry)
+		b.log.Error("a bake found harm but could not roll back; will retry", "rollout", o.ID, "error", err)
+	case c.State != change.Published && c.Reason != nil:
+		err = c.Reason
+	case c.State != change.Published:
+		err = errors.New("the rollback is waiting for its turn")
+	case c.Reason == nil: // otherwise later changes had left nothing to undo
+		version = c.Version
+	}
+	rows, stored := b.store.RolloutRows(ctx, []barrier.RolloutID{o.rollout.ID})
+	if stored != nil {
+		return stored
+	}
+	var event string
+	stored = b.store.UpdateObservation(ctx, o.ID, func(observation *Observation, results *RolloutEvidence) {
+		o.complete(results)
+		if event = results.Bake.Attempted(i, version, err, refused); event != "" && len(rows) > 0 {
+			observation.Event = b.events.event(rows[0], event, barrier.ReasonFailed, wanted.Reason)
+		}
+	})
+	if stored == nil && event != "" {
+		b.log.Warn("a bake found harm", "rollout", o.ID, "result", event, "zones", wanted.Zones, "reason", wanted.Reason, "error", err)
+	}
+	return stored
+}
+
+// submitRollback queues the change that undoes the rollout's edits to the harmed zones and keeps
+// later ones. Every call for one rollback returns the same change.
+func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i int) (*change.Change, error) {
+	r := o.stored.Bake.Rollbacks[i]
+	message := fmt.Sprintf("bake of v%d: %s", o.rollout.Version, strings.Join(strings.Fields(r.Reason), " "))
+	c := b.queue.newChange(model.Principal{}, change.KindRollback, safetext.Clip(message, model.MaxMessage), &RolloutRequest{Mode: RolloutDirect})
+	c.Urgent, c.Consent, c.Scope = true, change.Consent{Disruption: true, RolledBack: true}, strings.Join(r.Zones, " ")
+	for _, text := range r.Zones {
+		name, err := zone.ParseName(text)
+		if err != nil {
+			return nil, err
+		}
+		owners, err := b.store.ZoneOwners(ctx, state.zones[text])
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range state.zones[text] {
+			addZone(c, change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
+				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: evidence.HarmTo(text, r.Findings)})
+		}
+	}
+	if b.queue.store == nil {
+		return c, b.queue.publishUnqueued(ctx, []*change.Change{c})
+	}
+	return b.queue.submit(ctx, c, model.Replay{Key: fmt.Sprintf("bake/%s/%d", o.ID, i)})
+}

@@ -1,0 +1,326 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Changes lets users make, follow and cancel changes. Operators see all of them, members those of
+// their workspace, and scoped tokens those of their zones.
+type Changes struct {
+	store      QueueStore
+	cohort     model.Cohort // may be nil
+	clock      *model.Clock
+	audit      *access.AuditLog
+	resolver   *access.Resolver
+	workspaces *access.Workspaces
+	state      *live.State
+	waiters    *live.Waiters
+	zones      *edit.Zones
+	nodes      *fleet.Nodes
+	presence   *fleet.Presence
+	queue      *Queue
+
+	fleet fleetCache
+}
+
+// ChangeView is a change as one caller may see it.
+type ChangeView struct {
+	*change.Change
+	WorkspaceName string
+	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
+	Serving, Nodes int
+}
+
+// Served reports whether the change is published and every node serves it.
+func (v ChangeView) Served() bool {
+	return v.State == change.Published && v.Nodes > 0 && v.Serving == v.Nodes
+}
+
+// Seen returns a hash of what can change in v.
+func (v ChangeView) Seen() string {
+	reason := model.Given(v.Reason, change.Reason{})
+	return fmt.Sprintf("%.12x", blake3.Sum256(fmt.Appendln(nil, v.State, v.Version, v.Undone, reason.Message, v.Serving, v.Nodes)))
+}
+
+func (v ChangeView) done() bool {
+	return v.State.Final() && (v.State != change.Published || v.Undone || v.Served())
+}
+
+// fleetCache holds the nodes that should serve a change. Many requests wait at once, and older
+// reports can only make a change look less far along.
+type fleetCache struct {
+	mu     sync.Mutex
+	nodes  []model.Node
+	readAt time.Time
+	reads  model.SharedCall[[]model.Node]
+}
+
+const fleetCacheTime = 100 * time.Millisecond
+
+// expectedNodes returns the active nodes, except unreachable ones outside the cohort.
+func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
+	c := &s.fleet
+	c.mu.Lock()
+	nodes, fresh := c.nodes, time.Since(c.readAt) < fleetCacheTime
+	c.mu.Unlock()
+	if fresh {
+		return nodes, nil
+	}
+	return c.reads.Do(ctx, func(ctx context.Context) ([]model.Node, error) {
+		nodes, err := s.nodes.Active(ctx)
+		unreachable := func(n model.Node) bool { return s.presence.Unreachable(&n) }
+		var row barrier.Row
+		if err == nil && s.cohort != nil && slices.ContainsFunc(nodes, unreachable) {
+			row, err = s.cohort.Current(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+		nodes = slices.DeleteFunc(nodes, func(n model.Node) bool { return unreachable(n) && !row.Roster.Contains(barrier.MemberID(n.ID)) })
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.nodes, c.readAt = nodes, time.Now()
+		return nodes, nil
+	})
+}
+
+// view describes a change that p may see.
+func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change) (ChangeView, error) {
+	nodes, err := s.expectedNodes(ctx)
+	return s.viewOf(ctx, p, c, nodes), err
+}
+
+func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) ChangeView {
+	v := ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes)}
+	for _, n := range nodes {
+		if n.Acked != nil && !s.presence.Unreachable(&n) && serves(n.Acked, c) {
+			v.Serving++
+		}
+	}
+	if !p.Operator {
+		v.Rollout = ""
+	}
+	if c.Workspace != p.Workspace {
+		w, _ := s.workspaces.Find(ctx, c.Workspace) // it may have been deleted
+		v.WorkspaceName = w.Name
+	}
+	return v
+}
+
+func serves(ack *nodeproto.Ack, c *change.Change) bool {
+	if c.State == change.OnTrial {
+		return ack.Version == c.Version
+	}
+	return c.State == change.Published && !c.Undone && !live.Newer(c.Epoch, c.Generation, ack.Epoch, ack.Generation)
+}
+
+// maySee reports whether p, who is an operator or a viewer, may know of c.
+func maySee(p model.Principal, c *change.Change) bool {
+	outside := func(z change.ZoneRef) bool { return !model.ScopeCovers(p.Scope, z.Name) }
+	return p.Operator || c.Workspace == p.Workspace && !slices.ContainsFunc(c.Zones, outside)
+}
+
+func mayViewChanges(p model.Principal) error {
+	if model.RequireOperator(p) == nil || p.Scope != nil && p.InScope {
+		return nil
+	}
+	return p.MayView()
+}
+
+// ChangeQuery selects changes. Zero fields match everything.
+type ChangeQuery struct {
+	Zone string // a name or ID
+	Open bool   // only unfinished changes
+}
+
+// List lists changes, newest first. A page can have fewer items than its limit.
+func (s *Changes) List(ctx context.Context, p model.Principal, q ChangeQuery, page model.Page) (l model.Listing[ChangeView], err error) {
+	if err := mayViewChanges(p); err != nil {
+		return l, err
+	}
+	if page, err = model.CheckPage(page); err != nil {
+		return l, err
+	}
+	f := change.Filter{Open: q.Open}
+	if !p.Operator {
+		f.Workspace = p.Workspace
+	}
+	var refs []string
+	if q.Zone != "" {
+		refs = []string{q.Zone}
+	} else if p.Scope != nil {
+		refs = p.Scope.Zones
+	}
+	wanted := map[zone.ID]bool{}
+	for _, ref := range refs {
+		owners, err := s.resolver.LookUpZone(ctx, ref, f.Workspace)
+		if err != nil {
+			return l, err
+		}
+		if q.Zone != "" && (len(owners) == 0 || !model.ScopeCoversRef(p.Scope, ref)) {
+			return l, fmt.Errorf("zone %.300q: %w", ref, model.ErrNotFound)
+		}
+		for id := range owners {
+			wanted[id], f.Zones = true, append(f.Zones, string(id))
+		}
+	}
+	changes, err := s.store.List(ctx, f, page)
+	if err != nil {
+		return l, err
+	}
+	l.Next = model.NewListing(changes, page, func(c *change.Change) string { return c.ID }).Next
+	for _, c := range changes {
+		if !maySee(p, c) || refs != nil && !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return wanted[z.ID] }) {
+			continue
+		}
+		v, err := s.view(ctx, p, c)
+		if err != nil {
+			return l, err
+		}
+		l.Items = append(l.Items, v)
+	}
+	return l, nil
+}
+
+// find returns a change that p may see, or ErrNotFound.
+func (s *Changes) find(ctx context.Context, p model.Principal, id string) (*change.Change, error) {
+	if err := mayViewChanges(p); err != nil {
+		return nil, err
+	}
+	if parsed, invalid := zone.ParseID(id); invalid == nil {
+		switch c, err := s.store.Get(ctx, string(parsed)); {
+		case err == nil && maySee(p, c):
+			return c, nil
+		case err != nil && !errors.Is(err, model.ErrNotFound):
+			return nil, err
+		}
+	}
+	return nil, fmt.Errorf("change %.80q: %w", id, model.ErrNotFound)
+}
+
+// servedPoll is how often Await counts the nodes of a published change.
+const servedPoll = 200 * time.Millisecond
+
+// Await returns a change with its content. It first waits until the change's Seen value differs from
+// seen, the change is done, wait elapses or stop is closed. wait must be between 0 and
+// nodeproto.MaxWait.
+func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string, wait time.Duration, stop <-chan struct{}) (v ChangeView, err error) {
+	if wait < 0 || wait > nodeproto.MaxWait {
+		return v, model.Malformed("", "wait", "wait_invalid", "wait must be between 0 and %d seconds", nodeproto.MaxWait/time.Second)
+	}
+	waits := seen != "" && s.waiters.Enter()
+	if waits {
+		defer s.waiters.Leave()
+	}
+	for end := time.Now().Add(wait); ; {
+		published := s.state.Loaded()
+		c, err := s.find(ctx, p, id)
+		if err == nil {
+			v, err = s.view(ctx, p, c)
+		}
+		if err != nil {
+			return v, err
+		}
+		if !waits || v.done() || v.Seen() != seen || time.Until(end) <= 0 {
+			return v, s.store.LoadContent(ctx, []*change.Change{v.Change})
+		}
+		pause, changed := awaitPoll, s.state.Changed(published)
+		if v.State == change.Published {
+			pause, changed = servedPoll, nil
+		}
+		select {
+		case <-changed:
+		case <-time.After(min(pause, time.Until(end))):
+		case <-stop:
+			end = time.Now()
+		case <-s.waiters.Stopping():
+			end = time.Now()
+		case <-ctx.Done():
+			return v, ctx.Err()
+		}
+	}
+}
+
+// Audit log actions of the queue.
+const (
+	actionCancel = "change.cancel"
+	actionFreeze = "config.freeze"
+	actionResume = "config.resume"
+)
+
+// Cancel takes a queued change out of the queue. The caller must be an operator or the change's
+// author, or an admin of its workspace unless an operator or a bake made it.
+func (s *Changes) Cancel(ctx context.Context, p model.Principal, id string) (ChangeView, error) {
+	c, err := s.find(ctx, p, id)
+	if err != nil {
+		return ChangeView{}, err
+	}
+	own := c.Author.UserID == p.UserID && (p.Scope == nil || c.Author.TokenID == p.TokenID)
+	asAdmin := p.Scope == nil && model.Require(p, model.RoleAdmin) == nil
+	if !p.Operator && (c.Author.Operator || c.Urgent || !own && !asAdmin) {
+		return ChangeView{}, fmt.Errorf("%w: only its author, an admin or an operator can cancel this change", model.ErrForbidden)
+	}
+	a := s.audit.Entry(p, c.Workspace, actionCancel, "change "+c.ID)
+	for c.State == change.Queued {
+		c.State, c.UpdatedAt, c.Reason = change.Cancelled, s.clock.DatabaseNow(), change.Because(change.CodeCancelled, "%s cancelled it", model.Actor(p))
+		if _, err = s.store.Update(ctx, []*change.Change{c}, a); err == nil {
+			c, err = s.store.Get(ctx, c.ID)
+		}
+		if err != nil {
+			return ChangeView{}, err
+		}
+	}
+	switch c.State {
+	case change.Cancelled:
+		return s.view(ctx, p, c)
+	case change.OnTrial, change.Published:
+		return ChangeView{}, change.Because(change.CodeState, "change %s has left the queue; once it is published, undo it with gdn change revert", c.ID)
+	}
+	return ChangeView{}, change.Because(change.CodeState, "change %s has already ended as %s", c.ID, c.State)
+}
+
+// Freeze says whether publishing is frozen. Only operators learn who froze it and why.
+func (s *Changes) Freeze(ctx context.Context, p model.Principal) (f change.Freeze, frozen bool, err error) {
+	if err := mayViewChanges(p); err != nil {
+		return f, false, err
+	}
+	sum, err := s.store.Summary(ctx)
+	if f = sum.Freeze; !p.Operator {
+		f = change.Freeze{Since: f.Since}
+	}
+	return f, sum.Freeze.Active(), err
+}
+
+// SetFreeze stops or resumes publishing. A rollout in progress continues. The caller must be an
+// operator.
+func (s *Changes) SetFreeze(ctx context.Context, p model.Principal, frozen bool, reason string) (f change.Freeze, err error) {
+	if err := model.RequireOperator(p); err != nil {
+		return f, err
+	}
+	if err := model.JoinProblems(checkMessage(reason)); err != nil {
+		return f, err
+	}
+	a := s.audit.Entry(p, "", actionResume, "cluster")
+	if a.Detail = model.AuditDetail(map[string]any{"reason": reason}); frozen {
+		a.Action, f = actionFreeze, change.Freeze{By: model.Actor(p), Reason: reason, Since: s.clock.DatabaseNow()}
+	}
+	defer s.queue.Wake()
+	return f, s.store.SetFreeze(ctx, f, a)
+}

@@ -1,0 +1,215 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// ChangeOptions holds what the requests for a change have in common.
+type ChangeOptions struct {
+	Message          string
+	AcceptDisruption bool
+	AcceptRolledBack bool
+	DryRun           bool
+	IdempotencyKey   string
+}
+
+// ChangeSet is a request to run operations on one zone.
+type ChangeSet struct {
+	ChangeOptions
+	Ops      []change.OpText
+	SaveOnly bool // change the saved zone, and publish nothing
+}
+
+// ChangeResult is the outcome of a request for a change.
+type ChangeResult struct {
+	Change   *ChangeView    // nil for a dry run and with SaveOnly
+	Ops      []change.Op    // in normal form
+	Plan     *snapshot.Plan // set for a dry run
+	Replayed bool           // an earlier request with the same idempotency key made the change
+}
+
+// Submit runs operations on both the live and the saved zone, and leaves other drafts pending. It
+// returns once the change is live or has to wait. A refusal is a *change.Reason.
+//
+// The caller must be an editor of the zone. To publish, the caller must also be an operator or have
+// a token with the publish action.
+func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set ChangeSet) (res ChangeResult, err error) {
+	z, err := s.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
+	if err != nil {
+		return res, err
+	}
+	ops, err := change.ParseOps(z.Name, set.Ops)
+	for i := 0; err == nil && i < len(ops); i++ {
+		err = mayChangeItem(p, ops[i].Item)
+	}
+	if err != nil {
+		return res, err
+	}
+	if set.SaveOnly {
+		return ChangeResult{Ops: ops}, s.zones.RunOps(ctx, p, z, ops, set.DryRun)
+	}
+	if err := set.check(p); err != nil {
+		return res, err
+	}
+	c := s.queue.newChange(p, change.KindOps, set.Message, nil)
+	c.Scope = z.Name.String()
+	addZone(c, change.ZoneRef{ID: z.ID, Name: z.Name, Workspace: z.Workspace}, change.ZoneContent{Ops: ops})
+	res, err = s.send(ctx, p, c, set.ChangeOptions)
+	res.Ops = ops
+	return res, err
+}
+
+// Revert queues a change that undoes a published one in the live and the saved zones, and keeps
+// later changes. Its permissions and results are those of Submit, but an operator needs no role.
+func (s *Changes) Revert(ctx context.Context, p model.Principal, id string, o ChangeOptions) (res ChangeResult, err error) {
+	if model.RequireOperator(p) != nil {
+		if err := model.Require(p, model.RoleEditor); err != nil {
+			return res, err
+		}
+	}
+	old, err := s.find(ctx, p, id)
+	if err == nil {
+		err = o.check(p)
+	}
+	if err == nil {
+		err = s.store.LoadContent(ctx, []*change.Change{old})
+	}
+	if err != nil {
+		return res, err
+	}
+	o.Message = cmp.Or(o.Message, "revert change "+old.ID)
+	c := s.queue.newChange(p, change.KindRevert, o.Message, nil)
+	c.Reverts, c.Scope = old.ID, zoneNames(old)
+	for i, content := range old.Content.Zones {
+		if content.Add || content.Remove || old.Kind == change.KindRollback {
+			return res, change.Because(change.CodeState, "change %s adds, removes or rolls back a zone; undo it with gdn rollback VERSION --zone %s", old.ID, old.Zones[i].Name)
+		}
+		for _, e := range content.Edits {
+			if err := mayChangeItem(p, e.Item); err != nil {
+				return res, err
+			}
+		}
+		addZone(c, old.Zones[i], change.ZoneContent{Edits: change.Inverse(content.Edits)})
+	}
+	if old.State != change.Published {
+		return res, change.Because(change.CodeState, "change %s is %s; only a published change can be reverted", old.ID, old.State)
+	}
+	return s.send(ctx, p, c, o)
+}
+
+// mayChangeItem enforces the record limits of p's token.
+func mayChangeItem(p model.Principal, i change.Item) error {
+	if !model.LimitsRecords(p) {
+		return nil
+	}
+	name, err := zone.ParseOwner(i.Name)
+	if !i.IsRecords() || err != nil {
+		return fmt.Errorf("changing %s is %w", i, model.ErrOutOfScope)
+	}
+	return model.MayChangeRecord(p, name, i.Type)
+}
+
+// check verifies that p may edit and publish with the options, and that they are valid.
+func (o ChangeOptions) check(p model.Principal) error {
+	switch {
+	case p.Scope == nil && !p.Operator:
+		return fmt.Errorf("%w: only an operator or a token with the action publish can publish; save the edit without publishing, or ask an operator for such a token", model.ErrForbidden)
+	case !model.ScopeAllows(p.Scope, model.TokenEditRecords) || !model.ScopeAllows(p.Scope, model.TokenPublishRecords):
+		return fmt.Errorf("publishing a change is %w; it needs the actions edit and publish", model.ErrOutOfScope)
+	}
+	return cmp.Or(mayConsent(p, nil, o.AcceptRolledBack), model.JoinProblems(checkMessage(o.Message), checkKey(o.IdempotencyKey)))
+}
+
+// send submits c, or only checks it in a dry run.
+func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change, o ChangeOptions) (res ChangeResult, err error) {
+	c.Consent = change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
+	if o.DryRun {
+		c.Consent = change.Consent{Disruption: true, RolledBack: true} // the plan shows what needs consent
+		if res.Plan, err = s.queue.merger.preview(ctx, c); !p.Operator {
+			concealPlan(res.Plan)
+		}
+		return res, err
+	}
+	request, err := requestOf(p, string(c.Kind), o.IdempotencyKey, []any{c.Zones, c.Content, c.Consent, c.Message, c.Method, c.Reverts})
+	if err != nil {
+		return res, err
+	}
+	stored, err := s.queue.submit(ctx, c, request)
+	if err == nil && stored.ID == c.ID && stored.State == change.Queued {
+		stored = s.refuseEarly(ctx, stored, c.Content)
+	}
+	if err != nil {
+		return res, err
+	}
+	if res.Replayed = stored.ID != c.ID; stored.State == change.Failed && stored.Version == 0 {
+		return res, stored.Reason
+	}
+	res.Change = s.Receipt(ctx, p, stored)
+	return res, nil
+}
+
+// Receipt describes a change that p has just made. The change is accepted, so if the nodes cannot be
+// counted, the result only lacks their numbers.
+func (s *Changes) Receipt(ctx context.Context, p model.Principal, c *change.Change) *ChangeView {
+	nodes, _ := s.expectedNodes(ctx)
+	return new(s.viewOf(ctx, p, c, nodes))
+}
+
+// refuseEarly fails a waiting change that could not be published now, unless an earlier change of
+// its zones may make the difference. Errors only leave the decision to the change's turn.
+func (s *Changes) refuseEarly(ctx context.Context, c *change.Change, content *change.Content) *change.Change {
+	f := change.Filter{Open: true}
+	for _, z := range c.Zones {
+		f.Zones = append(f.Zones, string(z.ID))
+	}
+	if len(f.Zones) != 1 {
+		return c
+	}
+	others, err := s.store.List(ctx, f, model.Page{After: c.ID, Limit: model.MaxPage})
+	if err != nil || slices.ContainsFunc(others, func(o *change.Change) bool { return o.Touches(c.Zones[0].ID) }) {
+		return c
+	}
+	trial := *c
+	trial.Content = content
+	_, err = s.queue.merger.preview(ctx, &trial)
+	why, refused := errors.AsType[*change.Reason](err)
+	if !refused {
+		return c
+	}
+	refuse(&trial, why)
+	if n, err := s.store.Update(ctx, []*change.Change{&trial}); n == 0 || err != nil {
+		return c
+	}
+	return &trial
+}
+
+// preview returns the plan of c alone, or the *change.Reason for which it would be refused now.
+func (m *merger) preview(ctx context.Context, c *change.Change) (*snapshot.Plan, error) {
+	done, err := m.builder.buildSlot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	saved, err := m.builder.readSaved(ctx)
+	if err != nil {
+		return nil, err
+	}
+	saved.forTenant = true
+	mg, left, err := m.check(ctx, new(publishing), saved, []*change.Change{c})
+	if err != nil {
+		return nil, err
+	}
+	if why := left[c]; why != nil {
+		return nil, why
+	}
+	return mg.plan, nil
+}

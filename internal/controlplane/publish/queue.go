@@ -1,0 +1,253 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/wait"
+)
+
+// Queue builds the waiting changes into versions. Every control plane runs one, and they take turns.
+// A request that waits for its change drives the queue too.
+type Queue struct {
+	store    QueueStore // nil if the store has no queue
+	clock    *model.Clock
+	log      *slog.Logger
+	settings *Settings
+	builder  *Builder
+	merger   *merger
+	rollouts *Rollouts
+	turns    turns
+
+	rounds model.SharedCall[round]
+	watch  turnWatch // only step uses it
+	wake   chan struct{}
+}
+
+// round is the result of one step of the queue.
+type round struct {
+	queued map[string]bool // the changes that are still waiting, by ID
+	moving bool            // another step may publish more at once
+}
+
+// pruneInterval is how often finished changes are deleted.
+const pruneInterval = 10 * time.Minute
+
+// Wake makes Run look at the queue.
+func (q *Queue) Wake() {
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run publishes waiting changes until ctx is done. It looks for them after each call of Wake.
+func (q *Queue) Run(ctx context.Context) {
+	if q.store == nil {
+		return
+	}
+	prune := time.NewTicker(pruneInterval)
+	defer prune.Stop()
+	for failing := false; ; {
+		var err error
+		select {
+		case <-ctx.Done():
+			return
+		case <-prune.C:
+			err = q.store.Prune(ctx, q.clock.DatabaseNow().Add(-change.Retention))
+		case <-q.wake:
+			var r round
+			if r, err = q.rounds.Do(ctx, q.step); r.moving {
+				q.Wake()
+			}
+		}
+		if err != nil && !failing && ctx.Err() == nil {
+			q.log.Warn("could not publish the queued changes; will retry", "error", err)
+		}
+		failing = err != nil
+	}
+}
+
+// step publishes at most one version.
+func (q *Queue) step(ctx context.Context) (round, error) {
+	sum, err := q.store.Summary(ctx)
+	if err != nil || sum.Open == 0 {
+		return round{}, err
+	}
+	id := model.NewID()
+	if !q.watch.mayTake(id, sum.Turn, sum.Urgent) {
+		wait.Sleep(ctx, turnPoll)
+		return round{queued: sum.Queued, moving: true}, nil
+	}
+	backlog, err := q.store.Backlog(ctx)
+	if err != nil {
+		return round{}, err
+	}
+	batch, open, err := q.nextBatch(ctx, backlog)
+	if err == nil && len(batch) > 0 {
+		err = q.publish(ctx, id, sum.Turn, batch, open)
+	}
+	if err != nil {
+		return round{}, err
+	}
+	r := round{queued: map[string]bool{}, moving: len(batch) > 0}
+	for _, c := range backlog.Changes {
+		r.queued[c.ID] = c.State == change.Queued
+	}
+	return r, nil
+}
+
+// nextBatch brings the backlog up to date and chooses the changes for the next version. It also
+// returns the open rollout, if any.
+func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*change.Change, open *barrier.Rollout, err error) {
+	// The backlog is older than this read, so any other rollout that it mentions has ended.
+	open, isRollback, err := q.rollouts.open(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := q.settle(ctx, b, open); err != nil {
+		return nil, nil, err
+	}
+	now := q.clock.DatabaseNow()
+	// A bake does not interrupt a rollback, because that would bring a faulty version back.
+	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
+	frozen := func(c *change.Change) bool {
+		return b.Freeze.Active() && c.Kind != change.KindRollback && methodOf(c).Override == ""
+	}
+	var updated []*change.Change
+	for _, c := range b.Changes {
+		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c)) {
+			c.UpdatedAt, updated = now, append(updated, c)
+		}
+	}
+	if err := q.update(ctx, updated); err != nil {
+		return nil, nil, err
+	}
+	settings, err := q.settings.clusterSettings(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	coordinated := func(c *change.Change) bool {
+		mode := methodOf(c).Mode
+		return mode == RolloutCoordinated || mode == "" && settings.Rollout == RolloutCoordinated
+	}
+	return b.Next(now, func(c *change.Change) bool { return blocked(c) || frozen(c) }, coordinated), open, nil
+}
+
+// reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it
+// changed c.
+func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, frozen bool) bool {
+	var why *change.Reason
+	switch {
+	case c.Revoked:
+		refuse(c, change.Because(change.CodeRevoked, "its author may no longer publish"))
+		return true
+	case now.Sub(c.CreatedAt) > change.MaxWait:
+		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
+		return true
+	case frozen:
+		why = errFrozen()
+	case c.Paused(b.Workspaces[c.Workspace], now):
+		why = change.Because(change.CodeFailing, "the workspace's last rollouts failed, so its next one starts after %s",
+			b.Workspaces[c.Workspace].PausedUntil().UTC().Format(time.RFC3339))
+	case blocked && awaited(c):
+		why = change.Because(change.CodeRolloutOpen, "a rollout is in progress")
+	}
+	had := model.Given(c.Reason, change.Reason{}).Code
+	switch {
+	case why != nil && awaited(c):
+		refuse(c, why)
+	case why != nil && why.Code != had, why == nil && (had == change.CodeFrozen || had == change.CodeFailing):
+		c.Reason = why
+	default:
+		return false
+	}
+	return true
+}
+
+// awaited reports whether a request is still waiting for the change to leave the queue.
+func awaited(c *change.Change) bool { return c.Immediate && c.Version == 0 }
+
+func refuse(c *change.Change, why *change.Reason) { c.State, c.Reason = change.Failed, why }
+
+func errFrozen() *change.Reason {
+	return change.Because(change.CodeFrozen, "an operator has frozen publishing; it continues after gdn change resume")
+}
+
+func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	_, err := q.store.Update(ctx, changes)
+	return err
+}
+
+// publish takes the turn and tries to publish a batch. A lost race is not an error: the changes stay
+// in the queue.
+func (q *Queue) publish(ctx context.Context, id string, seen change.Turn, batch []*change.Change, open *barrier.Rollout) error {
+	t, err := q.turns.take(ctx, id, seen)
+	if t == nil {
+		return err
+	}
+	defer t.end()
+	if err := q.store.LoadContent(ctx, batch); err != nil {
+		return err
+	}
+	a, err := q.merger.prepare(ctx, batch)
+	if err != nil {
+		return err
+	}
+	if err := q.update(ctx, a.decided); err != nil || a.merged == nil || t.lost.Load() {
+		return err
+	}
+	if open != nil {
+		return q.interrupt(ctx, open, a.merged.changes[0]) // the next step publishes it
+	}
+	if held, err := q.store.KeepTurn(ctx, id); !held {
+		return err
+	}
+	err = q.merger.publish(ctx, a, q.store.Committer(a.merged.changes))
+	if problems, ok := errors.AsType[*model.ProblemsError](err); ok && len(a.merged.changes) == 1 {
+		refuse(a.merged.changes[0], invalid(a.merged.changes[0], problems.Problems))
+		return q.update(ctx, a.merged.changes)
+	}
+	if errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrRolloutOpen) {
+		return nil
+	}
+	return err
+}
+
+// interrupt ends the open rollout for an urgent rollback. Its changes return to the queue, except
+// those that an operator is rolling back.
+func (q *Queue) interrupt(ctx context.Context, open *barrier.Rollout, by *change.Change) error {
+	reason := emergencyReason
+	if !by.Author.Operator {
+		reason = "superseded by the rollback of a bake"
+	}
+	err := q.spare(ctx, open, func(z change.ZoneRef) bool { return by.Author.Operator && by.Touches(z.ID) })
+	if err == nil {
+		_, err = q.rollouts.supersede(ctx, by.Author.Principal(), open, reason)
+	}
+	return err
+}
+
+// spare makes the changes of a rollout return to the queue when it is ended, unless one of their
+// zones is being undone.
+func (q *Queue) spare(ctx context.Context, open *barrier.Rollout, undone func(change.ZoneRef) bool) error {
+	if q.store == nil {
+		return nil
+	}
+	b, err := q.store.Backlog(ctx)
+	if err != nil {
+		return err
+	}
+	return q.store.Interrupt(ctx, slices.DeleteFunc(b.Changes, func(c *change.Change) bool {
+		return c.Rollout != open.ID || slices.ContainsFunc(c.Zones, undone)
+	}))
+}

@@ -1,0 +1,104 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// settle ends or requeues the changes of the rollouts that have failed. open may be nil.
+func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rollout) error {
+	ended := map[barrier.RolloutID][]*change.Change{}
+	for _, c := range b.Changes {
+		if c.State == change.OnTrial && (open == nil || open.ID != c.Rollout) {
+			ended[c.Rollout] = append(ended[c.Rollout], c)
+		}
+	}
+	for id, changes := range ended {
+		outcome, err := rolloutOutcomes{}.get(ctx, q.builder, id)
+		if err != nil {
+			return err
+		}
+		if outcome.State == barrier.Committed || outcome.State == barrier.Confirmed {
+			continue // the same transaction has published its changes
+		}
+		ending, err := q.ending(ctx, outcome, changes)
+		if err != nil {
+			return err
+		}
+		now := q.clock.DatabaseNow()
+		guilty := change.Settle(changes, ending, now)
+		for _, c := range changes {
+			c.UpdatedAt = now
+		}
+		if err := q.store.Settle(ctx, id, changes, guilty, now); err != nil {
+			return err
+		}
+		for _, workspace := range guilty {
+			s := b.Workspaces[workspace]
+			b.Workspaces[workspace] = change.Standing{Turn: s.Turn, Failures: s.Failures + 1, FailedAt: now}
+		}
+	}
+	return nil
+}
+
+// ending attributes the failure of a rollout to the zones of its changes.
+func (q *Queue) ending(ctx context.Context, o rolloutOutcome, changes []*change.Change) (change.Ending, error) {
+	e := change.Ending{Reverted: o.State == barrier.Reverted, Blamed: map[zone.ID]string{}}
+	if _, e.ByOperator = o.DecidedByOperator(); e.ByOperator {
+		return e, nil
+	}
+	if e.NodeFailure = o.ID == "" || o.nodeFailure(); e.NodeFailure {
+		return e, nil
+	}
+	before, after, err := q.sidesOf(ctx, changes[0].Version)
+	if err != nil {
+		return e, err
+	}
+	for _, c := range changes {
+		for _, ref := range c.Zones {
+			bare := &zone.Zone{Name: ref.Name}
+			if why := o.harmTo(model.ZoneIn(before, ref.ID), cmp.Or(model.ZoneIn(after, ref.ID), bare)); why != "" {
+				e.Blamed[ref.ID] = why
+			}
+		}
+	}
+	return e, nil
+}
+
+// sidesOf returns the parent of a version and the version. One that cannot be opened is nil.
+func (q *Queue) sidesOf(ctx context.Context, version uint64) (before, after *snapshot.Snapshot, err error) {
+	v, err := q.builder.versions.OpenVersion(ctx, version)
+	if after = v.Snap; err == nil {
+		v, err = q.builder.versions.OpenVersion(ctx, v.Row.ParentVersion)
+		before = v.Snap
+	}
+	if _, gone := errors.AsType[*model.TargetError](err); gone {
+		err = nil
+	}
+	return before, after, err
+}
+
+// harmTo says why a failed rollout blames the change of one zone, or returns "". live may be nil.
+func (o rolloutOutcome) harmTo(live, next *zone.Zone) string {
+	if o.State == barrier.Reverted {
+		if o.trial == nil {
+			return ""
+		}
+		return evidence.HarmTo(next.Name.String(), o.trial.Findings)
+	}
+	if why := blameFor(o.blame, next); why != "" {
+		return "nodes refused it: " + why
+	}
+	if why := predictedHarm(o.harm, live, next); why != "" {
+		return "replay of recent traffic predicts harm: " + why
+	}
+	return ""
+}

@@ -1,0 +1,69 @@
+package publish
+
+import (
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+)
+
+// QueueStore stores changes. It must use the same database as Store.
+//
+// A change becomes Published in the transaction that makes its version live, which may be the one
+// that confirms its rollout. That transaction also applies its ZoneContent.Saves, except to items
+// that have been edited since, and marks the changes that it undoes.
+type QueueStore interface {
+	TurnStore
+
+	// Add stores a queued change. It returns a *change.LimitError if that would exceed a limit, and
+	// ErrExists if ByKey would find the change's key.
+	Add(ctx context.Context, c *change.Change) error
+	// Get returns a change, or ErrNotFound.
+	Get(ctx context.Context, id string) (*change.Change, error)
+	// ByKey returns the change that a user made with an idempotency key since the given time, or
+	// ErrNotFound. It ignores an immediate change that ended without a version.
+	ByKey(ctx context.Context, userID, key string, since time.Time) (*change.Change, error)
+	// List returns changes, newest first. The page key is the ID.
+	List(ctx context.Context, f change.Filter, p model.Page) ([]*change.Change, error)
+	// LoadContent sets the content of the changes.
+	LoadContent(ctx context.Context, changes []*change.Change) error
+	Backlog(ctx context.Context) (*change.Backlog, error)
+
+	// Update stores the progress of each change that is still queued. It returns how many were.
+	Update(ctx context.Context, changes []*change.Change, audit ...model.AuditEntry) (int, error)
+	// Interrupt marks those of the changes that are on trial as interrupted.
+	Interrupt(ctx context.Context, changes []*change.Change) error
+	// Settle stores the progress of the changes of a failed rollout, unless it is already stored. It
+	// forgets the attempts of those that are queued again, and counts a failure for each guilty
+	// workspace.
+	Settle(ctx context.Context, id barrier.RolloutID, changes []*change.Change, guilty []string, now time.Time) error
+	// Committer returns a Committer that also stores the content of the changes and moves them to
+	// the version. It fails with ErrConflict unless they are all queued.
+	Committer(changes []*change.Change) Committer
+
+	SetFreeze(ctx context.Context, f change.Freeze, a model.AuditEntry) error
+	// Prune deletes some of the finished changes that are older than the given time, except those of
+	// the live version.
+	Prune(ctx context.Context, before time.Time) error
+}
+
+// TurnStore stores the turn to publish.
+type TurnStore interface {
+	Summary(ctx context.Context) (change.Summary, error)
+	// TakeTurn makes id the holder if the turn is still as seen.
+	TakeTurn(ctx context.Context, id string, seen change.Turn) (bool, error)
+	// WantTurn puts id next in line, unless someone else is.
+	WantTurn(ctx context.Context, id string) error
+	// KeepTurn raises the beat and reports whether id still holds the turn.
+	KeepTurn(ctx context.Context, id string) (bool, error)
+	// EndTurn removes id as the holder and from the line.
+	EndTurn(ctx context.Context, id string) error
+}
+
+// Committer stores a signed version. See Store for its methods.
+type Committer interface {
+	Publish(ctx context.Context, p model.Publication) error
+	ProposeRollout(ctx context.Context, n NewRollout) (barrier.Rollout, error)
+}

@@ -1,0 +1,99 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/seal"
+)
+
+// changeOf returns the change that rolls back the zones of t. An emergency rollback restores them
+// even if they are published again before its turn.
+func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *change.Change {
+	c := s.queue.newChange(p, change.KindRollback, r.Message, r.Rollout)
+	c.Immediate, c.Urgent, c.Discard, c.Scope = true, r.Emergency, r.Discard, r.Scope.String()
+	c.Consent = change.Consent{Disruption: r.AcceptDisruption, Expired: r.AllowExpired}
+	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.snap.ContentHash()) {
+		c.IfContentHash = t.snap.ContentHash()
+	}
+	for _, id := range slices.Sorted(maps.Keys(t.from)) {
+		live := t.old.Zone(id)
+		z := cmp.Or(live, t.snap.Zone(id), t.find(id).Zone)
+		if z == nil {
+			continue // a zone of the same name that was deleted earlier
+		}
+		content := change.ZoneContent{From: t.from[id]}
+		if !r.Emergency {
+			content.Base = zoneHash(live)
+		}
+		addZone(c, change.ZoneRef{ID: id, Name: z.Name, Workspace: t.owners[id]}, content)
+	}
+	return c
+}
+
+// complete adds what became of the request's change.
+func (res *RollbackResult) complete(out queueResult) {
+	c := out.change
+	res.Version, res.Generation, res.ContentHash, res.Zones = c.Version, c.Generation, out.version.ContentHash, out.version.Zones
+	res.RolloutID, res.RolledBack = c.Rollout, c.Rollout == ""
+	if d := res.Discarded; d != nil {
+		d.Saved = len(d.Zones) > 0
+	}
+}
+
+// listedChanges is how many recent changes the request for a target lists.
+const listedChanges = 5
+
+// requireTarget returns an error if a rollback without a target would undo a version that its
+// caller probably did not publish. It ignores errors, because they must not prevent a rollback.
+func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
+	row, err := s.store.SnapshotByVersion(ctx, version)
+	if err != nil {
+		return nil
+	}
+	foreign := row.CreatedBy == (change.Author{}).String() && row.Kind != seal.KindRollback
+	var recent []*change.Change
+	if queue := s.queue.store; queue != nil {
+		changes, _ := queue.List(ctx, change.Filter{Version: version}, model.Page{Limit: model.MaxPage})
+		changes = slices.DeleteFunc(changes, isIneffective)
+		foreign = foreign || len(changes) > 1 || len(changes) == 1 && changes[0].Unattended()
+		if foreign {
+			recent, _ = queue.List(ctx, change.Filter{}, model.Page{Limit: model.MaxPage})
+		}
+	}
+	if !foreign {
+		return nil
+	}
+	problems := []*model.Problem{model.NewProblem("version", "target_required",
+		"a pipeline, automatic publishing or several authors made version %d, so it may not be the change that you want to undo; "+
+			"name a version, a zone with --zone, or one change with gdn change revert ID", version)}
+	recent = slices.DeleteFunc(recent, isIneffective)
+	for _, c := range recent[:min(len(recent), listedChanges)] {
+		problems = append(problems, model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author, zoneNames(c)))
+	}
+	return model.JoinProblems(problems...)
+}
+
+// isIneffective reports whether c has had no effect on what nodes serve.
+func isIneffective(c *change.Change) bool {
+	return c.State != change.Published && c.State != change.OnTrial || c.Reason != nil
+}
+
+func zoneNames(c *change.Change) string {
+	const named = 3
+	var names []string
+	for _, z := range c.Zones[:min(len(c.Zones), named)] {
+		names = append(names, z.Name.String())
+	}
+	if more := len(c.Zones) - named; more > 0 {
+		return fmt.Sprintf("%s and %s", strings.Join(names, ", "), plural.Count(more, "other zone"))
+	}
+	return strings.Join(names, ", ")
+}
