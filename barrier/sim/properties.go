@@ -69,7 +69,7 @@ var Sentences = map[Property]string{
 	Exposure:   "no process runs a trial before its stage has started",
 	StageOrder: "a stage starts only while no member has failed and all earlier stages have a complete, current soak",
 	secondVote: "a vote during a trial comes from a member that is waiting for its stage, and an Ack has the committed build digest",
-	blameless:  "a restart reverts a trial only if the member's stage has started, or if the member then refuses the change",
+	blameless:  "a restart reverts a trial only if the member's stage has started, or if it has refused or withdrawn",
 	escapes:    "a process that has never reported healthy does not wait on a trial whose health check has failed",
 
 	Progress: "after faults end, every rollout finishes within its deadline plus grace, a poll and an election",

@@ -120,7 +120,7 @@ func (c *checker) votedAgain(ref barrier.Ref, m barrier.MemberID, old, b barrier
 func (c *checker) blamed(ro barrier.Rollout) {
 	r := c.records[ro.Ref]
 	for _, m := range ro.Restarted(c.w.store.seats()) {
-		if !r.older && slices.Contains(r.waiting, m) && c.w.store.ballots[m].Vote == barrier.Acked {
+		if b := c.w.store.ballots[m]; !r.older && slices.Contains(r.waiting, m) && b.Vote == barrier.Acked && b.Withdrawn == "" {
 			c.broken(blameless, "%v was reverted because %s restarted before its stage", ro.Ref, m)
 		}
 	}

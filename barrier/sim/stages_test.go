@@ -20,3 +20,12 @@ func TestTrialAfterFaultsHasItsOwnDeadline(t *testing.T) {
 		t.Error(r.Violation)
 	}
 }
+
+// In these schedules a waiting member withdraws after the confirm deadline, and then restarts.
+func TestRestartAfterALateWithdrawal(t *testing.T) {
+	for _, seed := range []uint64{8538, 18081, 22725} {
+		if r := Run(Options{Seed: seed, Stages: true}); r.Violation != nil {
+			t.Errorf("seed %d: %v", seed, r.Violation)
+		}
+	}
+}
