@@ -259,12 +259,14 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, re
 			left[record]++
 		}
 		removed := make([]control.RecordRow, 0, len(chunk))
+		// Without the subquery, SQLite scans the zone to delete two or more records.
 		err := q.each(ctx, func(rows *sql.Rows) error {
 			r, err := scanRecord(rows.Scan)
 			left[r.ID]--
 			removed = append(removed, r)
 			return err
-		}, `DELETE FROM edge.record WHERE zone_id = $1 AND id IN (`+places(len(chunk), 2)+`) RETURNING `+recordColumns, args...)
+		}, `DELETE FROM edge.record WHERE (zone_id, id) IN (
+			SELECT zone_id, id FROM edge.record WHERE zone_id = $1 AND id IN (`+places(len(chunk), 2)+`)) RETURNING `+recordColumns, args...)
 		if err != nil {
 			return err
 		}

@@ -28,7 +28,6 @@ func (s requestKeys) Finish(ctx context.Context, r idempotency.Row) error {
 		if err != nil {
 			return err
 		}
-		// A request that changed nothing has not claimed its key.
 		_, err = q.exec(ctx, `
 			INSERT INTO edge.request_key AS k (id, user_id, request, response, at) VALUES ($1, $2, $3, $4, $5)
 			ON CONFLICT (id) DO UPDATE SET response = excluded.response WHERE k.request = excluded.request`,

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -28,6 +29,24 @@ func TestRequestKeysAreLimitedPerUser(t *testing.T) {
 				if _, err := keys.Find(t.Context(), []byte(id), start.Add(-time.Second)); !errors.Is(err, want) {
 					t.Errorf("key %s: got %v, want %v", id, err, want)
 				}
+			}
+		})
+	}
+}
+
+func TestAnAttemptThatChangesNothingKeepsTheFirstResponse(t *testing.T) {
+	for _, d := range databases {
+		t.Run(d.name, func(t *testing.T) {
+			db := open(t, d.url(t))
+			keys, r := db.Tables().RequestKeys, idempotency.Request{Secret: "secret", Key: "key", UserID: "user", At: time.Unix(1e9, 0)}
+			res, err := idempotency.Do(t.Context(), keys, r, func(context.Context) ([]byte, error) {
+				_, err := idempotency.Do(t.Context(), keys, r, func(ctx context.Context) ([]byte, error) {
+					return []byte("created"), db.Append(ctx, auditEntry(""))
+				})
+				return []byte("already exists"), err
+			})
+			if err != nil || string(res.Response) != "created" || !res.Replayed {
+				t.Errorf("got %q, replayed %t, %v", res.Response, res.Replayed, err)
 			}
 		})
 	}

@@ -118,11 +118,14 @@ func Do(ctx context.Context, store Store, r Request, create func(context.Context
 		return first, err
 	}
 	// Finish even if the client disconnects, because that is when it will retry.
-	detached := context.WithoutCancel(ctx)
-	response, err := create(context.WithValue(detached, claimKey{}, claim))
+	claiming := context.WithValue(context.WithoutCancel(ctx), claimKey{}, claim)
+	response, err := create(claiming)
 	if err == nil {
 		claim.Response = box.Seal(nil, nil, response, nil)
-		return Result{Response: response, Unsaved: store.Finish(detached, claim.Row)}, nil
+		// If create changed nothing, this write claims the key.
+		if err = store.Finish(claiming, claim.Row); !errors.Is(err, ErrInUse) {
+			return Result{Response: response, Unsaved: err}, nil
+		}
 	}
 	if !claim.committed.Load() {
 		// The cause may be a concurrent attempt of the same request.
