@@ -195,3 +195,23 @@ func TestLimitedTokenLosesPublishWithItsOperator(t *testing.T) {
 	p.expect("operator", `PATCH /v1/users/admin@example.com {"operator":false}`, 200)
 	p.expect("acme", "GET /v1/whoami", 200, `"actions":["edit"]`, `"record_types":["TXT"]`)
 }
+
+func TestLimitedTokenSubmitsOnlyItsOwnRecords(t *testing.T) {
+	p := newSuitePlane(t)
+	p.publish("first")
+	p.addTXT("draft", "unfinished")
+	p.issue("operator", `POST /v1/tokens {"name":"acme","scope":`+acmeScope+`}`)
+	p.issue("operator", `POST /v1/tokens {"name":"saver","scope":`+strings.Replace(acmeScope, `,"publish"`, "", 1)+`}`)
+	const own = `{"op":"add","name":"_acme-challenge","type":"TXT","contents":["proof"]}`
+	change := func(options, operations string) string {
+		return "POST " + exampleZone + `/changes {` + options + `"operations":[` + operations + `]}`
+	}
+	for _, other := range []string{`{"op":"delete","name":"www","type":"A"}`, `{"op":"set","kind":"list","name":"a","value":{"kind":"ip"}}`} {
+		p.expect("acme", change("", own+","+other), 403, "out_of_scope")
+		p.expect("acme", change(`"publish":false,`, other), 403, "out_of_scope")
+	}
+	p.expect("saver", change("", own), 403)
+	p.expect("acme", change(`"dry_run":true,`, own), 200, "_acme-challenge", "!draft")
+	p.expect("acme", change("", own), 200, `"state":"published"`)
+	p.expect("acme", "GET "+exampleZone+"/versions/2", 200, "_acme-challenge", "!unfinished")
+}
