@@ -1,18 +1,16 @@
 package snapshot_test
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -30,18 +28,8 @@ func find(ps []snapshot.Problem, f finding) bool {
 }
 
 // cert makes a self-signed certificate for hosts.
-func cert(tb testing.TB, from, until time.Time, hosts ...string) string {
-	tb.Helper()
-	pub, key, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	c := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: hosts, NotBefore: from, NotAfter: until}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, pub, key)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+func cert(from, until time.Time, hosts ...string) string {
+	return string(testcert.New(&x509.Certificate{DNSNames: hosts, NotBefore: from, NotAfter: until}, nil).CertPEM)
 }
 
 // module makes a WASI command with extra sections before its code.
@@ -216,17 +204,17 @@ func TestBuildProblems(t *testing.T) {
 		"pool at a translated address":             {zone: poolAt("[64:ff9b::7f00:1]:80"), want: finding{n, "pool p", "origin_refused", "NAT64"}},
 		"pool at a host name is left to the nodes": {zone: poolAt("localhost.example:80"), want: finding{code: "origin_refused"}, none: true},
 
-		"certificate expired":        {zone: tls("www."+n, cert(t, at.Add(-9*day), at.Add(-day), "www."+n)), want: finding{n, "TLS host www", "tls_expired", "2026-02-28"}},
-		"certificate of the future":  {zone: tls("www."+n, cert(t, at.Add(day), at.Add(9*day), "www."+n)), want: finding{n, "TLS host www", "tls_not_yet_valid", "2026-03-02"}},
-		"certificate expires soon":   {zone: tls("www."+n, cert(t, at.Add(-day), at.Add(14*day), "www."+n)), want: finding{n, "TLS host www", "tls_expires_soon", "2026-03-15"}, warning: true},
-		"certificate lasts":          {zone: tls("www."+n, cert(t, at.Add(-day), at.Add(15*day), "www."+n)), want: finding{code: "tls_expires_soon"}, none: true},
-		"certificate of another":     {zone: tls("www."+n, cert(t, at.Add(-day), at.Add(99*day), "other."+n)), want: finding{n, "TLS host www", "tls_name", "www.example.com"}},
-		"certificate of a wildcard":  {zone: tls("*."+n, cert(t, at.Add(-day), at.Add(99*day), "*."+n)), want: finding{code: "tls_name"}, none: true},
-		"host under a wildcard":      {zone: tls("www."+n, cert(t, at.Add(-day), at.Add(99*day), "*."+n)), want: finding{code: "tls_name"}, none: true},
-		"wildcard without one":       {zone: tls("*."+n, cert(t, at.Add(-day), at.Add(99*day), "www."+n)), want: finding{n, "TLS host *", "tls_name", "*.example.com"}},
+		"certificate expired":        {zone: tls("www."+n, cert(at.Add(-9*day), at.Add(-day), "www."+n)), want: finding{n, "TLS host www", "tls_expired", "2026-02-28"}},
+		"certificate of the future":  {zone: tls("www."+n, cert(at.Add(day), at.Add(9*day), "www."+n)), want: finding{n, "TLS host www", "tls_not_yet_valid", "2026-03-02"}},
+		"certificate expires soon":   {zone: tls("www."+n, cert(at.Add(-day), at.Add(14*day), "www."+n)), want: finding{n, "TLS host www", "tls_expires_soon", "2026-03-15"}, warning: true},
+		"certificate lasts":          {zone: tls("www."+n, cert(at.Add(-day), at.Add(15*day), "www."+n)), want: finding{code: "tls_expires_soon"}, none: true},
+		"certificate of another":     {zone: tls("www."+n, cert(at.Add(-day), at.Add(99*day), "other."+n)), want: finding{n, "TLS host www", "tls_name", "www.example.com"}},
+		"certificate of a wildcard":  {zone: tls("*."+n, cert(at.Add(-day), at.Add(99*day), "*."+n)), want: finding{code: "tls_name"}, none: true},
+		"host under a wildcard":      {zone: tls("www."+n, cert(at.Add(-day), at.Add(99*day), "*."+n)), want: finding{code: "tls_name"}, none: true},
+		"wildcard without one":       {zone: tls("*."+n, cert(at.Add(-day), at.Add(99*day), "www."+n)), want: finding{n, "TLS host *", "tls_name", "*.example.com"}},
 		"certificate does not parse": {zone: tls("www."+n, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("junk")}))), want: finding{n, "TLS host www", "tls_chain", "certificate 1"}},
 		"intermediate does not parse": {
-			zone: tls("www."+n, cert(t, at.Add(-day), at.Add(99*day), "www."+n)+string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("junk")}))),
+			zone: tls("www."+n, cert(at.Add(-day), at.Add(99*day), "www."+n)+string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("junk")}))),
 			want: finding{n, "TLS host www", "tls_chain", "certificate 2"},
 		},
 
@@ -263,7 +251,7 @@ func TestBuildProblems(t *testing.T) {
 			z.Functions["g"] = z.Functions["f"]
 		}, want: finding{n, "", "ceiling_exceeded", "1 functions and the zone has 2"}},
 		"too many TLS hosts": {zone: func(z *zone.Zone) {
-			tls("a."+n, cert(t, at.Add(-day), at.Add(99*day), "*."+n))(z)
+			tls("a."+n, cert(at.Add(-day), at.Add(99*day), "*."+n))(z)
 			z.TLSHosts[zone.MustName("b."+n)] = z.TLSHosts[zone.MustName("a."+n)]
 			z.Ceilings.TLSHosts = 1
 		}, want: finding{n, "", "ceiling_exceeded", "1 TLS hosts and the zone has 2"}},
@@ -416,19 +404,19 @@ func TestBuildLiveCertificates(t *testing.T) {
 	with := func(chain string) *zone.Zone {
 		return &zone.Zone{ID: id1, Name: zone.MustName("example.com"), TLSHosts: map[zone.Name]zone.TLSHost{host: {Certificate: chain, SealedKey: fixture(t, "key.age")}}}
 	}
-	old := cert(t, at.AddDate(0, -3, 0), at.AddDate(0, 0, 30), host.String())
+	old := cert(at.AddDate(0, -3, 0), at.AddDate(0, 0, 30), host.String())
 	live := mustBuild(t, meta42, with(old))
 	later := at.AddDate(0, 2, 0)
 	_, warnings, err := snapshot.Build(snapshot.Input{Zones: inputs(with(old)), Now: later, Live: live}, meta42)
 	if err != nil || !find(warnings, finding{"example.com", "TLS host www", "tls_expired", "2026-03-31"}) {
 		t.Errorf("live certificate: %v, warnings %v", err, warnings)
 	}
-	other := cert(t, at.AddDate(0, -3, 0), at.AddDate(0, 0, 30), host.String())
+	other := cert(at.AddDate(0, -3, 0), at.AddDate(0, 0, 30), host.String())
 	for what, in := range map[string]snapshot.Input{
 		"changed":       {Zones: inputs(with(other)), Now: later, Live: live},
 		"nothing live":  {Zones: inputs(with(old)), Now: later},
 		"another host":  {Zones: inputs(with(old)), Now: later, Live: mustBuild(t, meta42, lab(t))},
-		"covers no one": {Zones: inputs(with(cert(t, at, at.AddDate(9, 0, 0), "x.example"))), Now: later, Live: live},
+		"covers no one": {Zones: inputs(with(cert(at, at.AddDate(9, 0, 0), "x.example"))), Now: later, Live: live},
 	} {
 		if _, _, err := snapshot.Build(in, meta42); err == nil {
 			t.Errorf("%s: built", what)

@@ -147,10 +147,10 @@ func TestPlanLines(t *testing.T) {
 	}
 	tls := func(until time.Time) func(*zone.Zone) {
 		return func(z *zone.Zone) {
-			z.TLSHosts = map[zone.Name]zone.TLSHost{zone.MustName("www." + n): {Certificate: cert(t, at.AddDate(-1, 0, 0), until, "www."+n), SealedKey: fixture(t, "key.age")}}
+			z.TLSHosts = map[zone.Name]zone.TLSHost{zone.MustName("www." + n): {Certificate: cert(at.AddDate(-1, 0, 0), until, "www."+n), SealedKey: fixture(t, "key.age")}}
 		}
 	}
-	chain := cert(t, at.AddDate(-1, 0, 0), at.AddDate(1, 0, 0), "www."+n)
+	chain := cert(at.AddDate(-1, 0, 0), at.AddDate(1, 0, 0), "www."+n)
 	keyed := func(key string) func(*zone.Zone) {
 		return func(z *zone.Zone) {
 			z.TLSHosts = map[zone.Name]zone.TLSHost{zone.MustName("www." + n): {Certificate: chain, SealedKey: fixture(t, key)}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/dynamo"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // firstWrite gives the first request that can change the table to f.
@@ -122,8 +123,7 @@ func steps() []step {
 // until reads the row until it is as it should be.
 func until(t testing.TB, s *dynamo.Store, is func(barrier.Row) bool) {
 	t.Helper()
-	for !is(must(s.Current(t.Context()))(t)) {
-	}
+	testwait.Until(t, "the row reaches the expected state", func() bool { return is(must(s.Current(t.Context()))(t)) })
 }
 
 // awaitSoak waits for the length of the current rollout's soak.

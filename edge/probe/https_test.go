@@ -1,15 +1,9 @@
 package probe
 
 import (
-	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"io"
-	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -22,6 +16,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/web"
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -37,31 +32,9 @@ func (f fleet) Unseal(armoured string) ([]byte, error) {
 }
 
 // host makes a certificate of its own for a name, which no authority vouches for: nobody's trust is asked of the node itself.
-func (f fleet) host(t *testing.T, name string) zone.TLSHost {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotBefore: time.Unix(-1800, 0), NotAfter: time.Unix(1800, 0)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var sealed bytes.Buffer
-	a := armor.NewWriter(&sealed)
-	w, err := age.Encrypt(a, f.Recipient())
-	if err == nil {
-		err = pem.Encode(w, &pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})
-	}
-	if err != nil || w.Close() != nil || a.Close() != nil {
-		t.Fatal("seal: ", err)
-	}
-	return zone.TLSHost{Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), SealedKey: sealed.String()}
+func (f fleet) host(name string) zone.TLSHost {
+	pair := testcert.New(&x509.Certificate{DNSNames: []string{name}, NotBefore: time.Unix(-1800, 0), NotAfter: time.Unix(1800, 0)}, nil)
+	return zone.TLSHost{Certificate: string(pair.CertPEM), SealedKey: pair.SealedKey(f.Recipient())}
 }
 
 // startSecureNode is startNode with HTTPS, which serves the view that secure holds.
@@ -109,7 +82,7 @@ func TestHostsOverTLS(t *testing.T) {
 		z.TLSHosts = map[zone.Name]zone.TLSHost{zone.MustName(host): h}
 		return z
 	}
-	first, second := f.host(t, host), f.host(t, host)
+	first, second := f.host(host), f.host(host)
 	for _, tc := range []struct {
 		name      string
 		stale     bool // the server of HTTPS stays on the view before

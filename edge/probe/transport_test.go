@@ -23,7 +23,7 @@ func TestProbesUseProxyProtocolAndOriginTLS(t *testing.T) {
 	origin.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	origin.StartTLS()
 	defer origin.Close()
-	ca, client := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: origin.Certificate().Raw}), fleet{id}.host(t, "client")
+	ca, client := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: origin.Certificate().Raw}), fleet{id}.host("client")
 	z := site(1, "mutual", zone.Origin{Name: "a", Address: origin.Listener.Addr().String(), Scheme: zone.SchemeHTTPS, SNI: "example.com"})
 	for name, p := range z.Pools {
 		p.Health, p.TLS = new(zone.HealthCheck), zone.OriginTLS{CA: string(ca), Certificate: client.Certificate, SealedKey: client.SealedKey}

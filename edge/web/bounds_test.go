@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -51,7 +52,7 @@ func TestStreamThatTakesNothingIsReset(t *testing.T) {
 				c.request(true, ":method: GET", ":scheme: https", ":authority: www.example.com", path)
 			}
 			c.resets(2)
-			waitFor(t, "the slots are free", func() bool { return n.Metrics().InFlight == 0 })
+			testwait.Until(t, "the slots are free", func() bool { return n.Metrics().InFlight == 0 })
 			if got := n.get("/own"); got.status != 403 {
 				t.Errorf("after it: %+v", got)
 			}
@@ -238,7 +239,7 @@ func TestTunnelIdle(t *testing.T) {
 	if took := time.Since(began); took < 800*time.Millisecond+300*time.Millisecond-10*time.Millisecond {
 		t.Errorf("it ended after %s", took)
 	}
-	waitFor(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 })
+	testwait.Until(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 })
 }
 
 // Only one side of a tunnel speaks: the other one's silence does not end it.
@@ -369,5 +370,5 @@ func TestStreamsOfBothDirections(t *testing.T) {
 		t.Error("a stream over which nothing passes ends well")
 	}
 	in.Close()
-	waitFor(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 })
+	testwait.Until(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 })
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -218,7 +219,7 @@ func TestCollapsedByWhoAnswers(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "the others", func() bool { return n.config.Cache.Stats().Collapsed == 38 })
+	testwait.Until(t, "the others", func() bool { return n.config.Cache.Stats().Collapsed == 38 })
 	release()
 	all.Wait()
 	if m, o := len(main.take()), len(other.take()); m != 1 || o != 1 {

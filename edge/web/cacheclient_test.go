@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // TestClientsThatLeave: an answer comes to its end for as long as anybody wants it.
@@ -54,7 +56,7 @@ func TestClientsThatLeave(t *testing.T) {
 				}
 				var got *httptest.ResponseRecorder
 				all.Go(func() { got = n.serve(t.Context(), "/") })
-				waitFor(t, "the other", func() bool { return n.config.Cache.Stats().Collapsed == 1 })
+				testwait.Until(t, "the other", func() bool { return n.config.Cache.Stats().Collapsed == 1 })
 				leave()
 				close(release)
 				all.Wait()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -146,7 +147,7 @@ func TestCoalescingSeparatesUsers(t *testing.T) {
 		go func() { bodies <- n.get("/", c.leader).body }()
 		<-arrived
 		go func() { bodies <- n.get("/", c.waiter).body }()
-		waitFor(t, "the second request to wait", func() bool { return store.Stats().Collapsed == 1 })
+		testwait.Until(t, "the second request to wait", func() bool { return store.Stats().Collapsed == 1 })
 		close(release)
 		if a, b := <-bodies, <-bodies; a == b {
 			t.Errorf("%+v: both clients got %q", c, a)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -87,7 +88,7 @@ func TestTenThousandClients(t *testing.T) {
 				})
 			}
 			<-entered
-			waitFor(t, "the others", func() bool { return n.config.Cache.Stats().Collapsed == uint64(clients-1) })
+			testwait.Until(t, "the others", func() bool { return n.config.Cache.Stats().Collapsed == uint64(clients-1) })
 			close(release)
 			all.Wait()
 			if asked.Load() != 2 || right.Load() != int64(clients) {
@@ -206,7 +207,7 @@ func TestAnswersOnTheirWay(t *testing.T) {
 			both.Go(func() { lead = n.serve(t.Context(), "/", tc.leader...) })
 			<-entered
 			both.Go(func() { wait = n.serve(t.Context(), "/", tc.waiter...) })
-			waitFor(t, "the second to wait", func() bool { return n.config.Cache.Stats().Collapsed == 1 })
+			testwait.Until(t, "the second to wait", func() bool { return n.config.Cache.Stats().Collapsed == 1 })
 			close(release)
 			both.Wait()
 			if wait.Code != tc.status || tc.body != "" && wait.Body.String() != tc.body || asked.Load() != tc.asked {
@@ -246,7 +247,7 @@ func TestReleasedTogether(t *testing.T) {
 	for range waiters + 1 {
 		all.Go(func() { n.serve(t.Context(), "/") })
 	}
-	waitFor(t, "all to wait", func() bool { return n.config.Cache.Stats().Collapsed == waiters })
+	testwait.Until(t, "all to wait", func() bool { return n.config.Cache.Stats().Collapsed == waiters })
 	close(first)
 	for range waiters {
 		<-inside // all of them at once
@@ -277,7 +278,7 @@ func TestSlowAnswer(t *testing.T) {
 	n.publish(site(o.address()))
 	var lead sync.WaitGroup
 	lead.Go(func() { n.serve(t.Context(), "/") })
-	waitFor(t, "the first", func() bool { return asked.Load() == 1 })
+	testwait.Until(t, "the first", func() bool { return asked.Load() == 1 })
 	if got := n.serve(t.Context(), "/"); got.Body.String() != "2" || n.config.Cache.Stats().TimedOut != 1 {
 		t.Errorf("got %q", got.Body)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -105,7 +106,7 @@ func TestPrivateRequestsCollapseOnlyOnSharedKeys(t *testing.T) {
 			for user := range 3 {
 				all.Go(func() { n.serve(t.Context(), "/", header, "user="+strconv.Itoa(user)) })
 			}
-			waitFor(t, "all requests", func() bool { return uint64(requests.Load())+n.config.Cache.Stats().Collapsed >= 4 })
+			testwait.Until(t, "all requests", func() bool { return uint64(requests.Load())+n.config.Cache.Stats().Collapsed >= 4 })
 			close(release)
 			all.Wait()
 			if got := n.config.Cache.Stats().Collapsed; got != want {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // stalledClient stops reading at the first byte of the body, until resume is closed.
@@ -82,7 +83,7 @@ func (s *slowReaders) finish() {
 // bodies returns the number of bodies that the cache counts, once no fill is in progress.
 func (s *slowReaders) bodies(t *testing.T) int {
 	store := s.config.Cache
-	waitFor(t, "fills to end", func() bool { return store.Stats().FillBytes == 0 })
+	testwait.Until(t, "fills to end", func() bool { return store.Stats().FillBytes == 0 })
 	store.Close() // waits for purges
 	return int(store.Stats().Bytes) / len(s.body)
 }
@@ -109,7 +110,7 @@ func TestBodyCountsUntilItsLastReaderEnds(t *testing.T) {
 				s.stall(t, c.path)
 				s.bodies(t)
 				c.remove(s)
-				waitFor(t, "the read body to count", func() bool { return s.bodies(t) == c.during })
+				testwait.Until(t, "the read body to count", func() bool { return s.bodies(t) == c.during })
 				s.finish()
 				if got := s.bodies(t); got != c.remain {
 					t.Errorf("after the last reader, %d bodies count, want %d", got, c.remain)

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -90,10 +91,10 @@ func TestClientThatLeavesIsNotTheOriginsFault(t *testing.T) {
 			if !strings.Contains(tt.name, "small body") && !strings.Contains(tt.name, "amid its body") { // which are collected first
 				<-reached
 			} else {
-				waitFor(t, "the request", func() bool { return n.Metrics().InFlight == 1 })
+				testwait.Until(t, "the request", func() bool { return n.Metrics().InFlight == 1 })
 			}
 			leave()
-			waitFor(t, "the request's end", func() bool { return n.Metrics().Requests[0] == 1 })
+			testwait.Until(t, "the request's end", func() bool { return n.Metrics().Requests[0] == 1 })
 			n.end()
 			var record struct {
 				Status int

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -285,9 +286,9 @@ func TestFunctionEndsWithItsClient(t *testing.T) {
 	c := n.dial()
 	io.WriteString(c, "GET /f HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
 	f := v.Host("www.example.com").Functions["f"]
-	waitFor(t, "the call", func() bool { return f.Running() == 1 })
+	testwait.Until(t, "the call", func() bool { return f.Running() == 1 })
 	c.Close()
-	waitFor(t, "its end", func() bool { return f.Running() == 0 })
+	testwait.Until(t, "its end", func() bool { return f.Running() == 0 })
 	if got := f.Counts(); got.Results[function.Left] != 1 {
 		t.Errorf("it ended in %v", got.Results)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -108,7 +109,7 @@ func TestAuthenticatedConnectionsArePinned(t *testing.T) {
 			if c.origin == zone.SchemeH2C {
 				shared = 0
 			}
-			waitFor(t, "the pinned connections to close with their clients", func() bool {
+			testwait.Until(t, "the pinned connections to close with their clients", func() bool {
 				clients[alice].CloseIdleConnections()
 				clients[bob].CloseIdleConnections()
 				return n.origins.Stats().IdleConns == shared

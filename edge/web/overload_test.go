@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -34,8 +35,8 @@ func TestClientThatTakesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	io.WriteString(c, "GET / HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
-	waitFor(t, "the request is here", func() bool { return n.Metrics().InFlight == 1 })
-	waitFor(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 && n.Metrics().Connections == 0 })
+	testwait.Until(t, "the request is here", func() bool { return n.Metrics().InFlight == 1 })
+	testwait.Until(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 && n.Metrics().Connections == 0 })
 }
 
 // However many addresses trusted proxies tell, so many are believed and passed on.

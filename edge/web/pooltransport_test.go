@@ -2,7 +2,6 @@ package web
 
 import (
 	"crypto/tls"
-	"encoding/pem"
 	"io"
 	"log/slog"
 	"net/http"
@@ -127,7 +126,7 @@ func TestTLSIdentitiesShareNoConnectionsOrSessions(t *testing.T) {
 	a, n := newAuthority(t), startMemoryNode(t, 1<<16)
 	n.serveIdentity(a.issue(false, "www.example.com"))
 	options := func(ca *authority, client zone.TLSHost) zone.OriginTLS {
-		root := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw})
+		root := ca.CertPEM
 		return zone.OriginTLS{CA: string(root), Certificate: client.Certificate, SealedKey: client.SealedKey}
 	}
 	first := options(a, a.issue(false, "first"))

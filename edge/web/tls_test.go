@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -87,7 +88,7 @@ func TestHandshakes(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "handshakes are counted", func() bool {
+	testwait.Until(t, "handshakes are counted", func() bool {
 		m := n.Metrics()
 		return m.HandshakesTLS13 > 0 && m.HandshakesTLS12 == 3 && m.UnknownNames == 7 && m.HandshakeFailures == 5
 	})
@@ -222,7 +223,7 @@ func TestMisdirectedRequests(t *testing.T) {
 		ask("after the least version rose to its own", 200)
 		n.publish(base(), other)
 		ask("after its certificate was removed", 421)
-		waitFor(t, "one handshake", func() bool {
+		testwait.Until(t, "one handshake", func() bool {
 			m := n.Metrics()
 			return m.HandshakesTLS13 == before.HandshakesTLS13+1
 		})
@@ -288,7 +289,7 @@ func TestSessionsAreResumed(t *testing.T) {
 					t.Errorf("%s: resumed %v, want %v", step.what, got, step.resumed)
 				}
 			}
-			waitFor(t, "resumed sessions are counted", func() bool { return n.Metrics().HandshakesResumed == 3 })
+			testwait.Until(t, "resumed sessions are counted", func() bool { return n.Metrics().HandshakesResumed == 3 })
 		})
 	}
 }
@@ -332,7 +333,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 	if m := n.Metrics(); m.HandshakeTimeouts != 0 {
 		t.Errorf("it waited for %d others", m.HandshakeTimeouts)
 	}
-	waitFor(t, "they are out of time", func() bool { return n.Metrics().HandshakeTimeouts == 16 })
+	testwait.Until(t, "they are out of time", func() bool { return n.Metrics().HandshakeTimeouts == 16 })
 }
 
 // clientHello is the first record that a client sends.

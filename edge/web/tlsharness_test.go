@@ -1,19 +1,12 @@
 package web
 
 import (
-	"bytes"
 	"context"
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"io"
-	"math/big"
 	"net"
 	"net/http"
 	"strings"
@@ -24,6 +17,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -46,89 +40,30 @@ func (testSecrets) Unseal(armoured string) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-func sealed(t testing.TB, plain []byte) string {
-	t.Helper()
-	var out bytes.Buffer
-	a := armor.NewWriter(&out)
-	w, err := age.Encrypt(a, testIdentity().Recipient())
-	if err == nil {
-		_, err = w.Write(plain)
-	}
-	if err == nil {
-		err = w.Close()
-	}
-	if err == nil {
-		err = a.Close()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out.String()
-}
-
 // authority issues certificates to tests.
 type authority struct {
-	t      testing.TB
-	cert   *x509.Certificate
-	key    crypto.Signer
-	roots  *x509.CertPool
-	serial int64
+	*testcert.Pair
+	t     testing.TB
+	roots *x509.CertPool
 }
 
 func newAuthority(t testing.TB) *authority {
-	t.Helper()
-	a := &authority{t: t, roots: x509.NewCertPool()}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a.key = key
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(1000 * time.Hour), KeyUsage: x509.KeyUsageCertSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if a.cert, err = x509.ParseCertificate(der); err != nil {
-		t.Fatal(err)
-	}
-	a.roots.AddCert(a.cert)
-	return a
+	ca := testcert.New(testcert.Authority("test authority"), nil)
+	return &authority{Pair: ca, t: t, roots: ca.Pool()}
 }
 
 // issue returns a TLS host whose certificate covers names, with an RSA key or one of P-256.
 func (a *authority) issue(withRSA bool, names ...string) zone.TLSHost {
 	a.t.Helper()
-	var key crypto.Signer
-	var err error
+	pair := testcert.New(testcert.Server(names...), a.Pair)
 	if withRSA {
-		key, err = rsa.GenerateKey(rand.Reader, 2048)
-	} else {
-		key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+		key, err := rsa.GenerateKey(rand.Reader, 2048)
+		if err != nil {
+			a.t.Fatal(err)
+		}
+		pair = testcert.WithKey(key, testcert.Server(names...), a.Pair)
 	}
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	a.serial++
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(100 + a.serial), Subject: pkix.Name{CommonName: names[0]}, DNSNames: names,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(900 * time.Hour),
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	return zone.TLSHost{
-		Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
-		SealedKey:   sealed(a.t, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})),
-	}
+	return zone.TLSHost{Certificate: string(pair.CertPEM), SealedKey: pair.SealedKey(testIdentity().Recipient())}
 }
 
 func tlsHost(name string, h zone.TLSHost) func(*zone.Zone) {
@@ -225,20 +160,4 @@ func (n *node) dialTLS() net.Conn {
 	}
 	n.t.Cleanup(func() { c.Close() })
 	return c
-}
-
-// waitFor waits until done, which the server comes to by itself a moment after its answer.
-func waitFor(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	end := time.NewTimer(10 * time.Second)
-	defer end.Stop()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-end.C:
-			t.Fatalf("%s: not within ten seconds", what)
-		}
-	}
 }

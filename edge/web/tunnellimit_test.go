@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 func startTunnelNode(t *testing.T, configure func(*Config)) *memoryNode {
@@ -87,7 +89,7 @@ func TestTunnelLimits(t *testing.T) {
 				t.Errorf("a request at the tunnel limit got %d", got.status)
 			}
 			first.Close()
-			waitFor(t, "a free tunnel slot", func() bool { return n.Metrics().Tunnels == 2 })
+			testwait.Until(t, "a free tunnel slot", func() bool { return n.Metrics().Tunnels == 2 })
 			n.openTunnel(101)
 			if got := n.live.Load().Host("example.com").Handling.Load(); got != 0 {
 				t.Errorf("the zone counts %d requests", got)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -174,7 +175,7 @@ func TestAccessLogDetails(t *testing.T) {
 		if len(id) != 32 {
 			t.Fatalf("request ID = %q", id)
 		}
-		waitFor(t, "the log record", func() bool {
+		testwait.Until(t, "the log record", func() bool {
 			for _, line := range log.lines() {
 				if strings.Contains(line, id) {
 					return json.Unmarshal([]byte(line), &e) == nil

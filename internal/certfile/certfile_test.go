@@ -1,16 +1,14 @@
 package certfile
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
 )
 
@@ -25,18 +23,12 @@ func armor(kind, der string) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: []byte(der)}))
 }
 
-// issue returns a certificate and its key as DER. Only the names link it to its issuer.
-func issue(subject, issuer string) (cert, key string) {
-	public, private, _ := ed25519.GenerateKey(nil)
-	named := func(name string) *x509.Certificate { return &x509.Certificate{Subject: pkix.Name{CommonName: name}} }
-	return string(must(x509.CreateCertificate(rand.Reader, named(subject), named(issuer), public, private))),
-		string(must(x509.MarshalPKCS8PrivateKey(private)))
-}
-
 func TestLoadPair(t *testing.T) {
-	leafDER, keyDER := issue("leaf", "middle")
-	middleDER, _ := issue("middle", "root")
-	rootDER, _ := issue("root", "root")
+	rootCA := testcert.New(testcert.Authority("root"), nil)
+	middleCA := testcert.New(testcert.Authority("middle"), rootCA)
+	server := testcert.New(testcert.Server("leaf"), middleCA)
+	leafDER, middleDER, rootDER := string(server.Leaf.Raw), string(middleCA.Leaf.Raw), string(rootCA.Leaf.Raw)
+	keyDER := string(must(x509.MarshalPKCS8PrivateKey(server.Key)))
 	leaf, middle, root := armor("CERTIFICATE", leafDER), armor("CERTIFICATE", middleDER), armor("CERTIFICATE", rootDER)
 	key, padding := armor("PRIVATE KEY", keyDER), strings.Repeat("\x00", 40)
 	type files struct{ cert, key, problem string }

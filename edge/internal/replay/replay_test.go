@@ -1,9 +1,9 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -23,6 +23,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -49,10 +50,8 @@ func issue(name string, issuer *x509.Certificate) *x509.Certificate {
 		Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, IsCA: name != www, BasicConstraintsValid: true,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0),
 	}
-	if issuer == nil {
-		issuer = c
-	}
-	return must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, c, issuer, key.Public(), key.PrivateKey))))
+	signer := &testcert.Pair{Leaf: cmp.Or(issuer, c), Key: key.PrivateKey}
+	return testcert.WithKey(key.PrivateKey, c, signer).Leaf
 }
 
 const www = "www.example.com"
