@@ -214,6 +214,7 @@ func TestIntegrationWhatUndoesADecisionMovesTheHead(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			o := options(table)
 			w := newWire()
 			s, other := open(t, o, w.use), open(t, o)

@@ -134,6 +134,7 @@ func awaitSoak(t testing.TB, s *dynamo.Store) {
 }
 
 func TestIntegrationOneFaultIsOvercome(t *testing.T) {
+	t.Parallel()
 	cancelled := `,"CancellationReasons":[{"Code":"TransactionConflict","Message":"by the test"},{"Code":"None"}]`
 	tests := []struct {
 		name   string
@@ -237,6 +238,7 @@ func TestIntegrationDelayedWriteIsRecognised(t *testing.T) {
 }
 
 func TestIntegrationFaultsThatLastAreToldInTime(t *testing.T) {
+	t.Parallel()
 	conflict := `,"CancellationReasons":[{"Code":"TransactionConflict"},{"Code":"None"}]`
 	invalid := `,"CancellationReasons":[{"Code":"None"},{"Code":"ValidationError"}]`
 	tests := []struct {
