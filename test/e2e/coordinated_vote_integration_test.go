@@ -3,12 +3,12 @@
 package e2e_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -82,9 +82,10 @@ var older = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Leave an empty line. Shifting line numbers would recompile every indirect importer.
-	before := regexp.MustCompile(`(?m)^.*cel\.Function\("glob".*`).ReplaceAll(now, nil)
-	if len(before) == len(now) {
+	// Rename the function. Removing it would change the package's export data, and so recompile
+	// every indirect importer.
+	before := bytes.Replace(now, []byte(`cel.Function("glob"`), []byte(`cel.Function("blob"`), 1)
+	if bytes.Equal(before, now) {
 		return "", errors.New("the function glob is not where it was in " + source)
 	}
 	dir := filepath.Dir(gdn)
