@@ -15,8 +15,13 @@ export GOFLAGS
 # Packages to test.
 PKG ?= ./...
 
-# Packages whose tests run real processes or servers against real deadlines. They run one at a time.
-PROCESS := cmd/gdn/internal/cli examples test/e2e test/failpoint
+# Packages whose tests run real processes or servers against real deadlines, longest first.
+# They run after all other packages.
+PROCESS := test/e2e cmd/gdn/internal/cli test/failpoint examples
+
+# Tests in test/e2e that mostly wait for real leases and confirm windows. A busy CPU can make them
+# miss a deadline, so they start together and nothing else runs beside them.
+TIMED := ^TestIntegration(Coordinated|CoordinatorsDie|BridgeAway|BridgeDeaths)$$
 
 # Process packages that run only in the integration suite, with all their tests.
 WHOLE := test/compat test/delivery
@@ -25,11 +30,15 @@ WHOLE := test/compat test/delivery
 FIRST := barrier/dynamo cmd/gdn/internal/console bridge/run edge/web barrier/sqlstore barrier/remote \
 	bridge/nats control
 
-# Packages that share state between goroutines. They are also tested with the race detector.
-RACE ?= ./node ./control ./internal/controlplane/... ./internal/watch ./edge/... ./api/... ./internal/durable ./internal/socket \
-	./barrier ./barrier/slotfile ./barrier/memory ./barrier/remote \
-	./bridge/host ./bridge/lease ./bridge/mqtt ./bridge/nats ./bridge/route ./bridge/run \
-	./bridge/session ./bridge/webhook
+# Slow packages that share state between goroutines and have the same code in a race build. CI runs
+# each of their tests once, with the race detector if possible.
+RACE_ONCE := node control api barrier/remote bridge/host bridge/mqtt bridge/nats bridge/run
+FLEETS    := cmd/gdn/internal/host
+
+# Packages that are tested with the race detector, in addition to the simulated fleets.
+RACE ?= ./edge/web $(RACE_ONCE:%=./%) ./edge/... ./api/... ./internal/controlplane/... ./internal/watch \
+	./internal/durable ./internal/socket ./barrier ./barrier/slotfile ./barrier/memory \
+	./bridge/lease ./bridge/route ./bridge/session ./bridge/webhook
 
 CONSOLE := ./cmd/gdn/internal/console
 
@@ -42,9 +51,9 @@ GOTEST := go test -toolexec 'env GOGC=400' -p 4 -parallel 8 -vet=off -timeout 15
 
 # These functions divide a list of package directories. The builds target tests test/builds.
 dirs     = $(patsubst $(shell go list -m)/%,./%,$(or $(shell go list $(1) $(PKG)),$(error no packages)))
-serial   = $(filter $(PROCESS:%=./%),$(1))
-parallel = $(foreach d,$(FIRST:%=./%),$(filter $(d),$(1))) \
-	$(filter-out $(addprefix ./,$(FIRST) $(PROCESS) $(WHOLE) test/builds),$(1))
+among    = $(foreach d,$(1:%=./%),$(filter $(d),$(2)))
+serial   = $(call among,$(PROCESS),$(1))
+parallel = $(call among,$(FIRST),$(1)) $(filter-out $(addprefix ./,$(FIRST) $(PROCESS) $(WHOLE) test/builds),$(1))
 
 # $(call each,COMMAND,DIRS) is a command that does nothing if DIRS is empty.
 each = $(if $(strip $(2)),$(1) $(strip $(2)))
@@ -90,8 +99,14 @@ test: ## run the tests that need only Go (PKG=./store: one package)
 # Without COUNT, Go reuses the results of unchanged packages.
 REPEAT = $(if $(COUNT),-count=$(COUNT) -timeout $$((15 * $(COUNT)))m)
 
+UNIT = $(FAST_TMP) $(GOTEST) -short $(REPEAT)
+
+# RACED=1 means that "make race" has run. Of the raced packages, only the tests that it skips remain.
+raced = $(if $(RACED),$(call among,$(RACE_ONCE) $(FLEETS),$(call dirs)))
+
 test-unit: ## run the unit and simulated tests (COUNT=20: twenty times)
-	@$(call each,$(FAST_TMP) $(GOTEST) -short $(REPEAT),$(call parallel,$(call dirs)))
+	@$(call each,$(UNIT),$(filter-out $(raced),$(call parallel,$(call dirs))))
+	@$(call each,$(UNIT) -run '$(NO_RACE)',$(raced))
 
 test-process: ## run the tests with real processes that need only Go
 	@$(call each,$(FAST_TMP) $(GOTEST) -short -count=1 -p 1,$(call serial,$(call dirs)))
@@ -103,8 +118,9 @@ selected    = $(or $(shell bin/testselect packages $(call dirs,-tags integration
 test-integration: bin/testselect ## run the tests that need other programs, and install those that are missing
 	@hack/need.sh bind9-utils chromium clang curl dig git gitweb h2load ip java knot minio mosquitto nginx npm nsd openssl pgbouncer postgresql
 	@$(call each,$(INTEGRATION),$(call parallel,$(selected)))
-	@$(call each,$(INTEGRATION) -p 1,$(call serial,$(selected)))
-	@$(call each,$(FAST_TMP) $(WITH_POSTGRES) $(GOTEST) -count=1 -p 1 -tags integration,$(filter $(WHOLE:%=./%),$(selected)))
+	@$(call each,$(INTEGRATION) -run '$(TIMED)',$(filter ./test/e2e,$(selected)))
+	@$(call each,$(INTEGRATION) -p 2 -skip '$(TIMED)',$(call serial,$(selected)))
+	@$(call each,$(FAST_TMP) $(WITH_POSTGRES) $(GOTEST) -count=1 -p 2 -tags integration,$(filter $(WHOLE:%=./%),$(selected)))
 
 compat: ## check interfaces, stored data and mixed fleets against every release
 	@hack/need.sh git ip java npm postgresql
@@ -126,9 +142,10 @@ check: fmt generated lint builds covered race vuln ## run gofumpt, vet, staticch
 fmt: bin/gofumpt
 	@bad=$$(bin/gofumpt -l . ); [ -z "$$bad" ] || { echo "not formatted (run bin/gofumpt -w):"; echo "$$bad"; exit 1; }
 
-# These tags exclude no test file, so one pass covers both suites.
+# These tags exclude no test file, so one pass covers both suites. Vet reports nothing for a package
+# that it has cached as a dependency, so a flag with its default value selects separate cache entries.
 lint: bin/staticcheck
-	$(FAST_TOOLS) go vet -tags integration,fixtures,dist ./...
+	$(FAST_TOOLS) go vet -unusedresult.stringmethods=Error,String -tags integration,fixtures,dist ./...
 	go vet -tags integration,allreleases ./test/compat
 	go vet -tags failpoint ./internal/failpoint ./internal/testing/suite
 	$(FAST_TOOLS) bin/staticcheck -tags integration,fixtures,dist ./...
@@ -140,19 +157,23 @@ builds:
 covered:
 	@hack/covered.sh
 
-# These tests of large inputs have no concurrent callers, and the race detector makes them very slow.
-NO_RACE := ImportIsBounded|Scan|RememberedPurgesAreBounded|MemoryIsAccounted|PurgeOfMany|TheLargestFit|LongReasonsAreCutAlike
+# The race detector makes these tests very slow. They check large inputs without concurrent callers,
+# or kill the process that does the work.
+NO_RACE := ImportIsBounded Scan RememberedPurgesAreBounded MemoryIsAccounted PurgeOfMany TheLargestFit \
+	LongReasonsAreCutAlike KilledInARollout KilledAtEveryEvent FlippedBitInStateIsDamage \
+	OnlySelectedZonesChange
+NO_RACE := ^Test($(subst $() ,|,$(NO_RACE)))$$
 
 # SQLite's translated C code is slow to instrument and works on memory that the race detector does
 # not track, so leave it out. The Go driver around it is still instrumented.
-RACETEST := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(FAST_TMP) $(GOTEST) -race -short -skip '^Test($(NO_RACE))$$' \
+RACETEST := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(FAST_TMP) $(GOTEST) -race -short -skip '$(NO_RACE)' \
 	-gcflags=modernc.org/libc=-d=checkptr=0 -gcflags=modernc.org/sqlite/lib=-race=false
 
 # The simulated fleets keep every core busy, so they run after the rest.
 race:
 	@hack/need.sh gcc
 	$(RACETEST) $(RACE)
-	$(RACETEST) ./cmd/gdn/internal/host/...
+	$(RACETEST) ./$(FLEETS)/...
 
 # Prints a notice and passes if the vulnerability database is unreachable.
 vuln:
