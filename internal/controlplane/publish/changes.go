@@ -116,6 +116,12 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 	}
 	if !p.Operator {
 		v.Rollout = ""
+		// As in the history, these authors and messages belong to the platform and may name other zones.
+		if c.Author.Operator && c.Kind != change.KindOps {
+			v.Author, v.Message = change.Author{Email: "operator"}, ""
+		} else if c.Kind == change.KindRollback {
+			v.Message = ""
+		}
 	}
 	if c.Workspace != p.Workspace {
 		w, _ := s.workspaces.Find(ctx, c.Workspace) // it may have been deleted

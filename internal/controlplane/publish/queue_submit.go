@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,7 +76,7 @@ func (q *Queue) submit(ctx context.Context, c *change.Change, request model.Repl
 	if err := q.store.Add(ctx, c); errors.Is(err, model.ErrExists) {
 		first, lookup := q.earlier(ctx, request)
 		if first == nil {
-			return nil, errors.Join(lookup, err)
+			return nil, cmp.Or(lookup, err)
 		}
 		c = first
 	} else if err != nil {
