@@ -111,7 +111,8 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := q.settle(ctx, b, open); err != nil {
+	settling, err := q.settle(ctx, b, open)
+	if err != nil {
 		return nil, nil, err
 	}
 	now := q.clock.DatabaseNow()
@@ -137,7 +138,8 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 		mode := methodOf(c).Mode
 		return mode == RolloutCoordinated || mode == "" && settings.Rollout == RolloutCoordinated
 	}
-	return b.Next(now, func(c *change.Change) bool { return blocked(c) || frozen(c) }, coordinated), open, nil
+	held := func(c *change.Change) bool { return blocked(c) || frozen(c) || settling && !c.Urgent && !awaited(c) }
+	return b.Next(now, held, coordinated), open, nil
 }
 
 // reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it

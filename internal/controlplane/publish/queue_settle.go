@@ -13,8 +13,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// settle ends or requeues the changes of the rollouts that have failed. open may be nil.
-func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rollout) error {
+// settle ends or requeues the changes of the rollouts that have failed. open may be nil. It
+// reports whether it is still waiting for the last reports of a trial, which may name more zones.
+func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rollout) (waiting bool, err error) {
 	ended := map[barrier.RolloutID][]*change.Change{}
 	for _, c := range b.Changes {
 		if c.State == change.OnTrial && (open == nil || open.ID != c.Rollout) {
@@ -24,29 +25,33 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 	for id, changes := range ended {
 		outcome, err := rolloutOutcomes{}.get(ctx, q.builder, id)
 		if err != nil {
-			return err
+			return false, err
 		}
 		if outcome.State == barrier.Committed || outcome.State == barrier.Confirmed {
 			continue // the same transaction has published its changes
 		}
+		now := q.clock.DatabaseNow()
+		if _, byOperator := outcome.DecidedByOperator(); outcome.State == barrier.Reverted && !byOperator && now.Sub(outcome.DecidedAt) < lateReports {
+			waiting = true
+			continue
+		}
 		ending, err := q.ending(ctx, outcome, changes)
 		if err != nil {
-			return err
+			return false, err
 		}
-		now := q.clock.DatabaseNow()
 		guilty := change.Settle(changes, ending, now)
 		for _, c := range changes {
 			c.UpdatedAt = now
 		}
 		if err := q.store.Settle(ctx, id, changes, guilty, now); err != nil {
-			return err
+			return false, err
 		}
 		for _, workspace := range guilty {
 			s := b.Workspaces[workspace]
 			b.Workspaces[workspace] = change.Standing{Turn: s.Turn, Failures: s.Failures + 1, FailedAt: now}
 		}
 	}
-	return nil
+	return waiting, nil
 }
 
 // ending attributes the failure of a rollout to the zones of its changes.

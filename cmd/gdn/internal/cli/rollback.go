@@ -34,6 +34,9 @@ configuration of each zone that changes is reset too, including its unpublished 
 With --zone, only the named zones change, and the result is published as a new version. Without
 VERSION, each returns to the content that it had before its last change.
 
+If a pipeline, automatic publishing or several authors made the live version, the command needs a
+VERSION or --zone. To undo one change and keep later ones, use gdn change revert.
+
 With --emergency and no VERSION, only the newest change that nodes serve is undone. During a trial,
 that is the trial, and the live version stays. It also stays if a trial or bake undid a change in the
 last two minutes; repeat the command to go further back.
@@ -107,8 +110,7 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"),
 			"%s", consentHint("gdn rollback", f.Scope != nil || f.Version != 0))
 	}
-	f.ExpectedContentHash, f.ExpectedGeneration = target.ContentHash, target.Generation
-	result, err := c.Rollback(ctx, f.RollbackRequest)
+	result, err := rollBackTo(ctx, c, f.RollbackRequest, target)
 	if err != nil {
 		return a.applyError(err)
 	}
@@ -129,6 +131,24 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		err = a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.how.timeout)
 	}
 	return err
+}
+
+// rollBackTo carries out the rollback whose dry run returned target. Publications of other zones in
+// between do not stop a rollback of single zones, and none stops an emergency with a version.
+func rollBackTo(ctx context.Context, c *api.Client, r api.RollbackRequest, target *api.RollbackResult) (*api.RollbackResult, error) {
+	switch planHash := target.Plan.PlanHash; {
+	case r.Emergency && r.Version != 0:
+		return c.Rollback(ctx, r)
+	case planHash != "":
+		r.ExpectedContentHash = planHash
+		result, err := c.Rollback(ctx, r)
+		// An older control plane returns a plan hash, but does not accept one.
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != "plan_changed" || e.Plan == nil || e.Plan.PlanHash != planHash {
+			return result, err
+		}
+	}
+	r.ExpectedContentHash, r.ExpectedGeneration = target.ContentHash, target.Generation
+	return c.Rollback(ctx, r)
 }
 
 // leavesLive reports whether the dry run of a rollback shows that the live content stays.
