@@ -212,10 +212,13 @@ func (s queue) Backlog(ctx context.Context) (*change.Backlog, error) {
 	err := s.db.single().each(ctx, func(rows *sql.Rows) error {
 		var standing change.Standing
 		var revoked bool
-		c, err := scanChange(rows.Scan, &revoked, &standing.Turn, &standing.Failures, timeColumn{&standing.FailedAt}, jsonColumn{&b.Freeze})
-		c.Revoked, b.Workspaces[c.Workspace], b.Changes = revoked, standing, append(b.Changes, c)
+		var size int
+		c, err := scanChange(rows.Scan, &revoked, &size, &standing.Turn, &standing.Failures, timeColumn{&standing.FailedAt}, jsonColumn{&b.Freeze})
+		c.Revoked, c.Size = revoked, size
+		b.Workspaces[c.Workspace], b.Changes = standing, append(b.Changes, c)
 		return err
-	}, `SELECT `+changeColumns+`, `+isRevoked+`, coalesce(turn, 0), coalesce(failures, 0), failed_at, (SELECT frozen FROM edge.queue)
+	}, `SELECT `+changeColumns+`, `+isRevoked+`, octet_length(content),
+		coalesce(turn, 0), coalesce(failures, 0), failed_at, (SELECT frozen FROM edge.queue)
 		FROM edge.change c LEFT JOIN edge.queue_standing USING (workspace) WHERE `+isOpen+` ORDER BY position`)
 	return b, during("read the queue", err)
 }
@@ -245,14 +248,19 @@ func (s queue) Update(ctx context.Context, changes []*change.Change, audit ...co
 }
 
 // setProgress stores the progress of c if its row meets a condition. A request that failed without
-// a trace gives up its idempotency key, so that a retry is evaluated again.
+// a trace gives up its idempotency key, so that a retry is evaluated again. Large operations that
+// were not published are dropped, because no ceiling has limited them.
 func (q querier) setProgress(ctx context.Context, c *change.Change, condition string) (int64, error) {
 	key := c.Key
 	if c.Immediate && c.State.Final() && c.Version == 0 {
 		key = ""
 	}
+	forget := ""
+	if c.Kind == change.KindOps && c.State.Final() && c.State != change.Published {
+		forget = `, content = CASE WHEN octet_length(content) > 65536 THEN '{}' ELSE content END`
+	}
 	return q.exec(ctx, `
-		UPDATE edge.change SET state = $1, updated_at = $2, version = $3, epoch = $4, generation = $5, interrupted = $6, retry = $7, key = $8
+		UPDATE edge.change SET state = $1, updated_at = $2, version = $3, epoch = $4, generation = $5, interrupted = $6, retry = $7, key = $8`+forget+`
 		WHERE id = $9 AND rollout = $10 AND `+condition,
 		string(c.State), timeArg(c.UpdatedAt), int64(c.Version), int64(c.Epoch), int64(c.Generation), c.Interrupted, jsonColumn{&c.Retry},
 		textArg(key), c.ID, string(c.Rollout))

@@ -103,8 +103,8 @@ func newQueueBench(b *testing.B) *queueBench {
 	exec := func(statement string, args ...any) { q.must(db.ExecContext(b.Context(), statement, args...)) }
 	const zoneID = `'01890000-0000-7000-8000-' || lpad(z::text, 12, '0')`
 	exec(`INSERT INTO edge.workspace (id, name, plan, created_at) SELECT 'w' || w, 'tenant' || w, 'standard', now() FROM generate_series(0, $1 - 1) w`, queuePipelines)
-	exec(`INSERT INTO edge.zone (id, workspace_id, name, revision, records, created_at)
-		SELECT `+zoneID+`, 'w' || z % $1, 'zone' || z || '.example', 1, 10, now() FROM generate_series(0, $2 - 1) z`, queuePipelines, queueZones)
+	exec(`INSERT INTO edge.zone (id, workspace_id, name, backwards, revision, records, created_at)
+		SELECT `+zoneID+`, 'w' || z % $1, 'zone' || z || '.example', reverse('zone' || z || '.example'), 1, 10, now() FROM generate_series(0, $2 - 1) z`, queuePipelines, queueZones)
 	exec(`INSERT INTO edge.record (zone_id, id, name, type, content, content_key, proxied)
 		SELECT `+zoneID+`, gen_random_uuid(), 'host' || r || '.zone' || z || '.example', 1, '192.0.2.1', md5('192.0.2.1'), false
 		FROM generate_series(0, $1 - 1) z, generate_series(1, 10) r`, queueZones)

@@ -72,13 +72,21 @@ func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
 		}
 		c.Interrupted = false
 	}
-	for i, c := range suspects {
-		half := "/1"
-		if i >= len(suspects)/2 {
-			half = "/2"
-		}
-		retry(c, string(c.Rollout)+half, "its rollout failed, and the cause is not known yet")
+	for _, c := range suspects {
+		retry(c, string(c.Rollout), "its rollout failed, and the cause is not known yet")
 	}
+	Split(suspects)
 	slices.Sort(guilty)
 	return slices.Compact(guilty)
+}
+
+// Split divides the changes of one group into two groups.
+func Split(changes []*Change) {
+	for i, c := range changes {
+		if i < len(changes)/2 {
+			c.Group += "/1"
+		} else {
+			c.Group += "/2"
+		}
+	}
 }

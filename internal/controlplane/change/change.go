@@ -19,6 +19,9 @@ const (
 	MaxPerMinute     = 1200 // new changes from one token that is not an operator's
 	MaxBatch         = 500  // changes in one version
 	MaxOps           = 1000 // operations in one change
+	MaxContents      = 5000 // record values in the operations of one change
+	// MaxBatchBytes limits the content of the changes that share a version.
+	MaxBatchBytes = 16 << 20
 	// MaxWait is how long a change may stay in the queue.
 	MaxWait = 24 * time.Hour
 	// Retention is how long a finished change is stored.
@@ -65,8 +68,9 @@ type Change struct {
 	Progress
 
 	Content *Content // nil unless it was requested from the store
-	// Revoked means that the author may no longer publish. Only a Backlog sets it.
-	Revoked bool
+	// Only a Backlog sets these fields.
+	Revoked bool // the author may no longer publish
+	Size    int  // of the content, in bytes
 }
 
 // Request is the part of a change that its author decides.
@@ -233,6 +237,7 @@ const (
 	CodeRolloutOpen  = "rollout_open"
 	CodeFrozen       = "publishing_frozen"
 	CodeFailing      = "workspace_failing"
+	CodeInternal     = "internal"
 	CodeNoChanges    = "no_changes"
 	CodeState        = "change_state"
 )

@@ -59,6 +59,14 @@ func ParseOps(apex zone.Name, texts []OpText) ([]Op, error) {
 	if len(texts) == 0 || len(texts) > MaxOps {
 		return nil, model.Malformed(apex.String(), "operations", "malformed", "give 1 to %d operations, got %d", MaxOps, len(texts))
 	}
+	contents := 0
+	for _, t := range texts {
+		contents += len(t.Contents) + len(t.IfContents)
+	}
+	if contents > MaxContents {
+		return nil, model.Malformed(apex.String(), "operations", "malformed", "the operations have %d record values, and the limit is %d; "+
+			"send several changes, or import a zone file", contents, MaxContents)
+	}
 	ops := make([]Op, len(texts))
 	var problems []*model.Problem
 	for i, t := range texts {

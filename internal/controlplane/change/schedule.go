@@ -91,6 +91,7 @@ func (c *Change) Paused(s Standing, now time.Time) bool {
 // which others can join it. No change overtakes an earlier one of its zone and priority.
 func (b *Backlog) Next(now time.Time, held, coordinated func(*Change) bool) (batch []*Change) {
 	var first *Change
+	size := 0
 	blocked, users := map[zone.ID]bool{}, map[zone.ID]*Change{}
 	for _, c := range b.inTurns() {
 		ready := !held(c) && !now.Before(c.NotBefore) && !c.Paused(b.Workspaces[c.Workspace], now) &&
@@ -100,14 +101,14 @@ func (b *Backlog) Next(now time.Time, held, coordinated func(*Change) bool) (bat
 				return []*Change{c}
 			}
 		}
-		ready = ready && b.fitTogether(first, c) && !(c.Immediate && coordinated(c))
+		ready = ready && b.fitTogether(first, c) && !(c.Immediate && coordinated(c)) && (c == first || size+c.Size <= MaxBatchBytes)
 		for _, z := range c.Zones {
 			if blocked[z.ID] = blocked[z.ID] || !ready; ready {
 				users[z.ID] = c
 			}
 		}
 		if ready {
-			if batch = append(batch, c); len(batch) == MaxBatch {
+			if batch, size = append(batch, c), size+c.Size; len(batch) == MaxBatch {
 				break
 			}
 		}

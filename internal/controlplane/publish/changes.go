@@ -37,7 +37,8 @@ type Changes struct {
 	presence   *fleet.Presence
 	queue      *Queue
 
-	fleet fleetCache
+	fleet    fleetCache
+	checking sync.Mutex // see refuseEarly
 }
 
 // ChangeView is a change as one caller may see it.

@@ -165,15 +165,17 @@ func (s *Changes) Receipt(ctx context.Context, p model.Principal, c *change.Chan
 }
 
 // refuseEarly fails a waiting change that could not be published now, unless an earlier change of
-// its zones may make the difference. Errors only leave the decision to the change's turn.
+// its zones may make the difference. Each check costs a build, so only one runs at a time. A skipped
+// check or an error leaves the decision to the change's turn.
 func (s *Changes) refuseEarly(ctx context.Context, c *change.Change, content *change.Content) *change.Change {
 	f := change.Filter{Open: true}
 	for _, z := range c.Zones {
 		f.Zones = append(f.Zones, string(z.ID))
 	}
-	if len(f.Zones) != 1 {
+	if len(f.Zones) != 1 || !s.checking.TryLock() {
 		return c
 	}
+	defer s.checking.Unlock()
 	others, err := s.store.List(ctx, f, model.Page{After: c.ID, Limit: model.MaxPage})
 	if err != nil || slices.ContainsFunc(others, func(o *change.Change) bool { return o.Touches(c.Zones[0].ID) }) {
 		return c

@@ -95,6 +95,8 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 			err = z.runOps(ref, content)
 		case c.Kind == change.KindRevert:
 			err = m.revert(ctx, mg, z, ref, content)
+		case c.Kind == change.KindAutomatic && z.discarded(content.Edits):
+			err = change.Because(change.CodeConflict, "an edit of zone %s was discarded while it was waiting; the others will be published without it", ref.Name)
 		default:
 			err = z.applyEdits(ref, content)
 		}
@@ -131,6 +133,15 @@ func rebase(edits []change.Edit, items *change.Items, fit func(change.Edit, chan
 		}
 	}
 	return fitting, conflict, nil
+}
+
+// discarded reports whether the saved zone is back at the old value of an edit.
+func (z *mergedZone) discarded(edits []change.Edit) bool {
+	draft := change.ItemsOf(z.draft)
+	return slices.ContainsFunc(edits, func(e change.Edit) bool {
+		saved, err := draft.Get(e.Item)
+		return err == nil && e.ServesAs(saved, e.Before)
+	})
 }
 
 // applyEdits applies the edits that were pending when an apply was requested.

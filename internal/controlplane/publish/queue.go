@@ -32,8 +32,9 @@ type Queue struct {
 
 // round is the result of one step of the queue.
 type round struct {
-	queued map[string]bool // the changes that are still waiting, by ID
-	moving bool            // another step may publish more at once
+	queued   map[string]bool  // the changes that are still waiting, by ID
+	moving   bool             // another step may publish more at once
+	failures map[string]error // why a change that is still waiting could not be published
 }
 
 // pruneInterval is how often finished changes are deleted.
@@ -68,7 +69,7 @@ func (q *Queue) Run(ctx context.Context) {
 			}
 		}
 		if err != nil && !failing && ctx.Err() == nil {
-			q.log.Warn("could not publish the queued changes; will retry", "error", err)
+			q.log.Warn("could not process the queue of changes; will retry", "error", err)
 		}
 		failing = err != nil
 	}
@@ -80,8 +81,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	if err != nil || sum.Open == 0 {
 		return round{}, err
 	}
-	id := model.NewID()
-	if !q.watch.mayTake(id, sum.Turn, sum.Urgent) {
+	if !q.watch.mayTake("", sum.Turn, sum.Urgent) {
 		wait.Sleep(ctx, turnPoll)
 		return round{queued: sum.Queued, moving: true}, nil
 	}
@@ -90,13 +90,20 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 		return round{}, err
 	}
 	batch, open, err := q.nextBatch(ctx, backlog)
-	if err == nil && len(batch) > 0 {
-		err = q.publish(ctx, id, sum.Turn, batch, open)
-	}
 	if err != nil {
 		return round{}, err
 	}
 	r := round{queued: map[string]bool{}, moving: len(batch) > 0}
+	if r.moving {
+		if failure := q.publish(ctx, sum.Turn, batch, open); failure != nil {
+			if err := q.setAside(ctx, batch, failure); err != nil {
+				return round{}, errors.Join(failure, err)
+			}
+			if len(batch) == 1 {
+				r.failures = map[string]error{batch[0].ID: failure}
+			}
+		}
+	}
 	for _, c := range backlog.Changes {
 		r.queued[c.ID] = c.State == change.Queued
 	}
@@ -192,7 +199,8 @@ func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
 
 // publish takes the turn and tries to publish a batch. A lost race is not an error: the changes stay
 // in the queue.
-func (q *Queue) publish(ctx context.Context, id string, seen change.Turn, batch []*change.Change, open *barrier.Rollout) error {
+func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.Change, open *barrier.Rollout) error {
+	id := newHolder(batch[0].Urgent)
 	t, err := q.turns.take(ctx, id, seen)
 	if t == nil {
 		return err
@@ -223,6 +231,24 @@ func (q *Queue) publish(ctx context.Context, id string, seen change.Turn, batch 
 		return nil
 	}
 	return err
+}
+
+// setAside follows an unexpected failure. One change may be the cause and must not block the others,
+// so a batch is split, and a single change waits for a while.
+func (q *Queue) setAside(ctx context.Context, batch []*change.Change, failure error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	q.log.Warn("could not publish queued changes; will retry", "changes", len(batch), "first", batch[0].ID, "error", failure)
+	batch = slices.DeleteFunc(slices.Clone(batch), func(c *change.Change) bool { return c.State != change.Queued })
+	if len(batch) != 1 {
+		change.Split(batch)
+		return q.update(ctx, batch)
+	}
+	c := batch[0]
+	c.UpdatedAt, c.Reason = q.clock.DatabaseNow(), change.Because(change.CodeInternal, "the control plane could not publish it, and will try again; its log has the cause")
+	c.NotBefore = c.UpdatedAt.Add(holdTime)
+	return q.update(ctx, batch)
 }
 
 // interrupt ends the open rollout for an urgent rollback. Its changes return to the queue, except

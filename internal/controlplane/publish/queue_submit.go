@@ -104,11 +104,13 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 	}
 	q.Wake() // Run then shares the step, so that it outlives this request
 	r, failure := q.rounds.Do(driving, q.step)
-	for failure == nil && r.moving && r.queued[c.ID] {
+	for failure == nil && r.moving && r.queued[c.ID] && r.failures[c.ID] == nil {
 		r, failure = q.rounds.Do(driving, q.step)
 	}
+	failure = cmp.Or(failure, r.failures[c.ID])
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), publishCheck)
 	defer cancel()
+	var stalled *change.Reason
 	now, err := q.store.Get(ctx, c.ID)
 	switch {
 	case err != nil && !awaited(c):
@@ -116,6 +118,7 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 	case err == nil && (now.State != change.Queued || !awaited(now)):
 		return now, nil
 	case err == nil:
+		stalled = now.Reason
 		now.State, now.Reason = change.Cancelled, change.Because(change.CodeCancelled, "its request could not wait for it")
 		var withdrawn int
 		if withdrawn, err = q.store.Update(ctx, []*change.Change{now}); err == nil && withdrawn == 0 {
@@ -125,7 +128,11 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 	if err != nil {
 		return nil, fmt.Errorf("change %s may still be published, check gdn change list: %w", c.ID, errors.Join(failure, err))
 	}
-	if failure == nil {
+	switch {
+	case failure != nil:
+	case stalled != nil && stalled.Code == change.CodeInternal:
+		failure = fmt.Errorf("publishing change %s failed; see the earlier warning in the log", c.ID)
+	default:
 		failure = &change.LimitError{Code: "zone_busy", RetryAfter: holdTime, Message: "an earlier change of the zone is still waiting; try again, or use --wait"}
 	}
 	return nil, failure
@@ -185,19 +192,20 @@ func (q *Queue) busyZones(ctx context.Context) (map[zone.ID]bool, error) {
 	return busy, nil
 }
 
-// begin takes a build slot, and before it the turn if the request publishes the whole platform.
-func (q *Queue) begin(ctx context.Context, wholePlatform, urgent bool) (done func(), err error) {
-	if !wholePlatform {
-		return q.builder.buildSlot(ctx)
+// begin takes a build slot, and before it the turn if the request publishes the whole platform. An
+// emergency needs no slot, so that other requests cannot delay it.
+func (q *Queue) begin(ctx context.Context, wholePlatform, emergency bool) (done func(), err error) {
+	t, release := &turn{end: func() {}}, func() {}
+	if wholePlatform && q.store != nil {
+		if t, err = q.turns.await(ctx, emergency); err != nil {
+			return nil, err
+		}
 	}
-	t, err := q.turns.await(ctx, urgent)
-	if err != nil {
-		return nil, err
-	}
-	release, err := q.builder.buildSlot(ctx)
-	if err != nil {
-		t.end()
-		return nil, err
+	if !emergency {
+		if release, err = q.builder.buildSlot(ctx); err != nil {
+			t.end()
+			return nil, err
+		}
 	}
 	return func() {
 		release()

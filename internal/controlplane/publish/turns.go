@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,8 +23,17 @@ const (
 )
 
 // turns lets one publisher at a time, across all control planes, build the next version.
-type turns struct {
-	store TurnStore // nil if the store has no queue; every caller then has the turn
+type turns struct{ store TurnStore }
+
+// urgentHolder starts the ID of a holder that is making an urgent rollback. Others wait for it as
+// long as it is alive, or two slow ones would take the turn from each other forever.
+const urgentHolder = "urgent/"
+
+func newHolder(urgent bool) string {
+	if urgent {
+		return urgentHolder + model.NewID()
+	}
+	return model.NewID()
 }
 
 // turnWatch tracks how long one waiter has been kept from the turn.
@@ -36,7 +46,7 @@ type turnWatch struct {
 // mayTake reports whether the waiter id may take the turn, which is now t.
 func (w *turnWatch) mayTake(id string, t change.Turn, urgent bool) bool {
 	now := time.Now()
-	if !urgent || t.Holder != w.seen.Holder || w.urgentSince.IsZero() {
+	if !urgent || t.Holder != w.seen.Holder || strings.HasPrefix(t.Holder, urgentHolder) || w.urgentSince.IsZero() {
 		w.urgentSince = now
 	}
 	if t != w.seen || w.seenAt.IsZero() {
@@ -84,10 +94,7 @@ func (s turns) leave(ctx context.Context, id string) {
 
 // await waits for the turn, ahead of the queue. It is for publications of the whole platform.
 func (s turns) await(ctx context.Context, urgent bool) (*turn, error) {
-	if s.store == nil {
-		return &turn{end: func() {}}, nil
-	}
-	id := model.NewID()
+	id := newHolder(urgent)
 	var w turnWatch
 	for {
 		sum, err := s.store.Summary(ctx)

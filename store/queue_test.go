@@ -1,0 +1,75 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+)
+
+func TestQueueLimits(t *testing.T) {
+	for _, database := range databases {
+		t.Run(database.name, func(t *testing.T) {
+			t.Parallel()
+			url, start := database.made(t), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+			queue, raw, prefix := open(t, url).Tables().Queue, database.raw(t, url), ""
+			if database.name == "Postgres" {
+				prefix = "edge."
+			}
+			n := 0
+			add := func(workspace string, at time.Duration, r change.Request) (*change.Change, error) {
+				n++
+				c := &change.Change{
+					ID: fmt.Sprint("c", n), Workspace: workspace, CreatedAt: start.Add(at), Request: r, Content: new(change.Content),
+					Progress: change.Progress{State: change.Queued, UpdatedAt: start},
+				}
+				return c, queue.Add(t.Context(), c)
+			}
+			// fill adds a change, and copies it until there are count in the given state.
+			fill := func(workspace string, r change.Request, state change.State, count int) {
+				c, err := add(workspace, 0, r)
+				if c.State = state; err == nil {
+					_, err = queue.Update(t.Context(), []*change.Change{c})
+				}
+				const columns = "workspace, zone_id, user_id, token_id, operator, urgent, digest, created_at, request, state, updated_at, content"
+				if err == nil {
+					_, err = raw.Exec(fmt.Sprintf(`WITH RECURSIVE copies (n) AS (SELECT 2 UNION ALL SELECT n + 1 FROM copies WHERE n < %d)
+						INSERT INTO %schange (id, %s) SELECT id || '-' || n, %[3]s FROM %[2]schange, copies WHERE id = '%[4]s'`, count, prefix, columns, c.ID))
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			want := func(workspace string, at time.Duration, r change.Request, code string, retry time.Duration) {
+				t.Helper()
+				_, err := add(workspace, at, r)
+				limit, _ := errors.AsType[*change.LimitError](err)
+				if code == "" && err != nil || code != "" && (limit == nil || limit.Code != code || limit.RetryAfter != retry) {
+					t.Errorf("got %+v, %v; want %q after %s", limit, err, code, retry)
+				}
+			}
+			busy, other := change.Request{Author: change.Author{TokenID: "busy"}}, change.Request{}
+			fill("a", busy, change.Failed, change.MaxPerMinute)
+			want("a", 45*time.Second, busy, "change_rate", 15*time.Second)
+			want("a", time.Minute, busy, "", 0)
+
+			fill("b", other, change.Queued, change.MaxOpenWorkspace)
+			want("b", 0, other, "queue_full", 10*time.Second)
+			want("a", 0, other, "", 0)
+			fill("c", other, change.Queued, change.MaxOpen-change.MaxOpenWorkspace-2)
+			want("a", 0, other, "queue_full", 10*time.Second)
+			want("b", 0, change.Request{Kind: change.KindRollback}, "", 0)
+			want("b", 0, change.Request{Kind: change.KindApply, Author: change.Author{Operator: true}}, "", 0)
+
+			if err := queue.Prune(t.Context(), start.Add(time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+			if left, err := queue.List(t.Context(), change.Filter{Workspace: "a"}, control.Page{Limit: 10}); err != nil || len(left) != 2 {
+				t.Errorf("pruning left %d changes, %v; want the two unfinished ones", len(left), err)
+			}
+		})
+	}
+}
