@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/google/uuid"
@@ -53,6 +54,9 @@ func ResponseError(resp *http.Response) error {
 	if ct, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";"); err == nil && ct == "application/problem+json" {
 		if json.Unmarshal(raw, e) == nil && e.Code != "" {
 			e.Status = resp.StatusCode
+			if seconds, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 31); err == nil {
+				e.RetryAfter = time.Duration(seconds) * time.Second
+			}
 			return e
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 )
@@ -37,6 +38,8 @@ type Error struct {
 	// Rollout is the blocking rollout for code rollout_open, or the rollout's current state for
 	// code rollout_state.
 	Rollout *Rollout `json:"rollout,omitempty"`
+	// RetryAfter is the delay from the response's Retry-After header, or 0 if it has none.
+	RetryAfter time.Duration `json:"-"`
 }
 
 // NothingHere reports whether the route is missing or hidden from the caller, as opposed to a

@@ -27,7 +27,7 @@ func (a *app) applyCommand() *cobra.Command {
 		Short: "Publish saved changes as one signed snapshot",
 		Long: `Publish saved changes as one signed snapshot.
 
-The command prints the plan, then publishes exactly that plan. If the configuration changes in
+The command prints the plan, then publishes exactly that plan. If one of its zones changes in
 between, nothing is published.
 
 With --zone or --workspace, all other zones stay as they are published. With --expect, the command
@@ -38,8 +38,11 @@ invalid zone keeps its published content, or is omitted if it has none. The plan
 zone and the reason.
 
 With --dry-run, the command prints the plan without publishing. It fails if a zone or a flag is
-invalid, or if a rollout is in progress. A plan that can interrupt traffic is reported, but does not
-fail the dry run.
+invalid, or if a rollout is in progress and --wait is not given. A plan that can interrupt traffic is
+reported, but does not fail the dry run.
+
+Without --wait, the command fails while a rollout is in progress or publishing is frozen. With it,
+the change waits for its turn in the queue. It stays there after a timeout; see gdn change.
 
 With --wait, the command returns once the nodes serve the new version. It fails if a node rejects
 the version or the timeout expires. A coordinated rollout waits for its members. A direct apply
@@ -50,6 +53,7 @@ Progress is shown on a terminal.` + rolloutHelp,
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
 			}
+			f.Queue = f.how.wait
 			c, err := a.client()
 			if err != nil {
 				return err
@@ -60,6 +64,7 @@ Progress is shown on a terminal.` + rolloutHelp,
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
 	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic")
+	flags.BoolVar(&f.AcceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
 	flags.BoolVar(&f.Reseal, "reseal", false, "publish with the current signing key even if nothing changed")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print and validate the plan without publishing")
@@ -84,7 +89,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
 		trial.DryRun = true
-		if _, refusal = c.Apply(ctx, trial); hasProblems(refusal) {
+		if _, refusal = sendApply(ctx, c, trial); hasProblems(refusal) {
 			return refusal
 		}
 	}
@@ -118,16 +123,27 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		return hint(errors.New("this plan can interrupt traffic; nothing was published"),
 			"%s", consentHint("gdn apply", f.Scope != nil))
 	}
-	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.ContentHash)
+	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
 	return a.publish(ctx, c, f, plan.Changes > 0)
 }
 
 // publish sends the apply request, prints the result and waits for the nodes if f asks for that.
 // planned says whether the user was shown a plan with changes.
 func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned bool) error {
-	result, err := c.Apply(ctx, f.ApplyRequest)
+	w := a.newChangeWait(c, waitLimit(f.how.rollout))
+	var result *api.ApplyResult
+	err := w.submit(ctx, f.how.wait, func() (err error) {
+		result, err = sendApply(ctx, c, f.ApplyRequest)
+		return err
+	})
+	if blocking := refusalOf(err).Rollout; blocking != nil && blocking.Open && !f.how.wait && !f.LiveOnly {
+		return hint(err, "pass --wait to wait for your turn, or run %s", endVerb(blocking))
+	}
 	if err != nil {
 		return a.applyError(err)
+	}
+	if result.Change != nil && f.how.wait {
+		return w.followApply(ctx, result, f.how)
 	}
 	if result.Rollout != nil && f.how.wait {
 		return a.waitForRollout(ctx, c, result.Rollout, f.how, func(r *api.Rollout) error {
@@ -145,14 +161,22 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned 
 	} else if result.Rollout != nil {
 		a.printProposed(result.Rollout, false)
 	} else if result.Applied {
-		a.printf("\n✓ applied v%d — %d zone(s)\n  edge nodes pick it up on their next poll\n", result.Version, result.Zones)
+		a.printApplied(result)
 	} else if planned {
-		a.printf("Nothing was published: version %d already has this content.\n", result.Version)
+		a.printUnchanged(result)
 	}
 	if f.how.wait && result.Applied {
 		return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.how.timeout)
 	}
 	return nil
+}
+
+func (a *app) printApplied(result *api.ApplyResult) {
+	a.printf("\n✓ applied v%d — %d zone(s)\n  edge nodes pick it up on their next poll\n", result.Version, result.Zones)
+}
+
+func (a *app) printUnchanged(result *api.ApplyResult) {
+	a.printf("Nothing was published: version %d already has this content.\n", result.Version)
 }
 
 // hasProblems reports whether err is a validation failure (422).

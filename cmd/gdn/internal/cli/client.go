@@ -111,6 +111,8 @@ func explainAPI(err error) (message, next string) {
 			"if not, look for a second control plane that has the same key"
 	case e.Code == "disruptive":
 		return "", "review the lines marked !, then run the command again with --accept-disruption"
+	case refusalHint(e.Code) != "":
+		return "", refusalHint(e.Code)
 	case e.Status == http.StatusUnauthorized:
 		return "", "set GUARDYN_TOKEN (or --token-file) to a token of this control plane, or run gdn login; gdn dev writes one to dev.env"
 	case e.Code == "out_of_scope":

@@ -88,6 +88,9 @@ func (a *app) report(err error) int {
 	if errors.As(err, &ended) {
 		exit = ended.exit
 	}
+	if e, ok := errors.AsType[*changeError](err); ok {
+		exit = e.exit
+	}
 	if a.wantsJSON(err) {
 		a.printJSONError(err, message, next, exit)
 		return exit
@@ -112,6 +115,7 @@ func (a *app) explain(err error) (message, next string) {
 	var lines *lineErrors
 	var ended *endedError
 	var served *servedError
+	var change *changeError
 	var network *url.Error
 	var op *net.OpError
 	var database *sqlconn.ConnectError
@@ -129,6 +133,8 @@ func (a *app) explain(err error) (message, next string) {
 		return "", ended.hint()
 	case errors.As(err, &served):
 		return "", served.hint
+	case errors.As(err, &change):
+		return "", change.hint
 	case errors.Is(err, context.Canceled):
 		return "interrupted", ""
 	}

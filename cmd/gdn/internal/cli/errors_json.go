@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
@@ -24,6 +25,8 @@ type jsonError struct {
 	Plan *api.Plan `json:"plan,omitempty"`
 	// Rollout is the rollout that blocked the request or did not succeed.
 	Rollout *api.Rollout `json:"rollout,omitempty"`
+	// Change is the change that a failed wait followed.
+	Change *client.Change `json:"change,omitempty"`
 }
 
 // jsonProblem is one validation error. Line and Column are 1-based file positions.
@@ -67,6 +70,9 @@ func (a *app) printJSONError(err error, message, next string, exit int) {
 	var served *servedError
 	if errors.As(err, &served) {
 		out.Code, out.Rollout = served.code, served.rollout
+	}
+	if e, ok := errors.AsType[*changeError](err); ok {
+		out.Code, out.Change = e.code, e.change
 	}
 	if _, ok := errors.AsType[notFoundError](err); ok {
 		out.Code = "not_found"

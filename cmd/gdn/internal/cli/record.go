@@ -23,12 +23,14 @@ func (a *app) recordCommand() *cobra.Command {
 func (a *app) recordAddCommand() *cobra.Command {
 	var ttl string
 	var proxied bool
+	var f recordPublishFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add ZONE NAME TYPE CONTENT",
 		Short: "Add a record; use @ as NAME for the zone apex",
 		Example: `  gdn record add example.com www A 192.0.2.10 --proxied
   gdn record add example.com @ MX "10 mail.example.com." --ttl 3600
-  gdn record add example.com _dmarc TXT "v=DMARC1; p=none"`,
+  gdn record add example.com _dmarc TXT "v=DMARC1; p=none"
+  gdn record add example.com _acme-challenge TXT token --publish --wait`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 4 {
 				return usagef(cmd, "%s: unexpected argument %q; quote content that contains spaces: %q",
@@ -45,6 +47,13 @@ func (a *app) recordAddCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if f.publish {
+				op, err := recordOperation(cmd, "add", args[1:], ttl, proxied)
+				if err != nil {
+					return err
+				}
+				return a.publishRecords(cmd.Context(), c, args[0], op, f.changeFlags)
+			}
 			r, err := c.AddRecord(cmd.Context(), args[0], api.RecordEdit{
 				Name: args[1], Type: args[2], Content: args[3], TTL: seconds, ZeroTTL: zero, Proxied: proxied,
 			})
@@ -60,6 +69,7 @@ func (a *app) recordAddCommand() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&ttl, "ttl", "auto", "time to live in `SECONDS`, a duration such as 1h, or auto")
 	cmd.Flags().BoolVar(&proxied, "proxied", false, "proxy HTTP traffic for this name through the nodes (A, AAAA, CNAME, ALIAS)")
+	f.add(cmd)
 	cmd.SetFlagErrorFunc(contentFlagError)
 	return cmd
 }
@@ -67,23 +77,22 @@ func (a *app) recordAddCommand() *cobra.Command {
 func (a *app) recordSetCommand() (cmd *cobra.Command) {
 	var ttl string
 	var proxied bool
+	var f recordPublishFlags
 	cmd = a.jsonFlag(a.apiCommand("set ZONE NAME TYPE CONTENT...", "Create or replace all the records of a name and type", 4,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			if len(args) > 4 && strings.EqualFold(args[3], "v=spf1") {
 				return usagef(cmd, "each argument becomes a separate record; quote the SPF policy: %q", strings.Join(args[3:], " "))
 			}
-			set := client.RecordSet{Name: args[1], Type: args[2], Contents: args[3:]}
-			if cmd.Flags().Changed("ttl") {
-				seconds, zero, err := parseTTL(ttl)
-				if err != nil {
-					return usagef(cmd, "%s", err)
-				}
-				set.TTL, set.ZeroTTL = &seconds, zero
+			op, err := recordOperation(cmd, "set", args[1:], ttl, proxied)
+			if err != nil {
+				return err
 			}
-			if cmd.Flags().Changed("proxied") {
-				set.Proxied = &proxied
+			if f.publish {
+				return a.publishRecords(ctx, c, args[0], op, f.changeFlags)
 			}
-			page, err := c.SetRecords(ctx, args[0], set)
+			page, err := c.SetRecords(ctx, args[0], client.RecordSet{
+				Name: op.Name, Type: op.Type, Contents: op.Contents, TTL: op.TTL, ZeroTTL: op.ZeroTTL, Proxied: op.Proxied,
+			})
 			if err != nil {
 				return err
 			}
@@ -100,6 +109,7 @@ func (a *app) recordSetCommand() (cmd *cobra.Command) {
   gdn record set example.com www A 192.0.2.10 --ttl 60 --proxied=false`
 	cmd.Flags().StringVar(&ttl, "ttl", "", "time to live in `SECONDS`, a duration such as 1h, or auto (default: unchanged)")
 	cmd.Flags().BoolVar(&proxied, "proxied", false, "proxy HTTP traffic for this name through the nodes (default: unchanged)")
+	f.add(cmd)
 	cmd.SetFlagErrorFunc(contentFlagError)
 	return cmd
 }
@@ -177,7 +187,8 @@ func recordTable(records []api.Record) *table {
 
 func (a *app) recordRemoveCommand() *cobra.Command {
 	var id string
-	cmd := &cobra.Command{
+	var f recordPublishFlags
+	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "rm ZONE {NAME TYPE [CONTENT] | --id ID}",
 		Short: "Remove one record",
 		Args: func(cmd *cobra.Command, names []string) error {
@@ -191,28 +202,38 @@ func (a *app) recordRemoveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			name := id
-			remove := id
-			if id == "" {
-				r, err := a.findRecord(cmd.Context(), c, args[0], args[1:])
-				if err != nil {
+			if f.publish {
+				return a.publishRemoval(cmd.Context(), c, args[0], id, args[1:], f.changeFlags)
+			}
+			name, r := id, &api.Record{ID: id}
+			if id == "" || a.json {
+				if r, err = a.selectRecord(cmd.Context(), c, args[0], id, args[1:]); err != nil {
 					return err
 				}
-				name, remove = recordLine(*r), r.ID
+				name = recordLine(*r)
 			}
-			if err := c.DeleteRecord(cmd.Context(), args[0], remove); err != nil {
+			if err := c.DeleteRecord(cmd.Context(), args[0], r.ID); err != nil {
 				return err
+			}
+			if a.json {
+				return a.printJSON(r)
 			}
 			a.printf("removed %s\n", name)
 			return nil
 		},
-	}
+	})
 	cmd.Flags().StringVar(&id, "id", "", "the record's `ID`, as gdn record list prints it")
+	f.add(cmd)
 	return cmd
 }
 
-// findRecord returns the single record that matches a name, a type and optional content.
-func (a *app) findRecord(ctx context.Context, c *api.Client, zoneName string, what []string) (*api.Record, error) {
+// selectRecord returns the record with an ID. Without one, it returns the single record that matches
+// a name, a type and optional content.
+func (a *app) selectRecord(ctx context.Context, c *api.Client, zoneName, id string, what []string) (*api.Record, error) {
+	if id != "" {
+		r, _, err := c.Record(ctx, zoneName, id)
+		return r, err
+	}
 	found, err := a.records(ctx, c, zoneName, api.RecordFilter{Name: what[0], Type: what[1]})
 	if err != nil {
 		return nil, err

@@ -27,8 +27,8 @@ type publishFlags struct {
 func (f *publishFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the version")
-	flags.Var(durationFlag(&f.timeout, 2*time.Minute), "timeout", "time limit for --wait; unless set, a coordinated "+
-		"rollout is followed until it finishes")
+	flags.Var(durationFlag(&f.timeout, nodesTimeout), "timeout", "time limit for --wait; unless set, a queued "+
+		"change or a coordinated rollout is followed until it finishes")
 	flags.BoolVar(&f.coordinated, "coordinated", false, "use a coordinated rollout: all cohort members apply the "+
 		"change, or none do")
 	flags.BoolVar(&f.direct, "direct", false, "publish directly: each node applies the change independently")
@@ -38,7 +38,8 @@ func (f *publishFlags) add(cmd *cobra.Command) {
 	flags.Var(durationFlag(&f.soak, 0), "soak", "how long each member must stay healthy during the trial (coordinated rollouts only)")
 	flags.Var(textValue{&f.margin, "PERCENT"}, "margin", "allowed increase in the error rate during the trial, "+
 		"in percentage points, such as 2% (coordinated rollouts only)")
-	flags.StringVar(&f.override, "override", "", "`REASON` for using weaker rollout settings than the cluster requires")
+	flags.StringVar(&f.override, "override", "", "`REASON` for using weaker rollout settings than the cluster requires, "+
+		"or for publishing during a freeze")
 	flags.BoolVar(&f.acceptImpact, "accept-impact", false, "accept the harm that traffic replay predicts, such as "+
 		"blocking an attack; a rollback always does")
 	for _, k := range policy.Keys() {

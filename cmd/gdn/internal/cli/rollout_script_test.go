@@ -4,10 +4,13 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,11 +19,13 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -35,6 +40,8 @@ import (
 //	soak NAME DETAIL       converge, and renew the evidence until it spans the soak
 //	withdraw NAME REASON   it does not
 //	restart NAME           another process of it joins
+//	voting NAME            it is asked to vote
+//	queued N               N changes are waiting in the queue
 //
 // Each waits for the rollout to be where that is said.
 func TestRollouts(t *testing.T) {
@@ -53,7 +60,8 @@ func TestRollouts(t *testing.T) {
 			"member": playing(1, (*played).member), "ack": playing(1, (*played).ack), "nack": playing(2, (*played).nack),
 			"serve": playing(1, (*played).serve), "converge": playing(2, (*played).converge), "withdraw": playing(2, (*played).withdraw),
 			"soak":    playing(2, (*played).soak),
-			"restart": playing(1, (*played).restart),
+			"restart": playing(1, (*played).restart), "voting": playing(1, (*played).awaitVote), "queued": playing(1, (*played).queued),
+			"remember": remember,
 		},
 	})
 }
@@ -205,6 +213,24 @@ func onTrial(r *barrier.Rollout) bool { return r.OnTrial() }
 
 func (p *played) ack(ctx context.Context, args []string) error {
 	return p.when(ctx, args[0], voting, func(m *playedNode, r barrier.Rollout) error { return m.voter.Ack(ctx, r.Ref, m.id, m.boot, "built") })
+}
+
+func (p *played) awaitVote(ctx context.Context, args []string) error {
+	return p.when(ctx, args[0], voting, func(*playedNode, barrier.Rollout) error { return nil })
+}
+
+func (p *played) queued(ctx context.Context, args []string) error {
+	return testwait.Poll(ctx, func() error {
+		page, err := p.op.Changes(ctx, client.ChangeOptions{Open: true})
+		if err != nil {
+			return err
+		}
+		waiting := slices.DeleteFunc(page.Items, func(c client.Change) bool { return c.State != client.ChangeQueued })
+		if strconv.Itoa(len(waiting)) != args[0] {
+			return fmt.Errorf("%d changes are queued", len(waiting))
+		}
+		return nil
+	})
 }
 
 func (p *played) nack(ctx context.Context, args []string) error {

@@ -137,7 +137,16 @@ func TestAlone(t *testing.T) {
 }
 
 var commands = map[string]func(ts *testscript.TestScript, neg bool, args []string){
-	"await": await,
+	"await": await, "remember": remember,
+}
+
+// remember NAME: sets a variable to the first ID of a change in the last command's standard output.
+func remember(ts *testscript.TestScript, neg bool, args []string) {
+	found := regexp.MustCompile(`change ([-0-9a-f]{36})`).FindStringSubmatch(ts.ReadFile("stdout"))
+	if neg || len(args) != 1 || found == nil {
+		ts.Fatalf("usage: remember NAME, after a command that prints the ID of a change")
+	}
+	ts.Setenv(args[0], found[1])
 }
 
 // await FILE: waits until a file exists that a program in the background makes.

@@ -145,7 +145,7 @@ func (a *app) warnFailedHosts(nodes []api.Node) {
 	}
 }
 
-// waitNames is the maximum number of node names in the progress line.
+// waitNames is the maximum number of names in a progress line or table cell.
 const waitNames = 3
 
 // waitLine formats a progress bar, the number of updated nodes and the names of pending ones.
@@ -153,12 +153,17 @@ func waitLine(all int, behind []string, version uint64, took time.Duration) stri
 	const width = 20
 	there := all - len(behind)
 	full := width * there / max(all, 1)
-	names := strings.Join(behind[:min(waitNames, len(behind))], ", ")
-	if more := len(behind) - waitNames; more > 0 {
+	return fmt.Sprintf("v%d  [%s%s] %d of %s  %ds  waiting for %s", version, strings.Repeat("=", full), strings.Repeat(" ", width-full),
+		there, count(all, "node"), int(took.Seconds()), safetext.Terminal(firstNames(behind)))
+}
+
+// firstNames lists the first few names and counts the rest.
+func firstNames(all []string) string {
+	names := strings.Join(all[:min(waitNames, len(all))], ", ")
+	if more := len(all) - waitNames; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("v%d  [%s%s] %d of %s  %ds  waiting for %s", version, strings.Repeat("=", full), strings.Repeat(" ", width-full),
-		there, count(all, "node"), int(took.Seconds()), safetext.Terminal(names))
+	return names
 }
 
 // waitProgress replaces the progress line on a terminal. Empty text clears it.

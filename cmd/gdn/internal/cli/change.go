@@ -1,0 +1,255 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+)
+
+func (a *app) changeCommand() *cobra.Command {
+	return group("change", "Follow and manage the queue of changes", a.changeListCommand(), a.changeShowCommand(), a.changeWaitCommand(),
+		a.changeCancelCommand(), a.changeRevertCommand(), a.freezeCommand(), a.resumeCommand())
+}
+
+func (a *app) changeListCommand() (cmd *cobra.Command) {
+	var o client.ChangeOptions
+	var limit int
+	cmd = a.jsonFlag(a.apiCommand("list", "List changes, newest first", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+		if limit < 0 {
+			return usagef(cmd, "--limit %d: use a positive number, or 0 for no limit", limit)
+		}
+		changes, err := collect(ctx, limit, func(ctx context.Context, page api.PageOptions) (*api.Page[client.Change], error) {
+			o.PageOptions = page
+			return c.Changes(ctx, o)
+		})
+		if err != nil {
+			return explainChange(err)
+		}
+		freeze, err := c.Freeze(ctx)
+		if err != nil {
+			return err
+		}
+		if freeze.Frozen {
+			a.notef("%s\n", freezeLine(freeze))
+		}
+		t := &table{head: []string{"ID", "STATE", "VERSION", "KIND", "ZONES", "CREATED", "BY", "MESSAGE", "REASON"}}
+		for _, ch := range changes {
+			state, version, reason := ch.State, "", ""
+			if ch.Undone {
+				state = "undone"
+			}
+			if ch.Version != 0 {
+				version = fmt.Sprintf("v%d", ch.Version)
+			}
+			if ch.Reason != nil {
+				reason = ch.Reason.Code
+			}
+			t.row(ch.ID, state, version, ch.Kind, firstNames(ch.Zones), moment(ch.CreatedAt), ch.Author, ch.Message, reason)
+		}
+		return a.printTable(t, changes)
+	}))
+	cmd.Flags().StringVar(&o.Zone, "zone", "", "only changes of this `ZONE`")
+	cmd.Flags().BoolVar(&o.Open, "open", false, "only changes that are queued or on trial")
+	cmd.Flags().IntVar(&limit, "limit", 20, "list at most `N` changes, or 0 for all")
+	return cmd
+}
+
+// oneChange validates the ID argument. An empty one is usually an unset shell variable.
+func oneChange(cmd *cobra.Command, given []string) error {
+	if len(given) == 1 && given[0] == "" {
+		return usagef(cmd, "the change ID is empty; gdn change list shows the IDs")
+	}
+	return args(1, 1)(cmd, given)
+}
+
+// changeIDCommand returns a command whose argument is the ID of a change.
+func (a *app) changeIDCommand(verb, short string, run func(ctx context.Context, c *api.Client, id string) error) *cobra.Command {
+	cmd := a.jsonFlag(a.apiCommand(verb+" ID", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+		err := run(ctx, c, args[0])
+		if e := refusalOf(err); e.Code == "not_found" && !e.NothingHere() {
+			return hint(err, "gdn change list shows the changes that this token can see")
+		}
+		return explainChange(err)
+	}))
+	cmd.Args = oneChange
+	return cmd
+}
+
+func (a *app) changeShowCommand() *cobra.Command {
+	return a.changeIDCommand("show", "Show a change, its state and its edits", func(ctx context.Context, c *api.Client, id string) error {
+		ch, err := c.Change(ctx, id)
+		if err != nil {
+			return err
+		}
+		if a.json {
+			return a.printJSON(ch)
+		}
+		var accepts []string
+		if ch.AcceptDisruption {
+			accepts = append(accepts, "disruption")
+		}
+		if ch.AcceptRolledBack {
+			accepts = append(accepts, "rolled-back edits")
+		}
+		for _, field := range [][2]string{
+			{"change", ch.ID},
+			{"state", changeState(ch)},
+			{"kind", ch.Kind},
+			{"zones", strings.Join(ch.Zones, ", ")},
+			{"workspace", ch.Workspace},
+			{"author", ch.Author},
+			{"message", ch.Message},
+			{"accepts", strings.Join(accepts, ", ")},
+			{"reverts", ch.Reverts},
+			{"rollout", ch.Rollout},
+			{"created", moment(ch.CreatedAt)},
+			{"updated", moment(ch.UpdatedAt)},
+		} {
+			if field[1] != "" {
+				a.printf("%-10s %s\n", field[0], field[1])
+			}
+		}
+		for _, p := range reasonOf(ch).Errors {
+			a.printf("%-10s %s\n", "problem", p.String())
+		}
+		for _, line := range ch.Edits {
+			a.printf("  %s\n", line)
+		}
+		return nil
+	})
+}
+
+func (a *app) changeWaitCommand() *cobra.Command {
+	var limit waitLimit
+	cmd := a.changeIDCommand("wait", "Wait until the nodes serve a change", func(ctx context.Context, c *api.Client, id string) error {
+		w := a.newChangeWait(c, limit)
+		err := w.untilServed(ctx, id)
+		return a.finishChange(w.change, w.change, err)
+	})
+	cmd.Long = "Wait until the nodes serve a change. Progress goes to standard error." + changeExitHelp
+	limit.add(cmd)
+	return cmd
+}
+
+func (a *app) changeCancelCommand() *cobra.Command {
+	return a.changeIDCommand("cancel", "Take a waiting change out of the queue", func(ctx context.Context, c *api.Client, id string) error {
+		ch, err := c.CancelChange(ctx, id)
+		if err == nil && a.json {
+			return a.printJSON(ch)
+		}
+		return a.confirm(err, "cancelled change %s", id)
+	})
+}
+
+func (a *app) changeRevertCommand() *cobra.Command {
+	var f changeFlags
+	var dryRun bool
+	cmd := a.changeIDCommand("revert", "Undo one published change and keep later ones", func(ctx context.Context, c *api.Client, id string) error {
+		r := client.RevertRequest{Message: f.message, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, DryRun: true}
+		if dryRun || !a.json {
+			preview, err := c.RevertChange(ctx, id, r)
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.printJSON(preview)
+			}
+			if err := a.printPlan(preview.Plan, false); err != nil || dryRun {
+				return err
+			}
+		}
+		r.DryRun = false
+		w := a.newChangeWait(c, f.limit)
+		var result *client.RevertResult
+		if err := w.submit(ctx, f.wait, func() (err error) {
+			result, err = c.RevertChange(ctx, id, r)
+			return err
+		}); err != nil {
+			return err
+		}
+		return w.conclude(ctx, f.wait, &result.Change, result)
+	})
+	cmd.Long = `Undo one published change in the live and the saved zones, and keep later changes.
+
+The command prints the plan, then adds a new change to the queue. It fails if a later change has
+replaced the same record set or object.` + changeExitHelp
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the plan without publishing")
+	f.add(cmd)
+	return cmd
+}
+
+func (a *app) freezeCommand() *cobra.Command {
+	f := client.Freeze{Frozen: true}
+	cmd := a.setFreezeCommand("freeze", "Stop publishing, except rollbacks (requires an operator token)", &f)
+	cmd.Long = `Stop publishing until gdn change resume. Changes wait in the queue, and a rollout in progress
+continues. Rollbacks are still published, and so is gdn apply --override REASON.`
+	cmd.Flags().StringVarP(&f.Reason, "message", "m", "", "`REASON` to show to operators and record in the audit log")
+	return cmd
+}
+
+func (a *app) resumeCommand() *cobra.Command {
+	return a.setFreezeCommand("resume", "Resume publishing after a freeze (requires an operator token)", new(client.Freeze))
+}
+
+func (a *app) setFreezeCommand(use, short string, want *client.Freeze) *cobra.Command {
+	return a.jsonFlag(a.apiCommand(use, short, 0, func(ctx context.Context, c *api.Client, _ []string) error {
+		f, err := c.SetFreeze(ctx, *want)
+		if err != nil {
+			return err
+		}
+		if a.json {
+			return a.printJSON(f)
+		}
+		a.printf("%s\n", freezeLine(f))
+		return nil
+	}))
+}
+
+func freezeLine(f *client.Freeze) string {
+	if !f.Frozen {
+		return "publishing has resumed"
+	}
+	line := "publishing is frozen since " + moment(f.Since)
+	if f.By != "" {
+		line += ", by " + f.By
+	}
+	if f.Reason != "" {
+		line += ": " + f.Reason
+	}
+	return line
+}
+
+// changeState describes the state of a change and its reason in one line.
+func changeState(ch *client.Change) string {
+	text, serving := ch.State, fmt.Sprintf("%d of %s", ch.Serving, count(ch.Nodes, "node"))
+	switch {
+	case ch.Undone:
+		text = fmt.Sprintf("published in v%d, and undone since", ch.Version)
+	case ch.State == client.ChangeOnTrial:
+		text = fmt.Sprintf("on trial in v%d, on %s", ch.Version, serving)
+	case ch.State == client.ChangeServed:
+		text = fmt.Sprintf("served by %s, in v%d", count(ch.Nodes, "node"), ch.Version)
+	case ch.State == client.ChangePublished && ch.Nodes == 0:
+		text = fmt.Sprintf("published in v%d, but no node is connected", ch.Version)
+	case ch.State == client.ChangePublished:
+		text = fmt.Sprintf("published in v%d, on %s", ch.Version, serving)
+	}
+	if ch.Reason != nil {
+		summary, _, _ := strings.Cut(ch.Reason.Message, "\n") // the other lines repeat Errors
+		text += ": " + summary
+	}
+	return text
+}
+
+// reasonOf returns the reason of a change, which is zero if it has none.
+func reasonOf(ch *client.Change) client.ChangeReason {
+	if ch.Reason == nil {
+		return client.ChangeReason{}
+	}
+	return *ch.Reason
+}

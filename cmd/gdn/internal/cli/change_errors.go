@@ -1,0 +1,119 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+)
+
+// changeError reports that a wait ended before the nodes served a change.
+type changeError struct {
+	change              *client.Change
+	message, hint, code string
+	exit                int
+}
+
+func (e *changeError) Error() string { return e.message }
+
+// changeOutcome returns a *changeError if ch has ended unsuccessfully. Its codes are those of a
+// rollout's outcome where there was one, so programs need not know who else was in the rollout.
+func changeOutcome(ch *client.Change) error {
+	why := reasonOf(ch)
+	e := &changeError{change: ch, code: why.Code, exit: exitError, hint: refusalHint(why.Code)}
+	what := "was refused"
+	switch {
+	case ch.Undone:
+		what, why.Message = "was undone", "a later rollback or revert has removed it"
+		e.code, e.exit, e.hint = "change_undone", exitReverted, ""
+	case ch.State == client.ChangeReverted:
+		what, e.code, e.exit = "was reverted", "rollout_reverted", exitReverted
+	case ch.State != client.ChangeFailed && ch.State != client.ChangeCancelled:
+		return nil
+	case endedWithRollout(ch):
+		what, e.code, e.exit = "was aborted", "rollout_aborted", exitAborted
+	case ch.State == client.ChangeCancelled:
+		what, e.exit = "was cancelled", exitAborted
+	}
+	e.message = fmt.Sprintf("change %s %s: %s", ch.ID, what, why.Message)
+	for _, p := range why.Errors {
+		if why.Code != "problems" { // whose message lists them
+			e.message += "\n  " + p.String()
+		}
+	}
+	return e
+}
+
+// endedWithRollout reports whether a rollout's failure ended ch, as opposed to a check at its turn.
+func endedWithRollout(ch *client.Change) bool {
+	code := reasonOf(ch).Code
+	return ch.Version != 0 && (code == "harmful" || code == "nodes_failed" || code == "cancelled")
+}
+
+// changeUnfinished returns the error for a wait that timed out.
+func changeUnfinished(ch *client.Change, after time.Duration) error {
+	e := &changeError{change: ch, code: "rollout_unfinished", exit: exitOpen, hint: stillWaitingHint(ch)}
+	e.message = fmt.Sprintf("after %s, change %s is still %s", waited(after), ch.ID, changeState(ch))
+	switch ch.State {
+	case client.ChangeQueued:
+		e.code = "change_queued"
+	case client.ChangePublished:
+		e.code, e.exit = "nodes_behind", exitError
+		e.message = fmt.Sprintf("change %s is published in v%d, but after %s it has reached only %d of %s",
+			ch.ID, ch.Version, waited(after), ch.Serving, count(ch.Nodes, "node"))
+	}
+	return e
+}
+
+// stillWaitingHint says what becomes of a change that the command no longer follows.
+func stillWaitingHint(ch *client.Change) string {
+	switch ch.State {
+	case client.ChangeQueued:
+		return fmt.Sprintf("the change stays queued; run gdn change wait %s to follow it, or gdn change cancel %[1]s to cancel it", ch.ID)
+	case client.ChangePublished:
+		return fmt.Sprintf("run gdn change wait %s to follow it; an operator can see each node with gdn node list", ch.ID)
+	}
+	return fmt.Sprintf("its rollout continues; run gdn change wait %s to follow it", ch.ID)
+}
+
+// refusalHint returns the advice for a code that only the queue uses, or for missing consent.
+func refusalHint(code string) string {
+	switch code {
+	case "disruptive":
+		return "review the listed effects, then run the command again with --accept-disruption"
+	case "rolled_back":
+		return "to publish it again, pass --accept-rolled-back and --accept-disruption; a scoped token needs the action republish"
+	case "draft_conflict":
+		return "gdn plan shows the saved edit; publish it with gdn apply, or drop it with gdn discard, then run the command again"
+	case "publishing_frozen":
+		return "with --wait, the change waits in the queue until publishing resumes; an operator can pass --override REASON to publish now"
+	case "queue_full", "change_rate", "zone_busy", "workspace_failing":
+		return "with --wait, the command waits for its turn; gdn change list --open shows the waiting changes"
+	}
+	return ""
+}
+
+// refusalOf returns the control plane's error response in err, which is zero if there is none.
+func refusalOf(err error) *api.Error {
+	e, _ := errors.AsType[*api.Error](err)
+	return cmp.Or(e, new(api.Error))
+}
+
+// explainChange replaces the hints that are written for gdn apply.
+func explainChange(err error) error {
+	switch e := refusalOf(err); {
+	case e.NothingHere():
+		return hint(err, "this control plane has no queue of changes; upgrade it, or save the edit and run gdn apply")
+	case e.Code == "disruptive":
+		return hint(err, "%s", refusalHint(e.Code))
+	case e.Code == "conflict", e.Code == "change_state":
+		return hint(err, "gdn change list shows the recent changes, and gdn status the unpublished zones")
+	case e.Status == http.StatusForbidden:
+		return hint(err, "gdn token show prints what this token may do")
+	}
+	return err
+}

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// changeFlags are the flags of the commands that add a change to the queue.
+type changeFlags struct {
+	message                            string
+	acceptDisruption, acceptRolledBack bool
+	wait                               bool
+	limit                              waitLimit
+}
+
+const acceptRolledBackHelp = "publish edits that were rolled back before; also needs --accept-disruption, and " +
+	"a scoped token needs the action republish"
+
+func (f *changeFlags) add(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVarP(&f.message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
+	flags.BoolVar(&f.acceptDisruption, "accept-disruption", false, "publish the change even if it can interrupt traffic")
+	flags.BoolVar(&f.acceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
+	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the change")
+	f.limit.add(cmd)
+}
+
+// waitLimit is the value of --timeout for a change. Zero means that it was not given.
+type waitLimit time.Duration
+
+func (l *waitLimit) add(cmd *cobra.Command) {
+	cmd.Flags().Func("timeout", "stop waiting after this `DURATION` (default: no limit until the change is published, "+
+		"then 2m for the nodes)", func(text string) error {
+		var d time.Duration
+		if durationFlag(&d, 0).Set(text) != nil || d <= 0 {
+			return errors.New("write a positive number with its unit, as in 90s or 1h30m")
+		}
+		*l = waitLimit(d)
+		return nil
+	})
+}
+
+// changeExitHelp is appended to the help of commands that wait for a change.
+const changeExitHelp = `
+
+Exit codes when waiting:
+
+  0  every node serves the change, or it is published and no node is connected
+  1  it was refused, some nodes do not serve it in time, or the outcome is unknown
+  3  it was cancelled, or its rollout was aborted
+  4  its trial was reverted, or it has been undone
+  5  it is still queued or on trial at --timeout`

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/wait"
+)
+
+const (
+	// changePoll is the long-poll wait for a change. The response comes as soon as it differs.
+	changePoll = 20 * time.Second
+	// nodesTimeout is the default limit for nodes to serve a version. Without --timeout, it also
+	// limits how long a wait survives failing requests or a full queue.
+	nodesTimeout = 2 * time.Minute
+)
+
+// changeWait follows one change through the queue.
+type changeWait struct {
+	a        *app
+	c        *api.Client
+	began    time.Time
+	deadline time.Time // zero if there is none
+
+	change *client.Change // the last known state; nil until there is one
+	shown  string         // the last progress line
+}
+
+func (a *app) newChangeWait(c *api.Client, limit waitLimit) *changeWait {
+	w := &changeWait{a: a, c: c, began: time.Now()}
+	if limit > 0 {
+		w.deadline = w.began.Add(time.Duration(limit))
+	}
+	return w
+}
+
+// submit calls send. If patient is set, it repeats a request that got 429 as Retry-After says.
+func (w *changeWait) submit(ctx context.Context, patient bool, send func() error) error {
+	for until := cmp.Or(w.deadline, w.began.Add(nodesTimeout)); ; {
+		err := send()
+		e := refusalOf(err)
+		if !patient || e.Status != http.StatusTooManyRequests {
+			return err
+		}
+		pause := max(e.RetryAfter, time.Second)
+		if time.Until(until) < pause {
+			return hint(err, "nothing was queued; try again in %s, or pass a longer --timeout", pause)
+		}
+		w.progress(fmt.Sprintf("not accepted yet, retrying in %s: %s", pause, e.Detail))
+		if !wait.Sleep(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+}
+
+// progress prints a line unless it repeats the last one.
+func (w *changeWait) progress(line string) {
+	if line != w.shown && !w.a.json {
+		w.shown = line
+		w.a.notef("%6.1fs  %s\n", time.Since(w.began).Seconds(), line)
+	}
+}
+
+// until polls a change and shows its progress until stop accepts its state. Network and server errors
+// are retried, because the queue continues regardless.
+func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Change) bool) error {
+	seen, heard := "", time.Now()
+	for {
+		asked := time.Now()
+		end := cmp.Or(w.deadline, heard.Add(nodesTimeout))
+		ask, cancel := context.WithDeadline(ctx, end)
+		ch, err := w.c.AwaitChange(ask, id, seen, changePoll)
+		expired := ask.Err() != nil
+		cancel()
+		pace := followPace
+		switch status := refusalOf(err).Status; {
+		case err == nil:
+			if ch.Seen == seen {
+				pace = followWait // the control plane may have no room for another long poll
+			}
+			if w.change, seen, heard = ch, ch.Seen, time.Now(); stop(ch) {
+				return nil
+			}
+			w.progress(changeState(ch))
+		case expired:
+		case status != 0 && status < http.StatusInternalServerError && status != http.StatusTooManyRequests:
+			return err
+		default:
+			pace = followWait
+			w.progress("retrying: " + err.Error())
+		}
+		end = cmp.Or(w.deadline, heard.Add(nodesTimeout))
+		if wait.Sleep(ctx, min(pace-time.Since(asked), time.Until(end))) && time.Now().Before(end) {
+			continue
+		}
+		switch {
+		case w.change == nil:
+			return cmp.Or(ctx.Err(), err)
+		case ctx.Err() != nil:
+			return hint(fmt.Errorf("interrupted; change %s continues", id), "%s", stillWaitingHint(w.change))
+		case err != nil && !expired || w.deadline.IsZero():
+			return hint(fmt.Errorf("the outcome of change %s is unknown: %w", id, err), "run gdn change wait %s to follow it", id)
+		}
+		return changeUnfinished(w.change, time.Since(w.began))
+	}
+}
+
+// untilServed waits until every node serves a change, or it is published and there is no node.
+func (w *changeWait) untilServed(ctx context.Context, id string) error {
+	err := w.until(ctx, id, func(ch *client.Change) bool {
+		if ch.State == client.ChangePublished && w.deadline.IsZero() {
+			w.deadline = time.Now().Add(nodesTimeout)
+		}
+		return ch.Done() || ch.State == client.ChangePublished && ch.Nodes == 0
+	})
+	if err != nil {
+		return err
+	}
+	return changeOutcome(w.change)
+}
+
+// conclude follows a new change if follow is set, and prints result, of which ch is a field.
+func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Change, result any) error {
+	w.change = *ch
+	err := changeOutcome(w.change)
+	if follow && err == nil {
+		w.a.announce(w.change)
+		err = w.untilServed(ctx, w.change.ID)
+	}
+	*ch = w.change
+	return w.a.finishChange(w.change, result, err)
+}
+
+// announce prints the ID of a change that may take a while, so that the user can cancel it.
+func (a *app) announce(ch *client.Change) {
+	if !a.json && (ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial) {
+		a.printf("accepted change %s — not live yet\n", ch.ID)
+	}
+}
+
+// finishChange prints the last known state of a change, or result with --json, and returns err. ch
+// may be nil.
+func (a *app) finishChange(ch *client.Change, result any, err error) error {
+	switch {
+	case ch == nil:
+	case a.json:
+		return errors.Join(a.printJSON(result), err)
+	case err != nil:
+	case ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial:
+		a.printf("change %s is %s\n  gdn change wait %[1]s follows it\n", ch.ID, changeState(ch))
+	default:
+		a.printf("✓ change %s is %s\n", ch.ID, changeState(ch))
+	}
+	return err
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+)
+
+// recordPublishFlags are the flags with which a record command publishes its edit at once.
+type recordPublishFlags struct {
+	changeFlags
+	publish bool
+}
+
+func (f *recordPublishFlags) add(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.publish, "publish", false, "change the live zone too, and leave other saved edits unpublished")
+	f.changeFlags.add(cmd)
+	cmd.Long = cmd.Short + `.
+
+The edit is saved, and gdn apply publishes it. With --publish, it joins the queue of changes instead,
+and is saved when it goes live. That needs an operator token or a token with the actions edit and
+publish. With --wait, the exit codes are those of gdn change wait.`
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		for _, name := range []string{"message", "accept-disruption", "accept-rolled-back", "wait", "timeout"} {
+			if !f.publish && cmd.Flags().Changed(name) {
+				return usagef(cmd, "--%s needs --publish", name)
+			}
+		}
+		return nil
+	}
+}
+
+// recordOperation returns an operation with the --ttl and --proxied flags that were given. args holds
+// the name, the type and the contents.
+func recordOperation(cmd *cobra.Command, verb string, args []string, ttl string, proxied bool) (client.Operation, error) {
+	op := client.Operation{Op: verb, Name: args[0], Type: args[1], Contents: args[2:]}
+	if cmd.Flags().Changed("ttl") {
+		seconds, zero, err := parseTTL(ttl)
+		if err != nil {
+			return op, usagef(cmd, "%s", err)
+		}
+		op.TTL, op.ZeroTTL = &seconds, zero
+	}
+	if cmd.Flags().Changed("proxied") {
+		op.Proxied = &proxied
+	}
+	return op, nil
+}
+
+// publishRecords sends one operation as a change set.
+func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string, op client.Operation, f changeFlags) error {
+	w := a.newChangeWait(c, f.limit)
+	var result *client.ChangeSetResult
+	if err := w.submit(ctx, f.wait, func() (err error) {
+		result, err = c.ChangeZone(ctx, zoneName, client.ChangeSet{
+			Operations: []client.Operation{op}, Message: f.message, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack,
+		})
+		return err
+	}); err != nil {
+		return explainChange(err)
+	}
+	return w.conclude(ctx, f.wait, &result.Change, result)
+}
+
+// publishRemoval publishes the removal of the record that has the ID, or else matches what.
+func (a *app) publishRemoval(ctx context.Context, c *api.Client, zoneName, id string, what []string, f changeFlags) error {
+	// With the content, no lookup is needed. The record may be in a change that is still queued.
+	if len(what) < 3 {
+		r, err := a.selectRecord(ctx, c, zoneName, id, what)
+		if err != nil {
+			return err
+		}
+		what = []string{r.Name + ".", r.Type, r.Content}
+	}
+	return a.publishRecords(ctx, c, zoneName, client.Operation{Op: "remove", Name: what[0], Type: what[1], Contents: what[2:]}, f)
+}
