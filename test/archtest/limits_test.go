@@ -221,6 +221,13 @@ var inOrder = []struct {
 	{"Explanations in a rule test result", limit{"edge/simulator maxExplanation", "b", "edge/simulator TestExplanationsAreLimited"}},
 	{"Purges per zone per minute", limit{"internal/controlplane/fleet MaxZonePurges", "n", "control TestPurgeRate"}},
 	{"Purges per workspace per minute", limit{"internal/controlplane/fleet MaxWorkspacePurges", "n", "store TestStore"}},
+	// The queue of changes.
+	{"Unfinished changes", limit{"internal/controlplane/change MaxOpen", "n", "store TestQueueLimits"}},
+	{"Unfinished changes per workspace", limit{"internal/controlplane/change MaxOpenWorkspace", "n", "store TestQueueLimits"}},
+	{"New changes per token per minute", limit{"internal/controlplane/change MaxPerMinute", "n", "store TestQueueLimits"}},
+	{"Changes in one version", limit{"internal/controlplane/change MaxBatch", "n", "internal/controlplane/change TestNext"}},
+	{"Operations in a change set", limit{"internal/controlplane/change MaxOps", "n", "internal/controlplane/change TestParseOps"}},
+	{"Record values in a change set", limit{"internal/controlplane/change MaxContents", "n", "internal/controlplane/change TestParseOps"}},
 	// Accounts and review.
 	{"Zones per workspace", limit{"", "", "api TestPublicSuffixesAndZoneCeiling"}},
 	{"Members per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},

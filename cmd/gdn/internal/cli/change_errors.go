@@ -90,7 +90,7 @@ func refusalHint(code string) string {
 	case "draft_conflict":
 		return "gdn plan shows the saved edit; publish it with gdn apply, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":
-		return "with --wait, the change waits in the queue until publishing resumes; an operator can pass --override REASON to publish now"
+		return "gdn apply --wait waits until publishing resumes; an operator can pass --override REASON to publish now"
 	case "queue_full", "change_rate", "zone_busy", "workspace_failing":
 		return "with --wait, the command waits for its turn; gdn change list --open shows the waiting changes"
 	}
