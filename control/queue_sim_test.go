@@ -106,10 +106,22 @@ func (s *queueSim) run() {
 			s.interfere(n)
 		}
 	})
-	// The test is the supervisor of the processes, the coordinator and the node.
-	for began := time.Now(); s.observe() > 0 || sending.Load() > 0; {
-		if s.calm.Store(sending.Load() == 0); time.Since(began) > time.Hour {
-			s.t.Fatal("the queue has not drained after an hour")
+	s.drain(func() bool { return sending.Load() > 0 })
+	clients.Wait()
+	stalledUntil := time.Now().Add(15 * time.Second)
+	s.drain(func() bool { return time.Now().Before(stalledUntil) })
+}
+
+// drain acts as the supervisor of the processes, the coordinator and the node, until nobody is busy
+// and no change is open. The faults end with the first busy period.
+func (s *queueSim) drain(busy func() bool) {
+	for began := time.Now(); s.observe() > 0 || busy(); s.dice.pause(time.Second) {
+		if !busy() {
+			s.calm.Store(true)
+		}
+		if time.Since(began) > 20*time.Minute {
+			s.t.Error("the queue has not drained after 20 minutes")
+			return
 		}
 		for i := range s.planes {
 			if p := s.planes[i].Load(); p.queue.dead.Load() {
@@ -118,14 +130,8 @@ func (s *queueSim) run() {
 			}
 		}
 		s.coordinate()
-		s.dice.pause(time.Second)
 	}
-	clients.Wait()
-	wait.Sleep(s.t.Context(), 15*time.Second) // publishers that were stalled finish
-	for s.observe() > 0 {
-		s.coordinate()
-		s.dice.pause(time.Second)
-	}
+	s.calm.Store(true)
 }
 
 // send makes one change, and repeats the request until a response arrives.

@@ -175,7 +175,7 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 		f.answers("www.t0.example", dns.TypeA, "192.0.2.1")
 		for _, p := range pipelines[1:] {
 			f.answers("n."+p.zone, dns.TypeTXT, "0", "1", "2", "3")
-			f.Must(f.API.UpdateUser(ctx, "ci@"+p.zone, api.UserPatch{Operator: new(true)})) // only operators see authors
+			f.Must(f.API.UpdateUser(ctx, "ci@"+p.zone, client.UserPatch{Operator: new(true)})) // only operators see authors
 			operator, _ := p.token(nil)
 			versions, err := operator.ZoneHistory(ctx, p.zone, false, api.PageOptions{Limit: 4})
 			f.Must(versions, err)
