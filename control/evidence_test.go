@@ -137,7 +137,7 @@ func TestEvidenceBake(t *testing.T) {
 		good := f.apply(f.t, control.ApplyRequest{AcceptDisruption: true})
 		f.reportErrors(second, f.members[0], id, 50, 50)
 		if state(id, evidence.BakeStopped); f.liveRow(f.t).Version != good.Version {
-			f.t.Fatal("a zone that was published again was rolled back")
+			f.t.Fatal("a change that was replaced was rolled back")
 		}
 
 		id = confirmed()

@@ -32,13 +32,18 @@ func TestUndoneZoneShowsItsOwnReason(t *testing.T) {
 		both := map[string]string{"example.com": "www.example.com", "example.net": "www.example.net"}
 		const own = "www.example.com: 50 of 50 requests returned 5xx"
 		f.zone(t, f.stranger, "example.net")
-		for reason, hosts := range map[string]map[string]string{own: both, "attributed no harm to this zone": {"example.net": "www.example.net"}} {
+		revert := func(hosts map[string]string) {
 			ro := f.propose(time.Minute)
 			f.commit(ro.Ref)
 			report(ro.ID, hosts)
 			f.ok(f.cohort.Revert(t.Context(), ro.Ref, barrier.ByClaim(f.token), f.reviewed(barrier.Wait, 30*time.Second).Fail))
-			f.wantReason(t, control.ZoneRolledBack, reason)
 		}
+		revert(map[string]string{"example.net": "www.example.net"})
+		if plan := f.apply(t, control.ApplyRequest{DryRun: true, AcceptDisruption: true, Scope: only("example.com")}).Plan; plan.Zones[0].Undone != "" {
+			t.Errorf("a zone that the trial did not blame is marked: %+v", plan.Zones[0])
+		}
+		revert(both)
+		f.wantReason(t, control.ZoneRolledBack, own)
 
 		ro := f.propose(time.Minute)
 		f.commit(ro.Ref)

@@ -3,6 +3,7 @@ package dns
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	mdns "github.com/miekg/dns"
 
@@ -30,22 +31,41 @@ func (r *responder) record(t *traffic.Recorder, v *edge.View) {
 	if r.last != nil && r.last != r.zone && !r.zone.Config.Settings.NoReplay {
 		t.Query(r.last, 0, q.name, q.qtype) // through an alias, the answer also depends on that zone
 	}
-	for _, w := range t.Watches() {
-		z := w.ForQuery(r.zone, q.name)
-		if z == nil && r.last != r.zone {
-			z = w.ForQuery(r.last, r.name)
+	watches := t.WatchesOf(r.zone)
+	for _, w := range watches {
+		r.recordFor(w, v)
+	}
+	if r.last == nil || r.last == r.zone {
+		return
+	}
+	for _, w := range t.WatchesOf(r.last) {
+		if !slices.Contains(watches, w) {
+			r.recordFor(w, v)
 		}
-		provisional := w.Provisional(v) && (z != nil || len(r.chain) > 0 || r.flattened)
-		counted := z != nil && z.Active(v)
-		failed := counted && !r.classify().Positive()
-		if provisional || failed {
-			if differs := r.resolveShadow(w.Before, v); differs && provisional {
-				r.capTTLs()
-			}
+	}
+}
+
+func (r *responder) recordFor(w *traffic.Watch, v *edge.View) {
+	q := &r.query
+	z := w.ForQuery(r.zone, q.name)
+	if z == nil && r.last != r.zone {
+		z = w.ForQuery(r.last, r.name)
+	}
+	provisional := w.Provisional(v) && (z != nil || len(r.chain) > 0 || r.flattened)
+	counted := z != nil && z.Active(v)
+	failed := counted && !r.classify().Positive()
+	if provisional || failed {
+		if differs := r.resolveShadow(w.Before, v); differs && provisional {
+			r.capTTLs()
 		}
-		if counted {
-			z.CountQuery(q.name, failed && r.shadow.classify().Positive())
-		}
+	}
+	lost := failed && r.shadow.classify().Positive()
+	if lost && !w.Introduced(v) { // a later change may have removed the answer
+		r.resolveShadow(w.After, v)
+		lost = !r.shadow.classify().Positive()
+	}
+	if counted {
+		z.CountQuery(q.name, lost)
 	}
 }
 

@@ -199,20 +199,23 @@ func retry(ctx context.Context, f func(context.Context) error) error {
 	}
 }
 
-// add makes s the current session. It stops all older sessions except the newest evidence.MaxBakes
-// confirmed ones.
+// add makes s the current session. It stops the older sessions that are not in their bake.
 func (m *Monitor) add(s *session) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	bakes := 0
-	for _, old := range slices.Backward(m.sessions) {
-		if old.watch.Phase() == traffic.Confirmed && bakes < evidence.MaxBakes {
-			bakes++
-		} else {
+	for _, old := range m.sessions {
+		if old.watch.Phase() != traffic.Confirmed {
 			old.stop()
 		}
 	}
 	m.sessions = append(m.sessions, s)
+}
+
+// probeShare returns how many passing probes one bake may run in a round.
+func (m *Monitor) probeShare() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return max(bakeProbes/max(len(m.sessions), 1), 1)
 }
 
 func (m *Monitor) remove(s *session) {

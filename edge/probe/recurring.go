@@ -3,8 +3,10 @@ package probe
 import (
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
@@ -23,6 +25,8 @@ const (
 	baselineTimeout = 2 * time.Second
 	retryInterval   = 200 * time.Millisecond
 	bakeInterval    = 10 * time.Second
+	// bakeProbes is the number of probes that all bakes share in each bakeInterval.
+	bakeProbes = 1000
 	// A probe fails the trial after failureStreak consecutive failures, which take two seconds. Two
 	// or more consecutive failures are enough if they span slowFailure. Occasional failures
 	// therefore do not fail a trial.
@@ -41,6 +45,11 @@ type recurring struct {
 	// take baselineTimeout or longer are ignored.
 	slow bool
 	ask  func(context.Context) error // nil if the probe failed before the change too
+	// applies reports whether a failure can still result from the change, given the live version of
+	// the zone and whether that has later changes. If it is nil, a failure always can.
+	applies func(live *edge.Zone, amended bool) bool
+
+	running atomic.Bool
 
 	passed   bool // at least once
 	err      error
@@ -74,6 +83,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 		s.probes = append(s.probes, p)
 		return p
 	}
+	unamended := func(_ *edge.Zone, amended bool) bool { return !amended }
 	subjects, m := subjectsOf(live.Snapshot(), candidate.Snapshot()), s.m
 	for _, apex := range subjects.zones {
 		add("zones", "zone "+apex, apex, func(ctx context.Context) error { return m.client.askZone(ctx, apex) })
@@ -81,11 +91,15 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	for _, host := range subjects.hosts {
 		page := &frontPage{m: m, host: host}
 		p := add("hosts", "host "+host, host, page.ask)
-		p.host = host
+		p.host, p.applies = host, s.whileAffected(p, host)
 		baselines.Go(func() { s.planFrontPage(ctx, p, page, live, candidate) })
 	}
 	for _, r := range subjects.pools {
-		add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) }).host = "*." + r.apex
+		p := add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) })
+		p.host = "*." + r.apex
+		p.applies = func(live *edge.Zone, amended bool) bool {
+			return !amended || reflect.DeepEqual(live.Config.Pools[r.name], r.pool)
+		}
 	}
 	for _, move := range s.moves {
 		// An accepted redirect to a missing page must not fail on a node that lacked the samples to
@@ -94,7 +108,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 			continue
 		}
 		p := add("redirects", move.Host+": "+move.Cause, move.To.Host, nil)
-		p.host = move.To.Host
+		p.host, p.applies = move.To.Host, unamended
 		baselines.Go(func() { s.planMove(ctx, p, move, live, candidate) })
 	}
 	limit := len(s.probes) + maxChecks
@@ -103,7 +117,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 			continue
 		}
 		if ask := aliasProbe(live, candidate, c); ask != nil && m.c.DNS != "" && len(s.probes) < limit {
-			add("aliases", "aliases of "+c.Name(), c.Name(), ask)
+			add("aliases", "aliases of "+c.Name(), c.Name(), ask).applies = unamended
 		}
 		checks := c.After.Config.Settings.Checks
 		for _, name := range slices.Sorted(maps.Keys(checks)) {
@@ -113,8 +127,12 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 			}
 			label := "check " + name + " of " + c.Name()
 			p := add("checks", label, c.Name(), func(ctx context.Context) error { return m.runCheck(ctx, label, checks[name]) })
-			if checks[name].URL != "" {
+			if p.applies = unamended; checks[name].URL != "" {
 				p.host = checks[name].Host().String()
+				affected := s.whileAffected(p, p.host)
+				p.applies = func(live *edge.Zone, amended bool) bool {
+					return live.Config.Settings.Checks[name] == checks[name] && affected(live, amended)
+				}
 			}
 			if c.Before != nil && c.Before.Config.Settings.Checks[name] == checks[name] {
 				baselines.Go(func() {
@@ -126,6 +144,13 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 				})
 			}
 		}
+	}
+}
+
+// whileAffected limits the probe of a host, during the bake, to the last change that can affect it.
+func (s *session) whileAffected(p *recurring, host string) func(*edge.Zone, bool) bool {
+	return func(*edge.Zone, bool) bool {
+		return s.watch.Phase() != traffic.Confirmed || s.watch.Affects(p.zone, host)
 	}
 }
 
@@ -157,30 +182,41 @@ func (s *session) runProbes(ctx context.Context) {
 	// The watch is notified just before the swap, so wait until the live view has changed.
 	for s.m.c.Live() == s.watch.Before && wait.Sleep(ctx, time.Millisecond) {
 	}
+	probes := slices.DeleteFunc(slices.Clone(s.probes), func(p *recurring) bool { return p.ask == nil })
 	var first, all sync.WaitGroup
-	for _, p := range s.probes {
-		if p.ask == nil {
-			continue
-		}
-		first.Add(1)
+	defer all.Wait()
+	// A probe has a goroutine during the trial, and while it fails.
+	start := func(p *recurring, ran func()) {
 		all.Go(func() {
+			defer p.running.Store(false)
 			pause := s.runProbe(ctx, p)
-			first.Done()
-			for wait.Sleep(ctx, pause) {
+			for ran(); pause > 0 && wait.Sleep(ctx, pause); {
 				pause = s.runProbe(ctx, p)
 			}
 		})
 	}
+	for _, p := range probes {
+		first.Add(1)
+		p.running.Store(true)
+		start(p, first.Done)
+	}
 	first.Wait()
 	close(s.probed)
-	all.Wait()
+	for next := 0; wait.Sleep(ctx, bakeInterval); {
+		for range min(s.m.probeShare(), len(probes)) {
+			if p := probes[next]; p.running.CompareAndSwap(false, true) {
+				start(p, func() {})
+			}
+			next = (next + 1) % len(probes)
+		}
+	}
 }
 
-// runProbe runs p once and returns the time until its next run.
+// runProbe runs p once. It returns the time until its next run, or zero if it waits for its turn.
 func (s *session) runProbe(ctx context.Context, p *recurring) time.Duration {
 	var err error
 	began := s.m.c.Now()
-	if !s.watch.Replaced(p.zone) {
+	if live, amended := s.watch.Live(p.zone); live != nil && (p.applies == nil || p.applies(live, amended)) {
 		err = s.m.limited(ctx, p.ask)
 	}
 	s.mu.Lock()
@@ -188,10 +224,12 @@ func (s *session) runProbe(ctx context.Context, p *recurring) time.Duration {
 	switch p.record(err, began, s.m.c.Now()); {
 	case err != nil && !p.failed:
 		return retryInterval
-	case s.watch.Phase() == traffic.Confirmed:
+	case s.watch.Phase() != traffic.Confirmed:
+		return recheck
+	case err != nil:
 		return bakeInterval
 	}
-	return recheck
+	return 0
 }
 
 // probeFindings returns the failed probes, followed by those that have begun to fail.

@@ -36,6 +36,8 @@ type session struct {
 	overload   overload
 	marks      [2]map[[2]string]evidence.TrafficCounts // counts at the start of the last two periods
 	periods    int
+	sentAt     time.Time // of the last report that was delivered
+	suspicious bool      // that report showed a sign of harm
 	unsent     *Evidence // a report of a failure, if no report has been delivered since
 
 	mu      sync.Mutex // also guards the results of probes
@@ -78,6 +80,9 @@ func (s *session) run(ctx context.Context) {
 		}
 		// Members report at the same moments, so that their counts cover the same period.
 		interval := evidence.ReportInterval(s.rollout.Members, phase == traffic.Confirmed)
+		if s.midBake() {
+			interval *= midBakeSlowdown
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -91,12 +96,42 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
+const (
+	// earlyBake is how long after the switch a node sends every report.
+	earlyBake = time.Minute
+	// midBakeSlowdown multiplies the time between two looks at the counts in the middle of a bake.
+	midBakeSlowdown = 3
+)
+
+// midBake reports whether the bake is neither new nor about to end. The control plane needs current
+// reports at its end.
+func (s *session) midBake() bool {
+	elapsed, bake := s.m.c.Now().Sub(s.switchedAt), time.Duration(s.terms.BakeMS)*time.Millisecond
+	lastReports := 2 * midBakeSlowdown * evidence.ReportInterval(s.rollout.Members, true)
+	return s.watch.Phase() == traffic.Confirmed && elapsed > earlyBake && elapsed < bake-lastReports
+}
+
+// showsHarm reports whether the node's own evidence has any sign of harm.
+func (s *session) showsHarm(e *Evidence) bool {
+	criteria := evidence.Criteria{Margin: s.margin(), AcceptImpact: s.terms.AcceptImpact}
+	return len(evidence.Assess(criteria, []evidence.Member{{Report: e}}).Findings) > 0
+}
+
 // report sends the current evidence and updates the status. It reports whether the rollout is over.
 func (s *session) report(ctx context.Context) (done bool) {
 	e, terms := s.evidence(), s.terms
+	// In the middle of a bake, a node that sees no harm only shows that it is still watching.
+	midBake, now := s.midBake(), s.m.c.Now()
+	suspicious := midBake && s.showsHarm(e)
+	if midBake && !suspicious && !s.suspicious && now.Sub(s.sentAt) < evidence.QuietInterval(s.rollout.Members) {
+		return false
+	}
 	sent := s.alone
 	if !s.alone {
 		terms, sent = s.send(ctx, e)
+	}
+	if !slices.Equal(terms.Excused, s.terms.Excused) {
+		s.watch.Release(func(zone string) bool { return slices.Contains(terms.Excused, "*."+zone) })
 	}
 	var failures []string
 	harmful := false
@@ -108,7 +143,7 @@ func (s *session) report(ctx context.Context) (done bool) {
 		}
 	}
 	if sent {
-		s.unsent = nil
+		s.unsent, s.sentAt, s.suspicious = nil, now, suspicious
 	} else if harmful {
 		s.unsent = e
 	}

@@ -33,8 +33,9 @@ type Criteria struct {
 	Assessors int
 	// Final means that no time is left to wait for more evidence.
 	Final bool
-	// Watched, if not nil, restricts the assessment to some zones.
-	Watched func(zone string) bool
+	// Watched, if not nil, restricts the assessment to some zones and hosts. The host is empty for
+	// a zone's DNS.
+	Watched func(zone, host string) bool
 }
 
 const (
@@ -105,8 +106,8 @@ func Assess(c Criteria, members []Member) *HealthAssessment {
 	return &a.out
 }
 
-func (a *assessor) watches(zone string) bool {
-	return a.Watched == nil || zone == "" || a.Watched(zone)
+func (a *assessor) watches(zone, host string) bool {
+	return a.Watched == nil || zone == "" || a.Watched(zone, host)
 }
 
 func (a *assessor) add(m *Member) {
@@ -129,7 +130,7 @@ func (a *assessor) add(m *Member) {
 	}
 	for i := range r.Subjects {
 		s := &r.Subjects[i]
-		if !a.watches(s.Zone) {
+		if !a.watches(s.Zone, s.Host) {
 			continue
 		}
 		p := a.index[[2]string{s.Zone, s.Host}]
@@ -185,7 +186,7 @@ func (a *assessor) expect(r *NodeEvidence) {
 func (a *assessor) addNodeFindings(members []Member) {
 	seen, excused := map[string]bool{}, a.out.Excused()
 	add := func(f HealthFinding) {
-		if a.watches(f.Zone) && !seen[string(f.Verdict)+f.Message] {
+		if a.watches(f.Zone, f.Host) && !seen[string(f.Verdict)+f.Message] {
 			seen[string(f.Verdict)+f.Message] = true
 			a.out.Findings = append(a.out.Findings, f)
 		}

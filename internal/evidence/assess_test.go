@@ -121,7 +121,7 @@ func TestAssess(t *testing.T) {
 		"rollback to a dead origin":       {Criteria{Rollback: true}, one(good, failing(50, 50)), "server_errors"},
 		"only queries for an HTTP change": {members: one(counts{}, good, asDNS), want: "inconclusive"},
 		"rare name is lost":               {want: "lost_answers", members: one(counts{}, counts{Requests: 1e6, Changed: []ChangedDecision{{LostAnswers, "db", 20}}}, asDNS)},
-		"zone is not watched":             {Criteria{Watched: func(string) bool { return false }}, one(good, failing(99, 99)), "inconclusive"},
+		"zone is not watched":             {Criteria{Watched: func(_, _ string) bool { return false }}, one(good, failing(99, 99)), "inconclusive"},
 	} {
 		c.criteria.Margin, c.criteria.Soak = 0.01, 5*time.Second
 		a := Assess(c.criteria, c.members)

@@ -14,8 +14,6 @@ const (
 	MaxSubjects    = 500
 	MaxEffects     = 200
 	MaxFindings    = 100
-	// MaxBakes limits the confirmed rollouts that are watched at the same time.
-	MaxBakes = 8
 )
 
 // RecentPeriod is the shortest period that TrafficSubject.Recent covers.
@@ -32,7 +30,8 @@ type TrialTerms struct {
 	// BakeMS is how long to keep reporting after the confirmation.
 	BakeMS int64 `json:"bake_ms"`
 	// Excused lists the hosts that also fail on nodes without the change. Members ignore failed
-	// probes of these hosts.
+	// probes of these hosts. During a bake it also has "*.ZONE" for each zone that it does not
+	// watch, or watches poorly. Members then count that zone's requests for older bakes too.
 	Excused []string `json:"excused,omitempty"`
 	// Done means that no more reports are needed.
 	Done bool `json:"done"`
@@ -47,6 +46,10 @@ func ReportInterval(members int, baking bool) time.Duration {
 	}
 	return max(least, time.Duration(members)*10*time.Millisecond)
 }
+
+// QuietInterval returns the time between two reports of a member that sees no harm in the middle of
+// a bake.
+func QuietInterval(members int) time.Duration { return 30 * ReportInterval(members, true) }
 
 // PendingPreviews lists the previews that a node should replay.
 type PendingPreviews struct {
@@ -133,6 +136,23 @@ func (a *HealthAssessment) Excused() (hosts []string) {
 	return slices.Compact(hosts)
 }
 
+// ThinBaselines returns the zones whose changed hosts have requests, but had too few before the
+// change for a sensitive comparison.
+func ThinBaselines(a *HealthAssessment) (zones []string) {
+	baselines := map[string]uint64{}
+	for i := range a.Subjects {
+		if s := &a.Subjects[i]; s.HTTPChanged && s.Host != "" && s.After.Requests > 0 {
+			baselines[s.Zone] += s.Before.Requests + s.Waiting.Requests
+		}
+	}
+	for zone, requests := range baselines {
+		if requests < thinBaseline {
+			zones = append(zones, zone)
+		}
+	}
+	return zones
+}
+
 // MissingNode is a node that gave no current evidence.
 type MissingNode struct {
 	Node   string `json:"node"`
@@ -154,7 +174,7 @@ const (
 	BakeRolledBack = "rolled_back"
 	BakeIncomplete = "incomplete" // no harm was found, but a node stopped reporting
 	BakeFailed     = "failed"     // harm was found, but a rollback was refused
-	BakeStopped    = "stopped"    // every zone was published again, or MaxBakes newer bakes started
+	BakeStopped    = "stopped"    // later publications replaced the change in every zone
 )
 
 // BakeStatus describes the observation of a rollout after its confirmation.
@@ -164,7 +184,8 @@ type BakeStatus struct {
 	// Health covers the zones that are still watched.
 	Health    *HealthAssessment `json:"health,omitempty"`
 	Rollbacks []BakeRollback    `json:"rollbacks,omitempty"`
-	// Republished lists the zones that are no longer watched because they were published again.
+	// Republished lists the zones that are no longer watched because later publications replaced
+	// their change.
 	Republished []string `json:"republished,omitempty"`
 }
 

@@ -163,7 +163,8 @@ func compareDecisions(t verdict.Test, signal Signal, n uint64, baseline, trial *
 // subjects, it reports the alarming ones first.
 func (s *TrafficSubject) Alarming(margin float64) bool {
 	for i := range measures {
-		if measures[i].compare(verdict.Test{Margin: margin}, &s.Before, &s.After) >= verdict.Likely {
+		m, t := &measures[i], verdict.Test{Margin: margin}
+		if m.compare(t, &s.Before, &s.After) >= verdict.Likely || m.compare(t, &s.Before, &s.Recent) >= verdict.Likely {
 			return true
 		}
 	}

@@ -26,7 +26,7 @@ const (
 type Recorder struct {
 	now     func() time.Time
 	token   string
-	watches atomic.Pointer[[]*Watch] // nil if there are none
+	watches atomic.Pointer[watchIndex] // nil if there are none
 
 	taken       atomic.Int64 // samples since the last sweep
 	sampleBytes atomic.Int64
@@ -95,7 +95,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 	if before == nil {
 		return
 	}
-	watches := r.Watches()
+	watches := r.allWatches()
 	for _, w := range watches {
 		w.swapping(after, r.now())
 	}
@@ -106,11 +106,8 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 		}
 		s := r.changeState(c)
 		for _, w := range watches {
-			if z := w.zones[c.Zone().Apex()]; z != nil {
-				if s != nil && z.undoneBy(now) {
-					r.forgetFailures(s, w.switchedAt)
-				}
-				z.replaced(now, s)
+			if z := w.zones[c.Zone().Apex()]; z != nil && z.replaced(now, s) && s != nil {
+				r.forgetFailures(s, w.switchedAt)
 			}
 		}
 	})

@@ -43,6 +43,7 @@ type watchedRequest struct {
 	counts      *hostCounts
 	active      bool // the request is served by the zone's new configuration
 	provisional bool
+	ignored     bool // a later change has decided the request
 	start       time.Time
 	waited      atomic.Int64
 	original    *decision.Request // before rules modified it
@@ -58,8 +59,10 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 		}
 	}
 	v.recorder, v.start, v.local = r, start, z == nil
-	for _, w := range r.Watches() {
-		v.watch(w, view, z, host)
+	for _, w := range r.WatchesOf(z) {
+		if v.watch(w, view, z, host) {
+			break
+		}
 	}
 	if z == nil {
 		return false
@@ -75,12 +78,18 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	return sample && !z.Config.Settings.NoReplay
 }
 
-func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host string) {
+// watch counts the request for w if it concerns w. It reports whether older watches must ignore it.
+func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host string) (claimed bool) {
 	z, counts := w.forHost(view, live, host)
 	if counts == nil {
-		return
+		return false
 	}
-	r := &watchedRequest{zone: z, counts: counts, active: z.Active(view), provisional: w.Provisional(view), start: v.start}
+	active := z.Active(view)
+	// One watch that cannot be blamed for the request is enough to report the zone's traffic.
+	if active && (z.httpUndone() || len(v.watched) > 0 && !z.covers(host)) {
+		return false
+	}
+	r := &watchedRequest{zone: z, counts: counts, active: active, provisional: w.Provisional(view), start: v.start}
 	v.watched = append(v.watched, r)
 	z.mu.Lock()
 	if z.inFlight == nil {
@@ -91,6 +100,7 @@ func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host string) {
 	if live == nil && new(decision.Decision).HasBackend(z.Before, host) {
 		z.countChanged(changedKey{counts, evidence.Unserved, z.LossCause(w.Before, host)})
 	}
+	return active && z.claimsRequests(host)
 }
 
 // Capture copies the request as a sample. End stores the sample once the status is known.
@@ -115,7 +125,10 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 		switch {
 		case w.original == nil:
 		case !v.local && d.HasBackend(z, w.original.Host):
-			v.Provisional = v.Provisional || w.provisional && w.zone.affects(w.counts)
+			v.Provisional = v.Provisional || w.provisional && w.zone.covers(w.counts.name)
+		case w.decidedLater(func(then *decision.Decision, was *edge.Zone) bool {
+			return then.Outcome != d.Outcome || then.HasBackend(was, w.original.Host) != d.HasBackend(z, w.original.Host)
+		}, d):
 		case w.compare(z, d):
 			v.Provisional = v.Provisional || w.provisional
 		}
@@ -128,6 +141,9 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 func (v *Visit) Denied(d *decision.Decision, status int) {
 	for _, w := range v.watched {
 		if w.original == nil || status >= http.StatusInternalServerError {
+			continue
+		}
+		if w.decidedLater(func(then *decision.Decision, _ *edge.Zone) bool { return d.AddedAuth(then) != nil }, d) {
 			continue
 		}
 		var old decision.Decision
@@ -146,6 +162,17 @@ func (v *Visit) Denied(d *decision.Decision, status int) {
 			w.zone.countChanged(k)
 		}
 	}
+}
+
+// decidedLater reports whether a later change of the zone has caused the decision d, and ignores the
+// request if so. differs compares d with the decision of the watched version.
+func (w *watchedRequest) decidedLater(differs func(then *decision.Decision, was *edge.Zone) bool, d *decision.Decision) bool {
+	if w.zone.amendedFor(w.original.Host) {
+		var then decision.Decision
+		decision.Decide(&then, w.zone.After, w.original, sameLimit{d.Rule})
+		w.ignored = w.ignored || differs(&then, w.zone.After)
+	}
+	return w.ignored
 }
 
 // Unserved records that the zone has no backend for the host.
@@ -213,7 +240,9 @@ func (v *Visit) End(status int, at time.Time) {
 	for _, w := range v.watched {
 		w.zone.mu.Lock()
 		delete(w.zone.inFlight, w)
-		w.counts.count(c, waited)
+		if !w.ignored {
+			w.counts.count(c, waited)
+		}
 		w.zone.mu.Unlock()
 	}
 	if v.sample.data == "" {
@@ -229,7 +258,7 @@ func (v *Visit) End(status int, at time.Time) {
 }
 
 // outlived reports whether the change that served the request is no longer live.
-func (w *watchedRequest) outlived() bool { return w.active && w.zone.paused.Load() }
+func (w *watchedRequest) outlived() bool { return w.active && w.zone.httpUndone() }
 
 func classOf(status int, local bool) class {
 	switch {
@@ -259,8 +288,10 @@ func (r *Recorder) Handshake(view *edge.View, name string, failed bool) {
 	if z != nil {
 		r.state(z).history.of(name, &r.hosts, z, nil).count(c, 0)
 	}
-	for _, w := range r.Watches() {
-		_, counts := w.forHost(view, z, name)
-		counts.count(c, 0)
+	for _, w := range r.WatchesOf(z) {
+		changed, counts := w.forHost(view, z, name)
+		if counts.count(c, 0); counts != nil && changed.Active(view) && changed.claimsHandshakes() {
+			break
+		}
 	}
 }

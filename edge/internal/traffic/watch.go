@@ -24,7 +24,7 @@ const (
 
 // Watch counts the traffic of the zones that one rollout changes.
 type Watch struct {
-	Before *edge.View
+	Before, After *edge.View
 	// Switched is closed when the node is about to serve the change.
 	Switched chan struct{}
 
@@ -39,11 +39,10 @@ type Watch struct {
 // ZoneWatch counts the traffic of one changed zone.
 type ZoneWatch struct {
 	Change
-	watch     *Watch
-	http, tls bool
-	only      map[string]bool // if not nil, the hosts to which http applies
-	// paused is set while another change has replaced the zone.
-	paused atomic.Bool
+	reach
+	watch    *Watch
+	amended  atomic.Pointer[amendment] // nil unless a later change of the zone is live
+	released atomic.Bool
 	// history holds the zone's counters from before the change, so that a revert can restore them.
 	// before holds the values that those counters had at the vote.
 	history        *[]*hostCounts
@@ -65,10 +64,9 @@ type changedKey struct {
 // Watch starts counting traffic for the zones that differ between the live view (before) and the
 // candidate (after). Call Unwatch to stop.
 func (r *Recorder) Watch(before, after *edge.View) *Watch {
-	w := &Watch{Before: before, Switched: make(chan struct{}), generation: after.Generation(), zones: map[string]*ZoneWatch{}}
+	w := &Watch{Before: before, After: after, Switched: make(chan struct{}), generation: after.Generation(), zones: map[string]*ZoneWatch{}}
 	for _, c := range Changes(before, after) {
-		only, all := c.affectedHosts()
-		z := &ZoneWatch{Change: c, watch: w, http: all || len(only) > 0, only: only, tls: c.changesTLS()}
+		z := &ZoneWatch{Change: c, reach: c.reach(), watch: w}
 		if s := r.existing(cmp.Or(c.Before, c.After)); s != nil {
 			z.history = s.history.hosts.Load()
 		}
@@ -80,7 +78,7 @@ func (r *Recorder) Watch(before, after *edge.View) *Watch {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.watches.Store(new(append(slices.Clone(r.Watches()), w)))
+	r.watches.Store(indexWatches(append(slices.Clone(r.allWatches()), w)))
 	return w
 }
 
@@ -88,16 +86,13 @@ func (r *Recorder) Watch(before, after *edge.View) *Watch {
 func (r *Recorder) Unwatch(w *Watch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.watches.Store(new(slices.DeleteFunc(slices.Clone(r.Watches()), func(o *Watch) bool { return o == w })))
+	r.watches.Store(indexWatches(slices.DeleteFunc(slices.Clone(r.allWatches()), func(o *Watch) bool { return o == w })))
 }
-
-// Watches returns the running watches, oldest first. The caller must not modify the slice.
-func (r *Recorder) Watches() []*Watch { return sliceAt(r.watches.Load()) }
 
 // Settled marks each watch that is on trial as confirmed or ended. Call it whenever the live view
 // is known not to be a trial.
 func (r *Recorder) Settled(live *edge.View) {
-	for _, w := range r.Watches() {
+	for _, w := range r.allWatches() {
 		next := Confirmed
 		if live.Generation() != w.generation && live.ContentHash() == w.Before.ContentHash() {
 			next = Ended
@@ -124,30 +119,21 @@ func (w *Watch) swapping(to *edge.View, now time.Time) {
 	}
 }
 
-// undoneBy reports whether serving now would undo a change to the zone's HTTP responses.
-func (z *ZoneWatch) undoneBy(now *edge.Zone) bool {
-	phase := z.watch.Phase()
-	return z.http && (phase == OnTrial || phase == Confirmed) && !z.paused.Load() && sameZone(now, z.Before)
-}
-
 // replaced records that the node is about to serve now as the zone's configuration. now is nil if
-// the zone is being removed.
-func (z *ZoneWatch) replaced(now *edge.Zone, s *zoneState) {
-	z.paused.Store(!sameZone(now, z.After))
+// the zone is being removed. It reports whether that undoes a change to the zone's HTTP responses.
+func (z *ZoneWatch) replaced(now *edge.Zone, s *zoneState) (undoes bool) {
+	a, phase := z.amendmentTo(now), z.watch.Phase()
+	undoes = a != nil && a.httpUndone && !z.httpUndone() && (phase == OnTrial || phase == Confirmed)
+	z.amended.Store(a)
 	// Keep the failures of a trial out of the next trial's baseline.
 	switch {
-	case s == nil || !z.http || z.watch.Phase() != OnTrial:
+	case s == nil || !z.http || phase != OnTrial:
 	case sameZone(now, z.Before):
 		s.history.hosts.Store(z.history)
 	default:
 		s.history.hosts.Store(nil)
 	}
-}
-
-// Replaced reports whether the node no longer serves the watched version of z.
-func (w *Watch) Replaced(z *edge.Zone) bool {
-	found := w.zones[z.Apex()]
-	return found == nil || found.paused.Load()
+	return undoes
 }
 
 // find returns the changed zone that is responsible for a name, or nil. live is the zone that
@@ -188,14 +174,9 @@ func (w *Watch) forHost(v *edge.View, live *edge.Zone, host string) (*ZoneWatch,
 	return nil, nil
 }
 
-// affects reports whether the change can affect the responses that h counts.
-func (z *ZoneWatch) affects(h *hostCounts) bool {
-	return z.http && (z.only == nil || h.name == "" || z.only[h.name])
-}
-
-// Active reports whether v serves the changed version of the zone.
+// Active reports whether v serves the change of the zone, possibly with later ones.
 func (z *ZoneWatch) Active(v *edge.View) bool {
-	return v.Generation() >= z.watch.generation && z.watch.Phase() != Waiting && !z.paused.Load()
+	return v.Generation() >= z.watch.generation && z.watch.Phase() != Waiting && !z.paused()
 }
 
 // CountQuery counts a query. lost means that the previous view answered it and the new view does
@@ -237,7 +218,7 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 	subject := func(h *hostCounts) *evidence.TrafficSubject {
 		s := evidence.TrafficSubject{Zone: z.Name()}
 		if h != nil {
-			s.Host, s.HTTPChanged, s.TLSChanged = cmp.Or(h.name, "*."+s.Zone), z.affects(h), z.tls
+			s.Host, s.HTTPChanged, s.TLSChanged = cmp.Or(h.name, "*."+s.Zone), z.covers(h.name), z.tls
 		} else {
 			s.HTTPChanged = z.http && z.servesHTTP()
 		}

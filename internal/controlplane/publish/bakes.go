@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -14,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/verdict"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -22,9 +25,8 @@ const (
 	lateReports = 2 * time.Second
 	// bakeRetry is the delay after a failed rollback.
 	bakeRetry = 30 * time.Second
-	// maxTrackedZones is the size of a change up to which every publication is checked against it.
-	// The zones of a larger change are checked only when they are harmed.
-	maxTrackedZones = 100
+	// bakeRecheck is the longest time for which a control plane does not read a bake's evidence.
+	bakeRecheck = 30 * time.Second
 )
 
 // Bakes closes the observations of ended rollouts, and watches confirmed rollouts during their
@@ -44,14 +46,44 @@ type Bakes struct {
 	queue    *Queue
 	events   *events
 
-	cache map[string]*bake // by rollout ID; only Run uses it
+	warnings atomic.Pointer[map[zone.ID]model.Problem]
+
+	// Only Run uses these.
+	cache      map[string]*bake // by rollout ID
+	live       *snapshot.Snapshot
+	generation uint64 // of live
 }
 
 // bake caches what one process knows about a baking rollout.
 type bake struct {
-	zones   map[string][]zone.ID // the changed zones by name
-	checked uint64               // the generation that was last checked for republished zones
+	zones      map[string][]*bakedZone // the changed zones by name
+	generation uint64                  // of the version with which they were last compared
+	warnings   map[zone.ID]model.Problem
+	// dueAt is when the evidence is read even if no report arrives and none of the zones changes.
+	dueAt   time.Time
 	retryAt time.Time
+}
+
+// arrivals collects the rollouts for which this process has stored a report.
+type arrivals struct {
+	mu  sync.Mutex
+	ids map[string]bool
+}
+
+func (a *arrivals) add(id string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.ids == nil {
+		a.ids = map[string]bool{}
+	}
+	a.ids[id] = true
+}
+
+func (a *arrivals) take() (ids map[string]bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	ids, a.ids = a.ids, nil
+	return ids
 }
 
 // evidenceInterval is how often a control plane looks for previews, ended rollouts and bakes.
@@ -78,19 +110,62 @@ func (b *Bakes) Run(ctx context.Context) {
 	}
 }
 
-// step advances each open observation, newest first.
+// step advances the open observations, newest first. It skips the bakes for which nothing has
+// happened, so that they cost no reads.
 func (b *Bakes) step(ctx context.Context, open []Observation) error {
 	var errs []error
-	cached := b.cache
+	if len(b.cache) == 0 {
+		b.live, b.generation = nil, 0
+	} else {
+		errs = append(errs, b.readLive(ctx))
+	}
+	cached, reported, now := b.cache, b.evidence.arrivals.take(), b.clock.DatabaseNow()
 	b.cache = map[string]*bake{}
 	for _, o := range open {
+		if state := cached[o.ID]; state != nil {
+			if b.cache[o.ID] = state; state.follow(b.live, b.generation) || reported[o.ID] {
+				state.dueAt = time.Time{}
+			}
+			if now.Before(state.dueAt) {
+				continue
+			}
+		}
 		if !o.Preview && b.cohort != nil {
 			errs = append(errs, b.advance(ctx, o.ID, cached[o.ID]))
-		} else if o.Preview && b.clock.DatabaseNow().Sub(o.CreatedAt) > previewLifetime { // its control plane has died
+		} else if o.Preview && now.Sub(o.CreatedAt) > previewLifetime { // its control plane has died
 			errs = append(errs, b.store.DeletePreview(ctx, o.ID))
 		}
 	}
+	warnings := map[zone.ID]model.Problem{}
+	for _, o := range slices.Backward(open) {
+		if state := b.cache[o.ID]; state != nil {
+			maps.Copy(warnings, state.warnings)
+		}
+	}
+	b.warnings.Store(&warnings)
 	return errors.Join(errs...)
+}
+
+// readLive refreshes b.live.
+func (b *Bakes) readLive(ctx context.Context) error {
+	l := b.state.Loaded()
+	if l == nil || l.Generation == b.generation {
+		return nil
+	}
+	done, err := b.builder.buildSlot(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	row, err := b.store.SnapshotByVersion(ctx, l.Version)
+	if err != nil {
+		return err
+	}
+	v, err := b.versions.OpenLive(ctx, &row)
+	if err == nil && !v.Unreadable {
+		b.live, b.generation = v.Snap, l.Generation
+	}
+	return err
 }
 
 func (b *Bakes) advance(ctx context.Context, id string, state *bake) error {
@@ -120,6 +195,10 @@ func (b *Bakes) advance(ctx context.Context, id string, state *bake) error {
 		}
 	}
 	b.cache[id] = state
+	if err := b.readLive(ctx); err != nil {
+		return err
+	}
+	state.follow(b.live, b.generation)
 	return b.watch(ctx, o, state)
 }
 
@@ -138,40 +217,64 @@ func (b *Bakes) start(ctx context.Context, o *observed) (*bake, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, delta := &bake{zones: map[string][]zone.ID{}}, after.Snap.Delta(before.Snap)
+	state, delta := &bake{zones: map[string][]*bakedZone{}, generation: o.rollout.Generation}, after.Snap.Delta(before.Snap)
 	for _, z := range slices.Concat(delta.Changed, delta.Removed) {
-		state.zones[z.Name.String()] = append(state.zones[z.Name.String()], z.ID)
+		baked, err := newBakedZone(z.ID, before.Snap.Zone(z.ID), after.Snap.Zone(z.ID))
+		if err != nil {
+			return nil, err
+		}
+		state.zones[z.Name.String()] = append(state.zones[z.Name.String()], baked)
 	}
 	return state, nil
 }
 
 // watch evaluates a bake once.
 func (b *Bakes) watch(ctx context.Context, o *observed, state *bake) error {
-	if err := b.dropRepublished(ctx, o, state); err != nil {
-		return err
-	}
-	if o.complete(&o.stored); o.stored.Bake.Health.Verdict == verdict.Harmful {
-		// Record the decision first, so that it survives a restart or a rollout that blocks it.
-		if err := b.update(ctx, o, state.decideRollback); err != nil {
+	replaced, dnsOnly := state.replaced()
+	o.dnsOnly = dnsOnly
+	o.complete(&o.stored)
+	if status := o.stored.Bake; !o.Terms.Done && (status.Health.Verdict == verdict.Harmful || slices.ContainsFunc(replaced, status.Watches) ||
+		!slices.Equal(state.excused(o.Terms, status), o.Terms.Excused)) {
+		// Record a decision first, so that it survives a restart or a rollout that blocks it.
+		if err := b.update(ctx, o, state, replaced); err != nil {
 			return err
 		}
 	}
-	status := o.stored.Bake
+	status, now := o.stored.Bake, b.clock.DatabaseNow()
+	late := !o.Terms.Done && slices.ContainsFunc(o.members, func(m evidence.Member) bool { return m.Late })
+	state.warn(o.rollout.Version, status, late)
 	switch i := slices.IndexFunc(status.Rollbacks, func(r evidence.BakeRollback) bool { return !r.Done }); {
 	case i >= 0:
 		return b.rollBack(ctx, o, state, i)
-	case len(b.cache) > evidence.MaxBakes || len(state.watched(status)) == 0:
-		return b.close(ctx, o, evidence.BakeStopped)
-	case b.clock.DatabaseNow().After(status.Until) && slices.ContainsFunc(o.members, func(m evidence.Member) bool { return m.Late }):
+	case now.After(status.Until) && late:
 		return b.close(ctx, o, evidence.BakeIncomplete)
-	case b.clock.DatabaseNow().After(status.Until):
+	case now.After(status.Until):
 		return b.close(ctx, o, evidence.BakePassed)
+	case !o.Terms.Done && len(state.watched(status)) == 0:
+		return b.update(ctx, o, state, nil)
 	}
+	state.dueAt = now.Add(min(bakeRecheck, status.Until.Sub(now)))
 	return nil
 }
 
 func (s *bake) watched(status *evidence.BakeStatus) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.zones)), func(name string) bool { return !status.Watches(name) })
+}
+
+// excused adds to terms.Excused the zones that the bake no longer watches or has too thin a baseline
+// for. An older bake of such a zone must not leave the zone's requests to this one.
+func (s *bake) excused(terms TrialTerms, status *evidence.BakeStatus) []string {
+	hosts := slices.Clone(terms.Excused)
+	for _, name := range evidence.ThinBaselines(status.Health) {
+		hosts = append(hosts, "*."+name)
+	}
+	for name := range s.zones {
+		if !status.Watches(name) {
+			hosts = append(hosts, "*."+name)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
 }
 
 // decideRollback adds a rollback of the harmed zones. Harm to a whole node affects all of them.
@@ -186,53 +289,33 @@ func (s *bake) decideRollback(status *evidence.BakeStatus) {
 	}
 }
 
-// dropRepublished stops watching the zones that have been published again.
-func (b *Bakes) dropRepublished(ctx context.Context, o *observed, state *bake) error {
-	l := b.state.Loaded()
-	if l == nil || l.Generation <= max(state.checked, o.rollout.Generation) || len(state.zones) > maxTrackedZones {
-		return nil
-	}
-	_, republished, err := b.partition(ctx, o, state, slices.Sorted(maps.Keys(state.zones)), l.Version)
-	if err == nil && len(republished) > 0 {
-		err = b.update(ctx, o, func(status *evidence.BakeStatus) {
-			for _, name := range republished {
-				if status.Watches(name) {
-					status.Republished = append(status.Republished, name)
-				}
-			}
-		})
-	}
-	if err == nil {
-		state.checked = l.Generation
-	}
-	return err
-}
-
-// partition separates the zones whose last publication is the rollout from the others.
-func (b *Bakes) partition(ctx context.Context, o *observed, state *bake, names []string, live uint64) (ids, republished []string, err error) {
-	for _, name := range names {
-		last, err := b.store.LastZoneVersion(ctx, state.zones[name], live)
-		switch {
-		case err != nil && !errors.Is(err, model.ErrNotFound):
-			return nil, nil, err
-		case last.Version != o.rollout.Version:
-			republished = append(republished, name)
-		default:
-			for _, id := range state.zones[name] {
-				ids = append(ids, string(id))
+// update stops watching the replaced zones, decides on a rollback if there is harm, and refreshes
+// o.stored. When nothing is left to watch, it releases the nodes. The observation stays open for the
+// whole period, so that every control plane can warn the zones' workspaces.
+func (b *Bakes) update(ctx context.Context, o *observed, state *bake, replaced []string) error {
+	return b.store.UpdateObservation(ctx, o.ID, func(stored *Observation, results *RolloutEvidence) {
+		o.Terms.Done = stored.Terms.Done
+		o.complete(results)
+		status := results.Bake
+		if dropped := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return !status.Watches(name) }); len(dropped) > 0 {
+			status.Republished = append(status.Republished, dropped...)
+			o.complete(results)
+		}
+		if status.Health.Verdict == verdict.Harmful {
+			state.decideRollback(status)
+		}
+		stored.Terms.Excused = state.excused(stored.Terms, status)
+		if len(state.watched(status)) == 0 && !rollingBack(status) {
+			if stored.Terms.Done = true; status.State == evidence.BakeWatching {
+				status.State = evidence.BakeStopped
 			}
 		}
-	}
-	return ids, republished, nil
-}
-
-// update changes the stored status of the bake, and refreshes o.stored.
-func (b *Bakes) update(ctx context.Context, o *observed, change func(*evidence.BakeStatus)) error {
-	return b.store.UpdateObservation(ctx, o.ID, func(_ *Observation, results *RolloutEvidence) {
-		o.complete(results)
-		change(results.Bake)
 		o.stored = *results
 	})
+}
+
+func rollingBack(status *evidence.BakeStatus) bool {
+	return slices.ContainsFunc(status.Rollbacks, func(r evidence.BakeRollback) bool { return !r.Done })
 }
 
 // close stores the final results. A bake that has not rolled back ends in the given state.
@@ -244,7 +327,7 @@ func (b *Bakes) close(ctx context.Context, o *observed, state string) error {
 		o.complete(results)
 		status := results.Bake
 		// Another control plane may have decided on a rollback since o was read.
-		stored.Open = status != nil && slices.ContainsFunc(status.Rollbacks, func(r evidence.BakeRollback) bool { return !r.Done })
+		stored.Open = status != nil && rollingBack(status)
 		if status != nil && !stored.Open && status.State == evidence.BakeWatching {
 			status.State = state
 		}

@@ -63,11 +63,15 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 		if err != nil {
 			return nil, err
 		}
-		owners, err := b.store.ZoneOwners(ctx, state.zones[text])
+		var ids []zone.ID
+		for _, z := range state.zones[text] {
+			ids = append(ids, z.id)
+		}
+		owners, err := b.store.ZoneOwners(ctx, ids)
 		if err != nil {
 			return nil, err
 		}
-		for _, id := range state.zones[text] {
+		for _, id := range ids {
 			addZone(c, change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
 				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: evidence.HarmTo(text, r.Findings)})
 		}

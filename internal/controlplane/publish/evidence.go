@@ -66,6 +66,7 @@ type Evidence struct {
 	nodes *fleet.Nodes
 
 	harm, silence lasting
+	arrivals      arrivals
 }
 
 // observe returns the observation to store with a proposal, or nil if it needs none. A rollback may
@@ -110,6 +111,9 @@ func (e *Evidence) Report(ctx context.Context, p model.Principal, id string, r N
 	if len(r.Subjects) > evidence.MaxSubjects || len(r.Findings) > evidence.MaxFindings {
 		return terms, model.Malformed("", "evidence", "evidence_malformed", "a report can have at most %d subjects and %d findings",
 			evidence.MaxSubjects, evidence.MaxFindings)
+	}
+	if terms.BakeMS > 0 {
+		defer e.arrivals.add(id)
 	}
 	return terms, e.store.PutEvidenceReport(ctx, id, p.NodeID, EvidenceReport{At: e.clock.DatabaseNow(), Evidence: r})
 }

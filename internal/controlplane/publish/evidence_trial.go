@@ -30,6 +30,9 @@ type observed struct {
 	heard   []time.Time       // parallel to seats: when each member last reported, if it has
 	stored  RolloutEvidence
 
+	// dnsOnly holds the baking zones in which later changes have replaced all that can affect HTTP.
+	dnsOnly map[string]bool
+
 	unreachable []barrier.MemberID // the members for which the review ends the trial
 }
 
@@ -68,7 +71,7 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 			m.Missing = olderNode
 		case !reported, ro.OnTrial() && stages.Admits(seat.Member) && !r.Evidence.Switched:
 			m.Missing, m.Late = noReport, true
-		case now.Sub(r.At) > reportLifetime(ro, baking):
+		case now.Sub(r.At) > o.reportLifetime(now):
 			// Reports that cover the soak suffice, as long as the barrier accepts the member's health.
 			covered := time.Duration(r.Evidence.ElapsedMS)*time.Millisecond + evidence.ReportInterval(ro.EpochSize, false)
 			m.Missing, m.Late = "has stopped reporting", baking || covered < ro.Soak
@@ -81,6 +84,18 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 // reportLifetime is the age at which a member's report is out of date.
 func reportLifetime(ro barrier.Rollout, baking bool) time.Duration {
 	return time.Second + 2*evidence.ReportInterval(ro.EpochSize, baking)
+}
+
+// reportLifetime allows for the rare reports in the middle of a bake.
+func (o *observed) reportLifetime(now time.Time) time.Duration {
+	if o.bakes() && now.Before(o.bakeEnd()) {
+		return 2 * evidence.QuietInterval(o.rollout.EpochSize)
+	}
+	return reportLifetime(o.rollout, o.bakes())
+}
+
+func (o *observed) bakeEnd() time.Time {
+	return o.rollout.DecidedAt.Add(time.Duration(o.Terms.BakeMS) * time.Millisecond)
 }
 
 func (o *observed) bakes() bool { return o.rollout.State == barrier.Confirmed && o.Terms.BakeMS > 0 }
@@ -117,11 +132,13 @@ func (o *observed) complete(out *RolloutEvidence) {
 		return
 	}
 	if out.Bake == nil {
-		until := ro.DecidedAt.Add(time.Duration(o.Terms.BakeMS) * time.Millisecond)
-		out.Bake = &evidence.BakeStatus{State: evidence.BakeWatching, Until: until.UTC()}
+		out.Bake = &evidence.BakeStatus{State: evidence.BakeWatching, Until: o.bakeEnd().UTC()}
+	}
+	if o.Terms.Done {
+		return // nodes have stopped reporting
 	}
 	c := o.criteria()
-	c.Watched = out.Bake.Watches
+	c.Watched = func(zone, host string) bool { return out.Bake.Watches(zone) && (host == "" || !o.dnsOnly[zone]) }
 	out.Bake.Health = evidence.Assess(c, o.members)
 	out.Bake.Health.Waiting = false
 }

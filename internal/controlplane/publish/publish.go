@@ -125,6 +125,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions,
 		presence: f.Presence, builder: builder, evidence: s.Evidence, previews: s.Previews, queue: s.Queue, events: events,
 	}
+	s.Status.bakes = s.Bakes
 	s.auto = AutoPublisher{
 		store: c.Store, clock: c.Clock, log: c.Log, audit: a.Audit, workspaces: a.Workspaces,
 		settings: s.Settings, builder: builder, previews: s.Previews, queue: s.Queue,

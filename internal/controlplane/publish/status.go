@@ -34,6 +34,7 @@ type Status struct {
 	resolver   *access.Resolver
 	workspaces *access.Workspaces
 	builder    *Builder
+	bakes      *Bakes
 
 	rows model.SharedCall[*savedRows]
 }

@@ -114,7 +114,8 @@ func (s *Builder) findUndone(ctx context.Context, c *snapshot.Composition, only 
 			u.onTrial = true
 		case a.Rollout == "":
 			u.how, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
-		case ro.State == barrier.Reverted && !ro.nodeFailure():
+		case ro.interruptedByBake():
+		case ro.State == barrier.Reverted && !ro.nodeFailure() && !ro.blamesOthers(cmp.Or(z.served, z.live).Name):
 			u.how, u.version, u.reason = undoneReverted, a.Version, ro.revertReason(cmp.Or(z.served, z.live).Name)
 		case ro.State == barrier.Aborted:
 			_, byOperator := ro.DecidedByOperator()

@@ -2,7 +2,9 @@ package publish
 
 import (
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/verdict"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // nodeFailure reports whether the rollout ended because of nodes, the control plane or the store.
@@ -22,4 +24,27 @@ func (o rolloutOutcome) nodeFailure() bool {
 		return restsOnNodeFailure(o.trial) // otherwise on_inconclusive reverted it
 	}
 	return false
+}
+
+// interruptedByBake reports whether the rollout was ended to make way for a bake's rollback.
+func (o rolloutOutcome) interruptedByBake() bool {
+	by, ok := o.DecidedByOperator()
+	return ok && by == model.Actor(model.Principal{})
+}
+
+// blamesOthers reports whether the trial attributed all the harm that it found to other zones.
+func (o rolloutOutcome) blamesOthers(name zone.Name) (others bool) {
+	if _, byOperator := o.DecidedByOperator(); byOperator || o.trial == nil {
+		return false
+	}
+	for _, f := range o.trial.Findings {
+		if f.Verdict != verdict.Harmful {
+			continue
+		}
+		if f.Zone == "" || f.Zone == name.String() {
+			return false
+		}
+		others = true
+	}
+	return others
 }

@@ -90,6 +90,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 			continue
 		}
 		st := model.ZoneState{ID: z.ID, Name: z.Name(), State: model.ZoneLive, Deleted: z.Saved == nil, Warnings: model.ProblemsOf(z.Warnings)}
+		st.Warnings = append(st.Warnings, s.bakes.warningsOf(z.ID)...)
 		set := func(state, code, message string) {
 			st.State, st.Problems = state, []model.Problem{{Zone: st.Name.String(), Code: code, Message: message}}
 		}

@@ -159,12 +159,12 @@ func bakeLines(b *evidence.BakeStatus) (lines []string) {
 		} else if r.Error != "" {
 			result = "rollback refused (" + r.Error + ")"
 		} else if r.Version == 0 {
-			result = "harmed, but published again since"
+			result = "harmed, but replaced by a later publication"
 		}
 		remarks[result+": "+r.Reason] = r.Zones
 	}
 	if b.Republished != nil {
-		remarks["published again, no longer watched"] = b.Republished
+		remarks["replaced by a later publication, no longer watched"] = b.Republished
 	}
 	if lines = append(lines, groupedLines(remarks)...); b.Health != nil && b.State != evidence.BakeStopped {
 		lines = append(lines, missingLines(b.Health.Missing)...)
