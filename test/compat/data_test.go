@@ -67,6 +67,11 @@ func checkFleet(g gdn, r release, database string) {
 	g.with("GUARDYN_DATABASE_URL=" + database).run("migrate")
 	stop := g.serve(database)
 	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
+		if plan, ok := want.(object); ok && plan["plan_hash"] != nil {
+			// The hash now covers fewer zones, but the released one must still be accepted.
+			g.run(fmt.Sprint("apply --dry-run --expect ", plan["plan_hash"]))
+			delete(plan, "plan_hash")
+		}
 		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
 	}
 	before := decode[object](t, g.run("plan --json"))

@@ -162,9 +162,7 @@ func (pre *preview) matches(expected string) bool {
 	if old := pre.baseline(); old != nil {
 		from = old.ContentHash()
 	}
-	// The last form is the plan hash of earlier releases.
-	return expected == "" || expected == content || expected == pre.plan.PlanHash ||
-		expected == fmt.Sprintf("%x", blake3.Sum256([]byte(from+content)))
+	return expected == "" || expected == content || expected == pre.plan.PlanHash || expected == model.EarlierPlanHash(from, content)
 }
 
 // editors looks up in the audit log who has edited a zone since it was last published.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // applyFlags are the flags of gdn apply.
@@ -96,7 +97,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	if err != nil {
 		return err
 	}
-	if f.ExpectedContentHash != "" && f.ExpectedContentHash != plan.ContentHash && f.ExpectedContentHash != plan.PlanHash {
+	if f.ExpectedContentHash != "" && !hasHash(plan, f.ExpectedContentHash) {
 		return a.applyError(&api.Error{
 			Status: http.StatusConflict, Code: "plan_changed", Plan: plan,
 			Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published.",
@@ -125,6 +126,15 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
 	return a.publish(ctx, c, f, plan.Changes > 0)
+}
+
+// hasHash reports whether hash is one of those that identify a plan.
+func hasHash(plan *api.Plan, hash string) bool {
+	live := ""
+	if plan.Live != nil {
+		live = plan.Live.ContentHash
+	}
+	return hash == plan.PlanHash || hash == plan.ContentHash || hash == model.EarlierPlanHash(live, plan.ContentHash)
 }
 
 // publish sends the apply request, prints the result and waits for the nodes if f asks for that.
