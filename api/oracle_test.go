@@ -136,7 +136,7 @@ func TestStatusTellsNothingOfOthers(t *testing.T) {
 	p.must(err)
 	ask := func() string { return p.request("stranger", "GET", "/v1/config", "").wire }
 	before := ask()
-	if !strings.Contains(before, "Everything you have saved is being served.") {
+	if !strings.Contains(before, "Everything you have saved is published") {
 		t.Fatal(before)
 	}
 	_, err = p.client("editor").AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "new", Type: "TXT", Content: "x"})

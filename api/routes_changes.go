@@ -140,7 +140,7 @@ func (h *Handler) awaitChange(c *call) (*client.Change, error) {
 		return nil, err
 	}
 	out := changeOf(&v)
-	out.Edits = v.Describe()
+	out.Edits, out.CanCancel, out.CanRevert = v.Describe(), v.CanCancel(c.principal), v.CanRevert(c.principal)
 	return out, nil
 }
 
@@ -158,14 +158,19 @@ func changeOf(v *publish.ChangeView) *client.Change {
 	if v.Served() {
 		out.State = client.ChangeServed
 	}
-	if r := v.Reason; r != nil {
-		out.Reason = &client.ChangeReason{Code: r.Code, Message: r.Message, Errors: problemsOf(r.Problems)}
-	}
+	out.Reason = reasonOf(v.Reason)
 	for _, z := range v.Zones {
 		out.Zones = append(out.Zones, z.Name.String())
 	}
 	out.Zones = slices.Compact(slices.Sorted(slices.Values(out.Zones)))
 	return out
+}
+
+func reasonOf(r *change.Reason) *client.ChangeReason {
+	if r == nil {
+		return nil
+	}
+	return &client.ChangeReason{Code: r.Code, Message: r.Message, Errors: problemsOf(r.Problems)}
 }
 
 // operationOf returns an operation in normal form, without its precondition and secrets.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
@@ -89,13 +90,14 @@ func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
 	return status, err
 }
 
-func configStatusOf(st control.ConfigStatus, err error) (ConfigStatus, error) {
+func configStatusOf(st publish.StatusReport, err error) (ConfigStatus, error) {
 	if err != nil {
 		return ConfigStatus{}, err
 	}
 	out := ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
-		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones),
+		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress),
+		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving},
 	}
 	if st.NotServed != nil {
 		out.NotServed = &NotServed{Problems: problemsOf(st.NotServed.Problems)}

@@ -69,13 +69,13 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 		return client.ZoneStatePage{}, err
 	}
 	q := control.ZoneSearch{Text: c.args["search"], State: c.args["state"]}
-	found, counts, err := h.plane.Publish().Status.SearchZones(c.r.Context(), c.principal, q)
+	found, err := h.plane.Publish().Status.SearchZones(c.r.Context(), c.principal, q)
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}
 	// The page key includes the ID, because a deleted zone and its replacement share a name.
-	l := cut(found, func(z control.ZoneState) string { return z.Name.String() + " " + string(z.ID) }, page)
-	out := client.ZoneStatePage{Items: zoneStatesOf(&control.ZoneStates{Items: l.Items}).Items, Counts: counts, Next: cursor(l.Next)}
+	l := cut(found.Items, func(z control.ZoneState) string { return z.Name.String() + " " + string(z.ID) }, page)
+	out := client.ZoneStatePage{Items: zoneStatesOf(&control.ZoneStates{Items: l.Items}, found.Progress).Items, Counts: found.Counts, Next: cursor(l.Next)}
 	out.Certificates, err = c.urgentCertificates(l.Items)
 	return out, err
 }

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 )
 
@@ -154,12 +156,16 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 
-func zoneStatesOf(s *control.ZoneStates) *ZoneStates {
+func zoneStatesOf(s *control.ZoneStates, progress publish.Progress) *ZoneStates {
 	out := &ZoneStates{Counts: s.Counts, Unconsented: problemsOf(s.Unconsented)}
 	for _, z := range s.Items {
-		out.Items = append(out.Items, ZoneState{
+		state := ZoneState{
 			Name: z.Name.String(), State: z.State, Deleted: z.Deleted, Problems: problemsOf(z.Problems), Warnings: problemsOf(z.Warnings),
-		})
+		}
+		if p, ok := progress[z.ID]; ok {
+			state.Progress = &client.ZoneProgress{State: p.State, Saved: p.Saved, Change: p.Change, Stage: p.Stage, Stages: p.Stages, Reason: reasonOf(p.Reason)}
+		}
+		out.Items = append(out.Items, state)
 	}
 	return out
 }

@@ -86,7 +86,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 		if err != nil {
 			return err
 		}
-		after = zoneStatesOf(states)
+		after = zoneStatesOf(states, nil)
 	}
 	out := syncResultOf(plan, o)
 	if out.States = after; !dryRun {

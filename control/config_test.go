@@ -21,7 +21,10 @@ func TestConfigStatus(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			message := control.MessagePublished
+			message := "Everything you have saved is published, but no node is connected."
+			if version == 0 {
+				message = "Nothing is saved or published yet."
+			}
 			if changed {
 				message = control.MessageUnpublished
 			}

@@ -227,12 +227,14 @@ func (s *Service) PutClusterSettings(ctx context.Context, p Principal, e Cluster
 
 // SearchZones calls [publish.Status.SearchZones].
 func (x Reviewer) SearchZones(ctx context.Context, p Principal, q ZoneSearch) ([]ZoneState, map[string]int, error) {
-	return x.s.plane().Publish().Status.SearchZones(ctx, p, q)
+	found, err := x.s.plane().Publish().Status.SearchZones(ctx, p, q)
+	return found.Items, found.Counts, err
 }
 
 // ZoneStatus calls [publish.Status.ZoneStatus].
 func (s *Service) ZoneStatus(ctx context.Context, p Principal, ref string) (ConfigStatus, error) {
-	return s.plane().Publish().Status.ZoneStatus(ctx, p, ref)
+	report, err := s.plane().Publish().Status.ZoneStatus(ctx, p, ref)
+	return report.ConfigStatus, err
 }
 
 // States calls [publish.Status.StatesAfterSync].

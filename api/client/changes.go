@@ -83,7 +83,9 @@ type Change struct {
 	Nodes      int    `json:"nodes" doc:"The number of nodes that should serve the change."`
 	Serving    int    `json:"serving" doc:"The number of nodes that have reported that they serve it."`
 
-	// Edits is set only when one change is requested by its ID.
+	// These three fields are set only when one change is requested by its ID.
+	CanCancel bool      `json:"can_cancel,omitzero" doc:"The caller may cancel the change now. Listings omit it."`
+	CanRevert bool      `json:"can_revert,omitzero" doc:"The caller may revert the change now. Listings omit it."`
 	Edits     []string  `json:"edits,omitempty" doc:"What the change does, one line for each of up to 100 items. Listings omit it."`
 	CreatedAt time.Time `json:"created_at" doc:"When the change joined the queue."`
 	UpdatedAt time.Time `json:"updated_at" doc:"When its state last changed."`

@@ -77,6 +77,8 @@ type ConfigStatus struct {
 	Certificates *CertificateSummary `json:"certificates,omitempty" doc:"The state of the managed certificates, if there are any."`
 	// Zones gives the state of the workspace's zones.
 	Zones *ZoneStates `json:"zones,omitempty"`
+	// Delivery is absent if the control plane is of an earlier release.
+	Delivery *Delivery `json:"delivery,omitzero" doc:"How many nodes serve the published zones."`
 }
 
 // NotServed explains why nodes do not serve all of the live configuration.

@@ -36,6 +36,24 @@ type ZoneState struct {
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings lists findings that do not prevent publishing.
 	Warnings []Problem `json:"warnings,omitempty"`
+	// Progress is absent unless edits of the zone are on their way to being published.
+	Progress *ZoneProgress `json:"progress,omitzero" doc:"How far the zone's edits are on their way to being published, if they are."`
+}
+
+// ZoneProgress describes edits that are queued or on trial, or that automatic publishing considers.
+type ZoneProgress struct {
+	State  string        `json:"state" enum:"automatic,review,queued,on_trial" doc:"automatic means that automatic publishing will queue the edits, and review that it leaves them to an operator."`
+	Saved  bool          `json:"saved" doc:"False if the change consists of separate operations or is a rollback, so that the zone's saved edits stay pending."`
+	Change string        `json:"change,omitempty" doc:"The ID of the change, if there is one that the caller may see."`
+	Stage  int           `json:"stage,omitzero" doc:"The current stage of the trial. It is absent until nodes serve the edits."`
+	Stages int           `json:"stages,omitzero" doc:"The number of stages of the trial."`
+	Reason *ChangeReason `json:"reason,omitzero" doc:"Why the edits wait, if known."`
+}
+
+// Delivery counts the nodes that serve the published content of some zones.
+type Delivery struct {
+	Nodes   int `json:"nodes" doc:"The number of nodes that should serve the zones."`
+	Serving int `json:"serving" doc:"The number of nodes that have reported a version with the zones' last published edits."`
 }
 
 // ZoneVersion is a version that changed a zone.

@@ -52,7 +52,7 @@ func TestIntegrationTenantsPublishIndependently(t *testing.T) {
 	f.wantOutput(f.nodes[0].Output.String(), fallback)
 	f.wantOutput(healthy.gdn("status"), "rolled back  example.com")
 	healthy.gdn("discard", "example.com")
-	f.wantOutput(healthy.gdn("status"), allServed)
+	healthy.awaitOutput(allServed, "status")
 
 	f.gdn("cluster", "set", "auto_publish=safe")
 	healthy.gdn("record", "add", "example.com", "third", "TXT", "third")
@@ -98,7 +98,7 @@ func TestIntegrationHarmfulZoneDoesNotBlockAutoPublish(t *testing.T) {
 
 	f.gdn("cluster", "set", "auto_publish=safe")
 	f.serving(2)
-	f.wantOutput(tenant.gdn("status"), allServed)
+	tenant.awaitOutput(allServed, "status")
 	f.wantOutput(f.gdn("status", "--zone", "example.com"), "used.example.com TXT: answered → NXDOMAIN")
 	f.wantTXT("used", true)
 }

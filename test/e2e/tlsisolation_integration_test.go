@@ -84,7 +84,7 @@ func TestIntegrationBadTLSKeyFailsAlone(t *testing.T) {
 	f.publishTXT("second")
 	f.wantCertificate("good.example.net", good)
 	f.wantOutput(tenant.gdn("status"), "nodes do not serve all of it", "rejected     example.net", "TLS host bad.example.net: 2 of 2 nodes cannot load")
-	f.wantOutput(f.gdn("status"), allServed)
+	f.awaitOutput(allServed, "status")
 	f.wantOutput(f.gdn("node", "list"), "tls_host_failed: TLS host bad.example.net")
 
 	// A restarted node and a node with an empty disk serve the same configuration.
@@ -113,7 +113,7 @@ func TestIntegrationBadTLSKeyFailsAlone(t *testing.T) {
 	tenant.gdn("tls", "rm", "example.net", "bad")
 	f.publishTXT("fourth")
 	f.wantCertificate("good.example.net", good)
-	f.wantOutput(tenant.gdn("status"), allServed)
+	tenant.awaitOutput(allServed, "status")
 	f.unrefused()
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -75,7 +74,7 @@ type fleetCache struct {
 
 const fleetCacheTime = 100 * time.Millisecond
 
-// expectedNodes returns the active nodes, except unreachable ones outside the cohort.
+// expectedNodes caches the result of expectedOf.
 func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
 	c := &s.fleet
 	c.mu.Lock()
@@ -86,15 +85,12 @@ func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
 	}
 	return c.reads.Do(ctx, func(ctx context.Context) ([]model.Node, error) {
 		nodes, err := s.nodes.Active(ctx)
-		unreachable := func(n model.Node) bool { return s.presence.Unreachable(&n) }
-		var row barrier.Row
-		if err == nil && s.cohort != nil && slices.ContainsFunc(nodes, unreachable) {
-			row, err = s.cohort.Current(ctx)
+		if err == nil {
+			nodes, err = expectedOf(ctx, s.cohort, s.presence, nodes)
 		}
 		if err != nil {
 			return nil, err
 		}
-		nodes = slices.DeleteFunc(nodes, func(n model.Node) bool { return unreachable(n) && !row.Roster.Contains(barrier.MemberID(n.ID)) })
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.nodes, c.readAt = nodes, time.Now()
@@ -110,8 +106,8 @@ func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change)
 
 func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) ChangeView {
 	v := ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes)}
-	for _, n := range nodes {
-		if n.Acked != nil && !s.presence.Unreachable(&n) && serves(n.Acked, c) {
+	for ack := range reports(s.presence, nodes) {
+		if serves(ack, c) {
 			v.Serving++
 		}
 	}
@@ -119,7 +115,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		v.Rollout = ""
 		// As in the history, these authors and messages belong to the platform and may name other zones.
 		if c.Author.Operator && c.Kind != change.KindOps {
-			v.Author, v.Message = change.Author{Email: "operator"}, ""
+			v.Author, v.Message = change.Author{Email: "operator", Operator: true}, ""
 		} else if c.Kind == change.KindRollback {
 			v.Message = ""
 		}
@@ -279,9 +275,7 @@ func (s *Changes) Cancel(ctx context.Context, p model.Principal, id string) (Cha
 	if err != nil {
 		return ChangeView{}, err
 	}
-	own := c.Author.UserID == p.UserID && (p.Scope == nil || c.Author.TokenID == p.TokenID)
-	asAdmin := p.Scope == nil && model.Require(p, model.RoleAdmin) == nil
-	if !p.Operator && (c.Author.Operator || c.Urgent || !own && !asAdmin) {
+	if !mayCancel(p, c) {
 		return ChangeView{}, fmt.Errorf("%w: only its author, an admin or an operator can cancel this change", model.ErrForbidden)
 	}
 	a := s.audit.Entry(p, c.Workspace, actionCancel, "change "+c.ID)

@@ -78,7 +78,10 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		audit: a.Audit, keys: l.Keys, state: l.State, versions: l.Versions, evidence: s.Evidence,
 	}
 
-	s.Status = &Status{store: c.Store, resolver: a.Resolver, workspaces: a.Workspaces, builder: builder}
+	s.Status = &Status{
+		store: c.Store, resolver: a.Resolver, workspaces: a.Workspaces, builder: builder,
+		queue: c.Queue, presence: f.Presence, stages: stages, auto: &s.auto,
+	}
 	s.History = &History{store: c.Store, clock: c.Clock, audit: a.Audit}
 	s.ZoneHistory = &ZoneHistory{
 		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: restorer,

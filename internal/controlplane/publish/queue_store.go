@@ -30,6 +30,9 @@ type QueueStore interface {
 	// LoadContent sets the content of the changes.
 	LoadContent(ctx context.Context, changes []*change.Change) error
 	Backlog(ctx context.Context) (*change.Backlog, error)
+	// ZonesBetween returns the zones of a workspace, including deleted ones, that were changed on the
+	// way from the common ancestor of two versions to either of them.
+	ZonesBetween(ctx context.Context, workspace string, a, b uint64) ([]change.ZoneRef, error)
 
 	// Update stores the progress of each change that is still queued. It returns how many were.
 	Update(ctx context.Context, changes []*change.Change, audit ...model.AuditEntry) (int, error)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -14,6 +16,15 @@ const (
 	MessagePublished   = "Everything you have saved is being served."
 	MessageNotServed   = "Your saved configuration is published, but nodes do not serve all of it."
 	MessageBlocked     = "Some of your saved changes need attention before they can go live."
+)
+
+// The messages for edits that are on their way.
+const (
+	messageEmpty     = "Nothing is saved or published yet."
+	messageAutomatic = "Your saved configuration differs from what is being served. It will be published automatically."
+	messageReview    = "Some of your saved changes need an operator's review, so they are not published automatically."
+	messageQueued    = "Some of your changes are queued for publishing."
+	messageOnTrial   = "Some of your changes are on trial. They are published if it succeeds."
 )
 
 // ConfigStatus reports whether a workspace's saved configuration is published and served. Live is
@@ -28,6 +39,13 @@ type ConfigStatus struct {
 	Zones     *ZoneStates
 }
 
+// StatusReport is a ConfigStatus with the facts that package control does not expose.
+type StatusReport struct {
+	ConfigStatus
+	Delivery Delivery
+	Progress Progress
+}
+
 // Status reports whether saved zones are valid, published and served.
 type Status struct {
 	store      Store
@@ -35,17 +53,26 @@ type Status struct {
 	workspaces *access.Workspaces
 	builder    *Builder
 	bakes      *Bakes
+	queue      QueueStore // may be nil
+	presence   *fleet.Presence
+	stages     *stages
+	auto       *AutoPublisher // only for its settings
 
-	rows model.SharedCall[*savedRows]
+	rows    model.SharedCall[*savedRows]
+	backlog model.SharedCall[*change.Backlog]
 }
 
 // ZoneStatus compares the caller's saved zones with the live snapshot, or only the zone ref unless
 // that is empty. An operator can name a zone of any workspace; the result then names that
 // workspace. It requires the viewer role. Concurrent calls share one database read, but never use
 // data read before the call began.
-func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) (ConfigStatus, error) {
+func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) (StatusReport, error) {
 	if err := model.Require(p, model.RoleViewer); err != nil {
-		return ConfigStatus{}, err
+		return StatusReport{}, err
+	}
+	open, err := s.openChanges(ctx)
+	if err != nil {
+		return StatusReport{}, err
 	}
 	saved, err := s.rows.Do(ctx, func(ctx context.Context) (*savedRows, error) {
 		done, err := s.builder.buildSlot(ctx)
@@ -56,35 +83,65 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 		return s.builder.readSaved(ctx)
 	})
 	if err != nil {
-		return ConfigStatus{}, err
+		return StatusReport{}, err
 	}
 	var only *selection
 	if ref != "" {
 		if only, err = s.locateZone(ctx, &p, saved, ref); err != nil {
-			return ConfigStatus{}, err
+			return StatusReport{}, err
 		}
 	}
 	done, err := s.builder.buildSlot(ctx)
 	if err != nil {
-		return ConfigStatus{}, err
+		return StatusReport{}, err
 	}
 	defer done()
-	st := ConfigStatus{Live: saved.live, Message: MessagePublished, Workspace: p.WorkspaceName}
+	st := StatusReport{ConfigStatus: ConfigStatus{Live: saved.live, Workspace: p.WorkspaceName}}
 	if p.Scope != nil || model.RequireOperator(p) != nil && saved.hasOtherThan(p.Workspace) {
 		st.Live = concealLive(st.Live)
 	}
 	if st.Zones, err = s.zoneStates(ctx, p, saved, only); err != nil {
-		return ConfigStatus{}, err
+		return StatusReport{}, err
+	}
+	if st.Progress, err = s.progress(ctx, p, saved, only, st.Zones.drafts, open); err != nil {
+		return StatusReport{}, err
+	}
+	if st.Delivery, err = s.delivery(ctx, p, saved, only); err != nil {
+		return StatusReport{}, err
 	}
 	if problems := saved.servingProblems(p); problems != nil {
-		st.NotServed, st.Message = &NotServed{problems}, MessageNotServed
+		st.NotServed = &NotServed{problems}
 	}
-	if st.HasUnpublishedChanges = st.Zones.pending; st.Zones.blocked {
-		st.Message = MessageBlocked
-	} else if st.Zones.pending {
-		st.Message = MessageUnpublished
-	}
+	st.HasUnpublishedChanges = len(st.Zones.drafts) > 0
+	st.Message = st.message()
 	return st, nil
+}
+
+// message summarises the report, starting with what needs someone to act.
+func (st *StatusReport) message() string {
+	needsApply := false
+	for id := range st.Zones.drafts {
+		needsApply = needsApply || !st.Progress[id].Saved
+	}
+	switch {
+	case st.Zones.blocked:
+		return MessageBlocked
+	case st.Progress.has(progressReview):
+		return messageReview
+	case needsApply:
+		return MessageUnpublished
+	case st.Progress.has(progressOnTrial):
+		return messageOnTrial
+	case st.Progress.has(progressQueued):
+		return messageQueued
+	case st.HasUnpublishedChanges:
+		return messageAutomatic
+	case st.NotServed != nil:
+		return MessageNotServed
+	case st.Live == nil:
+		return messageEmpty
+	}
+	return st.Delivery.message()
 }
 
 // locateZone selects the zone ref. If p is an operator, it moves p to the zone's workspace.

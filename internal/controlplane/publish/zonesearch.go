@@ -16,37 +16,55 @@ type ZoneSearch struct {
 	State string
 }
 
-// SearchZones lists the states of the caller's zones by name. counts holds the number of zones in
-// each state that match q.Text. It requires the viewer role.
-func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearch) (found []model.ZoneState, counts map[string]int, err error) {
+// FoundZones is the result of a ZoneSearch.
+type FoundZones struct {
+	Items    []model.ZoneState // by name
+	Counts   map[string]int    // the zones in each state that match the text
+	Progress Progress
+}
+
+// SearchZones lists the states of the caller's zones. It requires the viewer role.
+func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearch) (found FoundZones, err error) {
 	if err := model.Require(p, model.RoleViewer); err != nil {
-		return nil, nil, err
+		return found, err
 	}
 	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
-		return nil, nil, model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
+		return found, model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
+	}
+	open, err := r.openChanges(ctx)
+	if err != nil {
+		return found, err
 	}
 	done, err := r.builder.buildSlot(ctx)
 	if err != nil {
-		return nil, nil, err
+		return found, err
 	}
 	defer done()
 	saved, err := r.builder.readSaved(ctx)
 	if err != nil {
-		return nil, nil, err
+		return found, err
 	}
-	text, counts := strings.ToLower(q.Text), map[string]int{}
+	found.Counts = map[string]int{}
+	text, drafts := strings.ToLower(q.Text), map[zone.ID]draft{}
 	if name, err := zone.ParseName(q.Text); err == nil {
 		text = name.String() // converts an internationalised name
 	}
-	err = r.eachZoneState(ctx, p, saved, nil, func(z model.ZoneState, _ bool) {
-		if strings.Contains(z.Name.String(), text) {
-			if counts[z.State]++; q.State == "" || q.State == z.State {
-				found = append(found, z)
+	err = r.eachZoneState(ctx, p, saved, nil, func(z model.ZoneState, d draft) {
+		if !strings.Contains(z.Name.String(), text) {
+			return
+		}
+		if found.Counts[z.State]++; q.State == "" || q.State == z.State {
+			if found.Items = append(found.Items, z); d.pending {
+				drafts[z.ID] = d
 			}
 		}
 	})
-	slices.SortFunc(found, func(a, b model.ZoneState) int {
+	if err != nil {
+		return found, err
+	}
+	slices.SortFunc(found.Items, func(a, b model.ZoneState) int {
 		return cmp.Or(cmp.Compare(a.Name.String(), b.Name.String()), cmp.Compare(a.ID, b.ID))
 	})
-	return found, counts, err
+	found.Progress, err = r.progress(ctx, p, saved, nil, drafts, open)
+	return found, err
 }

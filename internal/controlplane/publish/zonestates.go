@@ -24,7 +24,15 @@ type ZoneStates struct {
 	// zone. An operator sees all of them, and a member those below the workspace's zones.
 	Unconsented []model.Problem
 
-	pending, blocked bool
+	drafts  map[zone.ID]draft
+	blocked bool
+}
+
+// draft describes the unpublished edits of a zone.
+type draft struct {
+	pending bool // there are some
+	valid   bool // nothing is known against them
+	onTrial bool // an open rollout contains some of them
 }
 
 func urgency(z *model.ZoneState) int {
@@ -43,12 +51,12 @@ func urgency(z *model.ZoneState) int {
 // zones of other workspaces, so that their pending edits neither affect the result nor show in it.
 // The caller must hold a build slot.
 func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *savedRows, only *selection) (*ZoneStates, error) {
-	states := &ZoneStates{Counts: map[string]int{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
+	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]draft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
 	var ranked [4][]model.ZoneState
-	err := s.eachZoneState(ctx, p, saved, only, func(st model.ZoneState, pending bool) {
-		states.Counts[st.State]++
-		states.pending = states.pending || pending
-		states.blocked = states.blocked || pending && st.State != model.ZonePending
+	err := s.eachZoneState(ctx, p, saved, only, func(st model.ZoneState, d draft) {
+		if states.Counts[st.State]++; d.pending {
+			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid
+		}
 		if group := &ranked[urgency(&st)]; len(*group) < MaxZoneStates {
 			*group = append(*group, st)
 		}
@@ -64,7 +72,7 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *saved
 }
 
 // eachZoneState calls visit for each zone that zoneStates describes.
-func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, only *selection, visit func(st model.ZoneState, pending bool)) error {
+func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, only *selection, visit func(model.ZoneState, draft)) error {
 	own := &selection{workspace: p.Workspace}
 	built := s.builder.compose(saved, snapshot.Sources{Saved: own.includes, HoldBroken: true}, p.Operator)
 	attempted, err := s.builder.findUndone(ctx, built, only)
@@ -82,7 +90,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 			if p.Scope != nil {
 				concealProblems(st.Problems)
 			}
-			visit(st, true)
+			visit(st, draft{pending: true})
 		}
 	}
 	for z := range built.Selected() {
@@ -111,7 +119,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 		if p.Scope != nil {
 			concealProblems(st.Problems)
 		}
-		visit(st, z.Pending)
+		visit(st, draft{pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].onTrial})
 	}
 	return nil
 }

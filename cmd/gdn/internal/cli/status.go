@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/zoneprogress"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -14,7 +16,10 @@ func (a *app) statusCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "status",
 		Short: "Show the live version and the state of each zone",
-		Args:  args(0, 0),
+		Long: `Show the live version and the state of each zone, including edits that are queued or on trial.
+The configuration counts as being served once every node has reported a version that contains the
+last published edits. Until then, the output gives the number of nodes that have.`,
+		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
 			if err != nil {
@@ -74,6 +79,12 @@ func printZoneState(printf func(string, ...any), z api.ZoneState) {
 		z.Name += " (deleted)"
 	}
 	printf("%-12s %s\n", strings.ReplaceAll(z.State, "_", " "), z.Name)
+	if p := z.Progress; p != nil {
+		printf("  %s\n", safetext.Visible(zoneprogress.Text(z)))
+		if p.Change != "" {
+			printf("  follow it with gdn change wait %s\n", p.Change)
+		}
+	}
 	for _, p := range z.Problems {
 		p.Zone = ""
 		printf("  ! %s\n", p.String())

@@ -34,10 +34,15 @@ func swap(method, to, id string) templ.Attributes {
 
 // refresh marks the part of a page that updates itself while on is true.
 func (r *request) refresh(on bool, every string) templ.Attributes {
-	if !on {
-		return templ.Attributes{"id": "live"}
+	return poll("live", r.self(), pick(on, every, ""))
+}
+
+// poll marks an element that replaces itself with its counterpart at a URL, unless every is empty.
+func poll(id, from, every string) templ.Attributes {
+	if every == "" {
+		return templ.Attributes{"id": id}
 	}
-	return templ.Attributes{"id": "live", "hx-get": r.self(), "hx-select": "#live", "hx-swap": "outerMorph", "hx-trigger": "every " + every, "hx-sync": "this:drop"}
+	return templ.Attributes{"id": id, "hx-get": from, "hx-select": "#" + id, "hx-swap": "outerMorph", "hx-trigger": "every " + every, "hx-sync": "this:drop"}
 }
 
 func fieldID(f *form.Form, field *form.Field) string { return f.ID + "-" + field.Name }
@@ -94,6 +99,7 @@ func conflictLines(f *form.Form) (lines []diff.Line) {
 // icons holds SVG paths on a grid of 24 by 24.
 var icons = map[string]string{
 	"zones":    "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M3 12h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18",
+	"changes":  "M9 6h12M9 12h12M9 18h12M3 6h2m-2 6h2m-2 6h2",
 	"members":  "M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M4 21c1-7 15-7 16 0",
 	"tokens":   "M7 8a4 4 0 1 0 0 8 4 4 0 0 0 0-8m4 4h10v4m-4-4v3",
 	"quotas":   "M5 20v-6m7 6V4m7 16V9",

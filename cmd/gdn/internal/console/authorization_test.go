@@ -18,6 +18,11 @@ func expectedAccess(method, pattern string) string {
 		return "admin"
 	case "session", "{$}", "quotas":
 		return "viewer"
+	case "changes":
+		if method == "POST" && pattern == "/changes" {
+			return "operator"
+		}
+		return "viewer"
 	case "zones", "new":
 		if section == "new" || strings.HasSuffix(pattern, "/restore") || method == "POST" && !strings.HasSuffix(pattern, "/test") {
 			return "editor"
@@ -38,7 +43,8 @@ func TestAuthorizationMatrix(t *testing.T) {
 	p.apply()
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1"}))
 	p.tokens["scoped"] = must(p.client.CreateToken(t.Context(), client.NewToken{Name: "ci", Scope: &client.TokenScope{Actions: []string{"read", "publish"}}})).Secret
-	fill := strings.NewReplacer("{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none")
+	change := must(p.client.ChangeZone(t.Context(), "example.com", addText("note", "text"))).Change
+	fill := strings.NewReplacer("{change}", change.ID, "{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none")
 	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4}
 	for role := range rank {
 		v, body := p.visitor(), ""

@@ -104,14 +104,14 @@ const (
 	bad     tone = "bad"
 )
 
-// toneOf returns the tone of a state of a zone, rollout, certificate or rule test.
+// toneOf returns the tone of a state of a zone, change, rollout, certificate or rule test.
 func toneOf(state string) tone {
 	switch state {
-	case "live", "confirmed", "committed", "healthy", "passed", "valid", "matched", "add":
+	case "live", "served", "confirmed", "committed", "healthy", "passed", "valid", "matched", "add":
 		return good
-	case "pending", "voting", "on_trial", "watching", "issuing", "renewing", "change":
+	case "pending", "queued", "published", "voting", "on_trial", "watching", "issuing", "renewing", "change":
 		return active
-	case "rolled_back", "inconclusive", "expiring", "aborted":
+	case "rolled_back", "undone", "inconclusive", "expiring", "aborted":
 		return warning
 	case "held", "rejected", "reverted", "harmful", "failed", "failing", "expired", "invalid", "erred", "remove":
 		return bad

@@ -144,7 +144,7 @@ func rollBack(r *request) error {
 	}
 	bindConsent(f, preview.Plan, &in.AcceptDisruption)
 	var result *client.RollbackResult
-	if r.submitPlan(f, preview.Plan, func() (err error) {
+	if r.submitPlan(f, fmt.Sprint(preview.Plan.LiveVersion, ":", preview.Plan.ContentHash), func() (err error) {
 		in.DryRun, in.ExpectedContentHash, in.ExpectedGeneration = false, preview.ContentHash, preview.Generation
 		in.Message = cmp.Or(in.Message, title)
 		in.Rollout = pick(mode != "", &client.RolloutOptions{Mode: mode}, nil)

@@ -24,9 +24,9 @@ func listOrigins(r *request) error {
 
 // pendingOriginEdits describes the values of OriginStatus.Pending.
 var pendingOriginEdits = map[string]string{
-	"disable": "Disabling not published",
-	"address": "New address not published",
-	"remove":  "Removal not published",
+	"disable": "Disabling",
+	"address": "New address",
+	"remove":  "Removal",
 }
 
 func originHealth(o client.OriginStatus) (tone, string) {

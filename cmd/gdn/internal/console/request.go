@@ -48,6 +48,9 @@ type request struct {
 	zone   string
 	notice string        // confirms the previous request
 	failed *client.Error // of a button that has no form to show it in
+
+	status zoneStatus     // of the zone; page sets it before it renders its content
+	freeze *client.Freeze // see frozen
 }
 
 // problem returns an error for the user in the form that the API uses.
@@ -203,7 +206,7 @@ func (r *request) page(title string, content ...templ.Component) error {
 		case err != nil:
 			return err
 		default:
-			title, body = title+" · "+state.Name, zoneFrame(r, state, body)
+			r.status, title, body = state, title+" · "+state.Name, zoneFrame(r, state, body)
 			if r.notice == saved && state.State == control.ZoneHeld {
 				r.notice = "Saved, but the zone cannot be published until its problems are fixed."
 			}
@@ -211,6 +214,9 @@ func (r *request) page(title string, content ...templ.Component) error {
 	}
 	if r.notice != "" {
 		r.setCookie(noticeCookie, "", -time.Second)
+	}
+	if r.frozen() && r.route.pattern != "/changes" { // that page has a banner that refreshes
+		body = templ.Join(freezeBanner(r), body)
 	}
 	return r.render(http.StatusOK, frame(r, title, body))
 }

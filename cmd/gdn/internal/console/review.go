@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -80,11 +81,19 @@ func review(r *request) error {
 	method := bindMethod(f, cluster)
 	bindConsent(f, p, &in.AcceptDisruption)
 	var result *client.ApplyResult
-	if r.submitPlan(f, p, func() (err error) {
-		in.ExpectedContentHash, in.Rollout = p.ContentHash, method()
+	if r.submitPlan(f, p.PlanHash, func() (err error) {
+		in.ExpectedContentHash, in.Rollout = p.PlanHash, method()
+		in.Queue = len(latest.Items) > 0 && latest.Items[0].Open || r.frozen()
 		result, err = r.api.Apply(r.ctx, in)
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "rollout_open" && !in.Queue {
+			in.Queue = true // the rollout has only just started
+			result, err = r.api.Apply(r.ctx, in)
+		}
 		return err
 	}) {
+		if in.Queue && result.Change != nil {
+			return r.redirect(changeURL(result.Change.ID), "")
+		}
 		return r.published(result.Rollout, fmt.Sprintf("Version %d is live.", result.Version))
 	}
 	return r.page("Review and publish", reviewPage(r, all, p, f, latest.Items))
@@ -101,12 +110,12 @@ func bindConsent(f *form.Form, p *client.Plan, accept *bool) {
 	}
 }
 
-// submitPlan is like submit for a form that publishes p. If the user saw another plan, it keeps their
-// input but withdraws their consent. publish must make the API expect p's hash.
-func (r *request) submitPlan(f *form.Form, p *client.Plan, publish func() error) bool {
-	reviewed := fmt.Sprint(p.LiveVersion, ":", p.ContentHash)
+// submitPlan is like submit for a form that publishes the plan that reviewed identifies. If the user
+// saw another plan, it keeps their input but withdraws their consent. publish must make the API
+// expect the same plan.
+func (r *request) submitPlan(f *form.Form, reviewed string, publish func() error) bool {
 	f.Hidden = []any{"reviewed", reviewed}
-	if r.posted(f.ID) && (r.PostForm.Get("reviewed") != reviewed || p.ContentHash == "") {
+	if r.posted(f.ID) && (r.PostForm.Get("reviewed") != reviewed || reviewed == "") {
 		r.PostForm.Del("accept_disruption")
 		r.PostForm.Del("accept_impact")
 		f.Read(r.PostForm)
@@ -125,7 +134,7 @@ func (r *request) published(rollout *client.Rollout, notice string) error {
 
 func replay(r *request) error {
 	p, err := r.api.PlanImpact(r.ctx, r.planOptions())
-	if err == nil && p.ContentHash != r.PostForm.Get("hash") {
+	if err == nil && p.PlanHash != r.PostForm.Get("hash") {
 		err = problem(http.StatusConflict, "The configuration has changed. Reload the page to review it.")
 	}
 	if err != nil {

@@ -41,6 +41,7 @@ func routes() []route {
 		{"/new/zone", editor, editor, addZone},
 		{"/new/import", editor, editor, importZone},
 		{"/zones/{zone}", viewer, nobody, func(r *request) error { return r.redirect(r.zoneURL("/dns"), "") }},
+		{"/zones/{zone}/state", viewer, nobody, refreshZoneHeader},
 		{"/zones/{zone}/dns", viewer, editor, editDNS},
 		{"/zones/{zone}/dns/export", viewer, nobody, exportZone},
 		{"/zones/{zone}/rules", viewer, editor, listRules},
@@ -63,6 +64,10 @@ func routes() []route {
 		{"/zones/{zone}/history/compare", viewer, nobody, compareVersions},
 		{"/zones/{zone}/history/restore", editor, editor, restoreZone},
 		{"/zones/{zone}/settings", viewer, editor, editSettings},
+
+		{"/changes", signedIn, operator, listChanges},
+		{"/changes/{change}", signedIn, signedIn, showChange},
+		{"/changes/{change}/revert", signedIn, signedIn, revertChange},
 
 		{"/members", admin, admin, listMembers},
 		{"/tokens", admin, admin, listTokens},

@@ -14,34 +14,6 @@ const saved = "Saved. The change goes live when it is published."
 
 var zoneStates = []string{control.ZoneLive, control.ZonePending, control.ZoneHeld, control.ZoneRejected, control.ZoneRolledBack}
 
-func stateReason(z client.ZoneState) string {
-	if z.Deleted && z.State == control.ZonePending {
-		return "The zone is deleted, but nodes serve it until that is published."
-	}
-	return map[string]string{
-		control.ZoneLive:       "Everything saved is published.",
-		control.ZonePending:    "Saved changes are waiting to be published.",
-		control.ZoneHeld:       "Saved changes cannot be published until they are fixed.",
-		control.ZoneRejected:   "Nodes or traffic replay rejected this zone.",
-		control.ZoneRolledBack: "Saved changes were published and then undone.",
-		"deleted":              "The zone is deleted. You can restore an earlier version.",
-	}[z.State]
-}
-
-func (r *request) zoneState() (client.ZoneState, error) {
-	state := client.ZoneState{Name: r.zone, State: "deleted", Deleted: true}
-	status, err := r.api.ZoneStatus(r.ctx, r.zone)
-	if err != nil {
-		return state, err
-	}
-	for _, z := range status.Zones.Items {
-		if state.Deleted { // prefer a zone to the deleted one that it replaces
-			state = z
-		}
-	}
-	return state, nil
-}
-
 func listZones(r *request) error {
 	found, err := r.api.SearchZones(r.ctx, r.param("q"), r.param("state"), r.pageOptions())
 	if err != nil {

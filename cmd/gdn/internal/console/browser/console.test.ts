@@ -197,6 +197,34 @@ step("an operator reverts a trial, and rolls back a zone", async () => {
   await resolves("example.org", "192.0.2.41");
 });
 
+step("a tenant follows a queued change, and an operator reverts it", async () => {
+  await operator.open("/changes");
+  await operator.fill({ Reason: markup });
+  await operator.click("Freeze publishing");
+  const operations = [{ op: "add", name: "queued", type: "TXT", contents: [`"${markup}"`] }];
+  await api("POST", "/zones/example.com/changes", { operations, message: markup });
+  await operator.sees("Queued", "table");
+  await operator.inspect("changes");
+  await tenant.open(`${zone}/dns`);
+  await tenant.sees("Publishing is frozen");
+  await tenant.sees("A change is queued");
+  await tenant.inspect("zone-queued");
+  await operator.click("Change of example.com");
+  await operator.inspect("change");
+  const change = operator.page.url();
+  await operator.open("/changes");
+  await operator.click("Resume publishing");
+  await tenant.page.getByText("A change is").waitFor({ state: "detached" });
+  await operator.page.goto(change);
+  await operator.sees("6 of 6 nodes");
+  await operator.click("Revert…");
+  await operator.inspect("revert");
+  for (const consent of await operator.page.getByRole("checkbox").all()) await consent.check();
+  await operator.click("Revert");
+  await operator.sees("Revert of example.com");
+  await operator.sees("Served", "#state");
+});
+
 step("purges are reported by the nodes", async () => {
   await tenant.open(`${zone}/cache`);
   await tenant.fill({ Values: "http://www.example.com/cart" });
@@ -290,7 +318,7 @@ step("every page is inspected", async () => {
     await operator.inspect(path.slice(1).replace(/s\/example\.\w+|\?.*/g, "").replaceAll("/", "-"));
   }
   for (const [route, offered] of Object.entries(fleet.routes)) {
-    if (!offered || !route.startsWith("GET") || /oidc|export|\{\$\}|\{zone\}$/.test(route)) continue;
+    if (!offered || !route.startsWith("GET") || /oidc|export|\/state$|\{\$\}|\{zone\}$/.test(route)) continue;
     const pattern = new RegExp(`^/console${route.slice(4).replace(/\{\w+\}/g, "[^/]+")}$`);
     assert.ok([...inspected].some((path) => pattern.test(path)), `${route} was not inspected`);
   }

@@ -1,0 +1,124 @@
+package console
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+)
+
+func changeURL(id string) string { return link("/changes/" + url.PathEscape(id)) }
+
+// frozen reports whether publishing is frozen, and sets r.freeze. It reports false if that cannot be
+// read, because the banner must not keep anyone from a page such as a rollback.
+func (r *request) frozen() bool {
+	if r.freeze == nil {
+		f, _ := r.api.Freeze(r.ctx)
+		r.freeze = cmp.Or(f, new(client.Freeze))
+	}
+	return r.freeze.Frozen
+}
+
+func listChanges(r *request) error {
+	set := func(frozen bool) func() error {
+		return func() error {
+			return errorOf(r.api.SetFreeze(r.ctx, client.Freeze{Frozen: frozen, Reason: r.PostForm.Get("reason")}))
+		}
+	}
+	if r.act("freeze", set(true)) {
+		return r.redirect(r.self(), "Publishing is frozen.")
+	}
+	if r.act("resume", set(false)) {
+		return r.redirect(r.self(), "Publishing has resumed.")
+	}
+	open, err := r.api.Changes(r.ctx, client.ChangeOptions{Open: true, PageOptions: client.PageOptions{Limit: pageSize}})
+	if err != nil {
+		return err
+	}
+	recent, err := r.api.Changes(r.ctx, client.ChangeOptions{PageOptions: r.pageOptions()})
+	if err != nil {
+		return err
+	}
+	if r.param("after") == "" {
+		recent.Items = slices.DeleteFunc(recent.Items, func(c client.Change) bool {
+			return slices.ContainsFunc(open.Items, func(o client.Change) bool { return o.ID == c.ID })
+		})
+	}
+	return r.page("Changes", changesPage(r, open, recent))
+}
+
+func showChange(r *request) error {
+	id := r.PathValue("change")
+	if r.act("cancel", func() error { return errorOf(r.api.CancelChange(r.ctx, id)) }) {
+		return r.redirect(r.self(), "The change is cancelled.")
+	}
+	c, err := r.api.Change(r.ctx, id)
+	if err != nil {
+		return err
+	}
+	return r.page(changeTitle(c), changePage(r, c))
+}
+
+func revertChange(r *request) error {
+	c, err := r.api.Change(r.ctx, r.PathValue("change"))
+	if err != nil {
+		return err
+	}
+	const title = "Revert a change"
+	preview, err := r.api.RevertChange(r.ctx, c.ID, client.RevertRequest{DryRun: true})
+	if err != nil {
+		return r.page(title, revertPage(r, c, nil, nil, r.explain(err)))
+	}
+	var in client.RevertRequest
+	f := form.New("revert", "Revert", form.Bind("message", "Message", &in.Message).Stretch().Example("Why this is reverted"))
+	f.Danger, f.Cancel = true, changeURL(c.ID)
+	bindConsent(f, preview.Plan, &in.AcceptDisruption)
+	if slices.ContainsFunc(preview.Plan.Zones, func(z plan.ZoneChange) bool { return z.Undone != "" }) {
+		f.Section("", "", form.Bind("accept_rolled_back", "I accept that this repeats an edit that was rolled back", &in.AcceptRolledBack).Require())
+	}
+	var result *client.RevertResult
+	if r.submit(f, func() (err error) {
+		result, err = r.api.RevertChange(r.ctx, c.ID, in)
+		return err
+	}) {
+		return r.redirect(changeURL(result.Change.ID), "")
+	}
+	return r.page(title, revertPage(r, c, preview.Plan, f, nil))
+}
+
+func changeTitle(c *client.Change) string {
+	noun := cmp.Or(map[string]string{"rollback": "Rollback", "revert": "Revert"}[c.Kind], "Change")
+	if len(c.Zones) == 1 {
+		return noun + " of " + c.Zones[0]
+	}
+	return noun + " of " + count(len(c.Zones), "zone")
+}
+
+func changeState(c *client.Change) string { return pick(c.Undone, "undone", c.State) }
+
+// isServable reports whether the node counts of a change mean anything.
+func isServable(c *client.Change) bool {
+	return !c.Undone && c.State != client.ChangeQueued && (!c.Done() || c.State == client.ChangeServed)
+}
+
+func anyUnfinished(changes []client.Change) bool {
+	return slices.ContainsFunc(changes, func(c client.Change) bool { return !c.Done() })
+}
+
+// changeLines returns the edits of a change, each of which starts with a sign.
+func changeLines(c *client.Change) (lines []diff.Line) {
+	kinds := map[string]diff.Kind{"+": diff.Added, "-": diff.Removed, "~": diff.Changed}
+	for _, edit := range c.Edits {
+		line := diff.Line{Kind: diff.Context, Text: excerpt(edit)}
+		if sign, rest, _ := strings.Cut(line.Text, " "); kinds[sign] != "" {
+			line = diff.Line{Kind: kinds[sign], Text: rest}
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

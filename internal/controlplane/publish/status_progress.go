@@ -1,0 +1,167 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Values of ZoneProgress.State.
+const (
+	progressAutomatic = "automatic" // automatic publishing will queue the saved edits
+	progressReview    = "review"    // automatic publishing leaves them to an operator
+	progressQueued    = string(change.Queued)
+	progressOnTrial   = string(change.OnTrial)
+)
+
+// ZoneProgress says how far a zone's edits are on their way to being published. It reveals nothing
+// about the other zones of a version.
+type ZoneProgress struct {
+	State  string
+	Change string // its ID, if the caller may see it
+	// Saved means that the progress concerns the zone's saved edits, not separate operations or a
+	// rollback.
+	Saved bool
+	// Stage is the current one of Stages. Both are zero until nodes serve the trial.
+	Stage, Stages int
+	Reason        *change.Reason // why the edits wait, if known
+}
+
+// Progress holds the zones whose edits are on their way.
+type Progress map[zone.ID]ZoneProgress
+
+func (p Progress) has(state string) bool {
+	for _, z := range p {
+		if z.State == state {
+			return true
+		}
+	}
+	return false
+}
+
+// openChanges returns the unfinished changes of all workspaces, oldest first. Call it before reading
+// the saved zones: a change that is published in between must not look as if it was never queued.
+func (s *Status) openChanges(ctx context.Context) ([]*change.Change, error) {
+	if s.queue == nil {
+		return nil, nil
+	}
+	b, err := s.backlog.Do(ctx, s.queue.Backlog)
+	if err != nil {
+		return nil, err
+	}
+	return b.Changes, nil
+}
+
+// progress describes p's zones, or those among them in only. drafts are their unpublished edits. The
+// caller must hold a build slot.
+func (s *Status) progress(ctx context.Context, p model.Principal, saved *savedRows, only *selection, drafts map[zone.ID]draft, open []*change.Change) (Progress, error) {
+	found := Progress{}
+	for _, c := range open {
+		for _, z := range c.Zones {
+			if _, earlier := found[z.ID]; !inStatus(p, only, z) || earlier && c.State != change.OnTrial {
+				continue
+			}
+			next := ZoneProgress{State: string(c.State), Saved: c.Kind == change.KindApply || c.Kind == change.KindAutomatic}
+			if maySee(p, c) {
+				if next.Change = c.ID; c.State == change.Queued {
+					next.Reason = c.Reason
+				}
+			}
+			found[z.ID] = next
+		}
+	}
+	var waiting []zone.ID
+	for id, d := range drafts {
+		switch z, busy := found[id]; {
+		case d.onTrial && z.State != progressOnTrial: // a rollout of the whole platform has no change
+			found[id] = ZoneProgress{State: progressOnTrial, Saved: true}
+		case d.valid && !busy:
+			waiting = append(waiting, id)
+		}
+	}
+	if err := s.addStage(ctx, found); err != nil {
+		return nil, err
+	}
+	return found, s.addAutomatic(ctx, p, saved, waiting, found)
+}
+
+// addStage gives the zones on trial the stage of the open rollout.
+func (s *Status) addStage(ctx context.Context, found Progress) error {
+	if s.builder.cohort == nil || !found.has(progressOnTrial) {
+		return nil
+	}
+	newest, err := s.builder.cohort.Rollouts(ctx, 1, 0)
+	if err != nil || len(newest) == 0 || !newest[0].OnTrial() {
+		return err
+	}
+	stages, err := s.stages.Stages(ctx, newest[0].Ref)
+	for id, z := range found {
+		if z.State == progressOnTrial {
+			z.Stage, z.Stages = max(stages.Started, 1), max(len(stages.Members), 1)
+			found[id] = z
+		}
+	}
+	return err
+}
+
+// addAutomatic says what automatic publishing, if p's workspace has it, does with the waiting zones.
+func (s *Status) addAutomatic(ctx context.Context, p model.Principal, saved *savedRows, waiting []zone.ID, found Progress) error {
+	if len(waiting) == 0 {
+		return nil
+	}
+	enabled, err := s.auto.enabledZones(ctx)
+	if err != nil || enabled == nil || !enabled(nil, p.Workspace) {
+		return err
+	}
+	reasons, everyZone, err := s.reviewReasons(ctx, p, saved)
+	if err != nil {
+		return err
+	}
+	for _, id := range waiting {
+		z := ZoneProgress{State: progressReview, Saved: true, Reason: reasons[id]}
+		if everyZone != nil {
+			z.Reason = everyZone
+		} else if z.Reason == nil {
+			z.State = progressAutomatic
+		}
+		found[id] = z
+	}
+	return nil
+}
+
+// reviewReasons says why automatic publishing skips some zones of p's workspace, or every zone.
+func (s *Status) reviewReasons(ctx context.Context, p model.Principal, saved *savedRows) (byZone map[zone.ID]*change.Reason, everyZone *change.Reason, _ error) {
+	blocked := change.Because(change.CodeOperator, "automatic publishing is paused until an operator has published")
+	if s.builder.needsOperator(saved) {
+		return nil, blocked, nil
+	}
+	rows, own := *saved, &selection{workspace: p.Workspace}
+	rows.forTenant = true
+	pre, err := s.builder.previewFrom(ctx, &rows, snapshot.Sources{Saved: own.includes, HoldBroken: true})
+	if _, invalid := errors.AsType[*model.ProblemsError](err); invalid || err != nil && saved.unverified != nil {
+		return nil, blocked, nil
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	concealPlan(pre.plan)
+	byZone = map[zone.ID]*change.Reason{}
+	for _, z := range pre.plan.Zones {
+		if !pre.needsReview(z) {
+			continue
+		}
+		why := change.Because(change.CodeDisruptive, "the edits can interrupt traffic")
+		if i := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive }); i >= 0 {
+			why.Message += " (" + z.Lines[i].Kind + ": " + z.Lines[i].Text + ")"
+		} else if pre.undone[z.ID].cancelled {
+			why = change.Because(change.CodeCancelled, "an operator aborted an earlier rollout of these edits")
+		}
+		byZone[z.ID] = why
+	}
+	return byZone, nil, nil
+}
