@@ -17,11 +17,15 @@ func (db *DB) Append(ctx context.Context, a control.AuditEntry) error {
 	return db.write(ctx, func(querier) error { return nil }, a)
 }
 
+const auditTable = `edge.audit (id, at, workspace, actor, origin, action, target, outcome, detail)`
+
+// auditArgs returns the values for the columns of auditTable.
+func auditArgs(a control.AuditEntry) []any {
+	return []any{a.ID, timeArg(a.At), a.Workspace, a.Actor, a.From, a.Action, a.Target, a.Outcome, a.Detail}
+}
+
 func (q querier) appendAudit(ctx context.Context, a control.AuditEntry) error {
-	_, err := q.exec(ctx, `
-		INSERT INTO edge.audit (id, at, workspace, actor, origin, action, target, outcome, detail)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
-		a.ID, timeArg(a.At), a.Workspace, a.Actor, a.From, a.Action, a.Target, a.Outcome, a.Detail)
+	_, err := q.exec(ctx, `INSERT INTO `+auditTable+` VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`, auditArgs(a)...)
 	if err != nil {
 		return fmt.Errorf("write audit entry %s: %w", a.Action, err)
 	}

@@ -18,6 +18,17 @@ func (q querier) eachIn(ctx context.Context, f func(*sql.Rows) error, statement 
 	return nil
 }
 
+// eachWith runs a statement for batches of rows, which it can read from a table of the form
+// "name (a, b)". All their values must be strings. f is as for eachIn.
+func (q querier) eachWith(ctx context.Context, f func(*sql.Rows) error, table string, rows [][]any, statement string) error {
+	for batch := range slices.Chunk(rows, chunkRows) {
+		if err := q.each(ctx, f, `WITH `+table+` AS (VALUES `+tuples(len(batch), len(batch[0]))+`) `+statement, slices.Concat(batch...)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // insertAll inserts rows in batches and skips those that exist. into has the form "table (a, b)".
 func (q querier) insertAll(ctx context.Context, into string, rows [][]any) error {
 	for batch := range slices.Chunk(rows, chunkRows) {

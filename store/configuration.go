@@ -39,12 +39,10 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 		if len(c.fresh) > maxSingleReads {
 			return c.readParts(bulk(ctx), q, "")
 		}
-		for id := range c.fresh {
-			if err := c.readParts(ctx, q, " WHERE zone_id = $1", id); err != nil {
-				return err
-			}
+		if len(c.fresh) == 0 {
+			return nil
 		}
-		return nil
+		return c.readParts(bulk(ctx), q, " WHERE zone_id IN ("+places(len(c.fresh), 1)+")", textArgs(slices.Collect(maps.Keys(c.fresh)))...)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read configuration: %w", err)
@@ -64,9 +62,12 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 	return slices.Clone(c.zones), nil
 }
 
-// maxSingleReads is the number of changed zones above which a full scan is cheaper than per-zone
-// queries.
-const maxSingleReads = 256
+// maxSingleReads is the number of changed zones above which a full scan is cheaper than reading
+// them by ID.
+const maxSingleReads = 1024
+
+// idsPerQuery is about how many zone IDs can be listed in the time of one query.
+const idsPerQuery = 400
 
 // configuration accumulates the result of ReadConfiguration.
 type configuration struct {
@@ -117,7 +118,7 @@ func (c *configuration) readStamps(ctx context.Context, q querier) error {
 		if at := bytes.Index(c.before.stamps[next*stampSize:], c.stamp(i)); at%stampSize == 0 {
 			next += at/stampSize + 1
 			c.zones[i] = c.before.zones[next-1]
-		} else if changed = append(changed, i); len(changed) > maxSingleReads {
+		} else if changed = append(changed, i); len(changed) > 1+len(c.zones)/idsPerQuery {
 			return c.matchByID(bulk(ctx), q)
 		}
 	}

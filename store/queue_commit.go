@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,9 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,17 +24,23 @@ func (s queue) Committer(changes []*change.Change) publish.Committer { return ba
 
 // move takes the changes out of the queue and into a version.
 func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
-	for _, c := range b.changes {
+	for changes := range slices.Chunk(b.changes, chunkRows) {
+		var args []any
+		for _, c := range changes {
+			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures}}, jsonColumn{c.Content})
+		}
+		w := where{args: args}
 		n, err := q.exec(bulk(ctx), `
-			UPDATE edge.change SET state = $1, updated_at = $2, version = $3, epoch = $4, generation = $5, rollout = $6, retry = $7, content = $8
-			WHERE id = $9 AND state = 'queued'`,
-			string(to.State), timeArg(to.UpdatedAt), int64(to.Version), int64(to.Epoch), int64(to.Generation), string(to.Rollout),
-			jsonColumn{&change.Retry{NodeFailures: c.NodeFailures}}, jsonColumn{c.Content}, c.ID)
+			WITH moved (id, retry, content) AS (VALUES `+tuples(len(changes), 3)+`)
+			UPDATE edge.change SET retry = moved.retry, content = moved.content, state = `+w.arg(string(to.State))+`,
+				updated_at = `+w.arg(timeArg(to.UpdatedAt))+`, version = `+w.arg(int64(to.Version))+`, epoch = `+w.arg(int64(to.Epoch))+`,
+				generation = `+w.arg(int64(to.Generation))+`, rollout = `+w.arg(string(to.Rollout))+`
+			FROM moved WHERE change.id = moved.id AND state = 'queued'`, w.args...)
 		if err != nil {
 			return err
 		}
-		if n == 0 {
-			return fmt.Errorf("%w: change %s has left the queue", control.ErrConflict, c.ID)
+		if int(n) != len(changes) {
+			return fmt.Errorf("%w: a change has left the queue", control.ErrConflict)
 		}
 	}
 	if err := b.creditAuthors(ctx, q, to.Version); err != nil {
@@ -75,20 +77,12 @@ func (b batch) creditAuthors(ctx context.Context, q querier, version uint64) err
 			last[z.ID] = c
 		}
 	}
-	for ids := range slices.Chunk(slices.Sorted(maps.Keys(last)), chunkRows) {
-		var args []any
-		for _, id := range ids {
-			args = append(args, string(id), last[id].Author.String(), last[id].Message)
-		}
-		_, err := q.exec(ctx, fmt.Sprintf(`
-			WITH credit (id, author, message) AS (VALUES %s)
-			UPDATE edge.zone_version SET author = credit.author, message = credit.message
-			FROM credit WHERE zone_id = credit.id AND version = %d`, tuples(len(ids), 3), version), args...)
-		if err != nil {
-			return err
-		}
+	var credits [][]any
+	for id, c := range last {
+		credits = append(credits, []any{string(id), c.Author.String(), c.Message})
 	}
-	return nil
+	return q.eachWith(ctx, nil, `credit (z, a, m)`, credits,
+		fmt.Sprintf(`UPDATE edge.zone_version SET author = a, message = m FROM credit WHERE zone_id = z AND version = %d`, version))
 }
 
 // confirmChanges publishes the changes of a rollout whose version has gone live.
@@ -110,11 +104,11 @@ func (q querier) confirmChanges(ctx context.Context, id barrier.RolloutID, versi
 
 // takeEffect does what remains when changes go live in a version.
 func (q querier) takeEffect(ctx context.Context, changes []*change.Change, version uint64) error {
+	if err := q.saveChanges(ctx, changes); err != nil {
+		return fmt.Errorf("save the published changes: %w", err)
+	}
 	for _, c := range changes {
 		for i, content := range c.Content.Zones {
-			if err := q.save(ctx, c.Zones[i], content); err != nil {
-				return fmt.Errorf("save change %s: %w", c.ID, err)
-			}
 			if content.From != 0 {
 				if err := q.undoZoneChanges(ctx, c.Zones[i].ID, content, version); err != nil {
 					return err
@@ -149,90 +143,4 @@ func (q querier) undoZoneChanges(ctx context.Context, id zone.ID, rollback chang
 	}
 	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.Touches(id) })
 	return q.eachIn(ctx, nil, `UPDATE edge.change SET undone = TRUE WHERE id IN (?)`, changeIDs(changes))
-}
-
-// save applies a change to the saved zone. An item that someone has edited in the meantime keeps
-// that draft, so that no edit can make a publication fail.
-func (q querier) save(ctx context.Context, z change.ZoneRef, content change.ZoneContent) error {
-	if content.Audit == nil {
-		return nil
-	}
-	revision, err := q.editZone(ctx, z.Workspace, z.ID, control.Any)
-	if errors.Is(err, control.ErrNotFound) {
-		return nil // its deletion is a draft too
-	}
-	if err != nil {
-		return err
-	}
-	for _, e := range content.Saves {
-		save := q.saveObject
-		if e.IsRecords() {
-			save = q.saveRecords
-		}
-		if err := save(ctx, z.ID, e, revision); err != nil {
-			return err
-		}
-	}
-	return q.appendAudit(ctx, *content.Audit)
-}
-
-func (q querier) saveRecords(ctx context.Context, id zone.ID, e change.Edit, revision int64) error {
-	var current change.Value
-	rows := map[string]control.RecordRow{} // by content
-	err := q.each(ctx, func(r *sql.Rows) error {
-		row, err := scanRecord(r.Scan)
-		rows[row.Content], current.Records = row, append(current.Records, row.Record)
-		return err
-	}, `SELECT `+recordColumns+` FROM edge.record WHERE zone_id = $1 AND name = $2 AND type = $3`, string(id), e.Name, int64(e.Type))
-	if err != nil {
-		return err
-	}
-	slices.SortFunc(current.Records, zone.Record.Compare)
-	e, ok := e.Merge(current)
-	if !ok {
-		return nil
-	}
-	var ch control.RecordChange
-	for _, r := range e.After.Records {
-		switch row, exists := rows[r.Content]; {
-		case !exists:
-			ch.Insert = append(ch.Insert, control.RecordRow{ID: model.NewID(), Record: r})
-		case row.Record != r:
-			ch.Update = append(ch.Update, control.RecordRow{ID: row.ID, Record: r})
-		}
-		delete(rows, r.Content)
-	}
-	for _, row := range rows {
-		ch.Delete = append(ch.Delete, row.ID)
-	}
-	return q.changeRecords(ctx, id, ch, revision, nil)
-}
-
-func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revision int64) error {
-	k, err := kinds.Lookup(e.Kind)
-	if err != nil {
-		return err
-	}
-	const row = ` FROM edge.object WHERE zone_id = $1 AND kind = $2 AND name = $3`
-	var body []byte
-	if err := q.row(ctx, `SELECT body`+row, string(id), e.Kind, e.Name).Scan(&body); err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return err
-	}
-	if body != nil {
-		if body, err = k.JSON.Reencode(body); err != nil {
-			return err
-		}
-	}
-	switch _, ok := e.Rebase(change.ObjectValue(k, body)); {
-	case !ok:
-		return nil
-	case e.After.Exists():
-		return q.upsertObject(ctx, id, objectRow(e.Item, e.After), revision)
-	}
-	_, err = q.exec(ctx, `DELETE`+row, string(id), e.Kind, e.Name)
-	return err
-}
-
-func objectRow(i change.Item, v change.Value) control.ObjectRow {
-	return control.ObjectRow{Kind: control.ObjectKind(i.Kind), Name: i.Name, Body: v.JSON()}
 }

@@ -285,6 +285,17 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, re
 	return nil
 }
 
+const recordTable = `edge.record (zone_id, id, name, type, content, content_key, ttl, proxied, zero_ttl)`
+
+// recordArgs returns the values for the columns of recordTable.
+func recordArgs(id zone.ID, r control.RecordRow) []any {
+	var ttl any
+	if r.TTL != 0 {
+		ttl = int64(r.TTL)
+	}
+	return []any{string(id), r.ID, r.Name.String(), int64(r.Type), r.Content, contentKey(r.Content), ttl, r.Proxied, r.ZeroTTL}
+}
+
 // insertRecords inserts records. It returns ErrExists for a duplicate ID or a duplicate name, type
 // and content.
 func (q querier) insertRecords(ctx context.Context, id zone.ID, records []control.RecordRow) error {
@@ -292,11 +303,7 @@ func (q querier) insertRecords(ctx context.Context, id zone.ID, records []contro
 	for chunk := range slices.Chunk(records, chunkRows) {
 		args := make([]any, 0, len(chunk)*columns)
 		for _, r := range chunk {
-			var ttl any
-			if r.TTL != 0 {
-				ttl = int64(r.TTL)
-			}
-			args = append(args, string(id), r.ID, r.Name.String(), int64(r.Type), r.Content, contentKey(r.Content), ttl, r.Proxied, r.ZeroTTL)
+			args = append(args, recordArgs(id, r)...)
 		}
 		inserted := make(map[string]int, len(chunk))
 		// ON CONFLICT DO NOTHING avoids aborting the transaction, so we can report which record
@@ -306,7 +313,7 @@ func (q querier) insertRecords(ctx context.Context, id zone.ID, records []contro
 			err := rows.Scan(&record)
 			inserted[record]++
 			return err
-		}, `INSERT INTO edge.record (zone_id, id, name, type, content, content_key, ttl, proxied, zero_ttl) VALUES `+
+		}, `INSERT INTO `+recordTable+` VALUES `+
 			tuples(len(chunk), columns)+` ON CONFLICT DO NOTHING RETURNING id`, args...)
 		if err != nil {
 			return err

@@ -179,11 +179,18 @@ func (db *DB) ZoneVersions(ctx context.Context, ids []zone.ID, p control.Page) (
 // LastZoneVersion implements control.HistoryStore.
 func (db *DB) LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (control.ZoneVersion, error) {
 	w := whereZones(ids)
-	w.and(`version IN (WITH RECURSIVE ancestor (version) AS (
-		SELECT CAST(? AS bigint)
-		UNION SELECT s.parent_version FROM ancestor a JOIN edge.snapshot s ON s.version = a.version
-		WHERE NOT EXISTS (SELECT 1 FROM edge.zone_version v`+w.String()+` AND v.version = a.version)
-	) SELECT version FROM ancestor)`, int64(version))
+	// A busy platform makes many versions between two changes of a zone, and most follow their
+	// parent directly. So this walks the ancestors in runs of consecutive versions.
+	start := func(top string) string {
+		return `coalesce((SELECT b.version FROM edge.snapshot b WHERE b.parent_version < b.version - 1 AND b.version <= ` + top + `
+			ORDER BY b.version DESC LIMIT 1), 0)`
+	}
+	inRun, top := `FROM edge.zone_version v`+w.String()+` AND v.version BETWEEN r.bottom AND r.top`, `CAST(`+w.arg(int64(version))+` AS bigint)`
+	w.and(`version = (WITH RECURSIVE run (top, bottom) AS (
+		SELECT ` + top + `, ` + start(top) + `
+		UNION SELECT s.parent_version, ` + start(`s.parent_version`) + ` FROM run r JOIN edge.snapshot s ON s.version = r.bottom
+		WHERE NOT EXISTS (SELECT 1 ` + inRun + `)
+	) SELECT max((SELECT max(v.version) ` + inRun + `)) FROM run r)`)
 	found, err := db.zoneVersions(ctx, w, 1)
 	if err != nil {
 		return control.ZoneVersion{}, err

@@ -55,3 +55,6 @@ CREATE TABLE edge.queue_standing (
 -- Who changed the zone and why, if the version has several authors or messages.
 ALTER TABLE edge.zone_version ADD COLUMN author text;
 ALTER TABLE edge.zone_version ADD COLUMN message text;
+
+-- The versions that do not directly follow their parent.
+CREATE INDEX snapshot_branch ON edge.snapshot (version) WHERE parent_version < version - 1;

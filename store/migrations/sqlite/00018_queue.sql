@@ -55,3 +55,6 @@ CREATE TABLE queue_standing (
 -- Who changed the zone and why, if the version has several authors or messages.
 ALTER TABLE zone_version ADD COLUMN author TEXT;
 ALTER TABLE zone_version ADD COLUMN message TEXT;
+
+-- The versions that do not directly follow their parent.
+CREATE INDEX snapshot_branch ON snapshot (version) WHERE parent_version < version - 1;

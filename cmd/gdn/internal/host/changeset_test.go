@@ -177,7 +177,7 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 			f.answers("n."+p.zone, dns.TypeTXT, "0", "1", "2", "3")
 			f.Must(f.API.UpdateUser(ctx, "ci@"+p.zone, client.UserPatch{Operator: new(true)})) // only operators see authors
 			operator, _ := p.token(nil)
-			versions, err := operator.ZoneHistory(ctx, p.zone, false, api.PageOptions{Limit: 4})
+			versions, err := operator.ZoneHistory(ctx, p.zone, true, api.PageOptions{Limit: 4})
 			f.Must(versions, err)
 			for _, v := range versions.Items {
 				if v.CreatedBy != "ci@"+p.zone || v.Message != p.zone {
