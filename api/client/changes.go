@@ -78,7 +78,7 @@ type Change struct {
 
 	Version    uint64 `json:"version,omitzero" doc:"The last version that contained the change."`
 	Generation uint64 `json:"generation,omitzero" doc:"The generation of that version."`
-	Rollout    string `json:"rollout,omitempty" doc:"The ID of the last rollout that contained the change. Only operators see it."`
+	Rollout    string `json:"rollout,omitempty" doc:"The ID of the last rollout that contained the change. Only operators and the scoped tokens of its author see it."`
 	Undone     bool   `json:"undone,omitzero" doc:"A later rollback or revert has undone the published change."`
 	Nodes      int    `json:"nodes" doc:"The number of nodes that should serve the change."`
 	Serving    int    `json:"serving" doc:"The number of nodes that have reported that they serve it."`

@@ -112,7 +112,9 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		}
 	}
 	if !p.Operator {
-		v.Rollout = ""
+		if p.Scope == nil || c.Author.UserID != p.UserID {
+			v.Rollout = ""
+		}
 		// As in the history, these authors and messages belong to the platform and may name other zones.
 		if c.Author.Operator && c.Kind != change.KindOps {
 			v.Author, v.Message = change.Author{Email: "operator", Operator: true}, ""

@@ -88,7 +88,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	}
 	s.Reviewer = &Reviewer{versions: l.Versions, builder: builder, previews: s.Previews, zoneHistory: s.ZoneHistory}
 	s.Rollouts = &Rollouts{
-		store: c.Store, cohort: c.Cohort, log: c.Log, audit: a.Audit, state: l.State, waiters: l.Waiters,
+		store: c.Store, changes: c.Queue, cohort: c.Cohort, log: c.Log, audit: a.Audit, state: l.State, waiters: l.Waiters,
 		nodes: f.Nodes, stages: stages,
 	}
 

@@ -186,7 +186,7 @@ func awaited(c *change.Change) bool { return c.Immediate && c.Version == 0 }
 func refuse(c *change.Change, why *change.Reason) { c.State, c.Reason = change.Failed, why }
 
 func errFrozen() *change.Reason {
-	return change.Because(change.CodeFrozen, "an operator has frozen publishing; it continues after gdn change resume")
+	return change.Because(change.CodeFrozen, "publishing is frozen until an operator resumes it")
 }
 
 func (q *Queue) update(ctx context.Context, changes []*change.Change) error {

@@ -133,7 +133,7 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 	case stalled != nil && stalled.Code == change.CodeInternal:
 		failure = fmt.Errorf("publishing change %s failed; see the earlier warning in the log", c.ID)
 	default:
-		failure = &change.LimitError{Code: "zone_busy", RetryAfter: holdTime, Message: "an earlier change of the zone is still waiting; try again, or use --wait"}
+		failure = &change.LimitError{Code: "zone_busy", RetryAfter: holdTime, Message: "an earlier change of the zone is still waiting; try again later"}
 	}
 	return nil, failure
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -24,6 +25,7 @@ import (
 // Rollouts describes coordinated rollouts, and lets an operator end one.
 type Rollouts struct {
 	store   Store
+	changes QueueStore   // may be nil
 	cohort  model.Cohort // may be nil
 	log     *slog.Logger
 	audit   *access.AuditLog
@@ -367,14 +369,22 @@ func (s *Rollouts) proposed(ctx context.Context, id barrier.RolloutID, have *Rol
 	return &ro, nil
 }
 
-// rolloutFor returns a rollout as p may see it. A scoped token sees only those of its own user.
+// rolloutFor returns a rollout as p may see it. A scoped token sees only those that its user
+// proposed or has a change in.
 func (s *Rollouts) rolloutFor(ctx context.Context, p model.Principal, id barrier.RolloutID) (Rollout, error) {
 	r, err := s.rollout(ctx, id)
 	if err != nil || p.Scope == nil {
 		return r, err
 	}
-	if r.By != model.Actor(p) {
+	var changes []*change.Change
+	if r.By != model.Actor(p) && s.changes != nil {
+		if changes, err = s.changes.List(ctx, change.Filter{Workspace: p.Workspace, Version: r.Version}, model.Page{Limit: model.MaxPage}); err != nil {
+			return Rollout{}, err
+		}
+	}
+	if r.By != model.Actor(p) && !slices.ContainsFunc(changes, func(c *change.Change) bool { return c.Author.UserID == p.UserID }) {
 		return Rollout{}, fmt.Errorf("rollout %.80q: %w", string(id), model.ErrNotFound)
 	}
+	r.By = model.Actor(p)
 	return concealRollout(r), nil
 }

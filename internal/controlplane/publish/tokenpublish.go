@@ -72,11 +72,8 @@ func (s *Applier) applyWithToken(ctx context.Context, p model.Principal, r Submi
 		return ApplyResult{}, nil, concealError(err)
 	}
 	concealPlan(res.Plan)
-	switch res.Zones = len(res.Plan.Zones); {
-	case res.Rollout == nil:
-	case r.Queue: // the rollout may contain the changes of others
-		res.Reason, res.Rollout, res.RolloutID = ReasonQueued, nil, ""
-	default:
+	if res.Zones = len(res.Plan.Zones); res.Rollout != nil {
+		res.Rollout.By = model.Actor(p) // it may contain the changes of others too
 		res.Rollout = new(concealRollout(*res.Rollout))
 	}
 	return res, c, nil

@@ -33,6 +33,9 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 		}
 		a.announce(w.change)
 		err := w.untilServed(ctx, w.change.ID)
+		if result.Rollout = nil; a.json && w.change.Rollout != "" {
+			result.Rollout, _ = w.c.Rollout(ctx, w.change.Rollout) // the change already gives the outcome
+		}
 		updateResult(result, w.change)
 		return a.finishChange(w.change, result, err)
 	}

@@ -92,7 +92,7 @@ func refusalHint(code string) string {
 	case "publishing_frozen":
 		return "gdn apply --wait waits until publishing resumes; an operator can pass --override REASON to publish now"
 	case "queue_full", "change_rate", "zone_busy", "workspace_failing":
-		return "with --wait, the command waits for its turn; gdn change list --open shows the waiting changes"
+		return "try again later, or let an apply or change wait with --wait; gdn change list --open shows the waiting changes"
 	}
 	return ""
 }

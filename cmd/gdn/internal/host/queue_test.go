@@ -225,3 +225,23 @@ func TestFreeze(t *testing.T) {
 		wantCode(t, err, "change_state")
 	})
 }
+
+func TestPipelineSeesOnlyTheProgressOfASharedRollout(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 2)
+		pipelines := f.pipelines(3)
+		p, neighbour, outsider := pipelines[0], pipelines[1], pipelines[2]
+		f.useTrials()
+		var own, other *client.Change
+		f.together(func() {
+			own, other = p.send(changeSet(op("add", "k", "TXT", "text"))), neighbour.send(changeSet(op("add", "k", "TXT", "text")))
+		})
+		own, other = p.await(own, client.ChangeServed), neighbour.await(other, client.ChangeServed)
+		ro, err := p.Rollout(t.Context(), own.Rollout)
+		if f.Must(ro, err); own.Rollout != other.Rollout || ro.State != "confirmed" || ro.Message != "" || len(ro.Members) > 0 {
+			t.Errorf("got %+v for the changes %+v and %+v", ro, own, other)
+		}
+		_, err = outsider.Rollout(t.Context(), own.Rollout)
+		wantCode(t, err, "not_found")
+	})
+}
