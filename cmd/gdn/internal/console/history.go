@@ -144,8 +144,12 @@ func rollBack(r *request) error {
 	}
 	bindConsent(f, preview.Plan, &in.AcceptDisruption)
 	var result *client.RollbackResult
-	if r.submitPlan(f, fmt.Sprint(preview.Plan.LiveVersion, ":", preview.Plan.ContentHash), func() (err error) {
-		in.DryRun, in.ExpectedContentHash, in.ExpectedGeneration = false, preview.ContentHash, preview.Generation
+	// Only a rollback of single zones has a plan hash, which survives the publication of other zones.
+	planHash := preview.Plan.PlanHash
+	if r.submitPlan(f, cmp.Or(planHash, fmt.Sprint(preview.Plan.LiveVersion, ":", preview.Plan.ContentHash)), func() (err error) {
+		if in.DryRun, in.ExpectedContentHash = false, planHash; planHash == "" {
+			in.ExpectedContentHash, in.ExpectedGeneration = preview.ContentHash, preview.Generation
+		}
 		in.Message = cmp.Or(in.Message, title)
 		in.Rollout = pick(mode != "", &client.RolloutOptions{Mode: mode}, nil)
 		result, err = r.api.Rollback(r.ctx, in)
