@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -42,7 +43,7 @@ func (m *merger) publish(ctx context.Context, a *attempt, to Committer) error {
 	if first.Kind == change.KindRollback {
 		err = m.recordRollback(ctx, mg, &c)
 	} else {
-		err = recordAttempts(&c, &mg.preview, a.method.coordinated())
+		err = cmp.Or(recordAttempts(&c, &mg.preview, a.method.coordinated()), mg.recordReverts(&c))
 	}
 	if err != nil {
 		return err
@@ -99,6 +100,20 @@ func (m *merger) savesEntry(c *change.Change, z change.ZoneRef, saves []change.E
 	maps.Copy(detail, map[string]any{"change": c.ID, "message": c.Message})
 	a.Detail = model.AuditDetail(detail)
 	return a
+}
+
+// recordReverts marks the edits that an operator reverts as rolled back, so that a pipeline does not
+// publish them again.
+func (mg *merged) recordReverts(c *candidate) error {
+	byOperator := func(c *change.Change) bool { return c.Kind == change.KindRevert && c.Author.Operator }
+	if !slices.ContainsFunc(mg.changes, byOperator) {
+		return nil
+	}
+	attempts, err := attemptsOf(mg.snap, mg.old)
+	c.zones.RolledBack = slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool {
+		return !slices.ContainsFunc(mg.zones[a.Zone].changes, byOperator)
+	})
+	return err
 }
 
 // recordRollback completes the candidate of a rollback, which is the only change in its version.

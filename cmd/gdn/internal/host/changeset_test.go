@@ -307,3 +307,14 @@ func TestChangeIsServedOnlyWhenNodesServeIt(t *testing.T) {
 		p.await(c, client.ChangeServed)
 	})
 }
+
+func TestPipelineCannotRepeatWhatAnOperatorReverted(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		p, add := f.pipelines(1)[0], disruptive(op("add", "k", "TXT", "text"))
+		f.Must(p.RevertChange(t.Context(), p.send(add).ID, client.RevertRequest{}))
+		f.Must(f.API.RevertChange(t.Context(), p.send(add).ID, client.RevertRequest{}))
+		p.refuses(add, "rolled_back")
+		p.wantPending(false)
+	})
+}
