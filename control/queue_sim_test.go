@@ -106,6 +106,14 @@ func (s *queueSim) run() {
 			s.interfere(n)
 		}
 	})
+	clients.Go(func() {
+		for sending.Load() > 0 {
+			s.dice.pause(8 * time.Second)
+			if changes := s.changes(); len(changes) > 0 {
+				_, _ = s.plane().Changes.Cancel(s.t.Context(), s.operator, changes[s.dice.roll(min(len(changes), 4))].ID) // it may be too late
+			}
+		}
+	})
 	s.drain(func() bool { return sending.Load() > 0 })
 	clients.Wait()
 	stalledUntil := time.Now().Add(15 * time.Second)
@@ -152,13 +160,9 @@ func (s *queueSim) send(name, value string) {
 		}
 		s.accepted[value] = res.Change.ID
 		s.mu.Unlock()
-		switch s.dice.roll(8) {
-		case 0:
-			continue // the response is lost
-		case 1:
-			_, _ = s.plane().Changes.Cancel(s.t.Context(), s.operator, res.Change.ID) // it may be too late
+		if s.dice.roll(8) > 0 { // otherwise the response is lost
+			return
 		}
-		return
 	}
 	s.t.Errorf("change %s was never accepted", value)
 }

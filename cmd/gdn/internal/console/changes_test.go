@@ -30,9 +30,9 @@ func TestFreezeCancelAndRevert(t *testing.T) {
 	dropped := "/changes/" + must(p.client.ChangeZone(ctx, "example.com", addText("a", markup))).Change.ID
 	kept := "/changes/" + must(p.client.ChangeZone(ctx, "example.com", addText("b", "kept"))).Change.ID
 	admin.get("/changes").want(200, ">Queued<", dropped, escaped, "!"+markup, "hx-trigger")
-	admin.get("/zones").want(200, ">Queued<", "frozen publishing")
-	admin.get(example+"/dns").want(200, ">Queued<", "frozen publishing", dropped, "/state?tab=dns")
-	admin.get(dropped).want(200, "add record a.example.com", escaped, "!"+markup, "frozen publishing", "!Cancel change", "!Revert…")
+	admin.get("/zones").want(200, ">Queued<", "until an operator resumes it")
+	admin.get(example+"/dns").want(200, ">Queued<", "until an operator resumes it", dropped, "/state?tab=dns")
+	admin.get(dropped).want(200, "add record a.example.com", escaped, "!"+markup, "until an operator resumes it", "!Cancel change", "!Revert…")
 	admin.send("POST", dropped, "do=cancel&csrf="+admin.get("/zones").values("sign-out").Get("csrf")).want(200, ">Queued<", `role="alert" tabindex`)
 	operator.get(dropped).submit("cancel").follow().want(200, ">Cancelled<", "!hx-trigger", "!Cancel change")
 

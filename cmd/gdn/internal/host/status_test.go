@@ -73,7 +73,7 @@ func TestStatusWithoutReachableNodes(t *testing.T) {
 		p.publish(changeSet(op("add", "k", "TXT", "text")))
 		f.wantDelivery(p.Client, 1, 1)
 		f.Nodes[0].Stop()
-		time.Sleep(2 * time.Minute)
+		elapse(2 * time.Minute)
 		f.wantDelivery(p.Client, 0, 1)
 		if out, _ := f.gdn(exitGood, "status"); !strings.Contains(out, "Nodes that serve it: 0 of 1.") {
 			t.Error(out)
@@ -101,7 +101,7 @@ func TestStatusFollowsTrialsAndTheQueue(t *testing.T) {
 				if f.wantDelivery(quiet.Client, 2, 2); f.status(quiet.Client).Zones.Items[0].Progress != nil {
 					t.Fatal("another workspace's change shows in the status")
 				}
-				time.Sleep(time.Second)
+				elapse(time.Second)
 			}
 			t.Fatalf("%s: progress is %+v, want %+v", p.zone, got, want)
 		}
@@ -133,7 +133,7 @@ func TestStatusExplainsAutomaticPublishing(t *testing.T) {
 			t.Errorf("a safe edit: %+v", s)
 		}
 		f.Must(risky.admin.ImportZone(ctx, risky.zone, strings.NewReader("www 300 A 192.0.2.2"), client.ImportOptions{Replace: true}))
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		f.wantDelivery(safe.Client, 1, 1)
 		s := f.status(risky.Client)
 		z := s.Zones.Items[0]
