@@ -57,11 +57,12 @@ type route struct {
 	role            string     // required role, for documentation only
 	scope           tokenScope // admits scoped tokens; nil denies them
 	summary         string
-	query           []string // accepted parameters; keys of queryParameters
-	conditional     bool     // takes If-Match and If-None-Match
-	creates         bool     // honours Idempotency-Key; implied by status 201
-	slow            bool     // uses slowTimeout, for full scans and large responses
-	foreign         bool     // another package parses the query and responds
+	query           []string          // accepted parameters; keys of queryParameters
+	conditional     bool              // takes If-Match and If-None-Match
+	createsIf       func(in any) bool // like creates, for some request bodies
+	creates         bool              // honours Idempotency-Key; implied by status 201
+	slow            bool              // uses slowTimeout, for full scans and large responses
+	foreign         bool              // another package parses the query and responds
 	serve           func(*call) error
 
 	// OpenAPI metadata. For non-JSON bodies, in and out are nil and inType and outType give the
@@ -106,7 +107,7 @@ func write[In, Out any](rt route, f func(*call, In) (Out, error)) *route {
 		if err := c.readJSON(&in, rt.limit); err != nil {
 			return err
 		}
-		if rt.creates {
+		if rt.creates || rt.createsIf != nil && rt.createsIf(in) {
 			return c.createOnce(in, func() (any, error) { return f(c, in) })
 		}
 		out, err := f(c, in)

@@ -24,6 +24,10 @@ func (h *Handler) changeRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/changes", access: forUsers, role: "editor", scope: scopeEditRecords,
 			headers: keyed, accepted: true, slow: true, limit: MaxLargeBody,
+			createsIf: func(in any) bool { // otherwise the change holds the key
+				set := in.(client.ChangeSet)
+				return !set.DryRun && !model.Given(set.Publish, true)
+			},
 			summary: "Run operations on the live and the saved zone, or queue them (202)",
 		}, h.changeZone),
 		read(route{

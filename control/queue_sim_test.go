@@ -2,6 +2,7 @@ package control_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -150,7 +151,9 @@ func (s *queueSim) send(name, value string) {
 	}}
 	for range 100 {
 		res, err := s.plane().Changes.Submit(s.t.Context(), s.operator, name, set)
-		if err != nil {
+		if _, ended := errors.AsType[*change.Reason](err); ended {
+			res.Change = &publish.ChangeView{Change: got(s.store.Tables().Queue.ByKey(s.t.Context(), s.operator.UserID, value, time.Unix(0, 0)))(s.t)}
+		} else if err != nil {
 			s.dice.pause(time.Second)
 			continue
 		}

@@ -140,6 +140,12 @@ func (r *Request) Touches(id zone.ID) bool {
 	return slices.ContainsFunc(r.Zones, func(z ZoneRef) bool { return z.ID == id })
 }
 
+// Confidential reports whether the change was made for the platform, so that its message may name the
+// zones of other workspaces.
+func (r *Request) Confidential() bool {
+	return r.Kind == KindRollback || r.Author.Operator && r.Kind != KindOps
+}
+
 // Unattended reports whether a program is likely to have made the change.
 func (r *Request) Unattended() bool { return r.Kind != KindRollback && !r.Author.Operator }
 
@@ -238,6 +244,7 @@ const (
 	CodeFrozen       = "publishing_frozen"
 	CodeFailing      = "workspace_failing"
 	CodeInternal     = "internal"
+	CodeTarget       = "target_required"
 	CodeNoChanges    = "no_changes"
 	CodeState        = "change_state"
 )

@@ -132,6 +132,7 @@ func TestParseOps(t *testing.T) {
 		"use remove":           {{Action: Delete, Name: "www", Type: "A", Contents: valid.Contents}},
 		"needs contents":       {{Action: Set, Name: "www", Type: "A"}},
 		"kind must be one of":  {{Action: Set, Kind: "pools"}},
+		`no field "origin"`:    {{Action: Set, Kind: "pool", Name: "web", Value: []byte(`{"origin":"a"}`)}},
 		"set needs a value":    {{Action: Set, Kind: "pool", Name: "web"}},
 		"operation 2":          {valid, {Action: Add, Name: "www", Type: "A", Contents: []string{"x"}}},
 		"apply only to record": {{Action: Delete, Kind: "pool", Name: "web", Type: "A"}},

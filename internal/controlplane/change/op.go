@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -158,6 +160,9 @@ func (t OpText) parseObject(apex zone.Name, op *Op) error {
 		return nil
 	}
 	body, err := k.JSON.Normalize(op.Item.Name, t.Value)
+	if e, ok := errors.AsType[*json.SemanticError](err); ok && errors.Is(e.Err, json.ErrUnknownName) {
+		return fmt.Errorf("a %s has no field %.80q; check its spelling", k.Noun, e.JSONPointer.LastToken())
+	}
 	if err != nil {
 		return err
 	}
@@ -209,7 +214,7 @@ func Resolve(ops []Op, z *Items) (edits []Edit, err error) {
 // unmet says how v fails the operation's conditions, or returns "".
 func (op Op) unmet(v Value) string {
 	switch {
-	case op.IfExists != nil && *op.IfExists && !v.Exists():
+	case !v.Exists() && (op.IfExists != nil && *op.IfExists || op.IfValue != nil && op.IfValue.Exists()):
 		return "does not exist"
 	case op.IfExists != nil && !*op.IfExists && v.Exists():
 		return "already exists"

@@ -293,7 +293,7 @@ func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, 
 		return &model.PlanChangedError{Plan: pre.plan}
 	case pre.plan.Disruptive && !r.AcceptDisruption && !r.DryRun:
 		return &model.DisruptiveError{Plan: pre.plan}
-	case pre.forTenant && !r.AcceptRolledBack && !r.DryRun && slices.ContainsFunc(pre.plan.Zones, wasRolledBack):
+	case pre.forTenant && !r.AcceptRolledBack && !r.DryRun && slices.ContainsFunc(pre.plan.Zones, pre.wasVetoed):
 		return errRolledBack()
 	}
 	if err := cmp.Or(method.checkMethod(), s.publisher.maySign(pre.platform)); err != nil {

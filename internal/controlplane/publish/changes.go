@@ -115,11 +115,10 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		if p.Scope == nil || c.Author.UserID != p.UserID {
 			v.Rollout = ""
 		}
-		// As in the history, these authors and messages belong to the platform and may name other zones.
-		if c.Author.Operator && c.Kind != change.KindOps {
-			v.Author, v.Message = change.Author{Email: "operator", Operator: true}, ""
-		} else if c.Kind == change.KindRollback {
-			v.Message = ""
+		if c.Confidential() {
+			if v.Message = ""; c.Author.Operator {
+				v.Author = change.Author{Email: "operator"}
+			}
 		}
 	}
 	if c.Workspace != p.Workspace {

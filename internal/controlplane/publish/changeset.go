@@ -103,6 +103,12 @@ func (s *Changes) Revert(ctx context.Context, p model.Principal, id string, o Ch
 	if old.State != change.Published {
 		return res, change.Because(change.CodeState, "change %s is %s; only a published change can be reverted", old.ID, old.State)
 	}
+	if old.Undone {
+		// Only a retry of the request that undid it may continue.
+		if _, err := s.store.ByKey(ctx, p.UserID, o.IdempotencyKey, s.clock.DatabaseNow().Add(-model.ReplayAge)); errors.Is(err, model.ErrNotFound) {
+			return res, change.Because(change.CodeState, "change %s has already been undone", old.ID)
+		}
+	}
 	return s.send(ctx, p, c, o)
 }
 
@@ -150,8 +156,12 @@ func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change,
 	if err != nil {
 		return res, err
 	}
-	if res.Replayed = stored.ID != c.ID; stored.State == change.Failed && stored.Version == 0 {
-		return res, stored.Reason
+	if res.Replayed = stored.ID != c.ID; stored.State.Final() && stored.State != change.Published {
+		why := *stored.Reason
+		if stored.Version != 0 || stored.State == change.Cancelled {
+			why.Message = fmt.Sprintf("change %s ended as %s: %s", stored.ID, stored.State, why.Message)
+		}
+		return res, &why
 	}
 	res.Change = s.Receipt(ctx, p, stored)
 	return res, nil

@@ -95,8 +95,8 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 			err = z.runOps(ref, content)
 		case c.Kind == change.KindRevert:
 			err = m.revert(ctx, mg, z, ref, content)
-		case c.Kind == change.KindAutomatic && z.discarded(content.Edits):
-			err = change.Because(change.CodeConflict, "an edit of zone %s was discarded while it was waiting; the others will be published without it", ref.Name)
+		case !awaited(c) && z.discarded(content.Edits):
+			err = change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
 		default:
 			err = z.applyEdits(ref, content)
 		}

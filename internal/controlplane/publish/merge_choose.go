@@ -254,7 +254,7 @@ func (mg *merged) objection(c *change.Change, zones []snapshot.ZoneChange, now t
 		return change.Because(change.CodePlanChanged, "its plan changed while it was waiting; review the plan and try again")
 	case c.Kind == change.KindAutomatic && slices.ContainsFunc(zones, mg.needsReview):
 		return change.Because(change.CodeDisruptive, "it needs a review; see gdn status")
-	case !c.Consent.RolledBack && slices.ContainsFunc(zones, wasRolledBack):
+	case !c.Consent.RolledBack && slices.ContainsFunc(zones, mg.wasVetoed):
 		return errRolledBack()
 	case c.Consent.Disruption || !disruptive && (mg.forTenant || !mg.plan.Disruptive):
 		return nil
@@ -275,7 +275,8 @@ func (mg *merged) objection(c *change.Change, zones []snapshot.ZoneChange, now t
 	return why
 }
 
-func wasRolledBack(z snapshot.ZoneChange) bool { return z.Undone == undoneRolledBack }
+// wasVetoed reports whether publishing a zone's edits again needs its own consent.
+func (pre *preview) wasVetoed(z snapshot.ZoneChange) bool { return pre.undone[z.ID].vetoed }
 
 func errRolledBack() *change.Reason {
 	return change.Because(change.CodeRolledBack, "the change repeats an edit that was rolled back; that needs accept_rolled_back "+

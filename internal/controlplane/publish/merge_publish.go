@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -97,7 +96,9 @@ func (m *merger) creditEntries(mg *merged, version uint64) (entries []model.Audi
 func (m *merger) savesEntry(c *change.Change, z change.ZoneRef, saves []change.Edit) model.AuditEntry {
 	a := m.audit.Entry(c.Author.Principal(), z.Workspace, actionChangeSaved, z.Name.String())
 	detail := edit.AuditEdits(saves)
-	maps.Copy(detail, map[string]any{"change": c.ID, "message": c.Message})
+	if detail["change"] = c.ID; !c.Confidential() {
+		detail["message"] = c.Message
+	}
 	a.Detail = model.AuditDetail(detail)
 	return a
 }

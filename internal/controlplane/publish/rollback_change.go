@@ -71,14 +71,14 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 	if !foreign {
 		return nil
 	}
-	problems := []*model.Problem{model.NewProblem("version", "target_required",
-		"a pipeline, automatic publishing or several authors made version %d, so it may not be the change that you want to undo; "+
-			"name a version, a zone with --zone, or one change with gdn change revert ID", version)}
+	why := change.Because(change.CodeTarget, "a pipeline, automatic publishing or several authors made version %d, so it may not be "+
+		"the change that you want to undo; name a version or a zone with --zone, undo one change with gdn change revert ID, "+
+		"or end a trial with gdn rollout revert", version)
 	recent = slices.DeleteFunc(recent, isIneffective)
 	for _, c := range recent[:min(len(recent), listedChanges)] {
-		problems = append(problems, model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author, zoneNames(c)))
+		why.Problems = append(why.Problems, *model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author, zoneNames(c)))
 	}
-	return model.JoinProblems(problems...)
+	return why
 }
 
 // isIneffective reports whether c has had no effect on what nodes serve.

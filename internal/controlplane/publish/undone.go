@@ -25,6 +25,7 @@ type undone struct {
 	rejection string   // why nodes or automatic publishing refused the zone, if they did
 	code      string   // the problem code of the rejection
 	onTrial   bool     // an open rollout contains some of the edits
+	vetoed    bool     // they were rolled back, or an operator reverted their trial
 	cancelled bool     // an operator aborted the rollout
 }
 
@@ -114,9 +115,12 @@ func (s *Builder) findUndone(ctx context.Context, c *snapshot.Composition, only 
 			u.onTrial = true
 		case a.Rollout == "":
 			u.how, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
+			u.vetoed = true
 		case ro.interruptedByBake():
 		case ro.State == barrier.Reverted && !ro.nodeFailure() && !ro.blamesOthers(cmp.Or(z.served, z.live).Name):
 			u.how, u.version, u.reason = undoneReverted, a.Version, ro.revertReason(cmp.Or(z.served, z.live).Name)
+			_, byOperator := ro.DecidedByOperator()
+			u.vetoed = u.vetoed || byOperator
 		case ro.State == barrier.Aborted:
 			_, byOperator := ro.DecidedByOperator()
 			u.cancelled = u.cancelled || byOperator

@@ -67,8 +67,9 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 
 // publishRemoval publishes the removal of the record that has the ID, or else matches what.
 func (a *app) publishRemoval(ctx context.Context, c *api.Client, zoneName, id string, what []string, f changeFlags) error {
-	// With the content, no lookup is needed. The record may be in a change that is still queued.
-	if len(what) < 3 {
+	// The record may be in a change that is not saved yet. Otherwise a missing one is a mistake.
+	open, err := c.Changes(ctx, client.ChangeOptions{Zone: zoneName, Open: true})
+	if len(what) < 3 || err != nil || len(open.Items) == 0 {
 		r, err := a.selectRecord(ctx, c, zoneName, id, what)
 		if err != nil {
 			return err

@@ -107,13 +107,11 @@ func TestChangeSetOptions(t *testing.T) {
 		f.answers("new.t0.example", dns.TypeTXT)
 
 		// A retry returns the first change, and the key fits no other request.
-		post := func(content string) (status int, replayed string) {
-			token, err := f.API.CreateToken(ctx, api.NewToken{Name: "retry"})
-			f.Must(token, err)
+		post := func(content string, publish bool) (status int, replayed string) {
 			req, err := http.NewRequest("POST", f.URL+"/v1/zones/example.com/changes",
-				strings.NewReader(`{"operations":[{"op":"add","name":"k","type":"TXT","contents":["`+content+`"]}]}`))
+				strings.NewReader(fmt.Sprintf(`{"publish":%t,"operations":[{"op":"add","name":"k","type":"TXT","contents":[%q]}]}`, publish, content)))
 			f.Must(req, err)
-			req.Header = http.Header{"Authorization": {"Bearer " + token.Secret}, "Content-Type": {"application/json"}, "Idempotency-Key": {"key"}}
+			req.Header = http.Header{"Authorization": {"Bearer " + f.Token}, "Content-Type": {"application/json"}, "Idempotency-Key": {fmt.Sprint(publish)}}
 			resp, err := f.HTTP.Do(req)
 			f.Must(resp, err)
 			defer resp.Body.Close()
@@ -123,8 +121,10 @@ func TestChangeSetOptions(t *testing.T) {
 			content, replayed string
 			status            int
 		}{{"a", "", 200}, {"a", "true", 200}, {"b", "", 422}} {
-			if status, replayed := post(c.content); status != c.status || replayed != c.replayed {
-				t.Errorf("%+v: got %d, replayed %q", c, status, replayed)
+			for _, publish := range []bool{true, false} {
+				if status, replayed := post(fmt.Sprint(c.content, publish), publish); status != c.status || replayed != c.replayed {
+					t.Errorf("%+v, publish %t: got %d, replayed %q", c, publish, status, replayed)
+				}
 			}
 		}
 	})
@@ -206,7 +206,9 @@ func TestRevertKeepsLaterChanges(t *testing.T) {
 		if c, err := p.Change(ctx, first.ID); err != nil || !c.Undone || c.State == client.ChangeServed || len(c.Edits) != 1 {
 			t.Errorf("the reverted change: %+v, %v", c, err)
 		}
-		_, err := p.RevertChange(ctx, moved.ID, client.RevertRequest{AcceptDisruption: true})
+		_, err := p.RevertChange(ctx, first.ID, client.RevertRequest{})
+		wantCode(t, err, "change_state")
+		_, err = p.RevertChange(ctx, moved.ID, client.RevertRequest{AcceptDisruption: true})
 		wantCode(t, err, "conflict")
 		f.answers("www.t0.example", dns.TypeA, "192.0.2.3")
 	})
@@ -220,7 +222,7 @@ func TestRolledBackEditNeedsItsOwnConsent(t *testing.T) {
 		c := p.publish(bad)
 
 		_, err := f.API.Rollback(ctx, api.RollbackRequest{Emergency: true})
-		if e := wantCode(t, err, "problems"); e.Errors[0].Code != "target_required" || !strings.Contains(e.Error(), c.ID) {
+		if e := wantCode(t, err, "target_required"); !strings.Contains(e.Error(), c.ID) {
 			t.Errorf("a rollback without a target: %v", e)
 		}
 		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Emergency: true, Scope: &api.Scope{Zones: []string{p.zone}}}))
@@ -313,8 +315,22 @@ func TestPipelineCannotRepeatWhatAnOperatorReverted(t *testing.T) {
 		f := startFleet(t, 1)
 		p, add := f.pipelines(1)[0], disruptive(op("add", "k", "TXT", "text"))
 		f.Must(p.RevertChange(t.Context(), p.send(add).ID, client.RevertRequest{}))
-		f.Must(f.API.RevertChange(t.Context(), p.send(add).ID, client.RevertRequest{}))
+		f.Must(f.API.RevertChange(t.Context(), p.send(add).ID, client.RevertRequest{Message: "incident elsewhere"}))
 		p.refuses(add, "rolled_back")
 		p.wantPending(false)
+		entries, err := p.admin.Audit(t.Context(), api.AuditOptions{})
+		f.Must(entries, err)
+		changes, err := p.admin.Changes(t.Context(), client.ChangeOptions{})
+		if f.Must(changes, err); strings.Contains(fmt.Sprintf("%s %v", entries.Items[0].Detail, changes), "incident") {
+			t.Errorf("the tenant sees the operator's message: %s %v", entries.Items[0].Detail, changes)
+		}
+
+		f.useTrials()
+		other := disruptive(op("add", "other", "TXT", "text"))
+		c := p.send(other)
+		f.AwaitGeneration(c.Generation, f.Nodes...)
+		f.Must(f.API.Rollback(t.Context(), api.RollbackRequest{Emergency: true, Scope: &api.Scope{Zones: []string{p.zone}}}))
+		p.await(c, client.ChangeReverted)
+		p.refuses(other, "rolled_back")
 	})
 }
