@@ -176,7 +176,8 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 		return nil, err
 	}
 	// Finish the rollback even if the client disconnects.
-	res, err := h.plane.Publish().Rollbacks.Rollback(context.WithoutCancel(c.r.Context()), c.principal, control.RollbackRequest{
+	ctx := context.WithoutCancel(c.r.Context())
+	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, in.Queue, control.RollbackRequest{
 		Version: in.Version, Message: in.Message, AcceptDisruption: in.AcceptDisruption,
 		Scope: scopeOf(in.Scope), Discard: in.Discard, AllowExpired: in.AllowExpired, Emergency: in.Emergency,
 		ExpectedContentHash: in.ExpectedContentHash, ExpectedGeneration: in.ExpectedGeneration, DryRun: in.DryRun, IdempotencyKey: key,
@@ -196,11 +197,15 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	case res.Rollout != nil:
 		h.metrics.rollback(control.ReasonRollout)
 	}
-	return &RollbackResult{
+	out := &RollbackResult{
 		RolledBack: res.RolledBack, Version: res.Version, Generation: res.Generation, ContentHash: res.ContentHash,
 		Discarded: restoreResultOf(res.Discarded), RevertedTrial: res.RevertedTrial, RestoredFrom: res.RestoredFrom,
 		Zones: res.Zones, Resealed: res.Resealed, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout),
-	}, nil
+	}
+	if queued != nil {
+		c.accepted, out.Change = c.accepted || !queued.State.Final(), changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
+	}
+	return out, nil
 }
 
 func (h *Handler) recover(c *call, in RecoverRequest) (RecoverResult, error) {

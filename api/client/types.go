@@ -185,6 +185,7 @@ type RollbackRequest struct {
 	// Without a Version, it undoes only the newest change that nodes serve, which may be a trial.
 	// Operators only.
 	Emergency bool `json:"emergency,omitzero"`
+	Queue     bool `json:"queue,omitzero" doc:"Makes a rollback of single zones wait in the queue instead of failing with rollout_open. Follow the result's change to learn the outcome."`
 }
 
 // RollbackResult is the outcome of a rollback or its dry run.
@@ -205,6 +206,8 @@ type RollbackResult struct {
 
 	RevertedTrial uint64 `json:"reverted_trial,omitzero" doc:"The version whose trial an emergency rollback reverts."`
 	RestoredFrom  uint64 `json:"restored_from,omitzero" doc:"The version that a rollback of single zones returns to, if it is the same for all of them."`
+
+	Change *Change `json:"change,omitzero" doc:"The rollback's change, if it went through the queue."`
 }
 
 // RecoverRequest is a request to resume publishing after restoring an old database backup.

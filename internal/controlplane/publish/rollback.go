@@ -53,6 +53,7 @@ type RollbackRequest struct {
 	// Operators only.
 	Emergency bool `json:",omitzero"`
 
+	queue         bool   // see Submit
 	alreadyUndone string // explains an empty plan; see afterUndo
 }
 
@@ -111,20 +112,27 @@ type Rollbacks struct {
 // ErrKeyMismatch and ErrKeyReused. An error means that the live version is unchanged, except in the
 // case described for Apply.
 func (s *Rollbacks) Rollback(ctx context.Context, p model.Principal, r RollbackRequest) (RollbackResult, error) {
+	res, _, err := s.Submit(ctx, p, false, r)
+	return res, err
+}
+
+// Submit is like Rollback, and also returns the change of a rollback of single zones. If queue is
+// set, that change waits for an open rollout.
+func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r RollbackRequest) (_ RollbackResult, queued *change.Change, _ error) {
 	if err := model.RequireOperator(p); err != nil {
-		return RollbackResult{}, err
+		return RollbackResult{}, nil, err
 	}
+	r.queue = queue && r.Scope != nil && !r.Emergency && s.queue.store != nil
 	if err := model.JoinProblems(checkMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey)); err != nil {
-		return RollbackResult{}, err
+		return RollbackResult{}, nil, err
 	}
 	identity := r.identity()
 	r, err := r.withDefaults(p)
 	if err != nil {
-		return RollbackResult{}, err
+		return RollbackResult{}, nil, err
 	}
 	if r.DryRun {
-		res, _, err := s.rollback(ctx, p, r, keeper[RollbackResult]{})
-		return res, err
+		return s.rollback(ctx, p, r, keeper[RollbackResult]{})
 	}
 	res, err := once(ctx, s.publisher, p, actionRollback, r.IdempotencyKey, identity, func(keep keeper[RollbackResult]) (RollbackResult, error) {
 		res, out, err := throughQueue(ctx, s.queue, keep, func() (res RollbackResult, c *change.Change, err error) {
@@ -136,7 +144,7 @@ func (s *Rollbacks) Rollback(ctx context.Context, p model.Principal, r RollbackR
 			}
 			return res, c, err
 		})
-		if out.change != nil {
+		if queued = out.change; queued != nil {
 			res.complete(out)
 		}
 		return res, err
@@ -148,7 +156,7 @@ func (s *Rollbacks) Rollback(ctx context.Context, p model.Principal, r RollbackR
 		s.count.RollbackFailures.Add(1)
 		s.audit.RecordRefusal(ctx, p, actionRollback, r.target(), err)
 	}
-	return res, err
+	return res, queued, err
 }
 
 // identity returns the fields that must match when an idempotency key is reused.
@@ -173,7 +181,7 @@ func (r RollbackRequest) target() string {
 // caller must hold a build slot.
 func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackRequest) (*publishing, *target, error) {
 	h, err := s.settings.resolve(ctx, r.Rollout)
-	if err != nil && !(r.Emergency && errors.Is(err, model.ErrRolloutOpen)) {
+	if err != nil && !((r.Emergency || r.queue) && errors.Is(err, model.ErrRolloutOpen)) {
 		return nil, nil, err
 	}
 	t, err := s.findTarget(ctx, r)
@@ -203,7 +211,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 	if err != nil {
 		return nil, nil, err
 	}
-	if open := h.head.Rollout; open != nil && open.OnTrial() {
+	if open := h.head.Rollout; open != nil && open.OnTrial() && r.Emergency {
 		t.revertedTrial = open.Version
 	}
 	return h, t, nil

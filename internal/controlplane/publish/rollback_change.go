@@ -18,7 +18,7 @@ import (
 // even if they are published again before its turn.
 func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *change.Change {
 	c := s.queue.newChange(p, change.KindRollback, r.Message, r.Rollout)
-	c.Immediate, c.Urgent, c.Discard, c.Scope = true, r.Emergency, r.Discard, r.Scope.String()
+	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.queue, r.Emergency, r.Discard, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, Expired: r.AllowExpired}
 	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.snap.ContentHash()) {
 		c.IfContentHash = t.snap.ContentHash()
@@ -42,9 +42,9 @@ func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *c
 func (res *RollbackResult) complete(out queueResult) {
 	c := out.change
 	res.Version, res.Generation, res.ContentHash, res.Zones = c.Version, c.Generation, out.version.ContentHash, out.version.Zones
-	res.RolloutID, res.RolledBack = c.Rollout, c.Rollout == ""
+	res.RolloutID, res.RolledBack = c.Rollout, c.State == change.Published && c.Rollout == ""
 	if d := res.Discarded; d != nil {
-		d.Saved = len(d.Zones) > 0
+		d.Saved = len(d.Zones) > 0 && c.Version != 0
 	}
 }
 

@@ -14,12 +14,16 @@ import (
 // sendApply sends r. A control plane without the queue rejects its options, so it gets r without them.
 func sendApply(ctx context.Context, c *api.Client, r api.ApplyRequest) (*api.ApplyResult, error) {
 	result, err := c.Apply(ctx, r)
-	unknown := func(p api.Problem) bool { return p.Code == "unknown_member" }
-	if (r.Queue || r.AcceptRolledBack) && slices.ContainsFunc(refusalOf(err).Errors, unknown) {
+	if (r.Queue || r.AcceptRolledBack) && hasUnknownField(err) {
 		r.Queue, r.AcceptRolledBack = false, false
 		return c.Apply(ctx, r)
 	}
 	return result, err
+}
+
+// hasUnknownField reports whether the control plane rejected a field that it does not know.
+func hasUnknownField(err error) bool {
+	return slices.ContainsFunc(refusalOf(err).Errors, func(p api.Problem) bool { return p.Code == "unknown_member" })
 }
 
 // followApply waits until the nodes serve the change of an apply. Operators see its rollouts and the

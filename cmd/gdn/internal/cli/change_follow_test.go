@@ -48,7 +48,7 @@ func TestPublishHonoursRetryAfter(t *testing.T) {
 		took time.Duration
 		says string
 	}{
-		"":                     {1, 0, "hint: with --wait"},
+		"":                     {1, 0, "wait with --wait"},
 		"--wait":               {0, 14 * time.Second, "is served by 1 node"},
 		"--wait --timeout 10s": {1, 7 * time.Second, "nothing was queued"},
 	} {

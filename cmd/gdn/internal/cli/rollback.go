@@ -32,7 +32,8 @@ changes. The undone edits stay saved, and gdn plan marks them as disruptive. Wit
 configuration of each zone that changes is reset too, including its unpublished edits.
 
 With --zone, only the named zones change, and the result is published as a new version. Without
-VERSION, each returns to the content that it had before its last change.
+VERSION, each returns to the content that it had before its last change. With --wait, it waits for
+its turn if a rollout is in progress.
 
 If a pipeline, automatic publishing or several authors made the live version, the command needs a
 VERSION or --zone. To undo one change and keep later ones, use gdn change revert.
@@ -62,7 +63,13 @@ With --dry-run, the command prints and validates the plan without publishing, li
 			if err != nil {
 				return err
 			}
-			return a.rollback(cmd.Context(), c, f)
+			err = a.rollback(cmd.Context(), c, f)
+			if f.Queue = f.how.wait && f.Scope != nil && refusalOf(err).Code == "rollout_open"; f.Queue {
+				if queued := a.rollback(cmd.Context(), c, f); !hasUnknownField(queued) {
+					return queued
+				}
+			}
+			return err
 		},
 	})
 	flags := cmd.Flags()
@@ -114,6 +121,9 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	if err != nil {
 		return a.applyError(err)
 	}
+	if f.Queue && result.Change != nil {
+		return a.followRollback(ctx, c, target, result, f)
+	}
 	if result.Rollout != nil && f.how.wait {
 		return a.waitForRollout(ctx, c, result.Rollout, f.how, func(r *api.Rollout) error {
 			result.Rollout, result.RolledBack = r, wentLive(r)
@@ -131,6 +141,27 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		err = a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.how.timeout)
 	}
 	return err
+}
+
+// followRollback waits for the turn of a queued rollback, and then until the nodes serve it.
+func (a *app) followRollback(ctx context.Context, c *api.Client, target, result *api.RollbackResult, f rollbackFlags) (err error) {
+	w := a.newChangeWait(c, waitLimit(f.how.rollout))
+	w.change = result.Change
+	a.announce(w.change)
+	result.Rollout, err = w.followRollouts(ctx, result.Rollout)
+	if w.change.Version != result.Version {
+		result.ContentHash = "" // it described another version
+	}
+	result.Change, result.Version, result.Generation, result.RolledBack = w.change, w.change.Version, w.change.Generation, err == nil
+	if a.json {
+		err = errors.Join(a.printJSON(result), err)
+	} else if err == nil {
+		a.printRolledBack(target, result, f)
+	}
+	if err != nil {
+		return err
+	}
+	return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, result.Rollout, f.how.timeout)
 }
 
 // rollBackTo carries out the rollback whose dry run returned target. Publications of other zones in

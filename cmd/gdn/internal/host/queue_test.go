@@ -245,3 +245,20 @@ func TestPipelineSeesOnlyTheProgressOfASharedRollout(t *testing.T) {
 		wantCode(t, err, "not_found")
 	})
 }
+
+func TestZoneRollbackWaitsForItsTurn(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 2)
+		p := f.pipelines(1)[0]
+		f.Edit("www A 192.0.2.66")
+		f.Publish()
+		f.useTrials()
+		first := p.send(changeSet(op("add", "k", "TXT", "text")))
+		f.gdn(exitGood, "rollback", "--zone", rig.Zone, "--accept-disruption", "--discard", "--wait")
+		f.answers("www.example.com", dns.TypeA, "192.0.2.1")
+		(&pipeline{Client: f.API, f: f, zone: rig.Zone}).wantPending(false)
+		if c := p.await(first, client.ChangeServed); c.Version != first.Version {
+			t.Errorf("the rollback interrupted %+v", c)
+		}
+	})
+}
