@@ -31,14 +31,14 @@ func (r *responder) record(t *traffic.Recorder, v *edge.View) {
 	if r.last != nil && r.last != r.zone && !r.zone.Config.Settings.NoReplay {
 		t.Query(r.last, 0, q.name, q.qtype) // through an alias, the answer also depends on that zone
 	}
-	watches := t.WatchesOf(r.zone)
+	watches := traffic.WatchesOf(t, r.zone)
 	for _, w := range watches {
 		r.recordFor(w, v)
 	}
 	if r.last == nil || r.last == r.zone {
 		return
 	}
-	for _, w := range t.WatchesOf(r.last) {
+	for _, w := range traffic.WatchesOf(t, r.last) {
 		if !slices.Contains(watches, w) {
 			r.recordFor(w, v)
 		}

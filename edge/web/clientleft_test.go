@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -115,6 +117,14 @@ func TestClientThatLeavesIsNotTheOriginsFault(t *testing.T) {
 	}
 }
 
+// waitsForRequestBody reports whether a goroutine is blocked in reading a client's request body.
+func waitsForRequestBody() bool {
+	stacks := make([]byte, 1<<20)
+	return slices.ContainsFunc(strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n"), func(stack string) bool {
+		return strings.Contains(stack, "[IO wait") && strings.Contains(stack, "(*RequestBody).Read")
+	})
+}
+
 // An origin that hangs up is ejected for it, unless it waited for its client.
 func TestOriginThatHangsUpIsEjected(t *testing.T) {
 	const head = "POST / HTTP/1.1\r\nHost: www.example.com\r\nConnection: close\r\n"
@@ -138,7 +148,10 @@ func TestOriginThatHangsUpIsEjected(t *testing.T) {
 				io.ReadFull(r.Body, make([]byte, 4)) //nolint:errcheck // of what comes
 				if tt.ejected > 0 {
 					io.Copy(io.Discard, r.Body) //nolint:errcheck // likewise
+					return
 				}
+				// Hanging up before the node is back at reading the body would be the origin's fault.
+				testwait.Until(t, "the node waits for the client", waitsForRequestBody)
 			})
 			view := n.publish(site(hangsUp, func(z *zone.Zone) {
 				p := z.Pools["main"]

@@ -150,15 +150,15 @@ func apexOf(z *edge.Zone) string {
 
 // WatchesOf returns the watches that the traffic of a live zone can concern, newest first. z is nil
 // for names outside all zones. The caller must not modify the slice.
-func (r *Recorder) WatchesOf(z *edge.Zone) []*Watch {
+func WatchesOf(r *Recorder, z *edge.Zone) []*Watch {
 	if x := r.watches.Load(); x != nil {
 		return x.of(apexOf(z))
 	}
 	return nil
 }
 
-// allWatches returns the running watches, oldest first. The caller must not modify the slice.
-func (r *Recorder) allWatches() []*Watch {
+// Watches returns the running watches, oldest first. The caller must not modify the slice.
+func (r *Recorder) Watches() []*Watch {
 	if x := r.watches.Load(); x != nil {
 		return x.all
 	}

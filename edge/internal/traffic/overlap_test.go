@@ -25,7 +25,7 @@ func TestRemovedZoneStaysWatchedAfterOtherRollouts(t *testing.T) {
 	one := viewOf(t, both, 2, 1, nil)
 	last := viewOf(t, one, 3, 1, func(z *zone.Zone) { addHost(z, "api") })
 	removal, addition := r.confirm(both, one), r.confirm(one, last)
-	if got := r.WatchesOf(last.Host("www.z0.example")); !slices.Equal(got, []*Watch{addition}) {
+	if got := WatchesOf(r, last.Host("www.z0.example")); !slices.Equal(got, []*Watch{addition}) {
 		t.Errorf("the remaining zone has %d watches, want only its own", len(got))
 	}
 	r.get(last, "www.z1.example", "/", 421)

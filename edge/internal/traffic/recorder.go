@@ -95,7 +95,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 	if before == nil {
 		return
 	}
-	watches := r.allWatches()
+	watches := r.Watches()
 	for _, w := range watches {
 		w.swapping(after, r.now())
 	}

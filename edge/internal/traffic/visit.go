@@ -59,7 +59,7 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 		}
 	}
 	v.recorder, v.start, v.local = r, start, z == nil
-	for _, w := range r.WatchesOf(z) {
+	for _, w := range WatchesOf(r, z) {
 		if v.watch(w, view, z, host) {
 			break
 		}
@@ -288,7 +288,7 @@ func (r *Recorder) Handshake(view *edge.View, name string, failed bool) {
 	if z != nil {
 		r.state(z).history.of(name, &r.hosts, z, nil).count(c, 0)
 	}
-	for _, w := range r.WatchesOf(z) {
+	for _, w := range WatchesOf(r, z) {
 		changed, counts := w.forHost(view, z, name)
 		if counts.count(c, 0); counts != nil && changed.Active(view) && changed.claimsHandshakes() {
 			break

@@ -78,7 +78,7 @@ func (r *Recorder) Watch(before, after *edge.View) *Watch {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.watches.Store(indexWatches(append(slices.Clone(r.allWatches()), w)))
+	r.watches.Store(indexWatches(append(slices.Clone(r.Watches()), w)))
 	return w
 }
 
@@ -86,13 +86,13 @@ func (r *Recorder) Watch(before, after *edge.View) *Watch {
 func (r *Recorder) Unwatch(w *Watch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.watches.Store(indexWatches(slices.DeleteFunc(slices.Clone(r.allWatches()), func(o *Watch) bool { return o == w })))
+	r.watches.Store(indexWatches(slices.DeleteFunc(slices.Clone(r.Watches()), func(o *Watch) bool { return o == w })))
 }
 
 // Settled marks each watch that is on trial as confirmed or ended. Call it whenever the live view
 // is known not to be a trial.
 func (r *Recorder) Settled(live *edge.View) {
-	for _, w := range r.allWatches() {
+	for _, w := range r.Watches() {
 		next := Confirmed
 		if live.Generation() != w.generation && live.ContentHash() == w.Before.ContentHash() {
 			next = Ended
