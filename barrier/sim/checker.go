@@ -162,7 +162,7 @@ func (c *checker) moved(old, next barrier.Head, token barrier.Token) {
 		}
 		c.final(r.pointer)
 		if r.restarted {
-			c.w.cov.add(confirmedAfterRestart)
+			c.w.recovered.confirmedAfterRestart = true
 		}
 	case barrier.Reverted:
 		c.blamed(ro)

@@ -47,9 +47,6 @@ const (
 	AwayDuringDecision
 	Restored
 	Diverged
-	revertedOnFailure
-	votedAgain
-	confirmedAfterRestart
 	lastCase
 )
 
@@ -62,13 +59,16 @@ var caseNames = [lastCase]string{
 	"deadman won", "deadman after another's revert", "deadman too early", "deadman lost to a confirm", "guess", "flap healed",
 	"superseded process stopped", "call of a superseded process", "second process", "disk lost", "wrong bytes fetched",
 	"member missed two rollouts", "store restored", "member ahead of a restored store",
-	"failed trial reverted locally", "voted again after a restart", "confirmed after a waiting member restarted",
 }
 
 func (c Case) String() string { return caseNames[c] }
 
 // Coverage counts how often each case was reached.
 type Coverage [lastCase]int
+
+// recoveries says which recoveries from a member's failure a schedule reached. They are not cases,
+// because the length of Coverage is part of the API.
+type recoveries struct{ revertedLocally, votedAgain, confirmedAfterRestart bool }
 
 func (c *Coverage) add(what Case) { c[what]++ }
 

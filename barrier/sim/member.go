@@ -400,7 +400,7 @@ func (p *member) tally(m barrier.Memory) {
 		p.w.cov.add(Guess)
 	}
 	if t := m.Trial; t != nil && t.TakenBack == barrier.ByFailure {
-		p.w.cov.add(revertedOnFailure)
+		p.w.recovered.revertedLocally = true
 	}
 }
 

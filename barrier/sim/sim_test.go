@@ -59,6 +59,17 @@ func TestSchedules(t *testing.T) {
 	}
 }
 
+func TestSchedulesReachEveryRecovery(t *testing.T) {
+	var locally, voted, confirmed bool
+	for seed := uint64(0); !locally || !voted || !confirmed; seed++ {
+		if seed == 2000 {
+			t.Fatalf("reverted locally: %t, voted again: %t, confirmed after a restart: %t", locally, voted, confirmed)
+		}
+		r := Run(Options{Seed: seed, Stages: true}).recovered
+		locally, voted, confirmed = locally || r.revertedLocally, voted || r.votedAgain, confirmed || r.confirmedAfterRestart
+	}
+}
+
 // TestFound runs schedules beyond those of TestSchedules that once broke a promise.
 func TestFound(t *testing.T) {
 	for seed, what := range map[uint64]string{

@@ -113,7 +113,7 @@ func (c *checker) votedAgain(ref barrier.Ref, m barrier.MemberID, old, b barrier
 		c.broken(secondVote, "%s votes on the trial of %v with the build %q", b.Boot, ref, b.BuildDigest)
 	}
 	r.restarted, r.acked[b.Boot] = true, b.Vote == barrier.Acked
-	c.w.cov.add(votedAgain)
+	c.w.recovered.votedAgain = true
 }
 
 // blamed checks the members whose restart reverted a trial.

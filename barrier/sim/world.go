@@ -43,6 +43,8 @@ type Result struct {
 	Faults    []string // all planned faults, including skipped ones
 	Trace     []string // the first and last lines of the trace
 	Took      time.Duration
+
+	recovered recoveries
 }
 
 // Run runs one schedule.
@@ -51,7 +53,7 @@ func Run(o Options) Result {
 	w.start()
 	w.until(w.cfg.chaos, func() bool { return false })
 	w.heal()
-	r := Result{Violation: w.check.violation, Coverage: w.cov, Took: w.now}
+	r := Result{Violation: w.check.violation, Coverage: w.cov, Took: w.now, recovered: w.recovered}
 	for _, f := range w.plan {
 		r.Faults = append(r.Faults, f.String())
 	}
@@ -88,7 +90,9 @@ type world struct {
 
 	check *checker
 	cov   Coverage
-	trace *trace
+
+	recovered recoveries
+	trace     *trace
 }
 
 // config holds the randomly chosen parameters of a schedule.
