@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -25,9 +26,10 @@ type Queue struct {
 	rollouts *Rollouts
 	turns    turns
 
-	rounds model.SharedCall[round]
-	watch  turnWatch // only step uses it
-	wake   chan struct{}
+	rounds   model.SharedCall[round]
+	watch    turnWatch // only step uses it
+	wake     chan struct{}
+	hasClock atomic.Bool // see add
 }
 
 // round is the result of one step of the queue.
