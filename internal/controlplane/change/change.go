@@ -22,7 +22,7 @@ const (
 	MaxContents      = 5000 // record values in the operations of one change
 	// MaxBatchBytes limits the content of the changes that share a version.
 	MaxBatchBytes = 16 << 20
-	// MaxWait is how long a change may stay in the queue.
+	// MaxWait is how long a change may stay in the queue, unless it is urgent.
 	MaxWait = 24 * time.Hour
 	// Retention is how long a finished change is stored.
 	Retention = 30 * 24 * time.Hour

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -26,10 +25,9 @@ type Queue struct {
 	rollouts *Rollouts
 	turns    turns
 
-	rounds   model.SharedCall[round]
-	watch    turnWatch // only step uses it
-	wake     chan struct{}
-	hasClock atomic.Bool // see add
+	rounds model.SharedCall[round]
+	watch  turnWatch // only step uses it
+	wake   chan struct{}
 }
 
 // round is the result of one step of the queue.
@@ -159,7 +157,7 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 	case c.Revoked:
 		refuse(c, change.Because(change.CodeRevoked, "its author may no longer publish"))
 		return true
-	case now.Sub(c.CreatedAt) > change.MaxWait:
+	case now.Sub(c.CreatedAt) > change.MaxWait && !c.Urgent:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
 		return true
 	case frozen:

@@ -19,10 +19,11 @@ const submitWait = 10 * time.Second
 
 // newChange returns a change that is ready for submit. The author's zones are added with addZone.
 func (q *Queue) newChange(p model.Principal, kind change.Kind, message string, method *RolloutRequest) *change.Change {
+	now := q.clock.DatabaseNow()
 	c := &change.Change{
-		ID: model.NewID(), Content: new(change.Content),
+		ID: model.NewID(), CreatedAt: now, Content: new(change.Content),
 		Request:  change.Request{Kind: kind, Author: change.AuthorOf(p), Message: message},
-		Progress: change.Progress{State: change.Queued},
+		Progress: change.Progress{State: change.Queued, UpdatedAt: now},
 	}
 	if method != nil && *method != (RolloutRequest{}) {
 		text, _ := model.Encode(method.identity()) // it has only strings and numbers
@@ -68,25 +69,11 @@ func (q *Queue) earlier(ctx context.Context, request model.Replay) (*change.Chan
 	return c, err
 }
 
-// add stores a new change. Other processes compare its time with the database's clock, so this one
-// must have read that clock.
-func (q *Queue) add(ctx context.Context, c *change.Change) error {
-	if !q.hasClock.Load() {
-		if _, err := q.builder.state.Revisions(ctx); err != nil {
-			return err
-		}
-		q.hasClock.Store(true)
-	}
-	c.CreatedAt = q.clock.DatabaseNow()
-	c.UpdatedAt = c.CreatedAt
-	return q.store.Add(ctx, c)
-}
-
 // submit adds c to the queue and follows it. If the request was made before, the result is the
 // change of that attempt, which has another ID.
 func (q *Queue) submit(ctx context.Context, c *change.Change, request model.Replay) (*change.Change, error) {
 	c.Key, c.Digest = request.Key, request.Request
-	if err := q.add(ctx, c); errors.Is(err, model.ErrExists) {
+	if err := q.store.Add(ctx, c); errors.Is(err, model.ErrExists) {
 		first, lookup := q.earlier(ctx, request)
 		if first == nil {
 			return nil, cmp.Or(lookup, err)
@@ -174,7 +161,7 @@ func (q *Queue) submitAll(ctx context.Context, changes []*change.Change) error {
 		return q.publishUnqueued(ctx, changes)
 	}
 	for _, c := range changes {
-		err := q.add(ctx, c)
+		err := q.store.Add(ctx, c)
 		if _, full := errors.AsType[*change.LimitError](err); err != nil && !full {
 			return err
 		}
