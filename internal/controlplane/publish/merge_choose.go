@@ -92,7 +92,7 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 	return a, nil
 }
 
-// readFor sets the method of an attempt and reads the input of its build. It returns a
+// readFor sets a.method from the options of c, and reads the saved and live zones. It returns a
 // *change.Reason if the platform cannot take the change now.
 func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (saved *savedRows, err error) {
 	a.method, err = m.settings.resolve(ctx, methodOf(c))

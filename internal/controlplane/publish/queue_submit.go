@@ -171,7 +171,7 @@ func (q *Queue) submitAll(ctx context.Context, changes []*change.Change) error {
 	return err
 }
 
-// busyZones returns the zones that have an unfinished change after the next step of the queue.
+// busyZones advances the queue by one step, and returns the zones that still have an open change.
 func (q *Queue) busyZones(ctx context.Context) (map[zone.ID]bool, error) {
 	if q.store == nil {
 		return nil, nil
