@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func TestQueueLimits(t *testing.T) {
@@ -69,6 +70,24 @@ func TestQueueLimits(t *testing.T) {
 			}
 			if left, err := queue.List(t.Context(), change.Filter{Workspace: "a"}, control.Page{Limit: 10}); err != nil || len(left) != 2 {
 				t.Errorf("pruning left %d changes, %v; want the two unfinished ones", len(left), err)
+			}
+		})
+	}
+}
+
+func TestResumingClearsTheReasonAtOnce(t *testing.T) {
+	for _, database := range databases {
+		t.Run(database.name, func(t *testing.T) {
+			t.Parallel()
+			queue, now := open(t, database.made(t)).Tables().Queue, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+			c := &change.Change{ID: "c", CreatedAt: now, Content: new(change.Content), Progress: change.Progress{State: change.Queued, UpdatedAt: now}}
+			added := queue.Add(t.Context(), c)
+			c.Reason = change.Because(change.CodeFrozen, "frozen")
+			_, updated := queue.Update(t.Context(), []*change.Change{c})
+			resumed := queue.SetFreeze(t.Context(), change.Freeze{}, control.AuditEntry{ID: model.NewID(), At: now, Actor: "system", Action: "config.resume"})
+			c, err := queue.Get(t.Context(), c.ID)
+			if err := errors.Join(added, updated, resumed, err); err != nil || c.Reason != nil {
+				t.Errorf("got the reason %v, %v", c.Reason, err)
 			}
 		})
 	}

@@ -63,6 +63,17 @@ func (s queue) EndTurn(ctx context.Context, id string) error {
 func (s queue) SetFreeze(ctx context.Context, f change.Freeze, a control.AuditEntry) error {
 	return during("freeze or resume publishing", s.db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `UPDATE edge.queue SET frozen = $1`, jsonColumn{&f})
+		if err != nil || f.Active() {
+			return err
+		}
+		// Readers must not see the freeze as a reason until the queue's next step.
+		queued, err := q.changes(ctx, ` WHERE state = 'queued'`)
+		for _, c := range queued {
+			if err == nil && c.Reason != nil && c.Reason.Code == change.CodeFrozen {
+				c.Reason = nil
+				_, err = q.setProgress(ctx, c, `state = 'queued'`)
+			}
+		}
 		return err
 	}, a))
 }
