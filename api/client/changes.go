@@ -16,7 +16,8 @@ type ChangeSet struct {
 	Message          string      `json:"message,omitempty" doc:"The reason to record in the history."`
 	Publish          *bool       `json:"publish,omitzero" doc:"False changes only the saved zone. By default the operations change both the live and the saved zone, and other drafts stay pending."`
 	DryRun           bool        `json:"dry_run,omitzero" doc:"Validate the operations and return their plan, without changing anything."`
-	AcceptDisruption bool        `json:"accept_disruption,omitzero" doc:"Publish these operations even if they can interrupt traffic."`
+	AcceptDisruption bool        `json:"accept_disruption,omitzero" doc:"Publish these operations with the cluster's rollout settings, whatever replay predicts. By default they take the safe path."`
+	Accept           []string    `json:"accept,omitempty" doc:"The accept values of the effects that are intended."`
 	AcceptRolledBack bool        `json:"accept_rolled_back,omitzero" doc:"Publish these operations even if they repeat an edit that was rolled back. A scoped token needs the action republish."`
 }
 
@@ -61,6 +62,14 @@ const (
 	ChangeCancelled = "cancelled"
 )
 
+// Values of Change.Method.
+const (
+	MethodDirect      = "direct"
+	MethodCoordinated = "coordinated"
+	MethodTrial       = "trial"
+	MethodWatched     = "watched"
+)
+
 // Change is a request to publish some zones, which waits for its turn in the queue.
 type Change struct {
 	ID        string        `json:"id" doc:"The change's ID."`
@@ -72,13 +81,17 @@ type Change struct {
 	Workspace string        `json:"workspace,omitempty" doc:"The name of the zones' workspace. It is absent if they belong to several."`
 	Zones     []string      `json:"zones" doc:"The names of the zones."`
 
-	AcceptDisruption bool   `json:"accept_disruption,omitzero" doc:"The author accepted that it can interrupt traffic."`
-	AcceptRolledBack bool   `json:"accept_rolled_back,omitzero" doc:"The author accepted that it repeats a rolled-back edit."`
-	Reverts          string `json:"reverts,omitempty" doc:"The ID of the change that this one undoes."`
+	AcceptDisruption bool     `json:"accept_disruption,omitzero" doc:"The author accepted that it can interrupt traffic."`
+	AcceptRolledBack bool     `json:"accept_rolled_back,omitzero" doc:"The author accepted that it repeats a rolled-back edit."`
+	Safe             bool     `json:"safe,omitzero" doc:"The change takes the safe path: replay, and a trial and a bake if replay cannot judge it."`
+	Accept           []string `json:"accept,omitempty" doc:"The effects that the author accepted."`
+	Reverts          string   `json:"reverts,omitempty" doc:"The ID of the change that this one undoes."`
 
 	Version    uint64 `json:"version,omitzero" doc:"The last version that contained the change."`
 	Generation uint64 `json:"generation,omitzero" doc:"The generation of that version."`
 	Rollout    string `json:"rollout,omitempty" doc:"The ID of the last rollout that contained the change. Only operators and the scoped tokens of its author see it."`
+	Method     string `json:"method,omitempty" enum:"direct,coordinated,trial,watched" doc:"How that version was published. watched is a direct publication with a bake."`
+	Replay     string `json:"replay,omitempty" doc:"What replay covered before that publication, or why it did not run."`
 	Undone     bool   `json:"undone,omitzero" doc:"A later rollback or revert has undone the published change."`
 	Nodes      int    `json:"nodes" doc:"The number of nodes that should serve the change."`
 	Serving    int    `json:"serving" doc:"The number of nodes that have reported that they serve it."`
@@ -102,6 +115,8 @@ type ChangeReason struct {
 	Code    string    `json:"code" doc:"A stable identifier, such as draft_conflict or harmful."`
 	Message string    `json:"message" doc:"The cause and, if known, the fix."`
 	Errors  []Problem `json:"errors,omitempty" doc:"The invalid or disruptive parts of the change."`
+	// Effects is set if replay or a trial stopped the change.
+	Effects []ImpactEffect `json:"effects,omitempty" doc:"The harmful effects that stopped the change. To accept one, send the change again with its accept value."`
 }
 
 // ChangeOptions selects changes.
@@ -113,10 +128,11 @@ type ChangeOptions struct {
 
 // RevertRequest undoes one change.
 type RevertRequest struct {
-	Message          string `json:"message,omitempty" doc:"The reason to record in the history."`
-	DryRun           bool   `json:"dry_run,omitzero" doc:"Return the plan without changing anything."`
-	AcceptDisruption bool   `json:"accept_disruption,omitzero" doc:"Revert even if that can interrupt traffic."`
-	AcceptRolledBack bool   `json:"accept_rolled_back,omitzero" doc:"Revert even if that repeats an edit that was rolled back."`
+	Message          string   `json:"message,omitempty" doc:"The reason to record in the history."`
+	DryRun           bool     `json:"dry_run,omitzero" doc:"Return the plan without changing anything."`
+	AcceptDisruption bool     `json:"accept_disruption,omitzero" doc:"Revert with the cluster's rollout settings, whatever replay predicts. By default the revert takes the safe path."`
+	Accept           []string `json:"accept,omitempty" doc:"The accept values of the effects that are intended."`
+	AcceptRolledBack bool     `json:"accept_rolled_back,omitzero" doc:"Revert even if that repeats an edit that was rolled back."`
 }
 
 // RevertResult is the outcome of a RevertRequest.

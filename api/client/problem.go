@@ -35,6 +35,8 @@ type Error struct {
 	Errors []Problem `json:"errors,omitempty"`
 	// Plan is set when an apply is rejected because of its plan (409).
 	Plan *Plan `json:"plan,omitempty"`
+	// Effects is set when a change is refused because replay predicts harm (409).
+	Effects []ImpactEffect `json:"effects,omitempty" doc:"The harmful effects that stopped the change. To accept one, send the change again with its accept value."`
 	// Rollout is the blocking rollout for code rollout_open, or the rollout's current state for
 	// code rollout_state.
 	Rollout *Rollout `json:"rollout,omitempty"`

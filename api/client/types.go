@@ -131,8 +131,13 @@ type ApplyRequest struct {
 	// Queue makes the apply wait for its turn, instead of failing with rollout_open or
 	// publishing_frozen. If the result has a Change, follow that to learn the outcome.
 	Queue bool `json:"queue,omitzero" doc:"Wait in the queue instead of failing with rollout_open or publishing_frozen. The apply can then share a rollout with other changes, and is retried if it is not to blame for a failure."`
+	// Safe replaces AcceptDisruption with evidence, and implies Queue. Replay must predict no harm other
+	// than the effects in Accept, and the control plane picks the rollout method.
+	Safe bool `json:"safe,omitzero" doc:"Publish on evidence instead of accept_disruption: replay must predict no harm that accept does not name, and a change that replay cannot judge gets a trial and a bake. It implies queue."`
+	// Accept lists the [ImpactEffect.Accept] values of the effects that are intended. It implies Safe.
+	Accept []string `json:"accept,omitempty" doc:"The accept values of the effects that are intended. It implies safe."`
 	// AcceptRolledBack lets a token with the republish action repeat an edit that was rolled back.
-	AcceptRolledBack bool `json:"accept_rolled_back,omitzero" doc:"Lets a scoped token with the action republish repeat an edit that was rolled back. Operators need only accept_disruption."`
+	AcceptRolledBack bool `json:"accept_rolled_back,omitzero" doc:"Lets a scoped token with the action republish repeat an edit that was rolled back. Operators need it only with safe."`
 }
 
 // ApplyResult is the outcome of an apply. If Applied is false, Reason is one of:

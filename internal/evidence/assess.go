@@ -24,6 +24,8 @@ type Criteria struct {
 	Margin       float64 // from 0 to 1
 	Soak         time.Duration
 	AcceptImpact bool
+	// Consents holds the specific consent to the changes of each zone, by name.
+	Consents map[string]Consent
 	// AcceptDecisions accepts all changed decisions, whether or not replay predicted them.
 	AcceptDecisions bool
 	// Rollback means that the change restores earlier behaviour, so only outright failures count.

@@ -37,6 +37,11 @@ type ZoneCoverage struct {
 	Zone     string `json:"zone"`
 	Samples  uint64 `json:"samples"`
 	OptedOut bool   `json:"opted_out,omitzero"`
+	// NeedsTrial means that some sampled requests would reach their backend differently, and replay
+	// cannot tell how it would respond.
+	NeedsTrial bool `json:"needs_trial,omitzero"`
+	// Compared counts the URLs that were requested from both the old and the new backend.
+	Compared uint64 `json:"compared,omitzero"`
 }
 
 // Values of ImpactEffect.Kind.
@@ -47,6 +52,7 @@ const (
 	KindCertificate  = "certificate"
 	KindRateLimit    = "rate_limit"
 	KindCost         = "cost"
+	KindLatency      = "latency"
 )
 
 // Causes that are neither a rule nor a name.
@@ -63,6 +69,11 @@ const PredictsHarm = "replay of recent traffic predicts harm"
 
 // ImpactEffect is one way in which a change alters the handling of a host or DNS name.
 type ImpactEffect struct {
+	// ID identifies the effect. It stays the same for as long as the responsible configuration does.
+	ID string `json:"id,omitempty"`
+	// Accept is the value that accepts a harmful effect at its present size. See gdn apply --accept.
+	Accept string `json:"accept,omitempty"`
+
 	Kind string `json:"kind"`
 	Zone string `json:"zone"`
 	Name string `json:"name"`
@@ -80,6 +91,11 @@ type ImpactEffect struct {
 	Samples uint64  `json:"samples"`
 	Volume  float64 `json:"volume"`
 	Share   float64 `json:"share,omitzero"`
+	// Clients is the number of distinct clients among the affected samples. For several nodes, it is
+	// the highest number that one of them saw.
+	Clients uint64 `json:"clients,omitzero"`
+	// LatencyMS is the new response time, if the effect is that responses are slower.
+	LatencyMS int64 `json:"latency_ms,omitzero"`
 	// Example is a method and a path without its query string.
 	Example string `json:"example,omitempty"`
 }
@@ -157,7 +173,7 @@ func TrafficText(requests, queries uint64) string {
 // exceed the size limits of a report are truncated.
 func MergeImpact(parts ...*Impact) *Impact {
 	out := &Impact{Hosts: map[string]float64{}}
-	effects, zones := map[ImpactEffect]int{}, map[string]int{}
+	effects, zones := map[[2]string]int{}, map[string]int{}
 	for _, p := range parts {
 		out.Nodes += p.Nodes
 		out.Requests += p.Requests
@@ -170,7 +186,8 @@ func MergeImpact(parts ...*Impact) *Impact {
 		}
 		for _, z := range p.Zones {
 			if i, ok := zones[z.Zone]; ok {
-				out.Zones[i].Samples += z.Samples
+				sum := &out.Zones[i]
+				sum.Samples, sum.Compared, sum.NeedsTrial = sum.Samples+z.Samples, sum.Compared+z.Compared, sum.NeedsTrial || z.NeedsTrial
 			} else {
 				zones[z.Zone], out.Zones = len(out.Zones), append(out.Zones, z)
 			}
@@ -186,22 +203,27 @@ func MergeImpact(parts ...*Impact) *Impact {
 // boundVolume keeps sums of reported volumes finite, which JSON requires.
 func boundVolume(v float64) float64 { return min(max(v, 0), 1e15) }
 
-func (i *Impact) addEffect(index map[ImpactEffect]int, e ImpactEffect) {
+func (i *Impact) addEffect(index map[[2]string]int, e ImpactEffect) {
 	e.Volume = boundVolume(e.Volume)
 	if e.isMailPolicy() {
 		e.Cause = CauseMailPolicy // an older node omits it
 	}
 	i.Harmful = i.Harmful || e.Harmful
-	key := ImpactEffect{Kind: e.Kind, Zone: e.Zone, Name: e.Name, Type: e.Type, Cause: e.Cause}
-	if e.Kind != KindCost { // every node measures a slightly different cost
-		key.Before, key.After = e.Before, e.After
+	switch { // older nodes report no ID
+	case e.ID != "":
+	case e.Kind == KindCost: // every node measures a slightly different cost
+		e.ID = EffectID(e.Kind, e.Zone, e.Name)
+	default:
+		e.ID = EffectID(e.Kind, e.Zone, e.Name, e.Type, e.Cause, e.Before, e.After)
 	}
+	key := [2]string{e.Zone, e.ID}
 	at, ok := index[key]
 	if !ok {
 		index[key], i.Effects = len(i.Effects), append(i.Effects, e)
 		return
 	}
 	sum := &i.Effects[at]
+	sum.Clients, sum.LatencyMS = max(sum.Clients, e.Clients), max(sum.LatencyMS, e.LatencyMS)
 	sum.Samples += e.Samples
 	sum.Volume += e.Volume
 	sum.Harmful = sum.Harmful || e.Harmful
@@ -219,6 +241,9 @@ func (i *Impact) finish() {
 		e := &i.Effects[n]
 		if total := i.Hosts[e.Name]; e.Kind != KindQuery && total > 0 {
 			e.Share, affected[e.Name] = min(e.Volume/total, 1), true
+		}
+		if e.Accept = ""; e.Harmful {
+			e.Accept = AcceptanceOf(e)
 		}
 	}
 	slices.Sort(i.Unreplayed)

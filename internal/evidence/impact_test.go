@@ -18,7 +18,7 @@ func TestMailPolicyEffectsAreRecognisedByTheirCause(t *testing.T) {
 		}
 	}
 	merged := MergeImpact(&Impact{Effects: []ImpactEffect{released}}, &Impact{Effects: []ImpactEffect{marked}})
-	if len(merged.Effects) != 1 || merged.Effects[0] != marked {
+	if len(merged.Effects) != 1 || merged.Effects[0].Cause != CauseMailPolicy {
 		t.Errorf("an older and a newer node's reports merge to %+v, want one marked effect", merged.Effects)
 	}
 }

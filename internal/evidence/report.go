@@ -92,6 +92,8 @@ type HealthFinding struct {
 	Baseline verdict.Proportion `json:"baseline,omitzero"`
 	Trial    verdict.Proportion `json:"trial,omitzero"`
 	Message  string             `json:"message"`
+	// Effect describes a finding that the author of the change can accept.
+	Effect *ImpactEffect `json:"effect,omitzero"`
 }
 
 // HarmTo describes the harmful findings about one zone, or returns "". The text mentions no node

@@ -1,0 +1,88 @@
+package decision
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// maxAliases is the number of proxied CNAMEs that the proxy follows.
+const maxAliases = 16
+
+// Pools returns the pools that may serve a forwarded request, in the proxy's order of precedence. If
+// there are none, the request goes to the origin in record.
+func (d *Decision) Pools(z *edge.Zone, host string) (pools []string, record edge.Origin) {
+	if d.Pool != "" {
+		return []string{d.Pool}, edge.Origin{}
+	}
+	for range maxAliases + 1 {
+		if z.Pools.Balancer(host) != nil {
+			b := balancerOf(z.Config, host)
+			if pools = b.Pools; b.Fallback != "" {
+				pools = append(slices.Clip(pools), b.Fallback)
+			}
+			return pools, edge.Origin{}
+		}
+		next, proxied := z.ProxiedOrigin(host)
+		if !proxied {
+			break
+		}
+		if len(z.Config.Pools[zone.DefaultPool].Origins) > 0 {
+			return []string{zone.DefaultPool}, edge.Origin{}
+		}
+		if record, host = next, next.Target; host == "" {
+			break
+		}
+	}
+	return nil, record
+}
+
+// balancerOf returns the load balancer of host, or of the closest wildcard above it.
+func balancerOf(z *zone.Zone, host string) zone.LoadBalancer {
+	for pattern, more := host, true; more; pattern = "*." + host {
+		name, _ := zone.ParseName(pattern)
+		if b, ok := z.LoadBalancers[name]; ok {
+			return b
+		}
+		_, host, more = strings.Cut(host, ".")
+	}
+	return zone.LoadBalancer{}
+}
+
+// Forwarding is a request that a zone sends to a backend, after the rules have modified it.
+type Forwarding struct {
+	Zone     *edge.Zone
+	Decision *Decision
+	Request  *Request
+}
+
+// SameBackend reports whether both reach the same function, or the same origins in the same way. It
+// ignores the names, weights, health checks and timeouts of pools.
+func SameBackend(a, b Forwarding) bool {
+	if a.Decision.Function != "" || b.Decision.Function != "" {
+		f, g := a.Zone.Functions[a.Decision.Function], b.Zone.Functions[b.Decision.Function]
+		return f != nil && g != nil && f.Identity() == g.Identity()
+	}
+	was, wasRecord := a.Decision.Pools(a.Zone, a.Request.Host)
+	now, nowRecord := b.Decision.Pools(b.Zone, b.Request.Host)
+	if was == nil && now == nil {
+		return a.Zone.Config.Settings.OriginHTTPS == b.Zone.Config.Settings.OriginHTTPS && reflect.DeepEqual(wasRecord, nowRecord)
+	}
+	return slices.EqualFunc(was, now, func(x, y string) bool {
+		p, q := a.Zone.Config.Pools[x], b.Zone.Config.Pools[y]
+		return p.TLS == q.TLS && slices.EqualFunc(p.Origins, q.Origins, func(o, n zone.Origin) bool {
+			return o.Address == n.Address && o.Scheme == n.Scheme && o.HostHeader == n.HostHeader && o.SNI == n.SNI
+		})
+	})
+}
+
+// SameRequest reports whether both send the same host, target and headers to their backend.
+func SameRequest(a, b Forwarding) bool {
+	x, y := a.Request, b.Request
+	return x.Target == y.Target && x.Authority == y.Authority && x.Scheme == y.Scheme && x.Client == y.Client &&
+		maps.EqualFunc(x.Header, y.Header, slices.Equal)
+}
