@@ -117,6 +117,11 @@ func (m *Monitor) Replay(ctx context.Context, before, after *edge.View) *Impact 
 	return impact
 }
 
+// Preview evaluates the preview with the given ID. before is the live view.
+func (m *Monitor) Preview(ctx context.Context, _ string, before, after *edge.View) *Impact {
+	return m.Replay(ctx, before, after)
+}
+
 func (m *Monitor) replay(ctx context.Context, before, after *edge.View, timeout time.Duration) (*Impact, []replay.Move) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -27,7 +27,7 @@ func (x *exchange) busy() {
 // enter counts the request against its zone's concurrency limit. If the limit is exceeded, it
 // responds with 503 and returns false. The caller must call leave in either case.
 func (x *exchange) enter() bool {
-	if x.zone.Handling.Add(1) <= int64(x.server.config.MaxRequestsPerZone) {
+	if x.zone.Handling.Add(1) <= int64(x.server.config.MaxRequestsPerZone) || x.repetition != nil {
 		return true
 	}
 	x.busy()

@@ -55,7 +55,7 @@ func (a *authCall) run(identity http.Header) (admitted bool) {
 	}
 	var result pool.Result
 	a.begin(o)
-	defer func() { a.target.Origin.End(result) }()
+	defer func() { x.endOrigin(a.target.Origin, result) }()
 	cancel := &canceller{conn: x.w.conn, request: x.r.Context(), server: x.server.life, cache: &x.cache}
 	call := x.server.origins.NewCall(cancel, a)
 	defer call.Close()
@@ -155,7 +155,7 @@ func (a *authCall) deny(head *originclient.Head, body []byte) {
 }
 
 func (a *authCall) begin(o *pool.Origin) {
-	o.Begin()
+	a.x.beginOrigin(o)
 	a.tried, a.started = append(a.tried, o), time.Now()
 	a.target = originclient.PoolTarget(a.x.zone.Config, o, a.x.rule.Host, nil)
 }
@@ -166,7 +166,7 @@ func (a *authCall) Failover(err error) *originclient.Target {
 	if o == nil {
 		return nil
 	}
-	a.target.Origin.End(pool.Result{Err: err, Latency: time.Since(a.started)})
+	a.x.endOrigin(a.target.Origin, pool.Result{Err: err, Latency: time.Since(a.started)})
 	a.begin(o)
 	return &a.target
 }

@@ -55,6 +55,8 @@ type exchange struct {
 	cache proxycache.Transaction
 	visit traffic.Visit
 
+	repetition *repetition // nil for a visitor's request
+
 	authCookies []string // Set-Cookie values from authentication services
 
 	// Access log data.

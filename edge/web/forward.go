@@ -26,6 +26,9 @@ func (x *exchange) produce() {
 
 // fulfil sends the request to the selected function or origin.
 func (x *exchange) fulfil() {
+	if x.repetition != nil {
+		x.repetition.forwarded = time.Now()
+	}
 	if x.function != nil {
 		x.callFunction()
 		return
@@ -36,9 +39,9 @@ func (x *exchange) fulfil() {
 // forward proxies the request to its target.
 func (x *exchange) forward() {
 	if o := x.target.Origin; o != nil {
-		o.Begin()
+		x.beginOrigin(o)
 		x.sent = time.Now()
-		defer func() { x.target.Origin.End(x.result) }()
+		defer func() { x.endOrigin(x.target.Origin, x.result) }()
 	} else if x.server.config.AccessLog != nil {
 		x.sent = time.Now()
 	}
@@ -61,7 +64,8 @@ func (x *exchange) forward() {
 		x.tunnel(call)
 	default:
 		complete := x.relay(call)
-		call.Finish(complete)
+		// A connection of a view that may never be live must not keep its client key in memory.
+		call.Finish(complete && (x.repetition == nil || x.repetition.live))
 		if !complete {
 			x.cache.Abort()
 		}

@@ -131,7 +131,7 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	if !x.overTLS(host) {
 		return
 	}
-	if !x.withinRate(start) {
+	if x.repetition == nil && !x.withinRate(start) {
 		return
 	}
 	if loops(r.Header) >= maxLoops {

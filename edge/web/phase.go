@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -34,6 +35,9 @@ func (x *exchange) decide() bool {
 	case decision.Forward:
 		if x.w.requestID != nil {
 			x.rule.Header[requestIDHeader] = x.w.requestID
+		}
+		if x.repetition != nil {
+			x.rule.Header[traffic.RepeatHeader] = []string{"1"}
 		}
 		if x.function = x.zone.Functions[d.Function]; x.function != nil || d.Function == "" {
 			return len(d.Auth) == 0 || x.authenticate()

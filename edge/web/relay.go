@@ -64,6 +64,9 @@ func (x *exchange) recordResponse(call *originclient.Call) {
 	x.meters.firstByte.Observe(now.Sub(call.Sent))
 	x.tryAnswered(status, now)
 	x.visit.Responded(now)
+	if x.repetition != nil {
+		x.repetition.forwarded = call.Sent
+	}
 }
 
 // answerHeader copies the origin's headers to the response, except hop-by-hop headers and those

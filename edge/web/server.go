@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/internal/network"
@@ -61,6 +62,9 @@ func NewServer(c Config) *Server {
 	s.limits = ratelimit.New(0, s.config.Now())
 	s.origins = originclient.New(s.config.originConfig())
 	s.cache = proxycache.Config{Store: s.config.Cache, Encoders: compress.NewPool(), Wait: s.config.CacheWait, View: s.config.View, Now: s.config.Now}
+	if s.config.Traffic != nil {
+		traffic.SetProxy(s.config.Traffic, repeater{s})
+	}
 	logger := s.config.stdLogger()
 	s.http1 = http1.NewServer(context.Background(), http1.Config{
 		Handler:       func(w *http1.Response, r *http.Request) { s.serve(w, r, w.Conn()) },

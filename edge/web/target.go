@@ -17,6 +17,9 @@ func (x *exchange) chooseTarget() bool {
 	z, host := x.zone, x.rule.Host
 	client := x.client()
 	o := z.Pools.PickPool(x.decision.Pool, client)
+	if x.repetition != nil && x.repetition.origin != nil {
+		o = x.repetition.origin
+	}
 	if x.decision.Pool != "" && o == nil {
 		x.fail(http.StatusServiceUnavailable, "No origin server is configured for this request.")
 		return false
@@ -97,7 +100,7 @@ func (x *exchange) stick(s *pool.Sticky, o *pool.Origin) {
 // Failover implements originclient.Hooks. It returns nil if no origin or retry remains.
 func (x *exchange) Failover(err error) *originclient.Target {
 	failed := x.target.Origin
-	if failed == nil {
+	if failed == nil || x.repetition != nil && x.repetition.origin != nil {
 		return nil
 	}
 	x.tried = append(x.tried, failed)
@@ -108,9 +111,9 @@ func (x *exchange) Failover(err error) *originclient.Target {
 	if x.decision.Pool == "" {
 		x.stick(x.zone.Pools.Balancer(x.balanced).Sticky(), o)
 	}
-	failed.End(pool.Result{Err: err, Latency: time.Since(x.sent)})
+	x.endOrigin(failed, pool.Result{Err: err, Latency: time.Since(x.sent)})
 	x.tryFailed(err)
-	o.Begin()
+	x.beginOrigin(o)
 	x.sent, x.to = time.Now(), originclient.PoolTarget(x.zone.Config, o, x.rule.Host, x.pin)
 	x.try()
 	return x.target

@@ -79,6 +79,15 @@ func (d *dialer) dialTarget(ctx context.Context, t *Target, timeout time.Duratio
 	return nil, errors.Join(errs...)
 }
 
+// Connect checks that t accepts a connection and completes the TLS handshake. It sends no request.
+func (c *Client) Connect(ctx context.Context, t *Target) error {
+	conn, _, err := c.dial(ctx, t, nil)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
 // dial connects to t, performing a TLS handshake for https. It offers protocols through ALPN (RFC
 // 7301) and returns the negotiated protocol, if any.
 func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *conn, protocol string, err error) {

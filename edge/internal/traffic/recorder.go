@@ -27,6 +27,7 @@ type Recorder struct {
 	now     func() time.Time
 	token   string
 	watches atomic.Pointer[watchIndex] // nil if there are none
+	proxy   atomic.Pointer[Proxy]
 
 	taken       atomic.Int64 // samples since the last sweep
 	sampleBytes atomic.Int64

@@ -75,5 +75,5 @@ func (e *Edge) replayPreview(ctx context.Context, p seal.Preview) (*probe.Impact
 	resolving, cancel := context.WithTimeout(ctx, previewAliasTime)
 	defer cancel()
 	e.prepareAliases(resolving, view)
-	return e.monitor.Replay(ctx, live, view), nil
+	return e.monitor.Preview(ctx, p.ID, live, view), nil
 }
