@@ -29,6 +29,20 @@ func (n *NodeClient) TrialTerms(ctx context.Context, rollout string) (terms evid
 	return terms, err
 }
 
+// nodeTerms is the response to a node's request for its terms.
+type nodeTerms struct {
+	evidence.TrialTerms
+	CompareURLs int `json:"compare_urls,omitzero"`
+}
+
+// CompareBudget returns the number of URLs that this node may request from both the old and the new
+// backends of a rollout or preview. It is 0 if the control plane is too old to set one.
+func (n *NodeClient) CompareBudget(ctx context.Context, id string) (int, error) {
+	var terms nodeTerms
+	err := n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: evidencePath + "/" + url.PathEscape(id)}, &terms)
+	return terms.CompareURLs, err
+}
+
 // ReportEvidence replaces this node's report on a rollout or preview. If the report is too large,
 // it omits subjects from the end.
 func (n *NodeClient) ReportEvidence(ctx context.Context, id string, e *evidence.NodeEvidence) (terms evidence.TrialTerms, err error) {

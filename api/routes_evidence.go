@@ -23,8 +23,9 @@ func (h *Handler) evidenceRoutes() []*route {
 		}, h.rolloutEvidence),
 		read(route{
 			pattern: evidencePath + "/{id}", access: forNodes, summary: "Return how this node should evaluate a rollout",
-		}, func(c *call) (control.TrialTerms, error) {
-			return h.plane.Publish().Evidence.Terms(c.r.Context(), c.principal, c.param("id"))
+		}, func(c *call) (nodeTerms, error) {
+			terms, urls, err := h.plane.Publish().Evidence.TermsAndBudget(c.r.Context(), c.principal, c.param("id"))
+			return nodeTerms{terms, urls}, err
 		}),
 		{
 			method: http.MethodPut, pattern: evidencePath + "/{id}", access: forNodes, status: http.StatusOK,

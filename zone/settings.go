@@ -33,6 +33,8 @@ type Settings struct {
 	NormalizeURLs bool `json:"normalize_urls,omitzero"`
 	// NoReplay stops nodes from sampling the zone's requests and queries for replay.
 	NoReplay bool `json:"no_replay,omitzero"`
+	// NoCompare stops nodes from contacting the zone's backends to compare them before a change.
+	NoCompare bool `json:"no_compare,omitzero"`
 	// Checks holds the zone's own trial checks by name.
 	Checks map[string]Check `json:"checks,omitempty"`
 }

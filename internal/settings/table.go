@@ -26,6 +26,7 @@ func Sections() []Section {
 			{Key: "trace_sampling", Label: "Requests traced", Default: "1.00%"},
 			{Key: "version_header", Label: "Add X-Guardyn-Version to responses"},
 			{Key: "no_replay", Label: "Do not sample this zone's traffic for replay", Feature: FeatureTrafficEvidence},
+			{Key: "no_compare", Label: "Do not send requests to compare old and new backends", Feature: "no_compare"},
 		}},
 		{Title: "Proxies and ciphers", Help: "Write one value on each line.", Folded: true, Settings: []Setting{
 			{Key: "trusted_proxies", Label: "Trusted proxies", Hint: "IP prefixes whose forwarding headers are trusted."},

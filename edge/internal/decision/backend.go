@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -60,8 +61,8 @@ type Forwarding struct {
 	Request  *Request
 }
 
-// SameBackend reports whether both reach the same function, or the same origins in the same way. It
-// ignores the names, weights, health checks and timeouts of pools.
+// SameBackend reports whether both reach the same function, or the same enabled origins in the same
+// way. It ignores the names, weights, health checks and timeouts of pools.
 func SameBackend(a, b Forwarding) bool {
 	if a.Decision.Function != "" || b.Decision.Function != "" {
 		f, g := a.Zone.Functions[a.Decision.Function], b.Zone.Functions[b.Decision.Function]
@@ -73,8 +74,8 @@ func SameBackend(a, b Forwarding) bool {
 		return a.Zone.Config.Settings.OriginHTTPS == b.Zone.Config.Settings.OriginHTTPS && reflect.DeepEqual(wasRecord, nowRecord)
 	}
 	return slices.EqualFunc(was, now, func(x, y string) bool {
-		p, q := a.Zone.Config.Pools[x], b.Zone.Config.Pools[y]
-		return p.TLS == q.TLS && slices.EqualFunc(p.Origins, q.Origins, func(o, n zone.Origin) bool {
+		sameTLS := a.Zone.Config.Pools[x].TLS == b.Zone.Config.Pools[y].TLS
+		return sameTLS && slices.EqualFunc(a.Zone.Pools.Pool(x), b.Zone.Pools.Pool(y), func(o, n *pool.Origin) bool {
 			return o.Address == n.Address && o.Scheme == n.Scheme && o.HostHeader == n.HostHeader && o.SNI == n.SNI
 		})
 	})

@@ -90,16 +90,22 @@ func (e *Evidence) observe(h *publishing, row *model.RolloutRow) *Observation {
 // Terms returns a node's terms for a rollout or preview. Done is set if it needs no report from
 // that node.
 func (e *Evidence) Terms(ctx context.Context, p model.Principal, id string) (TrialTerms, error) {
+	terms, _, err := e.TermsAndBudget(ctx, p, id)
+	return terms, err
+}
+
+// TermsAndBudget is like Terms, and also returns the number of URLs that the node may compare.
+func (e *Evidence) TermsAndBudget(ctx context.Context, p model.Principal, id string) (TrialTerms, int, error) {
 	if err := model.RequireNode(p); err != nil {
-		return TrialTerms{}, err
+		return TrialTerms{}, 0, err
 	}
 	o, err := e.store.Observation(ctx, id)
 	// ErrNoRoute reaches the node, which then takes part without reports.
 	gone := errors.Is(err, model.ErrNotFound) && !errors.Is(err, model.ErrNoRoute)
 	if gone || err == nil && (!o.Open || !slices.Contains(o.Nodes, p.NodeID)) {
-		return TrialTerms{Done: true}, nil
+		return TrialTerms{Done: true}, 0, nil
 	}
-	return o.Terms, err
+	return o.Terms, o.compareBudget(p.NodeID), err
 }
 
 // Report stores a node's evidence and returns its terms.
