@@ -67,7 +67,7 @@ func (r *responder) lookUp(c *Config, from netip.Addr) {
 	default:
 		r.resolve(view)
 		if c.Traffic != nil {
-			r.record(c.Traffic, view)
+			r.record(c.Traffic, view, from)
 		}
 	}
 }

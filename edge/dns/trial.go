@@ -3,6 +3,7 @@ package dns
 import (
 	"bytes"
 	"encoding/binary"
+	"net/netip"
 	"slices"
 
 	mdns "github.com/miekg/dns"
@@ -19,17 +20,17 @@ const trialTTL = 10
 const probeBit = 0x40
 
 // record samples the query that r has resolved against v, and compares it for running rollouts.
-func (r *responder) record(t *traffic.Recorder, v *edge.View) {
+func (r *responder) record(t *traffic.Recorder, v *edge.View, from netip.Addr) {
 	q := &r.query
 	if q.message[3]&probeBit != 0 {
 		return
 	}
 	if r.zone != nil {
 		t.CountQuery(r.zone)
-		t.Query(r.zone, r.node, q.name, q.qtype)
+		traffic.QueryFrom(t, from, r.zone, r.node, q.name, q.qtype)
 	}
 	if r.last != nil && r.last != r.zone && !r.zone.Config.Settings.NoReplay {
-		t.Query(r.last, 0, q.name, q.qtype) // through an alias, the answer also depends on that zone
+		traffic.QueryFrom(t, from, r.last, 0, q.name, q.qtype) // through an alias, the answer also depends on that zone
 	}
 	watches := traffic.WatchesOf(t, r.zone)
 	for _, w := range watches {

@@ -17,6 +17,7 @@ func (x *exchange) initCache() {
 	tx.Config, tx.View, tx.Zone = &x.server.cache, x.view, x.zone
 	tx.Request, tx.Decision = &x.rule, &x.decision
 	tx.Writer, tx.Proxy = x.w, cacheProxy{x}
+	tx.Fingerprint = x.visit.Fingerprint
 	tx.Conn, tx.Context = x.w.conn, x.r.Context()
 }
 

@@ -37,6 +37,7 @@ func (x *exchange) callFunction() {
 	if hasBody && x.r.Method != http.MethodHead {
 		x.cache.Write(resp.Body) //nolint:errcheck // fails only if the client disconnected
 	}
+	x.completeFingerprint()
 }
 
 // FunctionAnswer copies resp's headers to h, except hop-by-hop headers and those reserved for the

@@ -30,6 +30,7 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	x.cache.WriteHead(head.Status, head.Connection, call.Buffered())
 	written, trailer, err := call.CopyBody(&x.cache)
 	if err == nil {
+		x.completeFingerprint()
 		return x.relayTrailer(head, trailer, announced)
 	}
 	if errors.Is(err, originclient.ErrWrite) {
@@ -64,6 +65,9 @@ func (x *exchange) recordResponse(call *originclient.Call) {
 	x.meters.firstByte.Observe(now.Sub(call.Sent))
 	x.tryAnswered(status, now)
 	x.visit.Responded(now)
+	if f := x.visit.Fingerprint; f != nil {
+		f.Waited(now.Sub(call.Sent))
+	}
 	if x.repetition != nil {
 		x.repetition.forwarded = call.Sent
 	}

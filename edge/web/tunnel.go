@@ -27,6 +27,11 @@ func (x *exchange) tunnel(call *originclient.Call) {
 	x.answerHeader(a)
 	delete(h, "Content-Length")
 	x.recordResponse(call)
+	if f := x.visit.Fingerprint; f != nil {
+		f.Head(a.Status, h)
+		f.Await()
+		t.OnData = f.Await
+	}
 	x.runResponsePhases()
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, []string{a.Get("Upgrade")}
 	w, ok := x.w.ResponseWriter.(*http1.Response)

@@ -34,6 +34,13 @@ func (x *exchange) beginVisit(host, path, query string, start time.Time) {
 	x.visit.Capture(&sample)
 }
 
+// completeFingerprint records that the backend has sent its whole body.
+func (x *exchange) completeFingerprint() {
+	if f := x.visit.Fingerprint; f != nil && x.r.Method != http.MethodHead {
+		f.Complete()
+	}
+}
+
 // endVisit reports the outcome. A truncated response or a panic counts as a server error.
 func (x *exchange) endVisit(end time.Time) {
 	status := x.w.status

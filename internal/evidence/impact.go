@@ -53,6 +53,10 @@ const (
 	KindRateLimit    = "rate_limit"
 	KindCost         = "cost"
 	KindLatency      = "latency"
+	KindExposure     = "exposure" // a refused request would be served
+	KindCache        = "cache"
+	KindHeader       = "header" // of the response
+	KindTimeout      = "timeout"
 )
 
 // Causes that are neither a rule nor a name.

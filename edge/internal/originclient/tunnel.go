@@ -15,8 +15,10 @@ const idleBufferSize = 1 << 10
 type Tunnel struct {
 	// Buffered holds data that arrived with the response headers. Join does not send it.
 	Buffered []byte
-	client   *Client
-	conn     *conn
+	// OnData, if not nil, is called concurrently whenever either side sends data.
+	OnData func()
+	client *Client
+	conn   *conn
 }
 
 // Tunnel takes over the connection of a 101 response. ok is false if the call was cancelled or
@@ -58,7 +60,9 @@ func (t Tunnel) Join(client net.Conn) int64 {
 		for {
 			m, err := idle.read(src, &until, buf)
 			if m > 0 {
-				n += int64(m)
+				if n += int64(m); t.OnData != nil {
+					t.OnData()
+				}
 				if _, err := dst.Write(buf[:m]); err != nil {
 					end()
 					return n

@@ -14,6 +14,7 @@ import (
 // hit serves the cached object o.
 func (tx *Transaction) hit(o *cache.Object, now time.Time, kind cache.Kind) {
 	tx.Config.Store.Count(kind)
+	tx.fingerprint(o, true)
 	tx.outcome = "hit"
 	if kind == cache.StaleHit {
 		tx.outcome = "stale"
@@ -33,8 +34,16 @@ func (tx *Transaction) hit(o *cache.Object, now time.Time, kind cache.Kind) {
 	tx.serve(o)
 }
 
+// fingerprint records o as the response of a sampled request. complete reports whether o has its body.
+func (tx *Transaction) fingerprint(o *cache.Object, complete bool) {
+	if tx.Fingerprint != nil {
+		tx.Fingerprint.Cached(o, complete)
+	}
+}
+
 // serve responds with an object whose body is complete.
 func (tx *Transaction) serve(o *cache.Object) {
+	tx.fingerprint(o, true)
 	tx.served = true
 	if part, body := tx.serveHead(o, int64(len(o.Body))); body {
 		tx.client().Write(o.Body[part.Start:part.End]) //nolint:errcheck // fails only if the client disconnected
@@ -121,6 +130,7 @@ func (tx *Transaction) await(f *cache.Flight) (answered bool, mismatch *cache.Ob
 			tx.serve(a.Object)
 			return true, nil
 		}
+		tx.fingerprint(a.Object, false)
 		if part, body := tx.serveHead(a.Object, a.Length); body {
 			if err := copyFlight(tx.client(), f, part, left); err != nil {
 				tx.client().Flush()

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 )
 
 // Config holds what all transactions of a server share.
@@ -69,6 +70,8 @@ type Transaction struct {
 	Writer   ResponseWriter
 	Style    cache.Style // of the upstream response; set it before WriteHead
 	Proxy    Proxy
+	// Fingerprint, if not nil, receives the upstream or cached response.
+	Fingerprint *traffic.Fingerprint
 	// Conn detects client disconnection. If it is nil, Context does.
 	Conn    *http1.Conn
 	Context context.Context
@@ -150,6 +153,10 @@ func (tx *Transaction) PrepareRetry() bool {
 // WriteHead starts the upstream response, whose headers must already be in Writer.Header().
 // connection is its Connection header. buffered reports that the whole body has already arrived.
 func (tx *Transaction) WriteHead(status int, connection []string, buffered bool) {
+	if f := tx.Fingerprint; f != nil {
+		f.Head(status, tx.Writer.Header())
+		defer f.Await()
+	}
 	if !tx.enabled || !tx.intercept(status, connection, buffered) {
 		tx.sendHead(status, nil)
 	}
@@ -160,6 +167,10 @@ func (tx *Transaction) Intercepting() bool { return tx.sink != nil }
 
 // Write passes part of the upstream body to the cache or the client.
 func (tx *Transaction) Write(p []byte) (int, error) {
+	if f := tx.Fingerprint; f != nil {
+		f.Body(p)
+		defer f.Await()
+	}
 	if tx.sink != nil {
 		return tx.sink.Write(p)
 	}

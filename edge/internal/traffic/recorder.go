@@ -51,7 +51,8 @@ type zoneState struct {
 	history           hostTable
 	mu                sync.Mutex
 	requests, queries reservoir
-	removed           bool // the live view lacks the zone
+	open              *Fingerprint // the sampled requests in flight, newest first
+	removed           bool         // the live view lacks the zone
 	optedOut          bool
 }
 

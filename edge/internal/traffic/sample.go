@@ -31,11 +31,11 @@ type Request struct {
 // Target returns the request target as the client sent it.
 func (r *Request) Target() string { return cmp.Or(r.RawTarget, requesttarget.Join(r.Path, r.Query)) }
 
-// pack encodes r as one string, which shares no memory with the connection. It returns "" if r is
+// pack encodes r as one field, which shares no memory with the connection. It returns "" if r is
 // too large.
 func (r *Request) pack() string {
-	b := make([]byte, 0, 1024)
-	field := func(s string) { b = append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...) }
+	b := make([]byte, 2, 1024)
+	field := func(s string) { b = appendField(b, s) }
 	b = binary.BigEndian.AppendUint16(append(b, byte(r.ProtoMajor), byte(r.ProtoMinor)), r.TLSVersion)
 	for _, s := range [...]string{r.Method, r.Host, r.Path, r.Query, r.SNI, r.RawHost, r.RawTarget, strconv.FormatInt(r.ContentLength, 10)} {
 		field(s)
@@ -50,7 +50,28 @@ func (r *Request) pack() string {
 	if len(b) > maxSampleSize {
 		return ""
 	}
+	binary.BigEndian.PutUint16(b, uint16(len(b)-2))
 	return string(b)
+}
+
+func appendField(b []byte, s string) []byte {
+	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
+}
+
+func cutField(data string) (field, rest string) {
+	n := 2 + int(uint16At(data))
+	return data[2:n], data[n:]
+}
+
+func unpackHeader(data string) http.Header {
+	h := http.Header{}
+	for data != "" {
+		var name, value string
+		name, data = cutField(data)
+		value, data = cutField(data)
+		h[name] = append(h[name], value)
+	}
+	return h
 }
 
 func uint16At(s string) uint16 { return uint16(s[0])<<8 | uint16(s[1]) }
@@ -61,8 +82,8 @@ type Sample struct {
 	// Every is the sampling interval when the sample was taken: n means one in n. Volume estimates
 	// how many recent requests or queries the sample represents.
 	Every, Volume float64
-	// Status is the response status of a request, or 0 if it came from a change that was undone.
-	// Local means that the node itself generated the response.
+	// Status is the response status of a request, or 0 if it came from a change that was undone or
+	// has not arrived yet. Local means that the node itself generated the response.
 	Status int
 	Local  bool
 
@@ -71,28 +92,36 @@ type Sample struct {
 
 // Request decodes a sampled request. The caller owns the result.
 func (s *Sample) Request() Request {
-	data := s.data[4:]
+	data, _ := cutField(s.data)
+	r := Request{ProtoMajor: int(data[0]), ProtoMinor: int(data[1]), TLSVersion: uint16At(data[2:])}
+	data = data[4:]
 	next := func() (field string) {
-		n := 2 + int(uint16At(data))
-		field, data = data[2:n], data[n:]
+		field, data = cutField(data)
 		return field
 	}
-	r := Request{ProtoMajor: int(s.data[0]), ProtoMinor: int(s.data[1]), TLSVersion: uint16At(s.data[2:]), Header: http.Header{}}
 	r.Method, r.Host, r.Path, r.Query, r.SNI = next(), next(), next(), next(), next()
 	r.RawHost, r.RawTarget = next(), next()
 	r.ContentLength, _ = strconv.ParseInt(next(), 10, 64)
 	r.Peer, _ = netip.AddrFromSlice([]byte(next()))
-	for data != "" {
-		name := next()
-		r.Header[name] = append(r.Header[name], next())
-	}
+	r.Header = unpackHeader(data)
 	return r
 }
 
 // Question decodes a sampled query. The name is in wire format.
-func (s *Sample) Question() (name []byte, qtype uint16) { return []byte(s.data[2:]), uint16At(s.data) }
+func (s *Sample) Question() (name []byte, qtype uint16) {
+	_, rest := cutField(s.data)
+	return []byte(rest[2:]), uint16At(rest)
+}
 
-// Samples returns the recent requests and queries of z, oldest first.
+// Resolver returns the address that sent a sampled query, if it is known.
+func (s *Sample) Resolver() netip.Addr {
+	field, _ := cutField(s.data)
+	a, _ := netip.AddrFromSlice([]byte(field))
+	return a
+}
+
+// Samples returns the recent requests and queries of z, oldest first. Requests that are still open
+// come last.
 func (r *Recorder) Samples(z *edge.Zone) (requests, queries []Sample) {
 	s := r.existing(z)
 	if s == nil {
@@ -100,7 +129,7 @@ func (r *Recorder) Samples(z *edge.Zone) (requests, queries []Sample) {
 	}
 	s.mu.Lock()
 	r.expire(s)
-	web, dns := slices.Clone(s.requests.items), slices.Clone(s.queries.items)
+	web, dns := slices.Concat(s.requests.items, r.openItems(s)), slices.Clone(s.queries.items)
 	s.mu.Unlock()
 	return samplesOf(web), samplesOf(dns)
 }
@@ -122,9 +151,14 @@ func samplesOf(items []item) []Sample {
 	return out
 }
 
-// Query offers a query for sampling. node is the name's index in z, or -1 if it does not exist.
-// Names that do not exist share one stratum, so that a flood of them displaces nothing else.
+// Query is QueryFrom for an unknown resolver.
 func (r *Recorder) Query(z *edge.Zone, node int, name []byte, qtype uint16) {
+	QueryFrom(r, netip.Addr{}, z, node, name, qtype)
+}
+
+// QueryFrom offers a query for sampling. node is the name's index in z, or -1 if it does not exist.
+// Names that do not exist share one stratum, so that a flood of them displaces nothing else.
+func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []byte, qtype uint16) {
 	shift, ok := r.admit()
 	if !ok {
 		return
@@ -135,7 +169,8 @@ func (r *Recorder) Query(z *edge.Zone, node int, name []byte, qtype uint16) {
 	}
 	s := r.state(z)
 	if shift, take := s.queries.draw(stratum, shift); take && !z.Config.Settings.NoReplay {
-		data := string([]byte{byte(qtype >> 8), byte(qtype)}) + string(name)
+		b := appendField(make([]byte, 0, 128), string(resolver.AsSlice()))
+		data := string(append(binary.BigEndian.AppendUint16(b, qtype), name...))
 		r.insert(s, &s.queries, item{data: data, at: r.now().UnixNano(), stratum: stratum, shift: shift})
 	}
 }

@@ -18,7 +18,7 @@ const RepeatHeader = "X-Guardyn-Repeat"
 // Send stops reading a body after MaxReplyBody bytes or MaxBodyTime.
 const (
 	MaxReplyBody = 64 << 10
-	MaxBodyTime   = 250 * time.Millisecond
+	MaxBodyTime  = 250 * time.Millisecond
 )
 
 // Reply is the response that a visitor would have received.

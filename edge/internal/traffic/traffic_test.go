@@ -48,6 +48,14 @@ func addHost(z *zone.Zone, label string) {
 
 var browser = http.Header{"User-Agent": {strings.Repeat("u", 120)}, "Accept": {"text/html", "*/*"}, "Cookie": {strings.Repeat("c", 200)}}
 
+var (
+	pageBody   = make([]byte, 16<<10)
+	pageHeader = http.Header{
+		"Content-Type": {"text/html; charset=utf-8"}, "Cache-Control": {"max-age=60"}, "Date": {"Sat, 01 Jan 2000 00:00:00 GMT"},
+		"Etag": {`"0123456789abcdef"`}, "Server": {"origin"}, "Set-Cookie": {"session=secret"},
+	}
+)
+
 func requestFor(host, path string) *Request {
 	return &Request{Method: "GET", Host: host, Path: path, Query: "a=1", ProtoMajor: 2, Header: browser, ContentLength: -1, Peer: netip.IPv6Loopback()}
 }
@@ -55,7 +63,13 @@ func requestFor(host, path string) *Request {
 func (r *Recorder) serve(view *edge.View, z *edge.Zone, req *Request, status int, at time.Time) {
 	var v Visit
 	if r.Begin(&v, view, z, req.Host, req.Path, req.Header, at) {
-		v.Capture(req)
+		if v.Capture(req); v.Fingerprint != nil {
+			v.Fingerprint.Head(status, pageHeader)
+			v.Fingerprint.Await()
+			v.Fingerprint.Body(pageBody)
+			v.Fingerprint.Await()
+			v.Fingerprint.Complete()
+		}
 	}
 	v.End(status, at)
 }

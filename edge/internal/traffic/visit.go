@@ -26,6 +26,8 @@ type Visit struct {
 	Provisional bool
 	// CacheHit must be set before End if the cache supplied the response.
 	CacheHit bool
+	// Fingerprint receives the backend's response. It is nil unless the request is sampled.
+	Fingerprint *Fingerprint
 
 	local    bool // the node itself generated the response
 	recorder *Recorder
@@ -104,7 +106,11 @@ func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host string) (
 }
 
 // Capture copies the request as a sample. End stores the sample once the status is known.
-func (v *Visit) Capture(r *Request) { v.sample.data = r.pack() }
+func (v *Visit) Capture(r *Request) {
+	if v.sample.data, v.sample.at = r.pack(), v.start.UnixNano(); v.sample.data != "" {
+		v.Fingerprint = v.recorder.beginSample(v.state, v.sample)
+	}
+}
 
 // Deciding must be called before rules are applied to r.
 func (v *Visit) Deciding(r *decision.Request) {
@@ -248,7 +254,7 @@ func (v *Visit) End(status int, at time.Time) {
 	if v.sample.data == "" {
 		return
 	}
-	if v.sample.at, v.sample.status = v.start.UnixNano(), int16(status); v.local {
+	if v.sample.data, v.sample.status = v.state.endSample(v.Fingerprint), int16(status); v.local {
 		v.sample.status = -v.sample.status
 	}
 	if slices.ContainsFunc(v.watched, (*watchedRequest).outlived) && !v.sample.forgetFailure() {
