@@ -116,16 +116,18 @@ func (c *call) failure(err error) *Error {
 		for _, l := range lines {
 			e.Errors = append(e.Errors, Problem{Code: "malformed", Message: l.Message, Line: l.Line, Column: l.Column})
 		}
+	case errors.As(err, &disruptive):
+		set(http.StatusConflict, "disruptive", "The plan can interrupt traffic. Set accept_disruption to proceed.")
+		if e.Plan = planOf(disruptive.Plan, nil); errors.As(err, &reason) {
+			e.Effects = reason.Effects
+		}
 	case errors.As(err, &reason):
 		set(reasonStatus(reason), reason.Code, upper(reason.Message))
-		if e.Errors = problemsOf(reason.Problems); reason.Code == change.CodeProblems {
+		if e.Errors, e.Effects = problemsOf(reason.Problems), reason.Effects; reason.Code == change.CodeProblems {
 			e.Detail = ""
 		}
 	case errors.As(err, &limit):
 		set(http.StatusTooManyRequests, limit.Code, upper(limit.Message))
-	case errors.As(err, &disruptive):
-		set(http.StatusConflict, "disruptive", "The plan can interrupt traffic. Set accept_disruption to proceed.")
-		e.Plan = planOf(disruptive.Plan, nil)
 	case errors.As(err, &changed):
 		set(http.StatusConflict, "plan_changed", "The configuration changed since the plan was made. Review the new plan.")
 		e.Plan = planOf(changed.Plan, nil)

@@ -75,7 +75,8 @@ func (h *Handler) changeZone(c *call, in client.ChangeSet) (*client.ChangeSetRes
 	}
 	set := publish.ChangeSet{
 		ChangeOptions: publish.ChangeOptions{
-			Message: in.Message, AcceptDisruption: in.AcceptDisruption, AcceptRolledBack: in.AcceptRolledBack, DryRun: in.DryRun, IdempotencyKey: key,
+			Message: in.Message, AcceptDisruption: in.AcceptDisruption, Accept: in.Accept, AcceptRolledBack: in.AcceptRolledBack,
+			DryRun: in.DryRun, IdempotencyKey: key,
 		},
 		SaveOnly: !model.Given(in.Publish, true),
 	}
@@ -91,7 +92,7 @@ func (h *Handler) changeZone(c *call, in client.ChangeSet) (*client.ChangeSetRes
 	if err != nil {
 		return nil, err
 	}
-	out := &client.ChangeSetResult{Change: c.submitted(res), Plan: planOf(res.Plan, nil)}
+	out := &client.ChangeSetResult{Change: c.submitted(res), Plan: dryRunOf(res)}
 	for _, op := range res.Ops {
 		out.Operations = append(out.Operations, operationOf(op))
 	}
@@ -104,12 +105,22 @@ func (h *Handler) revertChange(c *call, in client.RevertRequest) (*client.Revert
 		return nil, err
 	}
 	res, err := h.plane.Publish().Changes.Revert(context.WithoutCancel(c.r.Context()), c.principal, c.param("change"), publish.ChangeOptions{
-		Message: in.Message, AcceptDisruption: in.AcceptDisruption, AcceptRolledBack: in.AcceptRolledBack, DryRun: in.DryRun, IdempotencyKey: key,
+		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Accept: in.Accept, AcceptRolledBack: in.AcceptRolledBack,
+		DryRun: in.DryRun, IdempotencyKey: key,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &client.RevertResult{Change: c.submitted(res), Plan: planOf(res.Plan, nil)}, nil
+	return &client.RevertResult{Change: c.submitted(res), Plan: dryRunOf(res)}, nil
+}
+
+// dryRunOf returns the plan of a dry run with its impact, or nil.
+func dryRunOf(res publish.ChangeResult) *Plan {
+	plan := planOf(res.Plan, nil)
+	if plan != nil {
+		plan.Impact = res.Impact
+	}
+	return plan
 }
 
 // submitted converts the change of a request, and selects status 202 if it has no outcome yet.
@@ -156,6 +167,7 @@ func changeOf(v *publish.ChangeView) *client.Change {
 	out := &client.Change{
 		ID: v.ID, Kind: string(v.Kind), State: string(v.State), Author: v.Author.String(), Message: v.Message, Workspace: v.WorkspaceName,
 		AcceptDisruption: v.Consent.Disruption, AcceptRolledBack: v.Consent.RolledBack, Reverts: v.Reverts,
+		Safe: v.Safe, Accept: v.Accept, Method: v.Checks.Method, Replay: v.Checks.Replay,
 		Version: v.Version, Generation: v.Generation, Rollout: string(v.Rollout), Undone: v.Undone, Nodes: v.Nodes, Serving: v.Serving,
 		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(),
 	}
@@ -174,7 +186,7 @@ func reasonOf(r *change.Reason) *client.ChangeReason {
 	if r == nil {
 		return nil
 	}
-	return &client.ChangeReason{Code: r.Code, Message: r.Message, Errors: problemsOf(r.Problems)}
+	return &client.ChangeReason{Code: r.Code, Message: r.Message, Errors: problemsOf(r.Problems), Effects: r.Effects}
 }
 
 // operationOf returns an operation in normal form, without its precondition and secrets.

@@ -134,11 +134,13 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	// Finish the apply even if the client disconnects. A retry with the same idempotency key
 	// returns the outcome.
 	ctx := context.WithoutCancel(c.r.Context())
-	res, queued, err := h.plane.Publish().Applier.Submit(ctx, c.principal, publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, ApplyRequest: control.ApplyRequest{
+	submission := publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: in.Accept}
+	submission.ApplyRequest = control.ApplyRequest{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly, Scope: scopeOf(in.Scope),
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
-	}})
+	}
+	res, queued, err := h.plane.Publish().Applier.Submit(ctx, c.principal, submission)
 	if err != nil {
 		if !in.DryRun {
 			h.metrics.apply(c.failure(err).Code)

@@ -44,6 +44,8 @@ type Config struct {
 	// has no cache.
 	Purger Purger
 	Purges PurgeSource
+	// MaxPreviews is how many previews RunPreviews may replay at once. The default is one.
+	MaxPreviews int
 	// Jitter returns a number in [0, 1); nil uses the runtime's generator.
 	Jitter func() float64
 	// Now returns the current time. The default is time.Now.

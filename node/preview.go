@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -36,10 +38,13 @@ type Replayer func(context.Context, seal.Preview) (*Impact, error)
 // previewPause is the first delay after a failed poll for previews.
 const previewPause = 250 * time.Millisecond
 
-// RunPreviews replays previews, one at a time, until ctx is done. It holds none of the agent's
-// locks, so a preview never delays an installation or a vote.
+// RunPreviews replays previews, up to Config.MaxPreviews at a time, until ctx is done. It holds none of
+// the agent's locks, so a preview never delays an installation or a vote.
 func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Replayer) {
 	var last PendingPreviews
+	var running errgroup.Group
+	running.SetLimit(max(a.cfg.MaxPreviews, 1))
+	defer running.Wait() //nolint:errcheck // no goroutine returns an error
 	for retry := previewPause; ctx.Err() == nil; {
 		began := time.Now()
 		pending, err := source.PendingPreviews(ctx, last.Seen, a.cfg.Wait)
@@ -54,7 +59,10 @@ func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Re
 		default:
 			for _, id := range pending.IDs {
 				if !slices.Contains(last.IDs, id) {
-					a.answerPreview(ctx, source, replay, id)
+					running.Go(func() error {
+						a.answerPreview(ctx, source, replay, id)
+						return nil
+					})
 				}
 			}
 			last, pause = pending, previewPause/10

@@ -13,7 +13,10 @@ var _ control.EvidenceStore = (*DB)(nil)
 
 // AddPreview implements control.EvidenceStore.
 func (db *DB) AddPreview(ctx context.Context, o control.Observation, signed string) error {
-	return db.write(ctx, func(q querier) error { return q.insertObservation(bulk(ctx), &o, signed) })
+	return db.write(ctx, func(q querier) error {
+		q.touch() // nodes may be waiting at another control plane
+		return q.insertObservation(bulk(ctx), &o, signed)
+	})
 }
 
 // insertObservation stores o unless it is nil.
@@ -91,8 +94,8 @@ func (db *DB) UpdateObservation(ctx context.Context, id string, change func(*con
 			return missing(err)
 		}
 		change(&o, &results)
-		_, err = q.exec(ctx, `UPDATE edge.observation SET open = $1, terms = $2, results = $3 WHERE id = $4`,
-			o.Open, jsonColumn{&o}, jsonColumn{&results}, id)
+		_, err = q.exec(ctx, `UPDATE edge.observation SET open = $1, terms = $2, results = $3, preview = CASE WHEN $4 THEN preview ELSE '' END WHERE id = $5`,
+			o.Open, jsonColumn{&o}, jsonColumn{&results}, o.Preview, id)
 		if err == nil && o.Event != nil {
 			err = q.queueEvent(ctx, *o.Event)
 		}

@@ -27,7 +27,7 @@ func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
 	for changes := range slices.Chunk(b.changes, chunkRows) {
 		var args []any
 		for _, c := range changes {
-			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures}}, jsonColumn{c.Content})
+			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures, Checks: c.Checks}}, jsonColumn{c.Content})
 		}
 		w := where{args: args}
 		n, err := q.exec(bulk(ctx), `

@@ -176,7 +176,7 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 	return err
 }
 
-// touch notes that the transaction changes Revisions.
+// touch notes that the transaction changes Revisions, or adds a preview.
 func (q querier) touch() {
 	if q.touched != nil {
 		*q.touched = true

@@ -43,7 +43,8 @@ type (
 )
 
 // PlanImpact is like [Client.Plan], and also has the nodes replay recent traffic against the change.
-// It publishes nothing. Operators only.
+// It publishes nothing. Predicted harm marks the plan as disruptive. The caller must be allowed to
+// publish the zones.
 func (c *Client) PlanImpact(ctx context.Context, o PlanOptions) (*Plan, error) {
 	out := new(Plan)
 	if _, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodPost, Path: "/v1/config/impact", Query: o.values()}, out); err != nil {

@@ -95,7 +95,7 @@ type Plan struct {
 	Live *LiveVersion `json:"live,omitempty"`
 	// Ahead is set if a node is ahead of the database, which blocks all signing.
 	Ahead *AheadNode `json:"ahead,omitempty"`
-	// Impact is set only by [Client.PlanImpact].
+	// Impact is set by [Client.PlanImpact], and by the dry run of a change set or revert.
 	Impact *Impact `json:"impact,omitempty"`
 }
 

@@ -58,6 +58,7 @@ func (p *Plane) Run(ctx context.Context) error {
 		if err == nil {
 			p.refreshed.Store(new(time.Now()))
 			p.publish.Queue.Wake()
+			p.publish.Bakes.Wake()
 		}
 		if !hinted {
 			err = errors.Join(err, p.fleet.Reports.Flush(ctx))

@@ -257,7 +257,7 @@ func (i *Impact) finish() {
 	})
 	i.Unreplayed = limit(slices.Compact(i.Unreplayed), MaxEffects)
 	slices.SortFunc(i.Zones, func(a, b ZoneCoverage) int {
-		return cmp.Or(trueFirst(a.OptedOut, b.OptedOut), cmp.Compare(a.Zone, b.Zone))
+		return cmp.Or(trueFirst(a.OptedOut, b.OptedOut), trueFirst(a.NeedsTrial, b.NeedsTrial), cmp.Compare(a.Zone, b.Zone))
 	})
 	i.Zones = limit(i.Zones, MaxEffects)
 	var others []string

@@ -66,7 +66,7 @@ type ObjectChange struct {
 // Line is one change within a zone. Text is complete and may contain control characters. Plan.Text
 // shortens and escapes it.
 type Line struct {
-	Kind       string `json:"kind"` // zone, dns, rules, lists, pools, balancers, cache, tls, functions, settings, ceilings
+	Kind       string `json:"kind"` // zone, dns, rules, lists, pools, balancers, cache, tls, functions, settings, ceilings, traffic
 	Text       string `json:"text"`
 	Disruptive bool   `json:"disruptive,omitzero"`
 }

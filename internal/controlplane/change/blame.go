@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -15,6 +16,8 @@ type Ending struct {
 	NodeFailure bool
 	// Blamed maps each zone that nodes refused or found harmful to the reason.
 	Blamed map[zone.ID]string
+	// Findings holds the harm to each zone that its author can accept.
+	Findings map[zone.ID][]evidence.ImpactEffect
 }
 
 // A change is retried maxNodeFailures times after failures of nodes, with a doubling pause.
@@ -49,6 +52,9 @@ func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
 		switch {
 		case i >= 0 && users[c.Zones[i].ID] == 1:
 			end(c, Because(CodeHarmful, "%s: %s", c.Zones[i].Name, e.Blamed[c.Zones[i].ID]))
+			for _, z := range c.Zones {
+				c.Reason.Effects = append(c.Reason.Effects, e.Findings[z.ID]...)
+			}
 			guilty = append(guilty, c.Workspace)
 		case c.Interrupted:
 			retry(c, string(c.Rollout), "a rollback interrupted its rollout")

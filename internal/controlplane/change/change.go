@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -80,6 +81,10 @@ type Request struct {
 	Message string    `json:"message,omitempty"`
 	Zones   []ZoneRef `json:"zones"`
 	Consent Consent   `json:"consent,omitzero"`
+	// Safe replaces blanket consent with evidence: replay must predict no harm but the effects in
+	// Accept, and the publisher picks the method. Safe changes share a version only with each other.
+	Safe   bool     `json:"safe,omitzero"`
+	Accept []string `json:"accept,omitempty"`
 	// Method is the encoding of the author's rollout options. Changes share a version only if it is
 	// equal, so an accepted impact or an override never covers another change.
 	Method string `json:"method,omitempty"`
@@ -172,8 +177,24 @@ type Retry struct {
 	Group     string    `json:"group,omitempty"`
 	NotBefore time.Time `json:"not_before,omitzero"`
 	// NodeFailures counts the rollouts that ended without a verdict on the change.
-	NodeFailures int `json:"node_failures,omitzero"`
+	NodeFailures int    `json:"node_failures,omitzero"`
+	Checks       Checks `json:"checks,omitzero"`
 }
+
+// Checks says how the last version that contained a change was checked.
+type Checks struct {
+	Method string `json:"method,omitempty"`
+	// Replay describes what replay covered. It is empty if the change had blanket consent.
+	Replay string `json:"replay,omitempty"`
+}
+
+// Values of Checks.Method.
+const (
+	MethodDirect      = "direct"
+	MethodWatched     = "watched" // direct, with a bake
+	MethodCoordinated = "coordinated"
+	MethodTrial       = "trial"
+)
 
 // Content holds what a change does to its zones.
 type Content struct {
@@ -182,6 +203,8 @@ type Content struct {
 	Sources []model.ZoneSource `json:"sources,omitempty"`
 	// Reviewed identifies the disruptive lines of an apply's plan. Its consent covers no others.
 	Reviewed []string `json:"reviewed,omitempty"`
+	// Effects holds what replay predicted for the zones. It is set on publication.
+	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
 	// Answer is the response to a request with an idempotency key, without the version.
 	Answer []byte `json:"answer,omitempty"`
 }
@@ -215,6 +238,8 @@ type Reason struct {
 	Code     string          `json:"code"`
 	Message  string          `json:"message"`
 	Problems []model.Problem `json:"problems,omitempty"`
+	// Effects holds the harm that the author can accept. Only those who may publish may see it.
+	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
 }
 
 func (r *Reason) Error() string { return r.Message }
@@ -232,6 +257,7 @@ const (
 	CodeConflict     = "conflict"
 	CodePlanChanged  = "plan_changed"
 	CodeDisruptive   = "disruptive"
+	CodeConsent      = "consent_required"
 	CodeRolledBack   = "rolled_back"
 	CodeHarmful      = "harmful"
 	CodeNodes        = "nodes_failed"

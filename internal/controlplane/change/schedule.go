@@ -139,12 +139,12 @@ func (b *Backlog) inTurns() []*Change {
 // fitTogether reports whether c can be in the same version as first.
 func (b *Backlog) fitTogether(first, c *Change) bool {
 	failing := b.Workspaces[first.Workspace].Failing() || b.Workspaces[c.Workspace].Failing()
-	return !c.Alone() && c.Method == first.Method && c.Group == first.Group &&
+	return !c.Alone() && c.Method == first.Method && c.Safe == first.Safe && c.Group == first.Group &&
 		(c.Workspace == first.Workspace || c.Group != "" || !failing)
 }
 
 // sharesZoneWith reports whether c can edit a zone in the same version as other, which may be nil.
 // A plan marks whole zones, so both must have given the same consent.
 func (c *Change) sharesZoneWith(other *Change) bool {
-	return other == nil || c.Kind == KindOps && other.Kind == KindOps && c.Consent == other.Consent
+	return other == nil || c.Kind == KindOps && other.Kind == KindOps && c.Consent == other.Consent && slices.Equal(c.Accept, other.Accept)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -77,8 +78,12 @@ type Submission struct {
 	ApplyRequest
 	// Queue makes the request wait in the queue if a rollout is open or publishing is frozen.
 	Queue bool
-	// AcceptRolledBack lets a token with the republish action repeat an edit that was rolled back.
+	// AcceptRolledBack lets a safe apply, or a token with the republish action, repeat an edit that
+	// was rolled back.
 	AcceptRolledBack bool
+	// Safe and Accept are as in change.Request. Accept implies Safe, which implies Queue.
+	Safe   bool     `json:",omitzero"`
+	Accept []string `json:",omitempty"`
 
 	recorded map[zone.ID]*zone.Zone // set by changeOf; see sourcesOf
 }
@@ -130,13 +135,21 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 	if err := cmp.Or(r.Rollout.mayOverride(p), r.check()); err != nil {
 		return res, nil, err
 	}
-	r.Queue = r.Queue && s.queue.store != nil
+	if r.Safe = r.Safe || len(r.Accept) > 0; r.Safe {
+		if err := s.checkSafe(ctx, &r); err != nil {
+			return res, nil, err
+		}
+	}
+	r.Queue = (r.Queue || r.Safe) && s.queue.store != nil
 	if r.DryRun {
 		return s.apply(ctx, p, &r, keeper[ApplyResult]{})
 	}
 	res, err = once(ctx, s.publisher, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
 		var out queueResult
 		res, out, err = throughQueue(ctx, s.queue, keep, func() (ApplyResult, *change.Change, error) { return s.apply(ctx, p, &r, keep) })
+		if why, ok := errors.AsType[*change.Reason](err); ok && why.Code == change.CodeDisruptive && why.Effects != nil {
+			err = disruptiveBy(res.Plan, why)
+		}
 		if c = out.change; c != nil {
 			if res.complete(out); res.Applied {
 				s.sources.add(r.recorded, res.Version)
@@ -152,6 +165,19 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 		s.audit.RecordRefusal(ctx, p, actionApply, "", err)
 	}
 	return res, c, err
+}
+
+func (s *Applier) checkSafe(ctx context.Context, r *Submission) error {
+	if s.queue.store == nil {
+		return fmt.Errorf("a safe apply needs the queue of changes: %w", model.ErrStoreUnsupported)
+	}
+	return cmp.Or(model.JoinProblems(checkAccepted(r.Accept), r.Rollout.checkSafe()), s.settings.checkTrial(ctx, r.Rollout))
+}
+
+// disruptiveBy returns the error for a plan that replay has shown to be disruptive.
+func disruptiveBy(plan *snapshot.Plan, why *change.Reason) error {
+	markHarm(plan, why.Effects)
+	return fmt.Errorf("%w: %w", &model.DisruptiveError{Plan: plan}, why)
 }
 
 // apply carries out a valid request: it builds, decides, signs and publishes. If the request goes
@@ -172,14 +198,16 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, k
 		return res, nil, keep.saveUnchanged(ctx, res)
 	}
 
-	if err := s.decide(ctx, method, &pre, r); err != nil {
+	// The queue builds on the live version, so it can neither publish the first one nor repair one.
+	queued := s.queue.store != nil && (r.Scope != nil || blocked || r.Safe && pre.live != nil && !pre.repairs)
+	if err := s.decide(ctx, method, &pre, r, queued); err != nil {
 		return ApplyResult{}, nil, err
 	}
 	if r.DryRun {
 		res.Reason = ReasonDryRun
 		return res, nil, nil
 	}
-	if s.queue.store != nil && (r.Scope != nil || blocked) {
+	if queued {
 		c, err := s.changeOf(p, &pre, r)
 		return res, c, err
 	}
@@ -243,7 +271,11 @@ func (r Submission) identity() any {
 // from both steps in one *ProblemsError. blocked means that the request must wait in the queue. The
 // caller must hold a build slot.
 func (s *Applier) build(ctx context.Context, r *Submission) (_ *publishing, _ preview, blocked bool, err error) {
-	method, err := s.settings.resolve(ctx, r.Rollout)
+	options := r.Rollout
+	if r.Safe {
+		options = options.floor()
+	}
+	method, err := s.settings.resolve(ctx, options)
 	if err == nil {
 		err = s.queue.checkFreeze(ctx, method)
 	}
@@ -280,8 +312,9 @@ func (pre *preview) changesNothing() bool {
 }
 
 // decide returns an error if the preview must not be published. It runs before a version number is
-// allocated, so a refusal uses none.
-func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, r *Submission) error {
+// allocated, so a refusal uses none. If the request is queued, replay follows at its turn.
+func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, r *Submission, queued bool) error {
+	safe := r.Safe && queued
 	switch {
 	case pre.forTenant && (pre.outdated() || pre.plan.SigningKey != nil):
 		return model.Malformed("", "", "operator_required", "the platform is recovering or changing its signing key; retry after an operator has published")
@@ -291,13 +324,23 @@ func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, 
 		return model.Malformed("", "", archive.CodeDamaged, "nodes cannot take part in a rollout while the live version is damaged; repeat the apply with --direct")
 	case !pre.matches(r.ExpectedContentHash):
 		return &model.PlanChangedError{Plan: pre.plan}
-	case pre.plan.Disruptive && !r.AcceptDisruption && !r.DryRun:
+	case pre.plan.Disruptive && !r.AcceptDisruption && !r.DryRun && (!safe || pre.beyondReplay(pre.plan.Zones)):
 		return &model.DisruptiveError{Plan: pre.plan}
-	case pre.forTenant && !r.AcceptRolledBack && !r.DryRun && slices.ContainsFunc(pre.plan.Zones, pre.wasVetoed):
+	case (pre.forTenant || safe && !r.AcceptDisruption) && !r.AcceptRolledBack && !r.DryRun && slices.ContainsFunc(pre.plan.Zones, pre.wasVetoed):
 		return errRolledBack()
 	}
 	if err := cmp.Or(method.checkMethod(), s.publisher.maySign(pre.platform)); err != nil {
 		return err
 	}
-	return s.previews.requireReplay(ctx, method, pre)
+	switch {
+	case !safe && method.needsReplay():
+		return s.previews.requireReplay(ctx, pre)
+	case queued, r.DryRun, r.AcceptDisruption, method.acceptImpact:
+		return nil
+	}
+	impact, err := s.previews.replayIfPossible(ctx, pre.sides())
+	if err == nil && impact.Harmful {
+		err = disruptiveBy(pre.plan, refusalFor(change.CodeDisruptive, unaccepted(impact.Effects, nil)))
+	}
+	return err
 }

@@ -11,6 +11,7 @@ func (s *Applier) changeOf(p model.Principal, pre *preview, r *Submission) (c *c
 	c = s.queue.newChange(p, change.KindApply, r.Message, r.Rollout)
 	c.Immediate, c.Reseal, c.Scope = !r.Queue, r.Reseal, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack || p.Operator && r.AcceptDisruption}
+	c.Safe, c.Accept = r.Safe, r.Accept
 	if r.ExpectedContentHash == pre.snap.ContentHash() {
 		c.IfContentHash = r.ExpectedContentHash
 	}

@@ -125,6 +125,7 @@ func (a *AutoPublisher) Step(ctx context.Context) error {
 	for z := range pre.built.Selected() {
 		if changes[z.Workspace] == nil {
 			changes[z.Workspace] = a.queue.newChange(model.Principal{}, change.KindAutomatic, "automatic publishing", nil)
+			changes[z.Workspace].Safe = a.queue.store != nil // the queue stores what the trial needs to know
 		}
 		if err := addPending(changes[z.Workspace], z); err != nil {
 			return err
@@ -214,18 +215,13 @@ func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, str
 	return &pre, nil
 }
 
-// withholdHarmful removes from sel the zones for which replay would refuse the whole batch. It
-// replays only if the cluster's settings would. Harmful edits are recorded, so that their workspace
-// sees the reason and they are not replayed again.
+// withholdHarmful removes from sel the zones for which replay would refuse the whole batch. Harmful
+// edits are recorded, so that their workspace sees the reason and they are not replayed again.
 func (a *AutoPublisher) withholdHarmful(ctx context.Context, pre *preview, sel *selection) error {
-	settings, err := a.settings.clusterSettings(ctx)
-	if err != nil || pre.plan.Disruptive || settings.ConfirmWindow == 0 && !settings.Policy.RequiresReplay() {
-		return err
+	if pre.plan.Disruptive {
+		return nil
 	}
-	impact, err := a.previews.replay(ctx, pre.old, pre.snap)
-	if errors.Is(err, model.ErrStoreUnsupported) {
-		return nil // there is no evidence for or against the changes
-	}
+	impact, err := a.previews.replayIfPossible(ctx, sides{pre.old, pre.snap})
 	if err != nil {
 		return err
 	}

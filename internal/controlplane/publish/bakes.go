@@ -46,6 +46,7 @@ type Bakes struct {
 	queue    *Queue
 	events   *events
 
+	wake     chan struct{}
 	warnings atomic.Pointer[map[zone.ID]model.Problem]
 
 	// Only Run uses these.
@@ -89,6 +90,14 @@ func (a *arrivals) take() (ids map[string]bool) {
 // evidenceInterval is how often a control plane looks for previews, ended rollouts and bakes.
 const evidenceInterval = 500 * time.Millisecond
 
+// Wake makes Run look for new previews at once.
+func (b *Bakes) Wake() {
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
+}
+
 // Run follows the previews, ended rollouts and bakes of all control planes until ctx is done.
 func (b *Bakes) Run(ctx context.Context) {
 	tick := time.NewTicker(evidenceInterval)
@@ -97,6 +106,9 @@ func (b *Bakes) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-b.wake:
+			_, _ = b.previews.refresh(ctx) // the next tick tries again
+			continue
 		case <-tick.C:
 		}
 		open, err := b.previews.refresh(ctx)
@@ -121,6 +133,7 @@ func (b *Bakes) step(ctx context.Context, open []Observation) error {
 	}
 	cached, reported, now := b.cache, b.evidence.arrivals.take(), b.clock.DatabaseNow()
 	b.cache = map[string]*bake{}
+	b.evidence.acceptances.retain(open)
 	for _, o := range open {
 		if state := cached[o.ID]; state != nil {
 			if b.cache[o.ID] = state; state.follow(b.live, b.generation) || reported[o.ID] {
@@ -130,10 +143,10 @@ func (b *Bakes) step(ctx context.Context, open []Observation) error {
 				continue
 			}
 		}
-		if !o.Preview && b.cohort != nil {
-			errs = append(errs, b.advance(ctx, o.ID, cached[o.ID]))
-		} else if o.Preview && now.Sub(o.CreatedAt) > previewLifetime { // its control plane has died
-			errs = append(errs, b.store.DeletePreview(ctx, o.ID))
+		if o.Preview {
+			errs = append(errs, b.followPreview(ctx, o))
+		} else {
+			errs = append(errs, b.advance(ctx, o, cached[o.ID]))
 		}
 	}
 	warnings := map[zone.ID]model.Problem{}
@@ -168,8 +181,18 @@ func (b *Bakes) readLive(ctx context.Context) error {
 	return err
 }
 
-func (b *Bakes) advance(ctx context.Context, id string, state *bake) error {
-	ro, seats, err := b.cohort.Rollout(ctx, barrier.RolloutID(id))
+func (b *Bakes) advance(ctx context.Context, open Observation, state *bake) (err error) {
+	var ro barrier.Rollout
+	var seats []barrier.Seat
+	id := open.ID
+	switch {
+	case watchedVersion(id) != 0:
+		ro, seats, err = b.watchedRollout(ctx, open)
+	case b.cohort != nil:
+		ro, seats, err = b.cohort.Rollout(ctx, barrier.RolloutID(id))
+	default:
+		return nil
+	}
 	if errors.Is(err, barrier.ErrUnknown) {
 		return b.store.UpdateObservation(ctx, id, func(o *Observation, _ *RolloutEvidence) { o.Open = false })
 	}

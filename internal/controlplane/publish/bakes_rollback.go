@@ -34,7 +34,7 @@ func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) e
 	case c.Reason == nil: // otherwise later changes had left nothing to undo
 		version = c.Version
 	}
-	rows, stored := b.store.RolloutRows(ctx, []barrier.RolloutID{o.rollout.ID})
+	rows, stored := b.rolloutRow(ctx, o.rollout)
 	if stored != nil {
 		return stored
 	}
@@ -49,6 +49,18 @@ func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) e
 		b.log.Warn("a bake found harm", "rollout", o.ID, "result", event, "zones", wanted.Zones, "reason", wanted.Reason, "error", err)
 	}
 	return stored
+}
+
+// bakeHarm describes the harm to a zone, with the flags that would accept it.
+func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
+	text := evidence.HarmTo(zoneName, findings)
+	for i, e := range findingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
+		if i == 0 {
+			text += "; if that is intended, pass --accept-rolled-back"
+		}
+		text += " --accept=" + e.Accept
+	}
+	return text
 }
 
 // submitRollback queues the change that undoes the rollout's edits to the harmed zones and keeps
@@ -73,7 +85,7 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 		}
 		for _, id := range ids {
 			addZone(c, change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
-				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: evidence.HarmTo(text, r.Findings)})
+				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings)})
 		}
 	}
 	if b.queue.store == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/zeebo/blake3"
@@ -59,6 +60,17 @@ type preview struct {
 	plan    *snapshot.Plan
 	undone  map[zone.ID]undone
 	repairs bool // the live version is damaged
+	// takeovers holds the zones that take their name from another workspace.
+	takeovers []zone.ID
+}
+
+func (pre *preview) sides() sides { return sides{pre.baseline(), pre.snap} }
+
+// beyondReplay reports whether the zones are disruptive in a way that no traffic can show, so that
+// even a safe change needs blanket consent.
+func (pre *preview) beyondReplay(zones []snapshot.ZoneChange) bool {
+	return !pre.forTenant && pre.plan.Disruptive && (pre.unknown != "" || pre.lost != nil) ||
+		slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return slices.Contains(pre.takeovers, z.ID) })
 }
 
 // preview builds and diffs the content that r publishes, without allocating a version. The caller

@@ -115,6 +115,10 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		if p.Scope == nil || c.Author.UserID != p.UserID {
 			v.Rollout = ""
 		}
+		if c.Reason != nil && c.Author.UserID != p.UserID && mayPublish(p, model.TokenPublish) != nil {
+			v.Reason = new(*c.Reason)
+			v.Reason.Effects = nil
+		}
 		if c.Confidential() {
 			if v.Message = ""; c.Author.Operator {
 				v.Author = change.Author{Email: "operator"}

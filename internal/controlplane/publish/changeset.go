@@ -15,8 +15,11 @@ import (
 
 // ChangeOptions holds what the requests for a change have in common.
 type ChangeOptions struct {
-	Message          string
+	Message string
+	// AcceptDisruption alone selects the cluster's method without replay. Otherwise the change is safe,
+	// and Accept names its intended effects.
 	AcceptDisruption bool
+	Accept           []string
 	AcceptRolledBack bool
 	DryRun           bool
 	IdempotencyKey   string
@@ -34,6 +37,7 @@ type ChangeResult struct {
 	Change   *ChangeView    // nil for a dry run and with SaveOnly
 	Ops      []change.Op    // in normal form
 	Plan     *snapshot.Plan // set for a dry run
+	Impact   *Impact        // set for a dry run, if the store supports previews
 	Replayed bool           // an earlier request with the same idempotency key made the change
 }
 
@@ -132,20 +136,17 @@ func (o ChangeOptions) check(p model.Principal) error {
 	case !model.ScopeAllows(p.Scope, model.TokenEditRecords) || !model.ScopeAllows(p.Scope, model.TokenPublishRecords):
 		return fmt.Errorf("publishing a change is %w; it needs the actions edit and publish", model.ErrOutOfScope)
 	}
-	return cmp.Or(mayConsent(p, nil, o.AcceptRolledBack), model.JoinProblems(checkMessage(o.Message), checkKey(o.IdempotencyKey)))
+	return cmp.Or(mayConsent(p, nil, o.AcceptRolledBack), model.JoinProblems(checkMessage(o.Message), checkAccepted(o.Accept), checkKey(o.IdempotencyKey)))
 }
 
 // send submits c, or only checks it in a dry run.
 func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change, o ChangeOptions) (res ChangeResult, err error) {
 	c.Consent = change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
+	c.Safe, c.Accept = !o.AcceptDisruption || len(o.Accept) > 0, o.Accept
 	if o.DryRun {
-		c.Consent = change.Consent{Disruption: true, RolledBack: true} // the plan shows what needs consent
-		if res.Plan, err = s.queue.merger.preview(ctx, c); !p.Operator {
-			concealPlan(res.Plan)
-		}
-		return res, err
+		return s.dryRun(ctx, p, c)
 	}
-	request, err := requestOf(p, string(c.Kind), o.IdempotencyKey, []any{c.Zones, c.Content, c.Consent, c.Message, c.Method, c.Reverts})
+	request, err := requestOf(p, string(c.Kind), o.IdempotencyKey, []any{c.Zones, c.Content, c.Consent, c.Accept, c.Message, c.Method, c.Reverts})
 	if err != nil {
 		return res, err
 	}
@@ -165,6 +166,22 @@ func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change,
 	}
 	res.Change = s.Receipt(ctx, p, stored)
 	return res, nil
+}
+
+// dryRun returns the plan of c and its impact, which show what needs consent.
+func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Change) (res ChangeResult, err error) {
+	c.Consent = change.Consent{Disruption: true, RolledBack: true}
+	mg, err := s.queue.merger.preview(ctx, c)
+	if err != nil {
+		return res, err
+	}
+	if res.Plan = mg.plan; !p.Operator {
+		concealPlan(res.Plan)
+	}
+	if res.Impact, err = s.queue.merger.previews.replayFor(ctx, p, mg.sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
+		err = nil
+	}
+	return res, err
 }
 
 // Receipt describes a change that p has just made. The change is accepted, so if the nodes cannot be
@@ -204,8 +221,8 @@ func (s *Changes) refuseEarly(ctx context.Context, c *change.Change, content *ch
 	return &trial
 }
 
-// preview returns the plan of c alone, or the *change.Reason for which it would be refused now.
-func (m *merger) preview(ctx context.Context, c *change.Change) (*snapshot.Plan, error) {
+// preview merges c alone, or returns the *change.Reason for which it would be refused before replay.
+func (m *merger) preview(ctx context.Context, c *change.Change) (*merged, error) {
 	done, err := m.builder.buildSlot(ctx)
 	if err != nil {
 		return nil, err
@@ -216,12 +233,12 @@ func (m *merger) preview(ctx context.Context, c *change.Change) (*snapshot.Plan,
 		return nil, err
 	}
 	saved.forTenant = true
-	mg, left, err := m.check(ctx, new(publishing), saved, []*change.Change{c})
+	mg, left, err := m.check(ctx, saved, []*change.Change{c})
 	if err != nil {
 		return nil, err
 	}
 	if why := left[c]; why != nil {
 		return nil, why
 	}
-	return mg.plan, nil
+	return mg, nil
 }

@@ -67,24 +67,31 @@ type Evidence struct {
 
 	harm, silence lasting
 	arrivals      arrivals
+	acceptances   acceptances
 }
 
 // observe returns the observation to store with a proposal, or nil if it needs none. A rollback may
 // be an emergency, so only observed harm stops it.
 func (e *Evidence) observe(h *publishing, row *model.RolloutRow) *Observation {
 	rollback := row.Kind == seal.KindRollback
-	if h.ConfirmWindow == 0 && (rollback || !h.Policy.RequiresReplay()) {
+	if h.ConfirmWindow == 0 && (rollback || h.safe || !h.Policy.RequiresReplay()) {
 		return nil
 	}
 	o := &Observation{
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
-		Terms:              TrialTerms{Replay: true, AcceptImpact: h.acceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
-		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay(), Rollback: rollback,
+		Terms:              TrialTerms{Replay: !h.safe, AcceptImpact: h.acceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
+		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.safe, Rollback: rollback,
 	}
 	for _, m := range h.roster.Members {
 		o.Nodes = append(o.Nodes, string(m))
 	}
 	return o
+}
+
+// noteReplay shows the replay that preceded a safe rollout among its evidence. No decision depends on
+// that, so a failure is ignored.
+func (e *Evidence) noteReplay(ctx context.Context, id barrier.RolloutID, impact *Impact) {
+	_ = e.store.UpdateObservation(ctx, string(id), func(_ *Observation, results *RolloutEvidence) { results.Impact = impact })
 }
 
 // Terms returns a node's terms for a rollout or preview. Done is set if it needs no report from

@@ -23,12 +23,13 @@ const (
 // observed is a rollout with its stored results and the latest reports.
 type observed struct {
 	Observation
-	rollout barrier.Rollout
-	seats   []barrier.Seat
-	stages  barrier.Stages
-	members []evidence.Member // parallel to seats
-	heard   []time.Time       // parallel to seats: when each member last reported, if it has
-	stored  RolloutEvidence
+	rollout  barrier.Rollout
+	seats    []barrier.Seat
+	stages   barrier.Stages
+	members  []evidence.Member // parallel to seats
+	heard    []time.Time       // parallel to seats: when each member last reported, if it has
+	stored   RolloutEvidence
+	consents map[string]evidence.Consent // by zone
 
 	// dnsOnly holds the baking zones in which later changes have replaced all that can affect HTTP.
 	dnsOnly map[string]bool
@@ -51,6 +52,9 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 		if o.stages, err = e.store.RolloutStages(ctx, ro.ID); err != nil {
 			return nil, err
 		}
+	}
+	if o.consents, err = e.acceptances.of(ctx, o.Observation, ro.Version); err != nil {
+		return nil, err
 	}
 	names, err := e.nodes.Names(ctx)
 	if err != nil {
@@ -101,7 +105,9 @@ func (o *observed) bakeEnd() time.Time {
 func (o *observed) bakes() bool { return o.rollout.State == barrier.Confirmed && o.Terms.BakeMS > 0 }
 
 func (o *observed) criteria() evidence.Criteria {
-	return evidence.Criteria{Margin: float64(o.Margin) / maxMargin, Soak: o.rollout.Soak, AcceptImpact: o.Terms.AcceptImpact, Rollback: o.Rollback}
+	return evidence.Criteria{
+		Margin: float64(o.Margin) / maxMargin, Soak: o.rollout.Soak, AcceptImpact: o.Terms.AcceptImpact, Consents: o.consents, Rollback: o.Rollback,
+	}
 }
 
 // assessTrial returns the pooled verdict, with a finding for each member that failed.
@@ -117,9 +123,11 @@ func (o *observed) assessTrial(final bool) *evidence.HealthAssessment {
 // complete derives the parts of out that are not final yet from the reports.
 func (o *observed) complete(out *RolloutEvidence) {
 	ro := o.rollout
-	if out.ImpactAccepted = o.Terms.AcceptImpact; out.Impact == nil {
+	if out.Impact == nil && o.Terms.Replay {
 		out.Impact = mergeImpact(o.members)
 	}
+	// Without consent to its effects, a safe change would not have been proposed.
+	out.ImpactAccepted = o.Terms.AcceptImpact || !o.Terms.Replay && out.Impact != nil && out.Impact.Harmful
 	if ro.Window > 0 && !ro.CommittedAt.IsZero() && (out.Trial == nil || ro.Open()) {
 		out.Trial = o.assessTrial(false)
 	} else if ro.State == barrier.Reverted && restsOnNodeFailure(out.Trial) {

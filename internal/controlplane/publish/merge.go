@@ -22,6 +22,8 @@ type merged struct {
 	changes []*change.Change
 	zones   map[zone.ID]*mergedZone
 	sources []model.ZoneSource
+	impact  *Impact // nil unless it was replayed
+	served  bool    // if it was replayed: some node has connected
 }
 
 // mergedZone is one zone of merged.

@@ -66,7 +66,12 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 		batch = batch[:1]
 	}
 	for len(batch) > 0 {
-		mg, left, err := m.check(ctx, a.method, saved, batch)
+		mg, left, err := m.check(ctx, saved, batch)
+		if err == nil && slices.Equal(without(batch, left), mg.changes) {
+			var more verdicts
+			more, err = m.replay(ctx, a.method, mg)
+			maps.Copy(left, more)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -75,10 +80,24 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 				decide(c, why, why.Code == codeImpactUnknown)
 			}
 		}
-		if batch = without(batch, left); len(batch) > 0 && slices.Equal(batch, mg.changes) {
-			a.merged = mg
-			break
+		if batch = without(batch, left); len(batch) == 0 || !slices.Equal(batch, mg.changes) {
+			continue
 		}
+		need, apart := mg.scrutiny(a.method)
+		for _, c := range apart { // their group goes next
+			c.Group, c.UpdatedAt, a.decided, left[c] = apart[0].ID, now, append(a.decided, c), nil
+		}
+		if batch = without(batch, left); len(apart) > 0 {
+			continue
+		}
+		if why, err := m.strengthen(ctx, a, batch[0], need); why != nil || err != nil {
+			for _, c := range batch {
+				decide(c, why, true)
+			}
+			return a, err
+		}
+		a.merged = mg
+		break
 	}
 	if mg := a.merged; mg != nil && mg.changesNothing() && !batch[0].Reseal && !(batch[0].Urgent && batch[0].Author.Operator) {
 		for _, c := range batch {
@@ -92,12 +111,37 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 	return a, nil
 }
 
+// strengthen replaces a.method with the one that the safe change c needs. It returns the reason if the
+// platform cannot use that method now.
+func (m *merger) strengthen(ctx context.Context, a *attempt, c *change.Change, need scrutiny) (*change.Reason, error) {
+	if !c.Safe {
+		return nil, nil
+	}
+	method, err := m.settings.strengthen(ctx, a.method, methodOf(c), need)
+	if e, ok := errors.AsType[*model.ProblemsError](err); ok {
+		return errNodesNotReady(e), nil
+	}
+	if err != nil && !errors.Is(err, model.ErrRolloutOpen) {
+		return nil, err
+	}
+	a.method, method.safe = method, true
+	return nil, nil
+}
+
+func errNodesNotReady(e *model.ProblemsError) *change.Reason {
+	return change.Because(e.Problems[0].Code, "the nodes are not ready for a rollout; an operator can see why with gdn apply --coordinated --dry-run")
+}
+
 // readFor sets a.method from the options of c, and reads the saved and live zones. It returns a
 // *change.Reason if the platform cannot take the change now.
 func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (saved *savedRows, err error) {
-	a.method, err = m.settings.resolve(ctx, methodOf(c))
+	options := methodOf(c)
+	if c.Safe {
+		options = options.floor()
+	}
+	a.method, err = m.settings.resolve(ctx, options)
 	if e, ok := errors.AsType[*model.ProblemsError](err); ok {
-		return nil, change.Because(e.Problems[0].Code, "the nodes are not ready for a rollout; an operator can see why with gdn apply --dry-run")
+		return nil, errNodesNotReady(e)
 	}
 	if err != nil && !errors.Is(err, model.ErrRolloutOpen) {
 		return nil, err
@@ -139,16 +183,14 @@ func without(changes []*change.Change, left verdicts) []*change.Change {
 
 // check merges changes and finds those that must be left out. The result can be published if it
 // contains none of them.
-func (m *merger) check(ctx context.Context, method *publishing, saved *savedRows, changes []*change.Change) (*merged, verdicts, error) {
+func (m *merger) check(ctx context.Context, saved *savedRows, changes []*change.Change) (*merged, verdicts, error) {
 	mg, left, err := m.merge(ctx, saved, changes)
 	var more verdicts
 	switch problems, isInvalid := errors.AsType[*model.ProblemsError](err); {
 	case isInvalid:
 		more, err = m.isolate(ctx, mg, problems.Problems)
 	case err == nil && len(mg.changes) > 0:
-		if more = mg.judge(m.clock.Now()); len(more) == 0 {
-			more, err = m.replay(ctx, method, mg)
-		}
+		more = mg.judge(m.clock.Now())
 	}
 	maps.Copy(left, more)
 	return mg, left, err
@@ -225,13 +267,7 @@ func invalid(c *change.Change, problems []model.Problem) *change.Reason {
 
 // judge checks each change against the consent and the conditions that it came with.
 func (mg *merged) judge(now time.Time) verdicts {
-	planned := map[*change.Change][]snapshot.ZoneChange{}
-	for _, z := range mg.plan.Zones {
-		for _, c := range model.Given(mg.zones[z.ID], mergedZone{}).changes {
-			planned[c] = append(planned[c], z)
-		}
-	}
-	left := verdicts{}
+	left, planned := verdicts{}, mg.planned()
 	for _, c := range mg.changes {
 		if why := mg.objection(c, planned[c], now); why != nil {
 			mg.blame(left, c, why)
@@ -256,7 +292,7 @@ func (mg *merged) objection(c *change.Change, zones []snapshot.ZoneChange, now t
 		return change.Because(change.CodeDisruptive, "it needs a review; see gdn status")
 	case !c.Consent.RolledBack && slices.ContainsFunc(zones, mg.wasVetoed):
 		return errRolledBack()
-	case c.Consent.Disruption || !disruptive && (mg.forTenant || !mg.plan.Disruptive):
+	case c.Consent.Disruption, c.Safe && !mg.beyondReplay(zones), !disruptive && (mg.forTenant || !mg.plan.Disruptive):
 		return nil
 	}
 	why := change.Because(change.CodeDisruptive, "the change can interrupt traffic; to publish it, repeat it with accept_disruption")
@@ -279,8 +315,8 @@ func (mg *merged) objection(c *change.Change, zones []snapshot.ZoneChange, now t
 func (pre *preview) wasVetoed(z snapshot.ZoneChange) bool { return pre.undone[z.ID].vetoed }
 
 func errRolledBack() *change.Reason {
-	return change.Because(change.CodeRolledBack, "the change repeats an edit that was rolled back; that needs accept_rolled_back "+
-		"as well as accept_disruption, from an operator or a token with the action republish")
+	return change.Because(change.CodeRolledBack, "the change repeats an edit that was rolled back; that needs accept_rolled_back, "+
+		"from an operator or a token with the action republish")
 }
 
 // disruptions returns a sorted hash for each way in which a plan's zones can interrupt traffic.
@@ -307,40 +343,4 @@ func isSubset(some, sorted []string) bool {
 		_, found := slices.BinarySearch(sorted, s)
 		return !found
 	})
-}
-
-// replay enforces require_replay for the changes that were not replayed when they were requested.
-func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (verdicts, error) {
-	unchecked := func(c *change.Change) bool { return c.Kind != change.KindRollback && !c.Immediate }
-	if !method.needsReplay() || !slices.ContainsFunc(mg.changes, unchecked) {
-		return nil, nil
-	}
-	impact, err := m.previews.replay(ctx, mg.baseline(), mg.snap)
-	if err == nil {
-		err = replayProblem(impact)
-	}
-	problems, refused := errors.AsType[*model.ProblemsError](err)
-	if !refused {
-		return nil, err
-	}
-	left := verdicts{}
-	for _, c := range mg.changes {
-		for _, z := range c.Zones {
-			if why := predictedHarm(impact, model.ZoneIn(mg.old, z.ID), mg.snap.Zone(z.ID)); why != "" {
-				mg.blame(left, c, change.Because(change.CodeHarmful, "%s: replay of recent traffic predicts harm: %s", z.Name, why))
-			}
-		}
-	}
-	switch p := problems.Problems[0]; {
-	case len(left) > 0:
-	case impact != nil && impact.Nodes == 0:
-		for _, c := range mg.changes {
-			left[c] = change.Because(codeImpactUnknown, "%s", concealMessage(codeImpactUnknown, ""))
-		}
-	case len(mg.changes) > 1:
-		mg.halve(left)
-	default:
-		left[mg.changes[0]] = invalid(mg.changes[0], []model.Problem{p})
-	}
-	return left, nil
 }

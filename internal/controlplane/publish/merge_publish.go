@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
 // Audit log actions of changes.
@@ -47,8 +49,11 @@ func (m *merger) publish(ctx context.Context, a *attempt, to Committer) error {
 	if err != nil {
 		return err
 	}
+	if err := m.noteChecks(ctx, a, &c); err != nil {
+		return err
+	}
 	progress := change.Progress{State: change.Published, Version: c.row.Version, Epoch: c.platform.Epoch}
-	_, err = m.publisher.publish(ctx, p, a.method, c, &mg.preview, func(generation uint64, id barrier.RolloutID) (*model.Replay, error) {
+	ro, err := m.publisher.publish(ctx, p, a.method, c, &mg.preview, func(generation uint64, id barrier.RolloutID) (*model.Replay, error) {
 		if progress.Generation, progress.Rollout = generation, id; id != "" {
 			progress.State = change.OnTrial
 		}
@@ -58,7 +63,34 @@ func (m *merger) publish(ctx context.Context, a *attempt, to Committer) error {
 		return err
 	}
 	for _, c := range mg.changes {
+		progress.Checks = c.Checks
 		c.Progress = progress
+	}
+	if ro != nil && a.method.safe && a.method.ConfirmWindow > 0 && mg.impact != nil {
+		m.publisher.evidence.noteReplay(ctx, ro.ID, mg.impact)
+	}
+	return nil
+}
+
+// noteChecks starts the watch of a direct publication, if it has one, and records the method in the
+// changes and their consent in the audit log.
+func (m *merger) noteChecks(ctx context.Context, a *attempt, c *candidate) error {
+	mg := a.merged
+	if a.method.watch > 0 {
+		watching, err := m.previews.announceWatch(ctx, a.method, sides{mg.baseline(), c.snap}, mg.live.Version)
+		if err != nil {
+			return err
+		}
+		if !watching {
+			a.method.watch = 0
+		}
+	}
+	var accepted []string
+	for _, ch := range mg.changes {
+		ch.Checks.Method, accepted = a.method.name(), append(accepted, ch.Accept...)
+	}
+	if a.method.safe {
+		c.detail["safe"], c.detail["accepted"] = a.method.name(), safetext.Clip(strings.Join(accepted, " "), model.MaxMessage)
 	}
 	return nil
 }

@@ -34,6 +34,7 @@ func (s *Builder) markTakeovers(ctx context.Context, pre *preview) error {
 				z.Lines = append(z.Lines, snapshot.Line{Kind: "zone", Text: "takes this name from another workspace", Disruptive: true})
 				z.Disruptive, pre.plan.Disruptive = true, true
 				pre.plan.Changes++
+				pre.takeovers = append(pre.takeovers, z.ID)
 			}
 		}
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/internal/watch"
 	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
 // Limits on previews.
@@ -27,7 +26,7 @@ const (
 	maxPreviews     = 4    // at a time in one control plane; more wait
 	maxPreviewNodes = 1000 // the first active nodes by name
 	// previewTimeout is the time allowed for a small preview. Each MiB adds a second.
-	previewTimeout  = 5 * time.Second
+	previewTimeout  = 6 * time.Second
 	previewLifetime = 2 * time.Minute
 	previewPoll     = 50 * time.Millisecond
 )
@@ -46,7 +45,9 @@ type Previews struct {
 	refreshing sync.Mutex
 	slots      chan struct{} // semaphore for previews
 	waiting    atomic.Int64  // long polls for previews
+	workspaces sync.Map      // the semaphore of each workspace
 	replayers  replayers
+	laggards   laggards
 }
 
 // refresh reads the open observations and wakes the nodes that wait for previews.
@@ -70,6 +71,7 @@ func (s *Previews) PendingPreviews(ctx context.Context, p model.Principal, seen 
 	if err := model.RequireNode(p); err != nil {
 		return PendingPreviews{}, err
 	}
+	s.laggards.forgive(p.NodeID)
 	defer s.waiting.Add(-1)
 	if n := s.waiting.Add(1); n > 2*maxPreviewNodes || n > maxPreviewNodes && !s.isReplayer(ctx, p.NodeID) {
 		return PendingPreviews{Standby: true}, nil
@@ -136,23 +138,21 @@ func (h *publishing) needsReplay() bool {
 }
 
 // requireReplay enforces require_replay for a direct apply.
-func (s *Previews) requireReplay(ctx context.Context, h *publishing, pre *preview) error {
-	if !h.needsReplay() {
-		return nil
-	}
-	impact, err := s.replay(ctx, pre.baseline(), pre.snap)
-	if err != nil {
-		return err
-	}
-	return replayProblem(impact)
-}
-
-// replayProblem returns an error unless a replay satisfies require_replay.
-func replayProblem(impact *Impact) error {
+func (s *Previews) requireReplay(ctx context.Context, pre *preview) error {
+	impact, err := s.replay(ctx, "", pre.sides())
 	switch {
+	case err != nil:
+		return err
 	case impact.Harmful:
 		return model.Malformed("", "impact", codeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
 			"see gdn plan --impact, and use --accept-impact if this is intended", impact.Harm())
+	}
+	return replayGap(impact)
+}
+
+// replayGap returns an error unless a replay has covered what require_replay asks for.
+func replayGap(impact *Impact) error {
+	switch {
 	case impact.Nodes == 0 && len(impact.Missing) > 0:
 		return model.Malformed("", "impact", codeImpactUnknown, "%s", noReplay(impact))
 	case len(impact.Unreplayed) > 0:
@@ -166,77 +166,119 @@ func noReplay(impact *Impact) string {
 		"use --accept-impact to publish without it", impact.Missing[0].Node, impact.Missing[0].Reason)
 }
 
-// replay sends the difference between two snapshots to the nodes and merges their results.
-func (s *Previews) replay(ctx context.Context, live, candidate *snapshot.Snapshot) (*Impact, error) {
-	if live == nil || live.ContentHash() == candidate.ContentHash() {
+// replay is replayNow for a request. It waits until the control plane, and the workspace unless that
+// is empty, has room for another preview.
+func (s *Previews) replay(ctx context.Context, workspace string, change sides) (*Impact, error) {
+	turns := []chan struct{}{s.slots}
+	if workspace != "" {
+		own, _ := s.workspaces.LoadOrStore(workspace, make(chan struct{}, 1))
+		turns = []chan struct{}{own.(chan struct{}), s.slots}
+	}
+	for _, turn := range turns {
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-turn }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	impact, err := s.replayNow(ctx, change)
+	if errors.Is(err, seal.ErrPreviewTooLarge) {
+		return nil, model.Malformed("", "impact", "impact_unavailable", "%v (%d MiB); select fewer zones", seal.ErrPreviewTooLarge, seal.MaxPreview>>20)
+	}
+	return impact, err
+}
+
+// replayIfPossible is replayNow for the publisher. If there can be no preview, all nodes are missing.
+func (s *Previews) replayIfPossible(ctx context.Context, change sides) (*Impact, error) {
+	impact, err := s.replayNow(ctx, change)
+	for _, cause := range []error{seal.ErrPreviewTooLarge, model.ErrStoreUnsupported} {
+		if errors.Is(err, cause) {
+			return &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}}, nil
+		}
+	}
+	return impact, err
+}
+
+// replayNow sends the difference between two snapshots to the nodes and merges their results.
+func (s *Previews) replayNow(ctx context.Context, change sides) (*Impact, error) {
+	if change.live == nil || change.live.ContentHash() == change.next.ContentHash() {
 		return new(Impact), nil
 	}
-	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	members, err := s.ask(ctx, Observation{ID: model.NewID()}, change, maxPreviewNodes)
+	if err != nil {
+		return nil, fmt.Errorf("replaying traffic: %w", err)
 	}
+	return mergeImpact(members), nil
+}
+
+// ask sends a preview to up to limit nodes, and returns every active node with its report.
+func (s *Previews) ask(ctx context.Context, o Observation, change sides, limit int) ([]evidence.Member, error) {
 	nodes, err := s.nodes.Active(ctx)
 	if err != nil {
 		return nil, err
 	}
-	o := Observation{ID: model.NewID(), CreatedAt: s.clock.DatabaseNow(), Open: true, Preview: true}
+	o.CreatedAt, o.Open, o.Preview = s.clock.DatabaseNow(), true, true
 	members := make([]evidence.Member, len(nodes))
 	for i, n := range nodes {
 		switch members[i].Name = n.Name; {
+		case n.Acked == nil:
+			members[i].Missing = "has not connected yet"
 		case !fleet.HasFeature(&n, feature.TrafficEvidence):
 			members[i].Missing = olderNode
 		case s.presence.Unreachable(&n):
 			members[i].Missing = "is unreachable"
-		case i >= maxPreviewNodes:
-			members[i].Missing = fmt.Sprintf("was not asked: the limit is %d nodes", maxPreviewNodes)
+		case i >= maxPreviewNodes || len(o.Nodes) == limit:
+			members[i].Missing = fmt.Sprintf("was not asked: the limit is %d nodes", limit)
 		default:
 			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
 		}
 	}
-	preview := seal.Preview{ID: o.ID, IssuedAt: s.clock.Now()}
-	preview.Changed, preview.Removed = candidate.Changes(live)
-	signed, err := seal.SignPreview(s.keys.Signing, preview)
-	if errors.Is(err, seal.ErrPreviewTooLarge) {
-		return nil, model.Malformed("", "impact", "impact_unavailable", "%v (%d MiB); select fewer zones", err, seal.MaxPreview>>20)
+	if len(o.Nodes) == 0 {
+		return members, nil
 	}
+	preview := seal.Preview{ID: o.ID, IssuedAt: s.clock.Now()}
+	preview.Changed, preview.Removed = change.next.Changes(change.live)
+	signed, err := seal.SignPreview(s.keys.Signing, preview)
 	if err != nil {
 		return nil, err
 	}
 	reports, err := s.collect(ctx, o, signed)
 	if err != nil {
-		return nil, fmt.Errorf("replaying traffic: %w", err)
+		return nil, err
 	}
 	for i, n := range nodes {
 		if r, ok := reports[n.ID]; ok {
 			members[i].Report, members[i].Missing = &r.Evidence, "failed: "+r.Evidence.Error
 		}
 	}
-	return mergeImpact(members), nil
+	return members, nil
 }
 
-// collect stores a preview until all its nodes have reported or time runs out.
+// collect stores a preview until its nodes have reported or time runs out. One with a bake stays.
 func (s *Previews) collect(ctx context.Context, o Observation, signed string) (map[string]EvidenceReport, error) {
 	if err := s.store.AddPreview(ctx, o, signed); err != nil {
 		return nil, err
 	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), model.FlushTimeout)
-		defer cancel()
-		_ = s.store.DeletePreview(ctx, o.ID) // otherwise it expires
-	}()
+	if o.Terms.BakeMS == 0 {
+		defer func() {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), model.FlushTimeout)
+			defer cancel()
+			_ = s.store.DeletePreview(ctx, o.ID) // otherwise it expires
+		}()
+	}
 	if _, err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	deadline := time.Now().Add(previewTimeout + time.Duration(len(signed)>>20)*time.Second)
-	for {
+	began, limit := time.Now(), previewTimeout+time.Duration(len(signed)>>20)*time.Second
+	for pause := previewPoll / 8; wait.Sleep(ctx, pause); pause = min(pause*3/2, previewPoll) {
 		_, reports, err := s.store.ObservedEvidence(ctx, o.ID)
-		if err != nil || len(reports) >= len(o.Nodes) || time.Now().After(deadline) {
-			return reports, err
+		if err != nil {
+			return nil, err
 		}
-		if !wait.Sleep(ctx, previewPoll) {
-			return nil, ctx.Err()
+		if s.laggards.enough(o.Nodes, reports, time.Since(began), limit) {
+			return reports, nil
 		}
 	}
+	return nil, ctx.Err()
 }

@@ -61,7 +61,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	stages, events := &stages{store: c.Store, audit: a.Audit}, &events{clock: c.Clock}
 	restorer := &Restorer{store: c.Store, audit: a.Audit, zones: zones}
 	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
-	s.Evidence = &Evidence{store: c.Store, clock: c.Clock, nodes: f.Nodes}
+	s.Evidence = &Evidence{store: c.Store, clock: c.Clock, nodes: f.Nodes, acceptances: acceptances{queue: c.Queue}}
 	s.Previews = &Previews{
 		store: c.Store, clock: c.Clock, keys: l.Keys, waiters: l.Waiters, nodes: f.Nodes, presence: f.Presence,
 		evidence: s.Evidence, slots: make(chan struct{}, maxPreviews),
@@ -127,6 +127,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	s.Bakes = &Bakes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions,
 		presence: f.Presence, builder: builder, evidence: s.Evidence, previews: s.Previews, queue: s.Queue, events: events,
+		wake: make(chan struct{}, 1),
 	}
 	s.Status.bakes = s.Bakes
 	s.auto = AutoPublisher{

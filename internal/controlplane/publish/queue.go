@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/internal/watch"
 )
 
 // Queue builds the waiting changes into versions. Every control plane runs one, and they take turns.
@@ -28,6 +29,7 @@ type Queue struct {
 	rounds model.SharedCall[round]
 	watch  turnWatch // only step uses it
 	wake   chan struct{}
+	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 }
 
 // round is the result of one step of the queue.
@@ -77,6 +79,7 @@ func (q *Queue) Run(ctx context.Context) {
 
 // step publishes at most one version.
 func (q *Queue) step(ctx context.Context) (round, error) {
+	urgent := q.urgent.Changed(q.urgent.Load())
 	sum, err := q.store.Summary(ctx)
 	if err != nil || sum.Open == 0 {
 		return round{}, err
@@ -95,7 +98,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	}
 	r := round{queued: map[string]bool{}, moving: len(batch) > 0}
 	if r.moving {
-		if failure := q.publish(ctx, sum.Turn, batch, open); failure != nil {
+		if failure := q.publish(ctx, sum.Turn, batch, open, urgent); failure != nil {
 			if err := q.setAside(ctx, batch, failure); err != nil {
 				return round{}, errors.Join(failure, err)
 			}
@@ -198,8 +201,8 @@ func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
 }
 
 // publish takes the turn and tries to publish a batch. A lost race is not an error: the changes stay
-// in the queue.
-func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.Change, open *barrier.Rollout) error {
+// in the queue. They also do if urgent is closed before they are ready.
+func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.Change, open *barrier.Rollout, urgent <-chan struct{}) error {
 	id := newHolder(batch[0].Urgent)
 	t, err := q.turns.take(ctx, id, seen)
 	if t == nil {
@@ -209,8 +212,8 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.C
 	if err := q.store.LoadContent(ctx, batch); err != nil {
 		return err
 	}
-	a, err := q.merger.prepare(ctx, batch)
-	if err != nil {
+	a, err := q.prepareUntil(ctx, urgent, batch)
+	if a == nil || err != nil {
 		return err
 	}
 	if err := q.update(ctx, a.decided); err != nil || a.merged == nil || t.lost.Load() {
@@ -231,6 +234,27 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.C
 		return nil
 	}
 	return err
+}
+
+// prepareUntil prepares a batch. It returns nil if it gives way to an urgent change.
+func (q *Queue) prepareUntil(ctx context.Context, urgent <-chan struct{}, batch []*change.Change) (*attempt, error) {
+	if batch[0].Urgent {
+		return q.merger.prepare(ctx, batch)
+	}
+	preparing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-urgent:
+			cancel()
+		case <-preparing.Done():
+		}
+	}()
+	a, err := q.merger.prepare(preparing, batch)
+	if preparing.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return a, err
 }
 
 // setAside follows an unexpected failure. One change may be the cause and must not block the others,

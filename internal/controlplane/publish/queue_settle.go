@@ -56,7 +56,7 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 
 // ending attributes the failure of a rollout to the zones of its changes.
 func (q *Queue) ending(ctx context.Context, o rolloutOutcome, changes []*change.Change) (change.Ending, error) {
-	e := change.Ending{Reverted: o.State == barrier.Reverted, Blamed: map[zone.ID]string{}}
+	e := change.Ending{Reverted: o.State == barrier.Reverted, Blamed: map[zone.ID]string{}, Findings: map[zone.ID][]evidence.ImpactEffect{}}
 	if _, e.ByOperator = o.DecidedByOperator(); e.ByOperator {
 		return e, nil
 	}
@@ -72,6 +72,7 @@ func (q *Queue) ending(ctx context.Context, o rolloutOutcome, changes []*change.
 			bare := &zone.Zone{Name: ref.Name}
 			if why := o.harmTo(model.ZoneIn(before, ref.ID), cmp.Or(model.ZoneIn(after, ref.ID), bare)); why != "" {
 				e.Blamed[ref.ID] = why
+				e.Findings[ref.ID] = sides{before, after}.conceal(findingsFor(ref.Name.String(), o.trial), []snapshot.ZoneChange{{ID: ref.ID, Name: ref.Name}})
 			}
 		}
 	}

@@ -87,6 +87,9 @@ func (q *Queue) submit(ctx context.Context, c *change.Change, request model.Repl
 			return nil, err
 		}
 	}
+	if c.Urgent {
+		q.urgent.Store(c)
+	}
 	return q.follow(ctx, c)
 }
 
@@ -243,7 +246,7 @@ func throughQueue[T answered](ctx context.Context, q *Queue, keep keeper[T], eva
 		case !c.State.Final():
 		case c.Reason.Code == change.CodeFailing:
 			return res, out, &change.LimitError{Code: c.Reason.Code, Message: c.Reason.Message, RetryAfter: time.Minute}
-		case c.Immediate && c.State == change.Failed && n < maxEvaluations:
+		case c.Immediate && c.State == change.Failed && c.Reason.Effects == nil && n < maxEvaluations:
 			continue
 		default:
 			return res, out, c.Reason

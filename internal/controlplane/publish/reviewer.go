@@ -73,7 +73,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	}
 	if p.Scope != nil {
 		concealPlan(pre.plan)
-		return PlanReport{Plan: pre.plan, Live: concealLive(pre.live)}, nil
+		return PlanReport{Plan: pre.plan, Live: concealLive(pre.live), live: pre.baseline(), candidate: pre.snap}, nil
 	}
 	return PlanReport{Plan: pre.plan, Live: pre.live, Ahead: pre.platform.Ahead, live: pre.baseline(), candidate: pre.snap}, nil
 }
@@ -181,16 +181,36 @@ func (r *Reviewer) addEditors(ctx context.Context, pre preview) (err error) {
 	return nil
 }
 
-// PlanImpact is like Plan, and also has the nodes replay recent traffic against the change.
-// It allocates no version or generation, and holds no lock while it waits for them. The caller must
-// be an operator, because the counts for well-chosen rules reveal the contents of requests.
+// PlanImpact is like Plan, and also has the nodes replay recent traffic against the change. Predicted
+// harm marks the plan as disruptive. It allocates no version or generation, and holds no lock while it
+// waits for the nodes.
+//
+// The caller must be allowed to publish the zones, because the counts for well-chosen rules reveal the
+// contents of requests.
 func (r *Reviewer) PlanImpact(ctx context.Context, p model.Principal, req PlanRequest) (PlanReport, error) {
-	if err := model.RequireOperator(p); err != nil {
+	if err := mayPublish(p, model.TokenPublish); err != nil {
 		return PlanReport{}, err
 	}
 	report, err := r.Plan(ctx, p, req)
-	if err == nil {
-		report.Impact, err = r.previews.replay(ctx, report.live, report.candidate)
+	if err != nil {
+		return report, err
 	}
-	return report, err
+	change := sides{report.live, report.candidate}
+	if report.Impact, err = r.previews.replayFor(ctx, p, change, report.Plan); err != nil {
+		return PlanReport{}, err
+	}
+	return report, nil
+}
+
+// replayFor replays a plan for someone who may publish it, and marks the harm in the plan.
+func (s *Previews) replayFor(ctx context.Context, p model.Principal, change sides, plan *snapshot.Plan) (impact *Impact, err error) {
+	if p.Scope == nil {
+		impact, err = s.replay(ctx, "", change)
+	} else if impact, err = s.replay(ctx, p.Workspace, change); err == nil {
+		impact = change.concealImpact(impact, plan.Zones)
+	}
+	if err == nil {
+		markHarm(plan, impact.Effects)
+	}
+	return impact, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -139,11 +140,27 @@ type publishing struct {
 	acceptImpact bool
 	stages       [][]barrier.MemberID // nil unless the trial has several stages
 
+	safe  bool          // the changes have been replayed, and have specific consent
+	watch time.Duration // the bake of a direct publication
+
 	unmet    []string // required cluster settings that the request weakens, as KEY=VALUE
 	override string   // the reason for weakening them
 }
 
 func (h *publishing) coordinated() bool { return h.Rollout == RolloutCoordinated }
+
+// name returns the method as a change reports it.
+func (h *publishing) name() string {
+	switch {
+	case h.ConfirmWindow > 0:
+		return change.MethodTrial
+	case h.coordinated():
+		return change.MethodCoordinated
+	case h.watch > 0:
+		return change.MethodWatched
+	}
+	return change.MethodDirect
+}
 
 // after returns the highest generation used by any publication or rollout.
 func (h *publishing) after(platform model.Platform) uint64 {

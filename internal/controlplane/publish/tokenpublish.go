@@ -50,7 +50,7 @@ func mayConsent(p model.Principal, method *RolloutRequest, acceptRolledBack bool
 	switch {
 	case p.Scope == nil:
 	case method != nil:
-		return fmt.Errorf("overriding the rollout settings or accepting a predicted impact is %w; ask an operator to apply the change", model.ErrOutOfScope)
+		return fmt.Errorf("overriding the rollout settings or accepting every predicted effect is %w; accept single effects with --accept=ID, or ask an operator", model.ErrOutOfScope)
 	case acceptRolledBack && !model.ScopeAllows(p.Scope, model.TokenRepublish):
 		return fmt.Errorf("repeating a rolled-back edit is %w; ask an operator to publish it, or for a token with the action republish", model.ErrOutOfScope)
 	}
@@ -120,7 +120,7 @@ func concealPlan(plan *snapshot.Plan) {
 func concealMessage(code, message string) string {
 	switch code {
 	case codeImpactHarmful:
-		return "replay of recent traffic predicts harm; ask an operator to review the change"
+		return "replay of recent traffic predicts harm; gdn apply --safe shows the effects and how to accept them"
 	case codeImpactUnknown, "cohort_unreachable", "canary_unmatched":
 		return "the nodes are not ready for this change; retry later or ask an operator"
 	case "host_duplicate", "zone_not_delegated", model.CodeConsentMissing:

@@ -28,8 +28,13 @@ func (a *app) applyCommand() *cobra.Command {
 		Short: "Publish saved changes as one signed snapshot",
 		Long: `Publish saved changes as one signed snapshot.
 
-The command prints the plan, then publishes exactly that plan. If one of its zones changes in
-between, nothing is published.
+The command prints the plan and has the nodes replay recent traffic against it. Then it publishes
+exactly that plan. If one of its zones changes in between, nothing is published.
+
+A plan with lines marked ! can interrupt traffic. Publish it with --safe, which refuses each harmful
+effect that --accept does not name. It publishes directly if replay can judge the change, and
+otherwise with a staged trial and a bake. The cluster's settings are the minimum. --safe implies
+--wait. On a terminal, the command asks about each effect.
 
 With --zone or --workspace, all other zones stay as they are published. With --expect, the command
 publishes only the plan whose plan_hash an earlier gdn plan --json printed.
@@ -54,6 +59,9 @@ Progress is shown on a terminal.` + rolloutHelp,
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
 			}
+			if f.Safe = f.Safe || len(f.Accept) > 0; f.Safe && !cmd.Flags().Changed("wait") {
+				f.how.wait = true
+			}
 			f.Queue = f.how.wait
 			c, err := a.client()
 			if err != nil {
@@ -64,7 +72,9 @@ Progress is shown on a terminal.` + rolloutHelp,
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
-	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic")
+	flags.BoolVar(&f.Safe, "safe", false, "check the change against real traffic, pick the rollout method, and wait")
+	acceptFlag(cmd, &f.Accept, "accept the harmful effect with this `ID`, as the hint prints it; can be repeated, and implies --safe")
+	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic, whatever replay predicts")
 	flags.BoolVar(&f.AcceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
 	flags.BoolVar(&f.Reseal, "reseal", false, "publish with the current signing key even if nothing changed")
@@ -84,9 +94,10 @@ Progress is shown on a terminal.` + rolloutHelp,
 // apply prints the plan and publishes it. With --json it prints only the result, or only the plan
 // if it stops before publishing.
 func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
-	plan, err := c.Plan(ctx, api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope})
+	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope}
+	plan, skipped, err := replayedPlan(ctx, c, options)
 	var refusal error // error from the dry run
-	if f.dryRun || f.Rollout != nil && hasProblems(err) {
+	if f.dryRun || f.Rollout != nil && (f.Safe || hasProblems(err)) {
 		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
 		trial.DryRun = true
@@ -104,28 +115,36 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		})
 	}
 	// While a node is ahead, consent would not help. The control plane explains what does.
-	refused := plan.Disruptive && !f.AcceptDisruption && plan.Ahead == nil
-	if !a.json {
-		if err := a.printPlan(plan, refused); err != nil {
+	disruptive := plan.Disruptive && plan.Ahead == nil
+	if disruptive && f.Rollout != nil && f.Rollout.AcceptImpact && len(harmOf(plan, nil)) > 0 {
+		unmarked, err := c.Plan(ctx, options) // --accept-impact covers the marks that replay has added
+		if err != nil {
 			return err
 		}
+		disruptive = unmarked.Disruptive
 	}
-	switch {
-	case f.dryRun && a.json:
-		return errors.Join(a.printJSON(plan), refusal)
-	case f.dryRun:
-		return refusal
-	case refused:
-		if a.json {
-			if err := a.printJSON(plan); err != nil {
-				return err
-			}
+	if !a.json {
+		if err := a.printPlan(plan, f.dryRun && disruptive && !f.AcceptDisruption && !f.Safe); err != nil {
+			return err
 		}
-		return hint(errors.New("this plan can interrupt traffic; nothing was published"),
-			"%s", consentHint("gdn apply", f.Scope != nil))
+		if skipped != "" && plan.Live != nil && len(plan.Zones) > 0 {
+			a.notef("warning: the plan was not replayed: %s\n", skipped)
+		}
+	}
+	if f.dryRun {
+		if a.json {
+			return errors.Join(a.printJSON(plan), refusal)
+		}
+		return refusal
+	}
+	if err := a.consent(plan, disruptive, &f); err != nil {
+		if a.json {
+			return cmp.Or(a.printJSON(plan), err)
+		}
+		return err
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
-	return a.publish(ctx, c, f, plan.Changes > 0)
+	return a.publish(ctx, c, f, plan)
 }
 
 // hasHash reports whether hash is one of those that identify a plan.
@@ -138,8 +157,8 @@ func hasHash(plan *api.Plan, hash string) bool {
 }
 
 // publish sends the apply request, prints the result and waits for the nodes if f asks for that.
-// planned says whether the user was shown a plan with changes.
-func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned bool) error {
+// plan is what the user was shown, or nil.
+func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, plan *api.Plan) error {
 	w := a.newChangeWait(c, waitLimit(f.how.rollout))
 	var result *api.ApplyResult
 	err := w.submit(ctx, f.how.wait, func() (err error) {
@@ -149,8 +168,14 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned 
 	if blocking := refusalOf(err).Rollout; blocking != nil && blocking.Open && !f.how.wait && !f.LiveOnly {
 		return hint(err, "pass --wait to wait for your turn, or run %s", endVerb(blocking))
 	}
+	if f.Safe && hasUnknownField(err) {
+		return hint(err, "this control plane has no safe path; upgrade it, or use --accept-disruption")
+	}
 	if err != nil {
 		return a.applyError(err)
+	}
+	if plan != nil && result.Plan != nil {
+		result.Plan.Impact = plan.Impact
 	}
 	if result.Change != nil && f.how.wait {
 		return w.followApply(ctx, result, f.how)
@@ -168,11 +193,13 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned 
 		if err := a.printJSON(result); err != nil {
 			return err
 		}
+	} else if result.Reason == "queued" {
+		return a.finishChange(result.Change, result, nil)
 	} else if result.Rollout != nil {
 		a.printProposed(result.Rollout, false)
 	} else if result.Applied {
 		a.printApplied(result)
-	} else if planned {
+	} else if plan != nil && plan.Changes > 0 {
 		a.printUnchanged(result)
 	}
 	if f.how.wait && result.Applied {
@@ -182,7 +209,12 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, planned 
 }
 
 func (a *app) printApplied(result *api.ApplyResult) {
-	a.printf("\n✓ applied v%d — %d zone(s)\n  edge nodes pick it up on their next poll\n", result.Version, result.Zones)
+	a.printf("\n✓ applied v%d — %d zone(s)\n", result.Version, result.Zones)
+	if ch := result.Change; ch != nil && methodText(ch) != "" {
+		a.printf("  %s\n", methodText(ch))
+	} else {
+		a.printf("  edge nodes pick it up on their next poll\n")
+	}
 }
 
 func (a *app) printUnchanged(result *api.ApplyResult) {

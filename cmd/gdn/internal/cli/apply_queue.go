@@ -94,6 +94,9 @@ func (w *changeWait) followRollouts(ctx context.Context, first *api.Rollout) (r 
 				w.deadline = time.Now().Add(followWait) // enough to read the outcome
 			}
 		case ended(ch) && r != nil && (wentLive(r) || endedWithRollout(ch)):
+			if effects := reasonOf(ch).Effects; effects != nil {
+				return r, &effectsError{error: outcome(r), effects: effects}
+			}
 			return r, outcome(r)
 		case ended(ch):
 			return nil, changeOutcome(ch)

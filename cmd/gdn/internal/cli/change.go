@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -89,7 +91,7 @@ func (a *app) changeShowCommand() *cobra.Command {
 		if a.json {
 			return a.printJSON(ch)
 		}
-		var accepts []string
+		accepts := slices.Clone(ch.Accept)
 		if ch.AcceptDisruption {
 			accepts = append(accepts, "disruption")
 		}
@@ -105,6 +107,7 @@ func (a *app) changeShowCommand() *cobra.Command {
 			{"author", ch.Author},
 			{"message", ch.Message},
 			{"accepts", strings.Join(accepts, ", ")},
+			{"checks", cmp.Or(methodText(ch), ch.Replay)},
 			{"reverts", ch.Reverts},
 			{"rollout", ch.Rollout},
 			{"created", moment(ch.CreatedAt)},
@@ -117,6 +120,7 @@ func (a *app) changeShowCommand() *cobra.Command {
 		for _, p := range reasonOf(ch).Errors {
 			a.printf("%-10s %s\n", "problem", p.String())
 		}
+		a.write(effectLines(reasonOf(ch).Effects))
 		for _, line := range ch.Edits {
 			a.printf("  %s\n", line)
 		}
@@ -150,7 +154,7 @@ func (a *app) changeRevertCommand() *cobra.Command {
 	var f changeFlags
 	var dryRun bool
 	cmd := a.changeIDCommand("revert", "Undo one published change and keep later ones", func(ctx context.Context, c *api.Client, id string) error {
-		r := client.RevertRequest{Message: f.message, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, DryRun: true}
+		r := client.RevertRequest{Message: f.message, Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, DryRun: true}
 		if dryRun || !a.json {
 			preview, err := c.RevertChange(ctx, id, r)
 			if err != nil {

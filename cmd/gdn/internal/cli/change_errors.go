@@ -86,7 +86,7 @@ func refusalHint(code string) string {
 	case "disruptive":
 		return "review the listed effects, then run the command again with --accept-disruption"
 	case "rolled_back":
-		return "to publish it again, pass --accept-rolled-back and --accept-disruption; a scoped token needs the action republish"
+		return "to publish it again, pass --accept-rolled-back; a scoped token needs the action republish"
 	case "draft_conflict":
 		return "gdn plan shows the saved edit; publish it with gdn apply, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":

@@ -11,17 +11,18 @@ import (
 type changeFlags struct {
 	message                            string
 	acceptDisruption, acceptRolledBack bool
+	accept                             []string
 	wait                               bool
 	limit                              waitLimit
 }
 
-const acceptRolledBackHelp = "publish edits that were rolled back before; also needs --accept-disruption, and " +
-	"a scoped token needs the action republish"
+const acceptRolledBackHelp = "publish edits that were rolled back before; a scoped token needs the action republish"
 
 func (f *changeFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVarP(&f.message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
-	flags.BoolVar(&f.acceptDisruption, "accept-disruption", false, "publish the change even if it can interrupt traffic")
+	acceptFlag(cmd, &f.accept, "accept the harmful effect with this `ID`, as the hint prints it; can be repeated")
+	flags.BoolVar(&f.acceptDisruption, "accept-disruption", false, "publish with the cluster's settings, whatever replay predicts")
 	flags.BoolVar(&f.acceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the change")
 	f.limit.add(cmd)

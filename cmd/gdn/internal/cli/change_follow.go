@@ -156,6 +156,9 @@ func (a *app) finishChange(ch *client.Change, result any, err error) error {
 		a.printf("change %s is %s\n  gdn change wait %[1]s follows it\n", ch.ID, changeState(ch))
 	default:
 		a.printf("✓ change %s is %s\n", ch.ID, changeState(ch))
+		if methodText(ch) != "" {
+			a.printf("  %s\n", methodText(ch))
+		}
 	}
 	return err
 }

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -78,6 +80,15 @@ func (a *app) report(err error) int {
 	text, next := a.explain(err)
 	if text != "" {
 		message = text
+	}
+	effects, shown := stoppingEffects(err)
+	if len(effects) > 0 && !shown {
+		if next = acceptHint(effects); !a.json {
+			message += "\n" + strings.TrimSuffix(effectLines(effects), "\n")
+		}
+		if slices.ContainsFunc(a.args, func(arg string) bool { return arg == "--accept" || strings.HasPrefix(arg, "--accept=") }) {
+			next += " as well"
+		}
 	}
 	exit := exitError
 	var usage *usageError

@@ -27,6 +27,8 @@ type jsonError struct {
 	Rollout *api.Rollout `json:"rollout,omitempty"`
 	// Change is the change that a failed wait followed.
 	Change *client.Change `json:"change,omitempty"`
+	// Effects lists the harmful effects that stopped a change.
+	Effects []client.ImpactEffect `json:"effects,omitempty"`
 }
 
 // jsonProblem is one validation error. Line and Column are 1-based file positions.
@@ -59,6 +61,7 @@ func (a *app) wantsJSON(err error) bool {
 // printJSONError prints err on one line.
 func (a *app) printJSONError(err error, message, next string, exit int) {
 	out := jsonError{Error: message, Hint: next, Exit: exit, Problems: problemsOf(err)}
+	out.Effects, _ = stoppingEffects(err)
 	var problem *api.Error
 	if errors.As(err, &problem) {
 		out.Code, out.Status, out.Plan, out.Rollout = problem.Code, problem.Status, problem.Plan, problem.Rollout

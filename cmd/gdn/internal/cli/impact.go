@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
+	"unicode/utf8"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
@@ -26,29 +26,49 @@ func coverageText(i *evidence.Impact) string {
 
 // impactText formats the effects and the coverage of a replay.
 func impactText(i *evidence.Impact) string {
+	text := fmt.Sprintf("\nImpact on recent traffic (%s)\n", coverageText(i)) + effectLines(i.Effects)
+	for _, note := range impactNotes(i) {
+		text += "    " + safetext.Terminal(note) + "\n"
+	}
+	return text
+}
+
+// effectLines formats effects. A harmful one has a second line with its details and its ID.
+func effectLines(effects []evidence.ImpactEffect) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\nImpact on recent traffic (%s)\n", coverageText(i))
-	w := tabwriter.NewWriter(&b, 0, 0, 3, ' ', 0)
-	for _, e := range i.Effects {
-		mark, example := " ", ""
+	width := 0
+	for _, e := range effects {
+		width = max(width, utf8.RuneCountInString(safetext.Terminal(e.Name)))
+	}
+	for _, e := range effects {
+		mark, details := " ", []string(nil)
+		if e.Clients > 0 {
+			details = append(details, count(int(e.Clients), "client"))
+		}
+		if e.Example != "" {
+			details = append(details, "e.g. "+e.Example)
+		}
 		if e.Harmful {
 			mark = "!"
 		}
-		if e.Example != "" {
-			example = "\te.g. " + safetext.Terminal(e.Example)
+		line := fmt.Sprintf("  %s %-*s   %s", mark, width, safetext.Terminal(e.Name), safetext.Terminal(e.Text()))
+		if e.Accept != "" {
+			line, details = line+"\n"+strings.Repeat(" ", 4+width), append(details, "ID "+e.Accept)
 		}
-		fmt.Fprintf(w, "  %s %s\t%s%s\n", mark, safetext.Terminal(e.Name), safetext.Terminal(e.Text()), example)
-	}
-	_ = w.Flush()
-	for _, note := range impactNotes(i) {
-		b.WriteString("    " + safetext.Terminal(note) + "\n")
+		if b.WriteString(line); details != nil {
+			b.WriteString("   " + safetext.Terminal(strings.Join(details, ", ")))
+		}
+		b.WriteByte('\n')
 	}
 	return b.String()
 }
 
 func impactNotes(i *evidence.Impact) (notes []string) {
 	if len(i.Effects) == 0 && i.Requests+i.Queries > 0 {
-		notes = append(notes, "no decision changes; replay does not contact origins")
+		notes = append(notes, "no effect found")
+	}
+	if i.Nodes == 0 {
+		notes = append(notes, "no node can replay this change")
 	}
 	if i.OmittedEffects > 0 {
 		notes = append(notes, "not shown: "+count(i.OmittedEffects, "effect"))
@@ -65,6 +85,13 @@ func impactNotes(i *evidence.Impact) (notes []string) {
 			zones["not sampled (no_replay is on)"] = append(zones["not sampled (no_replay is on)"], z.Zone)
 		} else if z.Samples == 0 {
 			zones["no traffic seen"] = append(zones["no traffic seen"], z.Zone)
+		}
+		if z.Compared > 0 {
+			notes = append(notes, fmt.Sprintf("%s: compared the old and the new backend on %s", z.Zone, count(int(z.Compared), "URL")))
+		}
+		if z.NeedsTrial {
+			const remark = "only a trial can judge some of its requests"
+			zones[remark] = append(zones[remark], z.Zone)
 		}
 	}
 	return slices.Concat(notes, groupedLines(zones), missingLines(i.Missing))

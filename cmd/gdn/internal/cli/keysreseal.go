@@ -25,7 +25,7 @@ change the signing key and before you remove the old public key from the nodes.`
 			if err != nil {
 				return err
 			}
-			return a.publish(cmd.Context(), c, f, false)
+			return a.publish(cmd.Context(), c, f, nil)
 		},
 	})
 	cmd.Flags().StringVarP(&f.Message, "message", "m", "reseal", "record `TEXT` in the history")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,11 +20,11 @@ func (a *app) planCommand() *cobra.Command {
 		Short: "Show what an apply would publish",
 		Long: `Show the differences between the saved and the live configuration.
 
-Changes marked ! can interrupt traffic and require gdn apply --accept-disruption.
+Changes marked ! can interrupt traffic. Publish them with gdn apply --safe.
 
 With --impact, the nodes replay a sample of recent requests and queries against the change, without
-serving it. Effects marked ! harm traffic that succeeds now. They abort a rollout with a confirm
-window unless you pass --accept-impact.
+serving it. If a backend changes, they also send a few of those requests to the old and the new one.
+Effects marked ! harm traffic that succeeds now. To publish one, pass its ID to gdn apply --accept.
 
 With --hold-broken, each invalid zone keeps its published content, or is omitted if it has none.
 Held zones and their problems are listed below the plan.
@@ -64,14 +65,17 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 	return cmd
 }
 
-// printPlan prints a plan as text. If advice is true, it includes the --accept-disruption hint.
+// printPlan prints a plan as text. If advice is true, it says how to publish a disruptive one.
 func (a *app) printPlan(p *api.Plan, advice bool) error {
 	if n := p.Ahead; n != nil {
 		a.notef("warning: %s; publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep that version\n", lostActivation(n))
 	}
-	text := safetext.TerminalLines(p.Plan.Text(advice))
-	if p.Impact != nil && p.Changes > 0 {
+	text := safetext.TerminalLines(p.Plan.Text(false))
+	if p.Impact != nil && len(p.Zones) > 0 && p.LiveVersion != 0 {
 		text += impactText(p.Impact)
+	}
+	if advice && p.Disruptive {
+		text += "Pass " + strings.TrimSpace("--safe "+safetext.Terminal(acceptFlags(harmOf(p, nil)))) + " to apply this.\n"
 	}
 	_, err := io.WriteString(a.Stdout, a.paintPlan(text))
 	return err

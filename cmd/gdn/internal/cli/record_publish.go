@@ -21,10 +21,10 @@ func (f *recordPublishFlags) add(cmd *cobra.Command) {
 	cmd.Long = cmd.Short + `.
 
 The edit is saved, and gdn apply publishes it. With --publish, it joins the queue of changes instead,
-and is saved when it goes live. That needs an operator token or a token with the actions edit and
-publish. With --wait, the exit codes are those of gdn change wait.`
+is checked as by gdn apply --safe, and is saved when it goes live. That needs an operator token or a
+token with the actions edit and publish. With --wait, the exit codes are those of gdn change wait.`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, name := range []string{"message", "accept-disruption", "accept-rolled-back", "wait", "timeout"} {
+		for _, name := range []string{"message", "accept", "accept-disruption", "accept-rolled-back", "wait", "timeout"} {
 			if !f.publish && cmd.Flags().Changed(name) {
 				return usagef(cmd, "--%s needs --publish", name)
 			}
@@ -56,7 +56,8 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 	var result *client.ChangeSetResult
 	if err := w.submit(ctx, f.wait, func() (err error) {
 		result, err = c.ChangeZone(ctx, zoneName, client.ChangeSet{
-			Operations: []client.Operation{op}, Message: f.message, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack,
+			Operations: []client.Operation{op}, Message: f.message,
+			Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack,
 		})
 		return err
 	}); err != nil {

@@ -95,8 +95,11 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	}
 	refused := target.Plan.Disruptive && !f.AcceptDisruption && !f.Emergency
 	if !a.json {
-		if err := a.printPlan(target.Plan, refused); err != nil {
+		if err := a.printPlan(target.Plan, false); err != nil {
 			return err
+		}
+		if refused {
+			a.printf("Pass --accept-disruption to apply this.\n")
 		}
 		if d := target.Discarded; d != nil && len(d.Zones) > 0 {
 			a.printf("\nEdits to the saved configuration:\n")

@@ -42,7 +42,7 @@ func scopeFlag(cmd *cobra.Command, scope **api.Scope, name, usage string, set fu
 	})
 }
 
-// consentHint returns the advice for a disruptive plan. If the command selected zones or a version,
+// consentHint returns the advice for a disruptive rollback. If the command selected zones or a version,
 // it must not suggest one that would select others.
 func consentHint(command string, selective bool) string {
 	if selective {

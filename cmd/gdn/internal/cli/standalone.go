@@ -174,5 +174,5 @@ func (a *app) announceStandalone(cfg standalone.Config, s *standalone.Server) {
 	}
 	a.printf(strings.Repeat("%-14s%s\n", 6), "data", cfg.Dir, "http", s.HTTPAddr(), "https", cmp.Or(s.HTTPSAddr(), edgehost.Off),
 		"dns", cmp.Or(s.DNSAddr(), edgehost.Off), "api", s.Control.Addr(), "certificates", certificates)
-	a.printf("\nReady. To publish a site, run:\n\n  gdn site add HOST --origin URL\n  gdn apply\n")
+	a.printf("\nReady. To publish a site, run:\n\n  gdn site add HOST --origin URL\n  gdn apply --safe\n")
 }

@@ -59,6 +59,10 @@ func (p trialProber) Check(ctx context.Context) barrier.Health {
 // Settled implements node.TrialHost.
 func (e *Edge) Settled() { e.traffic.Settled(e.live.Load()) }
 
+// maxPreviews leaves room for the publisher's preview beside those of two control planes' users, so
+// that one tenant's slow origin does not keep another's change from being replayed.
+const maxPreviews = 9
+
 // previewAliasTime keeps slow alias targets from making a preview miss the control plane's deadline.
 const previewAliasTime = 4 * time.Second
 
