@@ -23,7 +23,7 @@ func scopeRow(route string, row routeRow) string {
 		return "publish"
 	case path == "/v1/config/plan":
 		return "plan publish"
-	case path == "/v1/config/apply", path == "/v1/rollouts/{id}":
+	case path == "/v1/config/apply", path == "/v1/config/impact", path == "/v1/rollouts/{id}":
 		return "publish"
 	case path == "/v1/versions/{version}/zones", path == "/v1/certificates":
 		return "read edit"

@@ -117,8 +117,12 @@ func (m *Monitor) Replay(ctx context.Context, before, after *edge.View) *Impact 
 	return impact
 }
 
-// Preview evaluates the preview with the given ID. before is the live view.
-func (m *Monitor) Preview(ctx context.Context, _ string, before, after *edge.View) *Impact {
+// Preview evaluates the preview with the given ID. before is the live view. If the preview announces
+// a direct publication with a bake, Preview starts that and returns nil.
+func (m *Monitor) Preview(ctx context.Context, id string, before, after *edge.View) *Impact {
+	if m.watchDirect(ctx, id, before, after) {
+		return nil
+	}
 	return m.Replay(ctx, before, after)
 }
 
@@ -177,6 +181,11 @@ func (m *Monitor) Vote(ctx context.Context, ro Rollout, candidate *edge.View) er
 	if refusal != nil || ro.Window == 0 {
 		return refusal
 	}
+	return m.begin(ctx, s, live, candidate)
+}
+
+// begin starts watching the change from live to candidate.
+func (m *Monitor) begin(ctx context.Context, s *session, live, candidate *edge.View) error {
 	s.planProbes(ctx, live, candidate)
 	s.watch = m.c.Traffic.Watch(live, candidate)
 	m.add(s)
@@ -204,12 +213,12 @@ func retry(ctx context.Context, f func(context.Context) error) error {
 	}
 }
 
-// add makes s the current session. It stops the older sessions that are not in their bake.
+// add makes s the current session. A rollout stops those of older rollouts that are not in their bake.
 func (m *Monitor) add(s *session) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, old := range m.sessions {
-		if old.watch.Phase() != traffic.Confirmed {
+		if old.watch.Phase() != traffic.Confirmed && !old.direct && !s.direct {
 			old.stop()
 		}
 	}
@@ -234,8 +243,10 @@ func (m *Monitor) remove(s *session) {
 func (m *Monitor) Check(ctx context.Context) Status {
 	m.mu.Lock()
 	var s *session
-	if n := len(m.sessions); n > 0 {
-		s = m.sessions[n-1]
+	for _, next := range m.sessions {
+		if !next.direct {
+			s = next
+		}
 	}
 	m.mu.Unlock()
 	if s == nil {

@@ -22,6 +22,7 @@ type session struct {
 	// alone is set if the control plane does not pool evidence. The node then assesses its own
 	// counts.
 	alone      bool
+	direct     bool // the change is published without a rollout
 	watch      *traffic.Watch
 	impact     *Impact
 	moves      []replay.Move

@@ -28,7 +28,7 @@ type Watch struct {
 	// Switched is closed when the node is about to serve the change.
 	Switched chan struct{}
 
-	generation uint64
+	generation atomic.Uint64         // zero until the node serves a change that it knows only from a preview
 	zones      map[string]*ZoneWatch // by apex
 	removes    bool                  // the change removes a zone
 	switchedAt time.Time             // only Swapping uses it
@@ -64,7 +64,8 @@ type changedKey struct {
 // Watch starts counting traffic for the zones that differ between the live view (before) and the
 // candidate (after). Call Unwatch to stop.
 func (r *Recorder) Watch(before, after *edge.View) *Watch {
-	w := &Watch{Before: before, After: after, Switched: make(chan struct{}), generation: after.Generation(), zones: map[string]*ZoneWatch{}}
+	w := &Watch{Before: before, After: after, Switched: make(chan struct{}), zones: map[string]*ZoneWatch{}}
+	w.generation.Store(after.Generation())
 	for _, c := range Changes(before, after) {
 		z := &ZoneWatch{Change: c, reach: c.reach(), watch: w}
 		if s := r.existing(cmp.Or(c.Before, c.After)); s != nil {
@@ -94,7 +95,7 @@ func (r *Recorder) Unwatch(w *Watch) {
 func (r *Recorder) Settled(live *edge.View) {
 	for _, w := range r.Watches() {
 		next := Confirmed
-		if live.Generation() != w.generation && live.ContentHash() == w.Before.ContentHash() {
+		if live.Generation() != w.generation.Load() && live.ContentHash() == w.Before.ContentHash() {
 			next = Ended
 		}
 		w.phase.CompareAndSwap(int32(OnTrial), int32(next))
@@ -105,7 +106,7 @@ func (r *Recorder) Settled(live *edge.View) {
 func (w *Watch) Phase() Phase { return Phase(w.phase.Load()) }
 
 // Introduced reports whether v is the view that the watched change introduced.
-func (w *Watch) Introduced(v *edge.View) bool { return v.Generation() == w.generation }
+func (w *Watch) Introduced(v *edge.View) bool { return v.Generation() == w.generation.Load() }
 
 // Provisional reports whether v is the watched change and may still be reverted.
 func (w *Watch) Provisional(v *edge.View) bool {
@@ -113,10 +114,27 @@ func (w *Watch) Provisional(v *edge.View) bool {
 }
 
 func (w *Watch) swapping(to *edge.View, now time.Time) {
-	if to.Generation() == w.generation && w.phase.CompareAndSwap(int32(Waiting), int32(OnTrial)) {
+	if w.generation.Load() == 0 && w.arrivesIn(to) {
+		w.generation.Store(to.Generation())
+	}
+	if to.Generation() == w.generation.Load() && w.phase.CompareAndSwap(int32(Waiting), int32(OnTrial)) {
 		w.switchedAt = now
 		close(w.Switched)
 	}
+}
+
+// arrivesIn reports whether v has the change of any watched zone.
+func (w *Watch) arrivesIn(v *edge.View) bool {
+	for _, z := range w.zones {
+		now := v.ZoneFor(z.Name())
+		if now != nil && now.Apex() != z.Zone().Apex() {
+			now = nil // a parent zone
+		}
+		if sameZone(now, z.After) {
+			return true
+		}
+	}
+	return false
 }
 
 // replaced records that the node is about to serve now as the zone's configuration. now is nil if
@@ -176,7 +194,7 @@ func (w *Watch) forHost(v *edge.View, live *edge.Zone, host string) (*ZoneWatch,
 
 // Active reports whether v serves the change of the zone, possibly with later ones.
 func (z *ZoneWatch) Active(v *edge.View) bool {
-	return v.Generation() >= z.watch.generation && z.watch.Phase() != Waiting && !z.paused()
+	return v.Generation() >= z.watch.generation.Load() && z.watch.Phase() != Waiting && !z.paused()
 }
 
 // CountQuery counts a query. lost means that the previous view answered it and the new view does

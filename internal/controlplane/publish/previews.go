@@ -234,9 +234,6 @@ func (s *Previews) ask(ctx context.Context, o Observation, change sides, limit i
 			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
 		}
 	}
-	if len(o.Nodes) == 0 {
-		return members, nil
-	}
 	preview := seal.Preview{ID: o.ID, IssuedAt: s.clock.Now()}
 	preview.Changed, preview.Removed = change.next.Changes(change.live)
 	signed, err := seal.SignPreview(s.keys.Signing, preview)

@@ -109,7 +109,7 @@ func (s *Builder) findUndone(ctx context.Context, c *snapshot.Composition, only 
 		case a.Withheld:
 			if exact {
 				u.code, u.rejection = codeImpactHarmful, "not published automatically because replay of recent traffic predicts harm: "+
-					a.Reason+"; edit the zone, or publish it with gdn apply --safe"
+					a.Reason+"; edit the zone, or ask an operator to publish it"
 			}
 		case ro.Open():
 			u.onTrial = true

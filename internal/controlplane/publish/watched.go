@@ -43,7 +43,7 @@ func (s *Previews) announceWatch(ctx context.Context, h *publishing, change side
 		// A node that watches replays nothing. A released node takes the preview for an ordinary one.
 		watching = watching || m.Report != nil && m.Report.Impact == nil && m.Report.Error == ""
 	}
-	if err == nil && !watching && len(members) > 0 {
+	if err == nil && !watching {
 		err = s.store.DeletePreview(ctx, o.ID)
 	}
 	return watching, err

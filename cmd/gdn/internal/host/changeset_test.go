@@ -37,7 +37,8 @@ func TestChangeSetLeavesDraftsPending(t *testing.T) {
 			t.Errorf("the error does not name the item: %v", e)
 		}
 		p.refuses(changeSet(op("add", "ok", "TXT", "x"), op("set", "www", "CNAME", "example.com.")), "problems")
-		p.refuses(changeSet(op("set", "www", "A", "192.0.2.2")), "disruptive")
+		f.answers("www.t0.example", dns.TypeA, "192.0.2.1")
+		p.refuses(changeSet(op("delete", "www", "A")), "consent_required")
 		p.refuses(changeSet(op("set", "www", "A", "no address")), "problems")
 		f.answers("ok.t0.example", dns.TypeTXT)
 
@@ -135,6 +136,7 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 		f := startFleet(t, 1, database)
 		pipelines, ctx := f.pipelines(4), t.Context()
 		shared := pipelines[0]
+		f.answers("www.t0.example", dns.TypeA, "192.0.2.1") // the name is in use
 		var values []string
 		var wg sync.WaitGroup
 		for i := range 12 {

@@ -167,7 +167,7 @@ func TestWaitingChangeIsRefusedAtOnce(t *testing.T) {
 		pipelines := f.pipelines(2)
 		f.useTrials()
 		pipelines[0].send(changeSet(op("add", "k", "TXT", "text")))
-		pipelines[1].refuses(changeSet(op("delete", "www", "A")), "disruptive")
+		pipelines[1].refuses(changeSet(op("set", "www", "CNAME", "example.com.")), "problems")
 		if ro := f.Rollout(api.CurrentRollout); !ro.Open {
 			t.Errorf("the refusal waited for %+v", ro)
 		}
