@@ -147,7 +147,7 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 	res, err = once(ctx, s.publisher, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
 		var out queueResult
 		res, out, err = throughQueue(ctx, s.queue, keep, func() (ApplyResult, *change.Change, error) { return s.apply(ctx, p, &r, keep) })
-		if why, ok := errors.AsType[*change.Reason](err); ok && why.Code == change.CodeDisruptive && why.Effects != nil {
+		if why, ok := errors.AsType[*change.Reason](err); ok && res.Plan != nil && why.Code == change.CodeDisruptive && why.Effects != nil {
 			err = disruptiveBy(res.Plan, why)
 		}
 		if c = out.change; c != nil {

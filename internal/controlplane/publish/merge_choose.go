@@ -196,16 +196,23 @@ func (m *merger) check(ctx context.Context, saved *savedRows, changes []*change.
 	return mg, left, err
 }
 
-// blame gives c the verdict why, unless other changes of its zones may be the cause. The later half
-// of those then waits for the next version.
+// blame gives c the verdict why, unless other changes of its zones may be the cause.
 func (mg *merged) blame(left verdicts, c *change.Change, why *change.Reason) {
+	if !mg.sharesZone(left, c) {
+		left[c] = why
+	}
+}
+
+// sharesZone reports whether other changes edit a zone of c. The later half of those then waits for
+// the next version.
+func (mg *merged) sharesZone(left verdicts, c *change.Change) bool {
 	for _, ref := range c.Zones {
 		if sharing := mg.zones[ref.ID].changes; len(sharing) > 1 {
 			left[sharing[len(sharing)/2]] = nil
-			return
+			return true
 		}
 	}
-	left[c] = why
+	return false
 }
 
 // isolate finds the changes that make a merged version invalid.
@@ -222,8 +229,7 @@ func (m *merger) isolate(ctx context.Context, mg *merged, problems []model.Probl
 	})
 	left := verdicts{}
 	for _, c := range suspects {
-		if slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return len(mg.zones[z.ID].changes) > 1 }) {
-			mg.blame(left, c, nil)
+		if mg.sharesZone(left, c) {
 			continue
 		}
 		_, _, err := m.merge(ctx, mg.savedRows, []*change.Change{c})

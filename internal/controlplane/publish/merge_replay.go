@@ -3,6 +3,7 @@ package publish
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -53,12 +54,18 @@ func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (ve
 		}
 		mg.served = slices.ContainsFunc(nodes, func(n model.Node) bool { return n.Acked != nil })
 	}
-	left, planned := verdicts{}, mg.planned()
+	left, planned, harmful := verdicts{}, mg.planned(), false
 	for _, c := range mg.changes {
 		effects := effectsOf(impact.Effects, planned[c])
 		c.Content.Effects, c.Checks.Replay = effects, coverageOf(impact, planned[c])
-		if harm := unaccepted(effects, c.Accept); len(harm) > 0 && method.harmCode(c) != "" {
-			mg.blame(left, c, refusalFor(method.harmCode(c), mg.sides().conceal(harm, planned[c])))
+		harm := unaccepted(effects, c.Accept)
+		if len(harm) == 0 || method.harmCode(c) == "" {
+			continue
+		}
+		if harmful = true; len(mg.changes) == 1 {
+			left[c] = refusalFor(method.harmCode(c), mg.sides().conceal(harm, planned[c]))
+		} else if err := m.replayAlone(ctx, method, mg, c, left); err != nil {
+			return nil, err
 		}
 	}
 	first := mg.changes[0]
@@ -70,7 +77,7 @@ func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (ve
 		for _, c := range mg.changes {
 			left[c] = change.Because(codeImpactUnknown, "%s", concealMessage(codeImpactUnknown, ""))
 		}
-	case !omitsHarm(impact) && (!required || gap == nil):
+	case !harmful && !omitsHarm(impact) && (!required || gap == nil):
 	case len(mg.changes) > 1:
 		mg.halve(left)
 	case omitsHarm(impact):
@@ -79,6 +86,21 @@ func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (ve
 		left[first] = invalid(first, gap.Problems)
 	}
 	return left, nil
+}
+
+// replayAlone adds a verdict on c to left if it is harmful without the other changes of mg. Through an
+// alias or a redirect, one of those may be the cause of an effect on c's zone.
+func (m *merger) replayAlone(ctx context.Context, method *publishing, mg *merged, c *change.Change, left verdicts) error {
+	if mg.sharesZone(left, c) {
+		return nil
+	}
+	alone, refused, err := m.check(ctx, mg.savedRows, []*change.Change{c})
+	if err != nil || len(refused) > 0 { // it depends on the others
+		return err
+	}
+	refused, err = m.replay(ctx, method, alone)
+	maps.Copy(left, refused)
+	return err
 }
 
 // scrutiny returns what a version of safe changes needs. If only some of them need a trial that the
