@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/review"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -202,15 +203,23 @@ func (r *Reviewer) PlanImpact(ctx context.Context, p model.Principal, req PlanRe
 	return report, nil
 }
 
-// replayFor replays a plan for someone who may publish it, and marks the harm in the plan.
+// replayFor replays a plan for someone who may publish it, and marks the harm in the plan. The
+// result also says which zones a safe change would try.
 func (s *Previews) replayFor(ctx context.Context, p model.Principal, change sides, plan *snapshot.Plan) (impact *Impact, err error) {
 	if p.Scope == nil {
 		impact, err = s.replay(ctx, "", change)
 	} else if impact, err = s.replay(ctx, p.Workspace, change); err == nil {
 		impact = change.concealImpact(impact, plan.Zones)
 	}
-	if err == nil {
-		markHarm(plan, impact.Effects)
+	if err != nil {
+		return nil, err
 	}
-	return impact, err
+	markHarm(plan, impact.Effects)
+	for _, z := range plan.Zones {
+		at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == z.Name.String() })
+		if at >= 0 && change.scrutinyOf(z, impact) == needsTrial {
+			impact.Zones[at].NeedsTrial = true
+		}
+	}
+	return impact, nil
 }
