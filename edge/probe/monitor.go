@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/compare"
 	"github.com/guardyn-edge/guardyn/edge/internal/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
@@ -46,6 +47,9 @@ type MonitorConfig struct {
 	Config
 	Traffic   *Traffic
 	Collector Collector
+	// CompareBudget returns the number of URLs that the node may request from both the old and the
+	// new backends of a rollout or preview. If it is nil, the node compares none.
+	CompareBudget func(ctx context.Context, id string) (int, error)
 	// Load, if not nil, returns the CPU time that the process has used, and the number of requests
 	// and queries that it has served.
 	Load   func() (cpu time.Duration, served uint64)
@@ -74,6 +78,8 @@ type Monitor struct {
 	client client
 	start  chan *session
 	slots  chan struct{} // semaphore for probes
+
+	backends compare.Backends
 
 	mu       sync.Mutex
 	sessions []*session // oldest first
@@ -108,30 +114,52 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 }
 
-// replayTimeout stops a replay on a slow node before the control plane gives up on a preview.
-const replayTimeout = 4 * time.Second
+// These limits end a preview on a slow node before the control plane gives up on it.
+const (
+	replayTimeout     = 4 * time.Second
+	predictionTimeout = 4250 * time.Millisecond // for replay and the comparison of backends together
+)
 
-// Replay evaluates recent traffic against two views.
+// Replay evaluates recent traffic against two views. It contacts no backend.
 func (m *Monitor) Replay(ctx context.Context, before, after *edge.View) *Impact {
-	impact, _ := m.replay(ctx, before, after, replayTimeout)
-	return impact
+	return m.replay(ctx, before, after, replayTimeout)
 }
 
-// Preview evaluates the preview with the given ID. before is the live view. If the preview announces
-// a direct publication with a bake, Preview starts that and returns nil.
+// Preview replays traffic against the preview with the given ID, and compares the old and new
+// backends. before is the live view. If the preview announces a direct publication with a bake,
+// Preview starts that instead and returns nil.
 func (m *Monitor) Preview(ctx context.Context, id string, before, after *edge.View) *Impact {
+	end := time.Now().Add(predictionTimeout)
 	if m.watchDirect(ctx, id, before, after) {
 		return nil
 	}
-	return m.Replay(ctx, before, after)
+	return m.addComparison(ctx, m.Replay(ctx, before, after), id, before, after, end)
 }
 
-func (m *Monitor) replay(ctx context.Context, before, after *edge.View, timeout time.Duration) (*Impact, []replay.Move) {
+func (m *Monitor) replay(ctx context.Context, before, after *edge.View, timeout time.Duration) *Impact {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c := m.comparison(before, after)
-	impact := c.Run(ctx, m.c.Traffic)
-	return impact, c.Moves
+	return m.comparison(before, after).Run(ctx, m.c.Traffic)
+}
+
+// addComparison compares the backends until end, and merges the result with that of the replay.
+func (m *Monitor) addComparison(ctx context.Context, replayed *Impact, id string, before, after *edge.View, end time.Time) *Impact {
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	budget := func() int {
+		if m.c.CompareBudget == nil {
+			return 0
+		}
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		urls, err := m.c.CompareBudget(ctx, id)
+		if err != nil {
+			m.c.Logger.WarnContext(ctx, "could not read the budget for comparing backends; comparing none", "id", id, "error", err)
+			return 0
+		}
+		return urls
+	}
+	return evidence.MergeImpact(replayed, m.backends.Compare(ctx, m.comparison(before, after), m.c.Traffic, budget))
 }
 
 func (m *Monitor) comparison(before, after *edge.View) *replay.Comparison {
@@ -159,7 +187,9 @@ func (m *Monitor) Vote(ctx context.Context, ro Rollout, candidate *edge.View) er
 	}
 	var refusal error
 	if s.terms.Replay {
-		switch s.impact, s.moves = m.replay(ctx, live, candidate, max(replayTimeout, ro.Deadline/2)); {
+		end := time.Now().Add(min(predictionTimeout, ro.Deadline/2))
+		s.impact = m.replay(ctx, live, candidate, max(replayTimeout, ro.Deadline/2))
+		switch s.impact = m.addComparison(ctx, s.impact, ro.ID, live, candidate, end); {
 		case s.terms.AcceptImpact:
 		case s.impact.Harmful:
 			refusal = fmt.Errorf("%w: %s", ErrHarmful, s.impact.Harm())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -29,6 +30,8 @@ type monitored struct {
 	*node
 	monitor     *Monitor
 	terms       Terms
+	budget      int
+	header      http.Header // of visits
 	unsupported error
 	report      atomic.Pointer[Evidence]
 }
@@ -45,7 +48,8 @@ func startMonitored(t *testing.T, zones ...*zone.Zone) *monitored {
 	m.serve(m.snapshot(zones...))
 	c := m.c
 	c.Now = nil
-	m.monitor = NewMonitor(MonitorConfig{Config: c, Traffic: m.traffic, Collector: m})
+	budget := func(context.Context, string) (int, error) { return m.budget, nil }
+	m.monitor = NewMonitor(MonitorConfig{Config: c, Traffic: m.traffic, Collector: m, CompareBudget: budget})
 	var running sync.WaitGroup
 	running.Go(func() { m.monitor.Run(t.Context()) })
 	t.Cleanup(running.Wait)
@@ -93,6 +97,7 @@ func (m *monitored) visit(path string) *http.Response {
 	m.t.Helper()
 	req, err := http.NewRequest(http.MethodGet, "http://"+firstHost+path, nil)
 	m.ok(err)
+	maps.Copy(req.Header, m.header)
 	resp, err := m.c.transportTo(m.c.HTTP, nil).RoundTrip(req)
 	m.ok(err)
 	resp.Body.Close()
@@ -154,11 +159,11 @@ func TestMonitorProbes(t *testing.T) {
 	}
 }
 
-func TestRedirectTargetsAreProbed(t *testing.T) {
+func TestRedirectTargetsAreCheckedInTheVote(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		to, check string
-		private   bool // the old page rejects probes
+		private   bool // the visitor of the old page has credentials
 		failed    bool
 	}{
 		"existing page": {to: "/store"},
@@ -169,22 +174,40 @@ func TestRedirectTargetsAreProbed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := &origin{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/typo" || c.private && r.UserAgent() == userAgent {
+				if r.URL.Path == "/typo" {
 					w.WriteHeader(http.StatusNotFound)
 				}
 			}))}
 			t.Cleanup(o.Close)
 			m := startMonitored(t, site(1, "a", o.zone()))
-			m.terms.Replay = true
+			m.terms.Replay, m.budget = true, 10
+			if c.private {
+				m.header = http.Header{"Cookie": {"session=secret"}}
+			}
 			m.sample("/shop")
 			next := withRule(site(1, "a", o.zone()), zone.PhaseRedirect, "/shop", zone.ActionRedirect, zone.Parameters{Location: c.to})
 			m.ok(next.Settings.Set("checks.own", c.check))
-			m.ok(m.propose(next))
-			s := m.await("a result", func(s Status) bool { return s.Converged || s.Failed })
-			if s.Failed != c.failed || c.failed && !strings.Contains(s.Detail, "redirect rule 1: the redirect from /shop to /typo ends in 404") {
-				t.Errorf("status %+v, want failed %t", s, c.failed)
+			err := m.propose(next)
+			if (err != nil) != c.failed || c.failed && (!errors.Is(err, ErrHarmful) || !strings.Contains(err.Error(), "redirect that ends in 404")) {
+				t.Errorf("the vote returned %v, want failed %t", err, c.failed)
 			}
 		})
+	}
+}
+
+func TestPreviewComparesBackendsWithinItsBudget(t *testing.T) {
+	old, broken := startOrigin(t, 200), startOrigin(t, 500)
+	m := startMonitored(t, site(1, "a", old.zone()))
+	next, err := edge.Compile(m.live.Load(), m.snapshot(site(1, "a", broken.zone())), 0, edge.Options{})
+	m.ok(err)
+	impact := m.monitor.Preview(t.Context(), "id", m.live.Load(), next)
+	if impact.Harmful || !impact.Zones[0].NeedsTrial || old.asked.Load()+broken.asked.Load() > 0 {
+		t.Errorf("without a budget: %+v", impact)
+	}
+	m.budget = 1
+	impact = m.monitor.Preview(t.Context(), "id", m.live.Load(), next)
+	if impact.Harm() != firstHost+": 200 → 500" || impact.Nodes != 1 || impact.Zones[0].Compared != 1 || impact.Effects[0].Accept == "" {
+		t.Errorf("with a budget: %+v", impact)
 	}
 }
 

@@ -101,16 +101,6 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 			return !amended || reflect.DeepEqual(live.Config.Pools[r.name], r.pool)
 		}
 	}
-	for _, move := range s.moves {
-		// An accepted redirect to a missing page must not fail on a node that lacked the samples to
-		// predict it. A redirect of most requests always needs accepting, so that is still probed.
-		if s.terms.AcceptImpact && !move.Most || hasCheck(candidate.Host(move.To.Host), move.To.Host, move.To.RequestURI()) {
-			continue
-		}
-		p := add("redirects", move.Host+": "+move.Cause, move.To.Host, nil)
-		p.host, p.applies = move.To.Host, unamended
-		baselines.Go(func() { s.planMove(ctx, p, move, live, candidate) })
-	}
 	limit := len(s.probes) + maxChecks
 	for _, c := range traffic.Changes(live, candidate) {
 		if c.After == nil {

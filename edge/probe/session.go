@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/verdict"
@@ -25,7 +24,6 @@ type session struct {
 	direct     bool // the change is published without a rollout
 	watch      *traffic.Watch
 	impact     *Impact
-	moves      []replay.Move
 	frontPages []evidence.ImpactEffect
 	probes     []*recurring
 	probed     chan struct{} // closed when every probe has a result
@@ -269,7 +267,7 @@ func (s *session) status() Status {
 		return Status{Failed: true, Detail: s.failure}
 	}
 	var parts, pending []string
-	for _, kind := range []string{"zones", "hosts", "redirects", "pools", "aliases", "checks"} {
+	for _, kind := range []string{"zones", "hosts", "pools", "aliases", "checks"} {
 		passed, all := 0, 0
 		for _, p := range s.probes {
 			if p.kind != kind {

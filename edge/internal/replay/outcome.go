@@ -29,6 +29,7 @@ type outcome struct {
 	served  bool             // the request reaches a function or an origin
 	limits  []limitKey       // the rate limit counters that the request uses
 	took    time.Duration
+	matched []*rules.Rule
 
 	computedBy  *rules.Rule   // the last rule that computed the path
 	location    string        // the redirect's target as configured; empty if it is computed
@@ -38,6 +39,7 @@ type outcome struct {
 // Matched records the rules that compute the path or edit request headers. A computed path may
 // contain private parts of the request, so reports name the rule instead.
 func (o *outcome) Matched(rule *rules.Rule) {
+	o.matched = append(o.matched, rule)
 	if rule.Parameters.PathExpression != "" {
 		o.computedBy = rule
 	}

@@ -33,8 +33,6 @@ type Comparison struct {
 	Now time.Time
 	// Roots holds the publicly trusted CAs. If nil, the system roots are used.
 	Roots *x509.CertPool
-	// Moves is set by Run.
-	Moves []Move
 }
 
 // zoneRun holds the progress and results of one changed zone.

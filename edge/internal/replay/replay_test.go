@@ -318,7 +318,7 @@ func TestRedirectTargets(t *testing.T) {
 	for name, c := range map[string]struct {
 		from, to string
 		also     edit
-		want     string // missing, or the URL to probe
+		want     string // missing, or the page that is left to the comparison of backends
 	}{
 		"missing page":          {"/cart", "/gone", nil, missing},
 		"in another zone":       {"/cart", "http://www.example.net/gone", nil, missing},
@@ -330,8 +330,8 @@ func TestRedirectTargets(t *testing.T) {
 		"with a rewrite":        {"/cart", "/gone", computePath(`http.path == "/gone"`, `"/new"`), "http://www.example.com/gone"},
 		"origin's own redirect": {"/via", "/gone", nil, "http://www.example.com/gone"},
 		"escaped target":        {"/cart", "/a%2Fb%20c", nil, "http://www.example.com/a%2Fb%20c"},
-		"request that failed":   {"/item", "/gone", nil, ""},
-		"request with a query":  {"/find", "/typo", nil, ""},
+		"request that failed":   {"/item", "/gone", nil, "http://www.example.com/gone"},
+		"request with a query":  {"/find", "/typo", nil, "http://www.example.com/typo"},
 		"unknown in other zone": {"/cart", "http://www.example.net/typo", nil, ""},
 		"external":              {"/cart", "http://example.org/gone", nil, ""},
 	} {
@@ -342,24 +342,12 @@ func TestRedirectTargets(t *testing.T) {
 		comparison, got := &Comparison{Before: before, After: compile(before, 2, next, other)}, ""
 		if impact := comparison.Run(t.Context(), recorder); strings.Contains(impact.Harm(), "redirect to a missing page") {
 			got = missing
-		} else if len(comparison.Moves) > 0 {
-			got = comparison.Moves[0].To.String()
+		} else if a := Arrive(comparison.After, &traffic.Request{Method: "GET", Host: www, Path: c.from, ProtoMajor: 1, Header: http.Header{}}); a != nil {
+			got = "http://" + a.Last.Host + a.Last.Target()
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-	}
-}
-
-func TestMovesAreBounded(t *testing.T) {
-	before, next, recorder := compile(nil, 1, site()), site(), traffic.NewRecorder(time.Now)
-	for i := range maxMoves + 1 {
-		request(recorder, before, fmt.Sprintf("%s/%d", www, i), 200)
-		redirect(fmt.Sprintf(`http.path == "/%d"`, i), "/new")(next)
-	}
-	c := &Comparison{Before: before, After: compile(before, 2, next)}
-	if c.run(t.Context(), recorder, time.Hour); len(c.Moves) != maxMoves {
-		t.Errorf("got %d moves, want %d", len(c.Moves), maxMoves)
 	}
 }
 
@@ -420,8 +408,8 @@ func TestSamplesBelongToTheZoneID(t *testing.T) {
 	first := compile(nil, 1, site())
 	recorder := visited(first)
 	replace := &Comparison{Before: first, After: compile(first, 2, successor(moved, block(`http.path == "/shop"`)))}
-	if impact := replace.Run(t.Context(), recorder); len(impact.Effects) > 0 || len(replace.Moves) > 0 {
-		t.Errorf("the successor's rules saw the requests: %+v, probes %+v", impact.Effects, replace.Moves)
+	if impact := replace.Run(t.Context(), recorder); len(impact.Effects) > 0 {
+		t.Errorf("the successor's rules saw the requests: %+v", impact.Effects)
 	}
 	impact := (&Comparison{Before: first, After: compile(first, 2, successor(record("www", "", "")))}).Run(t.Context(), recorder)
 	if impact.Harm() == "" || slices.ContainsFunc(impact.Effects, func(e evidence.ImpactEffect) bool { return e.Example != "" }) {

@@ -30,7 +30,6 @@ type hostRun struct {
 	costBefore, costAfter float64 // nanoseconds, weighted by volume
 	// moved holds the successful requests that are now redirected to another page.
 	moved []evidence.ImpactEffect
-	moves map[string]*Move // by cause
 }
 
 // replayed is a sampled request with a template for the effects that it may cause. The template is
@@ -88,13 +87,9 @@ func (z *zoneRun) nextRequest() bool {
 			return true
 		}
 	}
-	succeeded := e.Harmful
 	differs, moved := z.compare(&e, z.change, &r, before, after, func(target *traffic.Request) bool {
 		return z.knownMissing(target) && z.knownFound(&r, before)
 	})
-	if succeeded && !e.Harmful {
-		z.noteMove(e.Name, &r, before, after)
-	}
 	switch {
 	case moved:
 		h.moved = append(h.moved, e)
@@ -238,11 +233,6 @@ func (z *zoneRun) reportHosts() {
 			moved += e.Volume
 		}
 		most := moved > h.succeeded*evidence.RedirectMargin
-		for _, m := range h.moves {
-			if m.Most = most; len(z.Moves) < maxMoves {
-				z.Moves = append(z.Moves, *m)
-			}
-		}
 		for _, e := range h.moved {
 			if e.Harmful = most && len(h.moved) >= minRedirected; most && !e.Harmful {
 				e.Cause = "" // too few samples; leave it to the trial

@@ -5,68 +5,78 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
-	"strings"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Move is a new redirect of a page that worked, to a page of the same zone. Only a probe can tell
-// whether that page exists. Its URLs must not leave the node.
-type Move struct {
-	Host, Cause string   // as in the redirect's effect
-	From, To    *url.URL // where the client ends up before and after the change
-	// Text describes the redirect for a report. It omits a computed target, which may contain private
-	// parts of the request, and a source that the origin has not served.
-	Text string
-	// Most is set if the change redirects most of the host's successful requests.
-	Most bool
+// Arrival is a request as it reaches a backend, after the node's own redirects.
+type Arrival struct {
+	decision.Forwarding
+	// Last is the last request that the client sends.
+	Last *traffic.Request
+	// Location is the target of the first redirect as configured, or "" if it is computed.
+	Location string
+	// Rules lists the rules that match the first and the last request.
+	Rules []*rules.Rule
 }
 
-// maxMoves limits the moves of one replay.
-const maxMoves = 200
+// Arrive returns nil unless r reaches a backend of its own zone.
+func Arrive(v *edge.View, r *traffic.Request) *Arrival {
+	z, o := v.Host(r.Host), evaluate(v, r)
+	a := &Arrival{Location: o.location, Rules: o.matched}
+	if _, a.Last = follow(v, *r, o); a.Last == nil || v.Host(a.Last.Host) != z {
+		return nil
+	}
+	if o.redirects() {
+		o = evaluate(v, a.Last)
+		a.Rules = append(a.Rules, o.matched...)
+	}
+	a.Forwarding = decision.Forwarding{Zone: z, Decision: &o.Decision, Request: &o.request}
+	return a
+}
+
+// Redirected returns the request with which a client follows a redirect of r to location. ok is
+// false unless v serves it.
+func Redirected(v *edge.View, r traffic.Request, location string) (next traffic.Request, ok bool) {
+	to, err := (&url.URL{Scheme: evaluate(v, &r).request.Scheme, Host: r.Host, Path: r.Path, RawQuery: r.Query}).Parse(location)
+	if err != nil || to.Scheme != "http" && to.Scheme != "https" || !slices.Contains([]string{"", "80", "443"}, to.Port()) {
+		return r, false
+	}
+	host, hostErr := zone.NormalizeHost(to.Host)
+	target, err := requesttarget.Parse(to.RequestURI())
+	if _, here := locate(v, host); hostErr != nil || err != nil || !here {
+		return r, false
+	}
+	r.Host, r.RawHost, r.RawTarget, r.Path, r.Query = host, to.Host, target.Forwarded, target.Path, target.Query
+	ok = setScheme(v, &r, to.Scheme)
+	return r, ok
+}
+
+// Example returns the method and path of r for a report.
+func Example(r *traffic.Request) string { return shorten(r.Method + " " + r.Path) }
+
+// Pages tells which pages the samples show to exist.
+type Pages struct{ run zoneRun }
+
+// NewPages returns the Pages for a change.
+func NewPages(c *Comparison, recorder *traffic.Recorder) *Pages {
+	return &Pages{zoneRun{Comparison: c, pages: &pageStatuses{recorder, map[*edge.Zone]map[page]int{}}}}
+}
+
+// Found reports whether r ends at a page before the change.
+func (p *Pages) Found(r *traffic.Request) bool { return p.run.knownFound(r, evaluate(p.run.Before, r)) }
+
+// Missing reports whether replay knows that r has no page after the change.
+func (p *Pages) Missing(r *traffic.Request) bool { return p.run.knownMissing(r) }
 
 // Missing reports whether status means that a page does not exist.
 func Missing(status int) bool { return status == http.StatusNotFound || status == http.StatusGone }
-
-// noteMove records one Move for each host and rule. It skips requests with a query string, which may
-// not be safe to repeat. It also skips targets in other zones, which may belong to another workspace.
-func (z *zoneRun) noteMove(host string, r *traffic.Request, before, after *outcome) {
-	h := z.host(host)
-	if r.Method != http.MethodGet || r.Query != "" || !after.redirects() || before.same(after) || h.moves[after.Cause()] != nil {
-		return
-	}
-	_, from := follow(z.Before, *r, before)
-	_, to := follow(z.After, *r, after)
-	if from == nil || to == nil || z.Before.Host(from.Host) != z.change.Before || z.After.Host(to.Host) != z.change.After ||
-		pageOf(from) == pageOf(to) {
-		return
-	}
-	m := &Move{Host: host, Cause: after.Cause(), From: urlOf(from), To: urlOf(to), Text: "the redirect"}
-	if m.From == nil || m.To == nil {
-		return
-	}
-	if before.served {
-		m.Text += " from " + shorten(r.Path)
-	}
-	if target, _, _ := strings.Cut(after.location, "?"); target != "" {
-		m.Text += " to " + shorten(target)
-	}
-	if h.moves == nil {
-		h.moves = map[string]*Move{}
-	}
-	h.moves[m.Cause] = m
-}
-
-// urlOf returns nil if package url rejects the request's target.
-func urlOf(r *traffic.Request) *url.URL {
-	scheme := "http"
-	if r.TLSVersion != 0 {
-		scheme = "https"
-	}
-	u, _ := url.Parse(scheme + "://" + r.Host + r.Target())
-	return u
-}
 
 type page struct{ method, host, path, query string }
 
