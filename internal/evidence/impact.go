@@ -144,7 +144,11 @@ func (i *Impact) Harm() string {
 	var lines []string
 	for _, e := range i.Effects {
 		if e.Harmful {
-			lines = append(lines, e.Name+": "+e.Text())
+			line := e.Name + ": " + e.Text()
+			if e.Example != "" {
+				line += " (such as " + e.Example + ")"
+			}
+			lines = append(lines, line)
 		}
 	}
 	return firstFew(lines)

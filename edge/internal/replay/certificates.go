@@ -93,23 +93,17 @@ func (z *zoneRun) reportCertificates() {
 			return
 		}
 		if problem := z.certificateProblem(host); problem != "" {
-			z.out.Effects = append(z.out.Effects, evidence.ImpactEffect{
-				Kind: evidence.KindCertificate, Zone: z.change.Name(), Name: host,
-				Before: "usable certificate", After: problem, Cause: evidence.CauseTLS, Harmful: true,
-			})
+			f := sampleEffect{ImpactEffect: evidence.ImpactEffect{Zone: z.change.Name(), Name: host, Before: "usable certificate", Harmful: true}}
+			z.add(f.failedHandshake(problem))
 		}
 	}
-	for _, r := range now.Config.Records {
-		if r.Proxied {
-			check(r.Name.String())
-		}
-	}
-	for name := range now.Config.LoadBalancers {
-		check(name.String())
-	}
+	hosts := servedHosts(now)
 	if was := z.change.Before; was != nil {
 		for name := range was.TLS.Hosts() {
-			check(name)
+			hosts[name] = true
 		}
+	}
+	for host := range hosts {
+		check(host)
 	}
 }

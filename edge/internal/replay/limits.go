@@ -54,7 +54,8 @@ func (z *zoneRun) reportLimits() {
 				r.limited = true
 				e := r.effect
 				e.Kind, e.After, e.Cause = evidence.KindRateLimit, "rate limited by "+name, name
-				z.out.Effects = append(z.out.Effects, e)
+				e.refusal, e.rule, e.source = true, k.rule, z.content(z.change.After, k.rule)
+				z.add(e)
 			}
 		}
 		if reached || span < sustained || sent-1 <= refilled {
@@ -63,7 +64,7 @@ func (z *zoneRun) reportLimits() {
 		for _, r := range requests {
 			e := r.effect
 			e.Kind, e.After, e.Harmful = evidence.KindRateLimit, "will reach the limit of "+name+" at this rate", false
-			z.out.Effects = append(z.out.Effects, e)
+			z.add(e)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package replay
 import (
 	"cmp"
 	"crypto/tls"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -25,19 +26,21 @@ import (
 // of that evaluation.
 type outcome struct {
 	decision.Decision
-	request decision.Request // as forwarded
-	served  bool             // the request reaches a function or an origin
-	limits  []limitKey       // the rate limit counters that the request uses
-	took    time.Duration
-	matched []*rules.Rule
+	zone     *edge.Zone       // nil if the view has none for the host
+	request  decision.Request // as forwarded
+	response http.Header      // as the client receives it, if served is set
+	matched  []*rules.Rule
+	served   bool       // the request reaches a function or an origin
+	limits   []limitKey // the rate limit counters that the request uses
+	took     time.Duration
 
 	computedBy  *rules.Rule   // the last rule that computed the path
 	location    string        // the redirect's target as configured; empty if it is computed
 	headerRules []*rules.Rule // the rules that set or removed a request header
 }
 
-// Matched records the rules that compute the path or edit request headers. A computed path may
-// contain private parts of the request, so reports name the rule instead.
+// Matched records a matching rule. A computed path may contain private parts of the request, so
+// reports name the rule instead.
 func (o *outcome) Matched(rule *rules.Rule) {
 	o.matched = append(o.matched, rule)
 	if rule.Parameters.PathExpression != "" {
@@ -78,8 +81,9 @@ func (o *outcome) RateLimit(rule *rules.Rule) time.Duration {
 	return 0
 }
 
-func evaluate(v *edge.View, r *traffic.Request) *outcome {
-	o := &outcome{}
+// receive prepares r for the rules of v, as the proxy does.
+func receive(v *edge.View, r *traffic.Request) *outcome {
+	o := &outcome{zone: v.Host(r.Host)}
 	in := &o.request
 	in.Host, in.Method, in.ContentLength = r.Host, r.Method, r.ContentLength
 	_ = in.SetTarget(cmp.Or(r.RawHost, r.Host), r.Target()) // only valid targets are sampled
@@ -90,17 +94,32 @@ func evaluate(v *edge.View, r *traffic.Request) *outcome {
 	if r.TLSVersion != 0 {
 		in.Scheme, in.SNI, in.TLSVersion = "https", r.SNI, strings.TrimPrefix(tls.VersionName(r.TLSVersion), "TLS ")
 	}
-	z := v.Host(r.Host)
-	if z != nil {
+	if z := o.zone; z != nil {
 		received := http.Request{Method: r.Method, ProtoMajor: r.ProtoMajor, ProtoMinor: r.ProtoMinor, Header: in.Header}
 		// The settings have compiled, so Receive cannot fail.
 		in.Client, in.Scheme, _ = web.Receive(&received, &z.Config.Settings, r.Peer, in.Scheme)
 		in.Zone = z.Config.Name.String()
 	}
-	began := time.Now()
+	return o
+}
+
+// evaluate is like respond for a request whose response is unknown.
+func evaluate(v *edge.View, r *traffic.Request) *outcome { return respond(v, r, nil) }
+
+// respond evaluates r with v. backend holds the headers of the backend's response.
+func respond(v *edge.View, r *traffic.Request, backend http.Header) *outcome {
+	o, response := receive(v, r), http.Header{}
+	maps.Copy(response, backend) // rules replace values and never modify them
+	z, in, began := o.zone, &o.request, time.Now()
 	decision.Decide(&o.Decision, z, in, o)
 	if o.served = o.Outcome == decision.Forward && o.HasBackend(z, r.Host); o.served {
-		o.TransformResponse(z, in, http.Header{}, o)
+		if len(o.Auth) > 0 {
+			o.Authenticated(in, nil)
+		}
+		o.TransformResponse(z, in, response, o)
+		if o.response = response; r.TLSVersion != 0 && z.TLS.HSTS != "" {
+			response[strictTransport] = []string{z.TLS.HSTS}
+		}
 	}
 	o.took = time.Since(began)
 	return o
@@ -214,7 +233,7 @@ func follow(v *edge.View, r traffic.Request, o *outcome) (problem string, last *
 			next.Method, next.ContentLength = http.MethodGet, 0
 		}
 		if !setScheme(v, &next, to.Scheme) {
-			return "redirect to HTTPS without a certificate", nil
+			return noCertificate, nil
 		}
 		unchanged := to.Scheme == base.Scheme && to.Host == cmp.Or(r.RawHost, r.Host) && next.Target() == r.Target() && next.Method == r.Method
 		if unchanged || hops == maxRedirects {

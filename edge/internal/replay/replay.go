@@ -14,8 +14,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/dns"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -50,6 +50,23 @@ type zoneRun struct {
 	hosts             map[string]*hostRun
 	limits            map[limitKey][]*replayed
 	certificates      map[string]string // results of certificateProblem
+
+	sampled, sampledQueries []traffic.Sample // all of them
+	mayExpose               bool
+
+	// These are reported once the zone's samples have been replayed.
+	effects   []sampleEffect
+	exposures []exposure
+	blocked   map[hostRule]*blocked
+	cached    []*cached
+	rewritten []rewritten
+
+	// These are computed on first use.
+	past      *history
+	asked     *demand
+	contents  map[*rules.Rule]string
+	blankets  map[hostRule]bool
+	embedders map[string]bool
 }
 
 // Run replays the samples of the changed zones. The zones take turns, with one request and one
@@ -66,6 +83,7 @@ func (c *Comparison) run(ctx context.Context, recorder *traffic.Recorder, limit 
 	for _, change := range traffic.Changes(c.Before, c.After) {
 		z := &zoneRun{Comparison: c, change: change, out: out, pages: pages, coverage: evidence.ZoneCoverage{Zone: change.Name()}}
 		z.load(recorder)
+		z.mayExpose, z.coverage.NeedsTrial = mayExpose(change), addsAuthentication(change)
 		zones = append(zones, z)
 	}
 	end := time.Now().Add(limit)
@@ -76,10 +94,7 @@ func (c *Comparison) run(ctx context.Context, recorder *traffic.Recorder, limit 
 		})
 	}
 	for _, z := range zones {
-		z.reportLimits()
-		z.reportHosts()
-		z.reportCertificates()
-		z.reportMailPolicies()
+		z.report(&comparer)
 		out.Skipped += uint64(len(z.requests) + len(z.queries))
 		out.Zones = append(out.Zones, z.coverage)
 		if z.requestsDone == 0 && len(z.requests) > 0 || z.queriesDone == 0 && len(z.queries) > 0 {
@@ -87,6 +102,20 @@ func (c *Comparison) run(ctx context.Context, recorder *traffic.Recorder, limit 
 		}
 	}
 	return evidence.MergeImpact(out)
+}
+
+// report adds the zone's effects, including those that depend on several samples or on none.
+func (z *zoneRun) report(comparer *dns.Comparer) {
+	z.reportLimits()
+	z.reportHosts()
+	z.reportExposures()
+	z.reportSharedEntries()
+	z.reportCollapses()
+	z.reportCertificates()
+	z.reportForcedHTTPS()
+	z.reportRecords(comparer)
+	z.excuseRefusals()
+	z.combineEffects()
 }
 
 // takeTurn replays one request and one query. It returns false if the zone needs no more turns.
@@ -105,6 +134,7 @@ func (z *zoneRun) load(recorder *traffic.Recorder) {
 	z.inherited = source.Config.ID != z.change.Zone().Config.ID
 	z.coverage.OptedOut = source.Config.Settings.NoReplay
 	z.requests, z.queries = recorder.Samples(source)
+	z.sampled, z.sampledQueries = z.requests, z.queries
 	for _, s := range [][]traffic.Sample{z.requests, z.queries} {
 		rand.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
 	}
@@ -112,65 +142,23 @@ func (z *zoneRun) load(recorder *traffic.Recorder) {
 	if i := slices.IndexFunc(z.requests, func(s traffic.Sample) bool { return !s.Local && s.Status < http.StatusBadRequest }); i > 0 {
 		z.requests[0], z.requests[i] = z.requests[i], z.requests[0]
 	}
-	if !slices.ContainsFunc(z.requests, func(s traffic.Sample) bool { return s.Local || s.Status == 0 }) {
-		return
-	}
-	z.statuses = map[[3]string]int{}
-	for _, s := range z.requests {
-		if !s.Local && s.Status != 0 {
-			r := s.Request()
-			key := [3]string{r.Method, r.Host, r.Path}
-			z.statuses[key] = min(s.Status, cmp.Or(z.statuses[key], s.Status))
+}
+
+// lowestStatus returns the lowest status that a backend returned for the method and path of r, or 0.
+func (z *zoneRun) lowestStatus(r *traffic.Request) int {
+	if z.statuses == nil {
+		z.statuses = map[[3]string]int{}
+		for _, s := range z.sampled {
+			if !s.Local && s.Status != 0 {
+				other := s.Request()
+				key := [3]string{other.Method, other.Host, other.Path}
+				z.statuses[key] = min(s.Status, cmp.Or(z.statuses[key], s.Status))
+			}
 		}
 	}
+	return z.statuses[[3]string{r.Method, r.Host, r.Path}]
 }
 
 // owns reports whether a name belongs to the changed zone, and not to its parent or child. now is
 // the name's zone after the change.
 func (z *zoneRun) owns(now *edge.Zone) bool { return z.change.After == nil || now == z.change.After }
-
-// ownsQuery is like owns, but for a name in wire format. It also accepts an alias in an unchanged
-// zone that leads into this one. An alias in another changed zone is replayed with that zone.
-func (z *zoneRun) ownsQuery(name []byte) bool {
-	was, _ := z.Before.ZoneForWire(name)
-	now, _ := z.After.ZoneForWire(name)
-	if was != z.Before.ZoneFor(z.change.Name()) {
-		return was == now
-	}
-	return z.owns(now)
-}
-
-// nextQuery replays one query. It returns false if none was left.
-func (z *zoneRun) nextQuery(comparer *dns.Comparer) bool {
-	if len(z.queries) == 0 {
-		return false
-	}
-	s := &z.queries[0]
-	z.queries = z.queries[1:]
-	wire, qtype := s.Question()
-	if !z.ownsQuery(wire) {
-		return true
-	}
-	z.coverage.Samples++
-	z.queriesDone++
-	z.out.Queries++
-	was, now, differs := comparer.Compare(z.Before, z.After, wire, qtype)
-	if !differs || was == now && !now.Positive() {
-		return true
-	}
-	name := traffic.NameOf(wire)
-	e := evidence.ImpactEffect{
-		Kind: evidence.KindQuery, Zone: z.change.Name(), Name: z.change.Label(z.Before, name), Type: zone.RRType(qtype).String(),
-		Before: string(was), After: string(now), Harmful: was.Positive() && !now.Positive(), Samples: 1, Volume: s.Volume,
-	}
-	if was == now {
-		e.After = "different records"
-	}
-	// Replay cannot tell whether the other servers will answer for a name that is in use.
-	e.Harmful = e.Harmful || was == traffic.Answered && now == traffic.Delegated
-	if e.Harmful {
-		e.Cause = z.change.LossCause(z.Before, name)
-	}
-	z.out.Effects = append(z.out.Effects, e)
-	return true
-}

@@ -188,7 +188,6 @@ func TestEffects(t *testing.T) {
 	secure, office := chain(issue(www, private)), block(`string(ip.src) != "198.51.100.7"`)
 	const cart, all = `http.path == "/cart"`, "! 75% of requests: 200 → "
 	const otherTLS = "75% of requests: 200 → forwarded with other TLS settings"
-	type edits = []edit
 	for name, c := range map[string]struct {
 		before, after edits
 		want          string // the first effect
@@ -202,7 +201,8 @@ func TestEffects(t *testing.T) {
 		"computed query":            {nil, edits{computeQuery(cart, `"s=" + http.cookies["session"]`)}, "25% of requests: 200 → forwarded with a rewritten query"},
 		"computed location":         {nil, edits{computeLocation(cart, `"/" + http.cookies["session"]`)}, "25% of requests: 200 → redirected by redirect rule 1"},
 		"computed loop":             {nil, edits{computeLocation(cart, `http.raw_uri`)}, "! 25% of requests: 200 → redirect loop from redirect rule 1"},
-		"header removed":            {nil, edits{header(zone.ActionRemoveHeader, "Cookie", "")}, "75% of requests: 200 → request header changed by transform_request rule 1"},
+		"header removed":            {nil, edits{header(zone.ActionRemoveHeader, "Cookie", "")}, all + "forwarded without the client's Cookie header"},
+		"header added":              {nil, edits{header(zone.ActionSetHeader, "X-Site", "1")}, "75% of requests: 200 → request header changed by transform_request rule 1"},
 		"absent header removed":     {nil, edits{header(zone.ActionRemoveHeader, "X-Debug", "")}, ""},
 		"header no longer set":      {edits{header(zone.ActionSetHeader, "X-Key", "secret")}, nil, "75% of requests: 200 → request header no longer changed by transform_request rule 1"},
 		"same header":               {edits{header(zone.ActionSetHeader, "X-Key", "secret")}, edits{header(zone.ActionSetHeader, "X-Key", "secret"), record("old", "", "")}, ""},
@@ -215,7 +215,7 @@ func TestEffects(t *testing.T) {
 		"CA of an unused pool":      {edits{securePool("p", nil)}, edits{securePool("p", private)}, ""},
 		"block by cookie":           {nil, edits{block(`"session" in http.cookies`)}, all + "blocked by custom rule 1"},
 		"block scanners":            {nil, edits{block(`http.path == "/wp-login"`)}, "25% of requests: 404 → blocked by custom rule 1"},
-		"unblock":                   {edits{block(cart)}, nil, "25% of requests: blocked by custom rule 1 → forwarded"},
+		"unblock":                   {edits{block(cart)}, nil, "! 25% of requests: blocked by custom rule 1 → served to anyone"},
 		"proxy is not trusted":      {edits{office, set("trusted_proxies", "203.0.113.0/24")}, edits{office}, all + "blocked by custom rule 1"},
 		"host removed":              {nil, edits{record("www", "", "")}, all + "no site at this host"},
 		"page moved":                {nil, edits{redirect(cart, "/basket")}, "25% of requests: 200 → redirected by redirect rule 1"},
@@ -358,7 +358,6 @@ func TestTargetsAreFollowed(t *testing.T) {
 	}
 	mx := func(target string) edit { return record("@", "MX", "10 "+target) }
 	srv, ns := record("@", "SRV", "0 0 1 db.example.com."), record("@", "NS", "db.example.com.")
-	type edits = []edit
 	for name, c := range map[string]struct {
 		qtype         uint16
 		before, after edits

@@ -5,12 +5,14 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"strconv"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Thresholds for an increase in the mean evaluation time. An increase is reported if it reaches
@@ -28,15 +30,19 @@ type hostRun struct {
 	samples               uint64
 	volume, succeeded     float64
 	costBefore, costAfter float64 // nanoseconds, weighted by volume
+	clients               map[netip.Addr]bool
+	// costliest is the example whose cost grows most, by growth.
+	costliest string
+	growth    time.Duration
 	// moved holds the successful requests that are now redirected to another page.
-	moved []evidence.ImpactEffect
+	moved []sampleEffect
 }
 
 // replayed is a sampled request with a template for the effects that it may cause. The template is
 // marked harmful if the request succeeded before the change.
 type replayed struct {
 	*traffic.Sample
-	effect  evidence.ImpactEffect
+	effect  sampleEffect
 	limited bool
 }
 
@@ -47,7 +53,8 @@ func (z *zoneRun) nextRequest() bool {
 	}
 	s := &z.requests[0]
 	z.requests = z.requests[1:]
-	r := s.Request()
+	v := newExchange(z.Before, s)
+	r := &v.request
 	if !z.owns(z.After.Host(r.Host)) {
 		return true
 	}
@@ -55,83 +62,116 @@ func (z *zoneRun) nextRequest() bool {
 	z.requestsDone++
 	z.out.Requests++
 	if z.inherited {
-		z.replayHost(s, &r)
+		z.replayHost(v)
 		return true
 	}
-	before, after := evaluate(z.Before, &r), evaluate(z.After, &r)
-	// A garbage collection or scheduler pause would inflate the measured time. If the new view
-	// seems slower, measure up to twice more and use the fastest result.
-	for i := 0; i < 2 && after.took-before.took > noticeableCost; i++ {
-		after.took = min(after.took, evaluate(z.After, &r).took)
+	before, after := respond(z.Before, r, v.response.Header), respond(z.After, r, v.response.Header)
+	f := z.count(v, before)
+	f.visit, f.Example = v, example(r)
+	z.measure(f, before, after)
+	z.countBlocked(&f, before)
+	if f.Before != rateLimited && (after.served || after.redirects()) {
+		z.addLimits(&replayed{Sample: s, effect: f}, before, after)
 	}
-	e := evidence.ImpactEffect{
-		Kind: evidence.KindRequest, Zone: z.change.Name(), Name: z.change.Label(z.Before, r.Host),
-		Samples: 1, Volume: s.Volume, Example: shorten(r.Method + " " + r.Path),
-	}
-	e.Before, e.Harmful = z.pastResult(s, &r, before)
-	h := z.host(e.Name)
-	h.samples++
-	h.volume += s.Volume
-	h.costBefore += s.Volume * float64(before.took)
-	h.costAfter += s.Volume * float64(after.took)
-	if e.Harmful {
-		h.succeeded += s.Volume
-	}
-	if e.Before != rateLimited && (after.served || after.redirects()) {
-		z.addLimits(&replayed{Sample: s, effect: e}, before, after)
-	}
-	if problem := z.handshakeProblem(&r); problem != "" {
-		e.Kind, e.After, e.Cause = evidence.KindCertificate, problem, evidence.CauseTLS
-		z.out.Effects = append(z.out.Effects, e)
-		if e.Kind = evidence.KindRequest; after.served {
+	if problem := z.handshakeProblem(r); problem != "" {
+		if z.add(f.failedHandshake(problem)); after.served {
 			return true
 		}
 	}
-	differs, moved := z.compare(&e, z.change, &r, before, after, func(target *traffic.Request) bool {
-		return z.knownMissing(target) && z.knownFound(&r, before)
+	z.compareOutcomes(f, before, after)
+	return true
+}
+
+// count adds a request to its host's totals. It returns a template for the effects on the request,
+// which is marked harmful if the request succeeded before the change.
+func (z *zoneRun) count(v *exchange, before *outcome) sampleEffect {
+	f := sampleEffect{client: v.client, ImpactEffect: evidence.ImpactEffect{
+		Kind: evidence.KindRequest, Zone: z.change.Name(), Name: z.change.Label(z.Before, v.request.Host), Samples: 1, Volume: v.Volume,
+	}}
+	f.Before, f.Harmful = z.pastResult(v.Sample, &v.request, before)
+	h := z.host(f.Name)
+	h.samples++
+	h.volume += v.Volume
+	if h.clients[v.client] = true; f.Harmful {
+		h.succeeded += v.Volume
+	}
+	return f
+}
+
+// measure adds the evaluation times of a request to its host's totals.
+func (z *zoneRun) measure(f sampleEffect, before, after *outcome) {
+	// A garbage collection or scheduler pause would inflate the measured time. If the new view
+	// seems slower, measure up to twice more and use the fastest result.
+	for i := 0; i < 2 && after.took-before.took > noticeableCost; i++ {
+		after.took = min(after.took, evaluate(z.After, &f.visit.request).took)
+	}
+	h := z.host(f.Name)
+	h.costBefore += f.Volume * float64(before.took)
+	h.costAfter += f.Volume * float64(after.took)
+	if growth := after.took - before.took; growth > h.growth {
+		h.costliest, h.growth = f.Example, growth
+	}
+}
+
+func (f sampleEffect) failedHandshake(problem string) sampleEffect {
+	f.Kind, f.After, f.Cause, f.source = evidence.KindCertificate, problem, evidence.CauseTLS, problem
+	return f
+}
+
+// compareOutcomes records each harm to one request. If there is none, it records the first difference.
+func (z *zoneRun) compareOutcomes(template sampleEffect, before, after *outcome) {
+	f, r, earlier := template, &template.visit.request, len(z.effects)
+	differs, moved := z.compare(&f.ImpactEffect, z.change, r, before, after, func(target *traffic.Request) bool {
+		return z.knownMissing(target) && z.knownFound(r, before)
 	})
+	if moved || differs && f.Harmful {
+		z.blame(&f, before, after)
+	}
 	switch {
 	case moved:
-		h.moved = append(h.moved, e)
-	case differs:
-		z.out.Effects = append(z.out.Effects, e)
+		f.refusal = false // one effect for the host, because only its size makes it harmful
+		z.host(f.Name).moved = append(z.host(f.Name).moved, f)
+		return
+	case differs && f.Harmful:
+		z.add(f)
 	}
-	return true
+	exposed := z.checkExposure(template, before, after)
+	if before.served && after.served {
+		if template.Harmful {
+			z.checkForwarded(template, before, after)
+			z.checkTimeouts(template, before, after)
+		}
+		header := z.checkHeaders(template, before, after)
+		if text := cmp.Or(z.checkCache(template, before, after), header); !differs && text != "" {
+			f.After, differs = text, true
+		}
+	}
+	if differs && !exposed && len(z.effects) == earlier {
+		z.add(f)
+	}
 }
 
 // replayHost checks only that the host of a successful request is still served. The sample may
 // belong to another workspace, so the new zone's rules, origins and owner must not see the rest.
-func (z *zoneRun) replayHost(s *traffic.Sample, r *traffic.Request) {
-	e := evidence.ImpactEffect{Kind: evidence.KindRequest, Zone: z.change.Name(), Name: z.change.Label(z.Before, r.Host), Samples: 1, Volume: s.Volume}
-	before := evaluate(z.Before, r)
-	e.Before, e.Harmful = z.pastResult(s, r, before)
-	h := z.host(e.Name)
-	h.samples++
-	h.volume += s.Volume
+func (z *zoneRun) replayHost(v *exchange) {
+	r := &v.request
+	f := z.count(v, evaluate(z.Before, r))
 	bare := traffic.Request{
 		Method: http.MethodGet, Host: r.Host, Path: "/", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}, SNI: r.SNI, TLSVersion: r.TLSVersion,
 	}
 	switch problem, after := z.handshakeProblem(&bare), evaluate(z.After, &bare); {
-	case !e.Harmful:
-		return
+	case !f.Harmful:
 	case problem != "":
-		e.Kind, e.After, e.Cause = evidence.KindCertificate, problem, evidence.CauseTLS
+		z.add(f.failedHandshake(problem))
 	case after.unserved():
-		e.After, e.Cause = after.describe(&bare), z.change.LossCause(z.Before, r.Host)
-	default:
-		return
+		f.After, f.Cause = after.describe(&bare), z.change.LossCause(z.Before, r.Host)
+		f.source = f.After
+		z.add(f)
 	}
-	z.out.Effects = append(z.out.Effects, e)
 }
 
 func (z *zoneRun) host(name string) *hostRun {
-	if z.hosts == nil {
-		z.hosts = map[string]*hostRun{}
-	}
-	if z.hosts[name] == nil {
-		z.hosts[name] = new(hostRun)
-	}
-	return z.hosts[name]
+	return memo(&z.hosts, name, func() *hostRun { return &hostRun{clients: map[netip.Addr]bool{}} })
 }
 
 const rateLimited = "rate limited"
@@ -147,8 +187,8 @@ func (z *zoneRun) pastResult(s *traffic.Sample, r *traffic.Request, before *outc
 		return before.describe(r), false
 	case s.Local && len(before.limits) > 0:
 		return rateLimited, false
-	case s.Local || status == 0: // the status came from an earlier configuration
-		if status = z.statuses[[3]string{r.Method, r.Host, r.Path}]; status == 0 {
+	case s.Local || status == 0: // the request is still open, or an earlier configuration decided it
+		if status = z.lowestStatus(r); status == 0 {
 			return "forwarded", true
 		}
 	}
@@ -175,6 +215,9 @@ func (c *Comparison) compare(e *evidence.ImpactEffect, change traffic.Change, r 
 		samePage := last != nil && last.Path == r.Path
 		if last != nil && !before.same(after) && missing(last) {
 			problem = "redirect to a missing page"
+		}
+		if problem == "" && last != nil && last.TLSVersion != 0 && r.TLSVersion == 0 && !before.same(after) && !c.speaksHTTPS(c.After, last.Host) {
+			problem = noCertificate
 		}
 		if problem == "" && before.served && r.Method == http.MethodPost && !after.preservesMethod() {
 			problem = "redirect that turns a POST into a GET"
@@ -237,14 +280,16 @@ func (z *zoneRun) reportHosts() {
 			if e.Harmful = most && len(h.moved) >= minRedirected; most && !e.Harmful {
 				e.Cause = "" // too few samples; leave it to the trial
 			}
-			z.out.Effects = append(z.out.Effects, e)
+			z.add(e)
 		}
 		before, after := max(time.Duration(h.costBefore/h.volume), time.Microsecond), time.Duration(h.costAfter/h.volume)
 		if after < noticeableRatio*before || after-before < noticeableCost {
 			continue
 		}
 		e := evidence.ImpactEffect{
+			ID:   evidence.EffectID(evidence.KindCost, z.change.Name(), name, newRules(z.change, func(*zone.Rule) bool { return true })),
 			Kind: evidence.KindCost, Zone: z.change.Name(), Name: name, Samples: h.samples, Volume: h.volume,
+			Clients: uint64(len(h.clients)), Example: h.costliest,
 			Before: before.Round(time.Microsecond).String(),
 			After:  fmt.Sprintf("%s (%d times the cost)", after.Round(time.Microsecond), after/before),
 		}

@@ -131,6 +131,7 @@ func (s *Builder) previewFrom(ctx context.Context, saved *savedRows, src snapsho
 	pre.plan = s.diff(saved.live, saved.baseline(), pre.snap)
 	pre.plan.Warnings = append(pre.plan.Warnings, pre.built.Warnings()...)
 	pre.plan.Warnings = append(pre.plan.Warnings, saved.addressWarnings(pre.built)...)
+	pre.plan.Warnings = append(pre.plan.Warnings, recordWarnings(saved.baseline(), pre.snap)...)
 	pre.plan.Warnings = append(pre.plan.Warnings, saved.keyWarnings()...)
 	for _, e := range saved.excludedIn(src.Saved) {
 		pre.plan.Warnings = append(pre.plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.problem.Code, Message: e.problem.Message})

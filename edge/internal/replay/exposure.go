@@ -1,0 +1,124 @@
+package replay
+
+import (
+	"net/http"
+	"net/netip"
+	"reflect"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// guard returns the block or forward_auth rule that keeps the request from the backend, or nil.
+func (o *outcome) guard() *rules.Rule {
+	switch {
+	case o.Outcome == decision.Block:
+		return o.Rule
+	case o.served && len(o.Auth) > 0:
+		return o.Auth[0]
+	}
+	return nil
+}
+
+func (o *outcome) open() bool { return o.served && len(o.Auth) == 0 }
+
+// mayExpose reports whether a change can lift a block or forward_auth rule.
+func mayExpose(c traffic.Change) bool {
+	if c.Before == nil || c.After == nil {
+		return false
+	}
+	was, now := c.Before.Config, c.After.Config
+	return slices.ContainsFunc(was.Rulesets[zone.PhaseCustom], func(r zone.Rule) bool {
+		return r.Action == zone.ActionBlock || r.Action == zone.ActionForwardAuth
+	}) && !reflect.DeepEqual([]any{was.Rulesets, was.Lists, was.Settings}, []any{now.Rulesets, now.Lists, now.Settings})
+}
+
+// exposure is a request that a rule guarded, and that would now reach the backend.
+type exposure struct {
+	sampleEffect
+	public bool // strangers would reach it too
+}
+
+// blocked describes the requests that a rule of the live configuration blocks on one host.
+type blocked struct {
+	volume float64
+	groups map[string]bool
+}
+
+func (z *zoneRun) countBlocked(f *sampleEffect, before *outcome) {
+	if before.Outcome != decision.Block {
+		return
+	}
+	b := memo(&z.blocked, hostRule{f.Name, before.Rule}, func() *blocked { return &blocked{groups: map[string]bool{}} })
+	if b.volume += f.Volume; !probePath(f.visit.request.Path) {
+		b.groups[traffic.PathGroup(f.visit.request.Path)] = true
+	}
+}
+
+// checkExposure reports whether the request's URL loses its protection, and records it if so. The
+// sample itself may come from a client that the rule admitted.
+func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
+	if !z.mayExpose || !after.open() {
+		return false
+	}
+	r, public := &f.visit.request, false
+	was, now := before, after
+	for _, client := range strangers {
+		old := asStranger(z.Before, *r, client)
+		if old.guard() == nil {
+			if before.guard() == nil || before.Outcome == decision.Block && old.open() {
+				return false // at most, the ban of some clients is lifted
+			}
+			continue
+		}
+		if next := asStranger(z.After, *r, client); next.open() {
+			if public = true; was.guard() == nil {
+				was, now = old, next
+			}
+		}
+	}
+	rule := was.guard()
+	if rule == nil || Missing(z.lowestStatus(r)) {
+		return false
+	}
+	f.Before, f.rule = was.describe(r), rule
+	f = f.harm(evidence.KindExposure, "served to anyone", z.content(was.zone, rule), z.changedRules(was, now, exempts))
+	if !public {
+		f.After = "served"
+	}
+	z.exposures = append(z.exposures, exposure{f, public || rule.Action == zone.ActionForwardAuth})
+	return true
+}
+
+// reportExposures reports the lifted rules. Reopening a host and admitting a few more clients are harmless.
+func (z *zoneRun) reportExposures() {
+	admitted := map[hostRule]map[netip.Addr]bool{}
+	for _, e := range z.exposures {
+		addTo(admitted, hostRule{e.Name, e.rule}, e.client)
+	}
+	closed := map[hostRule]bool{}
+	for _, e := range z.exposures {
+		key := hostRule{e.Name, e.rule}
+		if !e.public && len(admitted[key]) <= evidence.FewClients || memo(&closed, key, func() bool { return z.closedHost(&e.sampleEffect) }) {
+			e.Kind, e.After, e.Harmful = evidence.KindRequest, "forwarded", false
+		}
+		e.rule = nil // it belongs to the old configuration
+		z.add(e.sampleEffect)
+	}
+}
+
+// closedHost reports whether the old rule of f closed most of the host, as opposed to one part that
+// scanners request often.
+func (z *zoneRun) closedHost(f *sampleEffect) bool {
+	if f.rule.Action != zone.ActionBlock {
+		return false
+	}
+	front := asStranger(z.Before, withTarget(f.visit.request, http.MethodGet, "/"), strangers[0]).Rule == f.rule
+	b := z.blocked[hostRule{f.Name, f.rule}]
+	return front && f.rule.Parameters.Status == http.StatusServiceUnavailable ||
+		b != nil && b.volume > z.hosts[f.Name].volume/2 && (front || len(b.groups) > 2)
+}

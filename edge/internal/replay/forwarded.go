@@ -1,0 +1,156 @@
+package replay
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/cookie"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/credential"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func (o *outcome) forwarding() decision.Forwarding {
+	return decision.Forwarding{Zone: o.zone, Decision: &o.Decision, Request: &o.request}
+}
+
+// checkForwarded compares what the backend receives for a successful request.
+func (z *zoneRun) checkForwarded(f sampleEffect, before, after *outcome) {
+	v := f.visit
+	z.coverage.NeedsTrial = z.coverage.NeedsTrial || !repeatable(&v.request) && reachesDifferently(before, after)
+	for _, name := range slices.Sorted(maps.Keys(v.request.Header)) {
+		if lostCredential(name, v.request.Header, before.request.Header, after.request.Header) && z.needsCredential(v, name) {
+			source := z.changedRules(before, after, func(r *rules.Rule) bool {
+				return r.Phase == zone.PhaseTransformRequest && strings.EqualFold(r.Parameters.Name, name)
+			})
+			z.add(f.harm(evidence.KindRequest, "forwarded without the client's "+name+" header", name, source))
+		}
+	}
+	rewrite := rewritten{sampleEffect: f, to: [3]string{v.request.Method, after.request.Authority, after.request.Target}}
+	if before.request.Target != after.request.Target {
+		rewrite.changed = true
+		rewrite.source = z.changedRules(before, after, func(r *rules.Rule) bool { return r.Action == zone.ActionRewrite })
+		if lost := lostParameters(v.request.Query, before.request.Target, after.request.Target); lost != nil && z.needsParameters(v, lost) {
+			z.add(f.harm(evidence.KindRequest, "forwarded without query parameters that the client sent", "query", rewrite.source))
+		}
+	}
+	rewrite.from, rewrite.backend = before.request.Target, [2]string{after.Pool, after.Function}
+	z.rewritten = append(z.rewritten, rewrite)
+}
+
+// repeatable reports whether a node can send r to a backend by itself, to compare the responses.
+func repeatable(r *traffic.Request) bool {
+	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Header["Upgrade"] == nil && !credential.InRequest(r.Header, r.Query, nil)
+}
+
+// reachesDifferently reports whether the backend or the forwarded request changes. It ignores added
+// headers that are no credentials.
+func reachesDifferently(before, after *outcome) bool {
+	was, now := before.forwarding(), after.forwarding()
+	now.Request = new(after.request.Clone())
+	maps.DeleteFunc(now.Request.Header, func(name string, _ []string) bool {
+		return before.request.Header[name] == nil && !credential.Header(name)
+	})
+	return !decision.SameBackend(was, now) || !decision.SameRequest(was, now)
+}
+
+// addsAuthentication reports whether a change adds or edits a forward_auth rule.
+func addsAuthentication(c traffic.Change) bool {
+	return newRules(c, func(r *zone.Rule) bool { return r.Action == zone.ActionForwardAuth }) != ""
+}
+
+// lostCredential reports whether a credential that the client sent in the named header reached the
+// backend before, and no longer does.
+func lostCredential(name string, sent, was, now http.Header) bool {
+	if slices.Equal(was[name], now[name]) || !credential.Header(name) {
+		return false
+	}
+	if name != "Cookie" {
+		return slices.Equal(sent[name], was[name])
+	}
+	for key, value := range cookie.All(sent[name]) {
+		old, _ := cookie.Get(was[name], key)
+		if next, _ := cookie.Get(now[name], key); old == value && next != value && !tracking(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// needsCredential reports whether the response to v may depend on the named header. Browsers send
+// cookies with every request, whereas other credentials are sent because they are required.
+func (z *zoneRun) needsCredential(v *exchange, name string) bool {
+	h := z.history()
+	return !h.servedAnonymously(v) && (name != "Cookie" || !v.reads() || !v.looksPublic() || h.personal(v))
+}
+
+// lostParameters returns the names of the parameters in query that the target from has, and the
+// target to lacks. A value that moves to a new parameter or path segment is not lost.
+func lostParameters(query, from, to string) (names []string) {
+	was, now := targetParts(from), targetParts(to)
+	for _, p := range targetParts("?" + query) {
+		moved := func(q [2]string) bool { return q[1] == cmp.Or(p[1], p[0]) && !slices.Contains(was, q) }
+		if slices.Contains(was, p) && !slices.Contains(now, p) && !slices.ContainsFunc(now, moved) {
+			names = append(names, p[0])
+		}
+	}
+	return names
+}
+
+// targetParts returns the names and values of a target's parameters. Path segments have the name "/".
+func targetParts(target string) (parts [][2]string) {
+	path, query, _ := strings.Cut(target, "?")
+	for segment := range strings.FieldsFuncSeq(path, func(c rune) bool { return c == '/' }) {
+		parts = append(parts, [2]string{"/", unescape(segment)})
+	}
+	for pair := range strings.SplitSeq(query, "&") {
+		if name, value := parameter(pair); pair != "" && len(parts) < maxParts {
+			parts = append(parts, [2]string{name, value})
+		}
+	}
+	return parts
+}
+
+// maxParts bounds the work of comparing two targets.
+const maxParts = 64
+
+// needsParameters reports whether the response to v may depend on the named query parameters.
+func (z *zoneRun) needsParameters(v *exchange, names []string) bool {
+	h := z.history()
+	return slices.ContainsFunc(names, credentialParameter) || h.mayNeed(v, names) || h.onParameters(v, names) == dependent
+}
+
+// rewritten is a successful request with its forwarded targets.
+type rewritten struct {
+	sampleEffect
+	from    string
+	to      [3]string
+	backend [2]string
+	changed bool
+}
+
+// reportCollapses reports paths with different responses that would now be forwarded as one URL.
+func (z *zoneRun) reportCollapses() {
+	byTarget := map[[3]string][]*rewritten{}
+	for i := range z.rewritten {
+		if r := &z.rewritten[i]; r.visit.response.Status/100 == 2 {
+			byTarget[r.to] = append(byTarget[r.to], r)
+		}
+	}
+	for _, group := range byTarget {
+		for _, r := range group {
+			if r.changed && slices.ContainsFunc(group, func(other *rewritten) bool {
+				return r.backend == other.backend && r.from != other.from && r.visit.request.Path != other.visit.request.Path &&
+					z.history().distinct(r.visit, other.visit)
+			}) {
+				z.add(r.harm(evidence.KindRequest, "rewritten to the same URL as a different page", "collapse", r.source))
+			}
+		}
+	}
+}
