@@ -76,11 +76,11 @@ run gdn rules set $zone custom examples/rules.yaml
 run gdn rules test $zone --request examples/request.yaml
 want 'answered 403'
 run gdn rules set $zone ratelimit examples/ratelimit.yaml
-say 'A change that can interrupt traffic requires --accept-disruption'
+say 'A change that can interrupt traffic needs --safe, which checks it against recent traffic'
 try gdn apply -m 'scanners, and guessing of passwords'
 want_code 1
-want 'Pass --accept-disruption to apply this.'
-run gdn apply -m 'scanners, and guessing of passwords' --accept-disruption --wait
+want 'run the command again with --safe'
+run gdn apply -m 'scanners, and guessing of passwords' --safe
 for node in "$node1" "$node2"; do
 	run curl -o /dev/null -w '%{http_code}\n' -H "Host: $www" "http://$node/wp-login.php"
 	want 403
@@ -95,7 +95,7 @@ want 'Retry-After: '
 say 'HTTPS: the private key is encrypted before upload, and only the nodes can decrypt it'
 run gdn tls add $zone $www --cert "$data/fleet/demo.pem" --key "$data/fleet/demo.key"
 run gdn settings set $zone always_https=on hsts=30d
-run gdn apply -m 'https' --accept-disruption --wait
+run gdn apply -m 'https' --safe
 for https in "$GUARDYN_NODE1_HTTPS" "$GUARDYN_NODE2_HTTPS"; do
 	run curl -i --cacert "$GUARDYN_DEMO_CA" --connect-to "::$https" "https://$www/"
 	want 'HTTP/2 200'
@@ -125,7 +125,7 @@ run gdn function test $zone hello --module "$data/hello.wasm" --request examples
 want "$(printf 'Hello, edge!\nPOST /hello')"
 run gdn function add $zone hello "$data/hello.wasm"
 run gdn rules set $zone function examples/functions/rules.yaml
-run gdn apply -m 'a greeting' --accept-disruption --wait
+run gdn apply -m 'a greeting' --safe
 for https in "$GUARDYN_NODE1_HTTPS" "$GUARDYN_NODE2_HTTPS"; do
 	run curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$https" "https://$www/hello?name=visitor"
 	want 'Hello, visitor!'
@@ -134,16 +134,15 @@ done
 say 'A rule would block every visitor: the nodes replay recent traffic and refuse it before serving it'
 run cat examples/block-all.yaml
 run gdn rules set $zone custom examples/block-all.yaml
-run gdn plan --impact
+try gdn apply -m 'protect the admin pages' --safe
+want_code 1
 want '200 → blocked by custom rule 1'
-try gdn apply --coordinated --confirm-window 1m -m 'protect the admin pages' --accept-disruption --wait
-want_code 3
-want 'no node served the change'
+want 'nothing was published'
 run curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$GUARDYN_NODE1_HTTPS" "https://$www/"
 want 'Hello from demo origin'
 run gdn rules set $zone custom examples/rules.yaml
 
-say 'The new pool is unreachable, so every node reverts the trial while a WebSocket stays open'
+say 'The new pool is unreachable. The operator overrides the warning, and every node reverts the trial while a WebSocket stays open'
 [ -x "$data/websocket" ] || go build -o "$data/websocket" ./examples/websocket
 mkfifo "$data/messages" "$data/answers"
 echo "\$ go run ./examples/websocket -host $www -cacert \$GUARDYN_DEMO_CA wss://$GUARDYN_NODE1_HTTPS/websocket"
@@ -159,7 +158,7 @@ message 'before'
 want ': before'
 printf 'origins:\n  - {name: nobody, address: "127.0.0.1:1"}\n' >"$data/nobody.yaml"
 run gdn pool set $zone web "$data/nobody.yaml"
-try gdn apply --coordinated --confirm-window 1m --deadline 30s -m 'the new machine' --accept-disruption --wait
+try gdn apply --coordinated --confirm-window 1m --deadline 30s -m 'the new machine' --accept-disruption --accept-impact --wait
 want_code 4
 want 'was reverted'
 message 'after'

@@ -74,8 +74,10 @@ func stoppingEffects(err error) (effects []client.ImpactEffect, shown bool) {
 func replayedPlan(ctx context.Context, c *api.Client, o api.PlanOptions) (plan *api.Plan, skipped string, err error) {
 	plan, err = c.PlanImpact(ctx, o)
 	switch e := refusalOf(err); {
-	case e.Status == http.StatusNotFound, e.Status == http.StatusMethodNotAllowed, e.Status == http.StatusForbidden, e.Status == http.StatusNotImplemented:
+	case e.Status == http.StatusNotFound, e.Status == http.StatusMethodNotAllowed, e.Status == http.StatusForbidden:
 		skipped = "the control plane does not offer it to this token"
+	case e.Status >= http.StatusInternalServerError:
+		skipped = e.Error()
 	case len(e.Errors) == 1 && e.Errors[0].Code == "impact_unavailable":
 		skipped = e.Errors[0].Message
 	default:

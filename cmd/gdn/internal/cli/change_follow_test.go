@@ -111,7 +111,11 @@ func TestApplyWithoutQueue(t *testing.T) {
 	for plan, hash := range map[string]string{`{"content_hash":"content"}`: "content", `{"content_hash":"content","plan_hash":"plan"}`: "plan"} {
 		var accepted string
 		exit, output, _ := runAgainst(t, "apply --wait --accept-rolled-back", func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodGet {
+			switch {
+			case r.URL.Path == "/v1/config/impact":
+				respond(w, 404, `{"code":"not_found"}`)
+				return
+			case r.Method == http.MethodGet:
 				respond(w, 200, plan)
 				return
 			}
