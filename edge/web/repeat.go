@@ -28,7 +28,7 @@ type repetition struct {
 	origin    *pool.Origin // if not nil, the only origin to use
 	live      bool         // visitors can reuse the request's connection
 	forwarded time.Time    // when the backend was sent the request; zero if it was not
-	reply    traffic.Reply
+	reply     traffic.Reply
 	header    http.Header
 	stop      context.CancelFunc
 	bodyTimer *time.Timer

@@ -167,6 +167,9 @@ func otherUser(r traffic.Request) *traffic.Request {
 	return &r
 }
 
+// maxPartners limits the samples that each is compared with. They are in random order.
+const maxPartners = 64
+
 // reportSharedEntries reports the requests that would now get another sample's response.
 func (z *zoneRun) reportSharedEntries() {
 	byKey := map[cache.Key][]*cached{}
@@ -174,8 +177,9 @@ func (z *zoneRun) reportSharedEntries() {
 		byKey[c.now.key] = append(byKey[c.now.key], c)
 	}
 	for _, group := range byKey {
+		writers := slices.DeleteFunc(slices.Clone(group), func(c *cached) bool { return c.now.object == nil })
 		for _, reader := range group {
-			for _, writer := range group {
+			for _, writer := range writers[:min(len(writers), maxPartners)] {
 				if reader.reported || !reader.Harmful {
 					break
 				}

@@ -39,10 +39,6 @@ type hostRule struct {
 	rule *rules.Rule
 }
 
-// wholeHost is the share of a host's successful requests from which a rule that turns everyone away
-// is a single effect.
-const wholeHost = 0.9
-
 // combineEffects adds up the effects that share an ID.
 func (z *zoneRun) combineEffects() {
 	refused := map[hostRule]float64{}
@@ -58,7 +54,7 @@ func (z *zoneRun) combineEffects() {
 		switch {
 		case !f.Harmful:
 			id = evidence.EffectID(f.Kind, f.Zone, f.Name, f.Type, f.Cause, f.Before, f.After)
-		case !f.refusal, refused[hostRule{f.Name, f.rule}] >= wholeHost*z.hosts[f.Name].succeeded && z.matchesEveryone(f):
+		case !f.refusal, refused[hostRule{f.Name, f.rule}] > z.hosts[f.Name].succeeded/2 && z.closesHost(f):
 			id = evidence.EffectID(f.Kind, f.Zone, f.Name, f.source)
 		default:
 			id = evidence.EffectID(f.Kind, f.Zone, f.Name, f.source, f.visit.audience())
@@ -119,9 +115,9 @@ func (f *sampleEffect) rank() (rank int) {
 	return rank
 }
 
-// example returns the method and path of r for a report. Path segments that may be identifiers or
+// Example returns the method and path of r for a report. Path segments that may be identifiers or
 // secrets are replaced by "*".
-func example(r *traffic.Request) string {
+func Example(r *traffic.Request) string {
 	path, _, _ := strings.Cut(r.Path, ";")
 	segments := strings.Split(path, "/")
 	for i, s := range segments {

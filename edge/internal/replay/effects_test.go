@@ -13,8 +13,12 @@ import (
 func TestEffectsAreSplitByAudience(t *testing.T) {
 	const bot = "X-Bot: 1"
 	mixed := hits{
-		{line: "/a", sent: bot}, {line: "/b", sent: bot, status: 304}, {line: "/me", sent: bot + "|" + alice},
-		{line: "POST /hooks/pay", sent: bot}, {line: "POST /hooks/ship", sent: bot}, {line: "POST /login", sent: bot},
+		{line: "/a", sent: bot},
+		{line: "/b", sent: bot, status: 304},
+		{line: "/me", sent: bot + "|" + alice},
+		{line: "POST /hooks/pay", sent: bot},
+		{line: "POST /hooks/ship", sent: bot},
+		{line: "POST /login", sent: bot},
 	}
 	checkAll(t, map[string]scenario{
 		"bots":        {nil, edits{block(`"x-bot" in http.headers`)}, mixed, "GET /a & GET /me & POST /hooks/pay & POST /login"},
@@ -63,7 +67,7 @@ func TestExamplesHideSecrets(t *testing.T) {
 		"/users/a@example.com":       "/users/*",
 		"/shop;jsessionid=1/account": "/shop",
 	} {
-		if got := example(&traffic.Request{Method: http.MethodGet, Path: path, Query: "a=b"}); got != "GET "+want {
+		if got := Example(&traffic.Request{Method: http.MethodGet, Path: path, Query: "a=b"}); got != "GET "+want {
 			t.Errorf("%s: got %q", path, got)
 		}
 	}
@@ -72,8 +76,12 @@ func TestExamplesHideSecrets(t *testing.T) {
 func TestScannersAndAttackersAreNoVisitors(t *testing.T) {
 	const shell, browser, attacker = "<app>", "Sec-Fetch-Mode: navigate", "192.0.2.66"
 	app := hits{
-		{line: "/", body: shell, sent: browser}, {line: "/settings", body: shell, sent: browser}, {line: "/users/j.php", body: shell, sent: browser},
-		{line: "/.env", body: shell}, {line: "/wp-login.php", body: shell}, {line: "/wp-admin/", body: shell},
+		{line: "/", body: shell, sent: browser},
+		{line: "/settings", body: shell, sent: browser},
+		{line: "/users/j.php", body: shell, sent: browser},
+		{line: "/.env", body: shell},
+		{line: "/wp-login.php", body: shell},
+		{line: "/wp-admin/", body: shell},
 	}
 	var sweep hits
 	for i := range sweepGroups {
@@ -81,19 +89,22 @@ func TestScannersAndAttackersAreNoVisitors(t *testing.T) {
 	}
 	logins := append(times(9, hit{line: "POST /login", status: 401, from: attacker}), times(3, hit{line: "/login", from: attacker})...)
 	const probes = `http.path == "/.env" || http.path.startsWith("/wp-")`
+	https := edits{chain(issue(www, nil)), set("always_https", "on")}
 	ban := edits{block(`string(ip.src) == "` + attacker + `"`)}
 	checkAll(t, map[string]scenario{
-		"probes":               {nil, edits{block(probes)}, app, ""},
-		"probes and a route":   {nil, edits{block(probes + ` || http.path == "/settings"`)}, app, "GET /settings"},
-		"deep link":            {nil, edits{block(`http.path.endsWith(".php")`)}, app, "GET /users/j.php"},
-		"route without a sign": {nil, edits{block(`http.path == "/wp-admin/"`)}, app, "blocked"},
-		"real file":            {nil, edits{block(probes)}, append(hits{{line: "/wp-cron.php"}}, app...), "GET /wp-cron.php"},
-		"sweep":                {nil, ban, slices.Concat(app, sweep), ""},
-		"attacker banned":      {nil, ban, logins, ""},
-		"attacker limited":     {nil, edits{limit(1)}, logins, ""},
-		"visitor banned":       {nil, ban, logins[7:], "blocked"},
-		"user at that address": {nil, ban, append(hits{{line: "/me", sent: alice, from: attacker}}, logins...), "GET /me"},
-		"page blocked for all": {nil, edits{block(`http.path == "/login"`)}, logins, "GET /login"},
+		"probes":                 {nil, edits{block(probes)}, app, ""},
+		"probes over plain HTTP": {https, append(https, block(probes+` || http.path == "/pma"`)), hits{{line: "/.env"}, {line: "/pma"}, {line: "/pma", status: 404, secure: true}}, ""},
+		"page over plain HTTP":   {https, append(https, block(`http.path == "/a"`)), hits{{line: "/a"}, {line: "/a", secure: true}}, "200 → blocked"},
+		"probes and a route":     {nil, edits{block(probes + ` || http.path == "/settings"`)}, app, "GET /settings"},
+		"deep link":              {nil, edits{block(`http.path.endsWith(".php")`)}, app, "GET /users/j.php"},
+		"route without a sign":   {nil, edits{block(`http.path == "/wp-admin/"`)}, app, "blocked"},
+		"real file":              {nil, edits{block(probes)}, append(hits{{line: "/wp-cron.php"}}, app...), "GET /wp-cron.php"},
+		"sweep":                  {nil, ban, slices.Concat(app, sweep), ""},
+		"attacker banned":        {nil, ban, logins, ""},
+		"attacker limited":       {nil, edits{limit(1)}, logins, ""},
+		"visitor banned":         {nil, ban, logins[7:], "blocked"},
+		"user at that address":   {nil, ban, append(hits{{line: "/me", sent: alice, from: attacker}}, logins...), "GET /me"},
+		"page blocked for all":   {nil, edits{block(`http.path == "/login"`)}, logins, "GET /login"},
 	})
 	for _, e := range (scenario{after: edits{block(probes)}, hits: app}).replay(t).Effects {
 		if e.Cause != "custom rule 1" || e.ID == "" {

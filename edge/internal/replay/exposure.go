@@ -103,7 +103,7 @@ func (z *zoneRun) reportExposures() {
 	closed := map[hostRule]bool{}
 	for _, e := range z.exposures {
 		key := hostRule{e.Name, e.rule}
-		if !e.public && len(admitted[key]) <= evidence.FewClients || memo(&closed, key, func() bool { return z.closedHost(&e.sampleEffect) }) {
+		if !e.public && len(admitted[key]) <= evidence.FewClients || memo(&closed, key, func() bool { return z.wasClosed(&e.sampleEffect) }) {
 			e.Kind, e.After, e.Harmful = evidence.KindRequest, "forwarded", false
 		}
 		e.rule = nil // it belongs to the old configuration
@@ -111,9 +111,9 @@ func (z *zoneRun) reportExposures() {
 	}
 }
 
-// closedHost reports whether the old rule of f closed most of the host, as opposed to one part that
+// wasClosed reports whether the old rule of f closed most of the host, as opposed to one part that
 // scanners request often.
-func (z *zoneRun) closedHost(f *sampleEffect) bool {
+func (z *zoneRun) wasClosed(f *sampleEffect) bool {
 	if f.rule.Action != zone.ActionBlock {
 		return false
 	}

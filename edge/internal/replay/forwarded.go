@@ -145,7 +145,7 @@ func (z *zoneRun) reportCollapses() {
 	}
 	for _, group := range byTarget {
 		for _, r := range group {
-			if r.changed && slices.ContainsFunc(group, func(other *rewritten) bool {
+			if r.changed && slices.ContainsFunc(group[:min(len(group), maxPartners)], func(other *rewritten) bool {
 				return r.backend == other.backend && r.from != other.from && r.visit.request.Path != other.visit.request.Path &&
 					z.history().distinct(r.visit, other.visit)
 			}) {

@@ -18,6 +18,7 @@ type history struct {
 
 	byUser  map[*traffic.Sample]dependence
 	byShape map[resource]dependence
+	steady  map[resource]bool
 }
 
 // responses holds the samples of one resource.
@@ -198,10 +199,11 @@ func (h *history) distinct(v, w *exchange) bool {
 		return true
 	}
 	// Origins rarely read tracking parameters, so the page must be known not to change by itself.
-	same := h.paths[resource{v.resource.host, v.resource.path, ""}]
-	return v.user == w.user && v.response.Size != w.response.Size &&
-		slices.ContainsFunc(same, func(r *responses) bool { return r.repeats }) &&
-		!slices.ContainsFunc(same, func(r *responses) bool { return r.varies })
+	path := resource{v.resource.host, v.resource.path, ""}
+	return v.user == w.user && v.response.Size != w.response.Size && memo(&h.steady, path, func() bool {
+		return slices.ContainsFunc(h.paths[path], func(r *responses) bool { return r.repeats }) &&
+			!slices.ContainsFunc(h.paths[path], func(r *responses) bool { return r.varies })
+	})
 }
 
 // onParameters compares the response to v with those to requests that differ only in the named query parameters.

@@ -62,11 +62,12 @@ type zoneRun struct {
 	rewritten []rewritten
 
 	// These are computed on first use.
-	past      *history
-	asked     *demand
-	contents  map[*rules.Rule]string
-	blankets  map[hostRule]bool
-	embedders map[string]bool
+	past          *history
+	asked         *demand
+	contents      map[*rules.Rule]string
+	blankets      map[hostRule]bool
+	embedders     map[string]bool
+	addedRefusals map[*edge.Zone]string
 }
 
 // Run replays the samples of the changed zones. The zones take turns, with one request and one

@@ -67,7 +67,7 @@ func (z *zoneRun) nextRequest() bool {
 	}
 	before, after := respond(z.Before, r, v.response.Header), respond(z.After, r, v.response.Header)
 	f := z.count(v, before)
-	f.visit, f.Example = v, example(r)
+	f.visit, f.Example = v, Example(r)
 	z.measure(f, before, after)
 	z.countBlocked(&f, before)
 	if f.Before != rateLimited && (after.served || after.redirects()) {
@@ -78,8 +78,24 @@ func (z *zoneRun) nextRequest() bool {
 			return true
 		}
 	}
-	z.compareOutcomes(f, before, after)
+	z.compareOutcomes(z.pastUpgrade(f, before, after))
 	return true
+}
+
+// pastUpgrade skips an unchanged always_https redirect that leads to a block. The request then
+// shares the effect of those that arrive over HTTPS. Otherwise it returns its arguments.
+func (z *zoneRun) pastUpgrade(f sampleEffect, before, after *outcome) (sampleEffect, *outcome, *outcome) {
+	if !before.redirects() || before.Rule != nil || !before.same(after) {
+		return f, before, after
+	}
+	upgraded := *f.visit
+	if r := &upgraded.request; setScheme(z.After, r, "https") {
+		if now := evaluate(z.After, r); now.Outcome == decision.Block {
+			f.visit = &upgraded
+			return f, evaluate(z.Before, r), now
+		}
+	}
+	return f, before, after
 }
 
 // count adds a request to its host's totals. It returns a template for the effects on the request,
@@ -89,6 +105,9 @@ func (z *zoneRun) count(v *exchange, before *outcome) sampleEffect {
 		Kind: evidence.KindRequest, Zone: z.change.Name(), Name: z.change.Label(z.Before, v.request.Host), Samples: 1, Volume: v.Volume,
 	}}
 	f.Before, f.Harmful = z.pastResult(v.Sample, &v.request, before)
+	if before.redirects() && before.Rule == nil && probePath(v.request.Path) && !v.inSession() {
+		f.Harmful = false // always_https redirects scanners too; a real client's next request has its own sample
+	}
 	h := z.host(f.Name)
 	h.samples++
 	h.volume += v.Volume
@@ -181,8 +200,8 @@ func (z *zoneRun) pastResult(s *traffic.Sample, r *traffic.Request, before *outc
 	status := s.Status
 	switch {
 	case before.redirects():
-		problem, _ := follow(z.Before, *r, before)
-		return before.describe(r), problem == ""
+		problem, last := follow(z.Before, *r, before)
+		return before.describe(r), problem == "" && (last == nil || !Missing(z.lowestStatus(last)))
 	case !before.served:
 		return before.describe(r), false
 	case s.Local && len(before.limits) > 0:

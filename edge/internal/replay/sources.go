@@ -104,6 +104,11 @@ func (z *zoneRun) blame(f *sampleEffect, before, after *outcome) {
 		f.source = digest(f.Cause, after.zone.MaxBody)
 	case after.redirects():
 		f.refusal, f.source = after.Rule != nil, strings.TrimSuffix(f.After, f.Cause)
+		if before.same(after) { // the cause is at the redirect's target
+			f.source += memo(&z.addedRefusals, after.zone, func() string {
+				return newRules(z.change, func(r *zone.Rule) bool { return r.Action == zone.ActionBlock || r.Action == zone.ActionRedirect })
+			})
+		}
 	case after.Rule == nil:
 		f.source = f.Cause
 	}

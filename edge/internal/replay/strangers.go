@@ -37,9 +37,10 @@ func withTarget(r traffic.Request, method, path string) traffic.Request {
 	return r
 }
 
-// matchesEveryone reports whether the rule of a refusal applies to any client and URL of the host.
-func (z *zoneRun) matchesEveryone(f *sampleEffect) bool {
-	return f.rule != nil && memo(&z.blankets, hostRule{f.Name, f.rule}, func() bool {
+// closesHost reports whether the rule of a refusal turns away any client at any URL of the host, as
+// a maintenance page does.
+func (z *zoneRun) closesHost(f *sampleEffect) bool {
+	return f.rule != nil && f.rule.Limit == nil && memo(&z.blankets, hostRule{f.Name, f.rule}, func() bool {
 		r := f.visit.request
 		for i, probe := range [...]traffic.Request{
 			withTarget(r, http.MethodGet, "/"), withTarget(r, http.MethodGet, "/any/page"), withTarget(r, http.MethodPost, "/other"),

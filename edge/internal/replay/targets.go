@@ -58,9 +58,6 @@ func Redirected(v *edge.View, r traffic.Request, location string) (next traffic.
 	return r, ok
 }
 
-// Example returns the method and path of r for a report.
-func Example(r *traffic.Request) string { return shorten(r.Method + " " + r.Path) }
-
 // Pages tells which pages the samples show to exist.
 type Pages struct{ run zoneRun }
 

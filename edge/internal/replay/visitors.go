@@ -178,7 +178,7 @@ func (z *zoneRun) excuseRefusals() {
 			againstProbes[hostRule{f.Name, f.rule}] = true
 		}
 	}
-	for _, f := range slices.DeleteFunc(refusals, func(f *sampleEffect) bool { return f.Kind != evidence.KindRateLimit && z.matchesEveryone(f) }) {
+	for _, f := range slices.DeleteFunc(refusals, z.closesHost) {
 		v := f.visit
 		// A path that could be a route counts as a probe only in the company of evident ones.
 		likelyProbe := s.unwanted(v) && againstProbes[hostRule{f.Name, f.rule}] && (s.scanners[v.agent()] || s.recognised[v.request.Host])

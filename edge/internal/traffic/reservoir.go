@@ -26,10 +26,13 @@ const (
 	// samplesPerShift is the mean number of samples after which a busy stratum halves its rate.
 	samplesPerShift = 32
 	// Pressure rises by one for every pressureStep samples taken since the last sweep. Higher
-	// pressure makes strata halve their rates sooner. Beyond maxPressure, the rate of all zones
-	// falls equally, which bounds the CPU time spent on sampling.
+	// pressure makes strata halve their rates sooner.
 	pressureStep = 1024
 	maxPressure  = 8
+	// After freeSamples in one sweep, the rate of all zones halves for every admitStep further
+	// samples. That bounds the CPU time spent on sampling.
+	freeSamples = 2048
+	admitStep   = 256
 )
 
 // reservoir holds one zone's recent requests or queries. zoneState.mu guards all writes.
@@ -59,7 +62,7 @@ func (it *item) size() int64 { return int64(len(it.data)+len(it.data)/8) + itemO
 // samples. It avoids reading per-zone state, which would cause CPU cache misses on a node with many
 // busy zones.
 func (r *Recorder) admit() (shift uint8, ok bool) {
-	shift = uint8(min(max(r.taken.Load()/pressureStep-maxPressure, 0), maxShift))
+	shift = uint8(min(max((r.taken.Load()-freeSamples)/admitStep, 0), maxShift))
 	return shift, oneIn(shift)
 }
 
