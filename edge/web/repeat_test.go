@@ -121,3 +121,19 @@ func TestSendObeysOriginRestrictions(t *testing.T) {
 		t.Errorf("a restricted origin was reached: %+v, %v", got, err)
 	}
 }
+
+func TestSendUsesTheKeysAndFunctionsOfItsView(t *testing.T) {
+	recorder, a := traffic.NewRecorder(time.Now), newAuthority(t)
+	n := startMemoryNode(t, 1<<16, func(c *Config) { c.Traffic = recorder })
+	n.serveIdentity(a.issue(false, "www.example.com"))
+	live, client := n.publish(site(memoryOrigin)), a.issue(false, "candidate")
+	candidate := n.publish(site(memoryOrigin, scheme(zone.SchemeHTTPS), with(t, "run", answers("Content-Type: text/plain\n\nfunction")), mainPool(func(p *zone.Pool) {
+		p.TLS = zone.OriginTLS{CA: string(a.CertPEM), Certificate: client.Certificate, SealedKey: client.SealedKey}
+	})))
+	n.live.Store(live)
+	for path, want := range map[string]string{"/": "candidate", "/run": "function"} {
+		if got, err := traffic.Send(t.Context(), recorder, candidate, repeatable(path)); err != nil || got.Local || string(got.Body) != want {
+			t.Errorf("%s: got %+v, %v", path, got, err)
+		}
+	}
+}

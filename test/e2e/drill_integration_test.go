@@ -107,6 +107,10 @@ func (d *drill) run(c drillCase) string {
 		}
 	}
 	step(c.before)
+	if c.stoppedBy == "trial" { // otherwise the vote would already find a broken backend
+		d.gdn("settings", "set", "example.com", "no_compare=on")
+		d.gdn("settings", "set", "example.net", "no_compare=on")
+	}
 	d.gdn("apply", "--accept-disruption", "--wait")
 	d.startTraffic()
 	stop := sync.OnceFunc(func() { close(d.stop); d.visitors.Wait() })

@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // endpoint is an origin of a pool, or one target of a proxied record.
@@ -26,6 +27,7 @@ type endpoint struct {
 	record edge.Origin
 	name   string // for reports
 	text   string // identifies its configuration
+	secure bool
 }
 
 // connectCase checks that a new origin accepts connections. This covers the origins that get no URL,
@@ -41,7 +43,9 @@ type connectCase struct {
 func poolEndpoints(z *edge.Zone, pools ...string) (all []endpoint) {
 	for _, name := range pools {
 		for _, o := range z.Pools.Pool(name) {
-			all = append(all, endpoint{origin: o, name: "origin " + o.Name + " of pool " + name, text: originText(z, o)})
+			all = append(all, endpoint{
+				origin: o, name: "origin " + o.Name + " of pool " + name, text: originText(z, o), secure: o.Scheme == zone.SchemeHTTPS,
+			})
 		}
 	}
 	return all
@@ -52,7 +56,8 @@ func hostEndpoints(z *edge.Zone, host string) []endpoint {
 	pools, record := new(decision.Decision).Pools(z, host)
 	all := poolEndpoints(z, pools...)
 	add := func(name string, target edge.Origin) {
-		all = append(all, endpoint{record: target, name: "origin " + name, text: fmt.Sprint(name, " ", z.Config.Settings.OriginHTTPS)})
+		secure := z.Config.Settings.OriginHTTPS
+		all = append(all, endpoint{record: target, name: "origin " + name, text: fmt.Sprint(name, " ", secure), secure: secure})
 	}
 	if record.Target != "" {
 		add(record.Target, record)
@@ -142,12 +147,13 @@ func (p *plan) connect(ctx context.Context, c *connectCase) {
 			cancel()
 		}
 	}
-	_, misnamed := errors.AsType[*tls.CertificateVerificationError](err)
+	op, _ := errors.AsType[*net.OpError](err)
+	handshake := c.secure && (op == nil || op.Op != "dial")
 	switch {
 	case err == nil:
 		c.checked = true
 	case ctx.Err() != nil, errors.Is(err, traffic.ErrNotSent):
-	case misnamed && wildcard: // visitors may use another server name
+	case handshake && wildcard: // visitors may use another server name
 	case worked:
 		c.checked, c.problem = true, connectionProblem(err)
 	}

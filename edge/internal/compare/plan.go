@@ -96,12 +96,17 @@ func (p *plan) build(ctx context.Context) {
 	for _, g := range slices.Collect(maps.Values(p.groups)) {
 		p.addSampled(g)
 	}
-	hosts := p.existingHosts()
+	hosts, planned := p.existingHosts(), map[string]bool{}
+	for _, c := range p.cases {
+		planned[c.url] = true
+	}
 	for _, host := range hosts {
 		if p.unfinished = ctx.Err() != nil; p.unfinished {
 			break
 		}
-		p.addFrontPage(host)
+		if !strings.HasPrefix(host, "*.") && !planned["GET "+host+"/"] {
+			p.addFrontPage(host)
+		}
 	}
 	p.orderCases()
 	p.addConnects(hosts)

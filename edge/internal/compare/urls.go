@@ -209,9 +209,6 @@ func (p *plan) addFrontPage(host string) {
 		Method: http.MethodGet, Host: host, Path: "/", ProtoMajor: 1, ProtoMinor: 1, Peer: anonymousClient,
 		Header: http.Header{"User-Agent": {"guardyn-probe"}, "Accept": {"text/html,*/*"}},
 	}
-	if strings.HasPrefix(host, "*.") || slices.ContainsFunc(p.cases, func(c *urlCase) bool { return c.url == "GET "+host+"/" }) {
-		return
-	}
 	if certificate, _ := p.Before.Certificate(host); certificate != nil {
 		r.SNI, r.TLSVersion = host, tls.VersionTLS13
 	}

@@ -141,7 +141,9 @@ func TestBakeRollsBackPromptly(t *testing.T) {
 			return func() { b.neighbour.await(c, client.ChangeServed) }
 		},
 		"reverted move to a third origin": func(b baking) func() {
-			b.await(b.send(site(rig.Refused)), client.ChangeReverted)
+			move := site(rig.Refused)
+			move.Operations = append(move.Operations, client.Operation{Op: "set", Kind: "settings", Value: []byte(`{"no_compare":true}`)})
+			b.await(b.send(move), client.ChangeReverted)
 			b.wantNoRollback("/page")
 			return func() {}
 		},
@@ -267,7 +269,7 @@ func TestRevertOfThePlatformMarksOnlyBlamedZones(t *testing.T) {
 		f.edit("1", f.Origin("page"))
 		f.Publish()
 		f.useTrials()
-		f.edit("2", rig.Refused)
+		f.breakOrigin("2")
 		f.Must(p.AddRecord(t.Context(), p.zone, api.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
 		f.AwaitEnd(f.StartRollout(inStages()), barrier.Reverted)
 		elapse(5 * time.Second)

@@ -59,6 +59,13 @@ func (f fleet) edit(text, origin string) {
 	f.putPool(rig.Zone, "default", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: origin}}})
 }
 
+// breakOrigin moves the site to a closed port, which only a trial can notice.
+func (f fleet) breakOrigin(text string) {
+	f.t.Helper()
+	f.edit(text, rig.Refused)
+	f.gdn(exitGood, "settings", "set", rig.Zone, "no_compare=on")
+}
+
 func (f fleet) putPool(zoneName, name string, pool zone.Pool) {
 	f.t.Helper()
 	_, _, err := f.API.PutPool(f.t.Context(), zoneName, name, pool, api.WriteOptions{})

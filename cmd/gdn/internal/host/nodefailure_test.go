@@ -170,7 +170,7 @@ func TestFailingCanaryRevertsWithoutAControlPlane(t *testing.T) {
 		f.edit("1", f.Origin("page"))
 		f.Publish()
 		f.reports(map[string]any{"cohort": true, "stale": false})
-		f.edit("2", rig.Refused)
+		f.breakOrigin("2")
 		id := f.StartRollout(inStages())
 		f.AwaitGeneration(f.Rollout(id).Generation, f.Nodes[0])
 		return f, id

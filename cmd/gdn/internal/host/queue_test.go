@@ -25,7 +25,8 @@ func site(origin string) client.ChangeSet {
 	})
 }
 
-// withSites gives each pipeline a working site that has had visitors.
+// withSites gives each pipeline a working site that has had visitors. The broken origin passes
+// the comparison of backends, so that only a trial stops it.
 func (f fleet) withSites(pipelines ...*pipeline) (good, broken string) {
 	good = f.Origin("page")
 	for _, p := range pipelines {
@@ -38,7 +39,12 @@ func (f fleet) withSites(pipelines ...*pipeline) (good, broken string) {
 			}
 		}
 	}
-	return good, f.Serve(":0", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) })
+	return good, f.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Guardyn-Repeat") == "" {
+			w.WriteHeader(500)
+		}
+		fmt.Fprint(w, "page")
+	})
 }
 
 // together queues the changes that send makes, so that they share a version.

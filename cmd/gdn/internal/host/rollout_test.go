@@ -70,7 +70,7 @@ func TestRollouts(t *testing.T) {
 		wantMetrics(f.Get(metrics), `guardyn_rollout_resolved_total{outcome="confirmed",reason=""} 1`)
 
 		// The origin refuses connections, so the probes of the host and the pool fail.
-		f.edit("4", rig.Refused)
+		f.breakOrigin("4")
 		if ro = f.rollOut(window(3*soak, soak), barrier.Reverted); !strings.Contains(ro.Reason, "www.example.com") {
 			t.Fatalf("%+v", ro)
 		}

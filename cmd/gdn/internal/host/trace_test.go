@@ -84,7 +84,7 @@ func TestRolloutIsOneTrace(t *testing.T) {
 			}
 		}
 
-		f.edit("3", rig.Refused)
+		f.breakOrigin("3")
 		reverted := f.rollOut(window(3*soak, soak), barrier.Reverted)
 		spans = c.await(traceOf(reverted), map[string]int{"rollout": 1, "votes": 1, "trial": 1, "build": 3, "vote": 3, "swap": 3, "converge": 0, "revert": 3})
 		for _, s := range spans["converge"] {

@@ -21,7 +21,7 @@ func (e *Edge) newMonitor() *probe.Monitor {
 			Live: e.live.Load, DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr(), AllowedOrigins: e.cfg.AllowedOrigins, Now: e.cfg.Now,
 			ProxyProtocolFrom: e.cfg.ProxyProtocolFrom,
 		},
-		Traffic: e.traffic, Collector: e.source, Load: e.load, Logger: e.cfg.Logger,
+		Traffic: e.traffic, Collector: e.source, CompareBudget: e.source.CompareBudget, Load: e.load, Logger: e.cfg.Logger,
 	})
 }
 
@@ -63,8 +63,12 @@ func (e *Edge) Settled() { e.traffic.Settled(e.live.Load()) }
 // that one tenant's slow origin does not keep another's change from being replayed.
 const maxPreviews = 9
 
-// previewAliasTime keeps slow alias targets from making a preview miss the control plane's deadline.
-const previewAliasTime = 4 * time.Second
+// These limits keep slow alias targets and backends from making a preview miss the control plane's
+// deadline.
+const (
+	previewAliasTime = 4 * time.Second
+	previewTime      = 5 * time.Second
+)
 
 // replayPreview compiles a preview on top of the live view, replays traffic against it and drops it.
 func (e *Edge) replayPreview(ctx context.Context, p seal.Preview) (*probe.Impact, error) {
@@ -76,6 +80,8 @@ func (e *Edge) replayPreview(ctx context.Context, p seal.Preview) (*probe.Impact
 	if err != nil {
 		return nil, err
 	}
+	ctx, stop := context.WithTimeout(ctx, previewTime)
+	defer stop()
 	resolving, cancel := context.WithTimeout(ctx, previewAliasTime)
 	defer cancel()
 	e.prepareAliases(resolving, view)
