@@ -206,7 +206,7 @@ func TestPreviewComparesBackendsWithinItsBudget(t *testing.T) {
 	}
 	m.budget = 1
 	impact = m.monitor.Preview(t.Context(), "id", m.live.Load(), next)
-	if impact.Harm() != firstHost+": 200 → 500" || impact.Nodes != 1 || impact.Zones[0].Compared != 1 || impact.Effects[0].Accept == "" {
+	if impact.Harm() != firstHost+": 200 → 500 (such as GET /)" || impact.Nodes != 1 || impact.Zones[0].Compared != 1 || impact.Effects[0].Accept == "" {
 		t.Errorf("with a budget: %+v", impact)
 	}
 }
