@@ -207,23 +207,10 @@ const redirectLoop = "redirect loop"
 // fleet, or nil.
 func follow(v *edge.View, r traffic.Request, o *outcome) (problem string, last *traffic.Request) {
 	for hops := 0; o.redirects(); hops++ {
-		base := url.URL{Scheme: o.request.Scheme, Host: r.Host, Path: r.Path, RawQuery: r.Query}
-		to, err := base.Parse(o.Location)
-		if err != nil || to.Scheme != "http" && to.Scheme != "https" {
+		next, scheme, ok := resolve(r, o.request.Scheme, o.Location)
+		if !ok {
 			return "", nil
 		}
-		if port := to.Port(); port != "" && port != "80" && port != "443" {
-			return "", nil
-		}
-		next := r
-		if next.Host, err = zone.NormalizeHost(to.Host); err != nil {
-			return "", nil
-		}
-		target, err := requesttarget.Parse(to.RequestURI())
-		if err != nil {
-			return "", nil
-		}
-		next.RawHost, next.RawTarget, next.Path, next.Query = to.Host, target.Forwarded, target.Path, target.Query
 		if next.Host != r.Host {
 			if problem, here := locate(v, next.Host); !here {
 				return problem, nil
@@ -232,10 +219,10 @@ func follow(v *edge.View, r traffic.Request, o *outcome) (problem string, last *
 		if !o.preservesMethod() && r.Method != http.MethodHead {
 			next.Method, next.ContentLength = http.MethodGet, 0
 		}
-		if !setScheme(v, &next, to.Scheme) {
+		if !setScheme(v, &next, scheme) {
 			return noCertificate, nil
 		}
-		unchanged := to.Scheme == base.Scheme && to.Host == cmp.Or(r.RawHost, r.Host) && next.Target() == r.Target() && next.Method == r.Method
+		unchanged := scheme == o.request.Scheme && next.RawHost == cmp.Or(r.RawHost, r.Host) && next.Target() == r.Target() && next.Method == r.Method
 		if unchanged || hops == maxRedirects {
 			return redirectLoop, nil
 		}
@@ -245,6 +232,25 @@ func follow(v *edge.View, r traffic.Request, o *outcome) (problem string, last *
 		return "redirect to a blocked URL", nil
 	}
 	return "", &r
+}
+
+// resolve returns r with the URL that location refers to, and that URL's scheme. ok is false unless
+// it is an HTTP URL with a default port.
+func resolve(r traffic.Request, scheme, location string) (next traffic.Request, nextScheme string, ok bool) {
+	to, err := (&url.URL{Scheme: scheme, Host: r.Host, Path: r.Path, RawQuery: r.Query}).Parse(location)
+	if err != nil || to.Scheme != "http" && to.Scheme != "https" {
+		return r, "", false
+	}
+	if port := to.Port(); port != "" && port != "80" && port != "443" {
+		return r, "", false
+	}
+	host, hostErr := zone.NormalizeHost(to.Host)
+	target, err := requesttarget.Parse(to.RequestURI())
+	if hostErr != nil || err != nil {
+		return r, "", false
+	}
+	r.Host, r.RawHost, r.RawTarget, r.Path, r.Query = host, to.Host, target.Forwarded, target.Path, target.Query
+	return r, to.Scheme, true
 }
 
 // locate reports whether this fleet serves host. problem is set if host is in a hosted zone but

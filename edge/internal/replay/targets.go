@@ -3,16 +3,12 @@ package replay
 import (
 	"cmp"
 	"net/http"
-	"net/url"
 	"reflect"
-	"slices"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Arrival is a request as it reaches a backend, after the node's own redirects.
@@ -44,18 +40,12 @@ func Arrive(v *edge.View, r *traffic.Request) *Arrival {
 // Redirected returns the request with which a client follows a redirect of r to location. ok is
 // false unless v serves it.
 func Redirected(v *edge.View, r traffic.Request, location string) (next traffic.Request, ok bool) {
-	to, err := (&url.URL{Scheme: evaluate(v, &r).request.Scheme, Host: r.Host, Path: r.Path, RawQuery: r.Query}).Parse(location)
-	if err != nil || to.Scheme != "http" && to.Scheme != "https" || !slices.Contains([]string{"", "80", "443"}, to.Port()) {
+	next, scheme, ok := resolve(r, evaluate(v, &r).request.Scheme, location)
+	if _, here := locate(v, next.Host); !ok || !here {
 		return r, false
 	}
-	host, hostErr := zone.NormalizeHost(to.Host)
-	target, err := requesttarget.Parse(to.RequestURI())
-	if _, here := locate(v, host); hostErr != nil || err != nil || !here {
-		return r, false
-	}
-	r.Host, r.RawHost, r.RawTarget, r.Path, r.Query = host, to.Host, target.Forwarded, target.Path, target.Query
-	ok = setScheme(v, &r, to.Scheme)
-	return r, ok
+	ok = setScheme(v, &next, scheme)
+	return next, ok
 }
 
 // Pages tells which pages the samples show to exist.
