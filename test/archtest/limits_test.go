@@ -335,9 +335,12 @@ var elsewhere = map[string]string{
 	"edge/probe": "maxDetail maxCheckedBody maxRedirects",
 	"edge/web":   "maxFetches maxHeaderBytes maxTold maxWrite",
 
+	"edge/internal/compare":      "maxConnects maxHops", // docs/guide/safeguards.md
+	"edge/internal/shape":        "maxDepth maxName",
 	"edge/internal/compress":     "maxBodies maxStreams", // docs/guide/compression.md
-	"edge/internal/replay":       "maxAliases maxPath maxRedirects",
-	"edge/internal/traffic":      "maxIdleDecays maxPressure maxShift",
+	"edge/internal/decision":     "maxAliases",
+	"edge/internal/replay":       "maxPath maxRedirects",
+	"edge/internal/traffic":      "MaxBodyTime MaxReplyBody maxIdleDecays maxPressure maxShift",
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }
