@@ -13,6 +13,8 @@ import (
 type Member struct {
 	Name   string
 	Report *NodeEvidence // nil if it sent none
+	// ReportedAt is when the report arrived.
+	ReportedAt time.Time
 	// Missing, if set, is the reason why the report is absent or out of date. Late means that a
 	// report is still expected.
 	Missing string
@@ -33,6 +35,8 @@ type Criteria struct {
 	// Assessors is the number of nodes that assess their own counts separately. They share the
 	// false alarm rate. It is zero if the counts are pooled.
 	Assessors int
+	// Bake means that the change is confirmed, so only harm that persists counts.
+	Bake bool
 	// Final means that no time is left to wait for more evidence.
 	Final bool
 	// Watched, if not nil, restricts the assessment to some zones and hosts. The host is empty for
@@ -44,8 +48,10 @@ const (
 	// minTraffic is the number of requests and queries that a healthy verdict needs.
 	minTraffic = 10
 	// Patience limits, in multiples of the soak, how long a stage waits for more evidence. It waits
-	// for requests to a quiet host, and to see whether a rise in failures persists.
+	// to see whether a rise in failures persists, and for a zone's first request.
 	Patience = 3
+	// quietSoaks limits the wait for more requests to a quiet host.
+	quietSoaks = 2
 	// thinBaseline is the number of requests below which a baseline also includes the counts of
 	// other nodes.
 	thinBaseline = 30
@@ -75,8 +81,10 @@ type assessor struct {
 // pooled is a subject with the counts of all nodes.
 type pooled struct {
 	TrafficSubject
-	own   TrafficCounts // baseline: the switched nodes' counts before they switched
-	nodes []nodeSubject // the switched nodes
+	own     TrafficCounts // baseline: the switched nodes' counts before they switched
+	nodes   []nodeSubject // the switched nodes
+	courses courses
+	groups  map[string]*pooledGroup
 }
 
 type nodeSubject struct {
@@ -103,6 +111,7 @@ func Assess(c Criteria, members []Member) *HealthAssessment {
 	for _, s := range a.subjects {
 		a.evaluate(s)
 	}
+	a.noteUntestedZones()
 	a.addNodeFindings(members)
 	a.conclude()
 	return &a.out
@@ -137,13 +146,15 @@ func (a *assessor) add(m *Member) {
 		}
 		p := a.index[[2]string{s.Zone, s.Host}]
 		if p == nil {
-			p = &pooled{TrafficSubject: TrafficSubject{Zone: s.Zone, Host: s.Host}}
+			p = &pooled{TrafficSubject: TrafficSubject{Zone: s.Zone, Host: s.Host}, courses: courses{}, groups: map[string]*pooledGroup{}}
 			a.index[[2]string{s.Zone, s.Host}], a.subjects = p, append(a.subjects, p)
 		}
 		p.HTTPChanged, p.TLSChanged = p.HTTPChanged || s.HTTPChanged, p.TLSChanged || s.TLSChanged
 		p.Before.Add(&s.Before)
 		p.Waiting.Add(&s.Waiting)
+		p.addGroups(s.Groups, m)
 		if r.Switched {
+			p.courses.add(s.Trends, m.ReportedAt)
 			p.own.Add(&s.Before)
 			p.own.Add(&s.Waiting)
 			p.After.Add(&s.After)
@@ -184,6 +195,20 @@ func (a *assessor) expect(r *NodeEvidence) {
 	}
 }
 
+// noteUntestedZones makes a stage wait if a zone's requests all go to the nodes of later stages.
+func (a *assessor) noteUntestedZones() {
+	tested := map[string]bool{}
+	for _, s := range a.subjects {
+		tested[s.Zone] = tested[s.Zone] || s.Host != "" && s.After.Requests > 0
+	}
+	for _, s := range a.subjects {
+		if a.staged && s.HTTPChanged && s.Waiting.Requests > 0 && !tested[s.Zone] {
+			a.gaps, tested[s.Zone] = append(a.gaps, s.Zone+" has had requests only on nodes without the change"), true
+			a.out.Waiting = a.out.Waiting || a.newest < Patience*a.Soak
+		}
+	}
+}
+
 // addNodeFindings adds the findings that do not come from counts.
 func (a *assessor) addNodeFindings(members []Member) {
 	seen, excused := map[string]bool{}, a.out.Excused()
@@ -198,7 +223,10 @@ func (a *assessor) addNodeFindings(members []Member) {
 			continue
 		}
 		for _, f := range m.Report.Findings {
-			if f.Node = m.Name; !slices.Contains(excused, f.Host) {
+			switch f.Node = m.Name; {
+			case f.Effect != nil && a.acceptsProbe(&f):
+				a.out.accepted = append(a.out.accepted, f.Host)
+			case !slices.Contains(excused, f.Host):
 				add(f)
 			}
 		}
@@ -206,10 +234,13 @@ func (a *assessor) addNodeFindings(members []Member) {
 			// A rule may reject only the probe, based on its address or headers. Count the
 			// rejection only if the host had no successful requests from real clients.
 			s := a.index[[2]string{e.Zone, e.Name}]
-			if visited := s != nil && s.Before.Requests > s.Before.failures(); !visited && !a.AcceptImpact && !a.AcceptDecisions {
+			visited := s != nil && s.Before.Requests > s.Before.failures()
+			e.ID = cmp.Or(e.ID, EffectID(e.Zone, e.Name, string(ProbeFailed), FrontPage, e.Cause))
+			e.Example, e.Samples, e.Share, e.Accept = FrontPage, 0, 0, e.ID
+			if !visited && !a.AcceptImpact && !a.AcceptDecisions && !a.accepts(&e) && !a.predicted(e.Zone, e.Name, e.Cause).accepted {
 				add(HealthFinding{
-					Verdict: verdict.Harmful, Signal: ProbeFailed, Zone: e.Zone, Host: e.Name,
-					Message: fmt.Sprintf("%s: GET /: %s (use --accept-impact if this is intended)", e.Name, e.Text()),
+					Verdict: verdict.Harmful, Signal: ProbeFailed, Zone: e.Zone, Host: e.Name, Effect: &e,
+					Message: fmt.Sprintf("%s: GET /: %s (if this is intended, use --accept=%s with --safe, or --accept-impact)", e.Name, e.Text(), e.Accept),
 				})
 			}
 		}

@@ -38,7 +38,7 @@ func TestAssess(t *testing.T) {
 	one := func(before, after counts, change ...func(*NodeEvidence, *TrafficSubject)) []Member {
 		return []Member{switched(before, after, change...)}
 	}
-	blocked := counts{Requests: 200, Refused: 60, Changed: []ChangedDecision{{Blocked, "custom rule 1", 60}}}
+	blocked := counts{Requests: 200, Refused: 60, Changed: []ChangedDecision{{Signal: Blocked, Cause: "custom rule 1", Count: 60}}}
 	predicts := func(cause string) func(*NodeEvidence, *TrafficSubject) {
 		return func(r *NodeEvidence, _ *TrafficSubject) {
 			r.Impact.Effects = []ImpactEffect{{Zone: "example.com", Cause: cause, Harmful: true}}
@@ -120,7 +120,7 @@ func TestAssess(t *testing.T) {
 		"rollback to a slow origin":       {Criteria{Rollback: true}, one(good, slow(200, 200, 3)), "healthy"},
 		"rollback to a dead origin":       {Criteria{Rollback: true}, one(good, failing(50, 50)), "server_errors"},
 		"only queries for an HTTP change": {members: one(counts{}, good, asDNS), want: "inconclusive"},
-		"rare name is lost":               {want: "lost_answers", members: one(counts{}, counts{Requests: 1e6, Changed: []ChangedDecision{{LostAnswers, "db", 20}}}, asDNS)},
+		"rare name is lost":               {want: "lost_answers", members: one(counts{}, counts{Requests: 1e6, Changed: []ChangedDecision{{Signal: LostAnswers, Cause: "db", Count: 20}}}, asDNS)},
 		"zone is not watched":             {Criteria{Watched: func(_, _ string) bool { return false }}, one(good, failing(99, 99)), "inconclusive"},
 	} {
 		c.criteria.Margin, c.criteria.Soak = 0.01, 5*time.Second

@@ -3,6 +3,7 @@
 package evidence
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -61,6 +62,8 @@ type TrafficCounts struct {
 	Handshakes        uint64               `json:"handshakes,omitzero"`
 	HandshakeFailures uint64               `json:"handshake_failures,omitzero"`
 	Changed           []ChangedDecision    `json:"changed,omitempty"`
+	// Blame attributes the failures since the switch, by key. See RejectedKey.
+	Blame map[string]Blame `json:"blame,omitempty"`
 }
 
 // ChangedDecision counts the requests or queries that the previous configuration would have served.
@@ -69,20 +72,21 @@ type ChangedDecision struct {
 	// Cause is the responsible rule or name, as in [ImpactEffect.Cause].
 	Cause string `json:"cause"`
 	Count uint64 `json:"count"`
+	Blame Blame  `json:"blame,omitzero"`
+	// Returning counts the blamed requests whose client had succeeded before.
+	Returning ClientCounts `json:"returning,omitzero"`
 }
 
 // MaxCauses limits TrafficCounts.Changed.
 const MaxCauses = 64
 
-// Add adds o to c. It modifies c.Changed in place, so no other value may share that slice.
-func (c *TrafficCounts) Add(o *TrafficCounts) {
-	c.combine(o, func(a, b uint64) uint64 { return a + b })
-}
+// Add adds o to c. It modifies c.Changed and c.Blame in place, so no other value may share them.
+func (c *TrafficCounts) Add(o *TrafficCounts) { c.combine(o, plus) }
 
 // Since returns c minus an earlier reading.
 func (c TrafficCounts) Since(earlier *TrafficCounts) TrafficCounts {
-	c.Changed = slices.Clone(c.Changed)
-	c.combine(earlier, func(a, b uint64) uint64 { return a - min(a, b) })
+	c.Changed, c.Blame = slices.Clone(c.Changed), maps.Clone(c.Blame)
+	c.combine(earlier, minus)
 	return c
 }
 
@@ -100,12 +104,34 @@ func (c *TrafficCounts) combine(o *TrafficCounts, op func(a, b uint64) uint64) {
 	}
 	for _, d := range o.Changed {
 		i := slices.IndexFunc(c.Changed, func(e ChangedDecision) bool { return e.Signal == d.Signal && e.Cause == d.Cause })
-		if i >= 0 {
-			c.Changed[i].Count = op(c.Changed[i].Count, d.Count)
-		} else if d.Count = op(0, d.Count); len(c.Changed) < MaxCauses {
-			c.Changed = append(c.Changed, d)
+		if i < 0 {
+			if i = len(c.Changed); i >= MaxCauses {
+				continue
+			}
+			c.Changed = append(c.Changed, ChangedDecision{Signal: d.Signal, Cause: d.Cause})
 		}
+		sum := &c.Changed[i]
+		sum.Count = op(sum.Count, d.Count)
+		sum.Blame.combine(&d.Blame, op)
+		sum.Returning.combine(&d.Returning, op)
 	}
+	for key, b := range o.Blame {
+		if c.Blame == nil {
+			c.Blame = map[string]Blame{}
+		}
+		sum := c.Blame[key]
+		sum.combine(&b, op)
+		c.Blame[key] = sum
+	}
+}
+
+// totals returns c without its counts by client.
+func (c TrafficCounts) totals() TrafficCounts {
+	c.Blame, c.Changed = nil, slices.Clone(c.Changed)
+	for i, d := range c.Changed {
+		c.Changed[i] = ChangedDecision{Signal: d.Signal, Cause: d.Cause, Count: d.Count}
+	}
+	return c
 }
 
 // failures returns the number of requests that ended in neither a success nor a redirect.
@@ -130,4 +156,8 @@ type TrafficSubject struct {
 	Waiting TrafficCounts `json:"waiting,omitzero"`
 	After   TrafficCounts `json:"after,omitzero"`
 	Recent  TrafficCounts `json:"recent,omitzero"`
+	// Trends holds the course of each kind of blamed failure, by key. Like Groups, it is only in the
+	// reports of nodes.
+	Trends map[string]Trend `json:"trends,omitempty"`
+	Groups []TrafficGroup   `json:"groups,omitempty"`
 }

@@ -104,7 +104,7 @@ func HarmTo(zone string, findings []HealthFinding) string {
 		switch {
 		case f.Verdict != verdict.Harmful || f.Zone != zone:
 		case f.Signal == LostAnswers: // its cause can be another zone's alias
-			messages = append(messages, share(f.Trial)+" "+decisionPhrases[LostAnswers])
+			messages = append(messages, share(f.Trial)+" "+decisionPhrases[LostAnswers].finding)
 		default:
 			messages = append(messages, f.Message)
 		}
@@ -124,13 +124,17 @@ type HealthAssessment struct {
 	Missing  []MissingNode    `json:"missing,omitempty"`
 	// Waiting reports that more time is likely to improve the evidence.
 	Waiting bool `json:"waiting,omitzero"`
+
+	accepted []string // hosts whose failing probes the author has accepted
 }
 
 // Excused returns the hosts whose origin also fails without the change. For each, it also returns
-// "*.ZONE", which excuses the probes of that zone's pools.
+// "*.ZONE", which excuses the probes of that zone's pools. The result includes the hosts whose
+// failing probes were accepted.
 func (a *HealthAssessment) Excused() (hosts []string) {
+	hosts = slices.Clone(a.accepted)
 	for _, f := range a.Findings {
-		if f.Shared && (f.Signal == ServerErrors || f.Signal == Abandoned) {
+		if f.Shared && f.Effect == nil && (f.Signal == ServerErrors || f.Signal == Abandoned) {
 			hosts = append(hosts, f.Host, "*."+f.Zone)
 		}
 	}

@@ -1,7 +1,9 @@
 package evidence
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/verdict"
@@ -29,22 +31,31 @@ type measure struct {
 	signal Signal
 	step   int // for Latency
 	// exceptNotFound leaves out missing pages, so that scanners cannot mask other client errors.
-	exceptNotFound bool
-	margin         float64
-	phrase         string
+	exceptNotFound  bool
+	margin          float64
+	key             string // in TrafficCounts.Blame
+	byGroup         bool   // path groups are evaluated too
+	unweighed       bool   // every blamed failure counts, whoever its client is
+	phrase, outcome string
 }
 
 var measures = func() []measure {
 	all := []measure{
-		{signal: ServerErrors, phrase: "requests returned 5xx"},
-		{signal: Abandoned, phrase: "requests were abandoned by the client"},
-		{signal: ClientErrors, margin: clientMargin, phrase: "requests returned 4xx"},
-		{signal: ClientErrors, exceptNotFound: true, margin: clientMargin, phrase: "requests returned 4xx other than 404 and 410"},
-		{signal: OriginRedirects, margin: clientMargin, phrase: "requests were redirected"},
-		{signal: HandshakeFailures, margin: clientMargin, phrase: "TLS handshakes failed"},
+		{signal: ServerErrors, byGroup: true, phrase: "requests returned 5xx", outcome: "5xx"},
+		{signal: Abandoned, phrase: "requests were abandoned by the client", outcome: "abandoned by the client"},
+		{signal: ClientErrors, byGroup: true, margin: clientMargin, phrase: "requests returned 4xx", outcome: "4xx"},
+		{
+			signal: ClientErrors, key: RejectedKey, exceptNotFound: true, byGroup: true, margin: clientMargin,
+			phrase: "requests returned 4xx other than 404 and 410", outcome: "4xx",
+		},
+		{signal: OriginRedirects, margin: clientMargin, phrase: "requests were redirected", outcome: "redirected by the origin"},
+		{signal: HandshakeFailures, margin: clientMargin, phrase: "TLS handshakes failed", outcome: "failed TLS handshake"},
+	}
+	for i := range all {
+		all[i].key = cmp.Or(all[i].key, string(all[i].signal))
 	}
 	for step := LatencySteps - 1; step > 0; step-- {
-		m := measure{signal: Latency, step: step, phrase: fmt.Sprintf("requests waited over %s", LatencyStep(step))}
+		m := measure{signal: Latency, key: LatencyKey(step), step: step, phrase: fmt.Sprintf("requests waited over %s", LatencyStep(step))}
 		if step < hangingStep {
 			m.margin = latencyMargin
 		}
@@ -53,15 +64,13 @@ var measures = func() []measure {
 	return all
 }()
 
-// decisionPhrases describes the signals of a ChangedDecision that can be harm.
-var decisionPhrases = map[Signal]string{
-	Blocked:     "requests are newly blocked",
-	RateLimited: "requests are newly rate limited",
-	Redirected:  "requests are newly redirected",
-	Unserved:    "requests are no longer served",
-	LostAnswers: "queries lost their answer",
+// lenient returns a variant of m for deciding whether to look closer. It must not decide on harm.
+func (m measure) lenient() *measure {
+	m.unweighed = true
+	return &m
 }
 
+// of returns the failures that are evidence, among all outcomes.
 func (m *measure) of(c *TrafficCounts) verdict.Proportion {
 	p := verdict.Proportion{Total: c.Requests}
 	switch m.signal {
@@ -85,6 +94,22 @@ func (m *measure) of(c *TrafficCounts) verdict.Proportion {
 			}
 		}
 	}
+	switch blame, ok := c.Blame[m.key]; {
+	case !ok:
+		return p
+	case m.unweighed:
+		return blame.unweighed(p)
+	default:
+		return blame.weigh(p)
+	}
+}
+
+// baseline returns the outcomes with which those of a trial are compared.
+func (m *measure) baseline(c *TrafficCounts) verdict.Proportion {
+	p := m.of(c)
+	if m.signal == Latency {
+		p.Failed = c.Slow[m.step-1] // only more than a doubling counts
+	}
 	return p
 }
 
@@ -94,12 +119,9 @@ func (m *measure) compare(t verdict.Test, baseline, trial *TrafficCounts) verdic
 	if after.Failed == 0 {
 		return verdict.None
 	}
-	before := m.of(baseline)
+	before := m.baseline(baseline)
 	if m.signal != ServerErrors && before.Total < minBaseline {
 		return verdict.None
-	}
-	if m.signal == Latency {
-		before.Failed = baseline.Slow[m.step-1] // only more than a doubling counts
 	}
 	t.Margin = max(t.Margin, m.margin)
 	level := t.Compare(before.PresumeHealthy(), after)
@@ -138,27 +160,6 @@ func (m *measure) compare(t verdict.Test, baseline, trial *TrafficCounts) verdic
 	return min(level, t.Compare(before.PresumeHealthy(), after))
 }
 
-// compareDecisions returns the strength of the evidence that n changed decisions are harmful. It
-// compares them with zero in the same traffic, because the previous configuration would have made
-// none of them.
-func compareDecisions(t verdict.Test, signal Signal, n uint64, baseline, trial *TrafficCounts) verdict.Level {
-	changed := verdict.Proportion{Failed: n, Total: trial.Requests}
-	before := verdict.Proportion{Failed: baseline.failures(), Total: baseline.Requests}
-	after := verdict.Proportion{Failed: trial.failures(), Total: trial.Requests}
-	switch signal {
-	case LostAnswers:
-		// Every query for the affected names fails, however busy the rest of the zone is.
-		return t.Compare(verdict.Proportion{Total: n}, verdict.Proportion{Failed: n, Total: n})
-	case Redirected:
-		t.Margin = max(t.Margin, RedirectMargin)
-		before.Failed += baseline.Redirects
-		after.Failed += trial.Redirects
-	}
-	// Also require total failures to rise. Blocking requests that the origin already rejected does
-	// not raise them.
-	return min(t.Compare(verdict.Proportion{Total: trial.Requests}, changed), t.Compare(before.PresumeHealthy(), after))
-}
-
 // Alarming reports whether one node's counts suggest harm. If a node has more than MaxSubjects
 // subjects, it reports the alarming ones first.
 func (s *TrafficSubject) Alarming(margin float64) bool {
@@ -168,5 +169,37 @@ func (s *TrafficSubject) Alarming(margin float64) bool {
 			return true
 		}
 	}
-	return len(s.After.Changed) > 0
+	return len(s.After.Changed) > 0 || slices.ContainsFunc(Rises(s, margin), func(r Rise) bool { return r.Group != "" })
+}
+
+// Rise is a kind of failure that may have become more frequent on one node.
+type Rise struct {
+	Group, Key string // Group is empty for the whole host
+	Signal     Signal
+	Step       int // for Latency
+}
+
+// Rises returns the failures of requests that can contribute to a finding. The node should repeat
+// some of them with the previous configuration.
+func Rises(s *TrafficSubject, margin float64) (all []Rise) {
+	t := verdict.Test{Margin: margin}
+	for i := range measures {
+		m := measures[i].lenient()
+		if _, blamed := s.Trends[m.key]; !blamed || m.signal == HandshakeFailures {
+			continue
+		}
+		rose := func(t verdict.Test, before, after *TrafficCounts) bool {
+			return t.Compare(m.baseline(before).PresumeHealthy(), m.of(after)) > verdict.None
+		}
+		if t.Margin = max(margin, m.margin); rose(t, &s.Before, &s.After) || rose(t, &s.Before, &s.Recent) {
+			all = append(all, Rise{"", m.key, m.signal, m.step})
+		}
+		for _, g := range s.Groups {
+			if trend, blamed := g.Trends[m.key]; blamed && m.byGroup &&
+				(rose(verdict.Test{Margin: max(margin, groupMargin)}, &g.Before, &g.After) || trend.failing()) {
+				all = append(all, Rise{g.Name, m.key, m.signal, 0})
+			}
+		}
+	}
+	return all
 }

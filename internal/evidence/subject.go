@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,13 +11,16 @@ import (
 
 // evaluate adds the findings of one subject.
 func (a *assessor) evaluate(s *pooled) {
-	a.out.Subjects = append(a.out.Subjects, s.TrafficSubject)
+	a.out.Subjects = append(a.out.Subjects, TrafficSubject{
+		Zone: s.Zone, Host: s.Host, HTTPChanged: s.HTTPChanged, TLSChanged: s.TLSChanged,
+		Before: s.Before, Waiting: s.Waiting, After: s.After.totals(), Recent: s.Recent.totals(),
+	})
 	if s.Host == "" {
 		a.out.Queries += s.After.Requests
 	} else {
 		a.out.Requests += s.After.Requests
 	}
-	if s.HTTPChanged && s.own.Requests > 0 && s.After.Requests < minTraffic && a.newest < Patience*a.Soak {
+	if s.HTTPChanged && s.own.Requests > 0 && s.After.Requests < minTraffic && a.newest < quietSoaks*a.Soak {
 		a.out.Waiting = true
 	}
 	// Nodes differ in their clients and their distance to origins, so the best baseline is the
@@ -35,16 +37,24 @@ func (a *assessor) evaluate(s *pooled) {
 			continue
 		}
 		a.noteMissingBaseline(s, m)
-		f := a.compareMeasure(s, m)
-		// Report at most one finding per signal, preferring a harmful one.
-		found := a.out.Findings[first:]
-		switch at := slices.IndexFunc(found, func(g HealthFinding) bool { return g.Signal == m.signal }); {
-		case f.Verdict == "":
+		f, accepted := a.compareMeasure(s, m)
+		if f.Verdict == "" && !accepted {
 			a.out.Waiting = a.out.Waiting || a.rising(s, m)
-		case at < 0:
-			a.out.Findings = append(a.out.Findings, f)
-		case found[at].Verdict != verdict.Harmful && f.Verdict == verdict.Harmful:
-			found[at] = f
+		}
+		found := []HealthFinding{f}
+		if m.byGroup && f.Verdict != verdict.Harmful && (!f.Shared || f.Effect != nil) {
+			found = append(found, a.compareGroups(s, m)...)
+		}
+		for _, f := range found {
+			// Report at most one finding per effect, preferring a harmful one.
+			own := a.out.Findings[first:]
+			switch at := slices.IndexFunc(own, f.sameEffect); {
+			case f.Verdict == "":
+			case at < 0:
+				a.out.Findings = append(a.out.Findings, f)
+			case own[at].Verdict != verdict.Harmful && f.Verdict == verdict.Harmful:
+				own[at] = f
+			}
 		}
 	}
 	if len(s.After.Changed) > 0 && !a.AcceptDecisions && !a.expected[[2]string{s.Zone, ""}] {
@@ -52,6 +62,11 @@ func (a *assessor) evaluate(s *pooled) {
 			a.evaluateDecisions(s, signal)
 		}
 	}
+}
+
+// sameEffect reports whether two findings about one host describe the same failures.
+func (f HealthFinding) sameEffect(g HealthFinding) bool {
+	return f.Signal == g.Signal && (f.Effect == nil || g.Effect == nil || f.Effect.ID == g.Effect.ID)
 }
 
 // rising reports whether a trial should wait because the signal has risen, but too little to be a
@@ -62,7 +77,7 @@ func (a *assessor) rising(s *pooled, m *measure) bool {
 	}
 	t := a.test
 	t.Sensitive = true
-	return a.newest < Patience*a.Soak && m.compare(t, &s.own, &s.After) > verdict.None
+	return a.newest < Patience*a.Soak && m.lenient().compare(t, &s.own, &s.After) > verdict.None
 }
 
 // noteMissingBaseline records a gap in the evidence if a host fails often but has no baseline. Such
@@ -81,9 +96,9 @@ func (a *assessor) blames(s *pooled, m *measure) bool {
 	case a.Rollback && m.margin > 0 && m.signal != HandshakeFailures:
 		return false
 	case m.signal == HandshakeFailures:
-		return s.TLSChanged && !a.expected[[2]string{s.Zone, CauseTLS}]
+		return s.TLSChanged && !a.expected[[2]string{s.Zone, CauseTLS}] && !a.predicted(s.Zone, s.Host, CauseTLS).accepted
 	case m.signal == Latency && m.step < hangingStep:
-		return s.HTTPChanged && !a.expected[[2]string{s.Zone, CauseCost}]
+		return s.HTTPChanged && !a.expected[[2]string{s.Zone, CauseCost}] && !a.predicted(s.Zone, s.Host, CauseCost).accepted
 	}
 	return s.HTTPChanged
 }
@@ -99,10 +114,10 @@ func (a *assessor) recentTest() verdict.Test {
 
 // compareMeasure compares the pooled totals with the baseline. Totals dilute harm that starts late
 // or affects few nodes, so it also tests the recent period and each node. Those extra tests count
-// only if they find clear harm.
-func (a *assessor) compareMeasure(s *pooled, m *measure) HealthFinding {
-	if m.of(&s.After).Failed == 0 && m.of(&s.Waiting).Failed == 0 {
-		return HealthFinding{}
+// only if they find clear harm. The finding has no verdict if there is no rise, or an accepted one.
+func (a *assessor) compareMeasure(s *pooled, m *measure) (_ HealthFinding, accepted bool) {
+	if m.lenient().of(&s.After).Failed == 0 && m.of(&s.Waiting).Failed == 0 {
+		return HealthFinding{}, false
 	}
 	warm := func(elapsed time.Duration) bool { return m.signal != Latency || elapsed >= warmUp }
 	baseline, trial, node := &s.own, &s.After, ""
@@ -123,15 +138,24 @@ func (a *assessor) compareMeasure(s *pooled, m *measure) HealthFinding {
 		}
 	}
 	f := HealthFinding{Signal: m.signal, Zone: s.Zone, Host: s.Host, Node: node, Baseline: m.of(baseline), Trial: m.of(trial)}
-	switch {
-	case a.shared(s, m, level, f.Trial):
+	if a.shared(s, m, level, f.Trial) {
 		f.Verdict, f.Shared, f.Baseline = verdict.Inconclusive, true, m.of(&s.Waiting)
 		f.Message = fmt.Sprintf("%s: %s %s, and %s without the change", s.Host, share(f.Trial), m.phrase, share(f.Baseline))
-	case level > verdict.None:
-		f.Verdict = a.verdictOf(level)
-		f.Message = fmt.Sprintf("%s: %s %s (before: %s)", s.Host, share(f.Trial), m.phrase, share(f.Baseline))
+		return f, false
 	}
-	return f
+	course, blame := s.courses[m.key], trial.Blame[m.key]
+	group, accepted := a.attribute(s, m)
+	f.Effect = m.effect(&f, trial, group, course.example, f.Trial.Rate())
+	if accepted = accepted || a.acceptsRise(&f); accepted || level == verdict.None {
+		return HealthFinding{}, accepted
+	}
+	f.Verdict = a.verdictOf(level)
+	f.Message = fmt.Sprintf("%s: %s %s (before: %s)", s.Host, share(f.Trial), m.phrase, share(f.Baseline))
+	// The present run of failures must stand out on its own, whatever happened earlier in the bake.
+	single := verdict.Test{Margin: max(a.Margin, m.margin)}
+	a.confirm(&f, course, fromOlderNodes(f.Trial.Failed, &blame) ||
+		single.Compare(m.baseline(baseline).PresumeHealthy(), course.lasting(&blame.Clients)) >= verdict.Likely)
+	return f, false
 }
 
 // limitedByBaseline reports whether likely harm falls short of clear harm only because the baseline
@@ -156,39 +180,6 @@ func (a *assessor) shared(s *pooled, m *measure, level verdict.Level, trial verd
 	// limited time.
 	current := a.staged || rise == verdict.Clear && a.newest < Patience*a.Soak
 	return current && trial.Rate() <= 2*m.of(&s.Waiting).Rate()+a.Margin
-}
-
-func (a *assessor) evaluateDecisions(s *pooled, signal Signal) {
-	trial := &s.After
-	n, cause := a.unexpected(s.Zone, signal, trial)
-	level := compareDecisions(a.test, signal, n, &s.own, trial)
-	if recent, _ := a.unexpected(s.Zone, signal, &s.Recent); level < verdict.Clear &&
-		compareDecisions(a.recentTest(), signal, recent, &s.own, &s.Recent) == verdict.Clear {
-		level, n, trial = verdict.Clear, recent, &s.Recent
-	}
-	if level == verdict.None {
-		return
-	}
-	f := HealthFinding{
-		Verdict: a.verdictOf(level), Signal: signal, Zone: s.Zone, Host: s.Host,
-		Baseline: verdict.Proportion{Total: trial.Requests}, Trial: verdict.Proportion{Failed: n, Total: trial.Requests},
-	}
-	f.Message = fmt.Sprintf("%s: %s %s (%s)", cmp.Or(s.Host, s.Zone), share(f.Trial), decisionPhrases[signal], cause)
-	a.out.Findings = append(a.out.Findings, f)
-}
-
-// unexpected counts the changed decisions that replay did not predict, and returns their main cause.
-func (a *assessor) unexpected(zone string, signal Signal, c *TrafficCounts) (n uint64, cause string) {
-	var most uint64
-	for _, d := range c.Changed {
-		if key := [2]string{zone, d.Cause}; d.Signal != signal || a.expected[key] || signal == Redirected && a.followed[key] {
-			continue
-		}
-		if n += d.Count; d.Count > most {
-			most, cause = d.Count, d.Cause
-		}
-	}
-	return n, cause
 }
 
 func (a *assessor) verdictOf(level verdict.Level) verdict.Verdict {

@@ -68,7 +68,7 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 		m := evidence.Member{Name: names.Of(seat.Member)}
 		r, reported := reports[string(seat.Member)]
 		if reported {
-			m.Report = &r.Evidence
+			m.Report, m.ReportedAt = &r.Evidence, r.At
 		}
 		switch {
 		case !reported && seat.Ballot.Vote == barrier.Acked: // newer nodes report before they vote
@@ -146,6 +146,7 @@ func (o *observed) complete(out *RolloutEvidence) {
 		return // nodes have stopped reporting
 	}
 	c := o.criteria()
+	c.Bake = true
 	c.Watched = func(zone, host string) bool { return out.Bake.Watches(zone) && (host == "" || !o.dnsOnly[zone]) }
 	out.Bake.Health = evidence.Assess(c, o.members)
 	out.Bake.Health.Waiting = false
