@@ -34,19 +34,19 @@ func (r *responder) record(t *traffic.Recorder, v *edge.View, from netip.Addr) {
 	}
 	watches := traffic.WatchesOf(t, r.zone)
 	for _, w := range watches {
-		r.recordFor(w, v)
+		r.recordFor(w, v, from)
 	}
 	if r.last == nil || r.last == r.zone {
 		return
 	}
 	for _, w := range traffic.WatchesOf(t, r.last) {
 		if !slices.Contains(watches, w) {
-			r.recordFor(w, v)
+			r.recordFor(w, v, from)
 		}
 	}
 }
 
-func (r *responder) recordFor(w *traffic.Watch, v *edge.View) {
+func (r *responder) recordFor(w *traffic.Watch, v *edge.View, from netip.Addr) {
 	q := &r.query
 	z := w.ForQuery(r.zone, q.name)
 	if z == nil && r.last != r.zone {
@@ -66,7 +66,7 @@ func (r *responder) recordFor(w *traffic.Watch, v *edge.View) {
 		lost = !r.shadow.classify().Positive()
 	}
 	if counted {
-		z.CountQuery(q.name, lost)
+		z.CountQuery(q.name, from, lost)
 	}
 }
 

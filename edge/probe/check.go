@@ -77,10 +77,12 @@ func (m *Monitor) checkURL(ctx context.Context, c zone.Check) error {
 	switch resp, found, err := m.fetch(ctx, target, c.Contains); {
 	case err != nil:
 		return err
+	case resp.StatusCode == http.StatusTooManyRequests && c.Status != resp.StatusCode:
+		// Any client can make an origin limit the node's address.
 	case c.Status == 0 && resp.StatusCode/100 != 2:
-		return fmt.Errorf("%s returned %d, expected 2xx", c.URL, resp.StatusCode)
+		return &statusError{resp.StatusCode, fmt.Sprintf("%s returned %d, expected 2xx", c.URL, resp.StatusCode)}
 	case c.Status != 0 && resp.StatusCode != c.Status:
-		return fmt.Errorf("%s returned %d, expected %d", c.URL, resp.StatusCode, c.Status)
+		return &statusError{resp.StatusCode, fmt.Sprintf("%s returned %d, expected %d", c.URL, resp.StatusCode, c.Status)}
 	case !found:
 		return fmt.Errorf("the body of %s does not contain %q", c.URL, c.Contains)
 	}

@@ -1,12 +1,14 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/edge"
@@ -19,6 +21,8 @@ type frontPage struct {
 	m       *Monitor
 	host    string
 	schemes []schemeProbe
+	// visited holds the URLs that worked before the change, including the targets of redirects.
+	visited []*url.URL
 }
 
 type schemeProbe struct {
@@ -37,7 +41,7 @@ const maxRedirects = 10
 const statusLoop = http.StatusLoopDetected + 1000
 
 // planFrontPage records how the host responds before the change.
-func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPage, live, candidate *edge.View) {
+func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPage, live, candidate *edge.View, handling *traffic.Handling) {
 	was := live.Host(page.host)
 	existed := was != nil && new(decision.Decision).HasBackend(was, page.host)
 	for _, scheme := range []string{"http", "https"} {
@@ -45,9 +49,10 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 			continue
 		}
 		probe := schemeProbe{scheme: scheme, anyStatus: hasCheck(p.zone, page.host, "/")}
+		var visited []*url.URL
 		if existed && s.m.offers(live, scheme, page.host) {
 			err := s.m.baseline(ctx, func(ctx context.Context) (err error) {
-				if probe.before, err = page.status(ctx, scheme); err == nil {
+				if probe.before, visited, err = s.m.follow(ctx, page.url(scheme)); err == nil {
 					err = schemeProbe{}.compare(probe.before)
 				}
 				return err
@@ -58,8 +63,12 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 			if err != nil {
 				p.slow, p.passed = true, true
 			}
+			page.visited = append(page.visited, visited...)
+			if !s.m.differs(handling, visited...) {
+				continue
+			}
 		}
-		effect, decided := s.m.comparison(live, candidate).Predict(page.request(scheme))
+		effect, decided := s.m.comparison(live, candidate).Predict(s.m.request(page.url(scheme)))
 		if effect.Harmful && probe.worked() && !probe.anyStatus {
 			effect.Before = strconv.Itoa(probe.before)
 			s.mu.Lock()
@@ -69,6 +78,15 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 		probe.anyStatus = probe.anyStatus || decided
 		page.schemes = append(page.schemes, probe)
 	}
+	p.failsWithout, p.urls = s.failsWithout(page.visited), page.visited
+	if len(p.urls) == 0 {
+		p.urls = []*url.URL{page.url("http")}
+	}
+}
+
+// differs reports whether a change can affect the probe of any of the URLs.
+func (m *Monitor) differs(h *traffic.Handling, targets ...*url.URL) bool {
+	return slices.ContainsFunc(targets, func(u *url.URL) bool { return h.Affects(m.request(u)) })
 }
 
 // hasCheck reports whether z has a zone check for target on host.
@@ -87,21 +105,28 @@ func (m *Monitor) offers(v *edge.View, scheme, host string) bool {
 	return scheme == "http" || scheme == "https" && certificate != nil && m.c.HTTPS != ""
 }
 
-// request returns the probe's request in the form that replay evaluates.
-func (p *frontPage) request(scheme string) *traffic.Request {
-	r := &traffic.Request{Method: http.MethodGet, Host: p.host, Path: "/", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{"User-Agent": {userAgent}}}
-	if address, err := netip.ParseAddrPort(reachable(p.m.c.HTTP)); err == nil {
+func (p *frontPage) url(scheme string) *url.URL {
+	return &url.URL{Scheme: scheme, Host: p.host, Path: "/"}
+}
+
+// request returns the probe of target in the form that replay evaluates.
+func (m *Monitor) request(target *url.URL) *traffic.Request {
+	r := &traffic.Request{
+		Method: http.MethodGet, Host: target.Host, Path: cmp.Or(target.Path, "/"), Query: target.RawQuery, RawTarget: target.RequestURI(),
+		ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{"User-Agent": {userAgent}},
+	}
+	if address, err := netip.ParseAddrPort(reachable(m.c.HTTP)); err == nil {
 		r.Peer = address.Addr()
 	}
-	if scheme == "https" {
-		r.SNI, r.TLSVersion = p.host, tls.VersionTLS13
+	if target.Scheme == "https" {
+		r.SNI, r.TLSVersion = target.Host, tls.VersionTLS13
 	}
 	return r
 }
 
 func (p *frontPage) ask(ctx context.Context) error {
 	for _, probe := range p.schemes {
-		status, err := p.status(ctx, probe.scheme)
+		status, err := p.m.status(ctx, p.url(probe.scheme))
 		if err != nil {
 			return fmt.Errorf("host %s over %s: %w", p.host, probe.scheme, err)
 		}
@@ -112,28 +137,39 @@ func (p *frontPage) ask(ctx context.Context) error {
 	return nil
 }
 
-func (p *frontPage) status(ctx context.Context, scheme string) (int, error) {
-	return p.m.status(ctx, &url.URL{Scheme: scheme, Host: p.host, Path: "/"})
-}
-
 // status returns the status of target after following redirects within its host.
 func (m *Monitor) status(ctx context.Context, target *url.URL) (int, error) {
+	status, _, err := m.follow(ctx, target)
+	return status, err
+}
+
+// follow is like status, and also returns the URLs that it requested.
+func (m *Monitor) follow(ctx context.Context, target *url.URL) (status int, visited []*url.URL, err error) {
 	host := target.Host
 	for range maxRedirects {
+		visited = append(visited, target)
 		resp, _, err := m.fetch(ctx, target, "")
 		if err != nil {
-			return 0, err
+			return 0, visited, err
 		}
 		// Stop at a redirect that sets a cookie. The probe sends no cookies, so it could see a loop
 		// that a browser would not.
 		target, err = resp.Location()
 		if err != nil || resp.StatusCode/100 != 3 || resp.Header["Set-Cookie"] != nil ||
 			target.Host != host || !m.offers(m.c.Live(), target.Scheme, host) {
-			return resp.StatusCode, nil
+			return resp.StatusCode, visited, nil
 		}
 	}
-	return statusLoop, nil
+	return statusLoop, visited, nil
 }
+
+// statusError is a response with an unexpected status.
+type statusError struct {
+	status int
+	text   string
+}
+
+func (e *statusError) Error() string { return e.text }
 
 func (p schemeProbe) worked() bool { return p.before != 0 && p.before < http.StatusBadRequest }
 
@@ -145,9 +181,9 @@ func (p schemeProbe) compare(status int) error {
 	case status == statusLoop:
 		return fmt.Errorf("redirected more than %d times", maxRedirects)
 	case status >= http.StatusInternalServerError:
-		return fmt.Errorf("returned %d %s", status, http.StatusText(status))
+		return &statusError{status, fmt.Sprintf("returned %d %s", status, http.StatusText(status))}
 	case status >= http.StatusBadRequest && p.worked():
-		return fmt.Errorf("returned %d %s instead of %d", status, http.StatusText(status), p.before)
+		return &statusError{status, fmt.Sprintf("returned %d %s instead of %d", status, http.StatusText(status), p.before)}
 	}
 	return nil
 }

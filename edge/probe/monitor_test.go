@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -95,10 +96,20 @@ func (m *monitored) await(what string, done func(Status) bool) Status {
 
 func (m *monitored) visit(path string) *http.Response {
 	m.t.Helper()
+	return m.visitFrom(0, path)
+}
+
+// visitFrom sends a request from the address of the given client.
+func (m *monitored) visitFrom(client int, path string) *http.Response {
+	m.t.Helper()
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(1+client))}}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return dialer.DialContext(ctx, "tcp", m.c.HTTP)
+	}}
 	req, err := http.NewRequest(http.MethodGet, "http://"+firstHost+path, nil)
 	m.ok(err)
 	maps.Copy(req.Header, m.header)
-	resp, err := m.c.transportTo(m.c.HTTP, nil).RoundTrip(req)
+	resp, err := transport.RoundTrip(req)
 	m.ok(err)
 	resp.Body.Close()
 	return resp
@@ -260,6 +271,10 @@ func TestReplayFollowsAliasesAcrossZones(t *testing.T) {
 	m.ok(m.propose(alias("other"), renamed))
 }
 
+func blockedOnce(d []evidence.ChangedDecision) bool {
+	return len(d) == 1 && d[0].Signal == evidence.Blocked && d[0].Cause == "custom rule 1" && d[0].Count == 1
+}
+
 func TestOnlyNewDecisionsAreCounted(t *testing.T) {
 	t.Parallel()
 	o := startOrigin(t, 200).zone()
@@ -271,7 +286,7 @@ func TestOnlyNewDecisionsAreCounted(t *testing.T) {
 	m.await("the counts", func(Status) bool {
 		e := m.report.Load()
 		return e != nil && len(e.Subjects) == 1 && e.Subjects[0].After.Requests == 4 && e.Subjects[0].After.Refused == 3 &&
-			fmt.Sprint(e.Subjects[0].After.Changed) == "[{blocked custom rule 1 1}]"
+			blockedOnce(e.Subjects[0].After.Changed)
 	})
 }
 
@@ -286,7 +301,7 @@ func TestDenialsAreAttributedToNewAuthentication(t *testing.T) {
 	m.await("the counts", func(Status) bool {
 		e := m.report.Load()
 		return e != nil && len(e.Subjects) == 1 && e.Subjects[0].After.Refused == 1 &&
-			fmt.Sprint(e.Subjects[0].After.Changed) == "[{blocked custom rule 1 1}]"
+			blockedOnce(e.Subjects[0].After.Changed)
 	})
 }
 
@@ -324,8 +339,8 @@ func TestNodeAssessesItselfWithoutCollector(t *testing.T) {
 	next := withRule(site(1, "a", o), zone.PhaseOrigin, "/api", zone.ActionRoute, zone.Parameters{Pool: "api"})
 	next.Pools["api"] = zone.Pool{Origins: []zone.Origin{startOrigin(t, 500).zone()}}
 	m.ok(m.propose(next))
-	for range 18 {
-		m.visit("/api")
+	for i := range 18 {
+		m.visitFrom(i, "/api")
 	}
 	if s := m.await("the failure", func(s Status) bool { return s.Failed }); !strings.Contains(s.Detail, "returned 5xx") {
 		t.Errorf("status %+v", s)
@@ -358,19 +373,19 @@ func TestMonitorBounds(t *testing.T) {
 func TestOverload(t *testing.T) {
 	all := time.Duration(runtime.GOMAXPROCS(0)) * time.Second
 	for name, c := range map[string]struct {
-		cpu, perRequest time.Duration
-		inFlight        int
-		harmful         bool
+		cpu, perRequest, work time.Duration
+		harmful               bool
 	}{
-		"expensive requests":      {all, 50 * time.Millisecond, 3, true},
-		"more traffic":            {all, time.Millisecond, 3, false},
-		"spare capacity":          {all / 2, 50 * time.Millisecond, 3, false},
+		"expensive requests":      {all, 50 * time.Millisecond, all, true},
+		"more traffic":            {all, time.Millisecond, all, false},
+		"spare capacity":          {all / 2, 50 * time.Millisecond, all, false},
+		"other work":              {all, 50 * time.Millisecond, all / 10, false},
 		"changed zones are quiet": {all, 50 * time.Millisecond, 0, false},
 	} {
 		o, now := overload{cost: time.Millisecond}, load{at: time.Unix(1, 0)}
 		for second := range 5 {
 			now = load{now.at.Add(time.Second), now.cpu + c.cpu, now.served + uint64(c.cpu/c.perRequest)}
-			found := o.findings(now, c.inFlight)
+			found := o.findings(now, c.work)
 			if got := len(found) == 1 && found[0].Verdict == verdict.Harmful; got != (c.harmful && second == 4) {
 				t.Errorf("%s after %d s: %v", name, second, found)
 			}

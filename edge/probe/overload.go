@@ -18,6 +18,9 @@ const (
 	overloadTime  = 4 * time.Second
 	overloadShare = 0.8
 	overloadRatio = 4
+	// The change is the cause only if its rules and functions take one in overloadWork parts of that
+	// time, even without the heaviest client.
+	overloadWork = 4
 )
 
 // load is a reading of the process's cumulative CPU time and work.
@@ -50,6 +53,7 @@ type overload struct {
 	cost   time.Duration // per request, before the change
 	last   load
 	normal time.Time // the last reading without overload
+	baking bool
 }
 
 func (m *Monitor) newOverload() overload {
@@ -61,13 +65,13 @@ func (m *Monitor) newOverload() overload {
 	return overload{cost: m.readLoad().costSince(m.loads[0])}
 }
 
-// findings takes a new reading. inFlight counts the running requests that the change can affect.
-func (o *overload) findings(now load, inFlight int) []evidence.HealthFinding {
+// findings takes a new reading. work is the time that the change has cost since the last one.
+func (o *overload) findings(now load, work time.Duration) []evidence.HealthFinding {
 	last := o.last
 	o.last = now
 	share := float64(now.cpu-last.cpu) / float64(max(now.at.Sub(last.at), 1)) / float64(runtime.GOMAXPROCS(0))
 	cost := now.costSince(last)
-	if last.at.IsZero() || o.cost == 0 || inFlight == 0 || share < overloadShare || cost < overloadRatio*o.cost {
+	if last.at.IsZero() || o.cost == 0 || work*overloadWork < now.cpu-last.cpu || share < overloadShare || cost < overloadRatio*o.cost {
 		o.normal = now.at
 		return nil
 	}
@@ -75,7 +79,7 @@ func (o *overload) findings(now load, inFlight int) []evidence.HealthFinding {
 		Verdict: verdict.Inconclusive, Signal: evidence.Overloaded,
 		Message: fmt.Sprintf("CPU is exhausted at %s per request (before: %s)", cost.Round(time.Microsecond), o.cost.Round(time.Microsecond)),
 	}
-	if now.at.Sub(o.normal) >= overloadTime {
+	if lasted := now.at.Sub(o.normal); lasted >= overloadTime && (!o.baking || lasted >= evidence.Persistence) {
 		f.Verdict = verdict.Harmful
 	}
 	return []evidence.HealthFinding{f}

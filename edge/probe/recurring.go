@@ -2,14 +2,19 @@ package probe
 
 import (
 	"context"
+	"errors"
 	"maps"
+	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
@@ -24,7 +29,10 @@ const (
 	// baselineTimeout limits how long probing the old configuration delays a vote.
 	baselineTimeout = 2 * time.Second
 	retryInterval   = 200 * time.Millisecond
-	bakeInterval    = 10 * time.Second
+	// bakeRetry replaces retryInterval in a bake, where failures must last for evidence.Persistence.
+	bakeRetry = 2 * time.Second
+	// The pause after a passing probe doubles during a trial, up to bakeInterval.
+	bakeInterval = 10 * time.Second
 	// bakeProbes is the number of probes that all bakes share in each bakeInterval.
 	bakeProbes = 1000
 	// A probe fails the trial after failureStreak consecutive failures, which take two seconds. Two
@@ -48,6 +56,10 @@ type recurring struct {
 	// applies reports whether a failure can still result from the change, given the live version of
 	// the zone and whether that has later changes. If it is nil, a failure always can.
 	applies func(live *edge.Zone, amended bool) bool
+	// urls holds what the probe requests, if it is an HTTP probe.
+	urls []*url.URL
+	// failsWithout, if not nil, reports whether the probe fails without the change too.
+	failsWithout func(context.Context) bool
 
 	running atomic.Bool
 
@@ -56,11 +68,14 @@ type recurring struct {
 	failures int       // in a row
 	since    time.Time // when the first of those failures began
 	failed   bool
+	shared   bool // it fails without the change too
+	baking   bool
+	pause    time.Duration // after the last pass
 }
 
 func (p *recurring) record(err error, began, now time.Time) {
 	if p.err = err; err == nil {
-		p.passed, p.failed, p.slow, p.failures = true, false, false, 0
+		p.passed, p.failed, p.slow, p.shared, p.failures = true, false, false, false, 0
 		return
 	}
 	if p.slow && now.Sub(began) >= baselineTimeout {
@@ -69,7 +84,11 @@ func (p *recurring) record(err error, began, now time.Time) {
 	if p.failures++; p.failures == 1 {
 		p.since = began
 	}
-	p.failed = p.failures >= failureStreak || p.failures > 1 && now.Sub(p.since) >= slowFailure
+	if lasted := now.Sub(p.since); p.baking {
+		p.failed = p.failures > 1 && lasted >= evidence.Persistence
+	} else {
+		p.failed = p.failures >= failureStreak || p.failures > 1 && lasted >= slowFailure
+	}
 }
 
 // planProbes chooses the probes for a change and measures their baselines on the live view.
@@ -85,14 +104,22 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	}
 	unamended := func(_ *edge.Zone, amended bool) bool { return !amended }
 	subjects, m := subjectsOf(live.Snapshot(), candidate.Snapshot()), s.m
+	handlings := map[*edge.Zone]*traffic.Handling{}
+	handling := func(z *edge.Zone) *traffic.Handling {
+		if handlings[z] == nil {
+			handlings[z] = traffic.HandlingOf(traffic.Change{Before: live.ZoneFor(z.Config.Name.String()), After: z})
+		}
+		return handlings[z]
+	}
 	for _, apex := range subjects.zones {
 		add("zones", "zone "+apex, apex, func(ctx context.Context) error { return m.client.askZone(ctx, apex) })
 	}
 	for _, host := range subjects.hosts {
 		page := &frontPage{m: m, host: host}
 		p := add("hosts", "host "+host, host, page.ask)
-		p.host, p.applies = host, s.whileAffected(p, host)
-		baselines.Go(func() { s.planFrontPage(ctx, p, page, live, candidate) })
+		p.host, p.applies = host, s.whileAffected(p)
+		h := handling(p.zone)
+		baselines.Go(func() { s.planFrontPage(ctx, p, page, live, candidate, h) })
 	}
 	for _, r := range subjects.pools {
 		p := add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) })
@@ -100,6 +127,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 		p.applies = func(live *edge.Zone, amended bool) bool {
 			return !amended || reflect.DeepEqual(live.Config.Pools[r.name], r.pool)
 		}
+		baselines.Go(func() { s.planPool(ctx, p, r, live) })
 	}
 	limit := len(s.probes) + maxChecks
 	for _, c := range traffic.Changes(live, candidate) {
@@ -119,12 +147,21 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 			p := add("checks", label, c.Name(), func(ctx context.Context) error { return m.runCheck(ctx, label, checks[name]) })
 			if p.applies = unamended; checks[name].URL != "" {
 				p.host = checks[name].Host().String()
-				affected := s.whileAffected(p, p.host)
+				if target, err := url.Parse(checks[name].URL); err == nil {
+					target.Host = p.host
+					p.urls = []*url.URL{target}
+				}
+				affected := s.whileAffected(p)
 				p.applies = func(live *edge.Zone, amended bool) bool {
 					return live.Config.Settings.Checks[name] == checks[name] && affected(live, amended)
 				}
 			}
 			if c.Before != nil && c.Before.Config.Settings.Checks[name] == checks[name] {
+				if p.urls != nil && !m.differs(handling(c.After), p.urls...) {
+					p.ask, p.passed = nil, true
+					continue
+				}
+				p.failsWithout = s.failsWithout(p.urls)
 				baselines.Go(func() {
 					if err := m.baseline(ctx, p.ask); err != nil && ctx.Err() == nil {
 						p.ask, p.passed = nil, true
@@ -137,10 +174,28 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	}
 }
 
-// whileAffected limits the probe of a host, during the bake, to the last change that can affect it.
-func (s *session) whileAffected(p *recurring, host string) func(*edge.Zone, bool) bool {
-	return func(*edge.Zone, bool) bool {
-		return s.watch.Phase() != traffic.Confirmed || s.watch.Affects(p.zone, host)
+// whileAffected limits an HTTP probe, during the bake, to the last change that can affect it.
+func (s *session) whileAffected(p *recurring) func(*edge.Zone, bool) bool {
+	return func(live *edge.Zone, amended bool) bool {
+		return !amended || s.watch.Phase() != traffic.Confirmed ||
+			!s.m.differs(traffic.HandlingOf(traffic.Change{Before: p.zone, After: live}), p.urls...)
+	}
+}
+
+// planPool lets the probe of a changed pool ask the previous origins, if they work now.
+func (s *session) planPool(ctx context.Context, p *recurring, r poolRef, live *edge.View) {
+	was := live.Host(r.apex)
+	if was == nil || was.Config.ID != r.zone || was.Config.Settings.NoCompare || p.zone.Config.Settings.NoCompare {
+		return
+	}
+	r.pool, r.transport, r.serverName = was.Config.Pools[r.name], was.Pools.Transport(r.name), health.DefaultHost(was.Config, r.name)
+	ask := func(ctx context.Context) error { return s.m.client.origin.check(ctx, r) }
+	if len(r.pool.Origins) > 0 && s.m.limited(ctx, ask) == nil {
+		p.failsWithout = func(ctx context.Context) bool {
+			ctx, cancel := context.WithTimeout(ctx, repeatTimeout)
+			defer cancel()
+			return ask(ctx) != nil
+		}
 	}
 }
 
@@ -209,17 +264,62 @@ func (s *session) runProbe(ctx context.Context, p *recurring) time.Duration {
 	if live, amended := s.watch.Live(p.zone); live != nil && (p.applies == nil || p.applies(live, amended)) {
 		err = s.m.limited(ctx, p.ask)
 	}
+	if err != nil && s.throttled(p, err) {
+		err = nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch p.record(err, began, s.m.c.Now()); {
-	case err != nil && !p.failed:
-		return retryInterval
-	case s.watch.Phase() != traffic.Confirmed:
-		return recheck
-	case err != nil:
-		return bakeInterval
+	failed := p.failed
+	p.baking = s.watch.Phase() == traffic.Confirmed
+	if p.record(err, began, s.m.c.Now()); p.failed && p.failsWithout != nil {
+		p.failed = failed // until the previous view has responded
+		s.mu.Unlock()
+		shared := p.failsWithout(ctx)
+		s.mu.Lock()
+		// Start counting again, so that the end of a shared outage is not blamed on the change.
+		if p.failed, p.shared = !shared, shared; shared {
+			p.failures = 0
+		}
 	}
-	return 0
+	switch {
+	case err == nil && p.baking:
+		return 0
+	case err == nil:
+		p.pause = min(max(2*p.pause, 2*recheck), bakeInterval)
+		return p.pause
+	case p.baking && p.failed:
+		return bakeInterval
+	case p.baking:
+		return bakeRetry
+	case p.failed || p.shared:
+		return recheck
+	}
+	return retryInterval
+}
+
+// throttled reports whether a probe can have failed because a client has made the origin limit the
+// node. Some origins do so with 503. If visitors are affected, the counts show it.
+func (s *session) throttled(p *recurring, err error) bool {
+	serving, flooded := s.watch.Serving(p.zone.Config.Name.String(), p.host, s.m.c.Now())
+	e, ok := errors.AsType[*statusError](err)
+	return p.kind == "pools" && flooded || ok && e.status == http.StatusServiceUnavailable && serving
+}
+
+// effect describes the failure of a front page to the author of the change, who may intend it.
+func (p *recurring) effect() *evidence.ImpactEffect {
+	e, ok := errors.AsType[*statusError](p.err)
+	if !ok || p.kind != "hosts" {
+		return nil
+	}
+	signal, zone := evidence.ClientErrors, p.zone.Config.Name.String()
+	if e.status >= http.StatusInternalServerError {
+		signal = evidence.ServerErrors
+	}
+	id := evidence.FindingID(zone, p.host, signal, evidence.FrontPage)
+	return &evidence.ImpactEffect{
+		ID: id, Accept: id, Kind: evidence.KindRequest, Zone: zone, Name: p.host, Harmful: true, Example: evidence.FrontPage,
+		Before: "succeeded", After: strconv.Itoa(e.status),
+	}
 }
 
 // probeFindings returns the failed probes, followed by those that have begun to fail.
@@ -228,13 +328,16 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 	defer s.mu.Unlock()
 	var failing []evidence.HealthFinding
 	for _, p := range s.probes {
-		if p.failures < 2 {
+		if p.failures < 2 && !p.shared {
 			continue
 		}
 		text := p.err.Error()
 		f := evidence.HealthFinding{
 			Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: p.zone.Config.Name.String(), Host: p.host,
-			Message: safetext.Clip(text, maxDetail),
+			Message: safetext.Clip(text, maxDetail), Shared: p.shared, Effect: p.effect(),
+		}
+		if p.shared {
+			f.Message += ", but it fails with the previous configuration too"
 		}
 		if p.failed {
 			f.Verdict = verdict.Harmful

@@ -29,6 +29,7 @@ type session struct {
 	probed     chan struct{} // closed when every probe has a result
 	stopped    chan struct{}
 	stop       func()
+	repeater   repeater
 
 	// Only run uses these.
 	switchedAt time.Time
@@ -48,6 +49,7 @@ type session struct {
 func newSession(m *Monitor, ro Rollout) *session {
 	s := &session{m: m, rollout: ro, probed: make(chan struct{}), stopped: make(chan struct{}), overload: m.newOverload()}
 	s.stop = sync.OnceFunc(func() { close(s.stopped) })
+	s.repeater.all = map[repeatKey]*repetition{}
 	return s
 }
 
@@ -58,6 +60,7 @@ func (s *session) run(ctx context.Context) {
 	defer s.m.remove(s)
 	var probing sync.WaitGroup
 	defer probing.Wait()
+	defer s.repeater.work.Wait()
 	bake := time.Duration(s.terms.BakeMS) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, s.rollout.Deadline+s.rollout.Window+bake+sessionSlack)
 	defer cancel()
@@ -118,7 +121,7 @@ func (s *session) showsHarm(e *Evidence) bool {
 
 // report sends the current evidence and updates the status. It reports whether the rollout is over.
 func (s *session) report(ctx context.Context) (done bool) {
-	e, terms := s.evidence(), s.terms
+	e, terms := s.evidence(ctx), s.terms
 	// In the middle of a bake, a node that sees no harm only shows that it is still watching.
 	midBake, now := s.midBake(), s.m.c.Now()
 	suspicious := midBake && s.showsHarm(e)
@@ -137,7 +140,7 @@ func (s *session) report(ctx context.Context) (done bool) {
 	for _, f := range e.Findings {
 		// List every failing probe, not only those that have reached failureStreak. Probes that
 		// fail for the same reason reach it at slightly different times.
-		if !slices.Contains(terms.Excused, f.Host) {
+		if !f.Shared && !slices.Contains(terms.Excused, f.Host) {
 			failures, harmful = append(failures, f.Message), harmful || f.Verdict == verdict.Harmful
 		}
 	}
@@ -210,21 +213,23 @@ func trafficText(subjects []evidence.TrafficSubject) string {
 	return evidence.TrafficText(requests, queries)
 }
 
-func (s *session) evidence() *Evidence {
+func (s *session) evidence(ctx context.Context) *Evidence {
 	now := s.m.c.Now()
-	subjects, inFlight := s.watch.Subjects(now)
+	subjects, work := s.watch.Subjects(now)
 	e := &Evidence{Impact: s.impact, FrontPages: s.frontPages, Switched: !s.switchedAt.IsZero()}
 	if e.Switched {
 		elapsed := now.Sub(s.switchedAt)
 		e.ElapsedMS = elapsed.Milliseconds()
 		if !s.watch.Introduced(s.m.c.Live()) {
-			inFlight = 0 // a later change may be the cause of an overload
+			work = 0 // a later change may be the cause of an overload
 		}
-		e.Findings = append(s.overload.findings(s.m.readLoad(), inFlight), s.probeFindings()...)
+		s.overload.baking = s.watch.Phase() == traffic.Confirmed
+		e.Findings = append(s.overload.findings(s.m.readLoad(), work), s.probeFindings()...)
 		e.Findings = e.Findings[:min(len(e.Findings), evidence.MaxFindings)]
 		s.addRecent(subjects, elapsed)
 	}
 	e.Subjects, e.Omitted = selectSubjects(subjects, s.margin())
+	s.repeatFailures(ctx, e.Subjects, now)
 	return e
 }
 
@@ -242,6 +247,9 @@ func (s *session) addRecent(subjects []evidence.TrafficSubject, elapsed time.Dur
 	}
 }
 
+// maxGroupedSubjects is the number of hosts whose path groups are reported.
+const maxGroupedSubjects = 100
+
 // selectSubjects returns the subjects that fit in a report: alarming ones, then the busiest.
 func selectSubjects(all []evidence.TrafficSubject, margin float64) (selected []evidence.TrafficSubject, omitted int) {
 	slices.SortFunc(all, func(a, b evidence.TrafficSubject) int {
@@ -257,6 +265,9 @@ func selectSubjects(all []evidence.TrafficSubject, margin float64) (selected []e
 		}
 	}
 	selected = append(selected, quiet...)[:min(len(all), evidence.MaxSubjects)]
+	for i := maxGroupedSubjects; i < len(selected); i++ {
+		selected[i].Groups = nil
+	}
 	return selected, len(all) - len(selected)
 }
 

@@ -3,7 +3,9 @@ package web
 import (
 	"crypto/tls"
 	"errors"
+	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +17,11 @@ import (
 // beginVisit reports the request to the traffic recorder, before any header is removed.
 func (x *exchange) beginVisit(host, path, query string, start time.Time) {
 	recorder, r := x.server.config.Traffic, x.r
-	if recorder == nil || !recorder.Begin(&x.visit, x.view, x.zone, host, path, r.Header, start) {
+	sampled := recorder != nil && recorder.Begin(&x.visit, x.view, x.zone, host, path, r.Header, start)
+	if x.visit.Watched() {
+		x.visit.Identify(x.peerOf(), r.Method)
+	}
+	if !sampled {
 		return
 	}
 	sample := traffic.Request{
@@ -64,7 +70,11 @@ func (s *Server) beginHandshake(view *edge.View, hello *tls.ClientHelloInfo) {
 
 func (s *Server) endHandshake(conn *handshakeConn, err error) {
 	if conn.view != nil {
-		s.config.Traffic.Handshake(conn.view, conn.serverName, err != nil)
+		var client netip.Addr
+		if a, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
+			client = a.AddrPort().Addr()
+		}
+		traffic.CountHandshake(s.config.Traffic, conn.view, conn.serverName, client, err != nil)
 		conn.view = nil // the connection must not keep an old view alive
 	}
 }

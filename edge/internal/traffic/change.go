@@ -3,7 +3,6 @@ package traffic
 import (
 	"cmp"
 	"maps"
-	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -52,32 +51,25 @@ func (c Change) changesObjects() bool {
 	return !reflect.DeepEqual(strip(*c.Before.Config), strip(*c.After.Config))
 }
 
-// affectedHosts returns the hosts whose responses the change can affect. If it can affect every
-// host of the zone, hosts is nil and all is true.
+// affectedHosts returns the hosts whose requests need a comparison by Handling. If that applies to
+// every host of the zone, hosts is nil and all is true.
 func (c Change) affectedHosts() (hosts map[string]bool, all bool) {
 	if c.changesObjects() {
 		return nil, true
 	}
-	differs, targets := map[zone.Record]bool{}, map[string]bool{}
-	for _, r := range slices.Concat(c.Before.Config.Records, c.After.Config.Records) {
-		r.TTL, r.ZeroTTL = 0, false
-		if differs[r] = !differs[r]; r.Type == zone.TypeCNAME || r.Type == zone.TypeALIAS {
-			targets[r.Target().String()] = true
-		}
-	}
-	for _, p := range c.After.Config.Pools {
-		for _, o := range p.Origins {
-			host, _, _ := net.SplitHostPort(o.Address)
-			targets[strings.TrimSuffix(host, ".")] = true
-		}
-	}
+	moved := c.movedNames()
 	hosts = map[string]bool{}
-	for r, changed := range differs {
-		switch t := uint16(r.Type); {
-		case !changed || !r.Type.Proxiable() && t != dns.TypeDNAME && t != dns.TypeNS:
-		case t == dns.TypeDNAME || t == dns.TypeNS || r.Name.IsWildcard() || targets[r.Name.String()]:
-			return nil, true // any host's origin may resolve through this record
-		case r.Proxied:
+	for _, p := range c.After.Config.Pools {
+		if resolvesThrough(p, moved) {
+			return nil, true
+		}
+	}
+	for _, r := range slices.Concat(c.Before.Config.Records, c.After.Config.Records) {
+		switch {
+		case !r.Proxied || !moved.has(r.Name.String()):
+		case r.Name.IsWildcard():
+			return nil, true
+		default:
 			hosts[r.Name.String()] = true
 		}
 	}

@@ -66,14 +66,9 @@ func (z *ZoneWatch) amendedFor(host string) bool {
 	return a != nil && a.covers(host)
 }
 
-// claimsRequests reports whether this is the last change that can affect a host's responses. Older
-// watches then ignore the host, so that harm undoes the newest change that can have caused it. They
-// count again if that change is rolled back or its bake ends.
-func (z *ZoneWatch) claimsRequests(host string) bool {
-	return z.covers(host) && !z.amendedFor(host) && !z.released.Load()
-}
-
-// claimsHandshakes is like claimsRequests.
+// claimsHandshakes reports whether this is the last change that can affect handshakes. Older watches
+// then ignore them, so that harm undoes the newest change that can have caused it. They count again
+// if that change is rolled back or its bake ends.
 func (z *ZoneWatch) claimsHandshakes() bool {
 	a := z.amended.Load()
 	return z.tls && (a == nil || !a.tls) && !z.released.Load()
@@ -98,12 +93,6 @@ func (w *Watch) Live(changed *edge.Zone) (live *edge.Zone, amended bool) {
 		return a.live, true
 	}
 	return z.After, false
-}
-
-// Affects reports whether the change of a zone is the last one that can affect a host's responses.
-func (w *Watch) Affects(changed *edge.Zone, host string) bool {
-	z := w.zones[changed.Apex()]
-	return z != nil && z.covers(host) && !z.amendedFor(host)
 }
 
 // watchIndex finds the watches of a zone, so that the cost of a request does not depend on how many

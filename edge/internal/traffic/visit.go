@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/subtle"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -35,8 +36,10 @@ type Visit struct {
 	history  *hostCounts
 	sample   item
 	start    time.Time
-	waited   time.Duration // until the origin's response headers
-	watched  []*watchedRequest
+	waited   time.Duration     // until the origin's response headers
+	watched  []*watchedRequest // newest change first
+	request  *decision.Request // set while rules run for a changed zone
+	deciding time.Time
 }
 
 // watchedRequest is a request in flight for a changed zone.
@@ -45,10 +48,28 @@ type watchedRequest struct {
 	counts      *hostCounts
 	active      bool // the request is served by the zone's new configuration
 	provisional bool
-	ignored     bool // a later change has decided the request
 	start       time.Time
 	waited      atomic.Int64
-	original    *decision.Request // before rules modified it
+
+	// Only the request's own goroutine writes these, under the lock of the zone.
+	subject  subject
+	original *decision.Request // before rules modified it; never modified
+	changed  bool              // the change handles the request differently
+	ignored  bool              // a later change is responsible for the request
+
+	local, cached, runsFunction bool
+	decision                    changedKey // has a signal if the previous view would have served the request
+	work                        time.Duration
+}
+
+func (w *watchedRequest) waitedUntil(now time.Time) time.Duration {
+	return cmp.Or(time.Duration(w.waited.Load()), now.Sub(w.start))
+}
+
+func (w *watchedRequest) update(f func()) {
+	w.zone.mu.Lock()
+	defer w.zone.mu.Unlock()
+	f()
 }
 
 // Begin starts v for a request that z serves. z is nil if view has no zone for the host. If Begin
@@ -62,9 +83,7 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	}
 	v.recorder, v.start, v.local = r, start, z == nil
 	for _, w := range WatchesOf(r, z) {
-		if v.watch(w, view, z, host) {
-			break
-		}
+		v.watch(w, view, z, host, path)
 	}
 	if z == nil {
 		return false
@@ -80,29 +99,40 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	return sample && !z.Config.Settings.NoReplay
 }
 
-// watch counts the request for w if it concerns w. It reports whether older watches must ignore it.
-func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host string) (claimed bool) {
+// watch counts the request for w if it concerns w.
+func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host, path string) {
 	z, counts := w.forHost(view, live, host)
 	if counts == nil {
-		return false
+		return
 	}
 	active := z.Active(view)
 	// One watch that cannot be blamed for the request is enough to report the zone's traffic.
 	if active && (z.httpUndone() || len(v.watched) > 0 && !z.covers(host)) {
-		return false
+		return
 	}
 	r := &watchedRequest{zone: z, counts: counts, active: active, provisional: w.Provisional(view), start: v.start}
+	// Ceilings and TLS settings can end a request before the rules run.
+	r.subject, r.changed = subject{host: host, path: path}, z.covers(host) && (z.tls || z.handling().all)
+	if live == nil && z.Before != nil && new(decision.Decision).HasBackend(z.Before, host) {
+		r.decision = changedKey{counts, evidence.Unserved, strings.Clone(z.LossCause(w.Before, host))}
+	}
 	v.watched = append(v.watched, r)
 	z.mu.Lock()
+	defer z.mu.Unlock()
 	if z.inFlight == nil {
 		z.inFlight = map[*watchedRequest]struct{}{}
 	}
 	z.inFlight[r] = struct{}{}
-	z.mu.Unlock()
-	if live == nil && new(decision.Decision).HasBackend(z.Before, host) {
-		z.countChanged(changedKey{counts, evidence.Unserved, z.LossCause(w.Before, host)})
+}
+
+// Watched reports whether the request is for a changed zone. If so, the caller must call Identify.
+func (v *Visit) Watched() bool { return len(v.watched) > 0 }
+
+// Identify sets the client and the method. Deciding corrects the client if it is a trusted proxy.
+func (v *Visit) Identify(client netip.Addr, method string) {
+	for _, w := range v.watched {
+		w.update(func() { w.subject.client, w.subject.method = ClientOf(client), method })
 	}
-	return active && z.claimsRequests(host)
 }
 
 // Capture copies the request as a sample. End stores the sample once the status is known.
@@ -114,31 +144,63 @@ func (v *Visit) Capture(r *Request) {
 
 // Deciding must be called before rules are applied to r.
 func (v *Visit) Deciding(r *decision.Request) {
-	for _, w := range v.watched {
-		if w.active {
-			w.original = new(r.Clone())
-			w.original.DryRun = true
-		}
+	if !v.Watched() {
+		return
 	}
+	v.Identify(r.Client, r.Method)
+	var original *decision.Request
+	for _, w := range v.watched {
+		if !w.active {
+			continue
+		}
+		if original == nil {
+			original = new(r.Clone())
+			original.DryRun = true
+		}
+		w.update(func() { w.original = original })
+	}
+	v.request, v.deciding = r, v.recorder.now()
 }
 
-// Decided records the decision. If a changed zone does not forward the request, Decided evaluates
-// the request again with the previous view. Requests that an existing rule already blocked, such as
-// an attack, are therefore not attributed to the change.
+// Decided records the decision, and evaluates the request again with the previous view. Only the
+// newest change that handles the request differently can be blamed for its outcome. Requests that an
+// existing rule already blocked, such as an attack, are not attributed to any.
 func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
-	v.local = d.Outcome != decision.Forward
+	if v.local = d.Outcome != decision.Forward; v.request == nil {
+		return
+	}
+	work, claimed := v.recorder.now().Sub(v.deciding), false
 	for _, w := range v.watched {
+		changed := false
 		switch {
 		case w.original == nil:
+			continue
+		case claimed:
+			w.update(func() { w.ignored = true })
 		case !v.local && d.HasBackend(z, w.original.Host):
 			v.Provisional = v.Provisional || w.provisional && w.zone.covers(w.counts.name)
+			changed = w.forwardsDifferently(decision.Forwarding{Zone: z, Decision: d, Request: v.request})
 		case w.decidedLater(func(then *decision.Decision, was *edge.Zone) bool {
 			return then.Outcome != d.Outcome || then.HasBackend(was, w.original.Host) != d.HasBackend(z, w.original.Host)
 		}, d):
 		case w.compare(z, d):
-			v.Provisional = v.Provisional || w.provisional
+			v.Provisional, changed = v.Provisional || w.provisional, true
 		}
+		w.work, w.runsFunction = work, changed && d.Function != ""
+		w.update(func() { w.changed = changed })
+		claimed = claimed || changed && !w.zone.released.Load()
 	}
+}
+
+// forwardsDifferently reports whether the watched change affects a request that is forwarded as live.
+func (w *watchedRequest) forwardsDifferently(live decision.Forwarding) bool {
+	switch host := w.original.Host; {
+	case !w.zone.covers(host):
+		return false
+	case w.zone.amendedFor(host):
+		return w.zone.handling().differs(w.original)
+	}
+	return w.zone.handling().differsFrom(w.original, live)
 }
 
 // Denied records that an authentication service rejected the request. If the change added the
@@ -146,16 +208,15 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 // an origin.
 func (v *Visit) Denied(d *decision.Decision, status int) {
 	for _, w := range v.watched {
-		if w.original == nil || status >= http.StatusInternalServerError {
+		if w.original == nil || w.ignored || status >= http.StatusInternalServerError {
 			continue
 		}
 		if w.decidedLater(func(then *decision.Decision, _ *edge.Zone) bool { return d.AddedAuth(then) != nil }, d) {
 			continue
 		}
-		var old decision.Decision
 		was := w.zone.watch.Before.Host(w.original.Host)
-		decision.Decide(&old, was, w.original, nil)
-		rule := d.AddedAuth(&old)
+		old := evaluate(was, w.original, nil).Decision
+		rule := d.AddedAuth(old)
 		if rule == nil {
 			continue
 		}
@@ -165,7 +226,7 @@ func (v *Visit) Denied(d *decision.Decision, status int) {
 			if classOf(status, true) == redirected {
 				k.signal = evidence.Redirected
 			}
-			w.zone.countChanged(k)
+			w.decision = k
 		}
 	}
 }
@@ -174,9 +235,9 @@ func (v *Visit) Denied(d *decision.Decision, status int) {
 // request if so. differs compares d with the decision of the watched version.
 func (w *watchedRequest) decidedLater(differs func(then *decision.Decision, was *edge.Zone) bool, d *decision.Decision) bool {
 	if w.zone.amendedFor(w.original.Host) {
-		var then decision.Decision
-		decision.Decide(&then, w.zone.After, w.original, sameLimit{d.Rule})
-		w.ignored = w.ignored || differs(&then, w.zone.After)
+		if differs(evaluate(w.zone.After, w.original, sameLimit{d.Rule}).Decision, w.zone.After) {
+			w.update(func() { w.ignored = true })
+		}
 	}
 	return w.ignored
 }
@@ -188,9 +249,8 @@ func (v *Visit) Unserved() { v.local = true }
 // changed decision if that view would have forwarded the request, or if only one view redirects it.
 func (w *watchedRequest) compare(z *edge.Zone, d *decision.Decision) (differs bool) {
 	before, host := w.zone.watch.Before, w.original.Host
-	var old decision.Decision
 	was := before.Host(host)
-	decision.Decide(&old, was, w.original, sameLimit{d.Rule})
+	old := evaluate(was, w.original, sameLimit{d.Rule}).Decision
 	forwarded := old.Outcome == decision.Forward && old.HasBackend(was, host)
 	k := changedKey{w.counts, evidence.Blocked, d.Cause()}
 	switch d.Outcome {
@@ -207,9 +267,10 @@ func (w *watchedRequest) compare(z *edge.Zone, d *decision.Decision) (differs bo
 		k.signal, k.cause = evidence.Unserved, strings.Clone(w.zone.LossCause(before, host))
 	}
 	if forwarded || old.Outcome == decision.Redirect || d.Outcome == decision.Redirect {
-		w.zone.countChanged(k)
+		w.decision = k
+		return true
 	}
-	return true
+	return old.Outcome != d.Outcome
 }
 
 // sameLimit is a decision.Observer for evaluating a request with the previous view. It rejects the
@@ -246,8 +307,14 @@ func (v *Visit) End(status int, at time.Time) {
 	for _, w := range v.watched {
 		w.zone.mu.Lock()
 		delete(w.zone.inFlight, w)
-		if !w.ignored {
-			w.counts.count(c, waited)
+		if w.local, w.cached = v.local, v.CacheHit; !w.ignored {
+			w.zone.finish(w, status, c, waited, at)
+		}
+		if w.runsFunction {
+			w.work = waited
+		}
+		if w.work > 0 && w.zone.http {
+			w.zone.addWork(w.subject.client, w.work)
 		}
 		w.zone.mu.Unlock()
 	}
@@ -284,8 +351,14 @@ func classOf(status int, local bool) class {
 	return succeeded
 }
 
-// Handshake counts a TLS handshake for a lower-case server name.
+// Handshake counts a TLS handshake for a lower-case server name. All handshakes that it counts are
+// attributed to one client.
 func (r *Recorder) Handshake(view *edge.View, name string, failed bool) {
+	CountHandshake(r, view, name, netip.Addr{}, failed)
+}
+
+// CountHandshake counts a client's TLS handshake for a lower-case server name.
+func CountHandshake(r *Recorder, view *edge.View, name string, client netip.Addr, failed bool) {
 	c := handshakeDone
 	if failed {
 		c = handshakeFailed
@@ -296,7 +369,12 @@ func (r *Recorder) Handshake(view *edge.View, name string, failed bool) {
 	}
 	for _, w := range WatchesOf(r, z) {
 		changed, counts := w.forHost(view, z, name)
-		if counts.count(c, 0); counts != nil && changed.Active(view) && changed.claimsHandshakes() {
+		if counts == nil {
+			continue
+		}
+		active := changed.Active(view)
+		changed.countHandshake(counts, c, ClientOf(client), active)
+		if active && changed.claimsHandshakes() {
 			break
 		}
 	}

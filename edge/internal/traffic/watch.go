@@ -2,6 +2,9 @@ package traffic
 
 import (
 	"cmp"
+	"maps"
+	"math"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,8 +33,11 @@ type Watch struct {
 
 	generation atomic.Uint64         // zero until the node serves a change that it knows only from a preview
 	zones      map[string]*ZoneWatch // by apex
-	removes    bool                  // the change removes a zone
-	switchedAt time.Time             // only Swapping uses it
+	named      map[string]*ZoneWatch
+	recorder   *Recorder
+	groups     atomic.Int64
+	removes    bool      // the change removes a zone
+	switchedAt time.Time // only Swapping uses it
 	phase      atomic.Int32
 	hosts      atomic.Int64
 }
@@ -41,6 +47,7 @@ type ZoneWatch struct {
 	Change
 	reach
 	watch    *Watch
+	handling func() *Handling
 	amended  atomic.Pointer[amendment] // nil unless a later change of the zone is live
 	released atomic.Bool
 	// history holds the zone's counters from before the change, so that a revert can restore them.
@@ -50,9 +57,13 @@ type ZoneWatch struct {
 	waiting, after hostTable
 	queries        atomic.Uint64
 
-	mu       sync.Mutex
-	inFlight map[*watchedRequest]struct{}
-	changed  map[changedKey]uint64
+	mu        sync.Mutex
+	inFlight  map[*watchedRequest]struct{}
+	changed   map[changedKey]uint64
+	witnesses witnesses
+	ledgers   map[string]*hostLedger // by the name of the counters; nil until learn has run
+	lost      ledger                 // of queries
+	work      *evidence.ClientCounts // in workUnits, since Subjects was last called
 }
 
 type changedKey struct {
@@ -64,17 +75,18 @@ type changedKey struct {
 // Watch starts counting traffic for the zones that differ between the live view (before) and the
 // candidate (after). Call Unwatch to stop.
 func (r *Recorder) Watch(before, after *edge.View) *Watch {
-	w := &Watch{Before: before, After: after, Switched: make(chan struct{}), zones: map[string]*ZoneWatch{}}
+	w := &Watch{Before: before, After: after, Switched: make(chan struct{}), recorder: r}
+	w.zones, w.named = map[string]*ZoneWatch{}, map[string]*ZoneWatch{}
 	w.generation.Store(after.Generation())
 	for _, c := range Changes(before, after) {
-		z := &ZoneWatch{Change: c, reach: c.reach(), watch: w}
+		z := &ZoneWatch{Change: c, reach: c.reach(), watch: w, handling: sync.OnceValue(func() *Handling { return HandlingOf(c) })}
 		if s := r.existing(cmp.Or(c.Before, c.After)); s != nil {
 			z.history = s.history.hosts.Load()
 		}
 		for _, h := range sliceAt(z.history) {
 			z.before = append(z.before, h.read())
 		}
-		w.zones[c.Zone().Apex()] = z
+		w.zones[c.Zone().Apex()], w.named[c.Name()] = z, z
 		w.removes = w.removes || c.After == nil
 	}
 	r.mu.Lock()
@@ -199,36 +211,56 @@ func (z *ZoneWatch) Active(v *edge.View) bool {
 
 // CountQuery counts a query. lost means that the previous view answered it and the new view does
 // not.
-func (z *ZoneWatch) CountQuery(name []byte, lost bool) {
-	z.queries.Add(1)
-	if lost {
-		z.countChanged(changedKey{nil, evidence.LostAnswers, z.LossCause(z.watch.Before, NameOf(name))})
+func (z *ZoneWatch) CountQuery(name []byte, from netip.Addr, lost bool) {
+	if z.queries.Add(1); !lost {
+		return
+	}
+	k := changedKey{nil, evidence.LostAnswers, z.LossCause(z.watch.Before, NameOf(name))}
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if z.countChanged(k) {
+		failures := []failure{{key: evidence.DecisionKey(k.signal, k.cause), blamed: true}}
+		z.lost.add(&outcome{began: z.watch.recorder.now(), bucket: bucketOf(ClientOf(from)), failures: failures})
 	}
 }
 
-func (z *ZoneWatch) countChanged(k changedKey) {
-	z.mu.Lock()
-	defer z.mu.Unlock()
+// countChanged reports whether there was room to count k. The caller holds z.mu.
+func (z *ZoneWatch) countChanged(k changedKey) bool {
 	if z.changed == nil {
 		z.changed = map[changedKey]uint64{}
 	}
-	if z.changed[k] > 0 || len(z.changed) < 2*maxZoneHosts {
-		z.changed[k]++
+	if z.changed[k] == 0 && len(z.changed) >= 2*maxZoneHosts {
+		return false
 	}
+	z.changed[k]++
+	return true
 }
 
-// Subjects returns the counts of each host and zone that has had traffic, and the number of
-// requests in flight that the change can affect.
-func (w *Watch) Subjects(now time.Time) (all []evidence.TrafficSubject, inFlight int) {
+// workUnit is the resolution of ZoneWatch.work.
+const workUnit = 10 * time.Microsecond
+
+// addWork records the time that rules and functions took for a client. The caller holds z.mu.
+func (z *ZoneWatch) addWork(client netip.Addr, d time.Duration) {
+	if z.work == nil {
+		z.work = new(evidence.ClientCounts)
+	}
+	sum := &z.work[bucketOf(client)]
+	*sum = uint32(min(uint64(*sum)+uint64(max(d, 0)/workUnit), math.MaxUint32))
+}
+
+// Subjects returns the counts of each host and zone that has had traffic. It also returns the time
+// that their rules and changed functions took since the last call, without the heaviest client's.
+func (w *Watch) Subjects(now time.Time) (all []evidence.TrafficSubject, work time.Duration) {
 	for _, z := range w.zones {
 		z.mu.Lock()
 		all = z.appendSubjects(all, now)
-		if z.http {
-			inFlight += len(z.inFlight)
+		if z.work != nil {
+			_, kept := z.work.Weigh()
+			work, z.work = work+time.Duration(kept)*workUnit, nil
 		}
 		z.mu.Unlock()
 	}
-	return all, inFlight
+	return all, work
 }
 
 func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time) []evidence.TrafficSubject {
@@ -258,18 +290,36 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 		subject(nil).After.Requests = n
 	}
 	for r := range z.inFlight {
+		if r.ignored {
+			continue
+		}
 		c := &subject(r.counts).Waiting
 		if r.active {
 			c = &subject(r.counts).After
 		}
 		c.Requests++
-		for i := range stepsReached(cmp.Or(time.Duration(r.waited.Load()), now.Sub(r.start))) {
+		for i := range stepsReached(r.waitedUntil(now)) {
 			c.Slow[i]++
 		}
 	}
 	for k, n := range z.changed {
 		if c := &subject(k.host).After; len(c.Changed) < evidence.MaxCauses {
 			c.Changed = append(c.Changed, evidence.ChangedDecision{Signal: k.signal, Cause: k.cause, Count: n})
+		}
+	}
+	if len(z.lost.entries) > 0 {
+		s := subject(nil)
+		s.Trends = z.lost.report(&s.After, now)
+	}
+	hanging := z.hanging(now)
+	for _, h := range z.after.all() {
+		z.learn()
+		s, l := subject(h), z.ledgerOf(h.name)
+		s.Trends = l.with(hanging[h.name]).report(&s.After, now)
+		for _, name := range slices.Sorted(maps.Keys(l.groups)) {
+			g := evidence.TrafficGroup{Name: name, Before: l.groups[name].before.read(), After: l.groups[name].after.read()}
+			g.Trends = l.groups[name].report(&g.After, now)
+			s.Groups = append(s.Groups, g)
 		}
 	}
 	return all

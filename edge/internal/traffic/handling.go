@@ -1,0 +1,150 @@
+package traffic
+
+import (
+	"net"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Handling determines which requests a change handles differently. Only those can be blamed on it.
+type Handling struct {
+	change Change
+	all    bool // the change affects requests before any rule runs
+	// The names of the pools and load balancers that differ, and of the addresses that can.
+	pools            map[string]bool
+	balancers, moved nameSet
+}
+
+// nameSet holds domain names. A wildcard stands for all names below its parent.
+type nameSet map[string]bool
+
+func (s nameSet) has(name string) bool {
+	for pattern, more := name, len(s) > 0; more; pattern = "*." + name {
+		if s[pattern] {
+			return true
+		}
+		_, name, more = strings.Cut(name, ".")
+	}
+	return false
+}
+
+// HandlingOf prepares the comparison of requests under c.
+func HandlingOf(c Change) *Handling {
+	if c.Before == nil || c.After == nil || c.replacesZone() {
+		return &Handling{change: c, all: true}
+	}
+	was, now := c.Before.Config, c.After.Config
+	h := &Handling{change: c, pools: map[string]bool{}, balancers: nameSet{}, moved: c.movedNames()}
+	h.all = !reflect.DeepEqual(was.Ceilings, now.Ceilings) || !slices.Equal(was.Settings.TrustedProxies, now.Settings.TrustedProxies)
+	for name, p := range now.Pools {
+		h.pools[name] = !reflect.DeepEqual(was.Pools[name], p) || resolvesThrough(p, h.moved)
+	}
+	for name, b := range now.LoadBalancers {
+		if !reflect.DeepEqual(was.LoadBalancers[name], b) {
+			h.balancers[name.String()] = true
+		}
+	}
+	return h
+}
+
+// resolvesThrough reports whether the address of one of p's origins has one of the names.
+func resolvesThrough(p zone.Pool, names nameSet) bool {
+	return slices.ContainsFunc(p.Origins, func(o zone.Origin) bool {
+		host, _, _ := net.SplitHostPort(o.Address)
+		return names.has(strings.TrimSuffix(host, "."))
+	})
+}
+
+// movedNames returns the names that can resolve to other addresses after the change.
+func (c Change) movedNames() nameSet {
+	differs, moved := map[zone.Record]bool{}, nameSet{}
+	for _, r := range slices.Concat(c.Before.Config.Records, c.After.Config.Records) {
+		r.TTL, r.ZeroTTL = 0, false
+		differs[r] = !differs[r]
+	}
+	for r, changed := range differs {
+		subtree := uint16(r.Type) == dns.TypeDNAME || uint16(r.Type) == dns.TypeNS
+		if changed && (subtree || r.Type.Proxiable()) {
+			moved[r.Name.String()] = true
+		}
+		if changed && subtree {
+			moved["*."+r.Name.String()] = true
+		}
+	}
+	for grown, hops := len(moved) > 0, 0; grown && hops < maxAliasHops; hops++ {
+		grown = false
+		for _, r := range c.After.Config.Records {
+			if (r.Type == zone.TypeCNAME || r.Type == zone.TypeALIAS) && !moved[r.Name.String()] && moved.has(r.Target().String()) {
+				moved[r.Name.String()], grown = true, true
+			}
+		}
+	}
+	return moved
+}
+
+// maxAliasHops is the longest chain of aliases that a resolver follows.
+const maxAliasHops = 16
+
+// Affects reports whether the change can affect the node's own request r, or its handshake.
+func (h *Handling) Affects(r *Request) bool {
+	if h.all || r.TLSVersion != 0 && h.change.changesTLS() {
+		return true
+	}
+	request := decision.Request{Request: rules.Request{
+		Host: r.Host, Method: r.Method, Path: r.Path, Query: r.Query, Scheme: "http", Version: "1.1", Header: r.Header, Client: r.Peer,
+		SNI: r.SNI, Zone: h.change.Name(), Authority: r.Host, Target: r.Target(), Original: r.Target(),
+	}}
+	if r.TLSVersion != 0 {
+		request.Scheme, request.TLSVersion = "https", "1.3"
+	}
+	return h.differs(&request)
+}
+
+// differs reports whether the change handles r differently. It does not modify r.
+func (h *Handling) differs(r *decision.Request) bool {
+	return h.all || h.differsFrom(r, evaluate(h.change.After, r, nil))
+}
+
+// evaluate decides on a copy of r.
+func evaluate(z *edge.Zone, r *decision.Request, o decision.Observer) decision.Forwarding {
+	f := decision.Forwarding{Zone: z, Decision: new(decision.Decision), Request: new(r.Clone())}
+	f.Request.DryRun = true
+	decision.Decide(f.Decision, z, f.Request, o)
+	return f
+}
+
+// differsFrom is like differs, given the handling of r after the change.
+func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) bool {
+	if h.all {
+		return true
+	}
+	was := evaluate(h.change.Before, r, nil)
+	a, b := was.Decision, now.Decision
+	switch {
+	case a.Outcome != b.Outcome || a.Status != b.Status || a.Location != b.Location:
+		return true
+	case a.Outcome != decision.Forward:
+		return false
+	case !decision.SameBackend(was, now) || !decision.SameRequest(was, now) || a.Cache.Bypass != b.Cache.Bypass || a.Cache.Policy != b.Cache.Policy:
+		return true
+	case !slices.EqualFunc(a.Auth, b.Auth, func(x, y *rules.Rule) bool {
+		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)
+	}):
+		return true
+	case b.Function != "":
+		return false
+	}
+	// Weights, health checks and timeouts decide whether an origin gets the request, and for how long.
+	old, _ := a.Pools(was.Zone, r.Host)
+	pools, record := b.Pools(now.Zone, r.Host)
+	return !slices.Equal(old, pools) || slices.ContainsFunc(pools, func(name string) bool { return h.pools[name] }) ||
+		b.Pool == "" && h.balancers.has(r.Host) || record.Target != "" && h.moved.has(record.Target)
+}
