@@ -10,6 +10,9 @@ import (
 // ClientBuckets is the number of buckets into which nodes hash client addresses.
 const ClientBuckets = 64
 
+// Harm needs more than minClients clients, or that many with repeatedFailures each.
+const minClients, repeatedFailures = 3, 3
+
 // ClientCounts counts failures by the bucket of their client. All nodes use the same hash, so sums
 // keep the failures of one client together.
 type ClientCounts [ClientBuckets]uint32
@@ -24,15 +27,16 @@ func (c *ClientCounts) combine(o *ClientCounts, op func(a, b uint64) uint64) {
 }
 
 // Weigh returns the sum of all counts, and the part that is evidence. That part leaves out the
-// heaviest client, and limits the second to the weight of the third. It is therefore zero for fewer
-// than three clients, and no client can raise it above the failures of the others.
+// heaviest client, and limits the second to the weight of the third. No client can therefore raise it
+// above the failures of the others.
 func (c *ClientCounts) Weigh() (all, kept uint64) {
 	var first, second, third uint32
+	clients := 0
 	for _, n := range c {
-		all += uint64(n)
+		all, clients = all+uint64(n), clients+int(min(n, 1))
 		first, second, third = max(first, n), max(second, min(first, n)), max(third, min(second, n))
 	}
-	if third == 0 {
+	if clients < minClients || clients == minClients && third < repeatedFailures {
 		return all, 0
 	}
 	return all, all - uint64(first) - uint64(second-third)

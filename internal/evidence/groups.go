@@ -8,12 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/verdict"
 )
 
-const (
-	// MaxGroups limits the path groups of a host.
-	MaxGroups = 32
-	// groupMargin allows for the small baseline of a path group.
-	groupMargin = 0.10
-)
+// MaxGroups limits the path groups of a host.
+const MaxGroups = 32
 
 // TrafficGroup holds the counts of the requests with one method and path group.
 type TrafficGroup struct {
@@ -65,7 +61,7 @@ func (a *assessor) attribute(s *pooled, m *measure) (main string, accepted bool)
 		if 3*failed > 2*all {
 			main = name
 		}
-		if failed > 0 && a.accepts(s.groupFinding(m, name).Effect) {
+		if _, consents := a.Consents[s.Zone]; consents && failed > 0 && a.accepts(s.groupFinding(m, name).Effect) {
 			consented += failed
 		}
 	}
@@ -75,7 +71,8 @@ func (a *assessor) attribute(s *pooled, m *measure) (main string, accepted bool)
 // compareGroups finds failures that are too small a part of a host's traffic to stand out there.
 func (a *assessor) compareGroups(s *pooled, m *measure) (found []HealthFinding) {
 	t, recent := a.test, a.recentTest()
-	t.Margin, t.Subjects = max(t.Margin, groupMargin), max(t.Subjects, 1)*len(s.groups)
+	// The baseline of a group is small, so even 5xx needs the wider margin.
+	t.Margin, t.Subjects = max(t.Margin, clientMargin), max(t.Subjects, 1)*len(s.groups)
 	recent.Margin, recent.Subjects = t.Margin, t.Subjects
 	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
 		g := s.groups[name]
@@ -83,19 +80,23 @@ func (a *assessor) compareGroups(s *pooled, m *measure) (found []HealthFinding) 
 		if blame.Clients == (ClientCounts{}) {
 			continue
 		}
-		f, level := s.groupFinding(m, name), verdict.None
-		if f.Baseline.Total > f.Baseline.Failed {
-			level = t.Compare(f.Baseline.PresumeHealthy(), f.Trial)
+		baseline, trial, level := m.of(&g.before), m.of(&g.after), verdict.None
+		if baseline.Total > baseline.Failed {
+			level = t.Compare(baseline.PresumeHealthy(), trial)
 		}
 		// A group is too quiet for recent periods. Compare its run of failures with all before it.
 		run := course.lasting(&blame.Clients)
 		earlier := verdict.Proportion{
-			Failed: f.Baseline.Failed + minus(f.Trial.Failed, run.Failed), Total: f.Baseline.Total + minus(f.Trial.Total, run.Total),
+			Failed: baseline.Failed + minus(trial.Failed, run.Failed), Total: baseline.Total + minus(trial.Total, run.Total),
 		}
 		if level < verdict.Clear && earlier.Total > earlier.Failed && recent.Compare(earlier.PresumeHealthy(), run) == verdict.Clear {
-			level, f.Baseline, f.Trial = verdict.Clear, earlier, run
+			level, baseline, trial = verdict.Clear, earlier, run
 		}
-		if level == verdict.None || a.acceptsRise(&f) {
+		if level == verdict.None {
+			continue
+		}
+		f := s.groupFinding(m, name)
+		if f.Baseline, f.Trial = baseline, trial; a.acceptsRise(&f) {
 			continue
 		}
 		f.Verdict = a.verdictOf(level)

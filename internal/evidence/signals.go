@@ -94,6 +94,9 @@ func (m *measure) of(c *TrafficCounts) verdict.Proportion {
 			}
 		}
 	}
+	if c.Blame == nil {
+		return p
+	}
 	switch blame, ok := c.Blame[m.key]; {
 	case !ok:
 		return p
@@ -196,7 +199,7 @@ func Rises(s *TrafficSubject, margin float64) (all []Rise) {
 		}
 		for _, g := range s.Groups {
 			if trend, blamed := g.Trends[m.key]; blamed && m.byGroup &&
-				(rose(verdict.Test{Margin: max(margin, groupMargin)}, &g.Before, &g.After) || trend.failing()) {
+				(rose(verdict.Test{Margin: max(margin, clientMargin)}, &g.Before, &g.After) || trend.failing()) {
 				all = append(all, Rise{g.Name, m.key, m.signal, 0})
 			}
 		}

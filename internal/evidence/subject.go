@@ -116,7 +116,7 @@ func (a *assessor) recentTest() verdict.Test {
 // or affects few nodes, so it also tests the recent period and each node. Those extra tests count
 // only if they find clear harm. The finding has no verdict if there is no rise, or an accepted one.
 func (a *assessor) compareMeasure(s *pooled, m *measure) (_ HealthFinding, accepted bool) {
-	if m.lenient().of(&s.After).Failed == 0 && m.of(&s.Waiting).Failed == 0 {
+	if _, examined := s.After.Blame[m.key]; !examined && m.of(&s.After).Failed == 0 && m.of(&s.Waiting).Failed == 0 {
 		return HealthFinding{}, false
 	}
 	warm := func(elapsed time.Duration) bool { return m.signal != Latency || elapsed >= warmUp }
@@ -142,6 +142,9 @@ func (a *assessor) compareMeasure(s *pooled, m *measure) (_ HealthFinding, accep
 		f.Verdict, f.Shared, f.Baseline = verdict.Inconclusive, true, m.of(&s.Waiting)
 		f.Message = fmt.Sprintf("%s: %s %s, and %s without the change", s.Host, share(f.Trial), m.phrase, share(f.Baseline))
 		return f, false
+	}
+	if _, consents := a.Consents[s.Zone]; level == verdict.None && !consents {
+		return HealthFinding{}, false
 	}
 	course, blame := s.courses[m.key], trial.Blame[m.key]
 	group, accepted := a.attribute(s, m)

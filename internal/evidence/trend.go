@@ -17,7 +17,7 @@ const (
 	// restart of an origin.
 	Persistence = 20 * time.Second
 	// recoveryEvidence is the number of expected failures whose absence shows that an outage ended.
-	recoveryEvidence = 3
+	recoveryEvidence = 5
 )
 
 // Trend holds the recent course of one kind of failure.
@@ -83,6 +83,9 @@ func (c course) shared() bool { return 2*c.repeated.Failed > c.repeated.Total }
 // the run has lasted for Persistence, and has hit two clients besides the most frequent one. clients
 // holds all blamed failures, and gives the share of them that is evidence.
 func (c course) lasting(clients *ClientCounts) verdict.Proportion {
+	if len(c.slots) == 0 {
+		return verdict.Proportion{}
+	}
 	var seen ClientCounts
 	times := make([]int64, 0, len(c.slots))
 	for at, s := range c.slots {

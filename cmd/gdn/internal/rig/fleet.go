@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,7 +41,13 @@ type Fleet struct {
 	controlHost *memnet.Host
 	started     int // the number of node processes so far
 	hasZone     bool
+	visitors    [visitors]*http.Client
+	visits      atomic.Uint64
 }
+
+// visitors is the number of addresses from which Node.Request sends in turn. It is prime, so that
+// every node sees all of them.
+const visitors = 13
 
 type options struct {
 	control controlhost.ControlConfig
@@ -72,6 +79,9 @@ func NewFleet(t *testing.T, nodes int, with ...Option) *Fleet {
 	f := &Fleet{t: t, Net: memnet.New(64 << 10)}
 	f.Local, f.controlHost = f.Net.Host("127.0.0.1"), f.Net.Host("127.0.1.1")
 	f.HTTP = &http.Client{Transport: network.Transport(f.Local)}
+	for i := range f.visitors {
+		f.visitors[i] = &http.Client{Transport: network.Transport(f.Net.Host(fmt.Sprintf("127.0.3.%d", i+1)))}
+	}
 	key, err := seal.GenerateSigningKey()
 	f.Must(key, err)
 	f.options.control = controlhost.ControlConfig{

@@ -116,7 +116,7 @@ func (n *Node) Request(url string, headers ...string) (resp *http.Response, body
 	for pair := range slices.Chunk(headers, 2) {
 		req.Header.Add(pair[0], pair[1])
 	}
-	if resp, err = n.fleet.HTTP.Do(req); err != nil {
+	if resp, err = n.fleet.visitors[n.fleet.visits.Add(1)%visitors].Do(req); err != nil {
 		return nil, "", err
 	}
 	defer resp.Body.Close()
