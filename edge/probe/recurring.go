@@ -318,7 +318,7 @@ func (p *recurring) effect() *evidence.ImpactEffect {
 	id := evidence.FindingID(zone, p.host, signal, evidence.FrontPage)
 	return &evidence.ImpactEffect{
 		ID: id, Accept: id, Kind: evidence.KindRequest, Zone: zone, Name: p.host, Harmful: true, Example: evidence.FrontPage,
-		Before: "succeeded", After: strconv.Itoa(e.status),
+		Cause: evidence.BackendCause(signal, evidence.FrontPage), Before: "succeeded", After: strconv.Itoa(e.status),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/verdict"
 )
@@ -15,6 +16,12 @@ const FrontPage = "GET /"
 // group, such as "POST /checkout", or empty for the whole host.
 func FindingID(zone, host string, signal Signal, group string) string {
 	return EffectID(zone, host, string(signal), group, "")
+}
+
+// BackendCause returns the Cause of the effect that a backend fails a group of requests. Accepting
+// such a prediction also accepts the finding.
+func BackendCause(signal Signal, group string) string {
+	return strings.TrimSpace(string(signal) + " " + group)
 }
 
 // newEffect describes a finding to the author of the change. share is relative to the whole host.
@@ -29,7 +36,7 @@ func newEffect(f *HealthFinding, id string, share float64, clients *ClientCounts
 func (m *measure) effect(f *HealthFinding, trial *TrafficCounts, group, example string, share float64) *ImpactEffect {
 	blame := trial.Blame[m.key]
 	e := newEffect(f, FindingID(f.Zone, f.Host, m.signal, group), share, &blame.Clients, cmp.Or(group, example))
-	e.Before, e.After = "succeeded", m.outcome
+	e.Before, e.After, e.Cause = "succeeded", m.outcome, BackendCause(m.signal, group)
 	if m.signal == Latency {
 		// Report the time that most of the slow requests reached.
 		step := m.step
@@ -47,7 +54,9 @@ func (m *measure) effect(f *HealthFinding, trial *TrafficCounts, group, example 
 func (a *assessor) accepts(e *ImpactEffect) bool {
 	consent := a.Consents[e.Zone]
 	return Accepts(consent.Accepted, e) || slices.ContainsFunc(consent.Predicted, func(p ImpactEffect) bool {
-		return p.Harmful && p.ID == e.ID && Accepts([]string{AcceptanceOf(&p)}, e)
+		same := p.ID == e.ID || e.Cause != "" && p.Cause == e.Cause && p.Name == e.Name
+		p.ID = e.ID
+		return p.Harmful && same && Accepts([]string{AcceptanceOf(&p)}, e)
 	})
 }
 

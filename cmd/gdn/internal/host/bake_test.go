@@ -58,6 +58,9 @@ func (b baking) visit(path string) (body string) {
 	return body
 }
 
+// rollbackSeconds allows for the time that failures must last before a bake rolls back.
+const rollbackSeconds = 27
+
 // wantRollback breaks the new origin, and checks that the old one is back in time.
 func (b baking) wantRollback(seconds int) {
 	b.f.t.Helper()
@@ -170,16 +173,16 @@ func TestBakeRollsBackPromptly(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				b := startBake(t, "30m", 11)
 				after := step(b)
-				b.wantRollback(6)
+				b.wantRollback(rollbackSeconds)
 				after()
 			})
 		})
 	}
 }
 
-// Both later changes can affect the site. The second replaces the first, whose rollout is still
-// watched for another zone.
-func TestBakeUndoesTheNewestSuspectFirst(t *testing.T) {
+// Neither later change handles the failing requests differently. The second replaces the first, whose
+// rollout is still watched for another zone.
+func TestBakeUndoesOnlyTheResponsibleChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := startBake(t, "30m", 2)
 		var first *client.Change
@@ -189,23 +192,26 @@ func TestBakeUndoesTheNewestSuspectFirst(t *testing.T) {
 		})
 		b.await(first, client.ChangeServed)
 		b.publish(blockPath("/two"))
-		b.wantRollback(12)
+		b.wantRollback(rollbackSeconds)
+		if body := b.visit("/two"); body == "page" {
+			t.Error("the later block was undone too")
+		}
 	})
 }
 
 func TestBakeIsNotBlamedForALaterChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := startBake(t, "30m", 2)
-		b.wantNoRollback("/page")
+		b.wantNoRollback("/admin")
 		b.publish(blockPath("/admin"))
-		for range 6 {
+		for range rollbackSeconds {
 			b.visit("/admin")
 		}
 		if body := b.visit("/admin"); body != "new" {
 			t.Errorf("the block was not rolled back alone: %q", body)
 		}
 		b.wantNoRollback("/page")
-		b.wantRollback(10) // the earlier successes dilute the failures
+		b.wantRollback(rollbackSeconds)
 	})
 }
 
@@ -293,7 +299,7 @@ func TestBakesRollbackMarksNoInterruptedZone(t *testing.T) {
 		f := b.f
 		f.Edit("www A 192.0.2.1", "k TXT text")
 		id := f.StartRollout(window(10*time.Minute, time.Minute))
-		b.wantRollback(6)
+		b.wantRollback(rollbackSeconds)
 		f.WantState(id, barrier.Reverted)
 		f.gdn(exitGood, "cluster", "set", "auto_publish=safe")
 		elapse(time.Minute)

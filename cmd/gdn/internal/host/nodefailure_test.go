@@ -238,8 +238,8 @@ func TestOneFailedRequestDoesNotHoldTheTrialForItsWindow(t *testing.T) {
 		visit("/once", 3)
 		ro := f.AwaitEnd(id, barrier.Confirmed)
 		f.wantEndWithin(ro, 35*time.Second)
-		if trial := ro.Evidence.Trial; trial.Verdict != "inconclusive" || len(trial.Findings) != 1 {
-			t.Errorf("want an inconclusive verdict that reports the failure, got %+v", trial)
+		if trial := ro.Evidence.Trial; trial.Verdict != "inconclusive" || len(trial.Findings) > 0 {
+			t.Errorf("want an inconclusive verdict without a finding, got %+v", trial)
 		}
 	})
 }
