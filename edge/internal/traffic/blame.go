@@ -164,7 +164,7 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	switch d := r.decision; {
 	case d.signal != "":
 		if z.countChanged(d) {
-			add(evidence.DecisionKey(d.signal, d.cause), t.expectsPage() && (d.signal != evidence.RateLimited || w.limits(s, t)))
+			add(evidence.DecisionKey(d.signal, d.cause), t.expectsForwarding() && (d.signal != evidence.RateLimited || w.limits(s, t)))
 		}
 	case c == serverError:
 		add(string(evidence.ServerErrors), t.expectsResponse() && (status != http.StatusServiceUnavailable || !flooded))

@@ -23,7 +23,7 @@ const (
 	wellSampled = 30
 	// A client's standing rises with each success and falls with each failure that is its own doing.
 	// Being turned away lowers it slowly, so that a visitor remains a witness for a while.
-	standingStep, maxStanding, mostlyFails = 4, 32, -12
+	standingStep, maxStanding, mostlyFails = 4, 64, -12
 	// A rate limit is harmful if it turns away more than one in limitedShare of the clients that
 	// were seen in the last one or two censusPeriods.
 	limitedShare = 10
@@ -96,10 +96,11 @@ func (r *recent[K, V]) set(k K, v V) {
 
 type clientRecord struct {
 	standing int8
-	// regular is set if the client succeeded before the change, or in more than one path group.
-	regular       bool
-	group         uint32 // of its last success
-	seen, limited uint32 // the last censusPeriods in which it was counted
+	// established is set if the client succeeded before the change. regular is also set if it has
+	// succeeded in more than one path group since then.
+	established, regular bool
+	group                uint32 // of its last success
+	seen, limited        uint32 // the last censusPeriods in which it was counted
 }
 
 // periodic holds a value for the current period and for the one before.
@@ -141,7 +142,8 @@ func (w *witnesses) succeeded(s *subject, since bool) {
 	w.worked.set(group, since)
 	w.worked.set(page, since)
 	c, _ := w.clients.get(s.client)
-	c.regular = c.regular || !since || c.group != 0 && c.group != uint32(group)
+	c.established = c.established || !since
+	c.regular = c.regular || c.established || c.group != 0 && c.group != uint32(group)
 	c.standing, c.group = min(c.standing+standingStep, maxStanding), uint32(group)
 	w.clients.set(s.client, c)
 }
@@ -198,9 +200,15 @@ func (t testimony) expectsResponse() bool {
 	return t.standing > mostlyFails && (t.standing > 0 || t.groupWorked || t.thin)
 }
 
-// expectsPage reports whether a block, a redirect or a missing page is evidence.
+// expectsPage reports whether an origin's redirect or 4xx is evidence.
 func (t testimony) expectsPage() bool {
 	return t.standing > mostlyFails && (t.pageWorked || t.standing > 0 && t.groupWorked)
+}
+
+// expectsForwarding reports whether a new decision of the node is evidence. The origin is not asked,
+// so an established client is trusted to request a page that exists.
+func (t testimony) expectsForwarding() bool {
+	return t.expectsPage() || t.established && t.standing > 0
 }
 
 // expectsAcceptance reports whether a 4xx is evidence, for a request that may have wrong credentials

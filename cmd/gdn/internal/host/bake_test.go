@@ -202,7 +202,7 @@ func TestBakeUndoesOnlyTheResponsibleChange(t *testing.T) {
 func TestBakeIsNotBlamedForALaterChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := startBake(t, "30m", 2)
-		b.wantNoRollback("/admin")
+		b.wantNoRollback("/page")
 		b.publish(blockPath("/admin"))
 		for range rollbackSeconds {
 			b.visit("/admin")
