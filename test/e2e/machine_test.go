@@ -26,14 +26,14 @@ const siteHost = "www.example.com"
 // machine is a home directory with a gdn binary and reserved ports. Its commands get no GUARDYN_
 // variables.
 type machine struct {
-	t                            *testing.T
+	t                            testing.TB
 	binary, home, data           string
 	http, https, dns, admin, api string
 	roots                        *x509.CertPool
 	server                       *process
 }
 
-func newMachine(t *testing.T, binary string) *machine {
+func newMachine(t testing.TB, binary string) *machine {
 	home := t.TempDir()
 	m := &machine{
 		t: t, home: home, binary: filepath.Join(home, "gdn"), data: filepath.Join(home, "data"), roots: x509.NewCertPool(),
