@@ -185,7 +185,8 @@ bench: ## benchmark snapshots, polling, DNS and the proxy, and print a table
 bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,..., ROUNDS=5)
 	@hack/bench-peers.sh
 
-drills: ## publish harmful and harmless changes under traffic, and print the outcomes (ONLY=regexp)
+drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
+	cd cmd/gdn/internal/drill && $(FAST_TMP) go test -vet=off -timeout 0 -run 'Drills/$(ONLY)' -drills $(DRILLS)
 	@hack/need.sh postgresql
 	cd test/e2e && go run -tags integration ../../internal/testing/testpg/with-postgres \
 		go test -tags integration -vet=off -parallel 4 -timeout 30m -run 'Drills/$(ONLY)' -drills

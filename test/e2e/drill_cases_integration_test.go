@@ -6,18 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 )
 
 const (
 	inStages    = "--stages 1,100% --confirm-window 30s"
 	isCart      = `http.path == "/api/cart"`
-	spfPolicy   = "v=spf1 mx -all"
 	blockAll    = `{expression: "true", action: block}`
 	blockAPI    = `{expression: 'http.path.startsWith("/api")', action: block}`
 	badRewrite  = `{expression: 'http.path.startsWith("/shop")', action: rewrite, parameters: {path: /broken}}`
@@ -51,19 +47,6 @@ func withRedirect(expression, to string) func(*drill) {
 	return withRules("redirect", fmt.Sprintf("{expression: '%s', action: redirect, parameters: {location: %q}}", expression, to))
 }
 
-func withText(value string) func(*drill) {
-	return withCommand("record", "set", "example.com", "@", "TXT", value)
-}
-
-func withPosts(d *drill) { d.postRate = 4 }
-
-func failPosts(r *http.Request) int {
-	if r.Method == http.MethodPost {
-		return http.StatusInternalServerError
-	}
-	return 0
-}
-
 func delegateDB(d *drill) { d.gdn("record", "add", "example.com", "db", "NS", "ns.example.org.") }
 
 func deadOrigin(d *drill)  { d.setOrigin("example.com", freeAddr(d.t)) }
@@ -74,16 +57,9 @@ func startOutage(d *drill) { d.outage.Store(true) }
 
 func harmfulDrills() []drillCase {
 	noReplay := withCommand("settings", "set", "example.com", "no_replay=on")
-	selfSign := func(d *drill) { d.setCertificate(selfSigned("www.example.com")) }
 	return []drillCase{
-		{name: "origin is a closed port", stoppedBy: "trial", change: deadOrigin},
 		{name: "origin is a closed port, in stages", stoppedBy: "trial", short: true, flags: inStages, change: deadOrigin},
-		{name: "origin fails under api", stoppedBy: "trial", change: withOrigin(statusUnder("/api", 500))},
 		{name: "origin fails under api, little traffic", stoppedBy: "trial", before: withRate(5), change: withOrigin(statusUnder("/api", 500))},
-		{name: "origin fails POST requests", stoppedBy: "trial", before: withPosts, change: withOrigin(failPosts)},
-		{name: "origin returns only 404", stoppedBy: "trial", change: withOrigin(statusUnder("/", 404))},
-		{name: "origin is ten times slower", stoppedBy: "trial", change: withOrigin(delayUnder("/", 180*time.Millisecond))},
-		{name: "origin hangs under api", stoppedBy: "trial", change: withOrigin(delayUnder("/api", time.Minute))},
 		{name: "origin of a small zone fails", stoppedBy: "trial", before: func(d *drill) { d.otherRate = 0.5 }, change: func(d *drill) {
 			d.setOrigin("example.net", d.newOrigin(func(r *http.Request) int {
 				if r.URL.Path == "/" {
@@ -92,28 +68,9 @@ func harmfulDrills() []drillCase {
 				return 500
 			}))
 		}},
-		{name: "function traps under api", stoppedBy: "trial", change: func(d *drill) {
-			module, err := wat.WAGI(`(memory 1) (func (export "_start") unreachable)`)
-			if err != nil {
-				d.t.Fatal(err)
-			}
-			d.gdn("function", "add", "example.com", "cart", d.file("cart.wasm", string(module)))
-			d.setRules("example.com", "function", `{expression: 'http.path.startsWith("/api")', action: function, parameters: {function: cart}}`)
-		}},
 		{name: "rule blocks everything", stoppedBy: "replay", short: true, change: withRules("custom", blockAll)},
-		{name: "rule redirects in a loop", stoppedBy: "replay", change: withRules("redirect",
-			`{expression: "true", action: redirect, parameters: {location: "http://www.example.com/"}}`)},
 		{name: "redirect to a known missing page", stoppedBy: "replay", change: withRedirect(isCart, "/wp-login.php")},
-		{name: "redirect of a rare page to a typo", stoppedBy: "trial", change: withRedirect(`http.path == "/about"`, "/wp-about"), before: func(d *drill) {
-			d.paths = append(slices.Repeat(d.paths, 12), "/about")
-		}},
-		{name: "SPF policy overwritten", stoppedBy: "replay", before: withText(spfPolicy), change: withText("verification=1")},
 		{name: "address in use delegated", stoppedBy: "replay", change: delegateDB},
-		{name: "rate limit of one a minute", stoppedBy: "replay", change: withRules("ratelimit",
-			`{expression: "true", action: rate_limit, parameters: {limit: 1, period: 1m}}`)},
-		{name: "www record deleted", stoppedBy: "replay", change: withCommand("record", "rm", "example.com", "www", "A")},
-		{name: "MX record deleted", stoppedBy: "replay", change: withCommand("record", "rm", "example.com", "@", "MX")},
-		{name: "certificate becomes self-signed", stoppedBy: "replay", change: selfSign},
 		{name: "certificate from an unknown CA", stoppedBy: "trial", change: func(d *drill) { d.roots = nil; d.issueCertificate() }},
 		{name: "rule blocks api, no_replay", stoppedBy: "trial", before: noReplay, change: withRules("custom", blockAPI)},
 		{name: "MX record deleted, no_replay", stoppedBy: "trial", before: noReplay, change: withCommand("record", "rm", "example.com", "@", "MX")},
@@ -151,7 +108,6 @@ func outageDrills() []drillCase {
 			}
 			setList(strings.Join(items, ", "))(d)
 		}},
-		{name: "block list matches everyone", stoppedBy: "replay", before: blockBots, change: setList("0.0.0.0/0")},
 		{
 			name: "allow rule disabled", stoppedBy: "replay", change: withRules("custom", fmt.Sprintf(allowShop, false), blockAll),
 			before: inOrder(onlyShop, withRules("custom", fmt.Sprintf(allowShop, true), blockAll)),
@@ -176,7 +132,6 @@ func outageDrills() []drillCase {
 				}
 			},
 		},
-		{name: "address in use deleted", stoppedBy: "replay", change: withCommand("record", "rm", "example.com", "db", "A")},
 	}
 }
 
@@ -197,20 +152,12 @@ func flaky() behaviour {
 func harmlessDrills() []drillCase {
 	addHeader := withRules("transform_request", `{expression: "true", action: set_header, parameters: {name: X-Tier, value: edge}}`)
 	return []drillCase{
-		{name: "TXT record added", change: addTXT},
 		{name: "origin moved", flags: "--bake 5s --on-inconclusive revert", change: withOrigin(usual)},
-		{name: "scanners blocked", change: withRules("custom", `{expression: 'http.path.startsWith("/wp-")', action: block}`)},
 		{name: "one expensive pattern", before: longQueries, change: withRules("custom", fmt.Sprintf(patternRule, 0))},
-		{name: "certificate renewed by the private CA", change: (*drill).issueCertificate},
-		{name: "redirect to HTTPS", change: withCommand("settings", "set", "example.com", "always_https=on")},
-		{name: "page moved", change: withRedirect(isCart, "/api/basket")},
 		{name: "site moved to an outside host", flags: "--accept-impact", change: withRedirect("true", "http://example.org/")},
-		{name: "SPF policy edited", before: withText(spfPolicy), change: withText("v=spf1 a mx -all")},
-		{name: "unused name delegated", change: withCommand("record", "add", "example.com", "lab", "NS", "ns.example.org.")},
 		{name: "intended delegation", flags: "--accept-impact", change: delegateDB},
 		{name: "intended block", flags: "--accept-impact", change: withRules("custom", blockAPI)},
 		{name: "intended removal", flags: "--accept-impact", change: withCommand("record", "rm", "example.com", "www", "A")},
-		{name: "dead origin repaired", before: deadOrigin, change: withOrigin(delayUnder("/", 150*time.Millisecond))},
 		{name: "other zone is down", before: func(d *drill) { d.setOrigin("example.net", freeAddr(d.t)) }, change: addTXT},
 		{
 			name: "other zone begins to fail", short: true, change: inOrder(addTXT, startOutage),

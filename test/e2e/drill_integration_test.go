@@ -26,7 +26,8 @@ import (
 
 var allDrills = flag.Bool("drills", false, "run every drill instead of the short subset, and print a table")
 
-// drillCase is a change that is published to three nodes under traffic.
+// drillCase is a change that a coordinated rollout publishes to three real nodes under traffic. The
+// drills of the safe path are simulated, in cmd/gdn/internal/drill.
 type drillCase struct {
 	name string
 	// stoppedBy is the layer that must stop the change: build, replay, trial or bake. It is empty for
@@ -49,7 +50,6 @@ type drill struct {
 
 	rates     [3]float64 // requests per second for example.com, by node
 	otherRate float64    // for example.net
-	postRate  float64    // for example.com, at the first node
 	paths     []string
 	outage    atomic.Bool // makes the origins that use inOutage fail
 	tally     visitTally

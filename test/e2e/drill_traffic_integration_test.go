@@ -59,7 +59,7 @@ func (d *drill) repeat(perSecond float64, visit func(i int)) {
 	})
 }
 
-// browse requests the URLs in turn. "POST URL" sends a POST. Clients give up after 3 s.
+// browse requests the URLs in turn. Clients give up after 3 s.
 func (d *drill) browse(n *edgeNode, perSecond float64, tally *visitTally, urls ...string) {
 	transport := &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: d.roots}, DisableKeepAlives: strings.HasPrefix(urls[0], "https:"), MaxIdleConnsPerHost: 16,
@@ -74,13 +74,7 @@ func (d *drill) browse(n *edgeNode, perSecond float64, tally *visitTally, urls .
 	client := &http.Client{Transport: transport, Timeout: 3 * time.Second}
 	d.repeat(perSecond, func(i int) {
 		began := time.Now()
-		var resp *http.Response
-		var err error
-		if url, post := strings.CutPrefix(urls[i%len(urls)], "POST "); post {
-			resp, err = client.Post(url, "text/plain", strings.NewReader("order"))
-		} else {
-			resp, err = client.Get(url)
-		}
+		resp, err := client.Get(urls[i%len(urls)])
 		if err == nil {
 			_, err = io.Copy(io.Discard, resp.Body)
 			resp.Body.Close()
@@ -114,9 +108,6 @@ func (d *drill) startTraffic() {
 	d.resolve(busiest, "www.example.com.", dns.TypeA)
 	d.browse(busiest, 1, &d.tally, "https://www.example.com"+d.paths[0])
 	d.browse(busiest, d.rates[0]/40, new(visitTally), "http://www.example.com/wp-login.php")
-	if d.postRate > 0 {
-		d.browse(busiest, d.postRate, &d.tally, "POST http://www.example.com/api/cart")
-	}
 	if d.otherRate > 0 {
 		d.browse(busiest, d.otherRate, &d.tally, pages("www.example.net")...)
 	}
