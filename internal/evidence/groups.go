@@ -85,7 +85,7 @@ func (a *assessor) compareGroups(s *pooled, m *measure) (found []HealthFinding) 
 			level = t.Compare(baseline.PresumeHealthy(), trial)
 		}
 		// A group is too quiet for recent periods. Compare its run of failures with all before it.
-		run := course.lasting(&blame.Clients)
+		run := course.apartFrom(s.courses[m.key]).lasting(&blame.Clients)
 		earlier := verdict.Proportion{
 			Failed: baseline.Failed + minus(trial.Failed, run.Failed), Total: baseline.Total + minus(trial.Total, run.Total),
 		}

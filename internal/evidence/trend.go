@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"cmp"
+	"maps"
 	"math/bits"
 	"slices"
 	"time"
@@ -78,6 +79,17 @@ func (all courses) add(trends map[string]Trend, reported time.Time) {
 
 // shared reports whether most of the repeated requests failed with the previous configuration too.
 func (c course) shared() bool { return 2*c.repeated.Failed > c.repeated.Total }
+
+// apartFrom returns the course of a path group without the slots in which much of the rest of its
+// host failed too. The host has more requests, so it shows better when such an outage ends.
+func (c course) apartFrom(host course) course {
+	c.slots = maps.Clone(c.slots)
+	maps.DeleteFunc(c.slots, func(at int64, own TrendSlot) bool {
+		whole := host.slots[at]
+		return 4*minus(whole.Blamed, own.Blamed) > minus(whole.Total, own.Total)
+	})
+	return c
+}
 
 // lasting returns the outcomes since the start of the present run of failures. They are empty unless
 // the run has lasted for Persistence, and has hit two clients besides the most frequent one. clients

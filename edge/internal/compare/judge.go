@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/shape"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 )
 
@@ -172,6 +173,20 @@ func (p *plan) effect(host string, h *harm, cause string) evidence.ImpactEffect 
 
 func (c *urlCase) example() string { return replay.Example(&c.request) }
 
+// cause returns the Cause with which a trial would report the same failure, or "".
+func (c *urlCase) cause() string {
+	if len(c.now) == 0 {
+		return ""
+	}
+	switch group := "GET " + traffic.PathGroup(c.request.Path); c.now[len(c.now)-1].Status / 100 {
+	case 4:
+		return evidence.BackendCause(evidence.ClientErrors, group)
+	case 5:
+		return evidence.BackendCause(evidence.ServerErrors, group)
+	}
+	return ""
+}
+
 // result returns the effects that the plan has found, and the zone's coverage.
 func (p *plan) result() *evidence.Impact {
 	// Without samples, nothing is known about any other URL than "/".
@@ -193,7 +208,7 @@ func (p *plan) result() *evidence.Impact {
 			len(c.group.pools) == 0 && slices.ContainsFunc(hostEndpoints(p.change.After, c.request.Host), func(e endpoint) bool { return unreachable[e.text] })
 		if c.harm != nil && (!explained || c.harm.kind != harmFailure) {
 			e := p.effect(c.group.host, c.harm, c.group.cause)
-			e.Example = c.example()
+			e.Example, e.Cause = c.example(), c.cause()
 			all.add(e, c.group)
 		}
 	}
