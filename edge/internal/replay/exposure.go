@@ -41,6 +41,7 @@ func mayExpose(c traffic.Change) bool {
 type exposure struct {
 	sampleEffect
 	public bool // strangers would reach it too
+	exempt bool // the rule admitted this request, so it is an allow list
 }
 
 // blocked describes the requests that a rule of the live configuration blocks on one host.
@@ -90,20 +91,22 @@ func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
 	if !public {
 		f.After = "served"
 	}
-	z.exposures = append(z.exposures, exposure{f, public || rule.Action == zone.ActionForwardAuth})
+	z.exposures = append(z.exposures, exposure{f, public || rule.Action == zone.ActionForwardAuth, before.open()})
 	return true
 }
 
 // reportExposures reports the lifted rules. Reopening a host and admitting a few more clients are harmless.
 func (z *zoneRun) reportExposures() {
-	admitted := map[hostRule]map[netip.Addr]bool{}
+	admitted, allowList := map[hostRule]map[netip.Addr]bool{}, map[hostRule]bool{}
 	for _, e := range z.exposures {
-		addTo(admitted, hostRule{e.Name, e.rule}, e.client)
+		key := hostRule{e.Name, e.rule}
+		addTo(admitted, key, e.client)
+		allowList[key] = allowList[key] || e.exempt
 	}
 	closed := map[hostRule]bool{}
 	for _, e := range z.exposures {
 		key := hostRule{e.Name, e.rule}
-		if !e.public && len(admitted[key]) <= evidence.FewClients || memo(&closed, key, func() bool { return z.wasClosed(&e.sampleEffect) }) {
+		if !e.public && len(admitted[key]) <= evidence.FewClients || memo(&closed, key, func() bool { return z.wasClosed(&e.sampleEffect, allowList[key]) }) {
 			e.Kind, e.After, e.Harmful = evidence.KindRequest, "forwarded", false
 		}
 		e.rule = nil // it belongs to the old configuration
@@ -112,13 +115,13 @@ func (z *zoneRun) reportExposures() {
 }
 
 // wasClosed reports whether the old rule of f closed most of the host, as opposed to one part that
-// scanners request often.
-func (z *zoneRun) wasClosed(f *sampleEffect) bool {
+// scanners request often. An allow list protects a host, unless it is that of a maintenance page.
+func (z *zoneRun) wasClosed(f *sampleEffect, allowList bool) bool {
 	if f.rule.Action != zone.ActionBlock {
 		return false
 	}
 	front := asStranger(z.Before, withTarget(f.visit.request, http.MethodGet, "/"), strangers[0]).Rule == f.rule
 	b := z.blocked[hostRule{f.Name, f.rule}]
 	return front && f.rule.Parameters.Status == http.StatusServiceUnavailable ||
-		b != nil && b.volume > z.hosts[f.Name].volume/2 && (front || len(b.groups) > 2)
+		!allowList && b != nil && b.volume > z.hosts[f.Name].volume/2 && (front || len(b.groups) > 2)
 }

@@ -82,6 +82,7 @@ func TestExposure(t *testing.T) {
 		"login removed":          {edits{authenticate("true")}, nil, site[3:], exposed},
 		"one more office":        {edits{office}, edits{wider}, site, ""},
 		"maintenance ends":       {edits{block("true")}, nil, site, ""},
+		"allow list removed":     {edits{block(`string(ip.src) != "192.0.2.7"`)}, nil, append(times(5, site[3]), append(site[3:], hit{line: "/admin/users", from: "192.0.2.7"})...), exposed},
 		"ban lifted":             {edits{block(`string(ip.src) == "198.18.0.3"`)}, nil, site, ""},
 		"crawler admitted":       {edits{block(`"x-bot" in http.headers`)}, nil, hits{{line: "/a", sent: "X-Bot: 1"}, {line: "/"}, {line: "/b"}}, ""},
 		"page does not exist":    {edits{office}, nil, append(hits{{line: "/admin/users", from: "192.0.2.7", status: 404}}, site...), ""},
