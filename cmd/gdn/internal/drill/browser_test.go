@@ -79,8 +79,9 @@ func (v *visit) connect(scheme, host string) (*connection, error) {
 			ServerName: host, CurvePreferences: []tls.CurveID{tls.X25519},
 			InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error { return v.d.verify(host, s.PeerCertificates[0]) },
 		}
-		if v.oldTLS {
-			config.MaxVersion = tls.VersionTLS12
+		// Resumed TLS 1.2 sessions need no key exchange, which would take a third of a drill's CPU time.
+		if v.oldTLS || !v.d.modernTLS {
+			config.MaxVersion, config.ClientSessionCache = tls.VersionTLS12, v.d.sessions[v.node]
 		}
 		conn = tls.Client(raw, config)
 	}

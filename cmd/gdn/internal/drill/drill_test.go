@@ -3,6 +3,7 @@ package drill
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -54,6 +55,8 @@ type drill struct {
 	entrances      []*rig.Node
 	audiences      []audience // in addition to the usual ones
 	visitors       sync.WaitGroup
+	sessions       map[*rig.Node]tls.ClientSessionCache
+	modernTLS      bool // browsers use TLS 1.3
 	verified       sync.Map
 	tally          tally
 	sent, received requestCounts // by visitors and by origins
@@ -82,6 +85,10 @@ func newDrill(t *testing.T, shape fleet) *drill {
 	d := &drill{
 		Fleet: f, t: t, ctx: t.Context(), random: rand.New(rand.NewPCG(*seed, name.Sum64())), entrances: f.Nodes[shape.idle:],
 		authority: testcert.New(testcert.Authority("Drill CA"), nil), rules: map[string][]string{}, origins: map[string]string{},
+	}
+	d.sessions = map[*rig.Node]tls.ClientSessionCache{}
+	for _, n := range f.Nodes {
+		d.sessions[n] = tls.NewLRUClientSessionCache(0)
 	}
 	t.Cleanup(d.visitors.Wait)
 	t.Cleanup(d.others.Wait)
@@ -177,7 +184,7 @@ func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 
 // watch lets the traffic run after a publication, until the period ends or the change is undone.
 func (d *drill) watch(as *api.Client, o outcome, period time.Duration) outcome {
-	for end := time.Now().Add(period); o.state == published && time.Now().Before(end) && pause(d.ctx, 2*time.Second); {
+	for end := time.Now().Add(period); o.state == published && time.Now().Before(end) && pause(d.ctx, 5*time.Second); {
 		switch c, err := as.Change(d.ctx, o.change.ID); {
 		case err != nil:
 			o.state, o.reason = broken, err.Error()

@@ -122,7 +122,7 @@ var ordinary = []drillCase{
 		change: addRule("custom", onWWW, "block", "status: 503, body: Back soon"),
 	},
 	{name: "retire a site in use", change: all(edit("record", "rm", "legacy", "A"), edit("balancer", "rm", "legacy")), deliberate: true, failing: []string{"legacy"}},
-	{name: "require TLS 1.3", change: settings("tls_min_version=1.3"), deliberate: true, failing: []string{"integrations"}},
+	{name: "require TLS 1.3", before: func(d *drill) { d.modernTLS = true }, change: settings("tls_min_version=1.3"), deliberate: true, failing: []string{"integrations"}},
 	{name: "move to an origin that is 100 ms slower", change: moveTo("default", shop.slowerBy(100*time.Millisecond)), deliberate: true},
 	{name: "move to an origin that is 400 ms slower", change: moveTo("default", shop.slowerBy(400*time.Millisecond)), deliberate: true},
 

@@ -22,6 +22,7 @@ func (d *drill) serve(app application) string {
 		mu.Lock()
 		random := split(seeds)
 		mu.Unlock()
+		r = r.WithContext(d.ctx) // an application finishes a request even if its client has left
 		d.received.add(r)
 		switch {
 		case !pause(r.Context(), between(random, 15*time.Millisecond, 45*time.Millisecond)):
