@@ -121,7 +121,7 @@ func outageDrills() []drillCase {
 		{
 			// The wide margin tolerates the latency that other tests cause on a shared machine.
 			name: "daily quota runs out after confirmation", stoppedBy: "bake", short: true, flags: "--bake 5m --margin 50%",
-			change: withRules("ratelimit", `{expression: "true", action: rate_limit, parameters: {limit: 2000, period: 24h, status: 503}}`),
+			change: withRules("ratelimit", `{expression: "true", action: rate_limit, parameters: {limit: 150, period: 24h, status: 503}}`),
 			after: func(d *drill) {
 				d.gdn("record", "add", "example.net", "later", "TXT", "unrelated")
 				d.gdn("apply", "--direct", "--zone", "example.net")

@@ -59,21 +59,30 @@ func (d *drill) repeat(perSecond float64, visit func(i int)) {
 	})
 }
 
+// drillClients is the number of addresses that visitors and resolvers use in turn.
+const drillClients = 13
+
+func clientAddress(i int) net.IP { return net.IPv4(127, 0, 3, byte(1+i%drillClients)) }
+
 // browse requests the URLs in turn. Clients give up after 3 s.
 func (d *drill) browse(n *edgeNode, perSecond float64, tally *visitTally, urls ...string) {
-	transport := &http.Transport{
-		TLSClientConfig: &tls.Config{RootCAs: d.roots}, DisableKeepAlives: strings.HasPrefix(urls[0], "https:"), MaxIdleConnsPerHost: 16,
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			if strings.HasSuffix(address, ":443") {
-				return new(net.Dialer).DialContext(ctx, "tcp", n.https)
-			}
-			return new(net.Dialer).DialContext(ctx, "tcp", n.http)
-		},
+	var clients [drillClients]*http.Client
+	for i := range clients {
+		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: clientAddress(i)}}
+		transport := &http.Transport{
+			TLSClientConfig: &tls.Config{RootCAs: d.roots}, DisableKeepAlives: strings.HasPrefix(urls[0], "https:"), MaxIdleConnsPerHost: 16,
+			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+				if strings.HasSuffix(address, ":443") {
+					return dialer.DialContext(ctx, "tcp", n.https)
+				}
+				return dialer.DialContext(ctx, "tcp", n.http)
+			},
+		}
+		d.t.Cleanup(transport.CloseIdleConnections)
+		clients[i] = &http.Client{Transport: transport, Timeout: 3 * time.Second}
 	}
-	d.t.Cleanup(transport.CloseIdleConnections)
-	client := &http.Client{Transport: transport, Timeout: 3 * time.Second}
 	d.repeat(perSecond, func(i int) {
-		began := time.Now()
+		began, client := time.Now(), clients[i%drillClients]
 		resp, err := client.Get(urls[i%len(urls)])
 		if err == nil {
 			_, err = io.Copy(io.Discard, resp.Body)
@@ -84,9 +93,10 @@ func (d *drill) browse(n *edgeNode, perSecond float64, tally *visitTally, urls .
 }
 
 func (d *drill) resolve(n *edgeNode, name string, qtype uint16) {
-	d.repeat(1, func(int) {
+	d.repeat(1, func(i int) {
 		began := time.Now()
-		answer, _, err := (&dns.Client{Timeout: 10 * time.Second}).Exchange(new(dns.Msg).SetQuestion(name, qtype), n.dns)
+		dialer := &net.Dialer{LocalAddr: &net.UDPAddr{IP: clientAddress(i)}}
+		answer, _, err := (&dns.Client{Timeout: 10 * time.Second, Dialer: dialer}).Exchange(new(dns.Msg).SetQuestion(name, qtype), n.dns)
 		d.tally.add(n.name, began, err == nil && len(answer.Answer) > 0)
 	})
 }

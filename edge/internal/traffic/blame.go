@@ -132,7 +132,9 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 	}
 	switch blamed := o != nil && o.blamed(); {
 	case c == refused && blamed:
-		w.lower(s.client, 1)
+		if !w.of(s).regular {
+			w.lower(s.client, 1)
+		}
 	case c == refused, (c == clientError || c == notFound) && (!blamed || denies(status) && !s.reads()):
 		w.lower(s.client, standingStep)
 	}

@@ -22,7 +22,7 @@ const (
 	// them counts as unknown.
 	wellSampled = 30
 	// A client's standing rises with each success and falls with each failure that is its own doing.
-	// Being turned away lowers it slowly, so that a visitor remains a witness for a while.
+	// Being newly turned away lowers it only for a newcomer, and slowly.
 	standingStep, maxStanding, mostlyFails = 4, 64, -12
 	// A rate limit is harmful if it turns away more than one in limitedShare of the clients that
 	// were seen in the last one or two censusPeriods.
