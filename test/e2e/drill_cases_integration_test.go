@@ -73,7 +73,7 @@ func harmfulDrills() []drillCase {
 		{name: "address in use delegated", stoppedBy: "replay", change: delegateDB},
 		{name: "certificate from an unknown CA", stoppedBy: "trial", change: func(d *drill) { d.roots = nil; d.issueCertificate() }},
 		{name: "rule blocks api, no_replay", stoppedBy: "trial", before: noReplay, change: withRules("custom", blockAPI)},
-		{name: "MX record deleted, no_replay", stoppedBy: "trial", before: noReplay, change: withCommand("record", "rm", "example.com", "@", "MX")},
+		{name: "address deleted, no_replay", stoppedBy: "trial", before: noReplay, change: withCommand("record", "rm", "example.com", "db", "A")},
 		{name: "rule blocks a zone without visitors", stoppedBy: "trial", change: func(d *drill) { d.setRules("example.net", "custom", blockAll) }},
 		{
 			name: "accepted block hides a failing origin", stoppedBy: "trial", flags: "--accept-impact",
