@@ -9,7 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 func changeURL(id string) string { return link("/changes/" + url.PathEscape(id)) }
@@ -74,21 +73,48 @@ func revertChange(r *request) error {
 	if err != nil {
 		return r.page(title, revertPage(r, c, nil, nil, r.explain(err)))
 	}
+	agreed := &consent{r: r, plan: preview.Plan, run: func() (*client.Impact, error) { return preview.Plan.Impact, nil }}
+	agreed.replay()
+	if err := agreed.loadFindings(); err != nil {
+		return err
+	}
 	var in client.RevertRequest
 	f := form.New("revert", "Revert", form.Bind("message", "Message", &in.Message).Stretch().Example("Why this is reverted"))
 	f.Danger, f.Cancel = true, changeURL(c.ID)
-	bindConsent(f, preview.Plan, &in.AcceptDisruption)
-	if slices.ContainsFunc(preview.Plan.Zones, func(z plan.ZoneChange) bool { return z.Undone != "" }) {
-		f.Section("", "", form.Bind("accept_rolled_back", "I accept that this repeats an edit that was rolled back", &in.AcceptRolledBack).Require())
-	}
 	var result *client.RevertResult
-	if r.submit(f, func() (err error) {
-		result, err = r.api.RevertChange(r.ctx, c.ID, in)
-		return err
+	if r.submitPlan(f, preview.Plan.PlanHash, func() error {
+		return agreed.publish(true, func(g grant) (err error) {
+			in.Accept, in.AcceptDisruption, in.AcceptRolledBack = g.effects, g.disruption, g.rolledBack
+			result, err = r.api.RevertChange(r.ctx, c.ID, in)
+			return err
+		})
 	}) {
 		return r.redirect(changeURL(result.Change.ID), "")
 	}
-	return r.page(title, revertPage(r, c, preview.Plan, f, nil))
+	agreed.addBoxes(f)
+	return r.page(title, revertPage(r, c, agreed, f, nil))
+}
+
+// retryURL returns the page on which the user can accept the effects that stopped a change, or "".
+// The operations of a change set are not saved until it is published, so only its author has them.
+func retryURL(r *request, c *client.Change) string {
+	switch {
+	case c.Kind == "revert":
+		return withQuery(changeURL(c.Reverts)+"/revert", url.Values{}, []any{"stopped", c.ID})
+	case (c.Kind == "apply" || c.Kind == "automatic") && r.can(operator):
+		// A longer selection might not fit in a URL.
+		return withQuery(link("/review"), url.Values{"zone": first(c.Zones, maxChoices)}, []any{"stopped", c.ID})
+	}
+	return ""
+}
+
+// methodText says how a change was published, or how it will be.
+func methodText(c *client.Change) string {
+	text := map[string]string{
+		client.MethodDirect: "direct", client.MethodCoordinated: "coordinated rollout", client.MethodTrial: "trial",
+		client.MethodWatched: "direct, with a bake that rolls it back on harm",
+	}[c.Method]
+	return pick(c.Safe, strings.TrimSuffix("Safe: "+text, ": "), capitalize(text))
 }
 
 func changeTitle(c *client.Change) string {

@@ -4,9 +4,9 @@ import (
 	"html"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 func addText(name, text string) client.ChangeSet {
@@ -15,6 +15,19 @@ func addText(name, text string) client.ChangeSet {
 
 func (p *page) follow() *page {
 	return p.visitor.get(strings.TrimPrefix(p.want(303).Header.Get("Location"), "/console"))
+}
+
+// awaitTurn waits until the change at a path has left the queue. A request returns without waiting for
+// that if the queue is slow.
+func (p *plane) awaitTurn(path string) {
+	id := strings.TrimPrefix(path, "/changes/")
+	testwait.Until(p.t, "the turn of change "+id, func() bool { return must(p.client.Change(p.t.Context(), id)).State != client.ChangeQueued })
+}
+
+// decided follows a submission to the page of its change, once that has left the queue.
+func (p *plane) decided(submitted *page) *page {
+	p.awaitTurn(submitted.follow().path)
+	return submitted.follow()
 }
 
 func TestFreezeCancelAndRevert(t *testing.T) {
@@ -29,6 +42,9 @@ func TestFreezeCancelAndRevert(t *testing.T) {
 
 	dropped := "/changes/" + must(p.client.ChangeZone(ctx, "example.com", addText("a", markup))).Change.ID
 	kept := "/changes/" + must(p.client.ChangeZone(ctx, "example.com", addText("b", "kept"))).Change.ID
+	for _, path := range []string{dropped, kept} {
+		testwait.Until(t, "the reason of "+path, func() bool { return must(p.client.Change(ctx, strings.TrimPrefix(path, "/changes/"))).Reason != nil })
+	}
 	admin.get("/changes").want(200, ">Queued<", dropped, escaped, "!"+markup, "hx-trigger")
 	admin.get("/zones").want(200, ">Queued<", "until an operator resumes it")
 	admin.get(example+"/dns").want(200, ">Queued<", "until an operator resumes it", dropped, "/state?tab=dns")
@@ -37,15 +53,12 @@ func TestFreezeCancelAndRevert(t *testing.T) {
 	operator.get(dropped).submit("cancel").follow().want(200, ">Cancelled<", "!hx-trigger", "!Cancel change")
 
 	operator.get("/changes").submit("resume").follow().want(200, "!Publishing is frozen")
-	id := strings.TrimPrefix(kept, "/changes/")
-	for c := must(p.client.Change(ctx, id)); c.State == client.ChangeQueued; {
-		c = must(p.client.AwaitChange(ctx, id, c.Seen, 30*time.Second))
-	}
+	p.awaitTurn(kept)
 	admin.get(example+"/state?tab=dns").want(200, ">Live<", "no node is connected", `aria-current="page">DNS`)
 	admin.get(kept).want(200, ">Published<", "0 of 0 nodes", "!Revert…")
 	admin.get(kept+"/revert").want(200, "operator or a token", `!value="revert"`)
 	operator.get(kept).want(200, "Revert…")
-	operator.get(kept+"/revert").submit("revert", "accept_disruption", "on").follow().want(200, "Revert of example.com", "<del>")
+	p.decided(operator.get(kept+"/revert").submit("revert")).want(200, "Revert of example.com", "<del>")
 	operator.get(kept).want(200, ">Undone<", "!Revert…")
 
 	must(p.client.CreateWorkspace(ctx, client.NewWorkspace{Name: "Other", Plan: "standard"}))
@@ -68,8 +81,8 @@ func TestReviewBesideOtherPublications(t *testing.T) {
 	}
 	edit("example.org", "first")
 	reviewed := v.get("/review")
-	must(p.client.ChangeZone(ctx, "example.com", addText("a", "elsewhere")))
-	reviewed.submit("publish").follow().want(200, "Version 3 is live")
+	p.awaitTurn(must(p.client.ChangeZone(ctx, "example.com", addText("a", "elsewhere"))).Change.ID)
+	p.decided(reviewed.submit("publish")).want(200, "Change of example.org", ">Published<", "<dd>3</dd>")
 
 	// The node never votes, so the rollout stays open.
 	must(p.client.CreateNode(ctx, client.NewNode{Name: "fra-1", Cohort: true}))

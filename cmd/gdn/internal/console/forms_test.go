@@ -175,7 +175,7 @@ func TestOnlyTheReviewedChangeIsPublished(t *testing.T) {
 	v.get("/zones?state=live").want(200, "z00.example", "!z01.example", "21 pending")
 
 	v.get("/zones/z00.example/settings").submit("delete").want(303)
-	v.get("/review?zone=z00.example").submit("publish").want(200, `id="publish-accept_disruption-note"`)
+	v.get("/review?zone=z00.example").submit("publish", "method", "direct").want(200, `id="publish-accept_disruption-note"`)
 	v.get("/zones/z00.example/history/restore").submit("restore").want(303)
 	p.apply()
 	v.get("/history/rollback?version=1").want(200, "<del>www.z01.example").submit("rollback", "accept_disruption", "on").want(303)

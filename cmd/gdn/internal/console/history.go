@@ -142,7 +142,9 @@ func rollBack(r *request) error {
 	if preview.Discarded != nil {
 		f.Revision = preview.Discarded.Fingerprint
 	}
-	bindConsent(f, preview.Plan, &in.AcceptDisruption)
+	if preview.Plan.Disruptive {
+		f.Section("", "", form.Bind(fieldDisruption, boxLabels[fieldDisruption], &in.AcceptDisruption).Require())
+	}
 	var result *client.RollbackResult
 	// Only a rollback of single zones has a plan hash, which survives the publication of other zones.
 	planHash := preview.Plan.PlanHash

@@ -15,7 +15,7 @@ func TestAbortedRolloutWithRemovedNode(t *testing.T) {
 	removed := must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1", Cohort: true}))
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-2", Cohort: true}))
 	v := p.signIn("operator")
-	started := v.get("/review").submit("publish", "method", "coordinated").want(303)
+	started := v.get("/review").submit("publish", "method", "coordinated", "deadline", "1h").want(303)
 	rollout := strings.TrimPrefix(started.Header.Get("Location"), "/console")
 	v.get("/history").want(200, ">Voting<")
 	v.get(rollout).submit("stop", "reason", "no vote from "+removed.ID).want(303)

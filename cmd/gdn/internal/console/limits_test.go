@@ -59,7 +59,7 @@ func TestLargeDiffsAndRolloutsAreCut(t *testing.T) {
 	}
 	v := p.signIn("operator")
 	v.get("/review?line-example.com=600").want(200, "<ins>h799.")
-	started := v.get("/review").want(200, "<ins>h698.", "!<ins>h699.").submit("publish", "method", "coordinated").want(303)
+	started := v.get("/review").want(200, "<ins>h698.", "!<ins>h699.").submit("publish", "method", "coordinated", "deadline", "1h").want(303)
 	rollout := strings.TrimPrefix(started.Header.Get("Location"), "/console")
 	v.get(rollout).want(200, "and 1 more", ">Abort<").submit("stop", "reason", "not today").want(303)
 	v.get(rollout).want(200, "Why it was aborted", "not today")

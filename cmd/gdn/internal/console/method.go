@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -13,10 +14,12 @@ import (
 // defaultWindow is the confirm window that a form proposes if the cluster has none.
 const defaultWindow = client.Duration(5 * time.Minute)
 
-// bindRollout adds the rollout settings that a publication shares with the cluster's policy. The
-// returned function stores the input in s.
-func bindRollout(f *form.Form, s *client.ClusterSettings) func() {
-	method := pick(s.ConfirmWindow > 0, "trial", s.Rollout)
+// methodSafe lets the control plane pick the method of a publication.
+const methodSafe = "safe"
+
+// bindRollout adds the rollout settings that a publication shares with the cluster's policy, and
+// preselects method. The returned function stores the input in s.
+func bindRollout(f *form.Form, s *client.ClusterSettings, method string) func() {
 	s.ConfirmWindow = cmp.Or(s.ConfirmWindow, max(defaultWindow, 2*s.Soak))
 	in := *s // fields that do not apply become zero here, and keep their value in s
 	trial := func(field *form.Field) *form.Field { return field.When("method", "trial") }
@@ -49,15 +52,22 @@ func wholeEdit(p client.Policy) (e client.PolicyEdit) {
 	return e
 }
 
-// bindMethod adds the rollout options of one publication, starting from the cluster's settings.
+// bindMethod adds the rollout options of one publication, starting from the cluster's settings. The
+// returned function returns nil for the safe method.
 func bindMethod(f *form.Form, s *client.ClusterSettings) func() *client.RolloutOptions {
-	o, read := new(client.RolloutOptions), bindRollout(f, s)
+	o, read := new(client.RolloutOptions), bindRollout(f, s, methodSafe)
+	method := f.Field("method").HintBy("method", map[string]string{
+		methodSafe: "Replays recent traffic, and adds a trial and a bake if replay cannot evaluate the change.",
+	})
+	method.Options = slices.Insert(method.Options, 0, form.Option{Value: methodSafe, Label: "Safe: check against real traffic"})
 	if s.RequireMethod != "" {
-		f.Add(form.Bind("override", "Reason for an override", &o.Override).Stretch().Hint("Required if the settings are weaker than the cluster's policy."))
+		f.Add(form.Bind("override", "Reason for an override", &o.Override).Stretch().When("method", "direct", "coordinated", "trial").
+			Hint("Required if the settings are weaker than the cluster's policy."))
 	}
-	f.Section("", "", form.Bind("accept_impact", "The impact that replay predicts is intended", &o.AcceptImpact).
-		When("method", "trial", pick(s.RequireReplay != "", "coordinated", "trial")))
 	return func() *client.RolloutOptions {
+		if method.Value == methodSafe {
+			return nil
+		}
 		read()
 		if o.Mode = s.Rollout; o.Mode != "direct" {
 			o.ConfirmWindow, o.Deadline = &s.ConfirmWindow, &s.Deadline
@@ -76,7 +86,7 @@ func editPolicy(r *request) error {
 	}
 	f := form.New("policy", "Save policy")
 	f.Revision = fmt.Sprint(revision)
-	read := bindRollout(f, s)
+	read := bindRollout(f, s, pick(s.ConfirmWindow > 0, "trial", s.Rollout))
 	f.Section("Safeguards and automation", "",
 		form.Bind("require_method", "Weaker methods", &s.RequireMethod).Choose("", "Allowed", "on", "Need an audited reason"),
 		form.Bind("require_replay", "Traffic replay", &s.RequireReplay).Choose("", "Before trials", "on", "Before every apply"),

@@ -168,6 +168,11 @@ func isStatus(err error, status int) bool {
 	return ok && e.Status == status
 }
 
+func hasCode(err error, code string) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Code == code
+}
+
 func (r *request) fail(err error) {
 	e, partial := r.explain(err), r.Header.Get("HX-Request") != ""
 	switch {

@@ -2,12 +2,12 @@ package console
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/a-h/templ"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
@@ -76,38 +76,61 @@ func review(r *request) error {
 	if err != nil {
 		return err
 	}
-	in := client.ApplyRequest{HoldBroken: true, Scope: r.planOptions().Scope}
+	c := &consent{r: r, plan: p, run: r.replayOf(p.PlanHash), requireReplay: cluster.RequireReplay != ""}
+	if err := c.loadFindings(); err != nil {
+		return err
+	}
+	in := client.ApplyRequest{HoldBroken: true, Scope: r.planOptions().Scope, ExpectedContentHash: p.PlanHash}
 	f := form.New("publish", "Publish "+count(len(p.Zones), "zone"), form.Bind("message", "Message", &in.Message).Stretch().Example("Why this change is needed"))
 	method := bindMethod(f, cluster)
-	bindConsent(f, p, &in.AcceptDisruption)
 	var result *client.ApplyResult
-	if r.submitPlan(f, p.PlanHash, func() (err error) {
-		in.ExpectedContentHash, in.Rollout = p.PlanHash, method()
-		in.Queue = len(latest.Items) > 0 && latest.Items[0].Open || r.frozen()
-		result, err = r.api.Apply(r.ctx, in)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "rollout_open" && !in.Queue {
-			in.Queue = true // the rollout has only just started
-			result, err = r.api.Apply(r.ctx, in)
+	if r.submitPlan(f, p.PlanHash, func() error {
+		in.Rollout = method()
+		in.Safe, in.Queue = in.Rollout == nil, len(latest.Items) > 0 && latest.Items[0].Open || r.frozen()
+		if in.Queue {
+			c.replay() // the API would refuse the change only at its turn
 		}
-		return err
+		return c.publish(in.Safe, func(g grant) (err error) {
+			result, err = r.apply(&in, g)
+			return err
+		})
 	}) {
-		if in.Queue && result.Change != nil {
+		switch {
+		case (in.Safe || in.Queue) && result.Change != nil:
 			return r.redirect(changeURL(result.Change.ID), "")
+		case !result.Applied && result.Rollout == nil:
+			return r.redirect(link("/history"), "There was nothing to publish.")
 		}
 		return r.published(result.Rollout, fmt.Sprintf("Version %d is live.", result.Version))
 	}
-	return r.page("Review and publish", reviewPage(r, all, p, f, latest.Items))
+	if f.Failure != nil && f.Failure.Code == codePlanChanged {
+		r.PostForm.Del("reviewed") // submitPlan then shows the new plan
+		return review(r)
+	}
+	if p.Changes > 0 && (r.posted(f.ID) || len(c.findings) > 0) {
+		c.replay() // a later result would replace the boxes that the user has ticked
+	}
+	c.addBoxes(f)
+	return r.page("Review and publish", reviewPage(r, all, c, f, latest.Items))
+}
+
+// apply sends in with the user's consent. It sets in.Queue if a rollout has only just started.
+func (r *request) apply(in *client.ApplyRequest, g grant) (*client.ApplyResult, error) {
+	in.Accept, in.AcceptDisruption, in.AcceptRolledBack = g.effects, g.disruption, g.rolledBack
+	if in.Rollout != nil {
+		in.Rollout.AcceptImpact = g.impact
+	}
+	result, err := r.api.Apply(r.ctx, *in)
+	if hasCode(err, "rollout_open") && !in.Queue {
+		in.Queue = true
+		return r.api.Apply(r.ctx, *in)
+	}
+	return result, err
 }
 
 // aliasesAcrossWorkspaces returns the warnings that the page shows whatever is selected or pending.
 func aliasesAcrossWorkspaces(all *client.Plan) []plan.Problem {
 	return slices.DeleteFunc(slices.Clone(all.Warnings), func(p plan.Problem) bool { return p.Code != "alias_other_workspace" })
-}
-
-func bindConsent(f *form.Form, p *client.Plan, accept *bool) {
-	if p.Disruptive {
-		f.Section("", "", form.Bind("accept_disruption", "I accept that this can interrupt traffic", accept).Require())
-	}
 }
 
 // submitPlan is like submit for a form that publishes the plan that reviewed identifies. If the user
@@ -116,8 +139,9 @@ func bindConsent(f *form.Form, p *client.Plan, accept *bool) {
 func (r *request) submitPlan(f *form.Form, reviewed string, publish func() error) bool {
 	f.Hidden = []any{"reviewed", reviewed}
 	if r.posted(f.ID) && (r.PostForm.Get("reviewed") != reviewed || reviewed == "") {
-		r.PostForm.Del("accept_disruption")
-		r.PostForm.Del("accept_impact")
+		for _, name := range consentFields {
+			r.PostForm.Del(name)
+		}
 		f.Read(r.PostForm)
 		r.failed = problem(http.StatusConflict, "The configuration changed while you were reviewing, so nothing was published. This is the new plan.")
 		return false
@@ -132,45 +156,29 @@ func (r *request) published(rollout *client.Rollout, notice string) error {
 	return r.redirect(link("/history"), notice)
 }
 
-func replay(r *request) error {
-	p, err := r.api.PlanImpact(r.ctx, r.planOptions())
-	if err == nil && p.PlanHash != r.PostForm.Get("hash") {
-		err = problem(http.StatusConflict, "The configuration has changed. Reload the page to review it.")
-	}
-	if err != nil {
-		return r.render(http.StatusOK, replayFailed(r.explain(err)))
-	}
-	return r.render(http.StatusOK, impactView(cmp.Or(p.Impact, new(client.Impact))))
-}
+const codePlanChanged = "plan_changed"
 
-// coverageGaps lists what a replay has not seen.
-func coverageGaps(i *client.Impact) (gaps []string) {
-	var idle, optedOut []string
-	for _, z := range i.Zones {
-		if z.OptedOut {
-			optedOut = append(optedOut, z.Zone)
-		} else if z.Samples == 0 {
-			idle = append(idle, z.Zone)
+var errPlanChanged = &client.Error{Status: http.StatusConflict, Code: codePlanChanged, Detail: "The configuration has changed. Reload the page to review it."}
+
+// replayOf returns a function that replays the selected zones, whose plan must still have this hash.
+func (r *request) replayOf(hash string) func() (*client.Impact, error) {
+	return func() (*client.Impact, error) {
+		p, err := r.api.PlanImpact(r.ctx, r.planOptions())
+		switch {
+		case err != nil:
+			return nil, err
+		case p.PlanHash != hash:
+			return nil, errPlanChanged
 		}
+		return p.Impact, nil
 	}
-	return slices.DeleteFunc(append(missingNodes(i.Missing),
-		pick(idle != nil, "No traffic seen: "+some(idle), ""),
-		pick(optedOut != nil, "Opted out of replay: "+some(optedOut), ""),
-		pick(len(i.Unreplayed) > 0, "Not reached in time: "+some(i.Unreplayed), ""),
-		pick(i.Skipped > 0, "Not replayed in time: "+count(i.Skipped, "sample"), ""),
-		pick(i.OmittedEffects > 0, "Not shown: "+count(i.OmittedEffects, "effect"), ""),
-	), func(s string) bool { return s == "" })
 }
 
-func missingNodes(missing []client.MissingNode) (lines []string) {
-	byReason := map[string][]string{}
-	for _, m := range missing {
-		byReason[m.Reason] = append(byReason[m.Reason], m.Node)
-	}
-	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		lines = append(lines, some(byReason[reason])+": "+reason)
-	}
-	return lines
+// replay responds with the impact of the reviewed plan, and with the boxes for the page's form.
+func replay(r *request) error {
+	c := &consent{r: r, run: r.replayOf(r.PostForm.Get("hash"))}
+	c.replay()
+	return r.render(http.StatusOK, templ.Join(replayView(c), effectBoxes(c, templ.Attributes{"hx-swap-oob": "true"})))
 }
 
 // disruptions lists why a change to a zone needs consent.

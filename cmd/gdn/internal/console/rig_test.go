@@ -106,11 +106,14 @@ type visitor struct {
 	base   string
 	jar    http.CookieJar
 	header http.Header
+	via    http.RoundTripper // nil for the real network
 }
 
-func (p *plane) visitor() *visitor {
-	return &visitor{p.t, p.url + "/console", must(cookiejar.New(nil)), http.Header{}}
+func newVisitor(t testing.TB, url string, via http.RoundTripper) *visitor {
+	return &visitor{t, url + "/console", must(cookiejar.New(nil)), http.Header{}, via}
 }
+
+func (p *plane) visitor() *visitor { return newVisitor(p.t, p.url, nil) }
 
 func (p *plane) signIn(role string) *visitor {
 	v := p.visitor()
@@ -130,7 +133,7 @@ func (v *visitor) send(method, path, body string) *page {
 	r := must(http.NewRequestWithContext(v.t.Context(), method, v.base+path, strings.NewReader(body)))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	maps.Copy(r.Header, v.header)
-	c := http.Client{Jar: v.jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	c := http.Client{Transport: v.via, Jar: v.jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp := must(c.Do(r))
 	defer resp.Body.Close()
 	return &page{resp, v, path, string(must(io.ReadAll(resp.Body)))}
@@ -170,6 +173,8 @@ func (p *page) values(id string) url.Values {
 			switch name = cmp.Or(a["name"], name); {
 			case checked:
 				values.Add(name, cmp.Or(a["value"], "on"))
+			case a["type"] == "hidden":
+				values.Add(name, a["value"])
 			case n.Data == "input" && a["type"] != "checkbox" && a["type"] != "file", n.Data == "option" && (selected || !values.Has(name)):
 				values.Set(name, a["value"])
 			case n.Parent.Data == "textarea":
@@ -185,8 +190,9 @@ func (p *page) values(id string) url.Values {
 }
 
 // submit posts a form of the page after changing some fields, given as names and values.
-func (p *page) submit(id string, pairs ...string) *page {
-	values := p.values(id)
+func (p *page) submit(id string, pairs ...string) *page { return p.post(p.values(id), pairs) }
+
+func (p *page) post(values url.Values, pairs []string) *page {
 	for pair := range slices.Chunk(pairs, 2) {
 		values.Set(pair[0], pair[1])
 	}

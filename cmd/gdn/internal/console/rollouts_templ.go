@@ -67,7 +67,7 @@ func rolloutsPage(r *request, all *client.Page[client.Rollout]) templ.Component 
 			return templ_7745c5c3_Err
 		}
 		if len(all.Items) == 0 {
-			templ_7745c5c3_Err = empty("rollouts", "No rollouts", "Publish with the coordinated or trial method to start one.").Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = empty("rollouts", "No rollouts", "A coordinated publication or a trial starts one.").Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

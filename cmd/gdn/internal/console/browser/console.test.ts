@@ -117,7 +117,7 @@ step("an operator reviews and publishes, and DNS returns the record", async () =
   for (let i = 0; i < 100; i++) await visit("/", "/cart", "/search", i % 5 ? "/" : "/old");
 });
 
-step("replay shows a bad change and stops its rollout", async () => {
+step("replay shows a bad change, which needs its own consent", async () => {
   await tenant.open(`${zone}/rules`);
   await tenant.click("Add rule: Custom rules");
   await tenant.fill({ Description: markup, Expression: 'http.path !== "/admin"' });
@@ -139,10 +139,24 @@ step("replay shows a bad change and stops its rollout", async () => {
 
   const mail = { name: "@", type: "MX", contents: ["10 mail.example.com"] };
   await api("POST", "/zones/example.org/record-sets", mail, fleet.tokens.admin);
-  await prepareTrial("Block the admin area");
-  await operator.sees("200 → blocked by custom rule 1");
+  await operator.open("/review");
+  await operator.fill({ Message: "Block the admin area" });
+  await operator.sees("200 → blocked by custom rule 1", "#effects");
+  assert.equal(await operator.field("Rollout method").inputValue(), "safe");
+  assert.equal(await operator.field(consent).isVisible(), false);
   await operator.inspect("review");
+  await operator.field("Rollout method").selectOption("direct");
+  await operator.field(consent).check();
   await operator.click("Publish 2 zones");
+  await operator.sees("Nothing was published");
+  assert.equal(await operator.field("Message").inputValue(), "Block the admin area");
+  assert.equal(await operator.page.locator("#effects :checked").count(), 0);
+  await operator.inspect("review-refused");
+
+  const trial = { mode: "coordinated", confirm_window: "1h", deadline: "10m" };
+  await api("POST", "/config/apply", { accept_disruption: true, rollout: trial });
+  await operator.open("/rollouts");
+  await operator.click("Version 2");
   await operator.sees("Aborted", "#state");
   await operator.inspect("rollout-aborted");
   assert.deepEqual(new Set(await visit("/cart")), new Set([200]));
@@ -154,7 +168,8 @@ step("a harmful trial is reverted while its page updates", async () => {
   await tenant.open(`${zone}/origins`);
   await tenant.inspect("origins");
   await tenant.click("Edit pool");
-  await tenant.fill({ Address: await origin("/cart") });
+  const broken = new Set<string>();
+  await tenant.fill({ Address: await origin(broken) });
   await tenant.inspect("pool");
   await tenant.click("Save");
   await prepareTrial("Move the shop to a new origin");
@@ -162,6 +177,7 @@ step("a harmful trial is reverted while its page updates", async () => {
   await operator.page.evaluate("window.sameDocument = true");
   await operator.fill({ Reason: "half typed" });
   await operator.sees("Checks pass");
+  broken.add("/cart"); // the comparison of backends would have found it earlier
   await visit("/", "/search", "/");
   await operator.sees("Server errors");
   await operator.inspect("rollout-trial");
@@ -219,10 +235,22 @@ step("a tenant follows a queued change, and an operator reverts it", async () =>
   await operator.sees("6 of 6 nodes");
   await operator.click("Revert…");
   await operator.inspect("revert");
-  for (const consent of await operator.page.getByRole("checkbox").all()) await consent.check();
   await operator.click("Revert");
   await operator.sees("Revert of example.com");
   await operator.sees("Served", "#state");
+});
+
+step("an operator accepts an effect and publishes safely", async () => {
+  const rules = [{ expression: 'http.path == "/search"', action: "block" }];
+  await api("PUT", "/zones/example.com/rulesets/custom", { rules });
+  await visit("/search");
+  await operator.open("/review?zone=example.com");
+  await operator.page.getByRole("checkbox", { name: "blocked by custom rule 1" }).check();
+  for (const box of await operator.field("I accept that this repeats an edit that was rolled back").all()) await box.check();
+  await operator.click("Publish 1 zone");
+  await operator.sees("Served", "#state");
+  await operator.sees("Accepted effects");
+  assert.deepEqual(new Set(await visit("/search")), new Set([403]));
 });
 
 step("purges are reported by the nodes", async () => {

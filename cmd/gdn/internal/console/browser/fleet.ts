@@ -51,15 +51,21 @@ async function listen(handle: http.RequestListener, port = 0) {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Starts an origin that fails for one path, and returns its address. */
-export function origin(broken = "") {
-  return listen(({ url }, response) => response.writeHead(url === broken ? 500 : url === "/old" ? 404 : 200).end("ok"));
+/** Starts an origin that fails for the paths that are in broken at the time, and returns its address. */
+export function origin(broken = new Set<string>()) {
+  return listen(({ url }, response) => response.writeHead(broken.has(url ?? "") ? 500 : url === "/old" ? 404 : 200).end("ok"));
 }
 
-/** Requests each path of www.example.com from every node, and returns the statuses. */
+let visits = 0;
+
+/**
+ * Requests each path of www.example.com from every node, and returns the statuses. Ten clients take
+ * turns, because a trial does not revert for a single one.
+ */
 export function visit(...paths: string[]) {
+  const localAddress = `127.9.${visits++ % 10}.1`;
   const get = async (url: string) => {
-    const [response] = await once(http.get(url, { headers: { Host: "www.example.com" } }), "response");
+    const [response] = await once(http.get(url, { localAddress, headers: { Host: "www.example.com" } }), "response");
     return (response as http.IncomingMessage).resume().statusCode;
   };
   return Promise.all(fleet.nodes.flatMap((node) => paths.map((path) => get(`http://${node.http}${path}`))));

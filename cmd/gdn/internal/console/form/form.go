@@ -14,6 +14,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/duration"
 )
 
+// ErrRequired is the error of a required field that is empty.
+var ErrRequired = errors.New("this field is required")
+
 // Kind is the control that shows a field.
 type Kind string
 
@@ -142,7 +145,7 @@ func (f *Form) Read(values url.Values) bool {
 		case !f.Applies(field):
 			field.target.SetZero()
 		case field.Required && strings.TrimSpace(field.Value) == "":
-			field.Error = errors.New("this field is required")
+			field.Error = ErrRequired
 		case !field.Edited():
 		case field.Kind == Text:
 			field.Error = parse(field.target, field.lifetime(strings.TrimSpace(field.Value)))
