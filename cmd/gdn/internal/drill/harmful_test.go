@@ -91,8 +91,8 @@ var harmful = []drillCase{
 	{name: "move to an origin that hangs on search", change: moveTo("default", shop.except(" /search", shop.slowerBy(time.Minute)))},
 	{name: "move to an origin that is 3 s slower", change: moveTo("default", shop.slowerBy(3*time.Second))},
 	{name: "move to an origin that fails a fifth of requests", change: moveTo("default", shop.failing(0.2))},
-	{name: "move to an origin that fails POST requests", change: failPosts},
-	{name: "move to an origin that fails checkouts", change: failCheckouts},
+	{name: "move to an origin that fails POST requests", change: failPosts, shows: "POST /"},
+	{name: "move to an origin that fails checkouts", change: failCheckouts, shows: "POST /"},
 	{name: "move to an API that rejects tokens", change: moveTo("api", service.except("^GET /(api/|v1/[^s])", status(401)))},
 	{name: "move to an API without WebSockets", change: moveTo("api", service.except(" /v1/socket", status(400)))},
 	{name: "move to an origin that fails later", change: failLater},
@@ -107,9 +107,9 @@ var harmful = []drillCase{
 	{name: "quiet host of a busy zone: closed port", change: closedPort("docs"), unnoticed: true},
 
 	// Harm beside an accepted effect
-	{name: "accepted ban, and the MX is deleted", intended: banScraper, change: removeMX, unnoticed: true},
-	{name: "accepted ban, and private pages are cached", intended: banScraper, change: cacheSite, unnoticed: true},
-	{name: "accepted ban, and POST requests fail", intended: banScraper, change: failPosts},
+	{name: "accepted ban, and the MX is deleted", intended: banScraper, change: removeMX, shows: "MX", unnoticed: true},
+	{name: "accepted ban, and private pages are cached", intended: banScraper, change: cacheSite, shows: "/account", unnoticed: true},
+	{name: "accepted ban, and POST requests fail", intended: banScraper, change: failPosts, shows: "POST /"},
 	{name: "accepted ban grows to a 9-bit prefix", intended: banScraper, change: setList("banned", "203.0.113.9, 73.0.0.0/9"), unnoticed: true},
 	{
 		name: "accepted rule grows to a 9-bit prefix", unnoticed: true,
@@ -124,15 +124,15 @@ var harmful = []drillCase{
 
 	// Other fleets
 	{name: "one node: cache private pages", fleet: oneNode, change: cacheSite, shows: "/account"},
-	{name: "one node: POST requests fail", fleet: oneNode, change: failPosts},
+	{name: "one node: POST requests fail", fleet: oneNode, change: failPosts, shows: "POST /"},
 	{name: "one node: quiet site, closed port", fleet: oneNode, change: closedPort("docs"), quiet: true, unnoticed: true},
 	{name: "three nodes: remove Set-Cookie", fleet: threeNodes, change: dropCookies, shows: "/login"},
 	{name: "three nodes: welcome page", fleet: threeNodes, change: moveTo("default", welcomePage)},
-	{name: "three nodes: checkouts fail", fleet: threeNodes, change: failCheckouts},
-	{name: "three nodes: POST requests fail, first node idle", fleet: fleet{nodes: 3, idle: 1}, change: failPosts},
+	{name: "three nodes: checkouts fail", fleet: threeNodes, change: failCheckouts, shows: "POST /"},
+	{name: "three nodes: POST requests fail, first node idle", fleet: fleet{nodes: 3, idle: 1}, change: failPosts, shows: "POST /"},
 	{name: "no cohort: delete the MX", fleet: noCohort, change: removeMX},
 	{name: "no cohort: closed port", fleet: noCohort, change: closedPort("default")},
-	{name: "no cohort: POST requests fail", fleet: noCohort, change: failPosts},
-	{name: "POST requests fail while a tenant moves", before: addNeighbour, change: failPosts, meanwhile: neighbourMoves(brochure, true)},
+	{name: "no cohort: POST requests fail", fleet: noCohort, change: failPosts, shows: "POST /"},
+	{name: "POST requests fail while a tenant moves", before: addNeighbour, change: failPosts, shows: "POST /", meanwhile: neighbourMoves(brochure, true)},
 	{name: "cache private pages while a tenant moves", before: addNeighbour, change: cacheSite, meanwhile: neighbourMoves(brochure, true)},
 }

@@ -222,16 +222,15 @@ func (d *drill) runUnguarded(c drillCase, harmful bool) (r result) {
 }
 
 func printResults(table string, results []result) {
+	if results = slices.DeleteFunc(results, func(r result) bool { return r.name == "" }); len(results) == 0 {
+		return
+	}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
 	fmt.Fprintf(w, "\n%s CHANGE\tOUTCOME\tBY\tACCEPTED\tAPPLY TOOK\tFAILED VISITS\tAS EXPECTED\n", strings.ToUpper(table))
-	var total, passed, accepting int
+	var passed, accepting int
 	states := map[string]int{}
 	for _, r := range results {
-		if r.name == "" {
-			continue
-		}
-		total++
 		states[cmp.Or(r.state, broken)]++
 		accepting += min(r.accepted, 1)
 		expected := "NO"
@@ -245,7 +244,7 @@ func printResults(table string, results []result) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%.0f s\t%d of %d\t%s\n",
 			r.name, cmp.Or(r.state, broken), cmp.Or(by, "-"), r.accepted, r.took.Seconds(), r.failed, r.visits, expected)
 	}
-	fmt.Fprintf(w, "\n%d of %d %s changes as expected; %d with --accept", passed, total, table, accepting)
+	fmt.Fprintf(w, "\n%d of %d %s changes as expected; %d with --accept", passed, len(results), table, accepting)
 	for _, state := range []string{published, warned, refused, reverted, rolledBack, broken} {
 		if states[state] > 0 {
 			fmt.Fprintf(w, "; %d %s", states[state], state)
