@@ -22,8 +22,12 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/network"
 )
 
-// patience is how long a client waits for a response, other than that of a long poll.
-const patience = 10 * time.Second
+// A response, other than that of a long poll, fails its visit after tooSlow. The client gives up
+// after patience.
+const (
+	tooSlow  = 2 * time.Second
+	patience = 10 * time.Second
+)
 
 // visit is one client's stay on one node. It behaves like a browser: it reuses connections, follows
 // redirects, and obeys cookies and HSTS. After the first failure, its methods do nothing.
@@ -155,10 +159,12 @@ func (v *visit) exchange(method, url, body string, headers []string) (*response,
 // fetch sends a request and follows its redirects. After a failure, it returns an empty response.
 func (v *visit) fetch(method, url, body string, headers ...string) *response {
 	for hops := 0; v.err == nil; hops++ {
+		began := time.Now()
 		resp, err := v.exchange(method, url, body, headers)
 		if v.require(err == nil, "%s %s: %v", method, url, err); err != nil {
 			break
 		}
+		v.require(time.Since(began) < cmp.Or(v.timeout, tooSlow), "%s %s took %s", method, url, time.Since(began))
 		next, err := resp.Location()
 		if err != nil || resp.StatusCode/100 != 3 {
 			return resp

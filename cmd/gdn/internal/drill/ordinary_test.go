@@ -107,7 +107,7 @@ var ordinary = []drillCase{
 	// Changes that deliberately turn away or slow down successful visitors
 	{name: "ban a scraper", change: banScraper, deliberate: true, failing: []string{"scraper"}, short: true},
 	{name: "ban a scraper from a pipeline", change: banScraper, deliberate: true, failing: []string{"scraper"}, pipeline: true},
-	{name: "ban a scraper with a move", change: all(banScraper, moveSite), deliberate: true, failing: []string{"scraper"}},
+	{name: "ban a scraper with a move", change: all(banScraper, moveSite), deliberate: true, only: "blocked", failing: []string{"scraper"}},
 	{name: "block a crawler", change: block(`http.headers["user-agent"].startsWith("GreedyBot")`), deliberate: true, failing: []string{"crawler"}},
 	{
 		name: "slow down a scraper", deliberate: true, failing: []string{"scraper", "crawler"},
@@ -123,8 +123,8 @@ var ordinary = []drillCase{
 	},
 	{name: "retire a site in use", change: all(edit("record", "rm", "legacy", "A"), edit("balancer", "rm", "legacy")), deliberate: true, failing: []string{"legacy"}},
 	{name: "require TLS 1.3", before: func(d *drill) { d.modernTLS = true }, change: settings("tls_min_version=1.3"), deliberate: true, failing: []string{"integrations"}},
-	{name: "move to an origin that is 100 ms slower", change: moveTo("default", shop.slowerBy(100*time.Millisecond)), deliberate: true},
-	{name: "move to an origin that is 400 ms slower", change: moveTo("default", shop.slowerBy(400*time.Millisecond)), deliberate: true},
+	{name: "move to an origin that is 100 ms slower", change: moveTo("default", shop.slowerBy(100*time.Millisecond)), deliberate: true, only: "latency"},
+	{name: "move to an origin that is 400 ms slower", change: moveTo("default", shop.slowerBy(400*time.Millisecond)), deliberate: true, only: "latency"},
 
 	// Other fleets
 	{name: "one node: block probes", fleet: oneNode, change: blockProbes},

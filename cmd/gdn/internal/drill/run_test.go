@@ -39,6 +39,7 @@ type drillCase struct {
 	// These fields are for ordinary changes.
 	deliberate bool     // it turns away or slows down successful visitors, so it may need consent
 	failing    []string // the audiences whose visits may fail
+	only       string   // every effect that needs consent must mention this
 	fewProbes  bool     // probes must not outnumber the visitors' requests
 
 	// These fields are for harmful changes.
@@ -153,7 +154,9 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 	began, sent, received := time.Now(), d.sent.all.Load(), d.received.all.Load()
 	r.outcome = d.publish(author, rig.Zone, nil)
 	if accept := r.acceptances(""); len(accept) > 0 && c.deliberate {
-		d.t.Log(r.outcome)
+		if d.t.Log(r.outcome); slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool { return !strings.Contains(describe(e), c.only) }) {
+			d.t.Errorf("an effect other than %q needs consent", c.only)
+		}
 		r.outcome, r.accepted = d.publish(author, rig.Zone, accept), len(accept)
 	}
 	r.took = time.Since(began)
