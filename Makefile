@@ -186,10 +186,10 @@ bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,.
 	@hack/bench-peers.sh
 
 drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
-	cd cmd/gdn/internal/drill && $(FAST_TMP) go test -vet=off -timeout 0 -run 'Drills/$(ONLY)' -drills $(DRILLS)
+	$(FAST_TMP) go test -C cmd/gdn/internal/drill -vet=off -timeout 0 -run 'Drills/($(ONLY))' -drills $(DRILLS)
 	@hack/need.sh postgresql
 	cd test/e2e && go run -tags integration ../../internal/testing/testpg/with-postgres \
-		go test -tags integration -vet=off -parallel 4 -timeout 30m -run 'Drills/$(ONLY)' -drills
+		go test -tags integration -vet=off -parallel 4 -timeout 30m -run 'Drills/($(ONLY))' -drills
 
 soak: ## run the load, crash and randomised tests at full size (SOAK=10m for each timed test)
 	@hack/need.sh h2load java mosquitto npm pgbouncer postgresql
