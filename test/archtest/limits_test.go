@@ -332,15 +332,16 @@ var elsewhere = map[string]string{
 	"edge":       "maxErrors",        // of one error's text
 	"edge/dns":   "maxPointer",       // of the format
 	"edge/rrset": "MaxName maxLabel", // of the format
-	"edge/probe": "maxDetail maxCheckedBody maxRedirects",
+	"edge/probe": "maxDetail maxCheckedBody maxRedirects maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxHeaderBytes maxTold maxWrite",
 
-	"edge/internal/compare":      "maxConnects maxHops", // docs/guide/safeguards.md
-	"edge/internal/shape":        "maxDepth maxName",
-	"edge/internal/compress":     "maxBodies maxStreams", // docs/guide/compression.md
-	"edge/internal/decision":     "maxAliases",
-	"edge/internal/replay":       "maxPath maxRedirects",
-	"edge/internal/traffic":      "MaxBodyTime MaxReplyBody maxIdleDecays maxPressure maxShift",
+	"edge/internal/compare":  "maxConnects maxHops", // docs/guide/safeguards.md
+	"edge/internal/shape":    "maxDepth maxName",
+	"edge/internal/compress": "maxBodies maxStreams", // docs/guide/compression.md
+	"edge/internal/decision": "maxAliases",
+	"edge/internal/replay":   "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
+	"edge/internal/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
+		"maxPressure maxRemembered maxShift maxStanding maxWatchGroups", // docs/guide/safeguards.md
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }

@@ -131,6 +131,10 @@ func (p *plan) compareURLsWithEachOther() {
 			inURL := func(token string) bool { return inURLs[token] }
 			was := shape.Distinction(shapes(a.old), shapes(b.old), inURL)
 			differed := len(was) >= minDistinction || slices.ContainsFunc(was, inURL)
+			if !slices.ContainsFunc(was, shape.IsWord) {
+				// A number from a URL can appear on any page by chance, so the new pages must be equal.
+				inURL = func(string) bool { return true }
+			}
 			distinguished[a] = distinguished[a] || differed && a.request.Path == b.request.Path
 			switch now, other := shapes(a.now), shapes(b.now); {
 			case len(was) == 0 && a.harm != nil && a.harm.kind != harmFailure && strings.Contains(a.request.Path, "."):

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
@@ -25,7 +27,9 @@ func (z *zoneRun) checkForwarded(f sampleEffect, before, after *outcome) {
 	v := f.visit
 	z.coverage.NeedsTrial = z.coverage.NeedsTrial || !repeatable(&v.request) && reachesDifferently(before, after)
 	for _, name := range slices.Sorted(maps.Keys(v.request.Header)) {
-		if lostCredential(name, v.request.Header, before.request.Header, after.request.Header) && z.needsCredential(v, name) {
+		sent, was, now := v.request.Header, before.request.Header, after.request.Header
+		if lostCredential(name, sent, was, now) && z.needsCredential(v, name) ||
+			v.variesBy(name) && slices.Equal(sent[name], was[name]) && !slices.Equal(was[name], now[name]) {
 			source := z.changedRules(before, after, func(r *rules.Rule) bool {
 				return r.Phase == zone.PhaseTransformRequest && strings.EqualFold(r.Parameters.Name, name)
 			})
@@ -81,6 +85,11 @@ func lostCredential(name string, sent, was, now http.Header) bool {
 		}
 	}
 	return false
+}
+
+// variesBy reports whether the backend said that the content of its response depends on a header.
+func (v *exchange) variesBy(name string) bool {
+	return name != "Accept-Encoding" && name != "Cookie" && httpguts.HeaderValuesContainsToken(v.response.Header["Vary"], name)
 }
 
 // needsCredential reports whether the response to v may depend on the named header. Browsers send

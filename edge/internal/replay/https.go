@@ -86,6 +86,11 @@ func (z *zoneRun) strictParent(v *edge.View, host string, known *map[string]bool
 
 func includesSubdomains(v *edge.View, host string) bool {
 	r := &traffic.Request{Method: http.MethodGet, Host: host, Path: "/", ProtoMajor: 2, Header: http.Header{}, SNI: host, TLSVersion: tls.VersionTLS13}
-	value := strings.ToLower(respond(v, r, http.Header{"Content-Type": {"text/html"}}).response.Get(strictTransport))
+	o := respond(v, r, http.Header{"Content-Type": {"text/html"}})
+	value := o.response.Get(strictTransport)
+	if !o.served && o.zone != nil { // the node's own responses have the header too
+		value = o.zone.TLS.HSTS
+	}
+	value = strings.ToLower(value)
 	return strings.Contains(value, "includesubdomains") && !strings.Contains(value, "max-age=0")
 }

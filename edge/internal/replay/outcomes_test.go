@@ -152,12 +152,14 @@ func TestResponseHeaders(t *testing.T) {
 
 func TestForcedHTTPS(t *testing.T) {
 	secure, hsts, below := chain(issue(www, nil)), set("hsts", "24h"), set("hsts_include_subdomains", "on")
+	away := rule(zone.PhaseRedirect, `http.host == "`+www+`"`, zone.ActionRedirect, zone.Parameters{Location: "https://example.org/"})
 	plain := func(z *zone.Zone) {
 		z.Records = append(z.Records, must(zone.ParseRecord(z.Name, "old.www", "A", "192.0.2.1", 0, true)))
 	}
 	checkAll(t, map[string]scenario{
 		"subdomain":             {edits{secure, plain}, edits{secure, plain, hsts, below}, nil, "HSTS policy of " + www},
 		"by a rule":             {edits{secure, plain}, edits{secure, plain, setHeader(strictTransport, "max-age=9; includeSubDomains")}, nil, "HSTS"},
+		"parent only redirects": {edits{secure, plain, away}, edits{secure, plain, away, hsts, below}, nil, "HSTS policy of " + www},
 		"without subdomains":    {edits{secure, plain}, edits{secure, plain, hsts}, nil, ""},
 		"all have certificates": {edits{secure}, edits{secure, hsts, below}, hits{{line: "/", secure: true}}, ""},
 		"covered already":       {edits{secure, plain, hsts, below}, edits{secure, plain, set("hsts", "48h"), below}, nil, ""},
@@ -175,20 +177,21 @@ func TestForwardedRequests(t *testing.T) {
 	noCookie, noQuery := edits{header(zone.ActionRemoveHeader, "Cookie", "")}, edits{rewrite("true", "", new(""))}
 	token, toB := hits{{line: "/me", sent: "Authorization: Bearer secret"}}, edits{rewrite(`http.path == "/a"`, "/b", nil)}
 	checkAll(t, map[string]scenario{
-		"token removed":        {nil, edits{header(zone.ActionRemoveHeader, "Authorization", "")}, token, "Authorization header"},
-		"token overwritten":    {nil, edits{header(zone.ActionSetHeader, "Authorization", "Basic x")}, token, "Authorization header"},
-		"session removed":      {nil, noCookie, hits{{line: "/me", sent: alice}}, "Cookie header"},
-		"cookie of an asset":   {nil, noCookie, hits{{line: "/a.css", sent: alice, got: "Content-Type: text/css"}}, ""},
-		"cookie, public page":  {nil, noCookie, hits{{line: "/", sent: alice}, {line: "/"}}, ""},
-		"other header removed": {nil, edits{header(zone.ActionRemoveHeader, "X-Debug", "")}, hits{{line: "/", sent: "X-Debug: 1"}}, ""},
-		"query dropped":        {nil, noQuery, hits{{line: "/s?q=a", body: "a"}, {line: "/s?q=b", body: "b"}}, "query parameters"},
-		"only query dropped":   {nil, noQuery, hits{{line: "/s?q=s"}}, "query parameters"},
-		"unused query dropped": {nil, noQuery, hits{{line: "/?ref=a"}, {line: "/"}}, ""},
-		"utm dropped":          {nil, noQuery, hits{{line: "/?utm_source=a"}}, ""},
-		"parameter renamed":    {nil, edits{rewrite("true", "", new("term=a"))}, hits{{line: "/s?q=a"}}, ""},
-		"pages collapse":       {nil, toB, hits{{line: "/a"}, {line: "/b"}}, "same URL"},
-		"equal pages collapse": {nil, toB, hits{{line: "/a", body: "x"}, {line: "/b", body: "x"}}, ""},
-		"missing page":         {nil, toB, hits{{line: "/a", status: 404}, {line: "/b"}}, ""},
+		"token removed":          {nil, edits{header(zone.ActionRemoveHeader, "Authorization", "")}, token, "Authorization header"},
+		"token overwritten":      {nil, edits{header(zone.ActionSetHeader, "Authorization", "Basic x")}, token, "Authorization header"},
+		"session removed":        {nil, noCookie, hits{{line: "/me", sent: alice}}, "Cookie header"},
+		"cookie of an asset":     {nil, noCookie, hits{{line: "/a.css", sent: alice, got: "Content-Type: text/css"}}, ""},
+		"cookie, public page":    {nil, noCookie, hits{{line: "/", sent: alice}, {line: "/"}}, ""},
+		"varying header removed": {nil, edits{header(zone.ActionRemoveHeader, "Accept-Language", "")}, hits{{line: "/", sent: "Accept-Language: de", got: "Vary: accept-language"}}, "Accept-Language header"},
+		"other header removed":   {nil, edits{header(zone.ActionRemoveHeader, "X-Debug", "")}, hits{{line: "/", sent: "X-Debug: 1"}}, ""},
+		"query dropped":          {nil, noQuery, hits{{line: "/s?q=a", body: "a"}, {line: "/s?q=b", body: "b"}}, "query parameters"},
+		"only query dropped":     {nil, noQuery, hits{{line: "/s?q=s"}}, "query parameters"},
+		"unused query dropped":   {nil, noQuery, hits{{line: "/?ref=a"}, {line: "/"}}, ""},
+		"utm dropped":            {nil, noQuery, hits{{line: "/?utm_source=a"}}, ""},
+		"parameter renamed":      {nil, edits{rewrite("true", "", new("term=a"))}, hits{{line: "/s?q=a"}}, ""},
+		"pages collapse":         {nil, toB, hits{{line: "/a"}, {line: "/b"}}, "same URL"},
+		"equal pages collapse":   {nil, toB, hits{{line: "/a", body: "x"}, {line: "/b", body: "x"}}, ""},
+		"missing page":           {nil, toB, hits{{line: "/a", status: 404}, {line: "/b"}}, ""},
 	})
 }
 

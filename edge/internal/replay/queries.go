@@ -14,7 +14,7 @@ import (
 const (
 	// A name with one sampled query is noise if the zone has minZoneQueries samples, and the sample
 	// stands for at most maxNoiseEvery queries.
-	minZoneQueries, maxNoiseEvery = 100, 8
+	minZoneQueries, maxNoiseEvery = 30, 8
 	// minRandomNames is the number of names, each queried once, that make a wildcard's traffic noise.
 	minRandomNames = 3
 )

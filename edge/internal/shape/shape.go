@@ -82,11 +82,12 @@ func Tokens(text string) map[string]bool {
 	return all
 }
 
-func isWord(token string) bool { return !strings.ContainsFunc(token, unicode.IsDigit) }
+// IsWord reports whether a token has no digit.
+func IsWord(token string) bool { return !strings.ContainsFunc(token, unicode.IsDigit) }
 
 func words(tokens set) set {
 	all := maps.Clone(tokens)
-	maps.DeleteFunc(all, func(t string, _ bool) bool { return !isWord(t) })
+	maps.DeleteFunc(all, func(t string, _ bool) bool { return !IsWord(t) })
 	return all
 }
 
@@ -173,7 +174,7 @@ func Distinction(a, b Series, keep func(token string) bool) (tokens []string) {
 	}
 	for _, pair := range [...][2]Series{{a, b}, {b, a}} {
 		for t := range pair[0][0].tokens {
-			if count(pair[1], t) == 0 && count(pair[0], t) == len(pair[0]) && (isWord(t) || keep(t)) {
+			if count(pair[1], t) == 0 && count(pair[0], t) == len(pair[0]) && (IsWord(t) || keep(t)) {
 				tokens = append(tokens, t)
 			}
 		}

@@ -105,6 +105,17 @@ func (s sides) scrutinyOf(z snapshot.ZoneChange, impact *Impact) scrutiny {
 	return replayOnly
 }
 
+// withTrials sets NeedsTrial for the zones that need one for a reason that nodes do not report.
+func (s sides) withTrials(impact *Impact, zones []snapshot.ZoneChange) *Impact {
+	for _, z := range zones {
+		at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == z.Name.String() })
+		if at >= 0 && s.scrutinyOf(z, impact) == needsTrial {
+			impact.Zones[at].NeedsTrial = true
+		}
+	}
+	return impact
+}
+
 // coverageOf describes how much of a replay concerned the zones. It names no node.
 func coverageOf(impact *Impact, zones []snapshot.ZoneChange) string {
 	if impact.Nodes == 0 {

@@ -67,7 +67,7 @@ func (m *merger) publish(ctx context.Context, a *attempt, to Committer) error {
 		c.Progress = progress
 	}
 	if ro != nil && a.method.safe && a.method.ConfirmWindow > 0 && mg.impact != nil {
-		m.publisher.evidence.noteReplay(ctx, ro.ID, mg.impact)
+		m.publisher.evidence.noteReplay(ctx, ro.ID, mg.sides().withTrials(mg.impact, mg.plan.Zones))
 	}
 	return nil
 }

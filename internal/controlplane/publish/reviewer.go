@@ -10,7 +10,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/review"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -215,11 +214,5 @@ func (s *Previews) replayFor(ctx context.Context, p model.Principal, change side
 		return nil, err
 	}
 	markHarm(plan, impact.Effects)
-	for _, z := range plan.Zones {
-		at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == z.Name.String() })
-		if at >= 0 && change.scrutinyOf(z, impact) == needsTrial {
-			impact.Zones[at].NeedsTrial = true
-		}
-	}
-	return impact, nil
+	return change.withTrials(impact, plan.Zones), nil
 }

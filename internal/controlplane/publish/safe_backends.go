@@ -24,8 +24,8 @@ func changesBackends(live, next *zone.Zone) bool {
 	for name, records := range was {
 		_, balanced := live.LoadBalancers[name]
 		_, willBalance := next.LoadBalancers[name]
-		// The address of a balanced host only selects the families that DNS answers with.
-		reached := proxied(now[name]) && !(balanced && proxied(records)) || origins[name.String()]
+		// The address of a host that has a pool only selects the families that DNS answers with.
+		reached := proxied(now[name]) && !((balanced || hasDefaultPool(next)) && proxied(records)) || origins[name.String()]
 		if reached && !slices.Equal(records, now[name]) || willBalance && !balanced {
 			return true
 		}
@@ -36,6 +36,8 @@ func changesBackends(live, next *zone.Zone) bool {
 		!reflect.DeepEqual(live.Pools[zone.DefaultPool], next.Pools[zone.DefaultPool]) ||
 		live.Settings.OriginHTTPS != next.Settings.OriginHTTPS || selects(zone.PhaseOrigin) || selects(zone.PhaseFunction))
 }
+
+func hasDefaultPool(z *zone.Zone) bool { return len(z.Pools[zone.DefaultPool].Origins) > 0 }
 
 // edited reports whether both maps have a key with different values.
 func edited[K comparable, V any](before, after map[K]V) bool {
@@ -60,7 +62,7 @@ func addressRecords(z *zone.Zone) map[zone.Name][]zone.Record {
 func originNames(z *zone.Zone) map[string]bool {
 	names := map[string]bool{}
 	for _, r := range z.Records {
-		if r.Proxied && (r.Type == zone.TypeCNAME || r.Type == zone.TypeALIAS) {
+		if _, balanced := z.LoadBalancers[r.Name]; r.Proxied && !balanced && !hasDefaultPool(z) && (r.Type == zone.TypeCNAME || r.Type == zone.TypeALIAS) {
 			names[r.Target().String()] = true
 		}
 	}
