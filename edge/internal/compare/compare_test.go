@@ -95,8 +95,8 @@ func newNode(zones ...*zone.Zone) *node {
 		"strict": unless(func(*http.Request) bool { return true }, func(w http.ResponseWriter, r *http.Request) {
 			fixed(map[bool]int{false: 200, true: 404}[strings.Contains(r.URL.Path, ".")], shell)(w, r)
 		}),
-		"login":   unless(func(r *http.Request) bool { return r.URL.Path != "/login" }, http.RedirectHandler("/login", 302).ServeHTTP),
-		"looping": http.RedirectHandler("/", 302).ServeHTTP, "api": fixed(401, ""), "api-copy": fixed(401, ""),
+		"login":   unless(func(r *http.Request) bool { return r.URL.Path != "/login" }, http.RedirectHandler("/login", http.StatusFound).ServeHTTP),
+		"looping": http.RedirectHandler("/", http.StatusFound).ServeHTTP, "api": fixed(401, ""), "api-copy": fixed(401, ""),
 	}}
 	traffic.SetProxy(n.recorder, n)
 	return n

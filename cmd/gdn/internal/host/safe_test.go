@@ -213,7 +213,9 @@ func TestSafeChangesGetTheirOwnMethod(t *testing.T) {
 		f.withSites(pipelines[0])
 		f.reports(map[string]any{"cohort": true, "stale": false})
 		var move, text *client.Change
-		f.together(func() { move, text = pipelines[0].send(safely(site(f.Origin("page")))), pipelines[1].send(addText("text")) })
+		f.together(func() {
+			move, text = pipelines[0].send(safely(site(f.Origin("page")))), pipelines[1].send(addText("text"))
+		})
 		move, text = pipelines[0].await(move, client.ChangeServed), pipelines[1].await(text, client.ChangeServed)
 		ro := f.Rollout(move.Rollout)
 		if text.Method != client.MethodDirect || text.Version > move.Version || move.Method != client.MethodTrial ||
