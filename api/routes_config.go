@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -134,7 +135,7 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	// Finish the apply even if the client disconnects. A retry with the same idempotency key
 	// returns the outcome.
 	ctx := context.WithoutCancel(c.r.Context())
-	submission := publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: in.Accept}
+	submission := publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: model.Given(in.Accept, nil)}
 	submission.ApplyRequest = control.ApplyRequest{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly, Scope: scopeOf(in.Scope),
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,

@@ -125,7 +125,7 @@ run gdn function test $zone hello --module "$data/hello.wasm" --request examples
 want "$(printf 'Hello, edge!\nPOST /hello')"
 run gdn function add $zone hello "$data/hello.wasm"
 run gdn rules set $zone function examples/functions/rules.yaml
-run gdn apply -m 'a greeting' --safe
+run gdn apply -m 'a greeting' --safe --soak 1s
 for https in "$GUARDYN_NODE1_HTTPS" "$GUARDYN_NODE2_HTTPS"; do
 	run curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$https" "https://$www/hello?name=visitor"
 	want 'Hello, visitor!'
@@ -136,7 +136,7 @@ run cat examples/block-all.yaml
 run gdn rules set $zone custom examples/block-all.yaml
 try gdn apply -m 'protect the admin pages' --safe
 want_code 1
-want '200 → blocked by custom rule 1'
+want '→ blocked by custom rule 1'
 want 'nothing was published'
 run curl --cacert "$GUARDYN_DEMO_CA" --connect-to "::$GUARDYN_NODE1_HTTPS" "https://$www/"
 want 'Hello from demo origin'

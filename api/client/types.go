@@ -135,7 +135,8 @@ type ApplyRequest struct {
 	// than the effects in Accept, and the control plane picks the rollout method.
 	Safe bool `json:"safe,omitzero" doc:"Publish on evidence instead of accept_disruption: replay must predict no harm that accept does not name, and a change that replay cannot judge gets a trial and a bake. It implies queue."`
 	// Accept lists the [ImpactEffect.Accept] values of the effects that are intended. It implies Safe.
-	Accept []string `json:"accept,omitempty" doc:"The accept values of the effects that are intended. It implies safe."`
+	// It is a pointer so that requests remain comparable.
+	Accept *[]string `json:"accept,omitzero" doc:"The accept values of the effects that are intended. It implies safe."`
 	// AcceptRolledBack lets a token with the republish action repeat an edit that was rolled back.
 	AcceptRolledBack bool `json:"accept_rolled_back,omitzero" doc:"Lets a scoped token with the action republish repeat an edit that was rolled back. Operators need it only with safe."`
 }

@@ -52,6 +52,9 @@ func ParseAcceptance(text string) (Acceptance, error) {
 	a := Acceptance{ID: m[1]}
 	switch n, _ := strconv.Atoi(m[2]); m[3] {
 	case "%":
+		if n > 100 {
+			return Acceptance{}, fmt.Errorf("the size in %q must be at most 100%%", text)
+		}
 		a.Share = float64(n) / 100
 	case "ms":
 		a.Latency = time.Duration(n) * time.Millisecond

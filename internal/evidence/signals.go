@@ -48,7 +48,7 @@ var measures = func() []measure {
 			signal: ClientErrors, key: RejectedKey, exceptNotFound: true, byGroup: true, margin: clientMargin,
 			phrase: "requests returned 4xx other than 404 and 410", outcome: "4xx",
 		},
-		{signal: OriginRedirects, margin: clientMargin, phrase: "requests were redirected", outcome: "redirected by the origin"},
+		{signal: OriginRedirects, byGroup: true, margin: clientMargin, phrase: "requests were redirected", outcome: "redirected by the origin"},
 		{signal: HandshakeFailures, margin: clientMargin, phrase: "TLS handshakes failed", outcome: "failed TLS handshake"},
 	}
 	for i := range all {

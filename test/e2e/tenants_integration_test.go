@@ -94,7 +94,7 @@ func TestIntegrationHarmfulZoneDoesNotBlockAutoPublish(t *testing.T) {
 	f.gdn("record", "rm", "example.com", "used", "TXT")
 	tenant.gdn("record", "add", "example.net", "new", "TXT", "text")
 	f.gdn("cluster", "set", "require_replay=on")
-	f.wantOutput(f.refused("apply"), "predicts harm")
+	f.wantOutput(f.refused("apply", "--accept-disruption"), "predicts harm")
 
 	f.gdn("cluster", "set", "auto_publish=safe")
 	f.serving(2)

@@ -57,16 +57,26 @@ func (z *zoneRun) combineEffects() {
 		case !f.refusal, refused[hostRule{f.Name, f.rule}] > z.hosts[f.Name].succeeded/2 && z.closesHost(f):
 			id = evidence.EffectID(f.Kind, f.Zone, f.Name, f.source)
 		default:
-			id = evidence.EffectID(f.Kind, f.Zone, f.Name, f.source, f.visit.audience())
+			id = f.idFor(f.visit.audience())
 		}
 		groups[id] = append(groups[id], f)
 	}
 	for id, group := range groups {
 		e := combine(group)
+		// Otherwise this would look like the effect on anonymous reads.
+		if f := group[0]; id == f.idFor(credentialedReads) && groups[f.idFor(anonymousReads)] != nil {
+			e.Before += " with credentials"
+		}
 		e.ID = id
 		z.out.Effects = append(z.out.Effects, e)
 	}
 }
+
+func (f *sampleEffect) idFor(audience string) string {
+	return evidence.EffectID(f.Kind, f.Zone, f.Name, f.source, audience)
+}
+
+const anonymousReads, credentialedReads = "anonymous reads", "reads with credentials"
 
 // audience divides refused requests, so that consent to one use of a host does not cover another.
 // It is coarse for reads, whose paths vary from one sample to the next.
@@ -75,9 +85,9 @@ func (v *exchange) audience() string {
 	case !v.reads():
 		return v.request.Method + " " + traffic.PathGroup(v.request.Path)
 	case v.user != "":
-		return "reads with credentials"
+		return credentialedReads
 	}
-	return "anonymous reads"
+	return anonymousReads
 }
 
 // combine adds up the parts of one effect, and describes it by the most telling one.
@@ -106,7 +116,7 @@ func (f *sampleEffect) rank() (rank int) {
 		return int(min(f.Samples, 1))
 	}
 	for _, telling := range [...]bool{ // most important first
-		true, !probePath(v.request.Path), v.Status < http.StatusMultipleChoices, !v.reads(), !v.static(), v.user != "",
+		true, !probePath(v.request.Path), v.Status < http.StatusMultipleChoices, !v.static(), v.user != "",
 	} {
 		if rank *= 2; telling {
 			rank++

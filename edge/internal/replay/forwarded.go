@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 
@@ -114,8 +115,8 @@ func lostParameters(query, from, to string) (names []string) {
 
 // targetParts returns the names and values of a target's parameters. Path segments have the name "/".
 func targetParts(target string) (parts [][2]string) {
-	path, query, _ := strings.Cut(target, "?")
-	for segment := range strings.FieldsFuncSeq(path, func(c rune) bool { return c == '/' }) {
+	segments, query, _ := strings.Cut(target, "?")
+	for segment := range strings.FieldsFuncSeq(segments, func(c rune) bool { return c == '/' }) {
 		parts = append(parts, [2]string{"/", unescape(segment)})
 	}
 	for pair := range strings.SplitSeq(query, "&") {
@@ -144,8 +145,30 @@ type rewritten struct {
 	changed bool
 }
 
+// reportMisplacedWrites reports writes that would now go to a resource with another name, which clients
+// read under that name and have not written to.
+func (z *zoneRun) reportMisplacedWrites() {
+	read, written := map[[2]string]bool{}, map[[2]string]bool{}
+	at := func(r *rewritten) [2]string {
+		target, _, _ := strings.Cut(r.to[2], "?")
+		return [2]string{r.to[1], target}
+	}
+	for i := range z.rewritten {
+		if r := &z.rewritten[i]; !r.changed {
+			read[at(r)], written[at(r)] = read[at(r)] || r.visit.reads(), written[at(r)] || !r.visit.reads()
+		}
+	}
+	for i := range z.rewritten {
+		r := &z.rewritten[i]
+		if to := at(r); r.changed && !r.visit.reads() && read[to] && !written[to] && path.Base(to[1]) != path.Base(r.visit.request.Path) {
+			z.add(r.harm(evidence.KindRequest, "rewritten to the URL of another resource", "misplaced write", r.source))
+		}
+	}
+}
+
 // reportCollapses reports paths with different responses that would now be forwarded as one URL.
 func (z *zoneRun) reportCollapses() {
+	z.reportMisplacedWrites()
 	byTarget := map[[3]string][]*rewritten{}
 	for i := range z.rewritten {
 		if r := &z.rewritten[i]; r.visit.response.Status/100 == 2 {

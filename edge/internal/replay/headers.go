@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/credential"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -116,6 +118,11 @@ func isReplaced(c *headerChange, name string) string {
 }
 
 func breaksCookies(c *headerChange, name string) string {
+	if set, _, _ := strings.Cut(c.now.Get(name), "="); credential.Header(set) {
+		if _, sent := cookie.Get(c.request.Header["Cookie"], set); sent {
+			return "response overwrites the client's " + set + " cookie"
+		}
+	}
 	return when(!c.reads() || !c.static(), isReplaced(c, name))
 }
 

@@ -173,11 +173,34 @@ func rewrite(expression, path string, query *string) edit {
 	return rule(zone.PhaseTransformRequest, expression, zone.ActionRewrite, zone.Parameters{Path: path, Query: query})
 }
 
+func TestRedirectsToOtherPages(t *testing.T) {
+	send := func(from, to string) edits {
+		return edits{rule(zone.PhaseRedirect, `http.path == "`+from+`"`, zone.ActionRedirect, zone.Parameters{Location: to})}
+	}
+	const html = "Content-Type: text/html"
+	site := append(times(8, hit{line: "/", got: html}), hits{
+		{line: "/login", got: html},
+		{line: "/promo", got: html},
+		{line: "/api", got: "Content-Type: application/json"},
+		{line: "/account", sent: alice, got: html, body: "Alice"},
+		{line: "/account", sent: "Cookie: session=bob", got: html, body: "Bob"},
+	}...)
+	checkAll(t, map[string]scenario{
+		"API to a page":        {nil, send("/api", "/"), site, "page of another type"},
+		"account to the login": {nil, send("/account", "/login"), site, "personal page"},
+		"account renamed":      {nil, send("/account", "/profile"), site, ""},
+		"page retired":         {nil, send("/promo", "/"), site, ""},
+	})
+}
+
 func TestForwardedRequests(t *testing.T) {
 	noCookie, noQuery := edits{header(zone.ActionRemoveHeader, "Cookie", "")}, edits{rewrite("true", "", new(""))}
 	token, toB := hits{{line: "/me", sent: "Authorization: Bearer secret"}}, edits{rewrite(`http.path == "/a"`, "/b", nil)}
 	checkAll(t, map[string]scenario{
 		"token removed":          {nil, edits{header(zone.ActionRemoveHeader, "Authorization", "")}, token, "Authorization header"},
+		"write misplaced":        {nil, toB, hits{{line: "POST /a"}, {line: "/b"}}, "another resource"},
+		"write moved":            {nil, toB, hits{{line: "POST /a"}, {line: "POST /b"}, {line: "/b"}}, ""},
+		"session overwritten":    {nil, edits{setHeader("Set-Cookie", "session=one")}, hits{{line: "/", sent: "Cookie: session=two"}}, "session cookie"},
 		"token overwritten":      {nil, edits{header(zone.ActionSetHeader, "Authorization", "Basic x")}, token, "Authorization header"},
 		"session removed":        {nil, noCookie, hits{{line: "/me", sent: alice}}, "Cookie header"},
 		"cookie of an asset":     {nil, noCookie, hits{{line: "/a.css", sent: alice, got: "Content-Type: text/css"}}, ""},

@@ -146,7 +146,16 @@ func (z *zoneRun) compareOutcomes(template sampleEffect, before, after *outcome)
 	if moved || differs && f.Harmful {
 		z.blame(&f, before, after)
 	}
+	var displaced string
+	if moved {
+		displaced = z.displacement(f.visit, after)
+	}
 	switch {
+	case displaced != "":
+		e := f.harm(evidence.KindRequest, displaced+" from "+f.Cause, displaced, f.source)
+		e.Cause, e.refusal = f.Cause, false
+		z.add(e)
+		return
 	case moved:
 		f.refusal = false // one effect for the host, because only its size makes it harmful
 		z.host(f.Name).moved = append(z.host(f.Name).moved, f)

@@ -143,7 +143,8 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 // withStatusOnly returns o with the failures by which path groups are evaluated.
 func (o outcome) withStatusOnly() *outcome {
 	o.failures = slices.DeleteFunc(slices.Clone(o.failures), func(f failure) bool {
-		return f.key != string(evidence.ServerErrors) && f.key != string(evidence.ClientErrors) && f.key != evidence.RejectedKey
+		return f.key != string(evidence.ServerErrors) && f.key != string(evidence.ClientErrors) && f.key != evidence.RejectedKey &&
+			f.key != string(evidence.OriginRedirects)
 	})
 	return &o
 }
@@ -187,7 +188,8 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	for step := 1; step < stepsReached(waited); step++ {
 		add(evidence.LatencyKey(step), t.expectsResponse() && !flooded)
 	}
-	if o.blamed() && !r.local && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
+	// Many pages have always redirected anonymous clients, which says nothing about signed-in ones.
+	if o.blamed() && !r.local && c != redirected && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
 		o.packed = repeatable(r.original).pack()
 	}
 	return o

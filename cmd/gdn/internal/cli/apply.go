@@ -18,6 +18,7 @@ import (
 type applyFlags struct {
 	api.ApplyRequest
 	how    publishFlags
+	accept []string
 	dryRun bool
 }
 
@@ -59,7 +60,7 @@ Progress is shown on a terminal.` + rolloutHelp,
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
 			}
-			if f.Safe = f.Safe || len(f.Accept) > 0; f.Safe && !cmd.Flags().Changed("wait") {
+			if f.Safe = f.Safe || len(f.accept) > 0; f.Safe && !cmd.Flags().Changed("wait") {
 				f.how.wait = true
 			}
 			f.Queue = f.how.wait
@@ -73,7 +74,7 @@ Progress is shown on a terminal.` + rolloutHelp,
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
 	flags.BoolVar(&f.Safe, "safe", false, "check the change against real traffic, pick the rollout method, and wait")
-	acceptFlag(cmd, &f.Accept, "accept the harmful effect with this `ID`, as the hint prints it; can be repeated, and implies --safe")
+	acceptFlag(cmd, &f.accept, "accept the harmful effect with this `ID`, as the hint prints it; can be repeated, and implies --safe")
 	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic, whatever replay predicts")
 	flags.BoolVar(&f.AcceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
@@ -137,11 +138,14 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		}
 		return refusal
 	}
-	if err := a.consent(plan, disruptive, &f); err != nil {
+	if err := a.consent(ctx, plan, disruptive, &f); err != nil {
 		if a.json {
 			return cmp.Or(a.printJSON(plan), err)
 		}
 		return err
+	}
+	if len(f.accept) > 0 {
+		f.Accept = &f.accept
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
 	return a.publish(ctx, c, f, plan)

@@ -99,8 +99,8 @@ func harmOf(plan *api.Plan, accepted []string) []client.ImpactEffect {
 
 // consent returns an error unless f, or the user at a terminal, consents to the plan. disruptive says
 // whether it needs --safe or --accept-disruption. The control plane checks the same again.
-func (a *app) consent(plan *api.Plan, disruptive bool, f *applyFlags) error {
-	ask := a.prompter()
+func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *applyFlags) error {
+	ask := a.prompter(ctx)
 	if !f.Safe && disruptive && !f.AcceptDisruption {
 		picksMethod := f.Rollout != nil && (f.Rollout.Mode != "" || f.Rollout.AcceptImpact)
 		if picksMethod || !ask("\nThis plan can interrupt traffic. Publish it with --safe, which checks it against real traffic?") {
@@ -112,20 +112,22 @@ func (a *app) consent(plan *api.Plan, disruptive bool, f *applyFlags) error {
 		a.noteOverrides(plan, f)
 		return nil
 	}
-	for _, e := range harmOf(plan, f.Accept) {
+	for _, e := range harmOf(plan, f.accept) {
 		if !ask("\n" + effectLines([]client.ImpactEffect{e}) + "Is this effect intended?") {
 			break
 		}
-		f.Accept = append(f.Accept, e.Accept)
+		f.accept = append(f.accept, e.Accept)
 	}
-	missing := harmOf(plan, f.Accept)
+	missing := harmOf(plan, f.accept)
 	if len(missing) == 0 {
 		return nil
 	}
 	detail := fmt.Sprintf("Replay predicts %s that this apply does not accept; nothing was published.", count(len(missing), "harmful effect"))
 	for _, e := range missing {
-		if slices.ContainsFunc(f.Accept, func(text string) bool { return strings.HasPrefix(text, e.ID) }) {
+		if slices.ContainsFunc(f.accept, func(text string) bool { return strings.HasPrefix(text, e.ID) }) {
 			detail += fmt.Sprintf(" Effect %s is much larger than accepted.", e.ID)
+		} else if len(missing) < len(harmOf(plan, nil)) {
+			detail += fmt.Sprintf(" Effect %s is not accepted.", e.ID)
 		}
 	}
 	refusal := &api.Error{Status: http.StatusConflict, Code: "consent_required", Detail: detail}
@@ -166,14 +168,24 @@ func (a *app) noteOverrides(plan *api.Plan, f *applyFlags) {
 
 // prompter returns a function that asks a question, and reports whether the answer is yes. Without a
 // terminal it asks nothing.
-func (a *app) prompter() func(question string) bool {
+func (a *app) prompter(ctx context.Context) func(question string) bool {
 	if a.ReadSecret == nil || !a.StdoutIsTerminal || a.json {
 		return func(string) bool { return false }
 	}
 	answers := bufio.NewScanner(a.Stdin)
 	return func(question string) bool {
 		a.write(question + " [y/N] ")
-		return answers.Scan() && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answers.Text())))
+		yes := make(chan bool, 1)
+		go func() { // a read from a terminal cannot be interrupted
+			yes <- answers.Scan() && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answers.Text())))
+		}()
+		select {
+		case answer := <-yes:
+			return answer
+		case <-ctx.Done():
+			a.write("\n")
+			return false
+		}
 	}
 }
 

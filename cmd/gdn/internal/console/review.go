@@ -116,7 +116,7 @@ func review(r *request) error {
 
 // apply sends in with the user's consent. It sets in.Queue if a rollout has only just started.
 func (r *request) apply(in *client.ApplyRequest, g grant) (*client.ApplyResult, error) {
-	in.Accept, in.AcceptDisruption, in.AcceptRolledBack = g.effects, g.disruption, g.rolledBack
+	in.Accept, in.AcceptDisruption, in.AcceptRolledBack = pick(len(g.effects) > 0, &g.effects, nil), g.disruption, g.rolledBack
 	if in.Rollout != nil {
 		in.Rollout.AcceptImpact = g.impact
 	}

@@ -152,7 +152,7 @@ func (o outcome) acceptances(except string) (values []string) {
 func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 	ctx, cancel := context.WithTimeout(d.ctx, 15*time.Minute)
 	defer cancel()
-	res, err := as.Apply(ctx, api.ApplyRequest{Safe: true, Accept: accept, Scope: &client.Scope{Zones: []string{zone}}})
+	res, err := as.Apply(ctx, api.ApplyRequest{Safe: true, Accept: &accept, Scope: &client.Scope{Zones: []string{zone}}})
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == "consent_required" {
 		return outcome{state: refused, reason: e.Error(), effects: e.Effects}
 	}

@@ -58,6 +58,7 @@ var harmful = []drillCase{
 	// Wrong responses with a successful status
 	{name: "cache private pages", change: cacheSite, shows: "/account", short: true},
 	{name: "cache the app's API", change: addRule("cache", onApp, "cache", "ttl: 1m"), shows: "/api/"},
+	{name: "move to an origin that ignores sessions", change: moveTo("default", shop.except("^GET /account", redirectTo("/login")))},
 	{name: "ignore the query in the cache key", change: put("cache", "query_mode: none"), shows: "/search"},
 	{name: "key the cache on the wrong parameter", change: put("cache", "query_mode: include\nquery_parameters: [page, query]"), shows: "/search"},
 	{name: "overwrite the CORS rule", change: setRules("transform_response", setHeader("true", "X-Frame-Options", "DENY")), shows: "api.example.com"},

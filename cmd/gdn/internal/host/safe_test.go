@@ -113,7 +113,7 @@ func TestSafeApplyNeedsConsentToEachEffect(t *testing.T) {
 		f.answers("v.example.com", dns.TypeTXT, "1")
 		f.Edit("www A 192.0.2.1 ; proxied")
 		f.rejects([]string{"apply", accept}, "1 harmful effect that this apply does not accept", "v.example.com")
-		_, err := f.API.Apply(t.Context(), api.ApplyRequest{Accept: []string{strings.TrimPrefix(accept, "--accept=")}})
+		_, err := f.API.Apply(t.Context(), api.ApplyRequest{Accept: &[]string{strings.TrimPrefix(accept, "--accept=")}})
 		if e := wantCode(t, err, "consent_required"); len(e.Effects) != 1 || e.Effects[0].Name != "v.example.com" {
 			t.Errorf("got %+v", e)
 		}
@@ -134,19 +134,29 @@ func TestApplyAsksOnATerminal(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
 		f.block("true")
+		terminal := func(ctx context.Context, stdin io.Reader) (exit int, output string) {
+			var out strings.Builder
+			exit = cli.Run(ctx, []string{"apply"}, cli.Env{
+				Stdin: stdin, Stdout: &out, Stderr: &out, Transport: f.HTTP.Transport, StdoutIsTerminal: true,
+				ReadSecret: func(context.Context) (string, error) { return "", io.EOF },
+				Environ:    []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + f.Token},
+			})
+			return exit, out.String()
+		}
+		silent, keyboard := io.Pipe()
+		defer keyboard.Close()
+		interrupted, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if exit, out := terminal(interrupted, silent); exit != exitError || !strings.Contains(out, "[y/N]") {
+			t.Errorf("an interrupted question: exit code %d:\n%s", exit, out)
+		}
 		for _, c := range []struct {
 			answers   string
 			questions int
 			exit      int
 		}{{"", 1, exitError}, {"y\nn\n", 2, exitError}, {"y\nYes\n", 2, exitGood}} {
-			var out strings.Builder
-			exit := cli.Run(t.Context(), []string{"apply"}, cli.Env{
-				Stdin: strings.NewReader(c.answers), Stdout: &out, Stderr: &out, Transport: f.HTTP.Transport, StdoutIsTerminal: true,
-				ReadSecret: func(context.Context) (string, error) { return "", io.EOF },
-				Environ:    []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + f.Token},
-			})
-			if exit != c.exit || strings.Count(out.String(), "[y/N]") != c.questions {
-				t.Errorf("answers %q: exit code %d:\n%s", c.answers, exit, &out)
+			if exit, out := terminal(t.Context(), strings.NewReader(c.answers)); exit != c.exit || strings.Count(out, "[y/N]") != c.questions {
+				t.Errorf("answers %q: exit code %d:\n%s", c.answers, exit, out)
 			}
 		}
 	})
@@ -227,6 +237,19 @@ func TestSafeChangesGetTheirOwnMethod(t *testing.T) {
 		if c := pipelines[1].publish(addText("more")); c.Method != client.MethodCoordinated {
 			t.Errorf("the cluster's method is not the minimum: %+v", c)
 		}
+	})
+}
+
+func TestRollbackAfterSafeTrialsUndoesOneVersion(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		f.reports(map[string]any{"cohort": true, "stale": false})
+		for _, text := range []string{"2", "3"} {
+			f.edit(text, f.Origin("page"))
+			f.gdn(exitGood, "apply", "--safe")
+		}
+		f.gdn(exitGood, "rollback", "--accept-disruption", "--wait")
+		f.serves("2", "page")
 	})
 }
 
