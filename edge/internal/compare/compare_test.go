@@ -50,6 +50,15 @@ func shop(text, asset string) http.HandlerFunc {
 
 var oldShop = shop("Boots", "/app.3f9a2c.js")
 
+// catalog serves pages that differ only in a number from the URL.
+func catalog(footer string, item func(*http.Request) string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `<html><main>items %s</main>%s %d`, item(r), footer, rand.Int())
+	}
+}
+
+func urlPath(r *http.Request) string { return r.URL.Path }
+
 func fixed(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
@@ -97,6 +106,7 @@ func newNode(zones ...*zone.Zone) *node {
 		}),
 		"login":   unless(func(r *http.Request) bool { return r.URL.Path != "/login" }, http.RedirectHandler("/login", http.StatusFound).ServeHTTP),
 		"looping": http.RedirectHandler("/", http.StatusFound).ServeHTTP, "api": fixed(401, ""), "api-copy": fixed(401, ""),
+		"catalog": catalog("", urlPath), "catalog-ad": catalog("12", urlPath), "catalog-lost": catalog("", func(*http.Request) string { return "" }),
 	}}
 	traffic.SetProxy(n.recorder, n)
 	return n
@@ -240,6 +250,7 @@ func TestEffects(t *testing.T) {
 	quiet := func(*node) {}
 	calls := func(n *node) { n.visit(severalClients, "GET /api/me", "Cookie", "session=secret{}") }
 	once := func(line string) func(*node) { return func(n *node) { n.visit(1, line) } }
+	items := func(n *node) { n.visit(severalClients, "GET /"); n.visit(severalClients, "GET /items/12") }
 	dropQuery := rule(zone.PhaseTransformRequest, "/search", zone.ActionRewrite, zone.Parameters{Query: new("")})
 	const unrelated, same, closed = "200 with an unrelated page", "the same page for different URLs", "origin closed of pool default refuses connections"
 	for name, c := range map[string]struct {
@@ -269,6 +280,8 @@ func TestEffects(t *testing.T) {
 		"route removed":          {edits{routeAPI("api"), serve("spa")}, edits{serve("spa")}, calls, "200"},
 		"API moved":              {edits{routeAPI("api")}, edits{routeAPI("api-copy")}, calls, "trial"},
 		"quiet API closed":       {edits{routeAPI("api")}, edits{routeAPI("closed")}, quiet, "origin closed of pool api refuses connections"},
+		"number on every page":   {edits{serve("catalog")}, edits{serve("catalog-ad")}, items, ""},
+		"number ignored":         {edits{serve("catalog")}, edits{serve("catalog-lost")}, items, same},
 		"query dropped":          {nil, edits{dropQuery}, nil, same},
 		"one query dropped":      {nil, edits{dropQuery}, func(n *node) { n.visit(5, "GET /search?q=boots") }, "trial"},
 		"header added":           {nil, edits{header(zone.ActionSetHeader, "X-Edge", "1")}, func(n *node) { n.browse(); calls(n) }, ""},

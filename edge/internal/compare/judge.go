@@ -131,15 +131,13 @@ func (p *plan) compareURLsWithEachOther() {
 			inURL := func(token string) bool { return inURLs[token] }
 			was := shape.Distinction(shapes(a.old), shapes(b.old), inURL)
 			differed := len(was) >= minDistinction || slices.ContainsFunc(was, inURL)
-			if !slices.ContainsFunc(was, shape.IsWord) {
-				// A number from a URL can appear on any page by chance, so the new pages must be equal.
-				inURL = func(string) bool { return true }
-			}
+			// A number from a URL can appear on another page by chance, so it must be gone from its own.
+			lost := func() bool { return slices.ContainsFunc(was, shape.IsWord) || a.lostOneOf(was) || b.lostOneOf(was) }
 			distinguished[a] = distinguished[a] || differed && a.request.Path == b.request.Path
 			switch now, other := shapes(a.now), shapes(b.now); {
 			case len(was) == 0 && a.harm != nil && a.harm.kind != harmFailure && strings.Contains(a.request.Path, "."):
 				a.harm = nil
-			case differed && a.harm == nil && a.origin == b.origin && now.Textual() && other.Textual() && len(shape.Distinction(now, other, inURL)) == 0:
+			case differed && a.harm == nil && a.origin == b.origin && now.Textual() && other.Textual() && len(shape.Distinction(now, other, inURL)) == 0 && lost():
 				a.harm, a.judged = &harm{harmContent, "different pages", "the same page for different URLs"}, true
 			}
 		}
@@ -148,6 +146,12 @@ func (p *plan) compareURLsWithEachOther() {
 	for _, c := range p.cases {
 		c.judged = c.judged && (!c.group.query || c.harm != nil || distinguished[c])
 	}
+}
+
+// lostOneOf reports whether one of the tokens is in all old responses and in no new one.
+func (c *urlCase) lostOneOf(tokens []string) bool {
+	old, now := shapes(c.old), shapes(c.now)
+	return slices.ContainsFunc(tokens, func(t string) bool { return old.Count(t) == len(old) && now.Count(t) == 0 })
 }
 
 // finding collects the cases that show one effect.

@@ -160,21 +160,23 @@ func (a Series) Textual() bool {
 	return len(a) > 0
 }
 
+// Count returns the number of responses that have the token.
+func (a Series) Count(token string) (n int) {
+	for _, s := range a {
+		if s.tokens[token] {
+			n++
+		}
+	}
+	return n
+}
+
 // Distinction returns the tokens that are in every response of one series and in none of the other.
 // They tell the responses to two URLs apart. Tokens with digits may be times or counters, so they
 // count only if keep returns true.
 func Distinction(a, b Series, keep func(token string) bool) (tokens []string) {
-	count := func(in Series, token string) (n int) {
-		for _, s := range in {
-			if s.tokens[token] {
-				n++
-			}
-		}
-		return n
-	}
 	for _, pair := range [...][2]Series{{a, b}, {b, a}} {
 		for t := range pair[0][0].tokens {
-			if count(pair[1], t) == 0 && count(pair[0], t) == len(pair[0]) && (IsWord(t) || keep(t)) {
+			if pair[1].Count(t) == 0 && pair[0].Count(t) == len(pair[0]) && (IsWord(t) || keep(t)) {
 				tokens = append(tokens, t)
 			}
 		}
