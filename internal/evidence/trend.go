@@ -92,8 +92,9 @@ func (c course) apartFrom(host course) course {
 }
 
 // lasting returns the outcomes since the start of the present run of failures. They are empty unless
-// the run has lasted for Persistence, and has hit two clients besides the most frequent one. clients
-// holds all blamed failures, and gives the share of them that is evidence.
+// the run has lasted for Persistence, and has hit two clients besides the most frequent one.
+// clients counts the failures blamed on the change, by client. It determines what share of the
+// failures counts as evidence.
 func (c course) lasting(clients *ClientCounts) verdict.Proportion {
 	if len(c.slots) == 0 {
 		return verdict.Proportion{}

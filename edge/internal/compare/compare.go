@@ -191,7 +191,7 @@ func (b *Backends) recentOf(p *plan, now time.Time) *recent {
 	return b.zones[id]
 }
 
-// remember returns the result of a plan that has run, and stores it.
+// remember returns the result of a finished plan, and caches it for later comparisons.
 func (b *Backends) remember(p *plan) *evidence.Impact {
 	result := p.result()
 	if p.urls+p.origins == 0 {

@@ -120,7 +120,7 @@ func (h *history) personal(v *exchange) bool {
 	return !v.reads() || h.shapeOnUser(v) != independent
 }
 
-// shapeOnUser combines the results of onUser for the pages that resemble v.
+// shapeOnUser reports whether pages that resemble v differ between users. See onUser.
 func (h *history) shapeOnUser(v *exchange) dependence {
 	return memo(&h.byShape, shapeOf(v), func() (d dependence) {
 		for _, other := range h.shapes[shapeOf(v)] {

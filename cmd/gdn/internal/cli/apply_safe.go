@@ -49,11 +49,11 @@ func acceptHint(effects []client.ImpactEffect) string {
 	return "if these effects are intended, run the command again with " + acceptFlags(effects)
 }
 
-// effectsError reports the effects that have stopped a change. shown means that the plan lists them.
+// effectsError reports the effects that have stopped a change.
 type effectsError struct {
 	error
 	effects []client.ImpactEffect
-	shown   bool
+	shown   bool // the printed plan already lists the effects
 }
 
 func (e *effectsError) Unwrap() error { return e.error }
