@@ -26,6 +26,7 @@ func (z *Zone) Normalize() error {
 	normalizeMap(&bad, &z.Lists, "list", objectName, List.Normalize)
 	normalizeMap(&bad, &z.Pools, "pool", objectName, Pool.Normalize)
 	normalizeMap(&bad, &z.LoadBalancers, "load balancer", z.hostName, LoadBalancer.Normalize)
+	z.checkRedirectNames(&bad)
 	normalizeMap(&bad, &z.TLSHosts, "tls host", z.hostName, TLSHost.Normalize)
 	normalizeMap(&bad, &z.Functions, "function", objectName, Function.Normalize)
 	z.CachePolicy, err = z.CachePolicy.Normalize()

@@ -14,8 +14,8 @@ import (
 var taken = map[Action]string{
 	ActionRedirect:     "location|status preserve_query location_expression allowed_hosts",
 	ActionRewrite:      "|path query path_expression query_expression",
-	ActionSetHeader:    "name value|value_expression",
-	ActionRemoveHeader: "name|",
+	ActionSetHeader:    "name value|value_expression always",
+	ActionRemoveHeader: "name|always",
 	ActionBlock:        "|status body content_type",
 	ActionAllow:        "|",
 	ActionSkip:         "|phases",
@@ -59,6 +59,7 @@ func (p Parameters) present() []string {
 		{"value_expression", p.ValueExpression != ""},
 		{"allowed_hosts", len(p.AllowedHosts) > 0},
 		{"copy_headers", len(p.CopyHeaders) > 0},
+		{"always", p.Always},
 	} {
 		if m.set {
 			names = append(names, m.name)
@@ -150,6 +151,9 @@ func (p *Parameters) judge(bad *problems, action Action, phase Phase) {
 			n, err := parseFieldName(p.Name, phase == PhaseTransformResponse)
 			bad.in("name", err)
 			p.Name = n
+		}
+		if p.Always && phase != PhaseTransformResponse {
+			bad.addf("always is valid only in the %s phase", PhaseTransformResponse)
 		}
 		v := strings.Trim(p.Value, " \t")
 		if v == "" && p.Value != "" {

@@ -97,21 +97,3 @@ const (
 	PolicyRandomTwo  Policy = "random_two_choices"
 	PolicyClientIP   Policy = "client_ip_hash"
 )
-
-// LoadBalancer routes a host's requests to the first of its pools that has a healthy origin.
-type LoadBalancer struct {
-	Pools []string `json:"pools"`
-	// Fallback names the pool used, regardless of its health, when none of Pools has a healthy
-	// origin.
-	Fallback string `json:"fallback,omitempty"`
-	// Sticky enables sticky sessions if not nil.
-	Sticky *Sticky `json:"sticky,omitzero"`
-}
-
-// Sticky configures cookie-based session affinity.
-type Sticky struct {
-	// Cookie is the cookie name (RFC 6265 §4.1.1). The default is guardyn_origin.
-	Cookie string `json:"cookie,omitempty"`
-	// TTL is the cookie lifetime, at most 168h (default 1h).
-	TTL Duration `json:"ttl,omitzero"`
-}

@@ -100,4 +100,7 @@ type Parameters struct {
 	// request. The service is at Path in Pool. If it returns 401, the client is redirected to
 	// Location, if set.
 	CopyHeaders []string `json:"copy_headers,omitempty"`
+	// Always applies a header rule of the transform_response phase to the node's own redirects and
+	// errors too.
+	Always bool `json:"always,omitzero" doc:"Whether a response header rule also applies to the node's own redirects and errors."`
 }

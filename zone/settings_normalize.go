@@ -3,6 +3,7 @@ package zone
 import (
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -41,15 +42,7 @@ func (s Settings) Normalize() (Settings, error) {
 	var err error
 	s.TrustedProxies, err = normalPrefixes(s.TrustedProxies, "trusted_proxies")
 	bad.add(err)
-	pages := make(map[string]string, len(s.ErrorPages))
-	for _, status := range sortedKeys(s.ErrorPages) {
-		bad.add(checkPageStatus(status))
-		bad.in("error_pages", checkText(s.ErrorPages[status], "page "+quote(status), maxBody))
-		pages[status] = s.ErrorPages[status]
-	}
-	if s.ErrorPages = pages; len(pages) == 0 {
-		s.ErrorPages = nil
-	}
+	s.ErrorPages = normalErrorPages(&bad, s.ErrorPages)
 	s.SOA, err = s.SOA.Normalize()
 	bad.in("soa", err)
 	s.Checks = normalChecks(&bad, s.Checks)
@@ -57,6 +50,18 @@ func (s Settings) Normalize() (Settings, error) {
 		return Settings{}, err
 	}
 	return s, nil
+}
+
+// normalErrorPages validates pages and returns a copy, which is nil if there are none.
+func normalErrorPages(bad *problems, pages map[string]string) map[string]string {
+	if len(pages) == 0 {
+		return nil
+	}
+	for _, status := range sortedKeys(pages) {
+		bad.add(checkPageStatus(status))
+		bad.in("error_pages", checkText(pages[status], "page "+quote(status), maxBody))
+	}
+	return maps.Clone(pages)
 }
 
 // checkPageStatus requires exactly three digits, so that 503 and 0503 cannot both define a page.

@@ -26,6 +26,9 @@ const TrafficEvidence = settings.FeatureTrafficEvidence
 // Compression is the feature of nodes that compress responses.
 const Compression = settings.FeatureCompression
 
+// SiteOptions is the feature of nodes that apply a load balancer's options for its host and paths.
+const SiteOptions = "site_options"
+
 // All returns the features that this build supports.
 func All() []Feature {
 	return append([]Feature{
@@ -42,6 +45,8 @@ func All() []Feature {
 		{"query_params", anyRule(readsQueryParams)},
 		{"forward_auth", anyRule(authenticates)},
 		{"forwarded_header_rules", anyRule(changesForwardedHeader)},
+		{SiteOptions, hasSiteOptions},
+		{"always_header_rules", anyRule(func(_ zone.Phase, r *zone.Rule) bool { return r.Parameters.Always })},
 	}, settingFeatures()...)
 }
 
@@ -61,6 +66,21 @@ func settingFeatures() (features []Feature) {
 		}})
 	}
 	return features
+}
+
+// HasSiteOptions reports whether b, which is normalised, does more than choose a pool.
+func HasSiteOptions(b zone.LoadBalancer) bool {
+	b.Pools, b.Fallback, b.Sticky = nil, "", nil
+	return !reflect.ValueOf(b).IsZero()
+}
+
+func hasSiteOptions(z *zone.Zone) bool {
+	for _, b := range z.LoadBalancers {
+		if HasSiteOptions(b) {
+			return true
+		}
+	}
+	return false
 }
 
 func hasFunctionSecrets(z *zone.Zone) bool {

@@ -1,0 +1,87 @@
+package zone
+
+// LoadBalancer configures a site: it routes a host's requests to the first of its pools that has a
+// healthy origin, and holds the options that apply to that host alone.
+type LoadBalancer struct {
+	Pools []string `json:"pools"`
+	// Fallback names the pool used, regardless of its health, when none of Pools has a healthy
+	// origin.
+	Fallback string `json:"fallback,omitempty"`
+	// Sticky enables sticky sessions if not nil.
+	Sticky *Sticky `json:"sticky,omitzero"`
+
+	// RedirectFrom lists other names in the zone that redirect to this host.
+	RedirectFrom []Name `json:"redirect_from,omitempty" doc:"Other names in the zone that redirect to this host."`
+	// HTTPSOnly redirects plain HTTP to HTTPS once the host has a usable certificate.
+	HTTPSOnly bool `json:"https_only,omitzero" doc:"Whether plain HTTP is redirected to HTTPS once the host has a usable certificate."`
+	// NoCache exempts the host from the zone's cache policy and cache rules.
+	NoCache bool `json:"no_cache,omitzero" doc:"Whether the host is exempt from the zone's cache policy and cache rules."`
+	// Buffer makes nodes hold request and response bodies, so that origins do not wait for clients.
+	Buffer bool `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies, so that origins do not wait for clients."`
+	// BodyLimit is the largest request body. The request_body ceiling also applies.
+	BodyLimit Size `json:"body_limit,omitzero" doc:"The largest request body. The request_body ceiling also applies."`
+	// Timeouts overrides the node's timeouts for clients.
+	Timeouts ClientTimeouts `json:"timeouts,omitzero" doc:"Timeouts for the host's clients."`
+	// ErrorPages is like Settings.ErrorPages, and takes precedence over it.
+	ErrorPages map[string]string `json:"error_pages,omitempty" doc:"HTML by status that replaces the node's and the zone's error pages."`
+	// Auth protects every path if not nil.
+	Auth *Auth `json:"auth,omitzero" doc:"The authentication that every path requires."`
+	// Paths holds options by path prefix. The key /api covers /api and /api/users, but not /apis.
+	Paths map[string]PathOptions `json:"paths,omitempty" doc:"Options by path prefix. The key /api covers /api and /api/users, but not /apis."`
+	// Responses holds fixed responses by exact path.
+	Responses map[string]FixedResponse `json:"responses,omitempty" doc:"Fixed responses by exact path."`
+}
+
+// Sticky configures cookie-based session affinity.
+type Sticky struct {
+	// Cookie is the cookie name (RFC 6265 §4.1.1). The default is guardyn_origin.
+	Cookie string `json:"cookie,omitempty"`
+	// TTL is the cookie lifetime, at most 168h (default 1h).
+	TTL Duration `json:"ttl,omitzero"`
+}
+
+// ClientTimeouts limits how long a client may make no progress. Each ranges from 1s to 1h, and zero
+// selects the node's default.
+type ClientTimeouts struct {
+	// Read limits a pause in a request body (default 30s).
+	Read Duration `json:"read,omitzero" doc:"The longest pause in a request body."`
+	// Write limits one blocked write of a response (default 60s).
+	Write Duration `json:"write,omitzero" doc:"The time for one blocked write to the client."`
+}
+
+// PathOptions overrides a load balancer's options for a path prefix. A zero field inherits from the
+// next shorter prefix, or else from the load balancer.
+type PathOptions struct {
+	// Pool names the pool that serves the prefix.
+	Pool string `json:"pool,omitempty" doc:"The pool that serves the prefix."`
+	// Strip removes the prefix from requests to Pool, and restores it in redirects and cookie paths.
+	Strip bool `json:"strip,omitzero" doc:"Whether the prefix is removed from requests to the pool, and restored in redirects and cookie paths."`
+	// Auth replaces the inherited authentication, and Public removes it.
+	Auth   *Auth `json:"auth,omitzero" doc:"The authentication that the prefix requires instead of the inherited one."`
+	Public bool  `json:"public,omitzero" doc:"Whether the prefix is exempt from the inherited authentication."`
+	// Buffer and BodyLimit are as in LoadBalancer.
+	Buffer    *bool `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies."`
+	BodyLimit Size  `json:"body_limit,omitzero" doc:"The largest request body."`
+}
+
+// Auth requires either basic authentication (RFC 7617) or the consent of an authentication service.
+type Auth struct {
+	// Users maps user names to bcrypt hashes, as htpasswd -B writes them.
+	Users map[string]string `json:"users,omitempty" doc:"Bcrypt password hashes by user name, for basic authentication."`
+	// Pool, Path, CopyHeaders and Location are the [Parameters] of the forward_auth action. In
+	// Location, {url} stands for the escaped URL that the visitor requested.
+	Pool        string   `json:"pool,omitempty" doc:"The pool of the authentication service."`
+	Path        string   `json:"path,omitempty" doc:"The path and query to request from the service."`
+	CopyHeaders []string `json:"copy_headers,omitempty" doc:"The headers to copy from the service's response to the request."`
+	Location    string   `json:"location,omitempty" doc:"Where to redirect if the service returns 401. {url} stands for the escaped URL of the request."`
+}
+
+// FixedResponse is a response that nodes send without contacting an origin.
+type FixedResponse struct {
+	// Status is 200 (default) to 299, or 400 to 599.
+	Status int `json:"status,omitzero" doc:"200 (default) to 299, or 400 to 599."`
+	// ContentType defaults to text/plain; charset=utf-8.
+	ContentType string `json:"content_type,omitempty" doc:"The media type, by default text/plain; charset=utf-8."`
+	// Body is at most 64 KiB.
+	Body string `json:"body,omitempty" doc:"The body, at most 64 KiB."`
+}
