@@ -3,13 +3,14 @@ package edge
 import (
 	"errors"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// CompileHosts compiles only what determines which hosts z serves: its records and the names of its
-// load balancers. The result has no origins and cannot serve requests.
+// CompileHosts compiles only what determines which hosts z serves: its records, and the names and options of
+// its load balancers. The result has no origins and cannot serve requests.
 func CompileHosts(z *zone.Zone) (*Zone, error) {
 	names := &zone.Zone{LoadBalancers: map[zone.Name]zone.LoadBalancer{}}
 	for host := range z.LoadBalancers {
@@ -18,5 +19,5 @@ func CompileHosts(z *zone.Zone) (*Zone, error) {
 	records, recordsErr := rrset.Compile(z)
 	pools, poolsErr := pool.Compile(names, nil, nil)
 	apex, _ := rrset.AppendWire(nil, z.Name.String())
-	return &Zone{Config: z, Records: records, Pools: pools, apex: string(apex)}, errors.Join(recordsErr, poolsErr)
+	return &Zone{Config: z, Records: records, Pools: pools, Sites: sites.Compile(z), apex: string(apex)}, errors.Join(recordsErr, poolsErr)
 }

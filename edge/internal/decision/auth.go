@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/credential"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
@@ -29,11 +30,22 @@ func removeHeaders(h http.Header, names []string) {
 		return
 	}
 	for have := range h {
-		read := fieldname.Read(have)
-		if slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(fieldname.Read(name), read) }) {
+		if Names(names, fieldname.Read(have)) {
 			delete(h, have)
 		}
 	}
+}
+
+// Names reports whether the entries of copy_headers cover a header. An entry that ends in "-*" is a
+// prefix, which never covers a header that the node sets.
+func Names(entries []string, header string) bool {
+	return slices.ContainsFunc(entries, func(entry string) bool {
+		if !strings.HasSuffix(entry, "-*") {
+			return strings.EqualFold(entry, header) || strings.EqualFold(fieldname.Read(entry), header)
+		}
+		prefix := fieldname.Read(entry[:len(entry)-1])
+		return len(header) > len(prefix) && strings.EqualFold(header[:len(prefix)], prefix) && fieldname.SettableInRequest(header)
+	})
 }
 
 // AuthHeader returns the headers of the request to an authentication service. It omits those about
@@ -52,6 +64,13 @@ func AuthHeader(r *Request) http.Header {
 // headers in identity to r, and confines cached responses to that identity and r's credentials.
 func (d *Decision) Authenticated(r *Request, identity http.Header) {
 	for _, rule := range d.Auth {
+		if rule.Action == sites.ActionBasicAuth {
+			// The password is the site's. The origin learns only who the user is.
+			delete(r.Header, "Authorization")
+			r.Header[sites.UserHeader] = []string{rule.Parameters.Name}
+			d.distinguish("user", rule.Parameters.Name)
+			continue
+		}
 		removeHeaders(r.Header, rule.Parameters.CopyHeaders)
 		d.distinguish("auth", rule.Parameters.Pool, rule.Parameters.Path)
 	}
@@ -68,11 +87,12 @@ func (d *Decision) Authenticated(r *Request, identity http.Header) {
 	}
 }
 
-// AddedAuth returns the first forward_auth rule of d whose service old does not use, or nil.
+// AddedAuth returns the first rule in d.Auth whose service or password old does not use, or nil.
 func (d *Decision) AddedAuth(old *Decision) *rules.Rule {
 	for _, rule := range d.Auth {
 		if !slices.ContainsFunc(old.Auth, func(other *rules.Rule) bool {
-			return other.Parameters.Pool == rule.Parameters.Pool && other.Parameters.Path == rule.Parameters.Path
+			was, now := &other.Parameters, &rule.Parameters
+			return was.Pool == now.Pool && was.Path == now.Path && was.Value == now.Value
 		}) {
 			return rule
 		}

@@ -61,9 +61,12 @@ type Forwarding struct {
 	Request  *Request
 }
 
-// SameBackend reports whether both reach the same function, or the same enabled origins in the same
+// SameBackend reports whether both reach the same function or fixed response, or the same enabled origins in the same
 // way. It ignores the names, weights, health checks and timeouts of pools.
 func SameBackend(a, b Forwarding) bool {
+	if x, y := a.Decision.Fixed, b.Decision.Fixed; x != nil || y != nil {
+		return x != nil && y != nil && reflect.DeepEqual(x.Parameters, y.Parameters)
+	}
 	if a.Decision.Function != "" || b.Decision.Function != "" {
 		f, g := a.Zone.Functions[a.Decision.Function], b.Zone.Functions[b.Decision.Function]
 		return f != nil && g != nil && f.Identity() == g.Identity()

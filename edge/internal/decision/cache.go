@@ -13,7 +13,7 @@ import (
 
 // Values of Cache.Bypass. [Uncacheable] returns further reasons.
 const (
-	BypassDisabled       = "disabled" // the zone or node has no cache
+	BypassDisabled       = "disabled" // the site, zone or node has no cache
 	BypassMethod         = "method"   // neither GET nor HEAD
 	BypassRule           = "rule"
 	BypassBody           = "body"            // the request has a body
@@ -80,6 +80,13 @@ func (d *Decision) CachePolicyUnder(z *edge.Zone, r *Request) cache.Policy {
 	next.Cache.Policy.Sent = d.Cache.Policy.Sent // the headers were sent under the old rules
 	next.Cache.Policy.Variant = d.Cache.Policy.Variant
 	next.selectBackend(z, r, nil)
+	if site := SiteOf(z, r.Host); site != nil {
+		policy := &next.Cache.Policy
+		policy.Bypass = policy.Bypass || site.Config.NoCache
+		if next.Pool == "" && next.Function == "" {
+			policy.Pool = site.Route(r.Path).Pool
+		}
+	}
 	if _, query := r.ForwardedParts(); query != r.Query && z.Cache.Query != d.Cache.Policy.Query {
 		next.Cache.Policy.Bypass = true // Variant covers the parameters that the old policy selected
 	}

@@ -6,11 +6,14 @@
 package decision
 
 import (
+	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -23,6 +26,8 @@ type Request struct {
 	ContentLength int64
 	// NoCache means that the node has no cache.
 	NoCache bool
+	// AssumeCertificates treats every TLS host as issued, for a caller that has no certificates.
+	AssumeCertificates bool
 }
 
 // Clone returns an independent copy of r that has not been evaluated.
@@ -33,7 +38,7 @@ func (r *Request) Clone() Request {
 			Header: r.Header.Clone(), Client: r.Client, SNI: r.SNI, TLSVersion: r.TLSVersion, Zone: r.Zone,
 			DryRun: r.DryRun, Authority: r.Authority, Target: r.Target, Original: r.Original,
 		},
-		ContentLength: r.ContentLength, NoCache: r.NoCache,
+		ContentLength: r.ContentLength, NoCache: r.NoCache, AssumeCertificates: r.AssumeCertificates,
 	}
 }
 
@@ -51,10 +56,10 @@ type Outcome uint8
 // Outcomes of a request.
 const (
 	Forward  Outcome = iota // to the cache, an origin or a function
-	Redirect                // by a rule or by always_https
+	Redirect                // by a rule, a site or always_https
 	Block
 	RateLimited
-	BodyTooLarge // Content-Length exceeds the zone's ceiling
+	BodyTooLarge // Content-Length exceeds MaxBody
 	UnknownHost  // the view has no zone for the host
 	Rejected     // by normalize_urls, or by a rule that cannot be applied
 )
@@ -70,13 +75,27 @@ type Decision struct {
 	RetryAfter time.Duration // for RateLimited
 	Err        error         // for Rejected
 
-	// Auth lists the forward_auth rules that must admit the request before it is forwarded or
-	// looked up in the cache. The caller consults their services and then calls Authenticated.
+	// Auth lists the rules that must admit the request before it is forwarded or looked up in the
+	// cache. The caller consults their services or checks the password, and then calls Authenticated.
 	Auth []*rules.Rule
 
 	// Pool and Function name the backends that rules selected, if any. Function takes precedence.
 	Pool, Function string
-	Cache          Cache
+	// Fixed, if not nil, holds the successful response that the site sends in place of a backend's.
+	Fixed *rules.Rule
+	// Prefix is the path prefix that was removed from the forwarded target, if any.
+	Prefix string
+	Cache  Cache
+
+	// Buffer, MaxBody and Timeouts apply to the bodies of the request and its response.
+	Buffer   bool
+	MaxBody  int64
+	Timeouts zone.ClientTimeouts
+
+	site         *sites.Site // nil unless a load balancer of the zone has options
+	route        *sites.Route
+	ownBodyLimit bool   // MaxBody is the site's and not the zone's ceiling
+	setting      string // the site option behind the node's own response, if it has no rule
 
 	skipped, skippedBeforeCache, ended phaseSet
 	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
@@ -98,15 +117,20 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 			return
 		}
 	}
-	if status, location := ToHTTPS(&z.Config.Settings, r.Scheme, r.Host, r.Forwarded(), ""); status != 0 && !z.TLS.DefersRedirect(r.Host) {
-		d.Outcome, d.Status, d.Location = Redirect, status, location
+	d.site, d.MaxBody = SiteOf(z, r.Host), z.MaxBody
+	if d.redirectHost(z, r) {
 		return
 	}
-	if r.ContentLength > z.MaxBody {
+	if d.site != nil {
+		if d.enterSite(r); d.Outcome != Forward {
+			return
+		}
+	}
+	if r.ContentLength > d.MaxBody {
 		d.Outcome, d.Status = BodyTooLarge, http.StatusRequestEntityTooLarge
 		return
 	}
-	if r.NoCache || z.Cache == nil {
+	if r.NoCache || z.Cache == nil || d.site != nil && d.site.Config.NoCache || d.Fixed != nil {
 		d.Cache.Bypass = BypassDisabled
 		d.skipped.add(zone.PhaseCache)
 	} else {
@@ -123,8 +147,14 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 		d.skippedBeforeCache = d.skipped
 		d.selectBackend(z, r, o)
 	}
+	if d.site != nil {
+		d.selectSiteBackend()
+	}
 	if d.Cache.Bypass == "" {
 		d.planCache(z, r)
+	}
+	if d.Prefix != "" {
+		d.strip(r)
 	}
 }
 
@@ -132,6 +162,26 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 func (d *Decision) TransformResponse(z *edge.Zone, r *Request, h http.Header, o Observer) {
 	if z.Rules != nil {
 		d.run(zone.PhaseTransformResponse, z, r, h, o)
+	}
+}
+
+// TransformOwnResponse is like TransformResponse for a redirect or error from the node. It applies
+// only the header rules that are marked always.
+func (d *Decision) TransformOwnResponse(z *edge.Zone, r *Request, h http.Header, o Observer) {
+	const phase = zone.PhaseTransformResponse
+	if d.Skipped(phase) || !slices.ContainsFunc(z.Config.Rulesets[phase], func(r zone.Rule) bool { return r.Parameters.Always }) {
+		return
+	}
+	for rule := range z.Rules.Matching(phase, &r.Request) {
+		if !rule.Parameters.Always && rule.Action != zone.ActionSkip {
+			continue
+		}
+		if o != nil {
+			o.Matched(rule)
+		}
+		if d.apply(z, rule, r, h, o); d.Skipped(phase) {
+			break
+		}
 	}
 }
 
@@ -155,13 +205,20 @@ func (d *Decision) Cause() string {
 	switch {
 	case d.Rule != nil:
 		return RuleName(d.Rule)
+	case d.Outcome == BodyTooLarge && d.ownBodyLimit:
+		return "the body_limit of " + d.site.Host + d.route.LimitPrefix
 	case d.Outcome == BodyTooLarge:
 		return "the request_body ceiling"
 	case d.Outcome == Rejected:
 		return "normalize_urls"
 	}
-	return "always_https"
+	return cmp.Or(d.setting, "always_https")
 }
 
 // RuleName returns a name such as "custom rule 5".
-func RuleName(r *rules.Rule) string { return string(r.Phase) + " rule " + strconv.Itoa(r.Index+1) }
+func RuleName(r *rules.Rule) string {
+	if name, ok := sites.OptionName(r); ok {
+		return name
+	}
+	return string(r.Phase) + " rule " + strconv.Itoa(r.Index+1)
+}

@@ -2,11 +2,14 @@ package decision
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/credential"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
@@ -22,6 +25,9 @@ func (d *Decision) reject(rule *rules.Rule, err error) {
 // RedirectTarget returns the Location header for a matching rule.
 func RedirectTarget(rule *rules.Rule, r *Request) (string, error) {
 	location, err := rule.Location(&r.Request)
+	if _, option := sites.OptionName(rule); option {
+		return strings.ReplaceAll(location, "{url}", url.QueryEscape(r.Scheme+"://"+r.ForwardedHost()+r.Original)), nil
+	}
 	_, query := r.ForwardedParts()
 	return Location(zone.Parameters{Location: location, PreserveQuery: rule.Parameters.PreserveQuery}, query), err
 }

@@ -1,0 +1,131 @@
+package decision
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// SiteOf returns the site whose options apply to host, or nil. A proxied CNAME reaches the origins
+// of its target, so it gets the target's protection too.
+func SiteOf(z *edge.Zone, host string) *sites.Site {
+	if z.Sites == nil {
+		return nil
+	}
+	for range maxAliases + 1 {
+		if s := z.Sites.Site(host); s != nil {
+			return s
+		}
+		record, _ := z.ProxiedOrigin(host)
+		if host = record.Target; host == "" || len(z.Config.Pools[zone.DefaultPool].Origins) > 0 {
+			break
+		}
+	}
+	return nil
+}
+
+// redirectHost applies always_https, https_only and redirect_from, and reports whether one did.
+// ACME challenges are exempt, because an origin may answer them.
+func (d *Decision) redirectHost(z *edge.Zone, r *Request) bool {
+	other := z.Sites.Redirect(r.Host)
+	status, location := ToHTTPS(&z.Config.Settings, r.Scheme, r.Host, r.Forwarded(), "")
+	switch {
+	case status != 0 && declaresTLS(z.Config, r.Host) && !z.TLS.DefersRedirect(r.Host):
+	case other == nil && d.site == nil || strings.HasPrefix(r.Path, challengePath):
+		return false
+	case other != nil:
+		scheme, port := r.Scheme, ""
+		if scheme == "http" && (other.To.Config.HTTPSOnly || z.Config.Settings.AlwaysHTTPS) && r.certified(z, other.To.Host) {
+			scheme = "https"
+		} else if i := strings.LastIndexByte(r.Authority, ':'); i >= 0 {
+			port = r.Authority[i:]
+		}
+		d.Rule, location = other.Rule, scheme+"://"+other.To.Host+port+r.Forwarded()
+	case r.Scheme == "http" && d.site.Config.HTTPSOnly && r.certified(z, r.Host):
+		d.setting, location = "https_only", "https://"+r.Host+r.Forwarded()
+	default:
+		return false
+	}
+	d.Outcome, d.Status, d.Location = Redirect, http.StatusPermanentRedirect, location
+	return true
+}
+
+// declaresTLS reports whether z has a TLS host for host, or leaves TLS to a proxy in front.
+func declaresTLS(z *zone.Zone, host string) bool {
+	_, parent, _ := strings.Cut(host, ".")
+	for _, pattern := range [...]string{host, "*." + parent} {
+		name, _ := zone.ParseName(pattern)
+		if _, ok := z.TLSHosts[name]; ok {
+			return true
+		}
+	}
+	return proxyTerminatesTLS(z)
+}
+
+func proxyTerminatesTLS(z *zone.Zone) bool {
+	return len(z.TLSHosts) == 0 && len(z.Settings.TrustedProxies) > 0
+}
+
+// certified reports whether clients can reach host over HTTPS now.
+func (r *Request) certified(z *edge.Zone, host string) bool {
+	if r.AssumeCertificates {
+		return declaresTLS(z.Config, host)
+	}
+	return z.TLS.Host(host) != nil || proxyTerminatesTLS(z.Config)
+}
+
+// enterSite applies the options that precede the rules. It must see the path that the visitor sent.
+func (d *Decision) enterSite(r *Request) {
+	s := d.site
+	d.route = s.Route(r.Path)
+	d.Buffer, d.Timeouts = d.route.Buffer, s.Config.Timeouts
+	if limit := d.route.MaxBody; limit != 0 && limit <= d.MaxBody {
+		d.MaxBody, d.ownBodyLimit = limit, true
+	}
+	removeHeaders(r.Header, s.IdentityHeaders)
+	sent, _ := r.ForwardedParts()
+	for _, g := range s.Guards(make([]*sites.Guard, 0, maxAuthRules), r.Path, sent) {
+		d.requireAuth(g.Rule(r.Header))
+	}
+	d.Fixed = s.Response(r.Path)
+}
+
+// selectSiteBackend applies the options that follow the rules.
+func (d *Decision) selectSiteBackend() {
+	switch {
+	case d.Fixed != nil && d.Fixed.Parameters.Status >= http.StatusBadRequest:
+		d.respond(Block, d.Fixed)
+		d.Fixed = nil
+	case d.Fixed != nil:
+		d.Pool, d.Function = "", ""
+	case d.Pool == "" && d.Function == "":
+		d.Pool, d.Cache.Policy.Pool, d.Prefix = d.route.Pool, d.route.Pool, d.route.Strip
+	}
+}
+
+// strip removes d.Prefix from the forwarded target, unless a rule has already rewritten it away.
+// Response rules, purges and logs still see the visitor's path.
+func (d *Decision) strip(r *Request) {
+	if !sites.Under(r.Path, d.Prefix) {
+		d.Prefix = ""
+		return
+	}
+	d.distinguish("strip", d.Prefix)
+	r.Target = sites.Strip(r.Forwarded(), d.Prefix)
+	r.Header[sites.PrefixHeader] = []string{d.Prefix}
+}
+
+// BodyLimitName names the setting behind MaxBody and the command that changes it.
+func (d *Decision) BodyLimitName() string {
+	if !d.ownBodyLimit {
+		return "the request_body ceiling of the workspace's plan (gdn workspace plan set PLAN request_body=SIZE)"
+	}
+	where := d.site.Host
+	if prefix := d.route.LimitPrefix; prefix != "" {
+		where += " --path " + prefix
+	}
+	return "the site's body_limit (gdn site set " + where + " --body-limit SIZE)"
+}

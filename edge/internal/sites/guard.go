@@ -1,0 +1,132 @@
+package sites
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// ActionBasicAuth is the action of the rules that stand for basic authentication. Their Name and
+// Value parameters hold the user and the password hash, and are empty for an unknown user. Key holds
+// the realm.
+const ActionBasicAuth zone.Action = "basic_auth"
+
+// UserHeader tells the origin which user basic authentication admitted.
+const UserHeader = "Remote-User"
+
+// Guard is the authentication of a site or prefix.
+type Guard struct {
+	rule  *rules.Rule
+	users map[string]*rules.Rule
+}
+
+// compileGuard returns nil if a is nil.
+func (s *Site) compileGuard(prefix string, a *zone.Auth) *Guard {
+	if a == nil {
+		return nil
+	}
+	s.protected = true
+	realm := s.Host + prefix
+	name, g := "the auth of "+realm, &Guard{}
+	if a.Pool != "" {
+		s.reserve(a.CopyHeaders...)
+		g.rule = optionRule(name, zone.ActionForwardAuth, zone.Parameters{Pool: a.Pool, Path: a.Path, CopyHeaders: a.CopyHeaders, Location: a.Location})
+		return g
+	}
+	s.reserve(UserHeader)
+	g.rule, g.users = optionRule(name, ActionBasicAuth, zone.Parameters{Key: realm}), make(map[string]*rules.Rule, len(a.Users))
+	for user, hash := range a.Users {
+		g.users[user] = optionRule(name, ActionBasicAuth, zone.Parameters{Key: realm, Name: user, Value: hash})
+	}
+	return g
+}
+
+func (s *Site) reserve(headers ...string) {
+	for _, name := range headers {
+		if name != "authorization" && !slices.Contains(s.IdentityHeaders, name) {
+			s.IdentityHeaders = append(s.IdentityHeaders, name)
+		}
+	}
+}
+
+// Rule returns the rule that must admit a request with the headers h. Each user has a rule of their
+// own, so a new password changes the handling of that user's requests alone.
+func (g *Guard) Rule(h http.Header) *rules.Rule {
+	if g.users != nil {
+		if user, _, ok := (&http.Request{Header: h}).BasicAuth(); ok && g.users[user] != nil {
+			return g.users[user]
+		}
+	}
+	return g.rule
+}
+
+// Guards appends the guards of a request to all. path is in normal form, and sent is its spelling in
+// the request. A guard applies if any origin could read the path as one that it protects, so a
+// public prefix exempts only the paths on which all origins agree.
+func (s *Site) Guards(all []*Guard, path, sent string) []*Guard {
+	if !s.protected {
+		return all
+	}
+	all = s.guardsOf(all, path)
+	if len(s.prefixes) == 0 || requesttarget.Plain(sent) {
+		return all
+	}
+	readings, complete := requesttarget.Readings(sent)
+	if prefix := s.Route(path).Strip; prefix != "" {
+		stripped, listed := requesttarget.Readings(Strip(sent, prefix))
+		for _, reading := range stripped {
+			readings = append(readings, prefix+reading)
+		}
+		complete = complete && listed
+	}
+	for _, reading := range readings {
+		all = s.guardsOf(all, reading)
+	}
+	if !complete {
+		all = addGuard(all, s.root.guard)
+		for _, r := range s.prefixes {
+			all = addGuard(all, r.guard)
+		}
+	}
+	return all
+}
+
+// guardsOf appends the guards of one reading, both for origins that respect case and for those that
+// ignore it, as Express and IIS do.
+func (s *Site) guardsOf(all []*Guard, path string) []*Guard {
+	exact := s.Route(path)
+	all = addGuard(all, exact.guard)
+	for _, r := range s.prefixes {
+		if len(r.Prefix) < len(exact.Prefix) {
+			break
+		}
+		if r != exact && underFold(path, r.Prefix) {
+			all = addGuard(all, r.guard)
+		}
+	}
+	return all
+}
+
+func addGuard(all []*Guard, g *Guard) []*Guard {
+	if g == nil || slices.Contains(all, g) {
+		return all
+	}
+	return append(all, g)
+}
+
+// underFold is like [Under], but ignores case, also in escaped letters.
+func underFold(path, prefix string) bool {
+	end := 0
+	for range strings.Count(prefix, "/") {
+		if end == len(path) {
+			return false
+		}
+		segment, _, _ := strings.Cut(path[end+1:], "/")
+		end += 1 + len(segment)
+	}
+	return strings.EqualFold(requesttarget.DecodePath(path[:end]), requesttarget.DecodePath(prefix))
+}

@@ -1,0 +1,154 @@
+// Package sites compiles the options of a zone's load balancers, and finds those that apply to a
+// host and path.
+package sites
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/feature"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Set holds the sites of one zone. It is immutable, and a nil Set has no sites.
+type Set struct {
+	hosts     map[string]*Site
+	wildcards map[string]*Site // by parent
+	redirects map[string]*Redirect
+}
+
+// Site is a compiled load balancer.
+type Site struct {
+	Host   string
+	Config zone.LoadBalancer
+	// IdentityHeaders lists the request headers that only the site's authentication may supply.
+	IdentityHeaders []string
+
+	root      Route
+	prefixes  []*Route // longest first
+	protected bool     // some route has a guard
+	responses map[string]*rules.Rule
+}
+
+// Route holds the options of a site or of one of its prefixes, including those that it inherits.
+type Route struct {
+	Prefix string // empty for the site itself
+	Pool   string // empty if the load balancer chooses
+	Strip  string // the prefix to remove, if any
+	Buffer bool
+	// MaxBody is 0 if the site sets no limit. LimitPrefix is the prefix that sets it.
+	MaxBody     int64
+	LimitPrefix string
+
+	guard *Guard // nil if the route is public
+}
+
+// Redirect sends the clients of another name to a site.
+type Redirect struct {
+	To   *Site
+	Rule *rules.Rule
+}
+
+// Compile returns the sites of z, or nil if no load balancer has options.
+func Compile(z *zone.Zone) *Set {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(z.LoadBalancers)), feature.HasSiteOptions) {
+		return nil
+	}
+	set := &Set{hosts: map[string]*Site{}, wildcards: map[string]*Site{}, redirects: map[string]*Redirect{}}
+	for host, b := range z.LoadBalancers {
+		s := compileSite(host.String(), b)
+		if parent, ok := strings.CutPrefix(s.Host, "*."); ok {
+			set.wildcards[parent] = s
+		} else {
+			set.hosts[s.Host] = s
+		}
+		for _, name := range b.RedirectFrom {
+			p := zone.Parameters{Status: http.StatusPermanentRedirect, Location: "//" + s.Host}
+			set.redirects[name.String()] = &Redirect{s, optionRule("redirect_from of "+s.Host, zone.ActionRedirect, p)}
+		}
+	}
+	return set
+}
+
+func compileSite(host string, b zone.LoadBalancer) *Site {
+	s := &Site{Host: host, Config: b}
+	s.root = Route{Buffer: b.Buffer, MaxBody: int64(b.BodyLimit), guard: s.compileGuard("", b.Auth)}
+	// Shorter prefixes come first, so that each route can inherit from a complete one.
+	for _, prefix := range slices.SortedFunc(maps.Keys(b.Paths), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }) {
+		o, r := b.Paths[prefix], *s.Route(prefix)
+		r.Prefix = prefix
+		if o.Pool != "" {
+			if r.Pool, r.Strip = o.Pool, ""; o.Strip {
+				r.Strip = prefix
+			}
+		}
+		if o.Buffer != nil {
+			r.Buffer = *o.Buffer
+		}
+		if o.BodyLimit != 0 {
+			r.MaxBody, r.LimitPrefix = int64(o.BodyLimit), prefix
+		}
+		if o.Auth != nil || o.Public {
+			r.guard = s.compileGuard(prefix, o.Auth)
+		}
+		s.prefixes = slices.Insert(s.prefixes, 0, &r)
+	}
+	s.responses = make(map[string]*rules.Rule, len(b.Responses))
+	for path, r := range b.Responses {
+		p := zone.Parameters{Status: cmp.Or(r.Status, http.StatusOK), ContentType: r.ContentType, Body: r.Body}
+		s.responses[path] = optionRule("the fixed response of "+host+path, zone.ActionBlock, p)
+	}
+	return s
+}
+
+// optionRule presents an option as a rule, so that replay, trials and logs treat it like the rule
+// with the same effect. It belongs to no phase, so Phase holds its name.
+func optionRule(name string, action zone.Action, p zone.Parameters) *rules.Rule {
+	return &rules.Rule{Phase: zone.Phase(name), Index: -1, Action: action, Parameters: p}
+}
+
+// OptionName returns the name of the site option that r stands for. ok is false for a zone's rule.
+func OptionName(r *rules.Rule) (name string, ok bool) { return string(r.Phase), r.Index < 0 }
+
+// Site returns the site of host, or of the closest wildcard above it, or nil.
+func (set *Set) Site(host string) *Site {
+	if set == nil {
+		return nil
+	}
+	s := set.hosts[host]
+	for below := len(set.wildcards) > 0; s == nil && below; s = set.wildcards[host] {
+		_, host, below = strings.Cut(host, ".")
+	}
+	return s
+}
+
+// Redirect returns the redirect of host to a site, or nil.
+func (set *Set) Redirect(host string) *Redirect {
+	if set == nil {
+		return nil
+	}
+	return set.redirects[host]
+}
+
+// Route returns the options for a path in normal form.
+func (s *Site) Route(path string) *Route {
+	for _, r := range s.prefixes {
+		if Under(path, r.Prefix) {
+			return r
+		}
+	}
+	return &s.root
+}
+
+// Response returns the fixed response for a path in normal form, or nil.
+func (s *Site) Response(path string) *rules.Rule { return s.responses[path] }
+
+// Under reports whether path begins with the whole segments of prefix.
+func Under(path, prefix string) bool {
+	rest, ok := strings.CutPrefix(path, prefix)
+	return ok && (rest == "" || rest[0] == '/')
+}
