@@ -194,7 +194,7 @@ func operationOf(op change.Op) client.Operation {
 	out := client.Operation{Op: string(op.Action), Kind: cmp.Or(op.Item.Kind, change.RecordsKind), Name: op.Item.Name}
 	if k, err := kinds.Lookup(op.Item.Kind); err == nil {
 		if op.Action == change.Set {
-			out.Value, _ = k.JSON.WithSecrets([]byte(cmp.Or(op.Value.Body, "{}")), nil) // the body is in its normal form
+			out.Value, _ = k.JSON.ForViewer([]byte(cmp.Or(op.Value.Body, "{}"))) // the body is in its normal form
 		}
 		return out
 	}

@@ -100,20 +100,14 @@ func (h *Handler) savedRules(ctx context.Context, p control.Principal, ref strin
 	return z, h.addSavedHosts(ctx, p, z)
 }
 
-// addSavedHosts adds the saved load balancers and records to z. It reads unproxied records too,
+// addSavedHosts adds the saved load balancers, TLS hosts and records to z. It reads unproxied records too,
 // because any record at a name stops a proxied wildcard from matching that name.
-func (h *Handler) addSavedHosts(ctx context.Context, p control.Principal, z *zone.Zone) error {
-	balancers, err := edit.ObjectsOf(h.plane.Edit().Zones, kinds.LoadBalancer).List(ctx, p, string(z.ID))
-	if err != nil {
+func (h *Handler) addSavedHosts(ctx context.Context, p control.Principal, z *zone.Zone) (err error) {
+	if z.LoadBalancers, err = savedByHost(ctx, h, p, z.ID, kinds.LoadBalancer); err != nil {
 		return err
 	}
-	z.LoadBalancers = map[zone.Name]zone.LoadBalancer{}
-	for _, o := range balancers {
-		host, err := zone.ParseName(o.Name)
-		if err != nil {
-			return err
-		}
-		z.LoadBalancers[host] = o.Value
+	if z.TLSHosts, err = savedByHost(ctx, h, p, z.ID, kinds.TLSHost); err != nil {
+		return err
 	}
 	for page := (control.Page{Limit: control.MaxPage}); ; {
 		records, err := h.plane.Edit().Records.ListRecords(ctx, p, string(z.ID), control.RecordQuery{}, page)
@@ -124,4 +118,16 @@ func (h *Handler) addSavedHosts(ctx context.Context, p control.Principal, z *zon
 			return err
 		}
 	}
+}
+
+// savedByHost returns a zone's objects of a kind that is named by host.
+func savedByHost[T any](ctx context.Context, h *Handler, p control.Principal, id zone.ID, kind kinds.Of[T]) (map[zone.Name]T, error) {
+	objects, err := edit.ObjectsOf(h.plane.Edit().Zones, kind).List(ctx, p, string(id))
+	byHost := make(map[zone.Name]T, len(objects))
+	for i := 0; i < len(objects) && err == nil; i++ {
+		var host zone.Name
+		host, err = zone.ParseName(objects[i].Name)
+		byHost[host] = objects[i].Value
+	}
+	return byHost, err
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -35,11 +36,8 @@ func (j *judge) pools() {
 func (j *judge) balancers() {
 	for _, host := range slices.SortedFunc(maps.Keys(j.z.LoadBalancers), zone.Name.Compare) {
 		b := j.z.LoadBalancers[host]
-		named := b.Pools
-		if b.Fallback != "" && !slices.Contains(named, b.Fallback) {
-			named = append(slices.Clone(named), b.Fallback)
-		}
-		for _, p := range named {
+		j.siteOptions("load balancer "+host.In(j.z.Name), host, &b)
+		for _, p := range balancer.Pools(&b) {
 			j.usedPools[p] = true
 			if _, ok := j.z.Pools[p]; !ok {
 				j.problem("load balancer "+host.In(j.z.Name), "pool_unknown", "pool %s does not exist in this zone; create it or use another pool", safetext.Quote(p))

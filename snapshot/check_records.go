@@ -117,7 +117,7 @@ func (j *judge) checkBesideHiddenCNAME(cname *zone.Record, rs []zone.Record) {
 
 // proxied checks that a proxied record has a usable origin.
 func (j *judge) proxied(r *zone.Record) {
-	if _, ok := balancerFor(j.z, r.Name); ok {
+	if _, ok := balancerFor(j.z, r.Name); ok || redirectsToSite(j.z, r.Name) {
 		return // the load balancer's pools supply the origin
 	}
 	if _, ok := j.z.Pools[zone.DefaultPool]; ok {

@@ -195,6 +195,7 @@ func (d *zoneDiff) balancers(old, new *zone.Zone) {
 				what = "served name"
 			}
 			d.line(kindBalancers, disruptive(kindBalancers, what, added), "+ %s  to %s", name, strings.Join(n.Pools, ", "))
+			siteDiff{d, name, "+", what != ""}.siteOptions(old, &zone.LoadBalancer{}, n)
 		case n == nil:
 			d.line(kindBalancers, disruptive(kindBalancers, "", removed), "- %s  to %s", name, strings.Join(o.Pools, ", "))
 		default:
@@ -205,6 +206,7 @@ func (d *zoneDiff) balancers(old, new *zone.Zone) {
 				what.add("sticky sessions " + pointerChange(o.Sticky, n.Sticky))
 			}
 			d.objectChanged(kindBalancers, name.String(), what)
+			siteDiff{d, name, "~", true}.siteOptions(old, o, n)
 		}
 	})
 }

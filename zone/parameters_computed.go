@@ -71,6 +71,10 @@ func (p *Parameters) normalizeForwardAuth(bad *problems) {
 		bad.in("location", checkLocation(p.Location))
 	}
 	p.CopyHeaders = normalizeRuleNames(bad, "copy_headers", p.CopyHeaders, func(s string) (string, error) {
+		if prefix, ok := strings.CutSuffix(s, "-*"); ok {
+			name, err := parseFieldName(prefix+"-x", false)
+			return strings.TrimSuffix(name, "x") + "*", err
+		}
 		return parseFieldName(s, false)
 	})
 	if slices.Contains(p.CopyHeaders, "cookie") {

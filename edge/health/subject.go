@@ -3,6 +3,7 @@ package health
 import (
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -11,7 +12,7 @@ import (
 func DefaultHost(z *zone.Zone, pool string) string {
 	first := ""
 	for host, b := range z.LoadBalancers {
-		if host.IsWildcard() || b.Fallback != pool && !slices.Contains(b.Pools, pool) {
+		if host.IsWildcard() || !slices.Contains(balancer.Pools(&b), pool) {
 			continue
 		}
 		if name := host.String(); first == "" || name < first {

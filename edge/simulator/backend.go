@@ -3,7 +3,6 @@ package simulator
 import (
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -14,9 +13,9 @@ import (
 func (s *simulation) checkBackend() (served bool) {
 	d, z, host := &s.decision, s.zone.Config, s.request.Host
 	served = d.Outcome == decision.Forward
-	hosts, err := edge.CompileHosts(z)
-	if err != nil {
-		return served // the zone is invalid, which gdn status reports
+	hosts := s.zone
+	if hosts.Records == nil {
+		return served
 	}
 	s.result.Unproxied = !new(decision.Decision).HasBackend(hosts, host)
 	if served && !isDraft(z) && !d.HasBackend(hosts, host) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 	"github.com/guardyn-edge/guardyn/internal/requesttarget"
@@ -77,6 +78,29 @@ func (s *simulation) describe(rule *rules.Rule) string {
 		return verb
 	}
 	return ""
+}
+
+// siteEffects describes what the options of the host's site do with the request.
+func (s *simulation) siteEffects() (effects []string) {
+	d := &s.decision
+	if d.Outcome != decision.Forward {
+		if d.BySite() {
+			effects = append(effects, fmt.Sprintf("%s answers %d", d.Cause(), d.Status))
+		}
+		return effects
+	}
+	for _, rule := range d.Auth {
+		if rule.Action == sites.ActionBasicAuth {
+			effects = append(effects, decision.RuleName(rule)+" requires a password")
+		}
+	}
+	if d.Fixed != nil {
+		effects = append(effects, fmt.Sprintf("%s answers %d", decision.RuleName(d.Fixed), d.Fixed.Parameters.Status))
+	}
+	if d.Prefix != "" {
+		effects = append(effects, "the prefix "+d.Prefix+" is stripped")
+	}
+	return effects
 }
 
 // cacheRule describes the effect of a cache rule.

@@ -39,11 +39,16 @@ func Run(ctx context.Context, z *zone.Zone, in Request) (*Result, error) {
 	if err != nil {
 		return nil, &InputError{Code: ruletest.InvalidRules, Err: err}
 	}
+	compiled, err := edge.CompileHosts(z)
+	if err != nil {
+		compiled = &edge.Zone{Config: z} // the zone is invalid, which gdn status reports
+	}
+	// The workspace plan's ceilings are not simulated.
+	compiled.Rules, compiled.Cache, compiled.MaxBody = set, cache.NewPolicy(z.CachePolicy), math.MaxInt64
 	s := &simulation{
-		ctx: ctx,
-		// The workspace plan's ceilings are not simulated.
-		zone:    &edge.Zone{Config: z, Rules: set, Cache: cache.NewPolicy(z.CachePolicy), MaxBody: math.MaxInt64},
-		request: decision.Request{Request: *parsed, ContentLength: contentLength(in)},
+		ctx:     ctx,
+		zone:    compiled,
+		request: decision.Request{Request: *parsed, ContentLength: contentLength(in), AssumeCertificates: true},
 		result:  &Result{Rules: []ruletest.RuleOutcome{}, Client: parsed.Client.String()},
 	}
 	d, r, out := &s.decision, &s.request, s.result
@@ -56,13 +61,17 @@ func Run(ctx context.Context, z *zone.Zone, in Request) (*Result, error) {
 	decision.Decide(d, s.zone, r, s)
 	if s.checkBackend() {
 		for _, rule := range d.Auth {
-			out.AuthPools = append(out.AuthPools, rule.Parameters.Pool)
+			if rule.Parameters.Pool != "" {
+				out.AuthPools = append(out.AuthPools, rule.Parameters.Pool)
+			}
 		}
 		if len(d.Auth) > 0 {
 			d.Authenticated(r, nil)
 		}
 		d.TransformResponse(s.zone, r, http.Header{}, s)
 		out.Cache = s.cacheOutcome()
+	} else {
+		d.TransformOwnResponse(s.zone, r, http.Header{}, s)
 	}
 	s.explainUntil("")
 	if err := ctx.Err(); err != nil {
@@ -72,6 +81,9 @@ func Run(ctx context.Context, z *zone.Zone, in Request) (*Result, error) {
 		out.Proxy = peer.String()
 	}
 	out.Status, out.Location, out.Pool, out.Function = d.Status, d.Location, d.Pool, d.Function
+	if out.Site = s.siteEffects(); d.Outcome == decision.Forward && d.Fixed != nil {
+		out.Status, out.Fixed = d.Fixed.Parameters.Status, true
+	}
 	out.Method, out.Host, out.Headers = r.Method, r.Authority, r.Header
 	out.Path, out.Query = r.ForwardedParts()
 	return out, nil

@@ -101,17 +101,15 @@ func (w *recorder) Flush() {
 // Unwrap returns the underlying writer for http.ResponseController.
 func (w *recorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// fail responds with the zone's error page for status, falling back to plain text.
+// fail responds with the site's error page for status, falling back to plain text.
 func (x *exchange) fail(status int, text string) {
 	x.log.refusal = text
 	if x.cache.HandleError(status) {
 		return
 	}
-	if x.zone != nil {
-		if page, ok := x.zone.Config.Settings.ErrorPages[strconv.Itoa(status)]; ok {
-			x.answer(status, "text/html; charset=utf-8", page)
-			return
-		}
+	if page, ok := x.errorPage(status); ok {
+		x.answer(status, "text/html; charset=utf-8", page)
+		return
 	}
 	x.answer(status, "text/plain; charset=utf-8", strconv.Itoa(status)+" "+http.StatusText(status)+"\n"+text+"\n")
 }
@@ -148,6 +146,7 @@ func (x *exchange) write(status int, contentType, cacheControl, body string) {
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	h.Set("Cache-Control", cacheControl)
 	h.Set("X-Content-Type-Options", "nosniff")
+	x.transformOwnResponse()
 	x.w.WriteHeader(status)
 	if x.r.Method != http.MethodHead {
 		io.WriteString(x.w, body) //nolint:errcheck // fails only if the client disconnected

@@ -4,15 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/credential"
@@ -21,12 +21,18 @@ import (
 // maxAuthBody limits the body of a denial, which is buffered.
 const maxAuthBody = 256 << 10
 
-// authenticate consults the service of each matching forward_auth rule. It reports whether all of
-// them admit the request; if not, it has sent the response.
+// authenticate checks the password or consults the service of each rule in the decision. It reports
+// whether all of them admit the request; if not, it has sent the response.
 func (x *exchange) authenticate() bool {
-	identity := http.Header{}
+	var identity http.Header
 	for _, rule := range x.decision.Auth {
-		if a := (&authCall{x: x, rule: rule}); !a.run(identity) {
+		var admitted bool
+		if rule.Action == sites.ActionBasicAuth {
+			admitted = x.checkPassword(rule)
+		} else {
+			admitted = (&authCall{x: x, rule: rule}).run(&identity)
+		}
+		if !admitted {
 			x.visit.Denied(&x.decision, x.w.status)
 			return false
 		}
@@ -45,7 +51,7 @@ type authCall struct {
 }
 
 // run reports whether the service admits the request, and adds the copied headers to identity.
-func (a *authCall) run(identity http.Header) (admitted bool) {
+func (a *authCall) run(identity *http.Header) (admitted bool) {
 	x, r, p := a.x, &a.x.rule, &a.rule.Parameters
 	o := x.zone.Pools.PickPool(p.Pool, x.client())
 	if o == nil {
@@ -62,6 +68,9 @@ func (a *authCall) run(identity http.Header) (admitted bool) {
 	call.Request = originclient.Request{
 		Target: &a.target, Method: http.MethodGet, Scheme: r.Scheme, Host: r.Authority, URI: p.Path,
 		Header: decision.AuthHeader(r), Zone: r.Zone, Client: r.Client, Chain: x.chain,
+	}
+	if x.proxyAuthorization != nil {
+		call.Request.Header["Proxy-Authorization"] = x.proxyAuthorization
 	}
 	body, err := fetchVerdict(call)
 	result.Latency = time.Since(a.started)
@@ -81,11 +90,14 @@ func (a *authCall) run(identity http.Header) (admitted bool) {
 	for _, f := range call.Head.Fields {
 		if f.Name == "Set-Cookie" {
 			x.authCookies = append(x.authCookies, f.Value)
-		} else if slices.Contains(p.CopyHeaders, strings.ToLower(f.Name)) {
+		} else if decision.Copies(p.CopyHeaders, f.Name) {
 			copied[f.Name] = append(copied[f.Name], f.Value)
-			identity[f.Name] = copied[f.Name]
 		}
 	}
+	if *identity == nil {
+		*identity = http.Header{}
+	}
+	maps.Copy(*identity, copied)
 	return true
 }
 
@@ -129,11 +141,17 @@ func (a *authCall) deny(head *originclient.Head, body []byte) {
 	if head.Status != http.StatusUnauthorized || p.Location == "" && p.LocationExpression == "" {
 		x.answerHeader(head)
 		delete(h, "Trailer")
+		for _, f := range head.Fields {
+			if f.Name == "Proxy-Authenticate" {
+				h.Add(f.Name, f.Value)
+			}
+		}
 		h.Set("Cache-Control", noStore)
 		h.Set("Content-Length", strconv.Itoa(len(body)))
 		if len(h["Content-Type"]) == 0 {
 			h["Content-Type"] = nil // disable net/http's content sniffing on HTTP/2
 		}
+		x.transformOwnResponse()
 		x.w.WriteHeader(head.Status)
 		if x.r.Method != http.MethodHead {
 			x.w.Write(body) //nolint:errcheck // fails only if the client disconnected

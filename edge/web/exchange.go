@@ -57,7 +57,8 @@ type exchange struct {
 
 	repetition *repetition // nil for a visitor's request
 
-	authCookies []string // Set-Cookie values from authentication services
+	proxyAuthorization []string // for authentication services; origins do not receive it
+	authCookies        []string // Set-Cookie values from authentication services
 
 	// Access log data.
 	log       logDetails

@@ -191,6 +191,7 @@ func (x *exchange) receive(start time.Time) {
 	r, z := x.r, x.zone.Config
 	x.peer = x.peerOf()
 	client, trustedPeer := x.believe()
+	x.proxyAuthorization = r.Header["Proxy-Authorization"]
 	cleanRequestHeader(r, trustedPeer)
 	x.rule.Method, x.rule.Scheme, x.rule.Header = r.Method, x.scheme, r.Header
 	x.rule.Client, x.rule.Zone = client, z.Name.String()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -91,8 +92,12 @@ func (x *exchange) note(rule *rules.Rule) {
 	}
 }
 
-// ruleLabel names a rule in access log records and traces: phase/number/action.
+// ruleLabel names a rule in access log records and traces: phase/number/action. A site's option has
+// no phase or number.
 func ruleLabel(rule *rules.Rule) string {
+	if _, option := sites.OptionName(rule); option {
+		return "site/" + string(rule.Action)
+	}
 	return string(rule.Phase) + "/" + strconv.Itoa(rule.Index+1) + "/" + string(rule.Action)
 }
 

@@ -21,7 +21,11 @@ func (x *exchange) decide() bool {
 	x.visit.Decided(x.zone, d)
 	switch d.Outcome {
 	case decision.Redirect:
-		x.redirected(d.Status, d.Location)
+		location := d.Location
+		if d.BySite() {
+			location = x.withHTTPSPort(location)
+		}
+		x.redirected(d.Status, location)
 	case decision.BodyTooLarge:
 		x.failBody(d.Status, bodyTooLarge)
 	case decision.Rejected:
@@ -39,11 +43,16 @@ func (x *exchange) decide() bool {
 		if x.repetition != nil {
 			x.rule.Header[traffic.RepeatHeader] = []string{"1"}
 		}
-		if x.function = x.zone.Functions[d.Function]; x.function != nil || d.Function == "" {
-			return len(d.Auth) == 0 || x.authenticate()
+		switch x.function = x.zone.Functions[d.Function]; {
+		case x.function == nil && d.Function != "":
+			// A valid snapshot contains every function that its rules name.
+			x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
+		case len(d.Auth) > 0 && !x.authenticate():
+		case d.Fixed != nil:
+			x.sendFixed()
+		default:
+			return true
 		}
-		// A valid snapshot contains every function that its rules name.
-		x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
 	}
 	return false
 }
@@ -87,6 +96,14 @@ func (x *exchange) refuse(rule *rules.Rule, text string) {
 		return
 	}
 	x.answer(p.Status, p.ContentType, p.Body)
+}
+
+// transformOwnResponse applies the rules marked always to a redirect or error from the node. Requests
+// that were refused before their headers were read get none.
+func (x *exchange) transformOwnResponse() {
+	if x.zone != nil && x.rule.Header != nil {
+		x.decision.TransformOwnResponse(x.zone, &x.rule, x.w.Header(), x)
+	}
 }
 
 // runResponsePhases applies rules to the response headers and adds the session cookies.

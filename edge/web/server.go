@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/password"
 	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
@@ -36,6 +37,7 @@ type Server struct {
 	limits    *ratelimit.Limiter // persists across configuration changes
 	requests  chan struct{}      // semaphore for in-flight requests
 	tunnels   *tunnelLimiter
+	passwords *password.Checker
 	drained   sync.Once
 	draining  atomic.Bool // Drain has closed the listeners
 
@@ -56,6 +58,7 @@ func NewServer(c Config) *Server {
 	s := &Server{config: c.withDefaults()}
 	s.requests = make(chan struct{}, s.config.MaxRequests)
 	s.tunnels = newTunnelLimiter(&s.config)
+	s.passwords = password.NewChecker()
 	s.conns = newConnSet(s.config.MaxConnections)
 	s.life, s.endLife = context.WithCancel(context.Background())
 	s.fetches = make(chan struct{}, maxFetches)

@@ -47,6 +47,7 @@ func All() []Feature {
 		{"forwarded_header_rules", anyRule(changesForwardedHeader)},
 		{SiteOptions, hasSiteOptions},
 		{"always_header_rules", anyRule(func(_ zone.Phase, r *zone.Rule) bool { return r.Parameters.Always })},
+		{"copy_header_prefixes", anyRule(copiesPrefix)},
 	}, settingFeatures()...)
 }
 

@@ -1,6 +1,9 @@
 package feature
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/guardyn-edge/guardyn/internal/expr"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -39,6 +42,10 @@ func readsQueryParams(_ zone.Phase, r *zone.Rule) bool {
 }
 
 func authenticates(_ zone.Phase, r *zone.Rule) bool { return r.Action == zone.ActionForwardAuth }
+
+func copiesPrefix(_ zone.Phase, r *zone.Rule) bool {
+	return slices.ContainsFunc(r.Parameters.CopyHeaders, func(name string) bool { return strings.HasSuffix(name, "-*") })
+}
 
 func changesForwardedHeader(phase zone.Phase, r *zone.Rule) bool {
 	return phase == zone.PhaseTransformRequest && r.Parameters.Name != "" && fieldname.Reserved(r.Parameters.Name)

@@ -47,6 +47,14 @@ func (c codec[T]) WithSecrets(body, from []byte) ([]byte, error) {
 	return c.merge(c.of.WithSecrets, body, from)
 }
 
+func (c codec[T]) ForViewer(body []byte) ([]byte, error) {
+	body, err := c.WithSecrets(body, nil)
+	if err != nil || c.of.ForViewer == nil {
+		return body, err
+	}
+	return c.merge(func(v, _ T) T { return c.of.ForViewer(v) }, body, nil)
+}
+
 func (c codec[T]) Inherit(body, stored []byte) ([]byte, error) {
 	if c.of.InlineSecrets {
 		return c.merge(c.of.inherit, body, stored)

@@ -53,6 +53,8 @@ type Codec interface {
 	Describe(body []byte) string
 	// WithSecrets returns body with the write-only fields of from, or without any if from is nil.
 	WithSecrets(body, from []byte) ([]byte, error)
+	// ForViewer returns body without its write-only fields and those that only editors may read.
+	ForViewer(body []byte) ([]byte, error)
 	// Inherit returns body with the secrets and other fields that a write preserves from stored.
 	Inherit(body, stored []byte) ([]byte, error)
 	// Review returns both sides of a change as plans and the audit log show them, without secrets. A

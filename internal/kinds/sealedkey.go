@@ -40,12 +40,16 @@ func KeyFingerprints(z *zone.Zone) (all []string) {
 	return all
 }
 
-// WithoutKeys returns z without the sealed keys of its TLS hosts. It does not modify z.
+// WithoutKeys returns z without the sealed keys of its TLS hosts and its password hashes. It does not modify z.
 func WithoutKeys(z *zone.Zone) *zone.Zone {
 	out := *z
 	out.TLSHosts = make(map[zone.Name]zone.TLSHost, len(z.TLSHosts))
 	for name, h := range z.TLSHosts {
 		out.TLSHosts[name] = TLSHost.ForViewer(h)
+	}
+	out.LoadBalancers = make(map[zone.Name]zone.LoadBalancer, len(z.LoadBalancers))
+	for name, b := range z.LoadBalancers {
+		out.LoadBalancers[name] = LoadBalancer.ForViewer(b)
 	}
 	return &out
 }

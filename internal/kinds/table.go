@@ -56,9 +56,13 @@ var (
 	LoadBalancer = define(Kind{
 		ID: "load_balancer", Noun: "load balancer", Key: "load_balancers", Naming: ByHost,
 	}, Of[zone.LoadBalancer]{
-		Normalize: ignoreName(zone.LoadBalancer.Normalize),
-		Describe:  func(b zone.LoadBalancer) string { return "pools " + strings.Join(b.Pools, ", ") },
-		set:       func(z *zone.Zone, name string, b zone.LoadBalancer) error { return putHost(&z.LoadBalancers, name, b) },
+		Normalize:  ignoreName(normalizeBalancer),
+		ForViewer:  withoutHashes,
+		inherit:    inheritHashes,
+		CheckWrite: checkHashes,
+		review:     reviewBalancer,
+		Describe:   func(b zone.LoadBalancer) string { return "pools " + strings.Join(b.Pools, ", ") },
+		set:        func(z *zone.Zone, name string, b zone.LoadBalancer) error { return putHost(&z.LoadBalancers, name, b) },
 	})
 
 	CachePolicy = define(Kind{

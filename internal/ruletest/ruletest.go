@@ -48,6 +48,10 @@ type RuleTestResult struct {
 	Function string      `json:"function,omitempty"`
 	// AuthPools lists the pools of the authentication services that must admit the request.
 	AuthPools []string `json:"auth_pools,omitempty"`
+	// Site describes what the options of the host's site do with the request.
+	Site []string `json:"site,omitempty" doc:"What the options of the host's site do with the request."`
+	// Fixed is set if the site sends a fixed response, with Status, in place of an origin's.
+	Fixed bool `json:"fixed,omitzero" doc:"Whether the site sends a fixed response in place of an origin's."`
 	// Unproxied is set if the host has neither a proxied record nor a load balancer.
 	Unproxied bool `json:"unproxied,omitzero"`
 	// Cache is nil if a rule generates the response.

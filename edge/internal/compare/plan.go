@@ -116,7 +116,7 @@ func (p *plan) group(r *route) *group {
 	g := p.groups[r.groupKey]
 	if g == nil {
 		g = &group{groupKey: r.groupKey}
-		if r.after.Decision.Function == "" {
+		if r.after.Decision.ReachesOrigin() {
 			g.pools, _ = r.after.Decision.Pools(p.change.After, r.after.Last.Host)
 		}
 		p.groups[r.groupKey] = g
@@ -207,7 +207,7 @@ func (p *plan) editedRules(before, after *replay.Arrival) (texts []string) {
 func primaryOrigins(f decision.Forwarding) []*pool.Origin {
 	pools, _ := f.Decision.Pools(f.Zone, f.Request.Host)
 	for _, name := range pools {
-		if origins := f.Zone.Pools.Pool(name); len(origins) > 0 && f.Decision.Function == "" {
+		if origins := f.Zone.Pools.Pool(name); len(origins) > 0 && f.Decision.ReachesOrigin() {
 			return origins
 		}
 	}

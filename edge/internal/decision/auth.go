@@ -30,15 +30,15 @@ func removeHeaders(h http.Header, names []string) {
 		return
 	}
 	for have := range h {
-		if Names(names, fieldname.Read(have)) {
+		if Copies(names, fieldname.Read(have)) {
 			delete(h, have)
 		}
 	}
 }
 
-// Names reports whether the entries of copy_headers cover a header. An entry that ends in "-*" is a
+// Copies reports whether the entries of copy_headers cover a header. An entry that ends in "-*" is a
 // prefix, which never covers a header that the node sets.
-func Names(entries []string, header string) bool {
+func Copies(entries []string, header string) bool {
 	return slices.ContainsFunc(entries, func(entry string) bool {
 		if !strings.HasSuffix(entry, "-*") {
 			return strings.EqualFold(entry, header) || strings.EqualFold(fieldname.Read(entry), header)

@@ -42,6 +42,10 @@ func (d *Decision) Pools(z *edge.Zone, host string) (pools []string, record edge
 	return nil, record
 }
 
+// ReachesOrigin reports whether a forwarded request needs an origin, as opposed to a function or a
+// fixed response.
+func (d *Decision) ReachesOrigin() bool { return d.Function == "" && d.Fixed == nil }
+
 // balancerOf returns the load balancer of host, or of the closest wildcard above it.
 func balancerOf(z *zone.Zone, host string) zone.LoadBalancer {
 	for pattern, more := host, true; more; pattern = "*." + host {

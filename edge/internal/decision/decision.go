@@ -215,6 +215,15 @@ func (d *Decision) Cause() string {
 	return cmp.Or(d.setting, "always_https")
 }
 
+// BySite reports whether an option of the site caused the node's own response.
+func (d *Decision) BySite() bool {
+	if d.Rule == nil {
+		return d.setting != "" || d.Outcome == BodyTooLarge && d.ownBodyLimit
+	}
+	_, option := sites.OptionName(d.Rule)
+	return option
+}
+
 // RuleName returns a name such as "custom rule 5".
 func RuleName(r *rules.Rule) string {
 	if name, ok := sites.OptionName(r); ok {

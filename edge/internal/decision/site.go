@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,14 +29,12 @@ func SiteOf(z *edge.Zone, host string) *sites.Site {
 }
 
 // redirectHost applies always_https, https_only and redirect_from, and reports whether one did.
-// ACME challenges are exempt, because an origin may answer them.
+// ACME challenges stay on plain HTTP, because an origin may answer them.
 func (d *Decision) redirectHost(z *edge.Zone, r *Request) bool {
 	other := z.Sites.Redirect(r.Host)
 	status, location := ToHTTPS(&z.Config.Settings, r.Scheme, r.Host, r.Forwarded(), "")
 	switch {
-	case status != 0 && declaresTLS(z.Config, r.Host) && !z.TLS.DefersRedirect(r.Host):
-	case other == nil && d.site == nil || strings.HasPrefix(r.Path, challengePath):
-		return false
+	case status != 0 && balancer.DeclaresTLS(z.Config, r.Host) && !z.TLS.DefersRedirect(r.Host):
 	case other != nil:
 		scheme, port := r.Scheme, ""
 		if scheme == "http" && (other.To.Config.HTTPSOnly || z.Config.Settings.AlwaysHTTPS) && r.certified(z, other.To.Host) {
@@ -44,7 +43,7 @@ func (d *Decision) redirectHost(z *edge.Zone, r *Request) bool {
 			port = r.Authority[i:]
 		}
 		d.Rule, location = other.Rule, scheme+"://"+other.To.Host+port+r.Forwarded()
-	case r.Scheme == "http" && d.site.Config.HTTPSOnly && r.certified(z, r.Host):
+	case d.site != nil && d.site.Config.HTTPSOnly && r.Scheme == "http" && !strings.HasPrefix(r.Path, challengePath) && r.certified(z, r.Host):
 		d.setting, location = "https_only", "https://"+r.Host+r.Forwarded()
 	default:
 		return false
@@ -53,28 +52,12 @@ func (d *Decision) redirectHost(z *edge.Zone, r *Request) bool {
 	return true
 }
 
-// declaresTLS reports whether z has a TLS host for host, or leaves TLS to a proxy in front.
-func declaresTLS(z *zone.Zone, host string) bool {
-	_, parent, _ := strings.Cut(host, ".")
-	for _, pattern := range [...]string{host, "*." + parent} {
-		name, _ := zone.ParseName(pattern)
-		if _, ok := z.TLSHosts[name]; ok {
-			return true
-		}
-	}
-	return proxyTerminatesTLS(z)
-}
-
-func proxyTerminatesTLS(z *zone.Zone) bool {
-	return len(z.TLSHosts) == 0 && len(z.Settings.TrustedProxies) > 0
-}
-
 // certified reports whether clients can reach host over HTTPS now.
 func (r *Request) certified(z *edge.Zone, host string) bool {
 	if r.AssumeCertificates {
-		return declaresTLS(z.Config, host)
+		return balancer.DeclaresTLS(z.Config, host)
 	}
-	return z.TLS.Host(host) != nil || proxyTerminatesTLS(z.Config)
+	return z.TLS.Host(host) != nil || balancer.ProxyTerminatesTLS(z.Config)
 }
 
 // enterSite applies the options that precede the rules. It must see the path that the visitor sent.

@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// guard returns the block or forward_auth rule that keeps the request from the backend, or nil.
+// guard returns the block or authentication that keeps the request from the backend, or nil.
 func (o *outcome) guard() *rules.Rule {
 	switch {
 	case o.Outcome == decision.Block:
@@ -26,12 +26,15 @@ func (o *outcome) guard() *rules.Rule {
 
 func (o *outcome) open() bool { return o.served && len(o.Auth) == 0 }
 
-// mayExpose reports whether a change can lift a block or forward_auth rule.
+// mayExpose reports whether a change can lift a block or authentication.
 func mayExpose(c traffic.Change) bool {
 	if c.Before == nil || c.After == nil {
 		return false
 	}
 	was, now := c.Before.Config, c.After.Config
+	if c.Before.Sites != nil && !reflect.DeepEqual([]any{was.LoadBalancers, was.Records, was.Pools}, []any{now.LoadBalancers, now.Records, now.Pools}) {
+		return true
+	}
 	return slices.ContainsFunc(was.Rulesets[zone.PhaseCustom], func(r zone.Rule) bool {
 		return r.Action == zone.ActionBlock || r.Action == zone.ActionForwardAuth
 	}) && !reflect.DeepEqual([]any{was.Rulesets, was.Lists, was.Settings}, []any{now.Rulesets, now.Lists, now.Settings})
@@ -91,7 +94,7 @@ func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
 	if !public {
 		f.After = "served"
 	}
-	z.exposures = append(z.exposures, exposure{f, public || rule.Action == zone.ActionForwardAuth, before.open()})
+	z.exposures = append(z.exposures, exposure{f, public || len(was.Auth) > 0 && rule == was.Auth[0], before.open()})
 	return true
 }
 

@@ -65,9 +65,35 @@ func reachesDifferently(before, after *outcome) bool {
 	return !decision.SameBackend(was, now) || !decision.SameRequest(was, now)
 }
 
-// addsAuthentication reports whether a change adds or edits a forward_auth rule.
+// addsAuthentication reports whether a change adds or edits a forward_auth rule, or gives a site a new
+// authentication service.
 func addsAuthentication(c traffic.Change) bool {
+	if c.Before != nil && c.After != nil {
+		for host, b := range c.After.Config.LoadBalancers {
+			old := authServices(c.Before.Config.LoadBalancers[host])
+			for prefix, service := range authServices(b) {
+				if old[prefix] != service {
+					return true
+				}
+			}
+		}
+	}
 	return newRules(c, func(r *zone.Rule) bool { return r.Action == zone.ActionForwardAuth }) != ""
+}
+
+// authServices returns the pool and path of a site's authentication services by prefix.
+func authServices(b zone.LoadBalancer) map[string][2]string {
+	services := map[string][2]string{}
+	add := func(prefix string, a *zone.Auth) {
+		if a != nil && a.Pool != "" {
+			services[prefix] = [2]string{a.Pool, a.Path}
+		}
+	}
+	add("", b.Auth)
+	for prefix, o := range b.Paths {
+		add(prefix, o.Auth)
+	}
+	return services
 }
 
 // lostCredential reports whether a credential that the client sent in the named header reached the

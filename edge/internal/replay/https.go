@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 )
 
@@ -41,7 +42,7 @@ func (c *Comparison) speaksHTTPS(v *edge.View, host string) bool {
 
 // reportForcedHTTPS reports the hosts without a certificate that clients would now be sent to over
 // HTTPS. It needs no samples. It skips zones with trusted proxies for always_https, because those
-// may terminate TLS.
+// may terminate TLS. A host without a TLS host is not redirected.
 func (z *zoneRun) reportForcedHTTPS() {
 	was, now := z.change.Before, z.change.After
 	if was == nil || now == nil {
@@ -54,7 +55,7 @@ func (z *zoneRun) reportForcedHTTPS() {
 			continue
 		}
 		f := sampleEffect{ImpactEffect: evidence.ImpactEffect{Zone: z.change.Name(), Name: host, Before: "served over HTTP", Example: "GET /"}}
-		if redirects {
+		if redirects && balancer.DeclaresTLS(now.Config, host) {
 			e := f.harm(evidence.KindRequest, noCertificate+" from always_https", noCertificate+" from ")
 			e.Cause = "always_https"
 			z.add(e)

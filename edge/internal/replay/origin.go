@@ -38,7 +38,7 @@ func (o *outcome) connections(v *edge.View, host string) map[connection]bool {
 // connectionChange describes how the scheme or TLS settings of a request's origins change, or
 // returns "". Call it only if the two outcomes are otherwise the same.
 func (c *Comparison) connectionChange(host string, before, after *outcome) string {
-	if !after.served || after.Function != "" {
+	if !after.served || !after.ReachesOrigin() {
 		return ""
 	}
 	was, now := before.connections(c.Before, host), after.connections(c.After, host)

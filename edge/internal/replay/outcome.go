@@ -139,11 +139,19 @@ func (o *outcome) unserved() bool {
 // same reports whether o and p look the same to the client and the origin. It ignores rule numbers.
 func (o *outcome) same(p *outcome) bool {
 	if o.served && p.served {
-		return o.Pool == p.Pool && o.Function == p.Function &&
+		return o.Pool == p.Pool && o.Function == p.Function && o.fixedBody() == p.fixedBody() &&
 			o.request.Target == p.request.Target && o.request.Authority == p.request.Authority &&
 			o.AddedAuth(&p.Decision) == nil && p.AddedAuth(&o.Decision) == nil
 	}
 	return o.unserved() && p.unserved() || o.served == p.served && o.Outcome == p.Outcome && o.Status == p.Status && o.Location == p.Location
+}
+
+// fixedBody identifies the site's fixed response, and is empty if a backend responds.
+func (o *outcome) fixedBody() string {
+	if o.Fixed == nil {
+		return ""
+	}
+	return digest(o.Fixed.Parameters)
 }
 
 // describe summarises the outcome for a report, without quoting the request r.
@@ -157,6 +165,8 @@ func (o *outcome) describe(r *traffic.Request) string {
 		return "blocked by " + o.Cause()
 	case len(o.Auth) > 0:
 		return "authentication required by " + decision.RuleName(o.Auth[0])
+	case o.Fixed != nil:
+		return "answered by " + decision.RuleName(o.Fixed)
 	case o.Function != "":
 		return "handled by function " + o.Function
 	case o.Pool != "":

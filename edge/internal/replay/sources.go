@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/expr"
@@ -47,6 +48,9 @@ func configuredContent(z *zone.Zone, phase zone.Phase, rule *zone.Rule) string {
 // content is like configuredContent for a compiled rule of in.
 func (z *zoneRun) content(in *edge.Zone, rule *rules.Rule) string {
 	return memo(&z.contents, rule, func() string {
+		if _, option := sites.OptionName(rule); option {
+			return digest(rule.Phase, rule.Parameters)
+		}
 		return configuredContent(in.Config, rule.Phase, &in.Config.Rulesets[rule.Phase][rule.Index])
 	})
 }
@@ -101,7 +105,7 @@ func (z *zoneRun) blame(f *sampleEffect, before, after *outcome) {
 	case after.served:
 		f.rule = after.AddedAuth(&before.Decision)
 	case after.Outcome == decision.BodyTooLarge:
-		f.source = digest(f.Cause, after.zone.MaxBody)
+		f.source = digest(f.Cause, after.MaxBody)
 	case after.redirects():
 		f.refusal, f.source = after.Rule != nil, strings.TrimSuffix(f.After, f.Cause)
 		if before.same(after) { // the cause is at the redirect's target

@@ -17,7 +17,7 @@ const maxTimedUpload = 64 << 10
 // timeouts returns the shortest timeouts of the pools that may serve the request.
 func (o *outcome) timeouts() (header, idle time.Duration) {
 	pools, _ := o.Pools(o.zone, o.request.Host)
-	if len(pools) == 0 || o.Function != "" {
+	if len(pools) == 0 || !o.ReachesOrigin() {
 		return defaultHeaderTimeout, defaultStreamIdle
 	}
 	var headers, idles []time.Duration

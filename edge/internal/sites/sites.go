@@ -99,11 +99,14 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 	}
 	s.responses = make(map[string]*rules.Rule, len(b.Responses))
 	for path, r := range b.Responses {
-		p := zone.Parameters{Status: cmp.Or(r.Status, http.StatusOK), ContentType: r.ContentType, Body: r.Body}
-		s.responses[path] = optionRule("the fixed response of "+host+path, zone.ActionBlock, p)
+		p := zone.Parameters{Status: cmp.Or(r.Status, http.StatusOK), ContentType: cmp.Or(r.ContentType, "text/plain; charset=utf-8"), Body: r.Body}
+		s.responses[path] = optionRule("the fixed response of "+host+path, actionRespond, p)
 	}
 	return s
 }
+
+// actionRespond is the action of the rules that stand for fixed responses.
+const actionRespond zone.Action = "respond"
 
 // optionRule presents an option as a rule, so that replay, trials and logs treat it like the rule
 // with the same effect. It belongs to no phase, so Phase holds its name.

@@ -48,7 +48,7 @@ func HandlingOf(c Change) *Handling {
 		h.pools[name] = !reflect.DeepEqual(was.Pools[name], p) || resolvesThrough(p, h.moved)
 	}
 	for name, b := range now.LoadBalancers {
-		if !reflect.DeepEqual(was.LoadBalancers[name], b) {
+		if old := was.LoadBalancers[name]; !slices.Equal(old.Pools, b.Pools) || old.Fallback != b.Fallback || !reflect.DeepEqual(old.Sticky, b.Sticky) {
 			h.balancers[name.String()] = true
 		}
 	}
@@ -135,11 +135,13 @@ func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) boo
 		return false
 	case !decision.SameBackend(was, now) || !decision.SameRequest(was, now) || a.Cache.Bypass != b.Cache.Bypass || a.Cache.Policy != b.Cache.Policy:
 		return true
+	case a.Buffer != b.Buffer || a.Timeouts != b.Timeouts || a.MaxBody != b.MaxBody && r.ContentLength < 0:
+		return true
 	case !slices.EqualFunc(a.Auth, b.Auth, func(x, y *rules.Rule) bool {
 		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)
 	}):
 		return true
-	case b.Function != "":
+	case !b.ReachesOrigin():
 		return false
 	}
 	// Weights, health checks and timeouts decide whether an origin gets the request, and for how long.

@@ -35,6 +35,9 @@ func (a *app) printRuleTest(o *client.RuleTestResult) error {
 	if o.Unproxied {
 		a.notef("warning: %s is not proxied: it has no proxied record and no load balancer\n", o.Host)
 	}
+	for _, effect := range o.Site {
+		a.printf("%s\n", effect)
+	}
 	for _, pool := range o.AuthPools {
 		a.printf("continues only if pool %s admits the request\n", pool)
 	}

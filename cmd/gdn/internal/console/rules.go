@@ -249,10 +249,14 @@ func testOutcome(t *client.RuleTestResult) (tone, string) {
 		return active, fmt.Sprintf("Redirected with status %d to %s", t.Status, t.Location)
 	case t.Unproxied && t.Status == http.StatusNotFound:
 		return bad, "Not served: " + t.Host + " is not proxied"
+	case t.Fixed:
+		return good, "Not forwarded: " + strings.Join(t.Site, "; ")
 	case t.Status != 0:
 		return bad, fmt.Sprint("Refused with status ", t.Status)
 	case len(t.AuthPools) > 0:
 		return active, "Forwarded only if admitted by pool " + strings.Join(t.AuthPools, " and ")
+	case len(t.Site) > 0:
+		return active, "Forwarded: " + strings.Join(t.Site, "; ")
 	case t.Function != "":
 		return good, "Handled by function " + t.Function
 	}

@@ -1,0 +1,156 @@
+// Package password checks passwords against bcrypt hashes. It remembers correct ones, and limits
+// the others to a fraction of one processor, which zones and clients share in turn.
+package password
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"net/netip"
+	"sync"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+)
+
+// Errors of [Checker.Check].
+var (
+	ErrWrong = errors.New("the user name or password is wrong")
+	ErrBusy  = errors.New("too many passwords are waiting to be checked")
+)
+
+const (
+	// MaxWait limits the time that a check waits for its turn.
+	MaxWait = 10 * time.Second
+	// maxClientChecks allows for a browser that loads a page's resources at once.
+	maxClientChecks = 128
+	maxZoneChecks   = 1024
+	// maxRemembered is the size of each of the two generations of correct passwords.
+	maxRemembered = 1 << 16
+)
+
+// After a check, the next one waits for this multiple of the time that it took.
+const restAfterCorrect, restAfterWrong = 1, 3
+
+// decoy is checked for an unknown user, so that the delay does not reveal which users exist.
+const decoy = "$2a$10$000000000000000000000u0000000000000000000000000000000"
+
+// Checker is safe for concurrent use. The zero value is not usable.
+type Checker struct {
+	compare func(hash, password []byte) error
+	secret  [16]byte
+	// A check takes its client's turn, then its zone's, and then the processor.
+	clients   turns[zoneClient]
+	zones     turns[string]
+	processor turns[struct{}]
+
+	mu            sync.RWMutex
+	recent, older map[fingerprint]struct{}
+}
+
+type fingerprint [sha256.Size]byte
+
+type zoneClient struct {
+	zone    string
+	network netip.Prefix
+}
+
+// NewChecker returns a Checker that remembers nothing yet.
+func NewChecker() *Checker {
+	c := &Checker{compare: bcrypt.CompareHashAndPassword, recent: map[fingerprint]struct{}{}}
+	rand.Read(c.secret[:])
+	return c
+}
+
+// Attempt is a password that a client sent to a zone.
+type Attempt struct {
+	Zone     string
+	Client   netip.Addr
+	Hash     string // empty for an unknown user
+	Password string
+}
+
+// Check returns nil, ErrWrong or ErrBusy. Only a client that has sent the correct password before
+// skips the queue. Otherwise a guess could be tested by whether it is answered at once, which is
+// also why a check cannot be cancelled.
+func (c *Checker) Check(a Attempt) error {
+	network := networkOf(a.Client)
+	own := c.fingerprint(&a, network.Addr())
+	if c.remembers(own) {
+		return nil
+	}
+	deadline := time.NewTimer(MaxWait)
+	defer deadline.Stop()
+	release, ok := c.clients.take(zoneClient{a.Zone, network}, maxClientChecks, deadline.C)
+	if !ok {
+		return ErrBusy
+	}
+	defer release()
+	shared := c.fingerprint(&a, netip.Addr{})
+	if !c.remembers(shared) {
+		if err := c.verify(&a, deadline.C); err != nil {
+			return err
+		}
+		c.remember(shared)
+	}
+	c.remember(own)
+	return nil
+}
+
+// verify runs bcrypt when it is the zone's turn.
+func (c *Checker) verify(a *Attempt, deadline <-chan time.Time) error {
+	releaseZone, ok := c.zones.take(a.Zone, maxZoneChecks, deadline)
+	if !ok {
+		return ErrBusy
+	}
+	defer releaseZone()
+	release, ok := c.processor.take(struct{}{}, unlimited, deadline)
+	if !ok {
+		return ErrBusy
+	}
+	hash := a.Hash
+	if hash == "" {
+		hash = decoy
+	}
+	start := time.Now()
+	if c.compare([]byte(hash), []byte(a.Password)) != nil || a.Hash == "" {
+		time.AfterFunc(restAfterWrong*time.Since(start), release)
+		return ErrWrong
+	}
+	time.AfterFunc(restAfterCorrect*time.Since(start), release)
+	return nil
+}
+
+// networkOf treats an IPv6 /64 as one client.
+func networkOf(client netip.Addr) netip.Prefix {
+	network, _ := client.Prefix(min(client.BitLen(), 64))
+	return network
+}
+
+// fingerprint identifies an attempt without keeping its password. client is zero for any client.
+func (c *Checker) fingerprint(a *Attempt, client netip.Addr) fingerprint {
+	address := client.As16()
+	b := append(make([]byte, 0, 256), c.secret[:]...)
+	b = append(append(b, address[:]...), byte(client.BitLen()), byte(len(a.Hash)))
+	return sha256.Sum256(append(append(b, a.Hash...), a.Password...))
+}
+
+func (c *Checker) remembers(f fingerprint) bool {
+	c.mu.RLock()
+	_, recent := c.recent[f]
+	_, older := c.older[f]
+	c.mu.RUnlock()
+	if older && !recent {
+		c.remember(f)
+	}
+	return recent || older
+}
+
+func (c *Checker) remember(f fingerprint) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.recent) >= maxRemembered {
+		c.recent, c.older = map[fingerprint]struct{}{}, c.recent
+	}
+	c.recent[f] = struct{}{}
+}

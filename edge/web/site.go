@@ -1,0 +1,104 @@
+package web
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/password"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+)
+
+// checkPassword reports whether a request has the password of the user in rule. If not, it has sent
+// the response.
+func (x *exchange) checkPassword(rule *rules.Rule) bool {
+	err := password.ErrWrong
+	if _, sent, ok := x.r.BasicAuth(); ok && x.repetition == nil {
+		err = x.server.passwords.Check(password.Attempt{Zone: x.rule.Zone, Client: x.rule.Client, Hash: rule.Parameters.Value, Password: sent})
+	}
+	if err == nil {
+		return true
+	}
+	x.note(rule)
+	if errors.Is(err, password.ErrBusy) {
+		x.w.Header().Set("Retry-After", retryAfter(password.MaxWait))
+		x.fail(http.StatusTooManyRequests, "There are too many attempts to sign in.")
+		return false
+	}
+	// A realm is a host and a path in normal form, so it has no quotes or backslashes.
+	x.w.Header().Set("WWW-Authenticate", `Basic realm="`+rule.Parameters.Key+`", charset="UTF-8"`)
+	x.fail(http.StatusUnauthorized, "This page requires a user name and password.")
+	return false
+}
+
+// sendFixed sends a site's fixed response. Response rules treat it as an origin's.
+func (x *exchange) sendFixed() {
+	rule, h := x.decision.Fixed, x.w.Header()
+	p := &rule.Parameters
+	if x.note(rule); x.repetition != nil {
+		x.repetition.forwarded = time.Now() // it is compared with the backend that it replaces
+	}
+	if p.Status != http.StatusNoContent {
+		h.Set("Content-Type", p.ContentType)
+		h.Set("Content-Length", strconv.Itoa(len(p.Body)))
+	}
+	h.Set("Cache-Control", "no-cache")
+	h.Set("X-Content-Type-Options", "nosniff")
+	x.runResponsePhases()
+	x.w.WriteHeader(p.Status)
+	if x.r.Method != http.MethodHead {
+		io.WriteString(x.w, p.Body) //nolint:errcheck // fails only if the client disconnected
+	}
+}
+
+// errorPage returns the site's page for status, or else the zone's.
+func (x *exchange) errorPage(status int) (page string, ok bool) {
+	if x.zone == nil {
+		return "", false
+	}
+	key := strconv.Itoa(status)
+	if site := decision.SiteOf(x.zone, x.rule.Host); site != nil {
+		page, ok = site.Config.ErrorPages[key]
+	}
+	if !ok {
+		page, ok = x.zone.Config.Settings.ErrorPages[key]
+	}
+	return page, ok
+}
+
+// restorePrefix corrects an origin's response headers if a prefix was stripped from the request.
+func (x *exchange) restorePrefix() {
+	if x.decision.Prefix == "" {
+		return
+	}
+	s := sites.Stripped{Prefix: x.decision.Prefix, Host: x.rule.Host, Path: x.rule.Path}
+	if o := x.target.Origin; o != nil {
+		s.Origin = []string{o.Address, o.HostHeader}
+	}
+	s.Restore(x.w.Header())
+}
+
+// withHTTPSPort adds the node's HTTPS port to a redirect from HTTP, if the client named the node's
+// own HTTP port. Such a client is not behind a mapping from ports 80 and 443.
+func (x *exchange) withHTTPSPort(location string) string {
+	s := x.server
+	rest, upgrades := strings.CutPrefix(location, "https://")
+	_, port, _ := net.SplitHostPort(x.r.Host)
+	if !upgrades || x.scheme != "http" || s.secure == nil || port == "80" || port != portOf(s.Addr()) {
+		return location
+	}
+	if port = portOf(s.TLSAddr()); port == "443" {
+		return location
+	}
+	host, target, _ := strings.Cut(rest, "/")
+	return "https://" + host + ":" + port + "/" + target
+}
+
+func portOf(a net.Addr) string { return (&url.URL{Host: a.String()}).Port() }

@@ -1,0 +1,50 @@
+// Package balancer answers questions about load balancers on which the control plane and the nodes
+// must agree.
+package balancer
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Pools returns every pool that b names, without duplicates: its own, its fallback, and those of its
+// prefixes and authentication services.
+func Pools(b *zone.LoadBalancer) []string {
+	pools := slices.Clone(b.Pools)
+	add := func(name string, auth *zone.Auth) {
+		names := []string{name}
+		if auth != nil {
+			names = append(names, auth.Pool)
+		}
+		for _, name := range names {
+			if name != "" && !slices.Contains(pools, name) {
+				pools = append(pools, name)
+			}
+		}
+	}
+	add(b.Fallback, b.Auth)
+	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
+		add(b.Paths[prefix].Pool, b.Paths[prefix].Auth)
+	}
+	return pools
+}
+
+// DeclaresTLS reports whether z has a TLS host for host, or leaves TLS to a proxy in front.
+func DeclaresTLS(z *zone.Zone, host string) bool {
+	_, parent, _ := strings.Cut(host, ".")
+	for _, pattern := range [...]string{host, "*." + parent} {
+		name, _ := zone.ParseName(pattern)
+		if _, ok := z.TLSHosts[name]; ok {
+			return true
+		}
+	}
+	return ProxyTerminatesTLS(z)
+}
+
+// ProxyTerminatesTLS reports whether HTTPS can reach z only through one of its trusted proxies.
+func ProxyTerminatesTLS(z *zone.Zone) bool {
+	return len(z.TLSHosts) == 0 && len(z.Settings.TrustedProxies) > 0
+}

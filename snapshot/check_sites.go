@@ -1,0 +1,43 @@
+package snapshot
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/balancer"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// siteOptions warns about the options of a load balancer that cannot take effect.
+func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer) {
+	if b.HTTPSOnly && !balancer.DeclaresTLS(j.z, host.String()) {
+		j.warn(object, "tls_missing", "https_only has no effect, because %s has no TLS host; add one with gdn tls add", host)
+	}
+	for _, name := range b.RedirectFrom {
+		if !j.leadsHere(name) {
+			j.warn(object, "balancer_unreached", "%s redirects to this site, but has no proxied record; add one, "+
+				"unless clients get the nodes' addresses elsewhere", name)
+		}
+	}
+	ceiling := j.z.Ceilings.Effective().RequestBody
+	checkLimit := func(prefix string, limit zone.Size) {
+		if limit > ceiling {
+			j.warn(object, "body_limit_exceeds_ceiling", "the body_limit of %s%s is %s, but the plan's request_body ceiling of %s "+
+				"applies; an operator raises it with gdn workspace plan set", host, prefix, limit, ceiling)
+		}
+	}
+	checkLimit("", b.BodyLimit)
+	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
+		checkLimit(prefix, b.Paths[prefix].BodyLimit)
+	}
+}
+
+// redirectsToSite reports whether a load balancer of z lists name in redirect_from.
+func redirectsToSite(z *zone.Zone, name zone.Name) bool {
+	for _, b := range z.LoadBalancers {
+		if slices.Contains(b.RedirectFrom, name) {
+			return true
+		}
+	}
+	return false
+}
