@@ -31,6 +31,10 @@ func routeTable() map[string]routeRow {
 		"GET /v1/audit":  {who: "admin"},
 
 		"POST /v1/sites":               {who: "editor", body: `{}`},
+		"GET /v1/sites":                {who: "viewer"},
+		"GET /v1/sites/{host}":         {who: "viewer"},
+		"PUT /v1/sites/{host}":         {who: "editor", body: `{}`},
+		"DELETE /v1/sites/{host}":      {who: "editor"},
 		"GET /v1/config/node-settings": {who: "operator"},
 
 		"POST /v1/config/history/verify": {who: "operator"},

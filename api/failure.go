@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/archive"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/dberr"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
@@ -82,6 +83,7 @@ func (c *call) failure(err error) *Error {
 		disruptive *control.DisruptiveError
 		changed    *control.PlanChangedError
 		stale      *control.StaleError
+		overwrite  *edit.SiteOverwriteError
 		edited     *control.ZoneChangedError
 		target     *control.TargetError
 		ahead      *control.AheadNodeError
@@ -146,7 +148,7 @@ func (c *call) failure(err error) *Error {
 	case errors.As(err, &state):
 		set(http.StatusConflict, "rollout_state", upper(state.Error()))
 		e.Rollout = rolloutPointer(&control.Rollout{Rollout: state.Rollout})
-	case c.condition.given() && (errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrExists)):
+	case c.condition.given() && (errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrExists) && !errors.As(err, &overwrite)):
 		set(http.StatusPreconditionFailed, "precondition_failed", "The object's revision does not match the "+
 			"precondition; read it again and retry.")
 	case errors.As(err, &edited):

@@ -62,7 +62,7 @@ func TestAddSiteEnablesCompression(t *testing.T) {
 		want     bool
 		warnings int
 	}{
-		{"www.a.example", nil, false, 1},
+		{"www.a.example", nil, false, 2},
 		{"second.a.example", current, false, 0},
 		{"www.b.example", current, true, 0},
 	} {

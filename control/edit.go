@@ -166,9 +166,13 @@ func (s *Service) ListRecords(ctx context.Context, p Principal, ref string, q Re
 	return s.plane().Edit().Records.ListRecords(ctx, p, ref, q, page)
 }
 
-// AddSite calls [edit.Sites.AddSite].
+// AddSite calls [edit.Sites.Add].
 func (x *Setup) AddSite(ctx context.Context, p Principal, req SiteRequest) (SiteResult, error) {
-	return x.s.plane().Sites().AddSite(ctx, p, req)
+	out, err := x.s.plane().Sites().Add(ctx, p, req)
+	if err != nil {
+		return SiteResult{}, err
+	}
+	return out.SiteResult, nil
 }
 
 // Authorize calls [edit.Syncer.Authorize].

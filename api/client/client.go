@@ -77,26 +77,27 @@ func path(segments ...string) string {
 	return b.String()
 }
 
-// get sends a GET request and decodes the response into a new T.
-func get[T any](ctx context.Context, c *Client, path string, q url.Values) (*T, error) {
+// send sends a request and decodes the response into a new T.
+func send[T any](ctx context.Context, c *Client, r httpapi.Request) (*T, error) {
 	out := new(T)
-	if _, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: path, Query: q}, out); err != nil {
+	if _, err := c.conn.Do(ctx, r, out); err != nil {
 		return nil, err
 	}
 	return out, nil
 }
 
+// get sends a GET request and decodes the response into a new T.
+func get[T any](ctx context.Context, c *Client, path string, q url.Values) (*T, error) {
+	return send[T](ctx, c, httpapi.Request{Method: http.MethodGet, Path: path, Query: q})
+}
+
 // exchange sends body and decodes the response into a new T.
 func exchange[T any](ctx context.Context, c *Client, method, path string, body any) (*T, error) {
-	out := new(T)
 	req := httpapi.Request{Method: method, Path: path, Body: body}
 	if c.key != "" {
 		req.Header = http.Header{httpapi.HeaderIdempotencyKey: {c.key}}
 	}
-	if _, err := c.conn.Do(ctx, req, out); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return send[T](ctx, c, req)
 }
 
 // values adds the paging parameters to q, which may be nil.

@@ -14,7 +14,7 @@ type NewSite struct {
 	Replace bool     `json:"replace,omitzero" doc:"Replace the host's address records and origins instead of failing."`
 }
 
-// Site is the result of [Client.AddSite].
+// Site is the result of [Client.AddSite] and [Client.PutSite].
 type Site struct {
 	Host        string    `json:"host"`
 	Zone        string    `json:"zone"`
@@ -23,10 +23,13 @@ type Site struct {
 	ZoneCreated bool      `json:"zone_created" doc:"Whether the request created the zone."`
 	Changed     bool      `json:"changed" doc:"False if the site was already saved."`
 	Warnings    []Problem `json:"warnings,omitempty" doc:"Reasons why the site may not work once published."`
+	// Saved is nil if the control plane is too old to report it.
+	Saved *SavedSite `json:"saved,omitzero" doc:"The site with all its options."`
 }
 
 // AddSite saves a proxied record, a pool, a load balancer, a managed TLS host and, if necessary, a
-// zone in one transaction. Repeating the call changes nothing.
+// zone in one transaction. Repeating the call changes nothing. A new site buffers and is not cached;
+// use [Client.PutSite] to choose its options.
 func (c *Client) AddSite(ctx context.Context, s NewSite) (*Site, error) {
 	return exchange[Site](ctx, c, http.MethodPost, "/v1/sites", s)
 }

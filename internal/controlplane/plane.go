@@ -173,7 +173,7 @@ func New(cfg Config) (*Plane, error) {
 	p.checker = edit.NewRecordChecker(p.edit.Zones, p.publish.Status)
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
 		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents,
-		FleetSupports: p.fleet.Nodes.Supports,
+		FleetSupports: p.fleet.Nodes.Supports, Validator: p.publish.Status,
 	})
 	return p, nil
 }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/gitops"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -14,100 +12,92 @@ var ErrNotFound = errors.New("there is no such site")
 
 // Removal describes what removing a site does to its parts.
 type Removal struct {
-	Host    zone.Name `json:"host"`
-	Zone    zone.Name `json:"zone"`
-	Removed []Part    `json:"removed"`
-	Kept    []Part    `json:"kept"`
-}
-
-// Part is a record or object of a site.
-type Part struct {
-	Kind   string `json:"kind"` // "record", or the ID of an object kind
-	Name   string `json:"name"`
-	Title  string `json:"-"`
-	Reason string `json:"reason,omitempty"` // why it is kept
+	Removed, Kept []Part
 }
 
 // Remove deletes a site from z. It keeps the objects that something else uses, and those that
 // adding the site again would not restore.
-func Remove(z *gitops.Zone, host zone.Name) (*Removal, error) {
-	rest, err := z.Config()
-	if err != nil {
-		return nil, err
-	}
-	balancer, ok := rest.LoadBalancers[host]
+func Remove(z *zone.Zone, host zone.Name) (*Removal, error) {
+	b, ok := z.LoadBalancers[host]
 	if !ok {
 		return nil, ErrNotFound
 	}
-	r := &Removal{Host: host, Zone: z.Name}
-	z.Records = slices.DeleteFunc(z.Records, func(record zone.Record) bool {
-		if record.Name != host || !record.Proxied {
-			return false
+	r := new(Removal)
+	r.removeRecords(z, host)
+	removeUnless(r, "", "load_balancer", host.String(), z.LoadBalancers, host)
+	// The site's own pool is included because the load balancer may have moved to other pools.
+	own := PoolName(z.Name, host)
+	made, pools := append(partPools(z.Name, host, b), own), append(poolsUsedBy(b), own)
+	for i, pool := range pools {
+		reason := ""
+		switch users := usersOf(z, pool); {
+		case slices.Contains(pools[:i], pool):
+			continue
+		case len(users) > 0:
+			reason = users[0] + " uses it"
+		case !slices.Contains(made, pool):
+			reason = "it is not named after this site"
 		}
-		name := host.String() + " " + record.Type.String() + " " + record.Content
-		r.Removed = append(r.Removed, Part{Kind: "record", Name: name, Title: "record " + name})
-		return true
-	})
-	rest.Records = z.Records
-	delete(rest.LoadBalancers, host)
-
-	removeUnless := func(reason string, k *kinds.Kind, name string) {
-		key, part := gitops.ObjectKey{Kind: k, Name: name}, Part{k.ID, name, k.Title(name), reason}
-		switch {
-		case z.Objects[key] == nil:
-		case reason != "":
-			r.Kept = append(r.Kept, part)
-		default:
-			delete(z.Objects, key)
-			r.Removed = append(r.Removed, part)
-		}
+		removeUnless(r, reason, "pool", pool, z.Pools, pool)
 	}
-	removeUnless("", kinds.LoadBalancer.Kind, host.String())
-	pools := poolsOf(balancer)
-	if own := poolName(z.Name, host); !slices.Contains(pools, own) {
-		pools = append(slices.Clone(pools), own) // the load balancer has moved to other pools
+	for _, name := range b.RedirectFrom {
+		r.removeName(z, name)
 	}
-	for _, pool := range pools {
-		removeUnless(reasonToKeepPool(rest, host, pool), kinds.Pool.Kind, pool)
-	}
-	removeUnless(reasonToKeepTLSHost(rest, host), kinds.TLSHost.Kind, host.String())
+	r.removeTLSHost(z, host)
 	if wildcard := wildcardOf(host); wildcard != host {
-		removeUnless("it can also serve "+host.String(), kinds.LoadBalancer.Kind, wildcard.String())
+		removeUnless(r, "it can also serve "+host.String(), "load_balancer", wildcard.String(), z.LoadBalancers, wildcard)
 	}
 	return r, nil
 }
 
-// reasonToKeepPool returns "" if the pool can be removed. rest is the zone without the site.
-func reasonToKeepPool(rest *zone.Zone, host zone.Name, pool string) string {
-	for _, other := range sortedHosts(rest.LoadBalancers) {
-		if slices.Contains(poolsOf(rest.LoadBalancers[other]), pool) {
-			return other.String() + " uses it"
-		}
+// removeUnless removes an object, if it exists and there is no reason to keep it.
+func removeUnless[K comparable, V any](r *Removal, reason, kind, name string, objects map[K]V, key K) {
+	switch _, exists := objects[key]; {
+	case !exists:
+	case reason != "":
+		r.Kept = append(r.Kept, Part{kind, name, reason})
+	default:
+		delete(objects, key)
+		r.Removed = append(r.Removed, Part{Kind: kind, Name: name})
 	}
-	for _, phase := range zone.Phases() {
-		if slices.ContainsFunc(rest.Rulesets[phase], func(r zone.Rule) bool { return r.Parameters.Pool == pool }) {
-			return "a rule in the " + string(phase) + " phase uses it"
-		}
-	}
-	if pool != poolName(rest.Name, host) {
-		return "it is not named after this site"
-	}
-	return ""
 }
 
-// reasonToKeepTLSHost is like reasonToKeepPool for the TLS host with the site's name.
-func reasonToKeepTLSHost(rest *zone.Zone, host zone.Name) string {
-	if rest.TLSHosts[host].Certificate != "" {
+// removeName removes the record and TLS host of a name that redirected to a site.
+func (r *Removal) removeName(z *zone.Zone, name zone.Name) {
+	if _, isSite := z.LoadBalancers[name]; !isSite {
+		r.removeRecords(z, name)
+		r.removeTLSHost(z, name)
+	}
+}
+
+func (r *Removal) removeRecords(z *zone.Zone, name zone.Name) {
+	z.Records = slices.DeleteFunc(slices.Clone(z.Records), func(record zone.Record) bool {
+		if record.Name != name || !record.Proxied {
+			return false
+		}
+		r.Removed = append(r.Removed, Part{Kind: "record", Name: name.String() + " " + record.Type.String() + " " + record.Content})
+		return true
+	})
+}
+
+func (r *Removal) removeTLSHost(z *zone.Zone, name zone.Name) {
+	removeUnless(r, reasonToKeepTLSHost(z, name), "tls_host", name.String(), z.TLSHosts, name)
+}
+
+// reasonToKeepTLSHost returns "" if only the host with that name needs a TLS host, and it can be
+// restored.
+func reasonToKeepTLSHost(z *zone.Zone, name zone.Name) string {
+	if z.TLSHosts[name].Certificate != "" {
 		return "it holds an uploaded certificate"
 	}
-	served := sortedHosts(rest.LoadBalancers)
-	for _, r := range rest.Records {
+	served := Hosts(z)
+	for _, r := range z.Records {
 		if r.Proxied {
 			served = append(served, r.Name)
 		}
 	}
 	for _, other := range served {
-		if tlsHostOf(rest, other) == host {
+		if other != name && tlsHostOf(z, other) == name {
 			return other.String() + " uses it"
 		}
 	}

@@ -5,26 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
-	"golang.org/x/net/publicsuffix"
-
 	"github.com/guardyn-edge/guardyn/internal/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/feature"
-	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/internal/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// siteAttempts limits how often AddSite tries to save into a zone that others are editing.
+// siteAttempts limits how often a site is saved into a zone that others are editing.
 const siteAttempts = 10
 
-// Sites sets up the proxying of a host in one step.
+// Sites reads and edits proxied hosts as a whole. Each edit is one transaction.
 type Sites struct {
 	store Store
 	zones *Zones
@@ -39,6 +35,7 @@ type SiteConfig struct {
 	Consents       consent.Reader // may be nil
 	// FleetSupports reports whether every active node has a feature.
 	FleetSupports func(ctx context.Context, feature string) (bool, error)
+	Validator     Validator
 }
 
 // NewSites returns a Sites for the zones of z.
@@ -61,193 +58,248 @@ type SiteResult struct {
 	Warnings             []model.Problem
 }
 
-// AddSite saves everything that a site needs in one transaction. It returns ErrExists if that would
-// overwrite configuration and req.Replace is not set. It requires the editor role.
-func (s *Sites) AddSite(ctx context.Context, p model.Principal, req SiteRequest) (SiteResult, error) {
+// SiteOutcome is a SiteResult with the site as it now is. Package control freezes SiteResult.
+type SiteOutcome struct {
+	SiteResult
+
+	Saved site.Saved
+}
+
+// SiteWrite holds the conditions of a change to a site.
+type SiteWrite struct {
+	Zone       string // for a new site; optional
+	Replace    bool   // overwrite records and pools that are not part of the site
+	DryRun     bool
+	IfRevision int64 // Any, Absent or the expected revision of the site
+}
+
+// Add saves everything that a site needs. It returns ErrExists if that would overwrite configuration
+// and req.Replace is not set. It requires the editor role.
+func (s *Sites) Add(ctx context.Context, p model.Principal, req SiteRequest) (SiteOutcome, error) {
 	if err := model.Require(p, model.RoleEditor); err != nil {
-		return SiteResult{}, err
+		return SiteOutcome{}, err
 	}
-	want, err := s.parseSite(req)
-	if err != nil {
-		return SiteResult{}, err
+	host, problems := parseSiteHost(req.Host, req.Zone)
+	origins, invalid := site.ParseOrigins(host, req.Origins)
+	for _, err := range invalid {
+		problems = append(problems, model.Problem{Object: "origins", Code: "malformed", Message: err.Error()})
 	}
+	for _, o := range origins {
+		problems = append(problems, s.checkOrigin(site.URL(o))...)
+	}
+	if problems != nil {
+		return SiteOutcome{}, &model.ProblemsError{Problems: problems}
+	}
+	return retrySite(host, req.Zone, func() (SiteOutcome, error) {
+		row, err := s.zoneOf(ctx, p, host, req.Zone)
+		if err != nil {
+			return SiteOutcome{}, err
+		}
+		return s.write(ctx, p, row, host, SiteWrite{Replace: req.Replace}, func(z *zone.Zone, o site.Options) (site.Result, error) {
+			return site.Add(z, host, origins, !req.NoTLS, o)
+		})
+	})
+}
+
+// Put creates a site or replaces its description. Its errors are those of Add and of Objects.Put. It
+// requires the editor role.
+func (s *Sites) Put(ctx context.Context, p model.Principal, name string, c site.Config, w SiteWrite) (SiteOutcome, error) {
+	if err := model.Require(p, model.RoleEditor); err != nil {
+		return SiteOutcome{}, err
+	}
+	host, problems := parseSiteHost(name, w.Zone)
+	if problems != nil {
+		return SiteOutcome{}, &model.ProblemsError{Problems: problems}
+	}
+	return retrySite(host, w.Zone, func() (SiteOutcome, error) {
+		row, _, err := s.find(ctx, p, model.RoleEditor, name)
+		if errors.Is(err, model.ErrNotFound) || err == nil && w.Zone != "" {
+			row, err = s.zoneOf(ctx, p, host, w.Zone)
+		}
+		if err != nil {
+			return SiteOutcome{}, err
+		}
+		return s.write(ctx, p, row, host, w, func(z *zone.Zone, o site.Options) (site.Result, error) {
+			return site.Write(z, host, c, o)
+		})
+	})
+}
+
+// SiteRemoval describes a removed site.
+type SiteRemoval struct {
+	site.Removal
+
+	Host, Zone string
+	Problems   []model.Problem // prevent the zone from being published afterwards
+}
+
+// Remove deletes a site with the parts that nothing else needs. It requires the editor role.
+func (s *Sites) Remove(ctx context.Context, p model.Principal, name string, w SiteWrite) (SiteRemoval, error) {
+	return retrySite(zone.Name{}, "", func() (out SiteRemoval, _ error) {
+		row, host, err := s.find(ctx, p, model.RoleEditor, name)
+		if err != nil {
+			return out, err
+		}
+		d, err := s.open(ctx, p, row, host, w.IfRevision)
+		if err != nil {
+			return out, err
+		}
+		removal, err := site.Remove(d.zone, host)
+		if err != nil {
+			return out, noSuchSite(name)
+		}
+		out = SiteRemoval{Removal: *removal, Host: host.String(), Zone: row.Name.String()}
+		_, out.Problems, err = s.save(ctx, p, d, w.DryRun)
+		return out, err
+	})
+}
+
+// retrySite repeats an edit of host until no other edit of the zone interferes.
+func retrySite[T any](host zone.Name, requestedZone string, edit func() (T, error)) (T, error) {
 	for attempt := 1; ; attempt++ {
-		res, err := s.saveSite(ctx, p, req, want)
+		res, err := edit()
 		if clash, ok := errors.AsType[*model.ZoneClashError](err); ok {
 			problem := model.ClashProblem(clash)
-			if clash.Kind == model.ClashTaken && req.Zone == "" && clash.Name != want.Host {
+			if clash.Kind == model.ClashTaken && requestedZone == "" && clash.Name != host {
 				problem.Message = fmt.Sprintf("another workspace has this zone: ask its owner to delegate %s with NS records "+
-					"and gdn zone consent add, or contact a platform operator", strings.TrimPrefix(want.Host.String(), "*."))
+					"and gdn zone consent add, or contact a platform operator", strings.TrimPrefix(host.String(), "*."))
 			}
-			return SiteResult{}, &model.ProblemsError{Problems: []model.Problem{problem}}
+			return res, &model.ProblemsError{Problems: []model.Problem{problem}}
 		}
-		if !errors.Is(err, model.ErrConflict) || attempt == siteAttempts {
+		if _, edited := errors.AsType[*model.ZoneChangedError](err); !edited || attempt == siteAttempts {
 			return res, err
 		}
 	}
 }
 
-// parseSite reports all problems of a request, each with the name of its field as the object.
-func (s *Sites) parseSite(req SiteRequest) (site.Site, error) {
-	var problems []model.Problem
-	add := func(field string, err error) {
-		if found, ok := errors.AsType[*model.ProblemsError](err); ok {
-			for _, p := range found.Problems {
-				p.Object = cmp.Or(field, p.Object)
-				problems = append(problems, p)
-			}
-		}
-	}
-	want, err := site.Parse(req.Host, req.Origins)
+// parseSiteHost reports each problem with the name of its field as the object.
+func parseSiteHost(name, requestedZone string) (host zone.Name, problems []model.Problem) {
+	host, err := site.ParseHost(name)
 	if err != nil {
-		add("", model.MalformedBy(zone.Name{}, "site", err))
+		problems = append(problems, model.Problem{Object: "host", Code: "malformed", Message: err.Error()})
 	}
-	if req.Zone != "" {
-		_, err := model.ParseApex(req.Zone)
-		add("zone", err)
+	if requestedZone == "" {
+		return host, problems
 	}
-	// Only IP addresses are checked here. Nodes check host names when they resolve them.
-	for _, o := range want.Origins {
-		address, err := netip.ParseAddrPort(o.Address)
-		if err != nil {
-			continue
+	_, err = model.ParseApex(requestedZone)
+	if found, ok := errors.AsType[*model.ProblemsError](err); ok {
+		for _, p := range found.Problems {
+			p.Object = "zone"
+			problems = append(problems, p)
 		}
-		if refused, ok := errors.AsType[*originguard.RefusedError](originguard.Check(address.Addr(), s.AllowedOrigins)); ok {
-			add("origins", model.Malformed("", "", "origin_refused",
-				"the address of %s is %s; to allow it, start gdn standalone with --allow-origins %s, or add it to "+
-					"GUARDYN_ALLOWED_ORIGINS on the control plane and every node", site.URL(o), refused.Reason, refused.Addr))
+	}
+	return host, problems
+}
+
+// checkOrigin rejects an origin whose known addresses are all refused. Nodes check other host names
+// when they resolve them.
+func (s *Sites) checkOrigin(text string) []model.Problem {
+	url, addrs := site.Addresses(text)
+	var first *originguard.RefusedError
+	for _, addr := range addrs {
+		refused, ok := errors.AsType[*originguard.RefusedError](originguard.Check(addr, s.AllowedOrigins))
+		if !ok {
+			return nil
+		}
+		first = cmp.Or(first, refused)
+	}
+	if first == nil {
+		return nil
+	}
+	return []model.Problem{{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf(
+		"the address of %s is %s; to allow it, start gdn standalone with --allow-origins %s, or add it to "+
+			"GUARDYN_ALLOWED_ORIGINS on the control plane and every node", url, first.Reason, first.Addr)}}
+}
+
+// write runs an edit that creates or changes a site, checks the result and saves it.
+func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow, host zone.Name, w SiteWrite,
+	edit func(*zone.Zone, site.Options) (site.Result, error),
+) (out SiteOutcome, _ error) {
+	d, err := s.open(ctx, p, row, host, w.IfRevision)
+	if err != nil {
+		return out, err
+	}
+	supported, err := s.FleetSupports(ctx, feature.SiteOptions)
+	if err != nil {
+		return out, err
+	}
+	z := d.zone
+	before, exists := site.Read(z, host)
+	first, hadTLS := site.IsFirst(z.Records), z.TLSHosts[host] != zone.TLSHost{}
+	res, err := edit(z, site.Options{Replace: w.Replace, OldNodes: !supported})
+	if err != nil {
+		return out, model.MalformedBy(row.Name, "site", err)
+	}
+	out.Saved, _ = site.Describe(z, host)
+	after := out.Saved.Config
+	if err := s.checkAdditions(ctx, p, row.Name, before, after); err != nil {
+		return out, err
+	}
+	if len(res.Overwritten) > 0 && !w.Replace {
+		return out, &SiteOverwriteError{Host: host, What: res.Overwritten}
+	}
+	warn := func(code, format string, args ...any) {
+		out.Warnings = append(out.Warnings, model.Problem{Code: code, Message: fmt.Sprintf(format, args...)})
+	}
+	if after.TLS == site.TLSManaged && !hadTLS && !s.ACMEEnabled {
+		warn("acme_disabled", "no certificate is issued until you start gdn standalone with --acme-email, "+
+			"or set GUARDYN_ACME_EMAIL on the control plane")
+	}
+	if res.DefaultsSkipped {
+		warn("feature_unsupported", "the site does not get the defaults of a new site, because a node does not support them; "+
+			"upgrade the nodes, then run gdn site set %s --cache=false --stream=false", host)
+	}
+	if first && !site.IsFirst(z.Records) && !exists {
+		if supported, err = s.FleetSupports(ctx, feature.Compression); err != nil {
+			return out, err
+		}
+		if z.Settings.Compression = z.Settings.Compression || supported; !supported {
+			warn("feature_unsupported", "compression was not turned on because a node does not support it; "+
+				"upgrade the nodes, then run gdn settings set %s compression=on", z.Name)
+		}
+	}
+	out.Host, out.Zone, out.Pool, out.Origins = host.String(), row.Name.String(), out.Saved.Pools[0], after.Origins
+	var problems []model.Problem
+	out.Changed, problems, err = s.save(ctx, p, d, w.DryRun)
+	for _, problem := range problems {
+		warn(problem.Code, "%s cannot be published: %s", row.Name, strings.TrimPrefix(problem.Object+": "+problem.Message, ": "))
+	}
+	out.ZoneCreated = d.saved == nil
+	return out, err
+}
+
+// SiteOverwriteError means that saving a site would destroy other configuration. It matches ErrExists.
+type SiteOverwriteError struct {
+	Host zone.Name
+	What []string
+}
+
+func (e *SiteOverwriteError) Error() string {
+	return fmt.Sprintf("host %s %v with %s; use --replace to overwrite that", e.Host, model.ErrExists, strings.Join(e.What, " and "))
+}
+
+func (e *SiteOverwriteError) Unwrap() error { return model.ErrExists }
+
+// checkAdditions checks the origins and redirecting names that a site gains.
+func (s *Sites) checkAdditions(ctx context.Context, p model.Principal, apex zone.Name, before, after site.Config) error {
+	var problems []model.Problem
+	known := site.URLs(before)
+	for _, url := range site.URLs(after) {
+		if !slices.Contains(known, url) {
+			problems, known = append(problems, s.checkOrigin(url)...), append(known, url)
 		}
 	}
 	if problems != nil {
-		return want, &model.ProblemsError{Problems: problems}
+		return &model.ProblemsError{Problems: problems}
 	}
-	return want, nil
-}
-
-func (s *Sites) saveSite(ctx context.Context, p model.Principal, req SiteRequest, want site.Site) (res SiteResult, err error) {
-	row, err := s.zoneOf(ctx, p, want.Host, req.Zone)
-	if err != nil {
-		return res, err
-	}
-	var (
-		content model.ZoneContent
-		saved   *gitops.Zone // nil for a new zone
-		base    = gitops.NewZone(row.Name)
-	)
-	if row.ID != "" {
-		if content, err = s.store.ReadZone(ctx, p.Workspace, row.ID); err != nil {
-			return res, err
+	for _, name := range after.RedirectFrom {
+		if slices.Contains(before.RedirectFrom, name) {
+			continue
 		}
-		row.Revision = content.Revision
-		if saved, err = SavedZone(row, content); err != nil {
-			return res, err
-		}
-		base = saved
-	}
-	next, replaced, err := want.AddTo(base, !req.NoTLS)
-	if err != nil {
-		return res, model.MalformedBy(row.Name, "site", err)
-	}
-	if len(replaced) > 0 && !req.Replace {
-		return res, fmt.Errorf("host %s %w with %s; use --replace to overwrite that", want.Host, model.ErrExists, strings.Join(replaced, " and "))
-	}
-	var warnings []model.Problem
-	if site.IsFirst(base) {
-		if warnings, err = s.enableCompression(ctx, next); err != nil {
-			return res, err
+		// This fails if the name belongs to a closer zone.
+		if _, err := s.zoneOf(ctx, p, zone.MustName(name), apex.String()); err != nil {
+			return err
 		}
 	}
-	diff := gitops.Compare(saved, next)
-	if diff != nil {
-		change, err := s.zones.Change(p, row, content.Records, next, diff)
-		if err == nil {
-			err = s.store.ChangeZones(ctx, p.Workspace, []model.ZoneChange{change})
-		}
-		if err != nil {
-			return res, err
-		}
-	}
-	res = SiteResult{Host: want.Host.String(), Zone: row.Name.String(), Pool: want.Pool(row.Name), ZoneCreated: saved == nil, Changed: diff != nil}
-	for _, o := range want.Origins {
-		res.Origins = append(res.Origins, site.URL(o))
-	}
-	if !req.NoTLS && !want.HasTLS(base) && !s.ACMEEnabled {
-		res.Warnings = []model.Problem{{Code: "acme_disabled", Message: "no certificate is issued until you start " +
-			"gdn standalone with --acme-email, or set GUARDYN_ACME_EMAIL on the control plane"}}
-	}
-	res.Warnings = append(res.Warnings, warnings...)
-	return res, nil
-}
-
-// enableCompression turns on compression for z, or returns a warning if that would prevent z from
-// being published.
-func (s *Sites) enableCompression(ctx context.Context, z *gitops.Zone) ([]model.Problem, error) {
-	supported, err := s.FleetSupports(ctx, feature.Compression)
-	if err != nil {
-		return nil, err
-	}
-	if !supported {
-		return []model.Problem{{Code: "feature_unsupported", Message: fmt.Sprintf(
-			"compression was not turned on because a node does not support it; "+
-				"upgrade the nodes, then run gdn settings set %s compression=on", z.Name)}}, nil
-	}
-	return nil, site.EnableCompression(z)
-}
-
-// zoneOf returns the zone for host. A zone that must be created has only a name.
-func (s *Sites) zoneOf(ctx context.Context, p model.Principal, host zone.Name, requested string) (row model.ZoneRow, err error) {
-	if requested != "" {
-		if row.Name, err = model.ParseApex(requested); err != nil {
-			return row, err
-		}
-		if !host.Under(row.Name) {
-			return row, model.Malformed(row.Name.String(), "zone", "malformed", "host %s is outside the zone", host)
-		}
-	}
-	for name := host; !name.IsZero(); name = name.Parent() {
-		found, err := s.store.ZoneByName(ctx, p.Workspace, name)
-		switch {
-		case errors.Is(err, model.ErrNotFound) && name == row.Name:
-			return row, nil
-		case errors.Is(err, model.ErrNotFound):
-		case err != nil:
-			return row, fmt.Errorf("zone %s: %w", name, err)
-		case !model.ScopeCovers(p.Scope, name):
-			return row, fmt.Errorf("zone %s is %w", name, model.ErrOutOfScope)
-		case requested != "" && name != row.Name:
-			return row, model.Malformed(row.Name.String(), "zone", "malformed", "host %s belongs to the closer zone %s", host, name)
-		default:
-			return found, nil
-		}
-	}
-	if row.Name, err = s.consentedZone(ctx, p, host); err != nil || !row.Name.IsZero() {
-		return row, err
-	}
-	domain, err := publicsuffix.EffectiveTLDPlusOne(strings.TrimPrefix(host.String(), "*."))
-	if err != nil {
-		return row, model.Malformed("", "site", "zone_public_suffix", "%s is a public suffix; use a domain under it", host)
-	}
-	row.Name, err = model.ParseApex(domain)
-	return row, err
-}
-
-// consentedZone returns the longest name at or above host for which p's workspace has consent, or
-// the zero value.
-func (s *Sites) consentedZone(ctx context.Context, p model.Principal, host zone.Name) (best zone.Name, _ error) {
-	for n := host.Parent(); s.Consents != nil && best.IsZero() && !n.IsZero(); n = n.Parent() {
-		parents, err := s.store.ZonesNamed(ctx, n)
-		if err != nil {
-			return best, err
-		}
-		consents, err := s.Consents.Of(ctx, slices.Collect(maps.Keys(parents)))
-		if err != nil {
-			return best, err
-		}
-		for _, c := range consents {
-			if c.Workspace == p.Workspace && host.Under(c.Name) && (best.IsZero() || c.Name.Under(best)) {
-				best = c.Name
-			}
-		}
-	}
-	return best, nil
+	return nil
 }

@@ -1,64 +1,247 @@
 package cli
 
 import (
+	"context"
+	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/site"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (a *app) siteCommand() *cobra.Command {
-	var site client.NewSite
-	add := a.jsonFlag(&cobra.Command{
+	return group("site", "Set up, list, change and remove proxied sites",
+		a.siteAddCommand(), a.siteListCommand(), a.siteShowCommand(), a.siteSetCommand(), a.siteRemoveCommand(), a.hashPasswordCommand())
+}
+
+const siteOptionsHelp = `Options that follow --path PATH apply to that path, up to the next --path. Options before the first
+--path apply to the whole site. --unset OPTION removes an option, and --unset OPTION=KEY removes one
+redirect-from name, error-page status, user, copy-header or path.`
+
+func (a *app) siteAddCommand() *cobra.Command {
+	var flags siteFlags
+	var o client.SiteWriteOptions
+	var noTLS bool
+	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add HOST --origin URL",
 		Short: "Proxy a host to its origins, with an automatic certificate",
 		Long: `Proxy a host to its origins, with an automatic certificate. This saves a proxied record, a pool, a
 load balancer and a managed TLS host in one transaction. Run gdn apply to publish them.
 
+A new site is not cached unless you pass --cache, and buffers bodies unless you pass --stream. A host
+that is already proxied keeps its behaviour, and an existing site keeps its other options.
+
 The site goes into your closest zone. If there is none, a zone is created for the registrable domain,
 such as example.com for www.example.com. An existing TLS host for the name is left unchanged.
 
-A zone's first proxied host also turns on its compression setting, if all active nodes support it.`,
-		Example: "  gdn site add www.example.com --origin http://192.0.2.10:3000",
-		Args:    args(1, 1),
+A zone's first proxied host also turns on its compression setting, if all active nodes support it.
+
+` + siteOptionsHelp,
+		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --https-only
+  gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip`,
+		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(site.Origins) == 0 {
+			origins := flags.siteOrigins()
+			if len(origins) == 0 {
 				return usagef(cmd, "--origin is required")
 			}
 			c, err := a.client()
 			if err != nil {
 				return err
 			}
-			site.Host = args[0]
-			added, err := c.AddSite(cmd.Context(), site)
-			switch {
-			case err != nil:
+			request := client.NewSite{Host: args[0], Origins: origins, Zone: o.Zone, NoTLS: noTLS, Replace: o.Replace}
+			var added *client.Site
+			if len(flags) == len(origins) {
+				added, err = c.AddSite(cmd.Context(), request)
+			} else {
+				added, err = a.addSiteWithOptions(cmd, c, request, flags)
+			}
+			if err != nil {
 				return err
-			case a.json:
-				return a.printJSON(added)
-			case added.ZoneCreated:
-				a.printf("created zone %s\n", added.Zone)
 			}
-			a.printf("%s → %s (pool %s)\n", added.Host, strings.Join(added.Origins, ", "), added.Pool)
-			if !added.Changed {
-				a.printf("the site was already saved; nothing changed\n")
-			}
-			for _, w := range added.Warnings {
-				a.notef("warning: %s\n", w.Message)
-			}
-			if added.Changed {
-				a.printf("not live yet: an operator publishes it with gdn apply\n")
-				if !site.NoTLS {
-					a.printf("then gdn tls status shows whether its certificate was issued\n")
-				}
-			}
-			return nil
+			return a.printSavedSite(added, !noTLS, false)
 		},
 	})
-	add.Flags().StringArrayVar(&site.Origins, "origin", nil, "`URL` of an origin, with scheme http, https or h2c; repeat it to balance load")
-	add.Flags().StringVar(&site.Zone, "zone", "", "use or create this `ZONE`")
-	add.Flags().BoolVar(&site.NoTLS, "no-tls", false, "do not request a certificate")
-	add.Flags().BoolVar(&site.Replace, "replace", false, "replace the host's address records and origins")
-	return group("site", "Set up, list and remove proxied sites", add, a.siteListCommand(), a.siteShowCommand(), a.siteRemoveCommand())
+	flags.register(cmd, siteOptions())
+	cmd.Flags().StringVar(&o.Zone, "zone", "", "use or create this `ZONE`")
+	cmd.Flags().BoolVar(&noTLS, "no-tls", false, "do not request a certificate")
+	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the host's address records and origins")
+	return cmd
 }
+
+// addSiteWithOptions saves a site with its options in one request, so that it never exists without
+// its protection.
+func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags) (*client.Site, error) {
+	host, err := parseSiteHost(cmd, s.Host)
+	if err != nil {
+		return nil, err
+	}
+	edit, err := flags.load(a, cmd)
+	if err != nil {
+		return nil, err
+	}
+	o := client.SiteWriteOptions{Zone: s.Zone, Replace: s.Replace}
+	return editSite(cmd.Context(), c, host, o, true, func(saved *client.SavedSite) error {
+		exists, config := saved.Revision != 0, &saved.Config
+		if exists && !s.Replace && !site.SameOrigins(config.Origins, s.Origins) {
+			return hint(fmt.Errorf("site %s already exists with other origins", host), "use --replace, or gdn site set")
+		}
+		switch {
+		case s.NoTLS && !exists:
+			config.TLS = site.TLSNone
+		case !s.NoTLS && config.TLS == site.TLSNone:
+			config.TLS = site.TLSManaged
+		}
+		return edit(saved)
+	})
+}
+
+func (a *app) siteSetCommand() *cobra.Command {
+	var flags siteFlags
+	var o client.SiteWriteOptions
+	cmd := a.jsonFlag(&cobra.Command{
+		Use:   "set HOST OPTION...",
+		Short: "Change a site's origins, redirects, protection and other options",
+		Long: `Change some options of a site in one transaction. Run gdn apply to publish them.
+
+Everything else is kept, including health checks, weights, further pools and sticky sessions.
+
+` + siteOptionsHelp,
+		Example: `  gdn site set www.example.com --https-only --redirect-from example.com
+  gdn site set www.example.com --path /api --origin http://192.0.2.11:8080 --strip
+  gdn site set www.example.com --path /admin --user alice
+  gdn site set www.example.com --path /robots.txt --respond-file robots.txt
+  gdn site set www.example.com --unset redirect-from=example.com --unset path=/api`,
+		Args: args(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			host, err := parseSiteHost(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			if len(flags) == 0 {
+				return usagef(cmd, "%s needs at least one option to change", cmd.CommandPath())
+			}
+			c, err := a.client()
+			if err != nil {
+				return err
+			}
+			edit, err := flags.load(a, cmd)
+			if err != nil {
+				return err
+			}
+			saved, err := editSite(cmd.Context(), c, host, o, false, edit)
+			if err != nil {
+				return err
+			}
+			return a.printSavedSite(saved, false, o.DryRun)
+		},
+	})
+	flags.register(cmd, append(siteOptions(), noTLSOption()))
+	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the address records of the host and of the names that redirect to it")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check the changes without saving them")
+	return cmd
+}
+
+// editSite reads, edits and writes a site, and starts again if somebody else changed it in between. If
+// create is set, a missing site is edited from its zero value.
+func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteWriteOptions, create bool, edit func(*client.SavedSite) error) (*client.Site, error) {
+	for range readAttempts {
+		saved, err := c.Site(ctx, host.String())
+		if create && isMissingSite(err) {
+			saved, err = &client.SavedSite{Host: host.String()}, nil
+		}
+		if err != nil {
+			return nil, explainSite(err, host)
+		}
+		if err := edit(saved); err != nil {
+			return nil, err
+		}
+		o.IfRevision, o.IfAbsent = saved.Revision, saved.Revision == 0
+		result, err := c.PutSite(ctx, host.String(), saved.Config, o)
+		if refusalOf(err).Status != http.StatusPreconditionFailed {
+			return result, err
+		}
+	}
+	return nil, hint(fmt.Errorf("site %s kept changing; nothing was saved", host), "try again")
+}
+
+func parseSiteHost(cmd *cobra.Command, text string) (zone.Name, error) {
+	host, err := zone.ParseName(text)
+	if err != nil {
+		return host, usagef(cmd, "host %q: want a domain name such as www.example.com, without a scheme, port or path", text)
+	}
+	return host, nil
+}
+
+func isMissingSite(err error) bool {
+	e := refusalOf(err)
+	return e.Code == "not_found" && !e.NothingHere()
+}
+
+// explainSite explains an error of a route that earlier control planes lack.
+func explainSite(err error, host zone.Name) error {
+	switch e := refusalOf(err); {
+	case e.NothingHere(), e.Status == http.StatusMethodNotAllowed:
+		return hint(notFoundError("the control plane cannot read or change whole sites"), "upgrade it, and use a user's token")
+	case isMissingSite(err) && !host.IsZero():
+		return hint(notFoundError("there is no site "+host.String()), "gdn site list shows the sites that this token can read")
+	}
+	return err
+}
+
+func (a *app) printSavedSite(s *client.Site, awaitsCertificate, dryRun bool) error {
+	if a.json {
+		return a.printJSON(s)
+	}
+	if s.ZoneCreated {
+		a.printf("created zone %s\n", s.Zone)
+	}
+	a.printf("%s → %s (pool %s)\n", s.Host, strings.Join(s.Origins, ", "), s.Pool)
+	if s.Saved != nil {
+		for _, row := range optionRows(s.Saved.Config) {
+			a.printf("  %s: %s\n", safetext.Terminal(row[0]), safetext.Terminal(row[1]))
+		}
+		if isOn(s.Saved.Config.Cache) {
+			a.printf("responses are cached as the zone's policy allows; to stop that: gdn site set %s --cache=false\n", shellHost(s.Host))
+		} else {
+			a.printf("responses are not cached; to cache them: gdn site set %s --cache\n", shellHost(s.Host))
+		}
+	}
+	if !s.Changed {
+		a.printf("the site was already saved; nothing changed\n")
+	}
+	for _, w := range s.Warnings {
+		a.notef("warning: %s\n", safetext.Terminal(w.Message))
+	}
+	if s.Changed {
+		a.printNotLive(dryRun)
+	}
+	if s.Changed && awaitsCertificate {
+		a.printf("then gdn tls status shows whether its certificate was issued\n")
+	}
+	return nil
+}
+
+func (a *app) printNotLive(dryRun bool) {
+	if dryRun {
+		a.notef("dry run: nothing was changed\n")
+	} else {
+		a.printf("not live yet: an operator publishes it with gdn apply\n")
+	}
+}
+
+// shellHost quotes a wildcard for a command that the user may paste.
+func shellHost(host string) string {
+	if strings.HasPrefix(host, "*") {
+		return "'" + host + "'"
+	}
+	return host
+}
+
+func isOn(b *bool) bool { return b != nil && *b }

@@ -1,15 +1,17 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -18,133 +20,121 @@ func (a *app) siteListCommand() *cobra.Command {
 	var only string
 	cmd := a.jsonFlag(a.apiCommand("list", "List the workspace's sites with their origins", 0,
 		func(ctx context.Context, c *api.Client, _ []string) error {
-			zones, err := selectZones(ctx, c, only)
+			all, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
+				return c.Sites(ctx, only, o)
+			})
 			if err != nil {
-				return err
+				return explainSite(err, zone.Name{})
 			}
-			var all []site.Summary
-			t := &table{head: []string{"HOST", "ZONE", "TLS", "ORIGINS"}}
-			for _, z := range zones {
-				sites, err := readSites(ctx, c, z.Name)
-				if only == "" && isMissingZone(err) {
-					continue // it was deleted after the listing
-				}
-				if err != nil {
-					return err
-				}
-				for _, s := range sites {
-					t.row(s.Host.String(), s.Zone.String(), s.TLS, join(s.Origins))
-				}
-				all = append(all, sites...)
+			t := &table{head: []string{"HOST", "ZONE", "TLS", "CACHE", "ORIGINS"}}
+			for _, s := range all {
+				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(s.Config.Origins))
 			}
 			return a.printTable(t, all)
 		}))
 	cmd.Long = `List the workspace's saved sites with their origins. Every host with a load balancer is a site.
 
-TLS is managed, uploaded or none, and takes wildcard certificates into account.`
+TLS is managed, uploaded, none, or the name of the wildcard certificate that covers the host.`
 	cmd.Flags().StringVar(&only, "zone", "", "list only the sites of this `ZONE`")
 	return cmd
 }
 
-// selectZones returns the named zone, or all zones if name is empty.
-func selectZones(ctx context.Context, c *api.Client, name string) ([]api.Zone, error) {
-	if name == "" {
-		return collect(ctx, 0, c.Zones)
-	}
-	z, err := c.Zone(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	return []api.Zone{*z}, nil
-}
-
 func (a *app) siteShowCommand() *cobra.Command {
-	return a.siteHostCommand("show", "Show a site's zone, pools, origins and certificate",
-		func(_ context.Context, _ *api.Client, s site.Summary) error {
-			t := &table{head: []string{"site", s.Host.String()}}
-			t.row("zone", s.Zone.String())
-			t.row("pools", join(s.Pools))
-			t.row("origins", join(s.Origins))
-			t.row("tls", s.TLS)
-			return a.printTable(t, s)
-		})
-}
-
-// siteHostCommand returns a command that calls run with the site named by its argument.
-func (a *app) siteHostCommand(verb, short string, run func(context.Context, *api.Client, site.Summary) error) (cmd *cobra.Command) {
-	cmd = a.apiCommand(verb+" HOST", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
-		host, err := zone.ParseName(args[0])
-		if err != nil {
-			return usagef(cmd, "host %q: want a domain name such as www.example.com, without a scheme, port or path", args[0])
-		}
-		s, err := findSite(ctx, c, host)
+	return a.siteHostCommand("show", "Show a site's zone, pools, origins and options", func(ctx context.Context, c *api.Client, host string) error {
+		s, err := c.Site(ctx, host)
 		if err != nil {
 			return err
 		}
-		return run(ctx, c, s)
+		t := &table{head: []string{"site", s.Host}}
+		t.row("zone", s.Zone)
+		t.row("pools", join(s.Pools))
+		t.row("origins", join(s.Config.Origins))
+		t.row("tls", siteTLS(*s))
+		t.row("cache", onOrOff(s.Config.Cache))
+		t.row("buffer", onOrOff(s.Config.Buffer))
+		for _, row := range optionRows(s.Config) {
+			t.row(row[:]...)
+		}
+		return a.printTable(t, s)
+	})
+}
+
+// siteHostCommand returns a command whose argument is the host of a site.
+func (a *app) siteHostCommand(verb, short string, run func(ctx context.Context, c *api.Client, host string) error) (cmd *cobra.Command) {
+	cmd = a.apiCommand(verb+" HOST", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+		host, err := parseSiteHost(cmd, args[0])
+		if err != nil {
+			return err
+		}
+		return explainSite(run(ctx, c, host.String()), host)
 	})
 	return a.jsonFlag(cmd)
 }
 
-// findSite searches the zones that enclose host, closest first.
-func findSite(ctx context.Context, c *api.Client, host zone.Name) (site.Summary, error) {
-	for apex := host; !apex.IsZero(); apex = apex.Parent() {
-		if apex.IsWildcard() {
-			continue
-		}
-		sites, err := readSites(ctx, c, apex.String())
-		if isMissingZone(err) {
-			continue
-		}
-		if err != nil {
-			return site.Summary{}, err
-		}
-		if i := slices.IndexFunc(sites, func(s site.Summary) bool { return s.Host == host }); i >= 0 {
-			return sites[i], nil
-		}
+func siteTLS(s client.SavedSite) string {
+	if s.Config.TLS == site.TLSNone {
+		return cmp.Or(s.TLSHost, site.TLSNone)
 	}
-	return site.Summary{}, noSuchSite(host)
+	return s.Config.TLS
 }
 
-// isMissingZone reports whether err means that the token has no such zone.
-func isMissingZone(err error) bool {
-	e, ok := errors.AsType[*api.Error](err)
-	return ok && (e.Code == "out_of_scope" || e.Status == http.StatusNotFound && e.Code != "unexpected_answer")
+func onOrOff(b *bool) string {
+	if isOn(b) {
+		return "on"
+	}
+	return "off"
 }
 
-func noSuchSite(host zone.Name) error {
-	return hint(notFoundError("there is no site "+host.String()), "gdn site list shows the sites that this token can read")
+// labelled holds rows of a label and a value.
+type labelled [][2]string
+
+func (l *labelled) add(present bool, label string, value any) {
+	if present {
+		*l = append(*l, [2]string{label, fmt.Sprint(value)})
+	}
 }
 
-// readSites returns the sites of one zone.
-func readSites(ctx context.Context, c *api.Client, name string) (_ []site.Summary, err error) {
-	var z zone.Zone
-	if z.LoadBalancers, err = objectMap(ctx, name, c.LoadBalancers, zone.ParseName); err != nil || len(z.LoadBalancers) == 0 {
-		return nil, err
+func (l *labelled) addAuth(a *client.SiteAuth) {
+	if a != nil {
+		l.add(len(a.Users) > 0, "users", join(slices.Sorted(maps.Keys(a.Users))))
+		l.add(a.Forward != "", "forward auth", a.Forward)
+		l.add(a.ForwardCA != "", "forward auth CA", certificateCount(a.ForwardCA))
+		l.add(len(a.CopyHeaders) > 0, "copy headers", join(a.CopyHeaders))
+		l.add(a.SignIn != "", "sign in", a.SignIn)
 	}
-	if z.Pools, err = objectMap(ctx, name, c.Pools, zone.ParseObjectName); err != nil {
-		return nil, err
-	}
-	if z.TLSHosts, err = objectMap(ctx, name, c.TLSHosts, zone.ParseName); err != nil {
-		return nil, err
-	}
-	z.Name, err = zone.ParseName(name)
-	return site.List(&z), err
 }
 
-// objectMap reads a zone's objects of one kind, keyed by their parsed names.
-func objectMap[K comparable, S any](ctx context.Context, zone string, list objectLister[S], parse func(string) (K, error)) (map[K]S, error) {
-	all, err := list.all(ctx, zone)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[K]S, len(all))
-	for _, o := range all {
-		key, err := parse(o.Name)
-		if err != nil {
-			return nil, fmt.Errorf("%s: invalid object name from the control plane: %w", zone, err)
+func certificateCount(pem string) string {
+	return count(strings.Count(pem, "-----BEGIN "), "certificate")
+}
+
+// optionRows describes the options that not every site has. It omits password hashes.
+func optionRows(c client.SiteConfig) (rows labelled) {
+	rows.add(c.OriginCA != "", "origin CA", certificateCount(c.OriginCA))
+	rows.add(c.HTTPSOnly, "https only", "on")
+	rows.add(len(c.RedirectFrom) > 0, "redirect from", join(c.RedirectFrom))
+	rows.add(c.BodyLimit != 0, "body limit", c.BodyLimit)
+	rows.add(c.Timeouts.Read != 0, "read timeout", c.Timeouts.Read)
+	rows.add(c.Timeouts.Write != 0, "write timeout", c.Timeouts.Write)
+	rows.add(len(c.ErrorPages) > 0, "error pages", join(slices.Sorted(maps.Keys(c.ErrorPages))))
+	rows.addAuth(c.Auth)
+	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
+		p := c.Paths[prefix]
+		var own labelled
+		own.add(len(p.Origins) > 0, "origins", join(p.Origins))
+		own.add(p.OriginCA != "", "origin CA", certificateCount(p.OriginCA))
+		own.add(p.Strip, "strip", "on")
+		own.add(p.Public, "public", "on")
+		own.addAuth(p.Auth)
+		own.add(p.Buffer != nil, "buffer", onOrOff(p.Buffer))
+		own.add(p.BodyLimit != 0, "body limit", p.BodyLimit)
+		for _, row := range own {
+			rows.add(true, prefix+" "+row[0], row[1])
 		}
-		out[key] = o.Value
 	}
-	return out, nil
+	for _, path := range slices.Sorted(maps.Keys(c.Responses)) {
+		r := c.Responses[path]
+		rows.add(true, path+" response", fmt.Sprintf("%d, %s, %s", cmp.Or(r.Status, 200), cmp.Or(r.ContentType, "text/plain"), count(len(r.Body), "byte")))
+	}
+	return rows
 }

@@ -1,0 +1,87 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/site"
+)
+
+type (
+	// SiteConfig holds a site's origins and options.
+	SiteConfig = site.Config
+	// SitePath holds the options of a path prefix.
+	SitePath = site.Path
+	// SiteAuth requires either a user's password or the consent of an authentication service.
+	SiteAuth = site.Auth
+	// SavedSite is a host that has a load balancer, with its SiteConfig and revision.
+	SavedSite = site.Saved
+	// SitePart is a record or object of a site.
+	SitePart = site.Part
+)
+
+// SiteRemoval is the result of [Client.DeleteSite].
+type SiteRemoval struct {
+	Host     string     `json:"host"`
+	Zone     string     `json:"zone"`
+	Removed  []SitePart `json:"removed" doc:"The parts that were removed."`
+	Kept     []SitePart `json:"kept" doc:"The parts that something else uses, or that adding the site again would not restore."`
+	Changed  bool       `json:"changed" doc:"False for a dry run."`
+	Problems []Problem  `json:"problems,omitempty" doc:"Reasons why the zone cannot be published without the site."`
+}
+
+// SiteWriteOptions controls a change to a site. Only [Client.PutSite] uses Zone and Replace.
+type SiteWriteOptions struct {
+	WriteOptions
+
+	// Zone is as in [NewSite].
+	Zone string
+	// Replace overwrites the address records and pools that are in the site's way, instead of
+	// failing with 409.
+	Replace bool
+	// DryRun reports the result without saving it.
+	DryRun bool
+}
+
+// Sites lists sites by zone and host. If zoneName is not empty, it lists only that zone's. A page
+// can be short or empty without being the last.
+func (c *Client) Sites(ctx context.Context, zoneName string, o PageOptions) (*Page[SavedSite], error) {
+	q := o.values(nil)
+	if zoneName != "" {
+		q.Set("zone", zoneName)
+	}
+	return get[Page[SavedSite]](ctx, c, "/v1/sites", q)
+}
+
+// Site returns a site. Password hashes are empty unless the token can edit.
+func (c *Client) Site(ctx context.Context, host string) (*SavedSite, error) {
+	return get[SavedSite](ctx, c, path("v1", "sites", host), nil)
+}
+
+// PutSite creates a site, or replaces its origins and options, in one transaction. It preserves what
+// a SiteConfig cannot express, such as health checks, weights and fallback pools.
+func (c *Client) PutSite(ctx context.Context, host string, config SiteConfig, o SiteWriteOptions) (*Site, error) {
+	r := o.request(http.MethodPut, host)
+	if r.Body = config; o.Zone != "" {
+		r.Query.Set("zone", o.Zone)
+	}
+	if o.Replace {
+		r.Query.Set("replace", "true")
+	}
+	return send[Site](ctx, c, r)
+}
+
+// DeleteSite removes a site with the parts that nothing else uses, in one transaction.
+func (c *Client) DeleteSite(ctx context.Context, host string, o SiteWriteOptions) (*SiteRemoval, error) {
+	return send[SiteRemoval](ctx, c, o.request(http.MethodDelete, host))
+}
+
+func (o SiteWriteOptions) request(method, host string) httpapi.Request {
+	r := httpapi.Request{Method: method, Path: path("v1", "sites", host), Query: url.Values{}, Header: o.header()}
+	if o.DryRun {
+		r.Query.Set("dry_run", "true")
+	}
+	return r
+}

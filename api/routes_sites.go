@@ -1,0 +1,88 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+)
+
+func (h *Handler) siteRoutes() []*route {
+	const one = "/v1/sites/{host}"
+	sites := h.plane.Sites()
+	// Unlike other deletions, this one responds with what it removed and kept.
+	removal := read(route{
+		pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true, query: []string{"dry_run"},
+		summary: "Remove a site with the records, pools and managed certificates that nothing else uses",
+	}, func(c *call) (client.SiteRemoval, error) {
+		w, err := c.siteWrite()
+		if err != nil {
+			return client.SiteRemoval{}, err
+		}
+		r, err := sites.Remove(c.r.Context(), c.principal, c.param("host"), w)
+		out := client.SiteRemoval{Host: r.Host, Zone: r.Zone, Removed: r.Removed, Kept: r.Kept, Changed: !w.DryRun}
+		for _, p := range r.Problems {
+			out.Problems = append(out.Problems, Problem(p))
+		}
+		return out, err
+	})
+	removal.method = http.MethodDelete
+	return []*route{
+		write(route{
+			method: http.MethodPost, pattern: "/v1/sites", access: forUsers, role: "editor", scope: scopeEdit, creates: true,
+			summary: "Proxy a host to its origins, creating its zone, record, pool and certificate",
+		}, func(c *call, in client.NewSite) (client.Site, error) {
+			s, err := sites.Add(c.r.Context(), c.principal, edit.SiteRequest(in))
+			return siteOf(s), err
+		}),
+		read(route{
+			pattern: "/v1/sites", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"zone", "limit", "cursor"},
+			summary: "List sites by zone and host. A page that has next may be short or empty",
+		}, func(c *call) (Page[client.SavedSite], error) {
+			p, err := c.page()
+			if err != nil {
+				return Page[client.SavedSite]{}, err
+			}
+			l, err := sites.List(c.r.Context(), c.principal, c.args["zone"], p)
+			return pageOf(l, keep), err
+		}),
+		read(route{
+			pattern: one, access: forUsers, role: "viewer", scope: scopeRead, summary: "Return a site",
+		}, func(c *call) (client.SavedSite, error) {
+			s, err := sites.Get(c.r.Context(), c.principal, c.param("host"))
+			c.setRevision(s.Revision)
+			return s, err
+		}),
+		write(route{
+			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true,
+			query: []string{"zone", "replace", "dry_run"}, summary: "Create a site, or replace its origins and options",
+		}, func(c *call, in client.SiteConfig) (client.Site, error) {
+			w, err := c.siteWrite()
+			if err != nil {
+				return client.Site{}, err
+			}
+			s, err := sites.Put(c.r.Context(), c.principal, c.param("host"), in, w)
+			if err == nil && !w.DryRun {
+				c.setRevision(s.Saved.Revision)
+			}
+			return siteOf(s), err
+		}),
+		removal,
+	}
+}
+
+func (c *call) siteWrite() (w edit.SiteWrite, err error) {
+	w = edit.SiteWrite{Zone: c.args["zone"], IfRevision: c.condition.revision}
+	if w.Replace, err = c.flag("replace"); err == nil {
+		w.DryRun, err = c.flag("dry_run")
+	}
+	return w, err
+}
+
+func siteOf(s edit.SiteOutcome) client.Site {
+	out := client.Site{Host: s.Host, Zone: s.Zone, Pool: s.Pool, Origins: s.Origins, ZoneCreated: s.ZoneCreated, Changed: s.Changed, Saved: &s.Saved}
+	for _, w := range s.Warnings {
+		out.Warnings = append(out.Warnings, Problem(w))
+	}
+	return out
+}

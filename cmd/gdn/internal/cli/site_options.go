@@ -1,0 +1,250 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/internal/site"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// maxSiteFile limits the files that options read. The control plane applies the lower limit of each.
+const maxSiteFile = 1 << 20
+
+// optionInput reads the values of options.
+type optionInput struct {
+	*app
+
+	cmd       *cobra.Command
+	passwords []string // the unused lines of standard input; nil until it is read
+}
+
+// parsedBy adapts a parser of a flag's text.
+func parsedBy[T any](parse func(string) (T, error)) func(*optionInput, string) (T, error) {
+	return func(in *optionInput, text string) (T, error) {
+		v, err := parse(text)
+		if err != nil {
+			return v, usagef(in.cmd, "%v", err)
+		}
+		return v, nil
+	}
+}
+
+func (in *optionInput) text(value string) (string, error) { return value, nil }
+
+// required rejects an empty value, such as an unset shell variable, which would remove the option.
+func (in *optionInput) required(value string) (string, error) {
+	if value == "" {
+		return "", usagef(in.cmd, "the value is empty; to remove an option, use --unset")
+	}
+	return value, nil
+}
+
+func (in *optionInput) file(path string) (string, error) {
+	text, _, err := in.readText(path, maxSiteFile)
+	return string(text), err
+}
+
+func (in *optionInput) ca(path string) (string, error) { return readCA(path) }
+
+func siteOptions() []*siteOption {
+	return slices.Concat(wholeSiteOptions(), routingOptions(), authOptions(), responseOptions())
+}
+
+func noTLSOption() *siteOption {
+	return switchOption("no-tls", siteOnly, "remove the managed certificate; --no-tls=false requests one", func(t *siteTarget, on bool) {
+		if on {
+			t.config.TLS = site.TLSNone
+		} else if t.config.TLS == site.TLSNone {
+			t.config.TLS = site.TLSManaged
+		}
+	})
+}
+
+func wholeSiteOptions() []*siteOption {
+	return []*siteOption{
+		switchOption("https-only", siteOnly, "redirect HTTP to HTTPS once the site has a usable certificate",
+			func(t *siteTarget, on bool) { t.config.HTTPSOnly = on }),
+		switchOption("cache", siteOnly, "cache responses as the zone's cache policy and cache rules allow",
+			func(t *siteTarget, on bool) { t.config.Cache = &on }),
+		valueOption("redirect-from", siteOnly, "redirect another `NAME` in the zone to this host; repeatable", (*optionInput).required,
+			func(t *siteTarget, name string) { t.config.RedirectFrom = append(t.config.RedirectFrom, name) },
+		).unsetBy(true, func(t *siteTarget, name string) error {
+			if apex, err := zone.ParseName(t.site.Zone); err == nil && name != "" {
+				if full, err := site.ParseHostIn(apex, name); err == nil {
+					name = full.String()
+				}
+			}
+			return removeItem(&t.config.RedirectFrom, name)
+		}),
+		valueOption("read-timeout", siteOnly, "the longest pause in a client's request body, as a `DURATION` (default 30s)",
+			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.config.Timeouts.Read = d }),
+		valueOption("write-timeout", siteOnly, "the longest blocked write to a client, as a `DURATION` (default 60s)",
+			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.config.Timeouts.Write = d }),
+		valueOption("error-page", siteOnly, "replace one of the node's error pages with HTML, as `STATUS=FILE`; repeatable", (*optionInput).errorPage,
+			func(t *siteTarget, page [2]string) { putKey(&t.config.ErrorPages, page[0], page[1]) },
+		).unsetBy(true, func(t *siteTarget, status string) error { return removeKey(t.config.ErrorPages, status) }),
+	}
+}
+
+// errorPage returns the status and the HTML.
+func (in *optionInput) errorPage(value string) (page [2]string, err error) {
+	status, path, ok := strings.Cut(value, "=")
+	if !ok || path == "" {
+		return page, usagef(in.cmd, "write STATUS=FILE, such as 502=unavailable.html")
+	}
+	html, err := in.file(path)
+	return [2]string{status, html}, err
+}
+
+func routingOptions() []*siteOption {
+	return []*siteOption{
+		{name: "path", usage: "apply the options that follow to this `PATH` and, except for a fixed response, to everything below it", scope: siteOnly, keyed: true, unset: unsetPath},
+		valueOption("origin", siteOrPrefix, "`URL` of an origin, with scheme http, https or h2c; repeat it to balance load", (*optionInput).text,
+			func(t *siteTarget, url string) {
+				if t.first() {
+					t.path.Origins = nil
+				}
+				t.path.Origins = append(t.path.Origins, url)
+			},
+		).unsetBy(false, func(t *siteTarget, _ string) error {
+			if t.prefix == "" {
+				return errors.New("a site needs an origin; replace it with --origin, or remove the site with gdn site rm")
+			}
+			t.path.Origins, t.path.OriginCA, t.path.Strip = nil, "", false
+			return nil
+		}),
+		valueOption("origin-ca", siteOrPrefix, "trust only the certificates in `FILE` for https origins: a private CA, or the origin's own",
+			(*optionInput).ca, func(t *siteTarget, pem string) { t.path.OriginCA = pem }),
+		switchOption("strip", prefixOnly, "remove the path's prefix from requests to its origins", func(t *siteTarget, on bool) { t.path.Strip = on }),
+		switchOption("stream", siteOrPrefix, "relay bodies as they arrive instead of buffering them",
+			func(t *siteTarget, on bool) { t.path.Buffer = new(!on) },
+		).unsetBy(false, func(t *siteTarget, _ string) error {
+			if t.path.Buffer = nil; t.prefix == "" {
+				t.path.Buffer = new(true)
+			}
+			return nil
+		}),
+		valueOption("body-limit", siteOrPrefix, "reject request bodies larger than `SIZE`, such as 10MiB",
+			parsedBy(zone.ParseSize), func(t *siteTarget, limit zone.Size) { t.path.BodyLimit = limit }),
+	}
+}
+
+// unsetPath removes the options and the fixed response of a path.
+func unsetPath(t *siteTarget, text string) error {
+	if text == "" {
+		return errors.New("write --unset path=PATH")
+	}
+	c := t.config
+	before := len(c.Paths) + len(c.Responses)
+	if prefix, err := site.ParsePrefix(text); err == nil {
+		delete(c.Paths, prefix)
+	}
+	if path, err := site.ParsePath(text); err == nil {
+		delete(c.Responses, path)
+	}
+	if len(c.Paths)+len(c.Responses) == before {
+		return notSet(text, slices.Concat(slices.Collect(maps.Keys(c.Paths)), slices.Collect(maps.Keys(c.Responses))))
+	}
+	return nil
+}
+
+func authOptions() []*siteOption {
+	removeUser := func(t *siteTarget, name string) error {
+		if users := t.auth().Users; len(users) == 1 && users[name] != "" {
+			return fmt.Errorf("%s is the last user; add another first, or remove the protection with --unset user", name)
+		}
+		return removeKey(t.auth().Users, name)
+	}
+	return []*siteOption{
+		valueOption("user", siteOrPrefix, "require a password, and add the user `NAME`; the password comes from a prompt or standard input",
+			(*optionInput).user, func(t *siteTarget, user map[string]string) {
+				for name, hash := range user {
+					putKey(&t.auth().Users, name, hash)
+				}
+			},
+		).unsetBy(true, removeUser),
+		valueOption("htpasswd", siteOrPrefix, "require a password, and replace the users with those in `FILE`, which has bcrypt hashes",
+			(*optionInput).htpasswd, func(t *siteTarget, users map[string]string) { t.auth().Users = maps.Clone(users) }),
+		valueOption("forward-auth", siteOrPrefix, "let the authentication service at `URL` decide on each request",
+			(*optionInput).required, func(t *siteTarget, url string) {
+				a := t.auth()
+				if a.Forward = url; url == "" {
+					a.ForwardCA, a.CopyHeaders, a.SignIn = "", nil, ""
+				}
+			}),
+		valueOption("forward-auth-ca", siteOrPrefix, "trust only the certificates in `FILE` for the authentication service",
+			(*optionInput).ca, func(t *siteTarget, pem string) { t.auth().ForwardCA = pem }),
+		valueOption("copy-header", siteOrPrefix, "copy the header `NAME` from the authentication service to the request; repeatable",
+			(*optionInput).required, func(t *siteTarget, name string) { t.auth().CopyHeaders = append(t.auth().CopyHeaders, name) },
+		).unsetBy(true, func(t *siteTarget, name string) error { return removeItem(&t.auth().CopyHeaders, strings.ToLower(name)) }),
+		valueOption("sign-in", siteOrPrefix, "redirect to `URL` if the authentication service returns 401; {url} stands for the requested URL",
+			(*optionInput).required, func(t *siteTarget, url string) { t.auth().SignIn = url }),
+		switchOption("public", prefixOnly, "exempt the path from authentication", func(t *siteTarget, on bool) { t.path.Public = on }),
+	}
+}
+
+func responseOptions() []*siteOption {
+	response := func(t *siteTarget) *zone.FixedResponse {
+		if t.response == nil {
+			t.response = new(zone.FixedResponse)
+		}
+		return t.response
+	}
+	setBody := func(t *siteTarget, body string) { response(t).Body = body }
+	remove := func(t *siteTarget, _ string) error { t.response = nil; return nil }
+	status := func(text string) (int, error) {
+		n, err := strconv.Atoi(text)
+		if err != nil || n == 0 {
+			return 0, fmt.Errorf("%q is not a status such as 404", text)
+		}
+		return n, nil
+	}
+	return []*siteOption{
+		valueOption("respond", responseOnly, "respond to exactly this path with `TEXT`", (*optionInput).text, setBody).unsetBy(false, remove),
+		valueOption("respond-file", responseOnly, "like --respond, with the text of `FILE`", (*optionInput).file, setBody).unsetBy(false, remove),
+		valueOption("status", responseOnly, "the `STATUS` of the fixed response (default 200)", parsedBy(status), func(t *siteTarget, n int) {
+			if n != 0 || t.response != nil {
+				response(t).Status = n
+			}
+		}),
+		valueOption("content-type", responseOnly, "the media `TYPE` of the fixed response (default text/plain)", (*optionInput).required,
+			func(t *siteTarget, media string) {
+				if media != "" || t.response != nil {
+					response(t).ContentType = media
+				}
+			}),
+	}
+}
+
+// removeItem removes one item, or all of them if item is empty.
+func removeItem(items *[]string, item string) error {
+	if item != "" && !slices.Contains(*items, item) {
+		return notSet(item, slices.Clone(*items))
+	}
+	*items = slices.DeleteFunc(*items, func(s string) bool { return item == "" || s == item })
+	return nil
+}
+
+// removeKey is like removeItem for a map.
+func removeKey(m map[string]string, key string) error {
+	if _, ok := m[key]; key != "" && !ok {
+		return notSet(key, slices.Collect(maps.Keys(m)))
+	}
+	maps.DeleteFunc(m, func(k, _ string) bool { return key == "" || k == key })
+	return nil
+}
+
+// notSet is an error because a misspelt name would otherwise leave, for example, a user's access.
+func notSet(key string, have []string) error {
+	if slices.Sort(have); len(have) == 0 {
+		have = []string{"none"}
+	}
+	return notFoundError(fmt.Sprintf("%q is not set here; the saved values are: %s", key, join(have)))
+}

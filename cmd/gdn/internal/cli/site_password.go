@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/internal/password"
+)
+
+func (a *app) hashPasswordCommand() *cobra.Command {
+	return a.jsonFlag(&cobra.Command{
+		Use:   "hash-password",
+		Short: "Print the bcrypt hash of a password, for the users of a site in a file",
+		Long: `Print the bcrypt hash of a password, for the users of a site in a file. The password comes from a
+prompt, or from the first line of standard input if that is not a terminal. It can have up to 72 bytes.`,
+		Example: "  gdn site hash-password < password.txt",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return usagef(cmd, "the password is read from a prompt or standard input, never from an argument")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			hash, err := (&optionInput{app: a, cmd: cmd}).hashPassword("Password")
+			switch {
+			case err != nil:
+				return err
+			case a.json:
+				return a.printJSON(map[string]string{"hash": hash})
+			}
+			a.printf("%s\n", hash)
+			return nil
+		},
+	})
+}
+
+// user returns one user's name with the hash of the next password.
+func (in *optionInput) user(name string) (map[string]string, error) {
+	if name == "" || strings.Contains(name, ":") {
+		return nil, usagef(in.cmd, "give only the user's name; the password is read from a prompt or standard input")
+	}
+	hash, err := in.hashPassword("Password for " + name)
+	return map[string]string{name: hash}, err
+}
+
+func (in *optionInput) hashPassword(prompt string) (string, error) {
+	plain, err := in.password(prompt)
+	if err != nil {
+		return "", err
+	}
+	return password.Hash(plain)
+}
+
+// password prompts twice on a terminal. Otherwise it returns the next line of standard input.
+func (in *optionInput) password(prompt string) (string, error) {
+	if in.ReadSecret == nil {
+		return in.nextLine()
+	}
+	var typed [2]string
+	for i, label := range []string{prompt, "Repeat it"} {
+		var err error
+		in.notef("%s: ", label)
+		typed[i], err = in.ReadSecret(in.cmd.Context())
+		if in.notef("\n"); err != nil {
+			return "", err
+		}
+	}
+	if typed[0] != typed[1] {
+		return "", errors.New("the passwords differ; try again")
+	}
+	return typed[0], nil
+}
+
+func (in *optionInput) nextLine() (string, error) {
+	if in.passwords == nil {
+		text, err := in.file("-")
+		if err != nil {
+			return "", err
+		}
+		in.passwords = strings.Split(text, "\n")
+	}
+	if len(in.passwords) == 0 || in.passwords[0] == "" {
+		return "", errors.New("standard input has no password; send one line for each user")
+	}
+	line := in.passwords[0]
+	in.passwords = in.passwords[1:]
+	return line, nil
+}
+
+func (in *optionInput) htpasswd(path string) (map[string]string, error) {
+	text, name, err := in.readText(path, maxSiteFile)
+	if err != nil {
+		return nil, err
+	}
+	users, err := password.ParseHtpasswd(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return users, nil
+}

@@ -1,0 +1,107 @@
+// Package site treats a proxied host and the records and objects that serve it as one thing. [Read]
+// and [Write] convert between that description and a zone. Only the zone is stored.
+package site
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// The values of Config.TLS.
+const (
+	TLSManaged  = "managed"
+	TLSUploaded = "uploaded"
+	TLSNone     = "none"
+)
+
+// Config describes a site. Package api/client aliases the types in this file, so their fields are
+// permanent, and they have no exported methods.
+type Config struct {
+	Origins  []string `json:"origins" doc:"Up to 64 URLs with scheme http, https or h2c, and no path: the enabled origins of the first pool."`
+	OriginCA string   `json:"origin_ca,omitempty" doc:"PEM certificates to trust for https origins: a private CA, or the origin's own."`
+	// TLS, Cache and Buffer keep their saved values if they are omitted.
+	TLS    string `json:"tls,omitempty" enum:"managed,uploaded,none" doc:"The host's own certificate. Omit it to keep the saved one, or to get a managed one for a new site."`
+	Cache  *bool  `json:"cache,omitzero" doc:"Whether the zone's cache policy and cache rules apply. Omit it to keep the saved value. A new site is not cached."`
+	Buffer *bool  `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies. Omit it to keep the saved value. A new site buffers."`
+
+	HTTPSOnly    bool                          `json:"https_only,omitzero" doc:"Whether plain HTTP is redirected to HTTPS once the host has a usable certificate."`
+	RedirectFrom []string                      `json:"redirect_from,omitempty" doc:"Other names in the zone that redirect to this host. Each gets a proxied record and, unless tls is none, a TLS host."`
+	BodyLimit    zone.Size                     `json:"body_limit,omitzero" doc:"The largest request body. The request_body ceiling also applies."`
+	Timeouts     zone.ClientTimeouts           `json:"timeouts,omitzero" doc:"Timeouts for the host's clients."`
+	ErrorPages   map[string]string             `json:"error_pages,omitempty" doc:"HTML by status that replaces the node's and the zone's error pages."`
+	Auth         *Auth                         `json:"auth,omitzero" doc:"The authentication that every path requires."`
+	Paths        map[string]Path               `json:"paths,omitempty" doc:"Options by path prefix. The key /api covers /api and /api/users, but not /apis."`
+	Responses    map[string]zone.FixedResponse `json:"responses,omitempty" doc:"Fixed responses by exact path."`
+}
+
+// Path holds the options of a path prefix. A zero field inherits from the next shorter prefix, or
+// else from the site.
+type Path struct {
+	Origins   []string  `json:"origins,omitempty" doc:"The URLs of the prefix's own origins."`
+	OriginCA  string    `json:"origin_ca,omitempty" doc:"PEM certificates to trust for these origins."`
+	Strip     bool      `json:"strip,omitzero" doc:"Whether the prefix is removed from requests to these origins, and restored in redirects and cookie paths."`
+	Auth      *Auth     `json:"auth,omitzero" doc:"The authentication that the prefix requires instead of the inherited one."`
+	Public    bool      `json:"public,omitzero" doc:"Whether the prefix is exempt from the inherited authentication."`
+	Buffer    *bool     `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies."`
+	BodyLimit zone.Size `json:"body_limit,omitzero" doc:"The largest request body."`
+}
+
+// Auth requires either a user's password or the consent of an authentication service.
+type Auth struct {
+	Users       map[string]string `json:"users,omitempty" doc:"Bcrypt hashes by user name. Viewers receive empty hashes, and writing an empty one keeps the saved hash."`
+	Forward     string            `json:"forward,omitempty" doc:"The URL of an authentication service, with the path to request."`
+	ForwardCA   string            `json:"forward_ca,omitempty" doc:"PEM certificates to trust for the service."`
+	CopyHeaders []string          `json:"copy_headers,omitempty" doc:"The headers to copy from the service's response to the request."`
+	SignIn      string            `json:"sign_in,omitempty" doc:"Where to redirect if the service returns 401. {url} stands for the escaped URL of the request."`
+}
+
+// Saved is a site as it is saved.
+type Saved struct {
+	Host     string   `json:"host"`
+	Zone     string   `json:"zone"`
+	Pools    []string `json:"pools" doc:"The load balancer's pools in order of preference, then its fallback."`
+	TLSHost  string   `json:"tls_host,omitempty" doc:"The TLS host that covers the site, which may be a wildcard."`
+	Revision int64    `json:"revision" doc:"Identifies config, for If-Match. Revisions are not ordered."`
+	Config   Config   `json:"config" doc:"The site's origins and options."`
+}
+
+// Part is a record or object of a site.
+type Part struct {
+	Kind   string `json:"kind" enum:"record,load_balancer,pool,tls_host" doc:"The kind of the part."`
+	Name   string `json:"name" doc:"An object's name, or a record's name, type and content."`
+	Reason string `json:"reason,omitempty" doc:"Why the part is kept."`
+}
+
+// HideHashes empties the password hashes of c.
+func HideHashes(c *Config) {
+	hide := func(a *Auth) {
+		if a != nil {
+			for name := range a.Users {
+				a.Users[name] = ""
+			}
+		}
+	}
+	hide(c.Auth)
+	for _, p := range c.Paths {
+		hide(p.Auth)
+	}
+}
+
+// URLs returns the URLs of every server that c names.
+func URLs(c Config) []string {
+	all := slices.Clone(c.Origins)
+	addService := func(a *Auth) {
+		if a != nil && a.Forward != "" {
+			origin, _ := splitURL(a.Forward)
+			all = append(all, origin)
+		}
+	}
+	addService(c.Auth)
+	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
+		all = append(all, c.Paths[prefix].Origins...)
+		addService(c.Paths[prefix].Auth)
+	}
+	return all
+}
