@@ -57,6 +57,8 @@ type Conn struct {
 	// broken is set when a read is interrupted. The connection cannot be reused afterwards.
 	broken     atomic.Bool
 	writeUntil atomic.Int64 // current write deadline in server-clock nanoseconds
+	// writeStall is the current request's write timeout, and deadlineStall the one behind writeUntil.
+	writeStall, deadlineStall atomic.Int64
 	attention
 }
 
@@ -354,14 +356,18 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.nc.Write(p)
 }
 
-// stall extends the write deadline if less than half of WriteStall remains.
+// SetWriteStall replaces Config.WriteStall until the end of the current request.
+func (c *Conn) SetWriteStall(d time.Duration) { c.writeStall.Store(int64(d)) }
+
+// stall extends the write deadline if less than half of the write timeout remains.
 func (c *Conn) stall() error {
-	now := c.server.now.Load()
-	if c.writeUntil.Load()-now >= int64(c.server.config.WriteStall/2) {
+	now, timeout := c.server.now.Load(), c.writeStall.Load()
+	if c.writeUntil.Load()-now >= timeout/2 && c.deadlineStall.Load() == timeout {
 		return nil
 	}
-	until := time.Now().Add(c.server.config.WriteStall)
+	until := time.Now().Add(time.Duration(timeout))
 	c.writeUntil.Store(int64(until.Sub(c.server.epoch)))
+	c.deadlineStall.Store(timeout)
 	return c.nc.SetWriteDeadline(until)
 }
 

@@ -57,6 +57,7 @@ func (w *Response) begin() {
 	w.out = w.mem[:0]
 	w.status, w.length, w.written, w.bodyless, w.chunked, w.trailers, w.err, w.late = 0, -1, 0, false, false, nil, nil, false
 	w.closes = w.conn.closes
+	w.conn.SetWriteStall(w.conn.server.config.WriteStall)
 }
 
 func (w *Response) release() {

@@ -112,7 +112,7 @@ func fetchVerdict(call *originclient.Call) ([]byte, error) {
 		return nil, nil // do not wait for a body that nobody reads
 	}
 	var body authBody
-	_, _, err := call.CopyBody(&body)
+	_, _, err := call.CopyBody(&body, nil)
 	if errors.Is(err, originclient.ErrWrite) {
 		err = fmt.Errorf("the response body exceeds %d bytes", maxAuthBody)
 	}

@@ -1,13 +1,25 @@
 package web
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 )
 
-const bodyTooLarge = "The request's body is larger than this site accepts."
+// bodyTooLarge responds to a request whose body exceeds the limit.
+func (x *exchange) bodyTooLarge() {
+	x.warnTooLarge(x.decision.MaxBody, x.decision.BodyLimitName())
+	x.failBody(http.StatusRequestEntityTooLarge, "The request's body is larger than this site accepts.")
+}
+
+func isTooLarge(err error) bool {
+	_, ok := errors.AsType[*http.MaxBytesError](err)
+	return ok
+}
 
 // failBody sends an error response and prevents connection reuse, because the body is unread.
 func (x *exchange) failBody(status int, text string) {
@@ -23,7 +35,7 @@ func (x *exchange) closeConnection() {
 	}
 }
 
-// limitBody applies the zone's size limit and the read timeout to the request body, if any.
+// limitBody applies the size limit and the read timeout to the request body, if any.
 func (x *exchange) limitBody() {
 	body := x.r.Body
 	if body == nil || body == http.NoBody || x.r.ContentLength == 0 {
@@ -35,16 +47,31 @@ func (x *exchange) limitBody() {
 	} else {
 		interrupt = func() { body.Close() }
 	}
-	x.body = originclient.NewRequestBody(x.w.ResponseWriter, body, x.zone.MaxBody, x.server.config.BodyStall, interrupt)
+	timeout := cmp.Or(time.Duration(x.decision.Timeouts.Read), x.server.config.BodyStall)
+	x.body = originclient.NewRequestBody(x.w.ResponseWriter, body, x.decision.MaxBody, timeout, interrupt)
+}
+
+// limitWrites applies the site's write timeout, if any, to this response only.
+func (x *exchange) limitWrites() {
+	timeout := time.Duration(x.decision.Timeouts.Write)
+	if timeout == 0 {
+		return
+	}
+	if conn := x.w.conn; conn != nil {
+		conn.SetWriteStall(timeout)
+	} else if stream, ok := x.w.ResponseWriter.(*streamWriter); ok {
+		stream.stall = timeout
+	}
 }
 
 // bodyFailed sends the error response for a failed request body. It returns false if the body did
 // not fail or the client disconnected.
 func (x *exchange) bodyFailed(failure error, stalled bool) bool {
-	var tooLarge *http.MaxBytesError
 	switch {
-	case errors.As(failure, &tooLarge):
-		x.failBody(http.StatusRequestEntityTooLarge, bodyTooLarge)
+	case isTooLarge(failure):
+		x.bodyTooLarge()
+	case errors.Is(failure, spool.ErrUnreadable):
+		x.bufferFailed(failure)
 	case stalled:
 		x.failBody(http.StatusRequestTimeout, "The request's body did not arrive in time.")
 	case failure != nil && !x.canceller.Cancelled():

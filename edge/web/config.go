@@ -52,6 +52,11 @@ type Config struct {
 	// CacheWait is how long a collapsed request waits before contacting the origin itself (default
 	// 10s). MaxRequestsPerZone limits the number of waiters.
 	CacheWait time.Duration
+	// BufferDir holds the temporary files of buffered bodies, and is created if necessary. If empty,
+	// the system's temporary directory is used. BufferDisk limits their total size in bytes (default
+	// 16 GiB).
+	BufferDir  string
+	BufferDisk int64
 	// Resolver resolves origin host names. If nil, the system resolver is used.
 	Resolver *net.Resolver
 	// OriginRoots holds the CAs for verifying origin certificates. If nil, the system roots are
@@ -86,7 +91,7 @@ type Config struct {
 	HeaderTimeout, IdleTimeout time.Duration
 	// BodyStall is how long a request body read may block before a 408 (default 30s). WriteStall is
 	// how long a write to a client or origin may block (default 60s). A stalled origin causes a
-	// 504.
+	// 504. A site's client timeouts take precedence.
 	BodyStall, WriteStall time.Duration
 	// DialTimeout limits connecting to an origin and, separately, the TLS handshake (default 5s).
 	DialTimeout time.Duration

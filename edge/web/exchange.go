@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"net/http"
 	"net/netip"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
+	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 )
@@ -44,6 +46,12 @@ type exchange struct {
 	sent      time.Time                 // start of the origin attempt
 	body      *originclient.RequestBody // nil without a body
 	canceller canceller
+
+	// A buffered request body is in one of these.
+	smallBody bytes.Reader
+	spooled   *spool.Body
+	// holdsOrigin is set while the request counts in the load of target.Origin.
+	holdsOrigin bool
 
 	// tunnelSlot is set if the request counts against the tunnel limits. Once it is upgraded, it no
 	// longer counts against the others.

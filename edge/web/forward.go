@@ -12,10 +12,11 @@ import (
 // produce gets a response from the function or origin. If a 304 does not match the cached object,
 // it retries without validators.
 func (x *exchange) produce() {
-	if x.function == nil && !x.chooseTarget() {
+	x.canceller = canceller{conn: x.w.conn, request: x.r.Context(), server: x.server.life, cache: &x.cache}
+	defer x.releaseBody()
+	if !x.bufferRequest() || x.function == nil && !x.chooseTarget() {
 		return
 	}
-	x.canceller = canceller{conn: x.w.conn, request: x.r.Context(), server: x.server.life, cache: &x.cache}
 	x.fulfil()
 	if !x.cache.PrepareRetry() {
 		return
@@ -40,8 +41,8 @@ func (x *exchange) fulfil() {
 func (x *exchange) forward() {
 	if o := x.target.Origin; o != nil {
 		x.beginOrigin(o)
-		x.sent = time.Now()
-		defer func() { x.endOrigin(x.target.Origin, x.result) }()
+		x.sent, x.holdsOrigin = time.Now(), true
+		defer x.releaseOrigin()
 	} else if x.server.config.AccessLog != nil {
 		x.sent = time.Now()
 	}
@@ -72,6 +73,14 @@ func (x *exchange) forward() {
 	}
 }
 
+// releaseOrigin stops counting the request in the load of its origin, and records the result.
+func (x *exchange) releaseOrigin() {
+	if x.holdsOrigin {
+		x.holdsOrigin = false
+		x.endOrigin(x.target.Origin, x.result)
+	}
+}
+
 // Retry implements originclient.Hooks.
 func (x *exchange) Retry(err error) {
 	x.tryFailed(err)
@@ -87,7 +96,7 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 		failure, stalled := b.Err(), b.Stalled()
 		awaited = b.Reading()
 		call.StopUpload() // do not delay the response for the request body
-		unread = !b.Ended()
+		unread = b.Unread()
 		if x.bodyFailed(failure, stalled) {
 			return
 		}

@@ -24,7 +24,7 @@ func (x *exchange) callFunction() {
 	if x.trace != nil {
 		x.returned(functionUsage(resp, err), err)
 	}
-	if x.body != nil && !x.body.Ended() {
+	if x.body != nil && x.body.Unread() {
 		x.closeConnection()
 	}
 	if err != nil {
@@ -79,7 +79,7 @@ func functionUsage(resp *function.Response, err error) function.Usage {
 func (x *exchange) functionRequest() *function.Request {
 	r := &function.Request{
 		Method: x.r.Method, Scheme: x.scheme, Host: x.rule.Host, Authority: x.rule.Authority,
-		Client: x.rule.Client, Header: x.r.Header, Length: x.r.ContentLength,
+		Client: x.rule.Client, Header: x.r.Header, Length: x.rule.ContentLength,
 	}
 	r.Path, r.Query = x.rule.ForwardedParts()
 	if x.body != nil {

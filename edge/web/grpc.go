@@ -1,7 +1,6 @@
 package web
 
 import (
-	"errors"
 	"net/http"
 	"strconv"
 
@@ -56,7 +55,7 @@ func (x *exchange) endGRPC(call *originclient.Call, err error) bool {
 		return false
 	}
 	status := http.StatusBadGateway
-	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+	if isTooLarge(err) {
 		status = http.StatusRequestEntityTooLarge
 	} else if originclient.IsTimeout(err) || x.body != nil && x.body.Stalled() {
 		status = http.StatusGatewayTimeout

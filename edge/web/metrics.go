@@ -26,6 +26,9 @@ type counters struct {
 	shed         atomic.Uint64
 	proxyErrors  atomic.Uint64
 
+	bufferRefused   atomic.Uint64
+	bufferThrottled atomic.Uint64
+
 	handshakes12      atomic.Uint64
 	handshakes13      atomic.Uint64
 	resumed           atomic.Uint64
@@ -57,6 +60,11 @@ type Metrics struct {
 	InFlight, Connections int
 	// Tunnels is the current number of upgraded connections, including those being opened.
 	Tunnels int
+	// BufferMemory and BufferDisk are the bytes that buffered bodies currently hold.
+	BufferMemory, BufferDisk int64
+	// BufferRefused counts requests rejected because their body could not be buffered.
+	// BufferThrottled counts responses that fell back to the client's pace for the same reason.
+	BufferRefused, BufferThrottled uint64
 	// ProxyProtocolErrors counts connections closed because of a missing or invalid PROXY header.
 	ProxyProtocolErrors uint64
 	// HandshakesTLS12 and HandshakesTLS13 count successful handshakes, and HandshakesResumed those
@@ -81,6 +89,8 @@ func (s *Server) Metrics() Metrics {
 		m.Requests[i] = m.RequestSeconds[i].Count
 	}
 	m.Tunnels, m.ProxyProtocolErrors = s.tunnels.len(), c.proxyErrors.Load()
+	m.BufferMemory, m.BufferDisk = s.spool.Usage()
+	m.BufferRefused, m.BufferThrottled = c.bufferRefused.Load(), c.bufferThrottled.Load()
 	m.OriginConnect = origins.Connect
 	return m
 }

@@ -19,6 +19,7 @@ func (x *exchange) decide() bool {
 	x.visit.Deciding(&x.rule)
 	decision.Decide(d, x.zone, &x.rule, x)
 	x.visit.Decided(x.zone, d)
+	x.limitWrites()
 	switch d.Outcome {
 	case decision.Redirect:
 		location := d.Location
@@ -27,7 +28,7 @@ func (x *exchange) decide() bool {
 		}
 		x.redirected(d.Status, location)
 	case decision.BodyTooLarge:
-		x.failBody(d.Status, bodyTooLarge)
+		x.bodyTooLarge()
 	case decision.Rejected:
 		x.rejected(d.Rule, d.Err)
 	case decision.Block:

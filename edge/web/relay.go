@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 	"github.com/guardyn-edge/guardyn/internal/fieldname"
 )
 
@@ -23,19 +24,28 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	if call.Early {
 		x.closeConnection()
 	}
+	if x.spooled != nil && x.body != nil && x.body.Ended() {
+		x.releaseBody() // the response may last much longer
+	}
 	head := &call.Head
 	announced := x.answerHeader(head)
 	x.restorePrefix()
 	x.recordResponse(call)
 	x.cache.Style.Reason, x.cache.Style.Names = head.Reason, head.Spellings
 	x.cache.WriteHead(head.Status, head.Connection, call.Buffered())
-	written, trailer, err := call.CopyBody(&x.cache)
+	written, trailer, err := call.CopyBody(&x.cache, x.readAhead(head))
 	if err == nil {
 		x.completeFingerprint()
 		return x.relayTrailer(head, trailer, announced)
 	}
+	if errors.Is(err, spool.ErrUnreadable) {
+		x.warnBuffer("cut off a response because its buffer cannot be read", err)
+	}
 	if errors.Is(err, originclient.ErrWrite) {
 		return false
+	}
+	if x.body != nil && isTooLarge(x.body.Err()) {
+		x.warnTooLarge(x.decision.MaxBody, x.decision.BodyLimitName())
 	}
 	// A truncated response is an origin error, unless the client caused it.
 	if !x.canceller.Cancelled() && (x.body == nil || x.body.Err() == nil) {

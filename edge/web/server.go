@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/password"
 	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
+	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
@@ -41,6 +42,10 @@ type Server struct {
 	drained   sync.Once
 	draining  atomic.Bool // Drain has closed the listeners
 
+	spool       *spool.Store
+	copyBuffers originclient.BufferPool
+	warnings    warningLimiter
+
 	// life is cancelled when the shutdown grace period ends.
 	life    context.Context
 	endLife context.CancelFunc
@@ -64,6 +69,12 @@ func NewServer(c Config) *Server {
 	s.fetches = make(chan struct{}, maxFetches)
 	s.limits = ratelimit.New(0, s.config.Now())
 	s.origins = originclient.New(s.config.originConfig())
+	s.spool = spool.New(s.config.BufferDir, s.config.BufferDisk)
+	if dir := s.config.BufferDir; dir != "" {
+		if err := spool.Prepare(dir); err != nil && s.config.Logger != nil {
+			s.config.Logger.Warn("cannot prepare the directory for buffered bodies; large uploads may fail", "error", err)
+		}
+	}
 	s.cache = proxycache.Config{Store: s.config.Cache, Encoders: compress.NewPool(), Wait: s.config.CacheWait, View: s.config.View, Now: s.config.Now}
 	if s.config.Traffic != nil {
 		traffic.SetProxy(s.config.Traffic, repeater{s})

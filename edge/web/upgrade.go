@@ -37,7 +37,8 @@ func carriesHTTP(name string) bool {
 	return name == "h2c" || name == "h2" || name == "http" || name == "tls"
 }
 
-// validSwitch reports whether a 101 response selects only protocols that were offered.
+// validSwitch reports whether a 101 response selects only protocols that were offered. Some servers
+// omit "Connection: upgrade", so it is not required.
 func validSwitch(offers []string, h *originclient.Head) bool {
 	selected := 0
 	for _, f := range h.Fields {
@@ -48,5 +49,5 @@ func validSwitch(offers []string, h *originclient.Head) bool {
 			selected++
 		}
 	}
-	return selected > 0 && http1.Lists(h.Connection, "upgrade") && !http1.Lists(h.Connection, "close") && !h.Chunked && h.Length <= 0
+	return selected > 0 && !http1.Lists(h.Connection, "close") && !h.Chunked && h.Length <= 0
 }

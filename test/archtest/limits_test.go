@@ -77,6 +77,15 @@ var inOrder = []struct {
 	{"Settings in an HTTP/2 frame", limit{"edge/web maxSettings", "n", "edge/web TestRepeatedHTTP2Settings"}},
 	{"HPACK table size", limit{"edge/web maxHeaderTable", "b", "edge/web TestBoundsOfHTTP2"}},
 	{"Shutdown grace period", limit{"edge/web .Grace", "t", "edge/web TestStopWithTLSConnections"}},
+	// HTTP: buffering.
+	{"Buffer memory per body", limit{"edge/internal/spool maxBodyMemory", "b", "edge/internal/spool TestBodyUsesMemoryAndThenAnUnnamedFile"}},
+	{"Buffer memory per node", limit{"edge/internal/spool maxMemory", "b", "edge/internal/spool TestMemoryIsLimitedAndShared"}},
+	{"Temporary files per node", limit{"edge/internal/spool DefaultDisk", "b", "edge/web TestFullBufferRefusesOnlyItsZone TestResponseBeyondTheBufferIsWhole"}},
+	{"Free space left on the disk", limit{"edge/internal/spool minFreeDisk", "b", "edge/internal/spool TestFreeSpaceIsLeftOnTheDisk"}},
+	{"A zone's share of buffer memory and disk", limit{"", "", "edge/internal/spool TestMemoryIsLimitedAndShared TestDiskIsLimitedAndShared"}},
+	{"Buffered request body", limit{"", "", "edge/internal/spool TestDeclaredLengthReservesNothing"}},
+	{"Temporary file per response", limit{"edge/internal/spool maxReadAhead", "b", "edge/internal/spool TestFullPipeAdvancesWithItsReader"}},
+	{"Log lines about 413s and buffers", limit{"edge/web maxWarnings", "n", "edge/web TestWarningsOfAllZonesAreLimited TestEvery413IsLoggedAtALimitedRate"}},
 	// HTTP: origins.
 	{"Connect timeout and TLS handshake timeout, each", limit{"edge/web .DialTimeout", "t", "edge/web TestOriginErrors"}},
 	{"Retries on other origins after a connection failure", limit{"edge/pool MaxRetries", "n", "edge/pool TestNext"}},

@@ -3,7 +3,6 @@ package originclient
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -99,24 +98,6 @@ func (c *Call) failover(err error) bool {
 func (c *Call) Buffered() bool {
 	b := &c.body
 	return c.conn != nil && (b.state == bodyEnded || b.state == bodyCounted && b.left <= int64(len(b.in)))
-}
-
-// BodyWriter is the destination of a response body.
-type BodyWriter interface {
-	io.Writer
-	Flush()
-}
-
-// ErrWrite reports that the BodyWriter failed, rather than the origin.
-var ErrWrite = errors.New("cannot write the response body")
-
-// CopyBody copies the response body to w, and returns the bytes written and the trailers. A body of
-// unknown length may be an event stream, so it is flushed before each wait for more data.
-func (c *Call) CopyBody(w BodyWriter) (written int64, trailer []Field, err error) {
-	if c.conn == nil {
-		return c.copyHTTP2(w)
-	}
-	return c.copyHTTP1(w)
 }
 
 // Finish releases the HTTP/1.1 connection, if any. It can be reused only if complete is true,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
@@ -101,6 +102,19 @@ func parseStatusLine(line string) (status int, above10 bool, err error) {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
+var errTwoLengths = malformed("both Transfer-Encoding and Content-Length are set")
+
+// parseResponse is parse for the response to a request with the given method. Conflicting framing
+// is harmless in a response that cannot have a body, and Content-Length is dropped (RFC 9112 §6.3).
+func (h *Head) parseResponse(head, method string) error {
+	err := h.parse(head)
+	if err != errTwoLengths || method != http.MethodHead && h.Status != http.StatusNotModified {
+		return err
+	}
+	h.Length, h.Fields = -1, slices.DeleteFunc(h.Fields, func(f Field) bool { return f.Name == "Content-Length" })
+	return nil
+}
+
 // parse parses a complete header section, reusing h's slices.
 func (h *Head) parse(head string) error {
 	if h.parseStrict(head) == nil {
@@ -154,7 +168,7 @@ func (h *Head) frame(above10 bool) error {
 		}
 	}
 	if h.Chunked && h.Length >= 0 {
-		return malformed("both Transfer-Encoding and Content-Length are set")
+		return errTwoLengths
 	}
 	if len(h.Connection) > 0 {
 		h.keepAlive = !http1.Lists(h.Connection, "close") && (above10 || http1.Lists(h.Connection, "keep-alive"))

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"time"
@@ -53,9 +52,11 @@ func (c *Call) doHTTP1(conn *conn) error {
 		}
 		needed := c.canceller.Unwatch()
 		conn.Close()
-		switch {
-		case received || !needed || !c.Request.replayable() || IsTimeout(err):
+		if received || !needed || !c.Request.replayable() || IsTimeout(err) {
 			return err
+		}
+		c.StopUpload()
+		switch {
 		case conn.reused && !fresh: // the origin probably closed the idle connection
 			conn, fresh = nil, true
 			c.hooks.Retry(err)
@@ -77,6 +78,7 @@ func (c *Call) prepare() (streamed bool, err error) {
 		c.out, c.in = make([]byte, 0, headBufferSize), make([]byte, headBufferSize)
 	}
 	c.inline = 0
+	r.Body.rewind()
 	switch c.length = r.ContentLength; {
 	case c.Request.Body == nil:
 		if c.length != 0 || len(r.Header["Content-Length"]) == 0 {
@@ -137,6 +139,7 @@ func (c *Call) send(conn *conn, streamed bool) (received bool, err error) {
 		if err := conn.SetReadDeadline(time.Time{}); err != nil {
 			return false, err
 		}
+		c.Request.Body.rewind()
 		c.upload = startUpload(c.client, conn, &c.Request)
 	} else if err := conn.SetReadDeadline(c.Sent.Add(min(WatchDelay, c.timeouts().header))); err != nil {
 		return false, err
@@ -184,7 +187,7 @@ func (c *Call) readHead(conn *conn) (received bool, err error) {
 			}
 		}
 		received = true
-		if err := c.Head.parse(string(in[:n])); err != nil {
+		if err := c.Head.parseResponse(string(in[:n]), c.Request.Method); err != nil {
 			return true, err
 		}
 		c.repaired = c.repaired || c.Head.repaired
@@ -197,12 +200,14 @@ func (c *Call) readHead(conn *conn) (received bool, err error) {
 				}
 			} else {
 				idle := newIdleClock(c.timeouts().stream)
-				if c.Early = c.upload.gotResponse(); c.Early {
+				if c.upload.gotResponse() {
+					c.Early = c.Request.Body.Unread()
 					c.Request.Body.stream(idle)
 				}
 				conn.stream(idle)
 			}
 			c.body.begin(conn, &c.Head, c.Request.Method, c.in, rest)
+			c.body.announce, c.body.conn = true, conn
 			return true, nil
 		}
 		if c.Head.Status != http.StatusContinue {
@@ -224,30 +229,4 @@ func (c *Call) extendDeadline(conn *conn, err error) bool {
 	}
 	c.canceller.Slow()
 	return conn.SetReadDeadline(time.Now().Add(left)) == nil
-}
-
-// copyHTTP1 implements CopyBody over HTTP/1.1.
-func (c *Call) copyHTTP1(w BodyWriter) (written int64, trailer []Field, err error) {
-	b := &c.body
-	if !c.Buffered() {
-		b.buf = c.client.buffers.Get()
-		defer c.client.buffers.Put(b.buf)
-	}
-	streaming := b.state == bodyUntilClose || b.state == bodyChunkSize
-	for {
-		if streaming {
-			b.unflushed = w
-		}
-		p, err := b.next()
-		if err == io.EOF {
-			return written, b.trailer, nil
-		}
-		if err != nil {
-			return written, nil, err
-		}
-		if _, err := w.Write(p); err != nil {
-			return written, nil, ErrWrite
-		}
-		written += int64(len(p))
-	}
 }

@@ -58,7 +58,7 @@ func (c *Call) doHTTP2() error {
 			return c.acceptResponse()
 		}
 		s := &c.stream
-		unread := s.body == nil || !s.body.begun.Load()
+		unread := s.body == nil || !s.body.begun.Load() || c.Request.Body.stored != nil
 		switch cause := context.Cause(s.ctx); {
 		case cause == errHeaderTimeout || cause == ErrIdle:
 			return cause
@@ -88,6 +88,10 @@ type http2Stream struct {
 	stopIdle    func()
 	// grpcResponse is set when the origin responds in gRPC. It is nil for other requests.
 	grpcResponse *atomic.Bool
+
+	unread    int64 // bytes left in the response body; negative if its length is unknown
+	announced bool  // next has reported a pause since the last read
+	bodyErr   error // the result of the last read
 }
 
 func (s *http2Stream) close() {
@@ -135,6 +139,7 @@ func (c *Call) openStream(ctx context.Context, cc *http2.ClientConn, grpc bool) 
 	}
 	if from.Body != nil {
 		timer.Stop()
+		from.Body.rewind()
 		s.body = &http2Body{body: from.Body, ended: func() { timer.Reset(timeout) }}
 		r.Body, r.ContentLength = s.body, from.ContentLength
 		from.Body.enableFullDuplex()
@@ -164,7 +169,10 @@ func (c *Call) acceptResponse() error {
 	}
 	if b := c.Request.Body; b != nil && !b.Ended() {
 		b.stream(s.idle)
-		c.Early = s.grpcResponse == nil // gRPC streams in both directions
+		c.Early = s.grpcResponse == nil && b.Unread() // gRPC streams in both directions
+	}
+	if c.Request.Method != http.MethodHead {
+		s.unread = res.ContentLength
 	}
 	c.Head = Head{Status: res.StatusCode, Length: res.ContentLength, Chunked: true, Fields: fieldsOf(res.Header)}
 	for name := range res.Trailer {
@@ -179,37 +187,29 @@ func (c *Call) acceptResponse() error {
 	return nil
 }
 
-// copyHTTP2 implements CopyBody over HTTP/2.
-func (c *Call) copyHTTP2(w BodyWriter) (written int64, trailer []Field, err error) {
-	s, streaming := &c.stream, c.Head.Length < 0
-	if streaming {
-		w.Flush()
-	}
-	buf := c.client.buffers.Get()
-	defer c.client.buffers.Put(buf)
-	for {
-		n, err := s.response.Body.Read(buf)
-		if n > 0 {
-			s.idle.touch(time.Now())
-			if _, err := w.Write(buf[:n]); err != nil {
-				return written, nil, ErrWrite
-			}
-			written += int64(n)
-			if streaming {
-				w.Flush()
-			}
-			s.idle.touch(time.Now())
+// nextHTTP2 implements next over HTTP/2.
+func (c *Call) nextHTTP2() ([]byte, error) {
+	s := &c.stream
+	if s.bodyErr == nil {
+		// The transport does not reveal whether data is waiting, so every read may be a pause.
+		if s.announced = !s.announced && s.unread != 0; s.announced {
+			return nil, nil
 		}
-		if err == io.EOF {
-			return written, fieldsOf(s.response.Trailer), nil
-		}
-		if err != nil {
-			if cause := context.Cause(s.ctx); cause == ErrIdle {
-				err = cause
-			}
-			return written, nil, err
+		s.idle.touch(time.Now())
+		var n int
+		if n, s.bodyErr = s.response.Body.Read(c.body.buf); n > 0 {
+			s.idle.touch(time.Now())
+			s.unread -= int64(n)
+			return c.body.buf[:n], nil
 		}
 	}
+	switch {
+	case s.bodyErr == io.EOF:
+		c.body.trailer = fieldsOf(s.response.Trailer)
+	case s.bodyErr != nil && context.Cause(s.ctx) == ErrIdle:
+		return nil, ErrIdle
+	}
+	return nil, s.bodyErr
 }
 
 // errHeaderTimeout reports a response header timeout.

@@ -26,9 +26,9 @@ type Request struct {
 }
 
 // replayable reports whether r may be sent again although the origin may have received it. That
-// requires a safe method (RFC 9110 §9.2.1) and no body.
+// requires a safe method (RFC 9110 §9.2.1) and no body that can be read only once.
 func (r *Request) replayable() bool {
-	return r.Body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
+	return (r.Body == nil || r.Body.stored != nil) && (r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
 }
 
 // hostHeader returns the client's Host, unless the origin overrides it.

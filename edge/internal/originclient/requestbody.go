@@ -20,6 +20,8 @@ type RequestBody struct {
 	ended   atomic.Bool // EOF was reached
 	// Interrupt unblocks a pending Read. An HTTP/1.1 connection cannot be reused afterwards.
 	Interrupt func()
+	// stored holds the whole body after Store.
+	stored *storedBody
 
 	mu      sync.Mutex
 	err     error
@@ -111,15 +113,19 @@ func (b *RequestBody) Err() error {
 // Stop releases the read timer.
 func (b *RequestBody) Stop() { b.timer.Stop() }
 
-// Reading reports whether a Read is in progress, or was when the origin ended the exchange.
+// Reading reports whether a Read is waiting for the client, or was when the origin ended the
+// exchange.
 func (b *RequestBody) Reading() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.reading || b.abandoned
+	return b.stored == nil && (b.reading || b.abandoned)
 }
 
 // Ended reports whether the whole body has been read.
 func (b *RequestBody) Ended() bool { return b.ended.Load() }
+
+// Unread reports whether the client's connection may still hold part of the body.
+func (b *RequestBody) Unread() bool { return b.stored == nil && !b.Ended() }
 
 // Stalled reports whether a Read timed out.
 func (b *RequestBody) Stalled() bool { return b.stalled.Load() }
@@ -127,4 +133,37 @@ func (b *RequestBody) Stalled() bool { return b.stalled.Load() }
 // enableFullDuplex stops the server from consuming the rest of the body before it responds.
 func (b *RequestBody) enableFullDuplex() {
 	http.NewResponseController(b.w).EnableFullDuplex() //nolint:errcheck // HTTP/2 is always full duplex
+}
+
+// Store makes later reads return the size bytes in whole, which must be what b has returned so far.
+// The client is then out of the exchange, and the request can be sent more than once.
+func (b *RequestBody) Store(whole io.ReaderAt, size int64) {
+	b.stored, b.Interrupt = &storedBody{from: whole, size: size}, func() {}
+	b.rewind()
+}
+
+// rewind restarts a stored body. It does nothing for another or a nil body.
+func (b *RequestBody) rewind() {
+	if b != nil && b.stored != nil {
+		b.source, b.stored.offset = b.stored, 0
+		b.ended.Store(false)
+	}
+}
+
+// storedBody returns io.EOF with the last bytes, so that the body has ended before the origin can
+// respond to it.
+type storedBody struct {
+	from         io.ReaderAt
+	offset, size int64
+}
+
+// Read implements io.Reader.
+func (s *storedBody) Read(p []byte) (n int, err error) {
+	if s.offset < s.size {
+		n, err = s.from.ReadAt(p, s.offset)
+	}
+	if s.offset += int64(n); s.offset == s.size {
+		err = io.EOF
+	}
+	return n, err
 }

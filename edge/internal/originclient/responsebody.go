@@ -33,9 +33,14 @@ type bodyReader struct {
 	trailer []Field
 	// repaired reports that the trailers failed strict parsing.
 	repaired bool
-	// unflushed, if not nil, is flushed once before the next read that may block.
-	unflushed BodyWriter
+	// announce makes the next read that may block return errPaused instead. It is set again by each
+	// read from conn, which is nil if pauses are of no interest.
+	announce bool
+	conn     *conn
 }
+
+// errPaused is not a failure. It reports that the next attempt may wait for the origin.
+var errPaused = errors.New("the origin has paused")
 
 // begin determines the body framing from h and the request method. in is the part of buf already
 // read past the headers.
@@ -195,12 +200,14 @@ func (b *bodyReader) lineAfter(offset, limit int) ([]byte, error) {
 
 // fill moves unconsumed data to the front of the buffer, growing it if full, and reads more.
 func (b *bodyReader) fill() error {
-	if b.unflushed != nil {
-		b.unflushed.Flush()
-		b.unflushed = nil
+	// A body of known length usually follows without a pause, and asking costs less than flushing.
+	if b.announce && (b.state != bodyCounted || b.conn.quiet()) {
+		b.announce = false
+		return errPaused
 	}
-	if len(b.in) == len(b.buf) {
-		b.buf = make([]byte, max(2*len(b.buf), 4<<10)) // only for trailers, whose size is limited
+	b.announce = b.conn != nil
+	if len(b.in) >= len(b.buf) {
+		b.buf = make([]byte, max(2*len(b.in), 4<<10)) // only for trailers, whose size is limited
 	}
 	n := copy(b.buf, b.in)
 	for {

@@ -52,6 +52,7 @@ environment variables:
   GUARDYN_ALIAS_RESOLVERS      up to 3 resolvers for external alias targets (default: /etc/resolv.conf)
   GUARDYN_CACHE_MEMORY         HTTP cache size: at least 4MiB, or 0 to disable caching (default 256MiB)
   GUARDYN_FUNCTION_MEMORY      total memory limit for concurrent function calls (default 1GiB)
+  GUARDYN_BUFFER_DISK          disk space for buffered request and response bodies (default 16GiB)
   GUARDYN_ACCESS_LOG           stdout or a file to append JSON access log records to (default: disabled)
   GUARDYN_SHUTDOWN_DELAY       time to keep serving after SIGTERM while /readyz fails (default 0s)
   GUARDYN_DRAIN_TIMEOUT        time for open requests to finish (default 10s, or 5m after gdn restart)
@@ -167,14 +168,10 @@ func (a *app) edgeConfig() (edgehost.EdgeConfig, error) {
 			note(fmt.Errorf("%s: at least %s is needed, or 0 to cache nothing", envCacheMemory, edgehost.MinCacheMemory))
 		}
 	}
-	if text := a.Getenv(envFunctionMemory); text != "" {
-		if cfg.FunctionMemory, err = zone.ParseSize(text); err == nil && cfg.FunctionMemory < 1<<20 {
-			err = errors.New("the memory limit must be at least 1MiB")
-		}
-		if err != nil {
-			note(fmt.Errorf("%s: %w", envFunctionMemory, err))
-		}
-	}
+	cfg.FunctionMemory, err = a.sizeLimit(envFunctionMemory, "memory")
+	note(err)
+	cfg.BufferDisk, err = a.sizeLimit(envBufferDisk, "disk")
+	note(err)
 	if text := a.Getenv(envIdentities); text != "" {
 		if cfg.SecretIdentities, err = edgehost.ParseIdentities(text); err != nil {
 			note(fmt.Errorf("%s: %w", envIdentities, err))
@@ -217,4 +214,20 @@ func (a *app) nodeToken() (string, error) {
 		return "", hint(fmt.Errorf("%s is not set", envNodeToken), "gdn node add NAME registers this node and prints its token once")
 	}
 	return token, nil
+}
+
+// sizeLimit parses a variable that limits a resource. It returns 0 if the variable is not set.
+func (a *app) sizeLimit(name, resource string) (zone.Size, error) {
+	text := a.Getenv(name)
+	if text == "" {
+		return 0, nil
+	}
+	size, err := zone.ParseSize(text)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", name, err)
+	}
+	if size < 1<<20 {
+		return 0, fmt.Errorf("%s: the %s limit must be at least 1MiB", name, resource)
+	}
+	return size, nil
 }

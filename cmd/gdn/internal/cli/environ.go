@@ -49,6 +49,7 @@ const (
 	envOTLPEndpoint   = "GUARDYN_OTLP_ENDPOINT"
 	envMetricsZones   = "GUARDYN_METRICS_ZONES"
 	envCacheMemory    = "GUARDYN_CACHE_MEMORY"
+	envBufferDisk     = "GUARDYN_BUFFER_DISK"
 	envFunctionMemory = "GUARDYN_FUNCTION_MEMORY"
 	envWebhookURL     = "GUARDYN_WEBHOOK_URL"
 	envWebhookSecret  = "GUARDYN_WEBHOOK_SECRET"
@@ -68,7 +69,7 @@ func knownEnviron() []string {
 		envStateDir, envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envAllowedOrigins, envRateExempt,
 		envNSID, envVersionClients, envOTLPEndpoint, envHTTPSListen, envRecipient, envIdentities, envAccessLog, envMetricsZones,
 		envProxyProtocol, envMaxConnections, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,
-		envCacheMemory, envFunctionMemory, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen,
+		envCacheMemory, envBufferDisk, envFunctionMemory, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen,
 		envAliasResolvers, envContext, envTSIGKey, envShutdownDelay, envDrainTimeout, restart.EnvHandover,
 		envConsole, envConsoleURL, envOIDCIssuer, envOIDCClientID, envOIDCClientSecret, envOIDCScopes, envOIDCGroupsClaim, envOIDCRoles, envOIDCTrustEmail,
 		envBridgeSource, envBridgeRollouts, envBridgeLeases, envBridgeToken, envBridgeURL,

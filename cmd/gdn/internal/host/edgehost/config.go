@@ -85,6 +85,9 @@ type EdgeConfig struct {
 	// CacheMemory (GUARDYN_CACHE_MEMORY) is the cache size, at least MinCacheMemory. Zero means
 	// cache.DefaultMemory, and a negative value disables caching.
 	CacheMemory zone.Size
+	// BufferDisk (GUARDYN_BUFFER_DISK) limits the temporary files of buffered bodies, which are in
+	// StateDir. Zero selects the default of web.Config.
+	BufferDisk zone.Size
 	// AccessLog (GUARDYN_ACCESS_LOG) is "stdout" or a file to append to. It receives a JSON record
 	// for each request sampled by the zone's log_sampling setting. Empty disables the log.
 	AccessLog string

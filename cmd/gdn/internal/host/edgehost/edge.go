@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -152,8 +153,8 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	e.web = web.NewServer(web.Config{
 		MaxConnections: e.cfg.Limits.Connections, MaxRequests: e.cfg.Limits.Requests, MaxRequestsPerZone: e.cfg.Limits.RequestsPerZone,
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
-		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom,
-		AccessLog:         e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
+		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
+		AccessLog: e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
 		Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
 	})
 	if e.admin, err = e.adminServer(); err != nil {

@@ -63,6 +63,13 @@ var (
 	descHTTPConns   = desc("http_connections", "Open client connections.")
 )
 
+// Buffering metrics.
+var (
+	descBufferBytes     = desc("buffer_bytes", "Space held by buffered request and response bodies.", "medium")
+	descBufferRefused   = desc("buffer_refused_total", "Requests rejected because their body could not be buffered.")
+	descBufferThrottled = desc("buffer_throttled_total", "Responses that fell back to the client's pace because they could not be buffered.")
+)
+
 // Tracing metrics, exported only if tracing is enabled.
 var (
 	descSpans     = desc("trace_spans_total", "Spans accepted by the collector.")
@@ -179,6 +186,10 @@ func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(descInFlight, float64(m.InFlight))
 	gauge(descTunnels, float64(m.Tunnels))
+	gauge(descBufferBytes, float64(m.BufferMemory), "memory")
+	gauge(descBufferBytes, float64(m.BufferDisk), "disk")
+	count(descBufferRefused, m.BufferRefused)
+	count(descBufferThrottled, m.BufferThrottled)
 	count(descProxyErrors, m.ProxyProtocolErrors)
 	gauge(descHTTPConns, float64(m.Connections))
 	count(descHandshakes, m.HandshakesTLS12, "1.2")

@@ -1,0 +1,145 @@
+package web
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/spool"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// bufferSetting names the setting behind Config.BufferDisk.
+const bufferSetting = "GUARDYN_BUFFER_DISK"
+
+// buffers reports whether the request and its response may be buffered.
+func (x *exchange) buffers() bool {
+	return x.decision.Buffer && !x.tunnelSlot && x.repetition == nil && !originclient.IsGRPC(x.rule.Method, x.rule.Header)
+}
+
+func isEventStream(contentType string) bool {
+	mediaType, _, _ := strings.Cut(contentType, ";")
+	return http1.EqualFold(http1.Trim(mediaType), "text/event-stream")
+}
+
+// bufferRequest reads the whole request body if the site asks for that. It reports whether to
+// continue; if not, it has sent the response.
+func (x *exchange) bufferRequest() bool {
+	if x.body == nil || !x.buffers() || isEventStream(x.rule.Header.Get("Content-Type")) {
+		return true
+	}
+	whole, size, err := x.readBody()
+	if err != nil {
+		if failure := x.body.Err(); failure == nil {
+			x.bufferFailed(err)
+		} else if !x.bodyFailed(failure, x.body.Stalled()) {
+			x.clientLeft()
+		}
+		return false
+	}
+	delete(x.rule.Header, "Expect") // the first read sent 100 Continue
+	if x.rule.ContentLength < 0 {
+		x.rule.ContentLength, x.rule.Header["Content-Length"] = size, []string{strconv.FormatInt(size, 10)}
+	}
+	if size == 0 {
+		x.body = nil
+	} else {
+		x.body.Store(whole, size)
+	}
+	return true
+}
+
+// readBody reads the request body to its end. A small body of known length takes nothing from the
+// spool, because a streaming site holds as much.
+func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
+	s, length, id := x.server, x.rule.ContentLength, string(x.zone.Config.ID)
+	if 0 < length && length <= originclient.MaxInlineBody {
+		data := make([]byte, length)
+		if _, err = io.ReadFull(x.body, data); err == nil {
+			err = x.body.Err()
+		}
+		x.smallBody.Reset(data)
+		return &x.smallBody, length, err
+	}
+	if err := s.spool.Admits(id, length); err != nil {
+		return nil, 0, err
+	}
+	buf := s.copyBuffers.Get()
+	defer s.copyBuffers.Put(buf)
+	x.spooled = s.spool.NewBody(id)
+	if size, err = io.CopyBuffer(x.spooled, x.body, buf); err != nil {
+		x.releaseBody() // before the response, which can block
+	}
+	return x.spooled, size, err
+}
+
+// releaseBody frees the space of a buffered request body.
+func (x *exchange) releaseBody() {
+	if x.spooled != nil {
+		x.spooled.Close()
+	}
+}
+
+// bufferFailed responds to a request whose body the spool cannot hold.
+func (x *exchange) bufferFailed(err error) {
+	s := x.server
+	s.counters.bufferRefused.Add(1)
+	x.originErr = err
+	if errors.Is(err, spool.ErrTooLarge) {
+		x.warnTooLarge(s.spool.MaxBody(), "three quarters of "+bufferSetting+"; raise it, or turn off buffering for the site or path")
+		x.failBody(http.StatusRequestEntityTooLarge, "The request's body is larger than this node can buffer.")
+		return
+	}
+	x.warnBuffer("refused a request because its body cannot be buffered", err)
+	x.w.Header().Set("Retry-After", "10")
+	x.failBody(http.StatusServiceUnavailable, "This node has no space to buffer the request's body.")
+}
+
+// warnBuffer logs a failure of the spool with its remedy.
+func (x *exchange) warnBuffer(message string, err error) {
+	fix := "make sure that the directory is writable and that its disk works and has free space"
+	switch {
+	case errors.Is(err, spool.ErrFull):
+		fix = "raise " + bufferSetting + ", or turn off buffering for the site or path"
+	case errors.Is(err, spool.ErrDiskFull):
+		fix = "free space on the directory's disk, or turn off buffering for the site or path"
+	}
+	x.warn(message, fix, slog.String("error", err.Error()), slog.String("directory", x.server.config.BufferDir))
+}
+
+// warnTooLarge logs a 413 with the setting that caused it.
+func (x *exchange) warnTooLarge(limit int64, setting string) {
+	x.warn("refused a request body that is too large", "the limit is "+setting,
+		slog.Int("status", http.StatusRequestEntityTooLarge), slog.String("limit", zone.Size(limit).String()))
+}
+
+// readAhead returns the hooks for buffering a response, or nil if it streams. A response that fits
+// in one block also fits in the origin's socket, so it cannot hold a worker.
+func (x *exchange) readAhead(h *originclient.Head) originclient.ReadAhead {
+	if 0 <= h.Length && h.Length <= spool.BlockSize || !x.buffers() ||
+		isEventStream(h.Get("Content-Type")) || http1.EqualFold(h.Get("X-Accel-Buffering"), "no") {
+		return nil
+	}
+	return responseBuffer{x}
+}
+
+// responseBuffer adapts an exchange to originclient.ReadAhead.
+type responseBuffer struct{ x *exchange }
+
+func (b responseBuffer) Pipe() *spool.Pipe {
+	x := b.x
+	return x.server.spool.NewPipe(string(x.zone.Config.ID), func(err error) {
+		x.server.counters.bufferThrottled.Add(1)
+		x.warnBuffer("a slow client is holding an origin because the response cannot be buffered", err)
+	})
+}
+
+func (b responseBuffer) Received(call *originclient.Call) {
+	call.Finish(true)
+	b.x.releaseOrigin()
+}
