@@ -69,6 +69,12 @@ type BootstrapStore interface {
 // workspace, an operator who is its admin, and a token. It returns ErrExists if any token exists,
 // and is safe to retry after a failure.
 func Bootstrap(ctx context.Context, st BootstrapStore, now time.Time, email, workspace string) (Bootstrapped, error) {
+	return BootstrapWithPlan(ctx, st, now, email, workspace, nil)
+}
+
+// BootstrapWithPlan is like Bootstrap. If plan is not nil, it also creates that plan and gives it to
+// the workspace.
+func BootstrapWithPlan(ctx context.Context, st BootstrapStore, now time.Time, email, workspace string, plan *zone.Plan) (Bootstrapped, error) {
 	addr, err := parseEmail(email)
 	if err != nil {
 		return Bootstrapped{}, err
@@ -94,13 +100,18 @@ func Bootstrap(ctx context.Context, st BootstrapStore, now time.Time, email, wor
 	if err == nil && len(plans) == 0 {
 		err = st.PutPlan(ctx, zone.Plan{Name: bootstrapPlan}, entry("", "plan.put", bootstrapPlan))
 	}
+	planName := bootstrapPlan
+	if err == nil && plan != nil {
+		planName = plan.Name
+		err = st.PutPlan(ctx, *plan, entry("", "plan.put", planName))
+	}
 	if err == nil {
 		err = failpoint.Hit(failpoint.BootstrapPlan)
 	}
 	if err != nil {
 		return Bootstrapped{}, fmt.Errorf("bootstrap: plan: %w", err)
 	}
-	out.Workspace = model.Workspace{ID: model.NewID(), Name: workspace, Plan: bootstrapPlan, CreatedAt: now.UTC()}
+	out.Workspace = model.Workspace{ID: model.NewID(), Name: workspace, Plan: planName, CreatedAt: now.UTC()}
 	err = st.CreateWorkspace(ctx, out.Workspace, entry(out.Workspace.ID, "workspace.create", workspace))
 	if errors.Is(err, model.ErrExists) {
 		out.Workspace, err = st.WorkspaceByName(ctx, workspace)

@@ -17,11 +17,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/durable"
 	"github.com/guardyn-edge/guardyn/internal/textfile"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -84,10 +85,17 @@ func CheckPrivate(dir string) error {
 	return err
 }
 
+// Owner describes the first operator and workspace.
+type Owner struct {
+	Email, Workspace string
+	// Plan is created for the workspace. If it is nil, the workspace has the standard plan.
+	Plan *zone.Plan
+}
+
 // Init is like Open, but first creates the secrets, the database, an operator and a workspace if dir
 // is new. It saves the secrets before the database gets its final name, so the next start can
 // recover from a crash at any point.
-func Init(ctx context.Context, dir *durable.Dir, operator, workspace string) (Secrets, error) {
+func Init(ctx context.Context, dir *durable.Dir, owner Owner) (Secrets, error) {
 	s, err := Open(ctx, dir)
 	if !errors.Is(err, fs.ErrNotExist) || exists(dir, secretsFile) {
 		return s, err
@@ -96,7 +104,7 @@ func Init(ctx context.Context, dir *durable.Dir, operator, workspace string) (Se
 		return s, fmt.Errorf("%s has a database, but not the %s that goes with it; restore the file or remove the directory",
 			dir.Path(), secretsFile)
 	}
-	if s, err = makeSecrets(ctx, dir, operator, workspace); err != nil {
+	if s, err = makeSecrets(ctx, dir, owner); err != nil {
 		return s, fmt.Errorf("first start: %w", err)
 	}
 	return Open(ctx, dir)
@@ -138,7 +146,7 @@ func exists(dir *durable.Dir, name string) bool {
 	return err == nil
 }
 
-func makeSecrets(ctx context.Context, dir *durable.Dir, operator, workspace string) (s Secrets, err error) {
+func makeSecrets(ctx context.Context, dir *durable.Dir, owner Owner) (s Secrets, err error) {
 	key, err := seal.GenerateSigningKey()
 	if err != nil {
 		return s, err
@@ -161,7 +169,7 @@ func makeSecrets(ctx context.Context, dir *durable.Dir, operator, workspace stri
 	if err != nil {
 		return s, err
 	}
-	made, err := control.Bootstrap(ctx, db, time.Now(), operator, workspace)
+	made, err := access.BootstrapWithPlan(ctx, db, time.Now(), owner.Email, owner.Workspace, owner.Plan)
 	if err := errors.Join(err, db.Close()); err != nil {
 		return s, err
 	}

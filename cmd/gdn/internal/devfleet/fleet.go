@@ -143,7 +143,7 @@ func Start(ctx context.Context, dir *durable.Dir, f Addresses, log io.Writer) (_
 // readSecrets loads the secrets, creating them on the first start, and renews the demo certificate
 // if needed.
 func (fl *Fleet) readSecrets(ctx context.Context, dir *durable.Dir) (err error) {
-	if fl.secrets, err = datadir.Init(ctx, dir, devOperator, devWorkspace); err != nil {
+	if fl.secrets, err = datadir.Init(ctx, dir, datadir.Owner{Email: devOperator, Workspace: devWorkspace}); err != nil {
 		return err
 	}
 	if fl.key, err = seal.ParseSigningKey(fl.secrets.SigningKey); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // SystemDir is the data directory of the packaged service.
@@ -32,6 +33,13 @@ const (
 	workspace    = "default"
 	endpointFile = "endpoint.json"
 )
+
+// ownerPlan is the plan of a new server's first workspace. Each ceiling has its largest valid value,
+// except for the limits of one function, which protect the process from a faulty module.
+var ownerPlan = zone.Plan{Name: "unlimited", Ceilings: zone.Ceilings{
+	Records: 1_000_000, Rules: 100_000, Lists: 100_000, ListItems: 10_000_000, Pools: 100_000, Origins: 100_000,
+	LoadBalancers: 100_000, TLSHosts: 100_000, Functions: 10_000, RequestBody: 1 << 40, RequestRate: 100_000_000,
+}}
 
 // Prepare returns the secrets in the data directory. On the first start it creates them, along with
 // the database and an operator with the given email address.
@@ -49,7 +57,7 @@ func Prepare(ctx context.Context, path, operator string) (datadir.Secrets, error
 		return secrets, err
 	}
 	defer dir.Close()
-	return datadir.Init(ctx, dir, operator, workspace)
+	return datadir.Init(ctx, dir, datadir.Owner{Email: operator, Workspace: workspace, Plan: &ownerPlan})
 }
 
 // Config configures a Server. Start sets the database, the node's state directory and the

@@ -13,6 +13,8 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/store"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func TestStartWarnsAboutRevokedOperatorToken(t *testing.T) {
@@ -52,5 +54,31 @@ func TestStartWarnsAboutRevokedOperatorToken(t *testing.T) {
 		if strings.Contains(string(text), "gdn user recover") != revoked {
 			t.Errorf("with revoked=%t, the log is:\n%s", revoked, text)
 		}
+	}
+}
+
+func TestOnlyTheFirstWorkspaceHasNoTenantCeilings(t *testing.T) {
+	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "data")
+	if _, err := Prepare(ctx, dir, "ops@example.com"); err != nil {
+		t.Fatal(err)
+	}
+	db, err := store.Open(ctx, "sqlite:"+filepath.Join(dir, "guardyn.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if w, err := db.WorkspaceByName(ctx, workspace); err != nil || w.Plan != "unlimited" {
+		t.Errorf("got workspace %+v, %v", w, err)
+	}
+	plans, err := db.ListPlans(ctx)
+	if err != nil || len(plans) != 2 || plans[0] != (zone.Plan{Name: "standard"}) {
+		t.Fatalf("got plans %+v, %v; want the standard plan for further workspaces", plans, err)
+	}
+	owner, tenant := plans[1].Ceilings.Effective(), zone.Ceilings{}.Effective()
+	if normal, err := plans[1].Ceilings.Normalize(); err != nil || normal != plans[1].Ceilings {
+		t.Errorf("the ceilings are not in normal form: %v", err)
+	}
+	if owner.RequestBody != 1<<40 || owner.FunctionMemory != tenant.FunctionMemory || owner.FunctionTime != tenant.FunctionTime {
+		t.Errorf("got ceilings %+v", owner)
 	}
 }
