@@ -44,6 +44,7 @@ type ClientConfig struct {
 // Client probes origins, using a new connection each time. It is safe for concurrent use.
 type Client struct {
 	dialer    net.Dialer
+	allowed   []netip.Prefix
 	transport *http.Transport
 	h2c       *http.Transport // HTTP/2 without TLS
 	userAgent string
@@ -53,6 +54,7 @@ type Client struct {
 func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		userAgent: c.UserAgent,
+		allowed:   c.AllowedOrigins,
 		dialer:    net.Dialer{Resolver: c.Resolver, Control: originguard.Control(c.AllowedOrigins)},
 	}
 	if client.userAgent == "" {
@@ -63,7 +65,9 @@ func NewClient(c ClientConfig) *Client {
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return client.dial(checkOf(ctx)) },
 		DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			ctx, t := checkOf(ctx)
-			config := &tls.Config{RootCAs: c.Roots, ServerName: t.serverName(), MinVersion: tls.VersionTLS12}
+			config := &tls.Config{
+				RootCAs: c.Roots, ServerName: t.serverName(), MinVersion: tls.VersionTLS12, Renegotiation: tls.RenegotiateFreelyAsClient,
+			}
 			if err := t.Transport.ConfigureTLS(config); err != nil {
 				return nil, err
 			}
@@ -117,11 +121,9 @@ func checkOf(dial context.Context) (context.Context, *Target) {
 
 // dial connects to t if the origin guard allows its address.
 func (c *Client) dial(ctx context.Context, t *Target) (net.Conn, error) {
-	address, err := originguard.Absolute(t.Address)
-	if err != nil {
-		return nil, err
-	}
-	return network.Dial(ctx, network.FromContext(ctx), &c.dialer, "tcp", address)
+	return originguard.Dial(ctx, t.Address, c.allowed, func(ctx context.Context, address string) (net.Conn, error) {
+		return network.Dial(ctx, network.FromContext(ctx), &c.dialer, "tcp", address)
+	})
 }
 
 // Check probes t once and returns nil if it is healthy. If h is nil or of type tcp, Check only

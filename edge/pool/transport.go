@@ -1,10 +1,14 @@
 package pool
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -20,6 +24,7 @@ type Transport struct {
 
 	config      zone.OriginTLS
 	roots       *x509.CertPool
+	pinned      [][]byte // the roots in DER
 	certificate *tls.Certificate
 	sessions    tls.ClientSessionCache
 	err         error
@@ -37,6 +42,9 @@ func compileTransport(p *zone.Pool, old *Transport, load KeyLoader) *Transport {
 	if p.TLS.CA != "" {
 		t.roots = x509.NewCertPool()
 		t.roots.AppendCertsFromPEM([]byte(p.TLS.CA)) // the build has parsed them
+		for block, rest := pem.Decode([]byte(p.TLS.CA)); block != nil; block, rest = pem.Decode(rest) {
+			t.pinned = append(t.pinned, block.Bytes)
+		}
 	}
 	switch {
 	case p.TLS.Certificate == "":
@@ -56,8 +64,9 @@ func (t *Transport) Err() error {
 	return t.err
 }
 
-// ConfigureTLS applies the pool's TLS options to c. It fails if the client certificate could not
-// be loaded, so that no request is sent without it.
+// ConfigureTLS applies the pool's TLS options to c. Set c.ServerName first, or a pinned
+// certificate must cover the server name too. It fails if the client certificate could not be
+// loaded, so that no request is sent without it.
 func (t *Transport) ConfigureTLS(c *tls.Config) error {
 	if t == nil {
 		return nil
@@ -67,6 +76,11 @@ func (t *Transport) ConfigureTLS(c *tls.Config) error {
 	}
 	if t.roots != nil {
 		c.RootCAs = t.roots
+		if c.ServerName != "" && c.VerifyConnection == nil && !c.InsecureSkipVerify {
+			// crypto/tls cannot omit only the name check, so verify replaces its verification.
+			c.InsecureSkipVerify = true
+			c.VerifyConnection = func(s tls.ConnectionState) error { return t.verify(c, &s) }
+		}
 	}
 	if t.certificate != nil {
 		// Config.Certificates would withhold it from an origin that does not list its issuer.
@@ -74,6 +88,26 @@ func (t *Transport) ConfigureTLS(c *tls.Config) error {
 	}
 	if c.ClientSessionCache != nil {
 		c.ClientSessionCache = t.sessions // a resumed session inherits the client's identity
+	}
+	return nil
+}
+
+// verify checks an origin's chain against the pool's roots. A certificate that is itself one of
+// them identifies the origin whatever its names, but must still be valid.
+func (t *Transport) verify(c *tls.Config, s *tls.ConnectionState) error {
+	leaf := s.PeerCertificates[0] // a client handshake fails without one
+	options := x509.VerifyOptions{Roots: t.roots, Intermediates: x509.NewCertPool()}
+	if c.Time != nil {
+		options.CurrentTime = c.Time()
+	}
+	if !slices.ContainsFunc(t.pinned, func(der []byte) bool { return bytes.Equal(der, leaf.Raw) }) {
+		options.DNSName = cmp.Or(s.ServerName, c.ServerName) // the state omits an IP address
+	}
+	for _, intermediate := range s.PeerCertificates[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+	if _, err := leaf.Verify(options); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 	}
 	return nil
 }

@@ -36,6 +36,9 @@ type conn struct {
 	key connKey
 	// reused reports whether the connection served an earlier request.
 	reused bool
+	// renegotiates reports whether a read may run a TLS handshake, which cannot resume after a
+	// deadline.
+	renegotiates bool
 	// maxIdle, if not zero, replaces the timeout of idleConns.
 	maxIdle time.Duration
 	// release closes the connection, unblocking Read and Write. It may be called from any

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 // connecting.
 type dialer struct {
 	tcp     *net.Dialer
+	allowed []netip.Prefix
 	network network.Network // nil outside simulations
 	tls     *tls.Config
 	turn    atomic.Uint32 // rotates the first address tried
@@ -41,7 +43,7 @@ func newDialer(c *Config, refused *atomic.Uint64) *dialer {
 		},
 	}
 	return &dialer{
-		tcp: tcp,
+		tcp: tcp, allowed: c.AllowedOrigins,
 		tls: &tls.Config{RootCAs: c.RootCAs, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(1024)},
 	}
 }
@@ -49,16 +51,21 @@ func newDialer(c *Config, refused *atomic.Uint64) *dialer {
 // UseNetwork makes the client connect over n. Call it before the first request.
 func (c *Client) UseNetwork(n network.Network) { c.dialer.network = n }
 
+func (d *dialer) connect(ctx context.Context, address string) (net.Conn, error) {
+	return network.Dial(ctx, d.network, d.tcp, "tcp", address)
+}
+
 // dialTarget opens a TCP connection to t.
 func (d *dialer) dialTarget(ctx context.Context, t *Target, timeout time.Duration) (net.Conn, error) {
 	if len(t.addresses) == 0 {
-		address, err := originguard.Absolute(t.host)
-		if err != nil {
-			return nil, err
+		address := t.host
+		if t.Origin == nil {
+			// The target of a CNAME record is always fully qualified.
+			address = strings.Replace(address, ":", ".:", 1)
 		}
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return network.Dial(ctx, d.network, d.tcp, "tcp", address)
+		return originguard.Dial(ctx, address, d.allowed, d.connect)
 	}
 	var errs []error
 	start := int(d.turn.Add(1))
@@ -66,7 +73,7 @@ func (d *dialer) dialTarget(ctx context.Context, t *Target, timeout time.Duratio
 		a := t.addresses[(start+i)%len(t.addresses)]
 		// Divide the dial timeout among the addresses.
 		one, cancel := context.WithTimeout(ctx, timeout/time.Duration(len(t.addresses)))
-		conn, err := network.Dial(one, d.network, d.tcp, "tcp", a.String())
+		conn, err := d.connect(one, a.String())
 		cancel()
 		if err == nil {
 			return conn, nil
@@ -115,5 +122,11 @@ func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *co
 		return nil, "", fmt.Errorf("TLS handshake with server name %s: %w", strconv.Quote(config.ServerName), err)
 	}
 	c.connects.Observe(time.Since(begun))
-	return newConn(secured, tcp, t.key, limits.write), secured.ConnectionState().NegotiatedProtocol, nil
+	state, conn := secured.ConnectionState(), newConn(secured, tcp, t.key, limits.write)
+	// An origin renegotiates to request a client certificate for some of its paths. HTTP/2 forbids
+	// that (RFC 9113 §9.2.1), so the decision has to follow the handshake.
+	if state.Version == tls.VersionTLS12 && state.NegotiatedProtocol != "h2" {
+		config.Renegotiation, conn.renegotiates = tls.RenegotiateFreelyAsClient, true
+	}
+	return conn, state.NegotiatedProtocol, nil
 }

@@ -141,7 +141,7 @@ func (c *Call) send(conn *conn, streamed bool) (received bool, err error) {
 		}
 		c.Request.Body.rewind()
 		c.upload = startUpload(c.client, conn, &c.Request)
-	} else if err := conn.SetReadDeadline(c.Sent.Add(min(WatchDelay, c.timeouts().header))); err != nil {
+	} else if err := conn.SetReadDeadline(c.Sent.Add(c.firstWait(conn))); err != nil {
 		return false, err
 	}
 	received, err = c.readHead(conn)
@@ -218,6 +218,16 @@ func (c *Call) readHead(conn *conn) (received bool, err error) {
 		in = c.in[:copy(c.in, rest)]
 	}
 	return true, malformed("too many interim responses")
+}
+
+// firstWait returns the initial read timeout for the response headers. If conn cannot survive a
+// short one, it starts watching for client disconnection at once.
+func (c *Call) firstWait(conn *conn) time.Duration {
+	if conn.renegotiates {
+		c.canceller.Slow()
+		return c.timeouts().header
+	}
+	return min(WatchDelay, c.timeouts().header)
 }
 
 // extendDeadline handles the short initial read timeout. It starts watching for client
