@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/internal/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -39,6 +40,20 @@ const modulesDir = "modules"
 // modules are inline. Otherwise they are added to modules, and the document refers to them by path.
 // It never contains secrets.
 func (s *Zone) Document(modules map[string][]byte) (text []byte, err error) {
+	return s.document(nil, modules)
+}
+
+// Export is like Document, but writes a site under sites if it has site options and nothing is lost.
+// Earlier releases cannot read the result in that case.
+func (s *Zone) Export(modules map[string][]byte) ([]byte, error) {
+	sites, rest, err := s.splitSites()
+	if err != nil {
+		return nil, err
+	}
+	return rest.document(sites, modules)
+}
+
+func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte) ([]byte, error) {
 	var out bytes.Buffer
 	e := jsontext.NewEncoder(&out)
 	w := &tokenWriter{e: e}
@@ -52,6 +67,14 @@ func (s *Zone) Document(modules map[string][]byte) (text []byte, err error) {
 		}
 		w.token(jsontext.String("ignore"))
 		w.value(patterns)
+	}
+	if len(sites) > 0 {
+		text, err := encodeBody(sites)
+		if err != nil {
+			return nil, err
+		}
+		w.token(jsontext.String("sites"))
+		w.value(text)
 	}
 	if len(s.Records) > 0 {
 		w.token(jsontext.String("records"))

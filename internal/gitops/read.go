@@ -23,6 +23,8 @@ type zoneReader struct {
 	y     *strictyaml.Document // nil for a JSON document
 	state *Zone
 	seen  map[RecordKey]jsontext.Pointer
+	// defined locates the objects, including invalid ones.
+	defined map[ObjectKey]jsontext.Pointer
 }
 
 func (r *zoneReader) problem(at jsontext.Pointer, format string, args ...any) {
@@ -40,7 +42,7 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 		byKey[k.Key] = k
 	}
 	r.state = NewZone(zone.Name{})
-	r.seen = map[RecordKey]jsontext.Pointer{}
+	r.seen, r.defined = map[RecordKey]jsontext.Pointer{}, map[ObjectKey]jsontext.Pointer{}
 	named := false
 	for m := range members {
 		if m.name == "zone" {
@@ -55,10 +57,13 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 		r.problem("", "the required field zone is missing")
 	}
 	known := !r.state.Name.IsZero()
+	var sites, settings member
 	for m := range members {
 		k, isObject := byKey[m.name]
 		switch {
 		case m.name == "zone", m.name == "ignore":
+		case m.name == "sites":
+			sites = m
 		case m.name != "records" && !isObject:
 			r.problem(m.at, "unknown field %q", m.name)
 		case !known: // relative names cannot be parsed without the zone name
@@ -69,6 +74,12 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 		default:
 			r.objects(k, m)
 		}
+		if k == kinds.Settings.Kind {
+			settings = m
+		}
+	}
+	if known && sites.value != nil {
+		r.sites(sites, settings)
 	}
 	SortRecords(r.state.Records, r.state.Name)
 	return r.state, known
@@ -92,12 +103,7 @@ func (r *zoneReader) records(m member) {
 	for n := range r.mapping(m.at, m.value) {
 		for t := range r.mapping(n.at, n.value) {
 			for item := range r.sequence(t.at, t.value) {
-				if limit := r.d.maxRecords(); len(r.state.Records) == limit {
-					r.problem(item.at, "the zone exceeds the limit of %d records, which keeps a sync within memory; "+
-						"split it, or load the records with gdn zone import", limit)
-					return
-				}
-				if r.d.err != nil {
+				if r.tooManyRecords(item.at) || r.d.err != nil {
 					return
 				}
 				r.record(n.name, t.name, item.at, item.value)
@@ -134,18 +140,36 @@ func (r *zoneReader) record(name, rrtype string, at jsontext.Pointer, item jsont
 		return
 	}
 	if first, twice := r.seen[KeyOf(record)]; twice {
-		where := ""
-		if line := r.line(first); line > 0 {
-			where = fmt.Sprintf(" on line %d", line)
-		}
-		r.problem(at, "record %s %s: already defined%s", name, rrtype, where)
+		r.problem(at, "record %s %s: already defined%s", name, rrtype, r.onLine(first))
 		return
 	}
-	if r.d.Reserved != nil {
-		r.d.err = r.d.Reserved.AddRecord(len(name) + len(record.Content))
+	r.addRecord(at, record)
+}
+
+// tooManyRecords reports a problem if the zone has no room for another record.
+func (r *zoneReader) tooManyRecords(at jsontext.Pointer) bool {
+	limit := r.d.maxRecords()
+	if len(r.state.Records) >= limit {
+		r.problem(at, "the zone exceeds the limit of %d records, which keeps a sync within memory; "+
+			"split it, or load the records with gdn zone import", limit)
+	}
+	return len(r.state.Records) >= limit
+}
+
+func (r *zoneReader) addRecord(at jsontext.Pointer, record zone.Record) {
+	if r.d.Reserved != nil && r.d.err == nil {
+		r.d.err = r.d.Reserved.AddRecord(len(record.Name.In(r.state.Name)) + len(record.Content))
 	}
 	r.seen[KeyOf(record)] = at
 	r.state.Records = append(r.state.Records, record)
+}
+
+// onLine returns " on line N" for a value, or "" for a JSON document.
+func (r *zoneReader) onLine(at jsontext.Pointer) string {
+	if line := r.line(at); line > 0 {
+		return fmt.Sprintf(" on line %d", line)
+	}
+	return ""
 }
 
 func (r *zoneReader) objects(k *kinds.Kind, m member) {
@@ -165,6 +189,7 @@ func (r *zoneReader) objects(k *kinds.Kind, m member) {
 
 func (r *zoneReader) object(k *kinds.Kind, name string, m member) {
 	value := m.value
+	r.defined[ObjectKey{k, name}] = m.at
 	// Check before the costly validation. Normalizing may shrink a file's object, so allow some excess.
 	if (r.y == nil || len(value) > 2*k.MaxBytes) && !r.fits(k, name, m.at, value) {
 		return

@@ -74,6 +74,20 @@ type Part struct {
 	Reason string `json:"reason,omitempty" doc:"Why the part is kept."`
 }
 
+// WithoutDefaults omits the values of c that a new site has anyway, or takes from an existing TLS host.
+func WithoutDefaults(c Config) Config {
+	if c.TLS != TLSNone {
+		c.TLS = ""
+	}
+	if c.Cache != nil && !*c.Cache {
+		c.Cache = nil
+	}
+	if c.Buffer != nil && *c.Buffer {
+		c.Buffer = nil
+	}
+	return c
+}
+
 // HideHashes empties the password hashes of c.
 func HideHashes(c *Config) {
 	hide := func(a *Auth) {

@@ -65,7 +65,7 @@ func numbered(origins []zone.Origin) []zone.Origin {
 func originName(n int) string { return fmt.Sprintf("origin-%02d", n) }
 
 var (
-	socketOrigin    = regexp.MustCompile(`(?i)^((https?|h2c)(://|\+))?unix(:\D|/)|/.*\.sock(et)?$`)
+	socketOrigin    = regexp.MustCompile(`(?i)^((https?|h2c)(://|\+))?unix(:\D|/)|^[.~]*/.*\.sock(et)?$`)
 	directoryOrigin = regexp.MustCompile(`(?i)^(file:\D|[.~]*[/\\]|\.\.?$|[a-z]:[/\\])`)
 )
 

@@ -69,10 +69,15 @@ func readAuth(z *zone.Zone, saved *zone.Auth) *Auth {
 }
 
 func tlsOf(z *zone.Zone, host zone.Name) string {
-	switch h, ok := z.TLSHosts[host]; {
-	case !ok:
-		return TLSNone
-	case h.Managed:
+	if h, ok := z.TLSHosts[host]; ok {
+		return TLSOf(h)
+	}
+	return TLSNone
+}
+
+// TLSOf returns the value of Config.TLS for a site whose own TLS host is h.
+func TLSOf(h zone.TLSHost) string {
+	if h.Managed {
 		return TLSManaged
 	}
 	return TLSUploaded

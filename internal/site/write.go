@@ -7,8 +7,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
+
+// Whole is the object of a problem whose message names the field.
+const Whole = "site"
 
 // Options controls a write.
 type Options struct {
@@ -30,8 +34,8 @@ type Result struct {
 // Write creates or changes a site in z, so that [Read] returns c in normal form. It preserves what c
 // cannot express, such as health checks, weights and further pools.
 //
-// The error joins a *zone.ObjectError for each problem, whose object is a field of c. z must then be
-// discarded.
+// The error joins a *zone.ObjectError for each problem, whose object is a field of c or [Whole].
+// z must then be discarded.
 func Write(z *zone.Zone, host zone.Name, c Config, o Options) (Result, error) {
 	w := &writer{z: z, host: host, Options: o}
 	w.write(c)
@@ -49,10 +53,8 @@ type writer struct {
 
 func (w *writer) reject(field string, errs ...error) {
 	for _, err := range errs {
-		if joined, ok := err.(interface{ Unwrap() []error }); ok {
-			w.reject(field, joined.Unwrap()...)
-		} else if err != nil {
-			w.problems = append(w.problems, &zone.ObjectError{Object: field, Err: err})
+		for _, one := range kinds.Unjoin(err) {
+			w.problems = append(w.problems, &zone.ObjectError{Object: field, Err: one})
 		}
 	}
 }
@@ -87,8 +89,8 @@ func (w *writer) write(c Config) {
 	if w.problems != nil {
 		return
 	}
-	b, err := b.Normalize()
-	if w.reject("site", err); err != nil {
+	b, err := kinds.LoadBalancer.Normalize(w.host.String(), b)
+	if w.reject(Whole, err); err != nil {
 		return
 	}
 	put(&w.z.LoadBalancers, w.host, b)
@@ -115,7 +117,7 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 		if _, twice := out[prefix]; twice {
 			err = fmt.Errorf("paths: %s is listed in two spellings; remove one", prefix)
 		}
-		if w.reject("site", err); err != nil {
+		if w.reject(Whole, err); err != nil {
 			continue
 		}
 		p, old, field := wanted[key], before[prefix], "paths: "+prefix

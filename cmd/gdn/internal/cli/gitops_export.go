@@ -24,7 +24,7 @@ func (a *app) exportAllCommand() *cobra.Command {
 		Short: "Export zones as YAML files for gdn sync",
 		Long: `Export the named zones, or all zones in the workspace, as one YAML file each for gdn sync.
 
-Each file contains the zone's records, rulesets, lists, pools, load balancers, cache policy, TLS
+Each file contains the zone's sites, records, rulesets, lists, pools, load balancers, cache policy, TLS
 hosts, functions and settings. Function modules are written to DIR/modules and named by their
 BLAKE3-256 hash. The output is deterministic, and unchanged files are not rewritten.`,
 		Example: `  gdn export -o zones
@@ -111,7 +111,7 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 // formatZone returns a zone's YAML and the modules that it references, keyed by path.
 func formatZone(z *gitops.Zone) (text string, modules map[string][]byte, err error) {
 	modules = map[string][]byte{}
-	document, err := z.Document(modules)
+	document, err := z.Export(modules)
 	if err != nil {
 		return "", nil, err
 	}
