@@ -1,14 +1,9 @@
 package probe
 
 import (
-	"cmp"
-	"context"
 	"flag"
-	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,278 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
-	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
-	"github.com/guardyn-edge/guardyn/internal/verdict"
-	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 var simulatedBakes = flag.Int("bakes", 12, "the number of harmless bakes to simulate")
-
-// call is a simulated request.
-type call struct {
-	client       netip.Addr
-	method, path string
-}
-
-// response is what an origin does with a call.
-type response struct {
-	status int
-	wait   time.Duration
-}
-
-var usualResponse = response{http.StatusOK, 20 * time.Millisecond}
-
-// world drives the real counting, repetition and assessment with timestamps instead of a network.
-type world struct {
-	t        *testing.T
-	random   *rand.Rand
-	now      time.Time
-	nodes    []*simulatedNode
-	criteria evidence.Criteria
-
-	visitors float64       // requests per second
-	also     func() []call // further requests in each step
-	// origin overrides the response of the old or the new origin, unless it returns no status.
-	origin  func(c call, changed bool) response
-	limited func(c call) bool // whether a rate limit rule rejects the call
-}
-
-type simulatedNode struct {
-	*session
-	live, next *edge.View
-	nextProbe  time.Time
-}
-
-func originAt(address string) *zone.Zone {
-	return site(1, "a", zone.Origin{Name: "a", Address: address})
-}
-
-func movedOrigin() *zone.Zone { return originAt("127.0.0.3:80") }
-
-// newWorld returns nodes that are about to change the zone to next.
-func newWorld(t *testing.T, seed uint64, nodes int, next *zone.Zone) *world {
-	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0), visitors: 10}
-	w.criteria = evidence.Criteria{Margin: 0.01, Soak: 5 * time.Second, Bake: true}
-	builder := &node{t: t}
-	snapshots := [2]*snapshot.Snapshot{builder.snapshot(originAt("127.0.0.2:80")), builder.snapshot(next)}
-	for range nodes {
-		// A view belongs to one recorder.
-		var views [2]*edge.View
-		for i, s := range snapshots {
-			var err error
-			if views[i], err = edge.Compile(views[0], s, uint64(i+1), edge.Options{}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		n, clock := &simulatedNode{live: views[0]}, func() time.Time { return w.now }
-		m := NewMonitor(MonitorConfig{Config: Config{Live: func() *edge.View { return n.live }, Now: clock}, Traffic: NewTraffic(clock)})
-		traffic.SetProxy(m.c.Traffic, w)
-		n.session, n.next = newSession(m, Rollout{Members: nodes, Margin: 100}), views[1]
-		w.nodes = append(w.nodes, n)
-	}
-	return w
-}
-
-var (
-	pages        = strings.Fields("/ / / /about /blog/news /products/7 /products/31 /static/app.js /static/app.css /api/items /search")
-	missingPages = strings.Fields("/.env /wp-login.php /admin/config.php /api/v1/debug /static/.git/config /backup.zip /products/shell.php")
-)
-
-func address(n int) netip.Addr {
-	return netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)})
-}
-
-func (w *world) visit() call {
-	c := call{address(w.random.IntN(5000)), http.MethodGet, pages[w.random.IntN(len(pages))]}
-	switch w.random.IntN(100) {
-	case 0:
-		c.method, c.path = http.MethodPost, "/checkout"
-	case 1, 2:
-		c.method, c.path = http.MethodPost, "/login"
-	}
-	return c
-}
-
-// stranger returns an address that is not a visitor's.
-func (w *world) stranger() netip.Addr { return address(1<<20 + w.random.IntN(1<<20)) }
-
-// chance reports whether an event with the given mean interval occurs in this step.
-func (w *world) chance(mean time.Duration) bool {
-	return w.random.Float64() < step.Seconds()/mean.Seconds()
-}
-
-func (w *world) respond(c call, changed bool) response {
-	if w.origin != nil {
-		if r := w.origin(c, changed); r.status != 0 {
-			return r
-		}
-	}
-	if slices.Contains(missingPages, c.path) {
-		return response{status: http.StatusNotFound}
-	}
-	return usualResponse
-}
-
-func (w *world) Send(_ context.Context, v *edge.View, r *traffic.Request, _ *pool.Origin) (traffic.Reply, error) {
-	got := w.respond(call{r.Peer, r.Method, r.Path}, v.Generation() > 1)
-	return traffic.Reply{Status: got.status, Wait: got.wait}, nil
-}
-
-func (*world) Connect(context.Context, *edge.Zone, string, *pool.Origin, edge.Origin) error {
-	return nil
-}
-
-type limitObserver bool
-
-func (limitObserver) Matched(*rules.Rule) {}
-
-func (o limitObserver) RateLimit(*rules.Rule) time.Duration {
-	if o {
-		return time.Second
-	}
-	return 0
-}
-
-// serve makes the calls of the proxy for one request.
-func (w *world) serve(c call) {
-	n := w.nodes[w.random.IntN(len(w.nodes))]
-	z := n.live.Host(firstHost)
-	if c.method == "" { // a handshake, which fails if it has a path
-		traffic.CountHandshake(n.m.c.Traffic, n.live, firstHost, c.client, c.path != "")
-		return
-	}
-	var v traffic.Visit
-	if n.m.c.Traffic.Begin(&v, n.live, z, firstHost, c.path, nil, w.now) {
-		v.Capture(&traffic.Request{Method: c.method, Host: firstHost, Path: c.path, Peer: c.client})
-	}
-	r := decision.Request{Request: rules.Request{Host: firstHost, Method: c.method, Path: c.path, Target: c.path, Scheme: "http", Client: c.client}}
-	var d decision.Decision
-	v.Deciding(&r)
-	decision.Decide(&d, z, &r, limitObserver(w.limited != nil && w.limited(c)))
-	v.Decided(z, &d)
-	got := response{status: d.Status}
-	if d.Outcome == decision.Forward {
-		got = w.respond(c, n.live == n.next)
-	}
-	v.End(got.status, w.now.Add(got.wait))
-}
-
-const step = 100 * time.Millisecond
-
-func (w *world) step() {
-	w.now = w.now.Add(step)
-	for at := w.random.ExpFloat64(); at < w.visitors*step.Seconds(); at += w.random.ExpFloat64() {
-		w.serve(w.visit())
-	}
-	if w.also != nil {
-		for _, c := range w.also() {
-			w.serve(c)
-		}
-	}
-}
-
-// publish gathers a baseline for two minutes, and then switches all nodes.
-func (w *world) publish() *world {
-	for range 2 * time.Minute / step {
-		w.step()
-	}
-	for _, n := range w.nodes {
-		recorder := n.m.c.Traffic
-		n.watch, n.switchedAt = recorder.Watch(n.live, n.next), w.now
-		recorder.Swapping(n.live, n.next)
-		if n.live = n.next; w.criteria.Bake {
-			recorder.Settled(n.live)
-		}
-		front := &url.URL{Scheme: "http", Host: firstHost, Path: "/"}
-		if z := n.live.Host(firstHost); n.m.differs(traffic.HandlingOf(traffic.Change{Before: n.watch.Before.Host(firstHost), After: z}), front) {
-			n.probes = []*recurring{{kind: "hosts", zone: z, host: firstHost, failsWithout: n.failsWithout([]*url.URL{front}), ask: func(context.Context) error {
-				return schemeProbe{before: http.StatusOK}.compare(w.respond(call{method: http.MethodGet, path: "/"}, true).status)
-			}}}
-		}
-	}
-	return w
-}
-
-// watch runs for d, and returns the first harmful finding and its time.
-func (w *world) watch(d time.Duration) (harm *evidence.HealthFinding, after time.Duration) {
-	interval := evidence.ReportInterval(len(w.nodes), false)
-	if w.criteria.Bake {
-		interval = midBakeSlowdown * evidence.ReportInterval(len(w.nodes), true)
-	}
-	var calmUntil time.Duration
-	for after = step; after <= d; after += step {
-		w.step()
-		for _, n := range w.nodes {
-			if len(n.probes) > 0 && !w.now.Before(n.nextProbe) {
-				n.nextProbe = w.now.Add(cmp.Or(n.runProbe(w.t.Context(), n.probes[0]), bakeInterval))
-			}
-		}
-		if after%interval != 0 || after < calmUntil {
-			continue
-		}
-		var members []evidence.Member
-		for i, n := range w.nodes {
-			members = append(members, evidence.Member{Name: strconv.Itoa(i), Report: n.evidence(w.t.Context()), ReportedAt: w.now})
-			n.repeater.work.Wait()
-		}
-		if a := evidence.Assess(w.criteria, members); a.Verdict == verdict.Harmful {
-			return &a.Findings[0], after
-		}
-		// To save time, skip the looks at which no failure can have lasted long enough.
-		if w.criteria.Bake && !slices.ContainsFunc(members, hasRecentFailures) {
-			calmUntil = after + evidence.Persistence - 2*evidence.SlotTime
-		}
-	}
-	return nil, d
-}
-
-func hasRecentFailures(m evidence.Member) bool {
-	recent := func(trends map[string]evidence.Trend) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(trends)), func(t evidence.Trend) bool { return t.Slots != nil })
-	}
-	return len(m.Report.Findings) > 0 || slices.ContainsFunc(m.Report.Subjects, func(s evidence.TrafficSubject) bool {
-		return recent(s.Trends) || slices.ContainsFunc(s.Groups, func(g evidence.TrafficGroup) bool { return recent(g.Trends) })
-	})
-}
-
-// withNoise adds scanners, and origin outages of 2 to 10 s every ten minutes on average. The old
-// origin shares half of the outages.
-func (w *world) withNoise() *world {
-	var left, perStep int
-	var scanner netip.Addr // invalid if each request has another address
-	var outageEnd time.Time
-	var shared bool
-	w.also = func() (calls []call) {
-		if w.chance(10 * time.Minute) {
-			outageEnd, shared = w.now.Add(2*time.Second+time.Duration(w.random.Int64N(int64(8*time.Second)))), w.random.IntN(2) == 0
-		}
-		if left <= 0 && w.chance(40*time.Second) {
-			if left, perStep, scanner = 24, 1, w.stranger(); w.random.IntN(10) == 0 {
-				left, perStep = 200, 2
-			}
-			if w.random.IntN(3) == 0 {
-				scanner = netip.Addr{}
-			}
-		}
-		for range min(left, perStep) {
-			calls, left = append(calls, call{cmp.Or(scanner, w.stranger()), http.MethodGet, missingPages[w.random.IntN(len(missingPages))]}), left-1
-		}
-		return calls
-	}
-	w.origin = func(_ call, changed bool) response {
-		if w.now.Before(outageEnd) && (changed || shared) {
-			return response{status: http.StatusServiceUnavailable}
-		}
-		return response{}
-	}
-	return w
-}
 
 func TestHarmlessBakes(t *testing.T) {
 	var next, rolledBack atomic.Int64
@@ -490,6 +220,65 @@ func TestRateLimitThatTurnsAwayVisitors(t *testing.T) {
 		w.publish().limited = every
 		w.wantHarm(t, evidence.RateLimited)
 	})
+}
+
+// All clients of a path share one limit, which is enforced by a real meter.
+func TestRateLimitWithASharedKey(t *testing.T) {
+	for name, c := range map[string]struct {
+		perMinute uint32 // visitors send about 80 requests a minute to the busier path
+		attacked  bool
+	}{"one client exhausts it": {150, true}, "visitors exhaust it": {5, false}, "both exhaust it": {5, true}} {
+		next := func() *zone.Zone {
+			p := zone.Parameters{Key: "http.path", Limit: c.perMinute, Period: zone.Duration(time.Minute)}
+			z := withRule(originAt("127.0.0.2:80"), "ratelimit", "/search", zone.ActionRateLimit, p)
+			z.Rulesets["ratelimit"][0].Expression += ` || http.path == "/"`
+			return z
+		}
+		inTrialAndBake(t, name, 1, next, func(t *testing.T, w *world) {
+			meters, rate := map[string]*ratelimit.Meter{"/": {}, "/search": {}}, ratelimit.NewRate(c.perMinute, time.Minute)
+			w.visitors = 5
+			w.publish().limited = func(c call) bool { return meters[c.path].Take(rate, w.now) > 0 }
+			if c.attacked {
+				w.also = func() []call { return []call{{address(1 << 22), "GET", "/"}, {address(1 << 22), "GET", "/search"}} }
+			}
+			if c.perMinute < 50 {
+				w.wantHarm(t, evidence.RateLimited)
+			} else if f, after := w.watch(4 * time.Minute); f != nil {
+				t.Errorf("harm after %s: %s", after, f.Message)
+			}
+		})
+	}
+}
+
+// A fifth of the visitors' writes have always failed. One client hides that with its own successes,
+// and then stops.
+func TestOneClientDilutesTheBaseline(t *testing.T) {
+	attacker := address(1 << 22)
+	for _, after := range []time.Duration{0, time.Minute} {
+		inTrialAndBake(t, after.String(), 2, movedOrigin, func(t *testing.T, w *world) {
+			var stop time.Time
+			w.also = func() []call {
+				calls := []call{{w.visit().client, "POST", "/checkout"}}
+				if stop.IsZero() || w.now.Before(stop) {
+					calls = append(calls, slices.Repeat([]call{{attacker, "POST", "/checkout"}}, 20)...)
+				}
+				return calls
+			}
+			rate := 20
+			w.origin = func(c call, _ bool) response {
+				if checkout(c) && c.client != attacker && w.random.IntN(100) < rate {
+					return response{status: http.StatusInternalServerError}
+				}
+				return response{}
+			}
+			stop = w.publish().now.Add(after)
+			if f, after := w.watch(4 * time.Minute); f != nil {
+				t.Fatalf("harm after %s: %s", after, f.Message)
+			}
+			rate = 90
+			w.wantHarm(t, evidence.ServerErrors)
+		})
+	}
 }
 
 func TestUnchangedHandlingIsNotBlamed(t *testing.T) {

@@ -75,6 +75,7 @@ func (x *exchange) RateLimit(rule *rules.Rule) time.Duration {
 	if x.visit.Probe {
 		return 0
 	}
+	x.visit.Limiting(rule)
 	return rule.Take(x.server.limits, &x.rule.Request, x.server.config.Now())
 }
 

@@ -350,7 +350,7 @@ var elsewhere = map[string]string{
 	"edge/internal/decision": "maxAliases",
 	"edge/internal/replay":   "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
 	"edge/internal/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
-		"maxPressure maxRemembered maxShift maxStanding maxWatchGroups", // docs/guide/safeguards.md
+		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/guide/safeguards.md
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }

@@ -29,13 +29,14 @@ const (
 // hostLedger is the ledger of a host, with those of its path groups.
 type hostLedger struct {
 	ledger
+	dominant dominance
 	groups   map[string]*groupLedger
 	servedAt time.Time // the last success that did not come from the cache
 }
 
 type groupLedger struct {
 	ledger
-	before, after hostCounts
+	before, after groupCounts
 }
 
 // ledgerOf returns the ledger for the name of a hostCounts.
@@ -64,12 +65,13 @@ func (z *ZoneWatch) learn() {
 	}
 	samples, _ := z.watch.recorder.Samples(z.Before)
 	groups, w := map[[2]string]*groupLedger{}, &z.witnesses
-	var volumes [evidence.ClientBuckets]float64
+	hostVolumes := map[string]*volumes{}
+	var byBucket [evidence.ClientBuckets]float64
 	var volume float64
 	for _, sample := range samples {
 		r, c := sample.Request(), classOf(sample.Status, sample.Local)
 		s := subject{ClientOf(r.Peer), r.Host, r.Method, r.Path}
-		volume, volumes[bucketOf(s.client)] = volume+sample.Volume, volumes[bucketOf(s.client)]+sample.Volume
+		volume, byBucket[bucketOf(s.client)] = volume+sample.Volume, byBucket[bucketOf(s.client)]+sample.Volume
 		if sample.Status == 0 || sample.Local {
 			continue
 		}
@@ -84,9 +86,13 @@ func (z *ZoneWatch) learn() {
 		if groups[key] == nil {
 			groups[key] = new(groupLedger)
 		}
-		groups[key].before.count(c, 0)
+		if hostVolumes[key[0]] == nil {
+			hostVolumes[key[0]] = new(volumes)
+		}
+		hostVolumes[key[0]].add(bucketOf(s.client), c, sample.Volume)
+		groups[key].before.add(bucketOf(s.client), c)
 	}
-	for bucket, v := range volumes {
+	for bucket, v := range byBucket {
 		if 3*v > volume {
 			w.busy |= 1 << bucket
 		}
@@ -104,6 +110,9 @@ func (z *ZoneWatch) learn() {
 			z.addGroup(z.ledgerOf(key[0]), strings.Clone(key[1]), groups[key], sampledGroups)
 		}
 	}
+	for host, l := range z.ledgers {
+		l.dominant = hostVolumes[host].dominance()
+	}
 }
 
 // finish counts a request that has ended.
@@ -119,14 +128,14 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 	if r.active {
 		o = z.examine(r, status, c, waited, at)
 		l := z.ledgerOf(r.counts.name)
-		if success && !r.cached {
+		if l.dominant.count(o.bucket, c); success && !r.cached {
 			l.servedAt = at
 		}
 		if l.add(o); l.groups[o.group] == nil && success {
 			z.addGroup(l, o.group, new(groupLedger), evidence.MaxGroups)
 		}
 		if g := l.groups[o.group]; g != nil {
-			g.after.count(c, 0)
+			g.after.add(o.bucket, c)
 			g.add(o.withStatusOnly())
 		}
 	}
@@ -167,7 +176,7 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	switch d := r.decision; {
 	case d.signal != "":
 		if z.countChanged(d) {
-			add(evidence.DecisionKey(d.signal, d.cause), t.expectsForwarding() && (d.signal != evidence.RateLimited || w.limits(s, t)))
+			add(evidence.DecisionKey(d.signal, d.cause), t.expectsForwarding() && (d.signal != evidence.RateLimited || !r.crowdedOut && w.limits(s, t)))
 		}
 	case c == serverError:
 		add(string(evidence.ServerErrors), t.expectsResponse() && (status != http.StatusServiceUnavailable || !flooded))

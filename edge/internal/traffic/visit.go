@@ -55,7 +55,9 @@ type watchedRequest struct {
 	subject  subject
 	original *decision.Request // before rules modified it; never modified
 	changed  bool              // the change handles the request differently
-	ignored  bool              // a later change is responsible for the request
+	// crowdedOut is set if another client has used up the last rate limit that matched.
+	crowdedOut bool
+	ignored    bool // a later change is responsible for the request
 
 	local, cached, runsFunction bool
 	decision                    changedKey // has a signal if the previous view would have served the request

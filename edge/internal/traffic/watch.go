@@ -315,9 +315,10 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 	for _, h := range z.after.all() {
 		z.learn()
 		s, l := subject(h), z.ledgerOf(h.name)
+		s.Before = l.dominant.adjust(s.Before)
 		s.Trends = l.with(hanging[h.name]).report(&s.After, now)
 		for _, name := range slices.Sorted(maps.Keys(l.groups)) {
-			g := evidence.TrafficGroup{Name: name, Before: l.groups[name].before.read(), After: l.groups[name].after.read()}
+			g := evidence.TrafficGroup{Name: name, Before: l.groups[name].before.weighed(), After: l.groups[name].after.weighed()}
 			g.Trends = l.groups[name].report(&g.After, now)
 			s.Groups = append(s.Groups, g)
 		}

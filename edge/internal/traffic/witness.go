@@ -87,8 +87,10 @@ func (r *recent[K, V]) get(k K) (V, bool) {
 	return v, ok
 }
 
-func (r *recent[K, V]) set(k K, v V) {
-	if r.young == nil || len(r.young) >= maxRemembered {
+func (r *recent[K, V]) set(k K, v V) { r.setWithin(k, v, maxRemembered) }
+
+func (r *recent[K, V]) setWithin(k K, v V, generation int) {
+	if r.young == nil || len(r.young) >= generation {
 		r.young, r.old = map[K]V{}, r.young
 	}
 	r.young[k] = v
@@ -134,6 +136,7 @@ type witnesses struct {
 	busy    uint64               // the buckets that had a large share of the traffic before the change
 	census  periodic[census]
 	volume  periodic[volume]
+	usage   recent[limitKey, *periodic[evidence.ClientCounts]]
 }
 
 // succeeded records a success. since means that the change served it.
