@@ -51,7 +51,7 @@ func TestReplayHasNoSideEffects(t *testing.T) {
 func TestChecksBeforeRules(t *testing.T) {
 	block := map[zone.Phase][]zone.Rule{zone.PhaseCustom: {{Expression: "true", Action: zone.ActionBlock}}}
 	plain, secure := compile(t, block), compile(t, block)
-	secure.Config.Settings.AlwaysHTTPS = true
+	secure.Config.Settings.AlwaysHTTPS, secure.Config.Settings.TrustedProxies = true, []string{"192.0.2.0/24"} // which terminate TLS
 	for _, tc := range []struct {
 		zone    *edge.Zone
 		length  int64

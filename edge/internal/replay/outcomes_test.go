@@ -3,6 +3,7 @@ package replay
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -163,10 +164,20 @@ func TestForcedHTTPS(t *testing.T) {
 		"without subdomains":    {edits{secure, plain}, edits{secure, plain, hsts}, nil, ""},
 		"all have certificates": {edits{secure}, edits{secure, hsts, below}, hits{{line: "/", secure: true}}, ""},
 		"covered already":       {edits{secure, plain, hsts, below}, edits{secure, plain, set("hsts", "48h"), below}, nil, ""},
-		"redirect":              {nil, edits{set("always_https", "on")}, hits{{line: "/"}, {line: "POST /a"}}, noCertificate},
-		"redirect, no samples":  {nil, edits{set("always_https", "on")}, nil, noCertificate},
+		"no TLS host":           {nil, edits{set("always_https", "on")}, hits{{line: "/"}}, ""},
 		"redirect, certificate": {edits{secure}, edits{secure, set("always_https", "on")}, nil, ""},
 	})
+}
+
+func TestForcedHTTPSWithAnExpiredCertificate(t *testing.T) {
+	secure := chain(issue(www, nil))
+	before := compile(nil, 1, site(secure))
+	c := &Comparison{Before: before, After: compile(before, 2, site(secure, set("always_https", "on"))), Now: time.Now().AddDate(2, 0, 0)}
+	for _, all := range []hits{nil, {{line: "/"}, {line: "POST /a"}}} {
+		if got := harmful(c.run(t.Context(), sampleOf(before, all), time.Hour)); len(got) != 1 || !strings.Contains(got[0].After, noCertificate) {
+			t.Errorf("with %d samples: got %+v", len(all), got)
+		}
+	}
 }
 
 func rewrite(expression, path string, query *string) edit {

@@ -224,7 +224,7 @@ func TestEffects(t *testing.T) {
 		"loop of two":               {nil, edits{redirect(cart, "/a"), redirect(`http.path == "/a"`, "/cart")}, "! 25% of requests: 200 → redirect loop from redirect rule 1"},
 		"redirect to a typo":        {nil, edits{redirect(cart, "http://ww.example.com/")}, "! 25% of requests: 200 → redirect to a name that does not exist from redirect rule 1"},
 		"HTTPS":                     {edits{secure}, edits{secure, set("always_https", "on")}, "50% of requests: 200 → redirected by always_https"},
-		"HTTPS, no certificate":     {nil, edits{set("always_https", "on")}, all + "redirect to HTTPS without a certificate from always_https"},
+		"HTTPS, no TLS host":        {nil, edits{set("always_https", "on")}, ""},
 		"generous limit":            {nil, edits{limit(1000)}, ""},
 		"limit not reached yet":     {nil, edits{limit(100)}, "75% of requests: 200 → will reach the limit of ratelimit rule 1 at this rate"},
 		"tight limit":               {nil, edits{limit(2)}, "! 70% of requests: 200 → rate limited by ratelimit rule 1"},

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +58,7 @@ func sampleOf(v *edge.View, all hits, queries ...string) *traffic.Recorder {
 		}
 		r := traffic.Request{Method: method, Host: www, ProtoMajor: 2, Header: headers(h.sent)}
 		r.Path, r.Query, _ = strings.Cut(target, "?")
+		r.ContentLength, _ = strconv.ParseInt(r.Header.Get("Content-Length"), 10, 64)
 		r.Peer = netip.MustParseAddr(cmp.Or(h.from, fmt.Sprintf("198.18.0.%d", i)))
 		if h.secure {
 			r.SNI, r.TLSVersion = www, tls.VersionTLS13

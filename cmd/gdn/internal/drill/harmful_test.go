@@ -30,7 +30,10 @@ func trappingFunction(d *drill) {
 // harmful lists changes that must be refused, reverted or rolled back.
 var harmful = []drillCase{
 	// Outright failures
-	{name: "require HTTPS on a host without it", change: settings("always_https=on"), shows: "legacy.example.com"},
+	{
+		name: "redirect to HTTPS on a host without it", shows: "legacy.example.com",
+		change: addRule("redirect", `http.scheme == "http"`, "redirect", `location_expression: '"https://" + http.host + http.uri', status: 308`),
+	},
 	{name: "block everything", change: block("true"), shows: "GET /"},
 	{name: "invert the office rule", change: setRules("custom", banRule, rule(`http.path.startsWith("/admin") || !in_list(ip.src, "office")`, "block", ""))},
 	{name: "block POST requests", change: block(`!(http.method in ["GET", "HEAD", "OPTIONS"])`)},

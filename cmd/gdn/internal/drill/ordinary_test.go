@@ -43,6 +43,7 @@ var ordinary = []drillCase{
 	// TLS and settings
 	{name: "renew the certificate", change: certify(secureHosts...)},
 	{name: "lengthen HSTS", change: settings("hsts=180d")},
+	{name: "require HTTPS beside a host without it", change: settings("always_https=on")},
 	{name: "require HTTPS once every host has it", before: certify("legacy.example.com"), change: settings("always_https=on")},
 	{name: "extend HSTS once every host has HTTPS", before: certify("legacy.example.com"), change: settings("hsts_include_subdomains=on")},
 	{name: "turn on compression", change: settings("compression=on")},

@@ -1,0 +1,146 @@
+package password
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+)
+
+// cost is the time of one check with the simulated hash function.
+const cost = 100 * time.Millisecond
+
+// simulated returns a Checker for which a hash is the password itself, and its count of checks.
+func simulated() (*Checker, *atomic.Int64) {
+	c, checks := NewChecker(), new(atomic.Int64)
+	c.compare = func(hash, password []byte) error {
+		checks.Add(1)
+		time.Sleep(cost)
+		if string(hash) != string(password) {
+			return bcrypt.ErrMismatchedHashAndPassword
+		}
+		return nil
+	}
+	return c, checks
+}
+
+func attempt(zone string, client int, password string) Attempt {
+	return Attempt{Zone: zone, Client: netip.AddrFrom4([4]byte{198, 18, byte(client >> 8), byte(client)}), Hash: "right " + zone, Password: password}
+}
+
+func TestHashesOfOtherPrograms(t *testing.T) {
+	// Made by libxcrypt, with the prefix that htpasswd -B writes.
+	const hash = "$2y$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
+	c := NewChecker()
+	if err := c.Check(Attempt{Hash: hash, Password: "U*U"}); err != nil {
+		t.Errorf("the right password: %v", err)
+	}
+	if err := c.Check(Attempt{Hash: hash, Password: "U*U*"}); err != ErrWrong {
+		t.Errorf("a wrong password: %v", err)
+	}
+	if err := bcrypt.CompareHashAndPassword([]byte(decoy), nil); !errors.Is(err, bcrypt.ErrMismatchedHashAndPassword) {
+		t.Errorf("an unknown user is refused without the work of a check: %v", err)
+	}
+}
+
+func TestCorrectPasswordIsCheckedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, checks := simulated()
+		var browser sync.WaitGroup
+		for range 100 {
+			browser.Go(func() {
+				if err := c.Check(attempt("a", 1, "right a")); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		browser.Wait()
+		if err := c.Check(attempt("a", 2, "right a")); err != nil || checks.Load() != 1 {
+			t.Errorf("another client: got %v after %d checks", err, checks.Load())
+		}
+		if err := c.Check(attempt("b", 1, "right a")); err != ErrWrong {
+			t.Errorf("another hash: got %v", err)
+		}
+		if err := c.Check(Attempt{Password: decoy}); err != ErrWrong {
+			t.Errorf("an unknown user: got %v", err)
+		}
+	})
+}
+
+// flood sends wrong passwords to zone "a" from 2,000 connections until the test ends.
+func flood(t *testing.T, c *Checker, clients int) {
+	var all sync.WaitGroup
+	t.Cleanup(all.Wait)
+	for i := range 2000 {
+		all.Go(func() {
+			for n := 0; t.Context().Err() == nil; n++ {
+				if c.Check(attempt("a", 1000+i%clients, fmt.Sprint(i, n))) == nil {
+					t.Error("a wrong password was accepted")
+				}
+				time.Sleep(5 * time.Second)
+			}
+		})
+	}
+}
+
+func TestWrongPasswordsLeaveTheProcessorToOthers(t *testing.T) {
+	for _, clients := range []int{1, 2000} {
+		synctest.Test(t, func(t *testing.T) {
+			c, checks := simulated()
+			if err := c.Check(attempt("a", 1, "right a")); err != nil {
+				t.Fatal(err)
+			}
+			flood(t, c, clients)
+			time.Sleep(time.Minute)
+			if busy := time.Duration(checks.Load()) * cost; busy > time.Minute/4+2*cost {
+				t.Errorf("%d clients: checks took %s of a minute", clients, busy)
+			}
+			within := func(who string, a Attempt, limit time.Duration) {
+				start := time.Now()
+				if err := c.Check(a); err != nil || time.Since(start) > limit {
+					t.Errorf("%d clients: %s got %v after %s", clients, who, err, time.Since(start))
+				}
+			}
+			within("a signed-in user", attempt("a", 1, "right a"), 0)
+			within("that user at a new address", attempt("a", 2, "right a"), 0)
+			within("a user of another zone", attempt("b", 3, "right b"), time.Second)
+			if clients == 1 {
+				within("another user of the zone", Attempt{Zone: "a", Hash: "own", Password: "own"}, 2*time.Second)
+			}
+		})
+	}
+}
+
+func TestGuessesCannotSkipTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := simulated()
+		if err := c.Check(attempt("a", 1, "right a")); err != nil {
+			t.Fatal(err)
+		}
+		flood(t, c, 1)
+		synctest.Wait()
+		if err := c.Check(attempt("a", 1000, "right a")); err != ErrBusy {
+			t.Errorf("a lucky guess from a flooding client: got %v", err)
+		}
+	})
+}
+
+func TestMemoryIsBounded(t *testing.T) {
+	c := NewChecker()
+	used := fingerprint{0: 1, 31: 1}
+	c.remember(used)
+	for i := range 3 * maxRemembered {
+		if c.remember(fingerprint{byte(i), byte(i >> 8), byte(i >> 16)}); i%1000 == 0 && !c.remembers(used) {
+			t.Fatal("a password in use was forgotten")
+		}
+	}
+	if n := len(c.recent) + len(c.older); n > 2*maxRemembered {
+		t.Errorf("%d passwords are remembered", n)
+	}
+}
