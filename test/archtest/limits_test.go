@@ -121,6 +121,10 @@ var inOrder = []struct {
 	{"Computed header value length", limit{"edge/rules maxComputedHeader", "b", "edge/web TestComputedHeaders"}},
 	{"Forward authentication rules per request", limit{"edge/internal/decision maxAuthRules", "n", "edge/web TestForwardAuthFailsClosed"}},
 	{"Body of an authentication denial", limit{"edge/web maxAuthBody", "b", "edge/web TestForwardAuthFailsClosed"}},
+	{"Wait for a password check", limit{"edge/internal/password MaxWait", "t", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
+	{"Waiting password checks per client and zone", limit{"edge/internal/password maxClientChecks", "n", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
+	{"Clients of a zone that wait for a password check", limit{"edge/internal/password maxZoneChecks", "n", "edge/internal/password TestWrongPasswordsLeaveTheProcessorToOthers"}},
+	{"Remembered correct passwords, each with its client", limit{"edge/internal/password maxRemembered", "n", "edge/internal/password TestMemoryIsBounded"}},
 	{"Logged bytes of a user agent or referrer", limit{"edge/web maxLoggedHeader", "n", "edge/web TestAccessLogDetails"}},
 	{"Rules per access log record", limit{"edge/web maxLogged", "n", "edge/web TestRulesOfARecordAreBounded"}},
 	// Plan ceilings.
