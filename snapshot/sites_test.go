@@ -34,7 +34,7 @@ func siteWith(t *testing.T, b siteOptions) *zone.Zone {
 	}
 }
 
-func names(hosts ...string) (all []zone.Name) {
+func hostNames(hosts ...string) (all []zone.Name) {
 	for _, host := range hosts {
 		all = append(all, zone.MustName(host))
 	}
@@ -51,9 +51,9 @@ func TestPlanOfSiteOptions(t *testing.T) {
 		"  read timeout none → 5s":                 {{}, {Timeouts: zone.ClientTimeouts{Read: 5e9}}},
 		"  write timeout none → 5s":                {{}, {Timeouts: zone.ClientTimeouts{Write: 5e9}}},
 		"  error page 502 added":                   {{}, {ErrorPages: map[string]string{"502": "x"}}},
-		"  redirect from example.com added":        {{}, {RedirectFrom: names("example.com")}},
-		"!  redirect from old.example.com added":   {{}, {RedirectFrom: names("old.example.com")}},
-		"!  redirect from example.com removed":     {{RedirectFrom: names("example.com")}, {}},
+		"  redirect from example.com added":        {{}, {RedirectFrom: hostNames("example.com")}},
+		"!  redirect from old.example.com added":   {{}, {RedirectFrom: hostNames("old.example.com")}},
+		"!  redirect from example.com removed":     {{RedirectFrom: hostNames("example.com")}, {}},
 		`!  authentication none → password of "a"`: {{}, {Auth: passwords("a")}},
 		`  user "b" added`:                         {{Auth: passwords("a")}, {Auth: passwords("a", "b")}},
 		`!  user "b" removed`:                      {{Auth: passwords("a", "b")}, {Auth: passwords("a")}},
@@ -94,10 +94,10 @@ func TestProblemsOfSiteOptions(t *testing.T) {
 		"origins disagree":               {Paths: sitePaths{"/a%2Fb": {Public: true}}},
 		"another spelling":               {Paths: sitePaths{"/a": {Public: true}, "/%61/": {Public: true}}},
 		"status 302":                     {Responses: map[string]zone.FixedResponse{"/": {Status: 302}}},
-		"is outside the zone":            {RedirectFrom: names("example.org")},
-		"is itself a site":               {RedirectFrom: names("www.example.com")},
+		"is outside the zone":            {RedirectFrom: hostNames("example.org")},
+		"is itself a site":               {RedirectFrom: hostNames("www.example.com")},
 		"https_only has no effect":       {HTTPSOnly: true},
-		"has no proxied record":          {RedirectFrom: names("example.com")},
+		"has no proxied record":          {RedirectFrom: hostNames("example.com")},
 		"request_body ceiling of 100MiB": {Paths: sitePaths{"/a": {BodyLimit: 1 << 30}}},
 	} {
 		_, warnings, err := snapshot.Build(snapshot.Input{Zones: []snapshot.ZoneInput{{Workspace: "w", Zone: siteWith(t, b)}}}, meta42)
