@@ -116,7 +116,8 @@ INTEGRATION = $(FAST_TMP) $(WITH_POSTGRES) $(GOTEST) -tags integration -exec '"$
 selected    = $(or $(shell bin/testselect packages $(call dirs,-tags integration)),$(error no tests to run))
 
 test-integration: bin/testselect ## run the tests that need other programs, and install those that are missing
-	@hack/need.sh bind9-utils chromium clang curl dig git gitweb h2load ip java knot minio mosquitto nginx npm nsd openssl pgbouncer postgresql
+	@hack/need.sh apache2 bind9-utils chromium clang curl dig docker-registry git gitweb gunicorn h2load ip java knot minio \
+		mosquitto nginx npm nsd openssl pgbouncer php-fpm postgresql skopeo
 	@$(call each,$(INTEGRATION),$(call parallel,$(selected)))
 	@$(call each,$(INTEGRATION) -run '$(TIMED)',$(filter ./test/e2e,$(selected)))
 	@$(call each,$(INTEGRATION) -p 2 -skip '$(TIMED)',$(call serial,$(selected)))

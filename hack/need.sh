@@ -4,8 +4,11 @@
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
+php_libraries='libacl1 libapparmor1 libargon2-1 libsodium23 libxml2 tzdata'
+
 packages_for() {
 	case $1 in
+	apache2) echo apache2-bin ;;
 	chromium) echo chromium-headless-shell fonts-dejavu-core ;;
 	bind9-utils) echo "$1" ;;
 	clang) echo clang lld wasi-libc libclang-rt-dev-wasm32 ;;
@@ -17,9 +20,10 @@ packages_for() {
 	java) echo default-jre-headless ;;
 	named) echo bind9 ;;
 	nginx) echo nginx-light ;;
+	php-libraries) echo "$php_libraries" ;;
 	systemd-analyze) echo systemd ;;
 	varnishd) echo varnish ;;
-	curl | dnsperf | git | haproxy | knot | mosquitto | npm | nsd | openssl | pgbouncer | postgresql | wrk | zip) echo "$1" ;;
+	curl | dnsperf | git | gunicorn | haproxy | knot | mosquitto | npm | nsd | openssl | pgbouncer | postgresql | skopeo | wrk | zip) echo "$1" ;;
 	*) echo "error: unknown program $1; add it to $0" >&2; exit 2 ;;
 	esac
 }
@@ -33,6 +37,7 @@ installed() {
 	gitweb) [ -e /usr/share/gitweb/gitweb.cgi ] && perl -MCGI -e1 2>/dev/null ;;
 	minio) command -v minio || [ -x "$minio_prefix/bin/minio" ] ;;
 	knot) command -v knotd ;;
+	php-libraries) dpkg -s $php_libraries 2>/dev/null ;;
 	postgresql) compgen -G '/usr/lib/postgresql/*/bin/initdb' || command -v initdb ;;
 	*) command -v "$1" ;;
 	esac >/dev/null
@@ -49,41 +54,67 @@ install_minio() {
 	micromamba create -q -y -p "$minio_prefix" -c conda-forge minio-server=2025.01.20.14.49.07 >&2
 }
 
-packages=
+# Installing these servers would start them as services, so only their executables are unpacked.
+unpacked=${XDG_CACHE_HOME:-$HOME/.cache}/guardyn/bin
+unpack() (
+	package=$1
+	[ "$1" != php-fpm ] || package=$(apt-cache depends php-fpm | grep -o 'php[0-9.]\+-fpm')
+	dir=$(mktemp -d)
+	trap 'rm -rf "$dir"' EXIT
+	cd "$dir" && apt-get download "$package" && dpkg -x ./*.deb . &&
+		mkdir -p "$unpacked" && mv usr/*bin/"$1"* "$unpacked/$1"
+)
+
+packages= servers= missing=
 for program; do
-	if [ "$program" = minio ]; then
+	case $program in
+	minio)
 		installed minio || install_minio
 		continue
-	fi
-	installed "$program" || packages+=" $(packages_for "$program")"
+		;;
+	docker-registry | php-fpm)
+		[ -x "$unpacked/$program" ] && continue
+		servers+=" $program"
+		[ "$program" = php-fpm ] || continue
+		program=php-libraries
+		;;
+	esac
+	installed "$program" || { packages+=" $(packages_for "$program")"; missing+=" $program"; }
 done
-[ -n "$packages" ] || exit 0
+# Unpacking needs no root, unless the package lists are missing or out of date.
+unpack_servers() {
+	for server in $servers; do
+		[ -x "$unpacked/$server" ] || unpack "$server" || return
+	done
+}
+[ -n "$packages" ] || ! unpack_servers >/dev/null 2>&1 || exit 0
 
 if ! command -v apt-get >/dev/null; then
 	echo "error: required programs are missing, and apt-get is not available" >&2
-	echo "hint: install your system's equivalents of these Debian packages:$packages" >&2
+	echo "hint: install your system's equivalents of these Debian packages:$packages$servers" >&2
 	exit 1
 fi
 run=()
 if [ "$(id -u)" -ne 0 ]; then
 	if ! sudo -n true 2>/dev/null; then
 		echo "error: required programs are missing, and installing them needs root" >&2
-		echo "hint: run \"sudo apt-get install$packages\" and try again" >&2
+		echo "hint: run \"sudo apt-get update && sudo apt-get install$packages\" and try again" >&2
 		exit 1
 	fi
 	run=(sudo -n)
 fi
-echo "installing$packages" >&2
+echo "installing$packages$servers" >&2
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 {
 	"${run[@]}" apt-get update &&
-		"${run[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $packages
+		"${run[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $packages &&
+		unpack_servers
 } >"$log" 2>&1 </dev/null || {
 	cat "$log" >&2
-	echo "error: could not install$packages" >&2
+	echo "error: could not install$packages$servers" >&2
 	exit 1
 }
-for program; do
+for program in $missing; do
 	installed "$program" || { echo "error: $program is still missing after installation" >&2; exit 1; }
 done

@@ -94,6 +94,15 @@ func (m *machine) join(file string, extra ...string) (env []string) {
 	return env
 }
 
+// residentKiB returns the resident memory of the server.
+func (m *machine) residentKiB() (pages int) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", m.server.Cmd.Process.Pid))
+	m.must(err)
+	_, err = fmt.Sscan(string(text), new(int), &pages)
+	m.must(err)
+	return pages * os.Getpagesize() / 1024
+}
+
 func (m *machine) stop() {
 	m.t.Helper()
 	m.must(m.server.Cmd.Process.Signal(syscall.SIGTERM))

@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -30,21 +29,14 @@ func TestIdleWebSockets(t *testing.T) {
 			defer origin.Close()
 			r.standalone(env, "--allow-origins", "127.0.0.1")
 			r.publish(origin.URL)
-			residentKiB := func() (pages int) {
-				text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", r.server.Cmd.Process.Pid))
-				r.must(err)
-				_, err = fmt.Sscan(string(text), new(int), &pages)
-				r.must(err)
-				return pages * os.Getpagesize() / 1024
-			}
-			before, client := residentKiB(), r.client(false, true)
+			before, client := r.residentKiB(), r.client(false, true)
 			for range count {
 				socket, _, err := websocket.Dial(t.Context(), scheme+"://"+siteHost+"/socket", &websocket.DialOptions{HTTPClient: client})
 				r.must(err)
 				defer socket.CloseNow()
 			}
 			r.must(postPage(client, scheme))
-			t.Logf("%d WebSockets, %d KiB each", count, (residentKiB()-before)/count)
+			t.Logf("%d WebSockets, %d KiB each", count, (r.residentKiB()-before)/count)
 		})
 	}
 }
