@@ -224,7 +224,11 @@ func (b *bench) publish() error {
 		{"tls", "add", plainZone, plainHost, "--cert", b.certFile(), "--key", b.keyFile()},
 		{"tls", "add", cachedZone, cachedHost, "--cert", b.certFile(), "--key", b.keyFile()},
 	}
-	for _, args := range append(commands, []string{"apply", "-m", "bench", "--wait"}) {
+	sites, err := b.siteCommands()
+	if err != nil {
+		return err
+	}
+	for _, args := range append(append(commands, sites...), []string{"apply", "-m", "bench", "--wait"}) {
 		if _, err := b.gdn(args...); err != nil {
 			return err
 		}

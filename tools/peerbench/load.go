@@ -57,8 +57,13 @@ func generate(program string, args ...string) (string, error) {
 }
 
 // wrk sends HTTP/1.1 load over 64 keep-alive connections.
-func (b *bench) wrk(s server) (load, error) {
-	out, err := generate("wrk", "-t2", "-c64", "-d"+b.length.String(), "--latency", "-H", "Host: "+s.host, "http://"+s.addr+"/")
+func (b *bench) wrk(s server) (load, error) { return b.runWrk(s) }
+
+func (b *bench) runWrk(s server, args ...string) (load, error) {
+	if s.authorization != "" {
+		args = append(args, "-H", "Authorization: "+s.authorization)
+	}
+	out, err := generate("wrk", append(args, "-t2", "-c64", "-d"+b.length.String(), "--latency", "-H", "Host: "+s.host, "http://"+s.addr+"/")...)
 	if err != nil {
 		return load{}, err
 	}

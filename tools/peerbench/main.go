@@ -40,6 +40,8 @@ type server struct {
 	name string
 	addr string // host:port
 	host string // HTTP Host header
+	// authorization, if not empty, is sent in the Authorization header over HTTP/1.1.
+	authorization string
 	*process
 	behind *process // optional backend whose CPU time also counts
 }
@@ -85,6 +87,9 @@ var rows = []struct {
 	{"large", (*bench).largeRow},
 	{"handshake", (*bench).handshakeRow},
 	{"rules", (*bench).rulesRow},
+	{"buffer", (*bench).bufferRow},
+	{"buffer-post", (*bench).bufferPostRow},
+	{"password", (*bench).passwordRow},
 	{"function", (*bench).functionRow},
 	{"cache", (*bench).cacheRow},
 	{"h2-cache", (*bench).http2CacheRow},

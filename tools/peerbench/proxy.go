@@ -239,7 +239,14 @@ func fetch(scheme string, s server) (*http.Response, []byte, error) {
 		// The certificate was made for this run.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}, //nolint:gosec // on loopback
 	}}
-	resp, err := client.Get(scheme + "://" + s.host + "/")
+	req, err := http.NewRequest(http.MethodGet, scheme+"://"+s.host+"/", nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.authorization != "" {
+		req.Header.Set("Authorization", s.authorization)
+	}
+	resp, err := client.Do(req)
 	if err != nil {
 		return nil, nil, err
 	}
