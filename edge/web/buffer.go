@@ -17,6 +17,9 @@ import (
 // bufferSetting names the setting behind Config.BufferDisk.
 const bufferSetting = "GUARDYN_BUFFER_DISK"
 
+// streamInstead ends the advice for a body that does not fit.
+const streamInstead = ", or turn off buffering (gdn site set HOST --stream)"
+
 // buffers reports whether the request and its response may be buffered.
 func (x *exchange) buffers() bool {
 	return x.decision.Buffer && !x.tunnelSlot && x.repetition == nil && !originclient.IsGRPC(x.rule.Method, x.rule.Header)
@@ -91,7 +94,7 @@ func (x *exchange) bufferFailed(err error) {
 	s.counters.bufferRefused.Add(1)
 	x.originErr = err
 	if errors.Is(err, spool.ErrTooLarge) {
-		x.warnTooLarge(s.spool.MaxBody(), "three quarters of "+bufferSetting+"; raise it, or turn off buffering for the site or path")
+		x.warnTooLarge(s.spool.MaxBody(), "three quarters of "+bufferSetting+"; raise it"+streamInstead)
 		x.failBody(http.StatusRequestEntityTooLarge, "The request's body is larger than this node can buffer.")
 		return
 	}
@@ -105,9 +108,9 @@ func (x *exchange) warnBuffer(message string, err error) {
 	fix := "make sure that the directory is writable and that its disk works and has free space"
 	switch {
 	case errors.Is(err, spool.ErrFull):
-		fix = "raise " + bufferSetting + ", or turn off buffering for the site or path"
+		fix = "raise " + bufferSetting + streamInstead
 	case errors.Is(err, spool.ErrDiskFull):
-		fix = "free space on the directory's disk, or turn off buffering for the site or path"
+		fix = "free space on the directory's disk" + streamInstead
 	}
 	x.warn(message, fix, slog.String("error", err.Error()), slog.String("directory", x.server.config.BufferDir))
 }
