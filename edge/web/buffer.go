@@ -1,12 +1,14 @@
 package web
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
@@ -57,17 +59,24 @@ func (x *exchange) bufferRequest() bool {
 	return true
 }
 
+// smallBody holds a request body that is sent in one write with the headers.
+type smallBody struct {
+	bytes.Reader
+	data [originclient.MaxInlineBody]byte
+}
+
+var smallBodyPool = sync.Pool{New: func() any { return new(smallBody) }}
+
 // readBody reads the request body to its end. A small body of known length takes nothing from the
 // spool, because a streaming site holds as much.
 func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
 	s, length, id := x.server, x.rule.ContentLength, string(x.zone.Config.ID)
 	if 0 < length && length <= originclient.MaxInlineBody {
-		data := make([]byte, length)
-		if _, err = io.ReadFull(x.body, data); err == nil {
-			err = x.body.Err()
-		}
+		x.smallBody = smallBodyPool.Get().(*smallBody)
+		data := x.smallBody.data[:length]
 		x.smallBody.Reset(data)
-		return &x.smallBody, length, err
+		_, err = io.ReadFull(x.body, data)
+		return x.smallBody, length, err
 	}
 	if err := s.spool.Admits(id, length); err != nil {
 		return nil, 0, err
@@ -76,13 +85,16 @@ func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
 	defer s.copyBuffers.Put(buf)
 	x.spooled = s.spool.NewBody(id)
 	if size, err = io.CopyBuffer(x.spooled, x.body, buf); err != nil {
-		x.releaseBody() // before the response, which can block
+		x.spooled.Close() // before the response, which can block
 	}
 	return x.spooled, size, err
 }
 
-// releaseBody frees the space of a buffered request body.
+// releaseBody frees the space of a buffered request body, which nothing may be reading.
 func (x *exchange) releaseBody() {
+	if x.smallBody != nil {
+		smallBodyPool.Put(x.smallBody)
+	}
 	if x.spooled != nil {
 		x.spooled.Close()
 	}

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -174,6 +176,16 @@ func TestBufferedRequestDropsTrailersAndKeepsItsConnection(t *testing.T) {
 			t.Errorf("got %q, want %s", got, want)
 		}
 	})
+}
+
+func TestFunctionGetsTheLengthOfABufferedBody(t *testing.T) {
+	n, text := startNode(t), randomText(200_000)
+	n.publish(site(unreachableOrigin, buffering, with(t, "f", wat.Echo)))
+	got := n.exchangeRaw(fmt.Sprintf("POST /f HTTP/1.1\r\nHost: www.example.com\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"+
+		"%x\r\n%s\r\n0\r\n\r\n", len(text), text))
+	if variables, body := environment(t, got[0].body); !slices.Contains(variables, "CONTENT_LENGTH=200000") || body != text {
+		t.Errorf("the function got %d bytes and %q", len(body), variables)
+	}
 }
 
 func TestRequestsThatStream(t *testing.T) {

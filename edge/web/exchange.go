@@ -1,7 +1,6 @@
 package web
 
 import (
-	"bytes"
 	"net/http"
 	"net/netip"
 	"time"
@@ -48,7 +47,7 @@ type exchange struct {
 	canceller canceller
 
 	// A buffered request body is in one of these.
-	smallBody bytes.Reader
+	smallBody *smallBody
 	spooled   *spool.Body
 	// holdsOrigin is set while the request counts in the load of target.Origin.
 	holdsOrigin bool

@@ -25,7 +25,7 @@ func (x *exchange) relay(call *originclient.Call) bool {
 		x.closeConnection()
 	}
 	if x.spooled != nil && x.body != nil && x.body.Ended() {
-		x.releaseBody() // the response may last much longer
+		x.spooled.Close() // the response may last much longer
 	}
 	head := &call.Head
 	announced := x.answerHeader(head)

@@ -48,7 +48,9 @@ func (b *RequestBody) Read(p []byte) (int, error) {
 	if b.idle != nil {
 		wait = time.Duration(b.idle.timeout.Load())
 	}
-	b.timer.Reset(wait)
+	if b.stored == nil {
+		b.timer.Reset(wait)
+	}
 	b.mu.Unlock()
 	n, err := b.source.Read(p)
 	if err == io.EOF {
