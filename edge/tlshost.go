@@ -181,6 +181,9 @@ func hsts(s *zone.Settings) string {
 	if s.HSTSIncludeSubdomains {
 		value += "; includeSubDomains"
 	}
+	if s.HSTSPreload {
+		value += "; preload"
+	}
 	return value
 }
 

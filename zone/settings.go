@@ -16,6 +16,8 @@ type Settings struct {
 	// HSTS is the max-age of Strict-Transport-Security (RFC 6797). Zero omits the header.
 	HSTS                  Duration `json:"hsts,omitzero"`
 	HSTSIncludeSubdomains bool     `json:"hsts_include_subdomains,omitzero"`
+	// HSTSPreload consents to inclusion in the preload lists of browsers.
+	HSTSPreload bool `json:"hsts_preload,omitzero" doc:"Add preload to Strict-Transport-Security."`
 	// TLSMinVersion is 1.2 (default) or 1.3.
 	TLSMinVersion string `json:"tls_min_version,omitempty"`
 	// TLSCiphers lists IANA names of TLS 1.2 suites; empty means the node's safe default.

@@ -26,6 +26,9 @@ func (s Settings) Normalize() (Settings, error) {
 	s.TraceSampling = normalPercent(&bad, "trace_sampling", s.TraceSampling, DefaultTraceSampling)
 	s.LogSampling = normalPercent(&bad, "log_sampling", s.LogSampling, DefaultLogSampling)
 	checkMaxAge(&bad, s.HSTS)
+	if s.HSTSPreload && (s.HSTS < 365*day || !s.HSTSIncludeSubdomains) {
+		bad.addf("hsts_preload needs hsts_include_subdomains and an hsts of at least 365d, as preload lists do")
+	}
 	switch s.TLSMinVersion {
 	case "", "1.3":
 	case "1.2":

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 )
 
@@ -51,7 +52,7 @@ func (w *recorder) addNodeHeaders() {
 		w.addCacheStatus()
 	}
 	if w.hsts != "" {
-		w.Header()["Strict-Transport-Security"] = []string{w.hsts}
+		decision.SetHSTS(w.Header(), w.hsts)
 	}
 }
 

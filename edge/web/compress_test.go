@@ -74,6 +74,12 @@ func TestCompressionHeaders(t *testing.T) {
 			{ask: get, origin: htmlResponse + " | Content-Encoding: gzip", want: "uri-miss | Content-Encoding: gzip | body=" + htmlPage},
 			{ask: get, origin: htmlResponse + " | body=short", want: "uri-miss | -Vary | body=short"},
 		}},
+		{"WebDAV", on, []turn{
+			{ask: "PUT / | If: </a> (<urn:lock> [" + tag + `]) (Not [W/"w"])`, origin: "204", want: "method | 204", sent: `If: </a> (<urn:lock> ["v"]) (Not [W/"w"])`},
+			{ask: get, origin: `200 | Etag: "v" | Content-Type: text/calendar; charset=utf-8 | body=` + htmlPage, want: `uri-miss | -Content-Encoding | Etag: "v"`},
+			{ask: get, origin: `200 | Etag: "v" | Content-Type: text/vCard | body=` + htmlPage, want: `uri-miss | -Content-Encoding | Etag: "v"`},
+			{ask: get, origin: "200 | Content-Type: text/calendar | body=" + htmlPage, want: "uri-miss | Content-Encoding: br"},
+		}},
 		{"unquoted entity tag", on, []turn{
 			{ask: get, origin: "200 | Etag: v | Content-Type: text/html | body=" + htmlPage + fresh, want: "uri-miss | -Content-Encoding | Etag: v"},
 			{ask: get, want: "hit | -Content-Encoding | Etag: v"},

@@ -122,6 +122,38 @@ func TestBothProtocolsOverTLS(t *testing.T) {
 	}
 }
 
+func TestHSTSPreload(t *testing.T) {
+	const policy, preloaded = "max-age=31536000; includeSubDomains", "max-age=63072000;includeSubDomains; Preload"
+	a, n := newAuthority(t), startNode(t, withTLS)
+	host := tlsHost("www.example.com", a.issue(false, "www.example.com"))
+	for _, tc := range []struct {
+		preload      bool
+		origin, want string
+	}{
+		{false, "max-age=60", policy},
+		{false, preloaded, preloaded},
+		{true, "max-age=60", policy + "; preload"},
+		{true, preloaded, policy + "; preload"},
+	} {
+		o := startOrigin(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Strict-Transport-Security", tc.origin)
+		})
+		n.publish(site(o.address(), host, settings(func(s *zone.Settings) {
+			s.HSTS, s.HSTSIncludeSubdomains, s.HSTSPreload = zone.Duration(365*24*time.Hour), true, tc.preload
+		})))
+		res, _ := n.fetch(n.client(a, false), "https://www.example.com/", "")
+		if got := strings.Join(res.Header["Strict-Transport-Security"], ", "); got != tc.want {
+			t.Errorf("%+v: got %q", tc, got)
+		}
+	}
+	for _, s := range []zone.Settings{{HSTS: zone.Duration(365 * 24 * time.Hour)}, {HSTS: oneMinute, HSTSIncludeSubdomains: true}} {
+		s.HSTSPreload = true
+		if _, err := s.Normalize(); err == nil {
+			t.Errorf("%+v is accepted, although preload lists reject it", s)
+		}
+	}
+}
+
 func TestTheWireCheckIsInsideTLS(t *testing.T) {
 	a := newAuthority(t)
 	o := startOrigin(t)

@@ -16,6 +16,7 @@ func Sections() []Section {
 			{Key: "tls_min_version", Label: "Minimum TLS version", Default: "1.2", Choices: []string{"1.2", "1.3"}},
 			{Key: "hsts", Label: "HSTS lifetime", Default: "off", Hint: "For example 180d."},
 			{Key: "hsts_include_subdomains", Label: "Apply HSTS to subdomains"},
+			{Key: "hsts_preload", Label: "Allow browsers to preload HSTS", Feature: "hsts_preload"},
 		}},
 		{Title: "Requests and responses", Settings: []Setting{
 			{Key: "normalize_urls", Label: "Normalize URLs before forwarding them", Feature: "normalize_urls", Disruptive: true},

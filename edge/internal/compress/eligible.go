@@ -14,7 +14,24 @@ const minLength = 512
 // size, or -1 if unknown.
 func Eligible(h http.Header, length int64) bool {
 	types := h["Content-Type"]
-	return (length < 0 || length >= minLength) && len(types) == 1 && compressible(types[0]) && transformable(h)
+	return (length < 0 || length >= minLength) && len(types) == 1 && compressible(types[0]) && transformable(h) &&
+		!(needsStrongETag(types[0]) && isStrong(h.Get("Etag")))
+}
+
+// needsStrongETag reports whether a media type is a calendar or contact, whose entity tag must stay
+// strong and equal to its getetag property (RFC 4791 §5.3.4, RFC 6352 §6.3.2.3).
+func needsStrongETag(contentType string) bool {
+	switch mediaType(contentType) {
+	case "text/calendar", "application/calendar+json", "application/calendar+xml",
+		"text/vcard", "text/x-vcard", "text/directory", "application/vcard+json", "application/vcard+xml":
+		return true
+	}
+	return false
+}
+
+func mediaType(contentType string) string {
+	media, _, _ := strings.Cut(contentType, ";")
+	return strings.ToLower(http1.Trim(media))
 }
 
 // transformable reports whether the headers allow a change of coding.
@@ -57,8 +74,7 @@ func coversBody(name string) bool {
 
 // compressible reports whether a media type shrinks well and is not a stream of messages.
 func compressible(contentType string) bool {
-	media, _, _ := strings.Cut(contentType, ";")
-	media = strings.ToLower(http1.Trim(media))
+	media := mediaType(contentType)
 	switch media {
 	case "text/event-stream", "application/connect+json", "application/stream+json":
 		return false

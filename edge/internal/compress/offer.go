@@ -23,12 +23,13 @@ func Accept(r *http.Request) Offer {
 	if r.ProtoAtLeast(1, 1) && !http1.Lists(h["Cache-Control"], "no-transform") && !signedForS3(h) {
 		o.Coding = negotiate(h["Accept-Encoding"])
 	}
-	if len(o.ifNoneMatch)+len(h["If-Match"]) == 0 {
+	if len(o.ifNoneMatch)+len(h["If-Match"])+len(h["If"]) == 0 {
 		return o
 	}
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	for c := Gzip; c < codingCount; c++ {
 		restoreETags(h, "If-Match", c)
+		restoreETags(h, "If", c) // WebDAV (RFC 4918 §10.4)
 		// A 304 must not make a downstream cache select a coding that its client did not accept.
 		if c == o.Coding || !reads {
 			restoreETags(h, "If-None-Match", c)

@@ -118,7 +118,7 @@ func respond(v *edge.View, r *traffic.Request, backend http.Header) *outcome {
 		}
 		o.TransformResponse(z, in, response, o)
 		if o.response = response; r.TLSVersion != 0 && z.TLS.HSTS != "" {
-			response[strictTransport] = []string{z.TLS.HSTS}
+			decision.SetHSTS(response, z.TLS.HSTS)
 		}
 	}
 	o.took = time.Since(began)
