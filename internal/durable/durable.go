@@ -101,28 +101,44 @@ func (d *Dir) sweep() error {
 // the new content is on disk. On error the old content remains, except that either version may
 // survive a failed directory sync.
 func (d *Dir) Write(name string, parts ...[]byte) (err error) {
-	return writeFile(d.path, name, 0o600, os.Rename, d.after, parts...)
+	return writeFile(d.path, name, 0o600, os.Rename, d.after, writeParts(parts...))
 }
 
 // WriteFile writes a file durably without locking. Use it for files that a single process writes
 // once.
 func WriteFile(path string, data []byte, mode fs.FileMode) error {
-	return writeFile(filepath.Dir(path), filepath.Base(path), mode, os.Rename, nil, data)
+	return writeFile(filepath.Dir(path), filepath.Base(path), mode, os.Rename, nil, writeParts(data))
 }
 
 // CreateFile durably creates a file. If the file exists, it is left unchanged and the error is
 // fs.ErrExist.
 func CreateFile(path string, data []byte, mode fs.FileMode) error {
+	return CreateFileFrom(path, mode, writeParts(data))
+}
+
+// CreateFileFrom is like CreateFile, for content that write produces.
+func CreateFileFrom(path string, mode fs.FileMode, write func(io.Writer) error) error {
 	return writeFile(filepath.Dir(path), filepath.Base(path), mode, func(temp, path string) error {
 		// Unlike a rename, a link never replaces.
 		if err := os.Link(temp, path); err != nil {
 			return err
 		}
 		return os.Remove(temp)
-	}, nil, data)
+	}, nil, write)
 }
 
-func writeFile(dir, name string, mode fs.FileMode, place func(temp, path string) error, after func(string, Step) error, parts ...[]byte) (err error) {
+func writeParts(parts ...[]byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		for _, p := range parts {
+			if _, err := w.Write(p); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func writeFile(dir, name string, mode fs.FileMode, place func(temp, path string) error, after func(string, Step) error, write func(io.Writer) error) (err error) {
 	if name == "" || name != filepath.Base(name) || strings.HasPrefix(name, ".") {
 		return fmt.Errorf("write %q: not a plain file name; it must not be empty, include a directory or start with a dot", name)
 	}
@@ -147,10 +163,8 @@ func writeFile(dir, name string, mode fs.FileMode, place func(temp, path string)
 	if err := f.Chmod(mode); err != nil {
 		return err
 	}
-	for _, p := range parts {
-		if _, err := f.Write(p); err != nil {
-			return err
-		}
+	if err := write(f); err != nil {
+		return err
 	}
 	if err := done(StepTemp); err != nil {
 		return err

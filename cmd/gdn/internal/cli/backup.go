@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,14 +10,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/standalone"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
 func (a *app) backupCommand() *cobra.Command {
-	return &cobra.Command{
+	var data string
+	cmd := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Copy the control plane's database into a file",
+		Short: "Copy the control plane's database, or a whole standalone server, into a file",
 		Long: `Copy the control plane's database into a new file. The control plane can keep running.
 
 The backup contains all configuration, snapshots, generations and the audit log. The signing key is
@@ -26,12 +30,23 @@ The command then checks the stored versions. It warns of damaged ones, and exits
 version is among them.
 
 ` + envDatabaseURL + ` selects the database: sqlite:PATH or postgres://… (default ` + controlhost.DefaultDatabaseURL + `).
-PostgreSQL backups require pg_dump from the Debian package ` + store.PostgresTools + `.`,
+PostgreSQL backups require pg_dump from the Debian package ` + store.PostgresTools + `.
+
+With --data, or if the variable is unset and the default database does not exist, the command writes
+an archive of a standalone server instead. It finds the server as other commands do. The archive
+also holds the keys and settings, and is all that gdn restore needs.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			warn := func(message string) { a.notef("warning: %s\n", message) }
+			dir, err := a.archivedDir(data)
+			if err != nil {
+				return err
+			}
 			url := a.setting("", envDatabaseURL, controlhost.DefaultDatabaseURL)
-			err := store.BackupWithWarnings(cmd.Context(), url, args[0], warn)
+			if dir != "" {
+				url, err = datadir.DatabaseURL(dir), a.writeArchive(cmd.Context(), dir, args[0])
+			} else {
+				err = store.BackupWithWarnings(cmd.Context(), url, args[0], func(message string) { a.notef("warning: %s\n", message) })
+			}
 			switch {
 			case errors.Is(err, fs.ErrExist):
 				return hint(fmt.Errorf("%s exists; nothing was written", args[0]), "choose a new file name; gdn backup never overwrites a file")
@@ -50,35 +65,33 @@ PostgreSQL backups require pg_dump from the Debian package ` + store.PostgresToo
 			return err
 		},
 	}
+	cmd.Flags().StringVar(&data, "data", "", "archive the standalone server in `DIR`")
+	return cmd
 }
 
 func (a *app) restoreCommand() *cobra.Command {
-	return &cobra.Command{
+	var data string
+	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Restore a backup into an empty database",
+		Short: "Restore a backup into an empty database or data directory",
 		Long: `Restore a backup into an empty database. The command rejects a database that contains data.
 A failed restore leaves the database empty.
 
 ` + envDatabaseURL + ` selects the database, which must be of the same type as the backup.
 A SQLite file is created if needed. The schema is then migrated to this build's version.
 
+The archive of a standalone server becomes the data directory in --data, which must be missing or
+empty. The server then starts without flags.
+
 If nodes serve a version published after the backup, run gdn recover next.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			url := a.setting("", envDatabaseURL, controlhost.DefaultDatabaseURL)
-			err := store.Restore(cmd.Context(), url, args[0])
-			switch {
-			case errors.Is(err, store.ErrNotEmpty):
-				return hint(fmt.Errorf("%w; nothing was restored", err),
-					"restore into a new database: set %s, or move the old one away first", envDatabaseURL)
-			case err != nil:
-				return databaseError(err)
-			}
-			if err := controlhost.Migrate(cmd.Context(), url); err != nil {
+			url, err := a.restore(cmd.Context(), args[0], data)
+			if err != nil {
 				return err
 			}
 			a.printf("restored %s\n", filepath.Base(args[0]))
-			a.notef("start gdn serve with the same signing key; gdn plan warns if a node is ahead of the backup\n")
+			a.notef("%s\n", restoreNextStep(url))
 			live, err := a.warnOfDamage(cmd.Context(), url)
 			if live != nil {
 				a.notef("warning: %s\n", live.Error())
@@ -86,6 +99,37 @@ If nodes serve a version published after the backup, run gdn recover next.`,
 			return err
 		},
 	}
+	cmd.Flags().StringVar(&data, "data", "", "restore into the standalone data directory `DIR` (default for an archive: "+defaultDataDir+")")
+	return cmd
+}
+
+// restore restores an archive or a database backup, and returns the URL of the database.
+func (a *app) restore(ctx context.Context, file, data string) (url string, err error) {
+	url = a.setting("", envDatabaseURL, controlhost.DefaultDatabaseURL)
+	fix := "restore into a new database: set " + envDatabaseURL + ", or move the old one away first"
+	switch {
+	case data != "" && a.Getenv(envDatabaseURL) != "":
+		return "", errDataAndURL
+	case standalone.IsArchive(file):
+		dir, err := a.restoreArchive(ctx, file, data)
+		return datadir.DatabaseURL(dir), err
+	case data == "":
+	case !datadir.Exists(data):
+		if _, err := os.Stat(file); err != nil {
+			return "", err
+		}
+		return "", hint(fmt.Errorf("%s is not the archive of a standalone server, and %s has no %s", file, data, datadir.SecretsFile),
+			"to restore a database backup, first copy the server's %s there with mode 600", datadir.SecretsFile)
+	default:
+		url, fix = datadir.DatabaseURL(data), "stop the server, and move "+datadir.DatabaseFile+"* away first"
+	}
+	switch err := store.Restore(ctx, url, file); {
+	case errors.Is(err, store.ErrNotEmpty):
+		return "", hint(fmt.Errorf("%w; nothing was restored", err), "%s", fix)
+	case err != nil:
+		return "", databaseError(err)
+	}
+	return url, controlhost.Migrate(ctx, url)
 }
 
 // databaseError adds a hint when the PostgreSQL client tools are missing or too old.

@@ -64,19 +64,26 @@ const (
 // knownEnviron returns the permitted GUARDYN_ variables: those that gdn reads and those that gdn
 // dev exports.
 func knownEnviron() []string {
+	known := append(serverEnviron(),
+		envAPIURL, envToken, envContext, envTSIGKey, envNodeToken, envDatabaseURL, envStateDir, restart.EnvHandover,
+		envBridgeSource, envBridgeRollouts, envBridgeLeases, envBridgeToken, envBridgeURL,
+		devfleet.EnvOrigin, devfleet.EnvOrigin2, devfleet.EnvCA)
+	for _, node := range []string{"GUARDYN_NODE1_", "GUARDYN_NODE2_"} {
+		known = append(known, node+"DNS", node+"HTTP", node+"HTTPS", node+"ADMIN")
+	}
+	return known
+}
+
+// serverEnviron returns the variables that configure a standalone server, which saves them.
+func serverEnviron() []string {
 	known := []string{
-		envAPIURL, envToken, envNodeToken, envSigningKey, envPublicKeys, envRetiredKeys, envDatabaseURL, envListen, envTLSCert, envTLSKey,
-		envStateDir, envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envAllowedOrigins, envRateExempt,
+		envSigningKey, envPublicKeys, envRetiredKeys, envListen, envTLSCert, envTLSKey,
+		envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envAllowedOrigins, envRateExempt,
 		envNSID, envVersionClients, envOTLPEndpoint, envHTTPSListen, envRecipient, envIdentities, envAccessLog, envMetricsZones,
 		envProxyProtocol, envMaxConnections, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,
 		envCacheMemory, envBufferDisk, envFunctionMemory, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen,
-		envAliasResolvers, envContext, envTSIGKey, envShutdownDelay, envDrainTimeout, restart.EnvHandover,
+		envAliasResolvers, envShutdownDelay, envDrainTimeout,
 		envConsole, envConsoleURL, envOIDCIssuer, envOIDCClientID, envOIDCClientSecret, envOIDCScopes, envOIDCGroupsClaim, envOIDCRoles, envOIDCTrustEmail,
-		envBridgeSource, envBridgeRollouts, envBridgeLeases, envBridgeToken, envBridgeURL,
-		devfleet.EnvOrigin, devfleet.EnvOrigin2, devfleet.EnvCA,
-	}
-	for _, node := range []string{"GUARDYN_NODE1_", "GUARDYN_NODE2_"} {
-		known = append(known, node+"DNS", node+"HTTP", node+"HTTPS", node+"ADMIN")
 	}
 	return slices.AppendSeq(known, maps.Keys(acmeVariables(new(controlhost.ACMEConfig))))
 }

@@ -183,7 +183,9 @@ func authOptions() []*siteOption {
 			(*optionInput).ca, func(t *siteTarget, pem string) { t.auth().ForwardCA = pem }),
 		valueOption("copy-header", siteOrPrefix, "copy the header `NAME` from the authentication service to the request; repeatable",
 			(*optionInput).required, func(t *siteTarget, name string) { t.auth().CopyHeaders = append(t.auth().CopyHeaders, name) },
-		).unsetBy(true, func(t *siteTarget, name string) error { return removeItem(&t.auth().CopyHeaders, strings.ToLower(name)) }),
+		).unsetBy(true, func(t *siteTarget, name string) error {
+			return removeItem(&t.auth().CopyHeaders, strings.ToLower(name))
+		}),
 		valueOption("sign-in", siteOrPrefix, "redirect to `URL` if the authentication service returns 401; {url} stands for the requested URL",
 			(*optionInput).required, func(t *siteTarget, url string) { t.auth().SignIn = url }),
 		switchOption("public", prefixOnly, "exempt the path from authentication", func(t *siteTarget, on bool) { t.path.Public = on }),

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
@@ -48,29 +48,23 @@ as the same user then find it without any setup.
 
 No certificate authority is contacted unless you set --acme-email or --acme-directory.
 
-The variables of gdn serve and gdn edge also apply, and flags override them.`,
+The variables of gdn serve and gdn edge also apply, and flags override them. Both are saved in
+` + standalone.SettingsFile + ` in the data directory, so later starts need neither. An empty value clears a setting.
+Without --data, the command starts the server in ` + defaultDataDir + `, or else the one in the context.`,
 		Example: "  gdn standalone --data ./guardyn --acme-email ops@example.com",
 		Args:    args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if data == "" {
 				return usagef(cmd, "--data must name a directory")
 			}
-			given := map[string]string{}
-			for _, f := range standaloneFlags {
-				flag := cmd.Flag(f.name)
-				if flag.Changed {
-					given[f.name] = flag.Value.String()
-				} else if a.Getenv(f.variable) != "" {
-					given[f.name] = "" // the variable replaces the flag
-				}
-				if flag.Changed || a.Getenv(f.variable) == "" {
-					a.setenv(f.variable, cmp.Or(flag.Value.String(), flag.DefValue))
-				}
+			dir, err := a.standaloneDir(data, cmd.Flag("data").Changed)
+			if err != nil {
+				return err
 			}
-			return a.runStandalone(cmd.Context(), data, cmp.Or(operator, a.acmeConfig().Email, "operator@guardyn.invalid"), given)
+			return a.runStandalone(cmd.Context(), dir, operator, a.givenSettings(cmd))
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "./guardyn", "store all data in `DIR`")
+	cmd.Flags().StringVar(&data, "data", defaultDataDir, "store all data in `DIR`")
 	cmd.Flags().StringVar(&operator, "operator", "", "`EMAIL` of the first operator (default: that of --acme-email)")
 	for _, f := range standaloneFlags {
 		cmd.Flags().String(f.name, localhost.Default(f.fallback), f.usage+" ($"+f.variable+")")
@@ -81,19 +75,24 @@ The variables of gdn serve and gdn edge also apply, and flags override them.`,
 // setenv overrides a variable for this command only.
 func (a *app) setenv(name, value string) { a.Environ = append(slices.Clip(a.Environ), name+"="+value) }
 
-func (a *app) runStandalone(ctx context.Context, data, operator string, flags map[string]string) error {
+func (a *app) runStandalone(ctx context.Context, dir, operator string, given map[string]string) error {
 	for _, name := range []string{envDatabaseURL, envStateDir, envNodeToken} {
 		if a.Getenv(name) != "" {
 			return hint(fmt.Errorf("%s is set, but gdn standalone stores everything in --data", name), "unset it, or use gdn serve and gdn edge")
 		}
 	}
-	dir, err := filepath.Abs(data)
+	save, err := a.loadSettings(dir, given)
 	if err != nil {
 		return err
 	}
-	secrets, err := standalone.Prepare(ctx, dir, operator)
+	save = sync.OnceFunc(save) // Start runs again after a failed restart
+	existed := datadir.Exists(dir)
+	secrets, err := standalone.Prepare(ctx, dir, cmp.Or(operator, a.acmeConfig().Email, "operator@guardyn.invalid"))
 	if err != nil {
 		return err
+	}
+	if !existed {
+		a.notef("created a new server in %s\n", dir)
 	}
 	cfg, err := a.standaloneConfig(dir, secrets)
 	if err != nil {
@@ -106,25 +105,12 @@ func (a *app) runStandalone(ctx context.Context, data, operator string, flags ma
 			if server, err = standalone.Start(ctx, cfg, o); err != nil {
 				return nil, err
 			}
+			save()
 			logListening(cfg.Edge, server.Edge)
 			return server, nil
 		},
-		Ready: func() {
-			a.warnOmittedFlags(dir, flags)
-			a.announceStandalone(cfg, server)
-		},
+		Ready: func() { a.announceStandalone(cfg, server) },
 	})
-}
-
-func (a *app) warnOmittedFlags(dir string, given map[string]string) {
-	omitted, err := standalone.RecordFlags(dir, given)
-	for _, name := range omitted {
-		a.notef("warning: an earlier start used --%s, which is now omitted and no longer applies; "+
-			"start with it again, or pass --%s= once to accept the default\n", name, name)
-	}
-	if err != nil {
-		a.notef("warning: cannot record the flags of this start: %s\n", err.Error())
-	}
 }
 
 // standaloneConfig uses the generated keys unless variables replace them, as in a key rotation.

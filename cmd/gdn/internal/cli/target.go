@@ -22,10 +22,25 @@ type apiTarget struct {
 	// These fields are set only for a standalone server on this machine.
 	identity     string
 	temporaryURL bool
+	// ownToken means that the user supplied Token, which replaces a saved one even if it is empty.
+	ownToken bool
 }
 
 // target selects the control plane. A saved token is only ever sent to the URL saved with it.
-func (a *app) target() (t apiTarget, err error) {
+func (a *app) target() (apiTarget, error) {
+	selected, err := a.selectTarget()
+	if err != nil || selected.Data == "" {
+		return selected, err
+	}
+	t, err := standaloneTarget(selected.Data)
+	if selected.ownToken {
+		t.Token = selected.Token
+	}
+	return t, err
+}
+
+// selectTarget is like target, but describes a standalone server only by its data directory.
+func (a *app) selectTarget() (t apiTarget, err error) {
 	name, url, token := a.context, a.apiURL, ""
 	if name == "" {
 		token = a.Getenv(envToken)
@@ -51,7 +66,7 @@ func (a *app) target() (t apiTarget, err error) {
 		t, err = a.savedTarget(name, hasToken)
 	}
 	if hasToken {
-		t.Token = token
+		t.Token, t.ownToken = token, true
 	}
 	return t, err
 }
@@ -69,13 +84,10 @@ func (a *app) savedTarget(name string, hasToken bool) (apiTarget, error) {
 	}
 	if name = cmp.Or(name, saved.Current); name != "" {
 		c, err := saved.get(name)
-		if c.Data != "" {
-			return standaloneTarget(c.Data)
-		}
 		return apiTarget{savedContext: c}, err
 	}
 	if _, err := standalone.ReadEndpoint(standalone.SystemDir); err == nil || errors.Is(err, fs.ErrPermission) && !hasToken {
-		return standaloneTarget(standalone.SystemDir)
+		return apiTarget{savedContext: savedContext{Data: standalone.SystemDir}}, nil
 	}
 	return apiTarget{savedContext: savedContext{URL: localhost.Default(defaultAPIURL)}}, nil
 }
@@ -92,7 +104,9 @@ func standaloneTarget(dir string) (apiTarget, error) {
 		return apiTarget{}, hint(err, "run the command with sudo, or use gdn login with your own token")
 	}
 	secrets, err := datadir.ReadSecrets(dir)
-	return apiTarget{savedContext{URL: endpoint.URL, Token: secrets.OperatorToken}, secrets.SecretIdentity, endpoint.Temporary}, err
+	return apiTarget{
+		savedContext: savedContext{URL: endpoint.URL, Token: secrets.OperatorToken}, identity: secrets.SecretIdentity, temporaryURL: endpoint.Temporary,
+	}, err
 }
 
 func (c savedContext) client() (*api.Client, error) {

@@ -25,13 +25,15 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
+// The files that make up a server.
 const (
-	secretsFile  = "secrets.json"
-	databaseFile = "guardyn.db"
-	// unfinishedDatabase is the database's temporary name until the first operator's token has been
-	// saved.
-	unfinishedDatabase = "first-start.db"
+	SecretsFile  = "secrets.json"
+	DatabaseFile = "guardyn.db"
 )
+
+// unfinishedDatabase is the database's temporary name until the first operator's token has been
+// saved.
+const unfinishedDatabase = "first-start.db"
 
 // Secrets holds the credentials that are generated on the first start.
 type Secrets struct {
@@ -46,21 +48,25 @@ func (s *Secrets) save(dir *durable.Dir) error {
 	if err != nil {
 		return err
 	}
-	return dir.Write(secretsFile, text, []byte("\n"))
+	return dir.Write(SecretsFile, text, []byte("\n"))
 }
 
-func databaseURL(dir *durable.Dir, name string) string {
-	return "sqlite:" + filepath.Join(dir.Path(), name)
-}
+func databaseURL(dir, name string) string { return "sqlite:" + filepath.Join(dir, name) }
 
 // DatabaseURL returns the URL of the database in dir.
-func DatabaseURL(dir *durable.Dir) string { return databaseURL(dir, databaseFile) }
+func DatabaseURL(dir string) string { return databaseURL(dir, DatabaseFile) }
+
+// Exists reports whether a first start has created the secrets in dir, or dir cannot be read.
+func Exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, SecretsFile))
+	return err == nil || errors.Is(err, fs.ErrPermission)
+}
 
 const maxSecretsFile = 1 << 20
 
 // ReadSecrets returns the secrets in a directory that another process may be using.
 func ReadSecrets(dir string) (s Secrets, err error) {
-	path := filepath.Join(dir, secretsFile)
+	path := filepath.Join(dir, SecretsFile)
 	text, err := textfile.ReadFile(path, maxSecretsFile)
 	if err != nil {
 		return s, err
@@ -74,7 +80,7 @@ func ReadSecrets(dir string) (s Secrets, err error) {
 // CheckPrivate returns an error if every user has access to the secrets, as after a careless copy.
 // It revokes group access instead of failing, because Kubernetes grants that at every mount.
 func CheckPrivate(dir string) error {
-	path := filepath.Join(dir, secretsFile)
+	path := filepath.Join(dir, SecretsFile)
 	info, err := os.Stat(path)
 	if err == nil && info.Mode().Perm()&0o007 != 0 {
 		return fmt.Errorf("%s is accessible to other users; run chmod 600 on it", path)
@@ -97,12 +103,12 @@ type Owner struct {
 // recover from a crash at any point.
 func Init(ctx context.Context, dir *durable.Dir, owner Owner) (Secrets, error) {
 	s, err := Open(ctx, dir)
-	if !errors.Is(err, fs.ErrNotExist) || exists(dir, secretsFile) {
+	if !errors.Is(err, fs.ErrNotExist) || exists(dir, SecretsFile) {
 		return s, err
 	}
-	if exists(dir, databaseFile) {
+	if exists(dir, DatabaseFile) {
 		return s, fmt.Errorf("%s has a database, but not the %s that goes with it; restore the file or remove the directory",
-			dir.Path(), secretsFile)
+			dir.Path(), SecretsFile)
 	}
 	if s, err = makeSecrets(ctx, dir, owner); err != nil {
 		return s, fmt.Errorf("first start: %w", err)
@@ -129,16 +135,16 @@ func Open(ctx context.Context, dir *durable.Dir) (Secrets, error) {
 			return s, err
 		}
 	}
-	if exists(dir, unfinishedDatabase) && !exists(dir, databaseFile) {
+	if exists(dir, unfinishedDatabase) && !exists(dir, DatabaseFile) {
 		path := filepath.Join(dir.Path(), unfinishedDatabase)
-		if err := os.Rename(path, filepath.Join(dir.Path(), databaseFile)); err != nil {
+		if err := os.Rename(path, filepath.Join(dir.Path(), DatabaseFile)); err != nil {
 			return s, err
 		}
 	}
-	if !exists(dir, databaseFile) {
-		return s, fmt.Errorf("%s has %s but no %s; restore the database or remove the directory", dir.Path(), secretsFile, databaseFile)
+	if !exists(dir, DatabaseFile) {
+		return s, fmt.Errorf("%s has %s but no %s; restore the database or remove the directory", dir.Path(), SecretsFile, DatabaseFile)
 	}
-	return s, controlhost.Migrate(ctx, DatabaseURL(dir))
+	return s, controlhost.Migrate(ctx, DatabaseURL(dir.Path()))
 }
 
 func exists(dir *durable.Dir, name string) bool {
@@ -161,7 +167,7 @@ func makeSecrets(ctx context.Context, dir *durable.Dir, owner Owner) (s Secrets,
 			return s, err
 		}
 	}
-	url := databaseURL(dir, unfinishedDatabase)
+	url := databaseURL(dir.Path(), unfinishedDatabase)
 	if err := controlhost.Migrate(ctx, url); err != nil {
 		return s, err
 	}
@@ -186,7 +192,7 @@ func (s *Secrets) RegisterNode(ctx context.Context, dir *durable.Dir, apiURL, na
 	}
 	var problem *api.Error
 	if err := c.DeleteNode(ctx, name); err != nil && (!errors.As(err, &problem) || problem.Status != http.StatusNotFound) {
-		return fmt.Errorf("register node %s with the operator_token in %s: %w", name, secretsFile, err)
+		return fmt.Errorf("register node %s with the operator_token in %s: %w", name, SecretsFile, err)
 	}
 	made, err := c.CreateNode(ctx, api.NewNode{Name: name, Cohort: true})
 	if err != nil {

@@ -20,7 +20,7 @@ const operator = "op@example.com"
 // operatorIs reports whether the database of dir has an operator already.
 func operatorIs(t *testing.T, dir *durable.Dir) bool {
 	t.Helper()
-	db, err := store.Open(context.Background(), databaseURL(dir, databaseFile))
+	db, err := store.Open(context.Background(), databaseURL(dir, DatabaseFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,17 +38,17 @@ func TestFirstStartSurvivesCrashes(t *testing.T) {
 	}{
 		{"nothing happened", func(*testing.T, *durable.Dir) {}, true},
 		{"before the secrets were kept", func(t *testing.T, dir *durable.Dir) {
-			must(t, os.Rename(file(dir, databaseFile), file(dir, unfinishedDatabase)))
-			must(t, os.Remove(file(dir, secretsFile)))
+			must(t, os.Rename(file(dir, DatabaseFile), file(dir, unfinishedDatabase)))
+			must(t, os.Remove(file(dir, SecretsFile)))
 		}, false},
 		{"in the middle of the database", func(t *testing.T, dir *durable.Dir) {
-			must(t, os.Remove(file(dir, databaseFile)))
-			must(t, os.Remove(file(dir, secretsFile)))
+			must(t, os.Remove(file(dir, DatabaseFile)))
+			must(t, os.Remove(file(dir, SecretsFile)))
 			must(t, os.WriteFile(file(dir, unfinishedDatabase), []byte("SQLite form"), 0o600))
 			must(t, os.WriteFile(file(dir, unfinishedDatabase+"-wal"), []byte("torn"), 0o600))
 		}, false},
 		{"before the database got its name", func(t *testing.T, dir *durable.Dir) {
-			must(t, os.Rename(file(dir, databaseFile), file(dir, unfinishedDatabase)))
+			must(t, os.Rename(file(dir, DatabaseFile), file(dir, unfinishedDatabase)))
 		}, true},
 	}
 	for _, tt := range tests {

@@ -106,7 +106,7 @@ func Start(ctx context.Context, dir *durable.Dir, f Addresses, log io.Writer) (_
 		}
 	}
 	fl.control, err = controlhost.StartControl(ctx, controlhost.ControlConfig{
-		DatabaseURL:     datadir.DatabaseURL(dir),
+		DatabaseURL:     datadir.DatabaseURL(dir.Path()),
 		Listen:          f.API,
 		SigningKey:      fl.key,
 		SecretRecipient: fl.recipient,

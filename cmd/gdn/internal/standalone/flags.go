@@ -3,7 +3,6 @@ package standalone
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,28 +11,23 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/durable"
 )
 
+// flagsFile is where release 4857706 recorded the names of its flags, without their values.
 const flagsFile = "flags"
 
-// RecordFlags stores the names of the given flags in dir, and returns those that earlier starts
-// used and this one omits. A flag stays recorded until it is given with an empty value. The result
-// is valid even if the names cannot be stored.
-func RecordFlags(dir string, given map[string]string) (omitted []string, err error) {
+// UnsavedFlags returns the flags that an earlier release used in dir and whose values are still
+// unknown. It forgets those for which known is true. The result is valid even with an error.
+func UnsavedFlags(dir string, known func(flag string) bool) ([]string, error) {
 	path := filepath.Join(dir, flagsFile)
 	text, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
 		return nil, err
 	}
-	earlier := strings.Fields(string(text))
-	for _, name := range earlier {
-		if _, ok := given[name]; !ok {
-			omitted = append(omitted, name)
-		}
+	unsaved := slices.DeleteFunc(strings.Fields(string(text)), known)
+	if len(unsaved) == 0 {
+		return nil, os.Remove(path)
 	}
-	names := slices.DeleteFunc(slices.Collect(maps.Keys(given)), func(name string) bool { return given[name] == "" })
-	names = append(names, omitted...)
-	slices.Sort(names)
-	if slices.Equal(names, earlier) {
-		return omitted, nil
-	}
-	return omitted, durable.WriteFile(path, []byte(strings.Join(names, "\n")+"\n"), 0o600)
+	return unsaved, durable.WriteFile(path, []byte(strings.Join(unsaved, "\n")+"\n"), 0o600)
 }

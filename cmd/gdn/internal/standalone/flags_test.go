@@ -1,26 +1,21 @@
 package standalone
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
-func TestRecordFlagsReportsOmittedFlags(t *testing.T) {
+func TestReleasedFlagsAreReportedUntilTheirValuesAreKnown(t *testing.T) {
 	dir := t.TempDir()
-	for _, start := range []struct {
-		name  string
-		given map[string]string
-		want  string
-	}{
-		{"first start", map[string]string{"allow-origins": "127.0.0.1", "acme-email": "ops@example.com"}, ""},
-		{"both omitted", nil, "acme-email allow-origins"},
-		{"one still omitted", map[string]string{"allow-origins": "10.0.0.0/8"}, "acme-email"},
-		{"one dropped", map[string]string{"acme-email": ""}, "allow-origins"},
-		{"after dropping", nil, "allow-origins"},
+	must(t, os.WriteFile(filepath.Join(dir, flagsFile), []byte("acme-email\nallow-origins\n"), 0o600))
+	for _, start := range []struct{ given, want string }{
+		{"", "acme-email allow-origins"}, {"allow-origins", "acme-email"}, {"", "acme-email"}, {"acme-email", ""}, {"", ""},
 	} {
-		omitted, err := RecordFlags(dir, start.given)
-		if got := strings.Join(omitted, " "); err != nil || got != start.want {
-			t.Errorf("%s: got %q, %v; want %q", start.name, got, err, start.want)
+		unsaved, err := UnsavedFlags(dir, func(flag string) bool { return flag == start.given })
+		if got := strings.Join(unsaved, " "); err != nil || got != start.want {
+			t.Errorf("with %q: got %q, %v; want %q", start.given, got, err, start.want)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	if err != nil {
 		return nil, err
 	}
-	cfg.Control.DatabaseURL, cfg.Control.Sockets = datadir.DatabaseURL(dir), o.Sockets
+	cfg.Control.DatabaseURL, cfg.Control.Sockets = datadir.DatabaseURL(dir.Path()), o.Sockets
 	if s.Control, err = controlhost.StartControl(ctx, cfg.Control); err != nil {
 		return nil, err
 	}

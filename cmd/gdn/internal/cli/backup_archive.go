@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/standalone"
+)
+
+var errDataAndURL = hint(fmt.Errorf("both --data and %s select a database", envDatabaseURL), "unset the variable to use a standalone server's directory")
+
+// archivedDir returns the data directory that gdn backup archives, or "" if it copies a database.
+func (a *app) archivedDir(data string) (string, error) {
+	switch explicit := a.Getenv(envDatabaseURL) != ""; {
+	case explicit && data != "":
+		return "", errDataAndURL
+	case explicit:
+		return "", nil
+	case data != "":
+		return filepath.Abs(data)
+	}
+	t, err := a.selectTarget()
+	local := strings.TrimPrefix(controlhost.DefaultDatabaseURL, "sqlite:")
+	if _, statErr := os.Stat(local); !errors.Is(statErr, fs.ErrNotExist) {
+		if t.Data != "" {
+			a.notef("warning: copying only %s; to archive the standalone server, pass --data %s\n", local, t.Data)
+		}
+		return "", nil
+	}
+	if err == nil && t.Data == "" {
+		err = hint(fmt.Errorf("%s does not exist, and no standalone server on this machine is selected", local),
+			"set %s to the database, or pass a standalone server's --data", envDatabaseURL)
+	}
+	return t.Data, err
+}
+
+func (a *app) writeArchive(ctx context.Context, dir, file string) error {
+	settings, err := standalone.ReadSettings(dir, serverEnviron())
+	if err == nil {
+		err = standalone.Backup(ctx, settings, file)
+	}
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return hint(err, "run the command as the server's user or with sudo, and name a file that it can write")
+	case err != nil && !datadir.Exists(dir):
+		return hint(fmt.Errorf("%s holds no standalone server", dir), "pass the --data of gdn standalone")
+	case err != nil:
+		return err
+	}
+	if _, err := os.Stat(settings.Path()); err != nil {
+		a.notef("warning: the server has not saved its settings yet, so note its flags and variables\n")
+	}
+	a.notef("archived the standalone server in %s; the file includes its keys and operator token, so keep it private\n", dir)
+	return nil
+}
+
+// restoreArchive creates a data directory from an archive, and returns its path.
+func (a *app) restoreArchive(ctx context.Context, file, data string) (string, error) {
+	if a.Getenv(envDatabaseURL) != "" {
+		return "", hint(fmt.Errorf("%s is compressed like the archive of a standalone server, which cannot be restored into %s", file, envDatabaseURL),
+			"unset the variable and pass --data DIR; if it is a database backup, decompress it first")
+	}
+	dir, err := filepath.Abs(cmp.Or(data, defaultDataDir))
+	if err != nil {
+		return "", err
+	}
+	redirected, err := standalone.Restore(ctx, file, dir, serverEnviron())
+	switch {
+	case errors.Is(err, standalone.ErrNotEmpty):
+		return "", hint(fmt.Errorf("%w; nothing was restored", err), "pass --data with a new directory, or stop the server and move this one away")
+	case err != nil:
+		return "", fmt.Errorf("%w; nothing was restored", err)
+	}
+	for _, name := range redirected {
+		a.notef("the file in %s is missing here, so %s now names its copy from the archive\n", name, standalone.SettingsFile)
+	}
+	return dir, nil
+}
+
+// restoreNextStep describes how to start the server of the restored database at url.
+func restoreNextStep(url string) string {
+	const check = "; gdn plan warns if a node is ahead of the backup"
+	path, isSQLite := strings.CutPrefix(url, "sqlite:")
+	dir, err := filepath.Abs(filepath.Dir(path))
+	switch {
+	case !isSQLite || err != nil || filepath.Base(path) != datadir.DatabaseFile || !datadir.Exists(dir):
+		return "start gdn serve with the same signing key" + check
+	case dir == standalone.SystemDir:
+		return "run chown -R guardyn: " + dir + " and systemctl start guardyn-standalone" + check
+	}
+	return "start gdn standalone --data " + dir + check
+}
