@@ -57,6 +57,7 @@ func controlAttributes(f *form.Form, field *form.Field) templ.Attributes {
 		"autofocus":        field.Error != nil && f.FirstInvalid() == field || field.Focus && f.Valid(),
 		"data-encrypt-to":  optional(field.EncryptTo != "", field.EncryptTo),
 		"data-age":         optional(field.EncryptTo != "", asset("age.min.js")),
+		"autocomplete":     optional(field.NewPassword, "new-password"),
 		"placeholder":      optional(field.Placeholder != "", field.Placeholder),
 		"list":             optional(field.Kind == form.Text && field.Options != nil, id+"-options"),
 		"aria-required":    optional(field.Required, "true"),
@@ -99,6 +100,7 @@ func conflictLines(f *form.Form) (lines []diff.Line) {
 // icons holds SVG paths on a grid of 24 by 24.
 var icons = map[string]string{
 	"zones":    "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M3 12h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18",
+	"sites":    "M3 4h18v16H3zm0 5h18M6 6.5h1",
 	"changes":  "M9 6h12M9 12h12M9 18h12M3 6h2m-2 6h2m-2 6h2",
 	"members":  "M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M4 21c1-7 15-7 16 0",
 	"tokens":   "M7 8a4 4 0 1 0 0 8 4 4 0 0 0 0-8m4 4h10v4m-4-4v3",

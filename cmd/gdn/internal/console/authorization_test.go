@@ -16,7 +16,7 @@ func expectedAccess(method, pattern string) string {
 		return "anonymous"
 	case "members", "tokens", "audit":
 		return "admin"
-	case "session", "{$}", "quotas":
+	case "session", "{$}", "quotas", "sites":
 		return "viewer"
 	case "changes":
 		if method == "POST" && pattern == "/changes" {
@@ -40,11 +40,13 @@ func wire(p *page) string {
 func TestAuthorizationMatrix(t *testing.T) {
 	p := newPlane(t)
 	p.addZone("example.com", "www 300 A 192.0.2.1")
+	must(p.client.PutSite(t.Context(), "app.example.com", client.SiteConfig{Origins: []string{"192.0.2.1"}, TLS: "none"}, client.SiteWriteOptions{}))
 	p.apply()
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1"}))
 	p.tokens["scoped"] = must(p.client.CreateToken(t.Context(), client.NewToken{Name: "ci", Scope: &client.TokenScope{Actions: []string{"read", "publish"}}})).Secret
 	change := must(p.client.ChangeZone(t.Context(), "example.com", addText("note", "text"))).Change
-	fill := strings.NewReplacer("{change}", change.ID, "{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none")
+	fill := strings.NewReplacer("{change}", change.ID, "{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none",
+		"sites/edit", "sites/edit?host=app.example.com")
 	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4}
 	for role := range rank {
 		v, body := p.visitor(), ""

@@ -34,6 +34,8 @@ rulesets:
     - {expression: "true", action: rewrite, parameters: {query: ""}}
     - {expression: "true", action: rewrite, parameters: {path_expression: 'trim_prefix(http.path, "/api")', query_expression: '"m=" + http.method'}}
     - {expression: "true", action: set_header, parameters: {name: X-Method, value_expression: http.method}}
+  transform_response:
+    - {expression: "true", action: set_header, parameters: {name: Access-Control-Allow-Origin, value: "*", always: true}}
 lists: {words: {kind: string, items: [" a", "b\nc", '"d"']}}
 pools:
   web:
@@ -59,6 +61,7 @@ func TestConcurrentEditsConflict(t *testing.T) {
 		{example + "/rules/list?name=words", "object", "items", "first", "second"},
 		{example + "/origins/pool?name=web", "object", "origin0.weight", "2", "3"},
 		{example + "/origins/balancer?name=www", "object", "cookie", "first", "second"},
+		{example + "/sites/edit?host=www.example.com", "site", "body_limit", "1MiB", "2MiB"},
 		{example + "/cache/policy", "policy", "max_ttl", "10s", "20s"},
 		{example + "/settings", "settings", "error_pages.503", "first", "second"},
 		{"/policy", "policy", "method", "trial", "coordinated"},
@@ -100,7 +103,8 @@ func TestSavingAFormLosesNothing(t *testing.T) {
 		"/rules/edit?phase=custom&n=1": "rule", "/rules/edit?phase=custom&n=2": "rule", "/rules/edit?phase=transform_request&n=1": "rule",
 		"/rules/edit?phase=custom&n=3": "rule", "/rules/edit?phase=redirect&n=1": "rule",
 		"/rules/edit?phase=transform_request&n=2": "rule", "/rules/edit?phase=transform_request&n=3": "rule",
-		"/origins/pool?name=web": "object", "/origins/balancer?name=www": "object", "/cache/policy": "policy", "/settings": "settings",
+		"/rules/edit?phase=transform_response&n=1": "rule",
+		"/origins/pool?name=web":                   "object", "/origins/balancer?name=www": "object", "/cache/policy": "policy", "/settings": "settings",
 	} {
 		v.get(example + path).submit(id).want(303)
 	}

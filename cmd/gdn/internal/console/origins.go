@@ -158,7 +158,7 @@ func bindOriginTLS(f *form.Form, t *zone.OriginTLS, recipient string) {
 }
 
 func editBalancer(r *request) error {
-	const help = "Requests go to the first pool that has a healthy origin."
+	const help = "Requests go to the first pool that has a healthy origin. The host's other options are on the Sites page."
 	return editObject(r, kinds.LoadBalancer, "/origins", help, func(f *form.Form, b *zone.LoadBalancer) func() error {
 		sticky, s := b.Sticky != nil, cmp.Or(b.Sticky, new(zone.Sticky))
 		f.Add(form.Bind("pools", "Pools", &b.Pools).Require().Hint("One on each line, in order of preference."),

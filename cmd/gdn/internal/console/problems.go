@@ -59,6 +59,20 @@ func rejectProblems(f *form.Form, fallback string, err error) {
 	}
 }
 
+// problemsOf returns the validation problems in err that have the given object, or all of them if
+// object is empty.
+func problemsOf(err error, object string) error {
+	var all []error
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		for _, p := range e.Errors {
+			if object == "" || p.Object == object {
+				all = append(all, errors.New(withFix(p.Message, fixes[p.Code])))
+			}
+		}
+	}
+	return errors.Join(all...)
+}
+
 // placeError shows an API error beside the fields that caused it, and returns err. fields maps a
 // problem's code or object to a field; an object with the name of a field needs no entry. If any
 // problem has no visible field, the whole error stays above the form.

@@ -37,6 +37,7 @@ func routes() []route {
 		{"/{$}", signedIn, nobody, home},
 
 		{"/zones", viewer, nobody, listZones},
+		{"/sites", viewer, nobody, listSites},
 		{"/new/site", editor, editor, addSite},
 		{"/new/zone", editor, editor, addZone},
 		{"/new/import", editor, editor, importZone},
@@ -44,6 +45,8 @@ func routes() []route {
 		{"/zones/{zone}/state", viewer, nobody, refreshZoneHeader},
 		{"/zones/{zone}/dns", viewer, editor, editDNS},
 		{"/zones/{zone}/dns/export", viewer, nobody, exportZone},
+		{"/zones/{zone}/sites", viewer, nobody, listSites},
+		{"/zones/{zone}/sites/edit", viewer, editor, editSite},
 		{"/zones/{zone}/rules", viewer, editor, listRules},
 		{"/zones/{zone}/rules/edit", viewer, editor, editRule},
 		{"/zones/{zone}/rules/list", viewer, editor, editList},

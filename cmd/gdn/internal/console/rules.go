@@ -188,6 +188,9 @@ func ruleForm(phase zone.Phase, rule *zone.Rule, rewriteQuery *bool) *form.Form 
 	add("set_header remove_header", form.Bind("name", "Header name", &p.Name).Require())
 	add("set_header", form.Bind("value", "Header value", &p.Value),
 		form.Bind("value_expression", "Or compute the value", &p.ValueExpression).Example("string(ip.src)"))
+	if phase == zone.PhaseTransformResponse {
+		add("set_header remove_header", form.Bind("always", "Also apply to the nodes' own redirects and errors", &p.Always))
+	}
 	add("cache", form.Bind("ttl", "Lifetime", &p.TTL).Hint("For example 10m or 7d."), form.Bind("swr", "Stale while revalidating", &p.StaleWhileRevalidate),
 		form.Bind("sie", "Stale on errors", &p.StaleIfError), form.Bind("bypass", "Bypass the cache", &p.Bypass))
 	add("function", form.Bind("function", "Function", &p.Function).Require())

@@ -39,32 +39,6 @@ func addZone(r *request) error {
 	return r.page("Create a zone", newZoneTabs(r), formCard(r, "Empty zone", "Start without records and add them yourself.", f))
 }
 
-func addSite(r *request) error {
-	var in client.NewSite
-	var site *client.Site
-	f := form.New("site", "Add site",
-		form.Bind("host", "Host name", &in.Host).Example("www.example.com"),
-		form.Bind("zone", "Zone", &in.Zone).Example("automatic"),
-		form.Bind("origins", "Origins", &in.Origins).Example("http://192.0.2.10:3000").Hint("The servers that run the site, one URL on each line."),
-		form.Bind("no_tls", "Do not request a certificate", &in.NoTLS),
-		form.Bind("replace", "Replace the host's existing addresses and origins", &in.Replace))
-	if r.submit(f, func() (err error) {
-		site, err = r.api.AddSite(r.ctx, in)
-		rejectExisting(f, "host", err, "to overwrite that, select Replace below")
-		rejectProblems(f, "host", err)
-		return err
-	}) {
-		if len(site.Warnings) > 0 {
-			return r.page("Site added", siteWarnings(site.Zone, site.Warnings))
-		}
-		return r.redirect(zoneURL(site.Zone, "/dns"), saved)
-	}
-	// Marked only now, so that the API reports an empty field together with the other errors.
-	f.Field("host").Require()
-	f.Field("origins").Require()
-	return r.page("Add a site", newZoneTabs(r), formCard(r, "Proxied site", "Creates the zone, the DNS record, the origin pool and a managed certificate.", f))
-}
-
 func exportZone(r *request) error {
 	var file bytes.Buffer
 	if err := r.api.ExportZone(r.ctx, &file, r.zone); err != nil {

@@ -93,6 +93,7 @@ api A 192.0.2.1 ; not proxied yet\ndocs CNAME example.org.\nnote TXT "${markup}"
   await tenant.click("Add site");
   await tenant.sees("Origin 1", ".field .error");
   await tenant.fill({ "Host name": "www.example.com", Origins: `http://${await origin()}` });
+  await tenant.field("HTTPS only").uncheck();
   await tenant.field("Do not request a certificate").check();
   await tenant.inspect("site");
   await tenant.click("Add site");
@@ -337,8 +338,39 @@ step("a user signs in with OIDC and gets the role of their group", async () => {
   await tenant.inspect("settings");
 });
 
+step("a tenant protects a site, adds a path and removes the site", async () => {
+  await tenant.open("/sites");
+  await tenant.click("Add site");
+  assert.ok(await tenant.field("HTTPS only").isChecked());
+  await tenant.sees("A new site is not cached");
+  await tenant.fill({ "Host name": "wiki.example.com", Origins: "http://127.0.0.1:3000" });
+  await tenant.field("HTTPS only").uncheck();
+  await tenant.field("Do not request a certificate").check();
+  await tenant.click("Add site");
+  await tenant.click("wiki.example.com");
+  assert.equal(await tenant.field("Password").isVisible(), false);
+  await tenant.field("Visitors need").selectOption("password");
+  await tenant.page.locator("summary", { hasText: "Add a path" }).click();
+  const path = tenant.page.getByRole("group", { name: "Add a path" });
+  await tenant.fill({ "User to add or change": "guest", Password: "first try", Prefix: "/api" });
+  await path.getByLabel("Origins", { exact: true }).fill("ftp://127.0.0.1");
+  await tenant.click("Save site");
+  await tenant.sees("Origin 1", ".field .error");
+  await tenant.inspect("site-edit");
+  await path.getByLabel("Origins", { exact: true }).fill("http://127.0.0.1:3001");
+  await tenant.fill({ Password: "correct horse" });
+  await tenant.click("Save site");
+  await tenant.sees("Not cached, authentication, 1 path");
+  await tenant.inspect("zone-sites");
+  await tenant.click("wiki.example.com");
+  await tenant.sees("guest");
+  await tenant.click("Remove site");
+  await tenant.notified("Saved.");
+  assert.equal(await tenant.page.getByRole("link", { name: "wiki.example.com" }).count(), 0);
+});
+
 step("every page is inspected", async () => {
-  const remaining = `/zones /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy
+  const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy
     ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
     ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore /no-such-page`;
   for (const path of remaining.split(/\s+/)) {

@@ -70,6 +70,8 @@ type Field struct {
 	FromFile bool
 	// NoPrivateKey stops the browser from sending an unencrypted key, and the page from repeating one.
 	NoPrivateKey bool
+	// NewPassword stops the browser from filling in a password that it has saved.
+	NewPassword bool
 	// EncryptTo is the age recipient for which the browser encrypts such a key instead.
 	EncryptTo string
 	// Parent names the field that must have one of ParentValues for this one to apply.

@@ -1,0 +1,211 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/password"
+	"github.com/guardyn-edge/guardyn/internal/site"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// siteForm has a field for every option of a site.
+type siteForm struct {
+	*form.Form
+	// config returns the site as the fields describe it, and rejects those that it cannot use. It can
+	// run repeatedly.
+	config  func() client.SiteConfig
+	replace bool
+}
+
+// The choices of authentication. The empty one means none for a site, and inherited for a prefix.
+const (
+	authPublic   = "public"
+	authPassword = "password"
+	authForward  = "forward"
+)
+
+func originsField(name string, urls *[]string) *form.Field {
+	return form.Bind(name, "Origins", urls).Example("http://192.0.2.10:3000")
+}
+
+func httpsOnlyField(on *bool) *form.Field {
+	return form.Bind("https_only", "HTTPS only", on).Hint("Redirects plain HTTP once the site has a certificate.")
+}
+
+func caField(name, label string, pem *string) *form.Field {
+	field := form.Bind(name, label, pem).As(form.Area).Hint("For HTTPS: a private CA or the server's own certificate, in PEM format.")
+	field.FromFile, field.NoPrivateKey = true, true
+	return field
+}
+
+func newSiteForm(c client.SiteConfig) *siteForm {
+	f := new(siteForm)
+	cache, buffer := enabled(c.Cache), enabled(c.Buffer)
+	tls := form.Bind("tls", "Certificate", &c.TLS).Choose(site.TLSManaged, "Managed", site.TLSNone, "None of its own")
+	if c.TLS == site.TLSUploaded {
+		tls.Choose(site.TLSUploaded, "Uploaded")
+	}
+	f.Form = form.New("site", "Save site",
+		originsField("origins", &c.Origins).Hint("One URL on each line."), tls, httpsOnlyField(&c.HTTPSOnly),
+		form.Bind("cache", "Cache responses", &cache).Hint("Applies the zone's cache policy and cache rules."),
+		form.Bind("buffer", "Buffer requests and responses", &buffer).Hint("Keeps slow clients from holding an origin. gRPC, WebSockets and event streams always stream."),
+		form.Bind("redirect_from", "Names that redirect here", &c.RedirectFrom).Hint("One on each line, such as the zone's own name."),
+		form.Bind("replace", "Replace addresses and pools that are in the way", &f.replace))
+	f.Section("Authentication", "")
+	auth := f.bindAuth("auth.", c.Auth, nil)
+	f.Section("Limits and timeouts", "",
+		form.Bind("body_limit", "Largest request body", &c.BodyLimit).Example("the workspace's quota"),
+		form.Bind("read_timeout", "Pause in a request body", &c.Timeouts.Read).Example("30s"),
+		form.Bind("write_timeout", "Blocked write to a client", &c.Timeouts.Write).Example("60s"),
+	).Folded = true
+	f.Section("Origin TLS", "", caField("origin_ca", "Trusted certificates", &c.OriginCA)).Folded = true
+	paths := bindKeyed(f, "path", keyed{"Path", "Add a path", "Prefix", "/api"}, c.Paths, site.ParsePrefix, f.bindPath)
+	responses := bindKeyed(f, "response", keyed{"Fixed response", "Add a fixed response", "Exact path", "/robots.txt"}, c.Responses, site.ParsePath, f.bindResponse)
+	anyStatus := func(status string) (string, error) { return status, nil }
+	pages := bindKeyed(f, "page", keyed{"Error page", "Add an error page", "Status", "502"}, c.ErrorPages, anyStatus, f.bindErrorPage)
+	f.config = func() client.SiteConfig {
+		c.Cache, c.Buffer, c.Auth, c.Paths, c.Responses, c.ErrorPages = &cache, &buffer, auth(), paths(), responses(), pages()
+		return c
+	}
+	return f
+}
+
+// keyed holds the texts of an option that is a map.
+type keyed struct{ title, addTitle, keyLabel, keyExample string }
+
+// bindKeyed adds a folded section for each entry of a map, and one for another. bind adds the fields
+// of a value, whose names must start with id.
+func bindKeyed[T any](f *siteForm, name string, texts keyed, saved map[string]T, parseKey func(string) (string, error),
+	bind func(id string, value T) func() T,
+) func() map[string]T {
+	keys := append(sortedKeys(saved), "")
+	var collect []func(map[string]T)
+	for i := range keys {
+		id, key, isNew, remove := fmt.Sprint(name, i, "."), &keys[i], i == len(saved), false
+		section := f.Section(pick(isNew, texts.addTitle, texts.title+" "+*key), "", form.Bind(id+"key", texts.keyLabel, key).Example(texts.keyExample))
+		section.Folded = true
+		value := bind(id, saved[*key])
+		if !isNew {
+			f.Add(form.Bind(id+"remove", "Remove on save", &remove))
+		}
+		collect = append(collect, func(all map[string]T) {
+			if remove || isNew && !slices.ContainsFunc(section.Fields, (*form.Field).Edited) {
+				return
+			}
+			parsed, err := parseKey(*key)
+			switch _, twice := all[parsed]; {
+			case section.Fields[0].Value == "":
+				f.Reject(id+"key", form.ErrRequired)
+			case *key == "": // Blame is trying the form without this entry
+			case err != nil:
+				f.Reject(id+"key", err)
+			case twice:
+				f.Reject(id+"key", fmt.Errorf("%s is already listed; edit it there", parsed))
+			default:
+				all[parsed] = value()
+			}
+		})
+	}
+	return func() map[string]T {
+		all := map[string]T{}
+		for _, add := range collect {
+			add(all)
+		}
+		return all
+	}
+}
+
+func (f *siteForm) bindPath(id string, p client.SitePath) func() client.SitePath {
+	buffer := pick(p.Buffer == nil, "", pick(enabled(p.Buffer), "on", "off"))
+	f.Add(form.Bind(id+"buffer", "Buffering", &buffer).Choose("", "Inherited", "on", "Buffer", "off", "Stream"),
+		form.Bind(id+"body_limit", "Largest request body", &p.BodyLimit).Example("inherited"),
+		originsField(id+"origins", &p.Origins).Hint("One URL on each line. Leave it empty to inherit the origins."),
+		form.Bind(id+"strip", "Remove the prefix from requests to these origins", &p.Strip),
+		caField(id+"origin_ca", "Trusted certificates", &p.OriginCA))
+	auth := f.bindAuth(id+"auth.", p.Auth, &p.Public)
+	return func() client.SitePath {
+		p.Auth, p.Buffer = auth(), pick(buffer == "", nil, new(buffer == "on"))
+		return p
+	}
+}
+
+func (f *siteForm) bindResponse(id string, r zone.FixedResponse) func() zone.FixedResponse {
+	f.Add(form.Bind(id+"status", "Status", &r.Status).Example("200"),
+		form.Bind(id+"content_type", "Content type", &r.ContentType).Example("text/plain; charset=utf-8"),
+		form.Bind(id+"body", "Body", &r.Body).As(form.Area))
+	return func() zone.FixedResponse { return r }
+}
+
+func (f *siteForm) bindErrorPage(id string, page string) func() string {
+	f.Add(form.Bind(id+"html", "HTML", &page).As(form.Area).Hint("It replaces the nodes' own page, not an origin's."))
+	return func() string { return page }
+}
+
+// bindAuth adds the fields of a site's authentication, or of a prefix's if public is not nil. No
+// field holds a hash, so the saved ones never reach the browser.
+func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) func() *client.SiteAuth {
+	a, mode := *cmp.Or(saved, new(client.SiteAuth)), id+"mode"
+	var chosen, user, secret string
+	var removed []string
+	switch {
+	case saved != nil:
+		chosen = pick(len(a.Users) > 0, authPassword, authForward)
+	case public != nil && *public:
+		chosen = authPublic
+	}
+	choice := form.Bind(mode, "Visitors need", &chosen).Choose("", pick(public == nil, "Nothing", "What the shorter path needs"))
+	if public != nil {
+		choice.Choose(authPublic, "Nothing")
+	}
+	secretField := form.Bind(id+"password", "Password", &secret).As(form.Password).Hint("Only its hash is saved.").When(mode, authPassword)
+	secretField.Wide, secretField.NewPassword = false, true
+	f.Add(choice.Choose(authPassword, "A password", authForward, "Approval by a service"),
+		form.Bind(id+"user", "User to add or change", &user).When(mode, authPassword), secretField)
+	if len(a.Users) > 0 {
+		users := form.Bind(id+"removed", "Users (select to remove)", &removed).When(mode, authPassword)
+		for _, name := range sortedKeys(a.Users) {
+			users.Choose(name, name)
+		}
+		f.Add(users)
+	}
+	f.Add(form.Bind(id+"forward", "URL of the service", &a.Forward).Example("http://192.0.2.10:4180/oauth2/auth").When(mode, authForward),
+		form.Bind(id+"sign_in", "Sign-in page after a 401", &a.SignIn).Example("/oauth2/start?rd={url}").When(mode, authForward),
+		form.Bind(id+"copy_headers", "Identity headers to copy", &a.CopyHeaders).Hint("One on each line.").When(mode, authForward),
+		caField(id+"forward_ca", "Trusted certificates of the service", &a.ForwardCA).When(mode, authForward))
+	hash := sync.OnceValues(func() (string, error) { return password.Hash(secret) })
+	return func() *client.SiteAuth {
+		if public != nil {
+			*public = chosen == authPublic
+		}
+		switch chosen {
+		case authForward:
+			f.Reject(id+"forward", pick(f.Field(id+"forward").Value == "" && f.Field(mode).Edited(), form.ErrRequired, nil))
+			return &client.SiteAuth{Forward: a.Forward, ForwardCA: a.ForwardCA, CopyHeaders: a.CopyHeaders, SignIn: a.SignIn}
+		case authPassword:
+			users := map[string]string{}
+			maps.Copy(users, a.Users)
+			for _, name := range removed {
+				delete(users, name)
+			}
+			switch typed := f.Field(id+"user").Value != ""; {
+			case !typed && (secret != "" || len(users) == 0):
+				f.Reject(id+"user", errors.New("enter a user name and a password"))
+			case user != "":
+				var err error
+				if users[user], err = hash(); err != nil {
+					f.Reject(id+"password", err)
+					delete(users, user)
+				}
+			}
+			return pick(len(users) == 0, nil, &client.SiteAuth{Users: users}) // without users, a field is rejected
+		}
+		return nil
+	}
+}

@@ -1,0 +1,162 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/site"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// listSites lists the sites of the page's zone, or else of the workspace.
+func listSites(r *request) error {
+	found, err := r.api.Sites(r.ctx, r.zone, r.pageOptions())
+	if err != nil {
+		return err
+	}
+	return r.page("Sites", sitesPage(r, found))
+}
+
+func siteCertificate(s client.SavedSite) string {
+	if s.Config.TLS == site.TLSNone && s.TLSHost != "" {
+		return s.TLSHost
+	}
+	return label(s.Config.TLS)
+}
+
+// siteSummary names the options that change what a visitor of the site gets.
+func siteSummary(c client.SiteConfig) string {
+	parts := []string{pick(enabled(c.Cache), "Cached", "Not cached")}
+	add := func(present bool, text string) {
+		if present {
+			parts = append(parts, text)
+		}
+	}
+	add(c.HTTPSOnly, "HTTPS only")
+	add(c.Auth != nil, "authentication")
+	add(len(c.RedirectFrom) > 0, count(len(c.RedirectFrom), "redirect"))
+	add(len(c.Paths) > 0, count(len(c.Paths), "path"))
+	add(len(c.Responses) > 0, count(len(c.Responses), "fixed response"))
+	return strings.Join(parts, ", ")
+}
+
+func addSite(r *request) error {
+	var (
+		host         string
+		noTLS, cache bool
+		result       *client.Site
+	)
+	c, o := client.SiteConfig{HTTPSOnly: true}, client.SiteWriteOptions{WriteOptions: client.WriteOptions{IfAbsent: true}}
+	o.Zone = r.param("zone")
+	f := form.New("site", "Add site",
+		form.Bind("host", "Host name", &host).Require().Example("www."+cmp.Or(o.Zone, "example.com")),
+		form.Bind("zone", "Zone", &o.Zone).Example("automatic"),
+		originsField("origins", &c.Origins).Require().Hint("The servers that run the site, one URL on each line."),
+		httpsOnlyField(&c.HTTPSOnly),
+		form.Bind("cache", "Cache responses", &cache).Hint("A new site is not cached unless you select this. A host that is already proxied stays cached."),
+		form.Bind("no_tls", "Do not request a certificate", &noTLS),
+		form.Bind("replace", "Replace the host's existing addresses and origins", &o.Replace))
+	checkNames := func() {
+		f.Reject("host", errorOf(site.ParseHost(host)))
+		if o.Zone != "" {
+			f.Reject("zone", errorOf(zone.ParseName(o.Zone)))
+		}
+	}
+	f.Diagnose = func() {
+		if checkNames(); f.Field("origins").Error == nil {
+			// The API checks the origins only for a valid host.
+			_, err := r.api.PutSite(r.ctx, "site.invalid", client.SiteConfig{Origins: c.Origins}, client.SiteWriteOptions{DryRun: true})
+			f.Reject("origins", problemsOf(err, "origins"))
+		}
+	}
+	if r.submit(f, func() (err error) {
+		if checkNames(); !f.Valid() {
+			return nil
+		}
+		c.TLS, c.Cache = pick(noTLS, site.TLSNone, ""), pick(cache, &cache, nil)
+		result, err = r.api.PutSite(r.ctx, host, c, o)
+		if isStatus(err, http.StatusPreconditionFailed) {
+			f.Reject("host", errors.New("this site already exists; change it on the Sites page"))
+		}
+		rejectExisting(f, "host", err, "to overwrite that, select Replace below")
+		rejectProblems(f, "host", err)
+		return err
+	}) {
+		return r.siteSaved("Site added", result)
+	}
+	const help = "Creates the zone, the DNS record, the origin pool and a managed certificate. The site's page then has more options."
+	return r.page("Add a site", newZoneTabs(r), formCard(r, "Proxied site", help, f))
+}
+
+func (r *request) siteSaved(title string, s *client.Site) error {
+	if len(s.Warnings) > 0 {
+		return r.page(title, siteNotes(r, title, s.Zone, "The site may not work yet.", withinZone(s.Warnings)))
+	}
+	return r.redirect(zoneURL(s.Zone, "/sites"), saved)
+}
+
+func editSite(r *request) error {
+	host, err := site.ParseHost(r.param("host"))
+	if err != nil {
+		return errNoPage
+	}
+	s, err := r.api.Site(r.ctx, host.String())
+	switch {
+	case r.Method == http.MethodPost && isStatus(err, http.StatusNotFound):
+		s = &client.SavedSite{Host: host.String(), Zone: r.zone} // revision 0 makes the submission conflict
+	case err != nil:
+		return err
+	case !strings.EqualFold(s.Zone, r.zone):
+		return errNoPage
+	}
+	f := newSiteForm(s.Config)
+	f.Revision, f.Cancel = fmt.Sprint(s.Revision), r.zoneURL("/sites")
+	f.Diagnose = func() {
+		f.Blame(func() error {
+			_, err := r.api.PutSite(r.ctx, s.Host, f.config(), client.SiteWriteOptions{DryRun: true})
+			return problemsOf(err, "")
+		})
+	}
+	var result *client.Site
+	if r.submit(f.Form, func() error {
+		c := f.config()
+		if !f.Valid() {
+			return nil
+		}
+		result, err = r.api.PutSite(r.ctx, s.Host, c, client.SiteWriteOptions{WriteOptions: r.unchanged(), Replace: f.replace})
+		rejectExisting(f.Form, pick(f.Field("redirect_from").Edited(), "redirect_from", "replace"), err, "to overwrite that, select Replace")
+		return err
+	}) {
+		return r.siteSaved("Site saved", result)
+	}
+	var removal *client.SiteRemoval
+	if r.act("delete", func() error {
+		removal, err = r.api.DeleteSite(r.ctx, s.Host, client.SiteWriteOptions{WriteOptions: r.unchanged()})
+		return err
+	}) {
+		return r.siteRemoved(removal)
+	}
+	help := "Pools: " + strings.Join(s.Pools, ", ") + ". Their health checks, weights and timeouts are on the Origins page."
+	remove := destroy(r, "Remove site", "Remove "+s.Host+" with its records, pools and managed certificates?", "revision", s.Revision)
+	return r.page(s.Host, formCard(r, s.Host, help, f.Form, remove))
+}
+
+func (r *request) siteRemoved(removal *client.SiteRemoval) error {
+	if len(removal.Kept) == 0 {
+		return r.redirect(r.zoneURL("/sites"), saved)
+	}
+	var kept []string
+	for _, part := range removal.Kept {
+		kept = append(kept, label(part.Kind)+" "+part.Name+": "+part.Reason)
+	}
+	return r.page("Site removed", siteNotes(r, "Site removed", removal.Zone, "These parts remain.", kept))
+}
+
+func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,0 +1,167 @@
+package console_test
+
+import (
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const appSite = example + "/sites/edit?host=app.example.com"
+
+func (p *plane) appConfig() client.SiteConfig {
+	return must(p.client.Site(p.t.Context(), "app.example.com")).Config
+}
+
+func (p *plane) addApp(c client.SiteConfig) {
+	c.Origins, c.TLS = []string{"https://127.0.0.1:1"}, "none"
+	must(p.client.PutSite(p.t.Context(), "app.example.com", c, client.SiteWriteOptions{}))
+}
+
+// stored checks that a site's form was accepted, with or without warnings.
+func (p *page) stored() {
+	p.visitor.t.Helper()
+	if p.StatusCode != 303 {
+		p.want(200, "The site may not work yet.")
+	}
+}
+
+func TestNewSiteIsHTTPSOnlyAndNotCached(t *testing.T) {
+	p := newPlane(t)
+	v := p.signIn("editor")
+	v.get("/sites").want(200, "No sites")
+	add := v.get("/new/site").want(200, "A new site is not cached")
+	add.submit("site", "host", "app.example.com", "origins", "127.0.0.1:1").stored()
+	if c := p.appConfig(); !c.HTTPSOnly || *c.Cache || !*c.Buffer || c.TLS != "managed" {
+		t.Errorf("got %+v", c)
+	}
+	add.submit("site", "host", "app.example.com", "origins", "127.0.0.1:2", "replace", "on").want(200, "already exists")
+	add.submit("site", "host", "example.org", "origins", "127.0.0.1:3", "cache", "on", "https_only", "", "no_tls", "on").want(303)
+	v.get("/sites").want(200, "app.example.com", "Not cached, HTTPS only", "example.org", ">Cached<", "!site.invalid")
+	v.get(example+"/sites").want(200, "http://127.0.0.1:1", "!example.org")
+	v.get("/zones/example.org/sites/edit?host=app.example.com").want(404)
+
+	opened := v.get(appSite)
+	opened.submit("site", "body_limit", "1MiB").stored()
+	opened.submit("delete").want(200, "Nothing was overwritten")
+	opened = v.get(appSite)
+	opened.submit("delete").want(303)
+	v.get(example+"/sites").want(200, "No sites")
+	opened.submit("site", "origins", "127.0.0.1:9").want(200, "Nothing was overwritten", "127.0.0.1:9")
+}
+
+func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
+	p := newPlane(t)
+	p.addApp(client.SiteConfig{})
+	v := p.signIn("editor")
+	ca, _ := selfSigned("origin", 60)
+	v.get(appSite).submit("site", "https_only", "on", "cache", "on", "buffer", "", "redirect_from", "example.com", "origin_ca", ca,
+		"body_limit", "1MiB", "read_timeout", "5s", "write_timeout", "6s",
+		"auth.mode", "forward", "auth.forward", "https://127.0.0.1:2/check", "auth.sign_in", "/login", "auth.copy_headers", "remote-user", "auth.forward_ca", ca,
+		"path0.key", "/api/", "path0.origins", "https://127.0.0.1:3", "path0.origin_ca", ca, "path0.strip", "on", "path0.buffer", "on",
+		"path0.body_limit", "2MiB", "path0.auth.mode", "public",
+		"response0.key", "/gone", "response0.status", "410", "response0.content_type", "text/html", "response0.body", markup,
+		"page0.key", "502", "page0.html", markup).stored()
+	want := client.SiteConfig{
+		Origins: []string{"https://127.0.0.1:1"}, OriginCA: ca, TLS: "none", Cache: new(true), Buffer: new(false), HTTPSOnly: true,
+		RedirectFrom: []string{"example.com"}, BodyLimit: 1 << 20, ErrorPages: map[string]string{"502": markup},
+		Timeouts: zone.ClientTimeouts{Read: zone.Duration(5 * time.Second), Write: zone.Duration(6 * time.Second)},
+		Auth:     &client.SiteAuth{Forward: "https://127.0.0.1:2/check", ForwardCA: ca, CopyHeaders: []string{"remote-user"}, SignIn: "/login"},
+		Paths: map[string]client.SitePath{
+			"/api": {Origins: []string{"https://127.0.0.1:3"}, OriginCA: ca, Strip: true, Public: true, Buffer: new(true), BodyLimit: 2 << 20},
+		},
+		Responses: map[string]zone.FixedResponse{"/gone": {Status: 410, ContentType: "text/html", Body: markup}},
+	}
+	for field, value := range reflect.ValueOf(want).Fields() {
+		if value.IsZero() {
+			t.Errorf("the form does not set %s", field.Name)
+		}
+	}
+	same := func(step string) {
+		t.Helper()
+		if got := p.appConfig(); !reflect.DeepEqual(got, want) {
+			t.Fatalf("after %s:\n got %+v\nwant %+v", step, got, want)
+		}
+	}
+	same("setting every option")
+	v.get(appSite).want(200, "!"+markup).submit("site").stored()
+	same("saving the site unchanged")
+	v.get(example+"/origins/balancer?name=app").submit("object", "sticky", "on").want(303)
+	same("saving the load balancer")
+	v.get(appSite).submit("site", "path0.remove", "on", "response0.remove", "on", "page0.remove", "on", "auth.mode", "").stored()
+	want.Paths, want.Responses, want.ErrorPages, want.Auth = nil, nil, nil, nil
+	same("removing options")
+}
+
+func TestSitePasswordsAreHashedAndNeverShown(t *testing.T) {
+	p := newPlane(t)
+	p.addApp(client.SiteConfig{})
+	v := p.signIn("editor")
+	v.get(appSite).submit("site", "auth.mode", "password", "auth.user", "guest", "auth.password", " pass word ").stored()
+	first := p.appConfig().Auth.Users["guest"]
+	check(bcrypt.CompareHashAndPassword([]byte(first), []byte(" pass word ")))
+	opened := v.get(appSite)
+	opened.submit("site", "auth.user", markup, "auth.password", "hunter2").stored()
+	opened.submit("site", "auth.user", "late", "auth.password", "hunter2").want(200, "Nothing was overwritten", "!hunter2", "!$2a$")
+	v.get(appSite).submit("site", "auth.user", "a:b", "auth.password", "hunter2").want(200, `id="site-auth.user-note"`, "!hunter2", "!$2a$")
+	if users := p.appConfig().Auth.Users; len(users) != 2 || users["guest"] != first {
+		t.Errorf("after adding a user: %v", users)
+	}
+	for _, visitor := range []*visitor{v, p.signIn("viewer")} {
+		for _, path := range []string{"/sites", appSite, example + "/origins/balancer?name=app", example + "/pending"} {
+			visitor.get(path).want(200, "!$2a$", "!"+markup)
+		}
+	}
+	p.signIn("viewer").get(appSite).want(200, "guest", "read-only access", "!Save site", "!Remove site")
+	v.get(example+"/origins/balancer?name=app").submit("object", "sticky", "on").want(303)
+	v.get(appSite).submit("site", "auth.removed", markup).stored()
+	v.get(appSite).submit("site", "auth.removed", "guest").want(200, "Enter a user name")
+	if users := p.appConfig().Auth.Users; len(users) != 1 || users["guest"] != first {
+		t.Errorf("after removing a user: %v", users)
+	}
+}
+
+func TestSiteErrorsAppearBesideTheirFields(t *testing.T) {
+	p := newPlane(t)
+	p.addZone("example.com", "@ 300 A 192.0.2.1")
+	p.addApp(client.SiteConfig{Paths: map[string]client.SitePath{"/api": {BodyLimit: 1024}}})
+	opened, before := p.signIn("editor").get(appSite), p.appConfig()
+	for input, want := range map[string]string{
+		"origins,ftp://a,body_limit,much":                  "origins body_limit",
+		"origins,":                                         "origins",
+		"origins,10.0.0.1":                                 "origins",
+		"redirect_from,example.org":                        "redirect_from",
+		"redirect_from,example.com":                        "redirect_from",
+		"read_timeout,2h":                                  "read_timeout",
+		"auth.mode,password":                               "auth.user",
+		"auth.mode,password,auth.user,guest":               "auth.password",
+		"auth.mode,forward":                                "auth.forward",
+		"auth.mode,forward,auth.forward,http://10.0.0.1/a": "auth.forward",
+		"path1.origins,192.0.2.1":                          "path1.key",
+		"path1.key,/api/,path1.buffer,on":                  "path1.key",
+		"path1.key,/b,path1.origins,ftp://a":               "path1.origins",
+		"path1.key,/b,path1.origins,10.0.0.1":              "path1.origins",
+		"response0.key,/a,response0.status,301":            "response0.status",
+		"page0.key,200,page0.html,fine":                    "page0.key",
+	} {
+		got := opened.submit("site", strings.Split(input, ",")...)
+		var invalid []string
+		for _, m := range regexp.MustCompile(`class="error" id="site-(\S+)-note"`).FindAllStringSubmatch(got.body, -1) {
+			invalid = append(invalid, m[1])
+		}
+		if strings.Join(invalid, " ") != want {
+			t.Errorf("%s: errors beside %v, want %s", input, invalid, want)
+			continue
+		}
+		got.want(200, `!class="alert bad"`, "! --", "!gdn ")
+	}
+	if !reflect.DeepEqual(p.appConfig(), before) {
+		t.Error("a refused form changed the site")
+	}
+}
