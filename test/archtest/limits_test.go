@@ -349,12 +349,13 @@ var elsewhere = map[string]string{
 	"edge/web":   "maxFetches maxHeaderBytes maxTold maxWrite",
 
 	"edge/internal/compare":  "maxConnects maxHops", // docs/guide/safeguards.md
+	"edge/internal/needs":    "maxList",
 	"edge/internal/shape":    "maxDepth maxName",
-	"edge/internal/compress": "maxBodies maxStreams", // docs/guide/compression.md
+	"edge/internal/compress": "maxBodies maxStreams maxWindow", // docs/guide/compression.md
 	"edge/internal/decision": "maxAliases",
 	"edge/internal/replay":   "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
 	"edge/internal/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
-		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/guide/safeguards.md
+		"maxPressure maxRemembered maxScanned maxScans maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/guide/safeguards.md
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/needs"
 )
 
 const contentPolicy = "Content-Security-Policy"
@@ -27,18 +29,19 @@ func policies(h http.Header) (all []policy) {
 // restriction is something that a policy can block.
 type restriction struct {
 	what       string
-	directives []string // the first that a policy has applies
-	everything []string // the sources that are equivalent to no directive
+	kind       needs.Kind // 0 if every page is affected
+	directives []string   // the first that a policy has applies
+	everything []string   // the sources that are equivalent to no directive
 }
 
 var restrictions = []restriction{
-	{"scripts", []string{"script-src-elem", "script-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
-	{"scripts", []string{"script-src-attr", "script-src", "default-src"}, []string{"'unsafe-inline'"}},
-	{"scripts", []string{"script-src", "default-src"}, []string{"'unsafe-eval'"}},
-	{"scripts", []string{"sandbox"}, []string{"allow-scripts", "allow-same-origin", "allow-forms"}},
-	{"styles", []string{"style-src-elem", "style-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
-	{"styles", []string{"style-src-attr", "style-src", "default-src"}, []string{"'unsafe-inline'"}},
-	{"connections", []string{"connect-src", "default-src"}, []string{"*"}},
+	{"scripts", needs.Script, []string{"script-src-elem", "script-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
+	{"scripts", needs.Handler, []string{"script-src-attr", "script-src", "default-src"}, []string{"'unsafe-inline'"}},
+	{"scripts", needs.Eval, []string{"script-src", "default-src"}, []string{"'unsafe-eval'"}},
+	{"scripts", 0, []string{"sandbox"}, []string{"allow-scripts", "allow-same-origin", "allow-forms"}},
+	{"styles", needs.Style, []string{"style-src-elem", "style-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
+	{"styles", needs.StyleAttribute, []string{"style-src-attr", "style-src", "default-src"}, []string{"'unsafe-inline'"}},
+	{"connections", needs.Connection, []string{"connect-src", "default-src"}, []string{"*"}},
 }
 
 // allowed returns the sources that p allows, among those that matter to r.
@@ -86,8 +89,8 @@ func covers(list []string, source string) bool {
 	})
 }
 
-// breaksContent reports a policy that blocks something that the old ones allowed. Replay has no
-// bodies, so it cannot tell whether the page needs it.
+// breaksContent reports a policy that blocks something that the old ones allowed, unless the page
+// is known not to need it.
 func breaksContent(c *headerChange, _ string) string {
 	if !isHTML(c.now) {
 		return ""
@@ -98,7 +101,7 @@ func breaksContent(c *headerChange, _ string) string {
 			allowed := r.allowed(now)
 			if !slices.ContainsFunc(was, func(old policy) bool {
 				return !slices.ContainsFunc(r.allowed(old), func(source string) bool { return !covers(allowed, source) })
-			}) {
+			}) && slices.ContainsFunc(c.needed(r.kind), func(source string) bool { return !c.permits(allowed, source) }) {
 				return contentPolicy + " can block the page's " + r.what
 			}
 		}

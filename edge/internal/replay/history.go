@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/needs"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 )
 
@@ -19,6 +20,9 @@ type history struct {
 	byUser  map[*traffic.Sample]dependence
 	byShape map[resource]dependence
 	steady  map[resource]bool
+
+	groupNeeds map[resource][]needs.List
+	hostNeeds  map[string][]needs.List
 }
 
 // responses holds the samples of one resource.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/internal/needs"
 )
 
 // Limits on fingerprints.
@@ -37,6 +38,8 @@ type Response struct {
 	// Wait is the time that the origin took to send its headers, and Idle the longest time without
 	// data in the body or tunnel.
 	Wait, Idle time.Duration
+	// Needs is empty unless the response is a page or script that was scanned.
+	Needs needs.List
 }
 
 // interpreted reports whether replay needs the value of a response header.
@@ -54,6 +57,7 @@ func interpreted(name string) bool {
 // that is not sampled has a nil Fingerprint, which callers must check for.
 type Fingerprint struct {
 	now        func() time.Time
+	scanner    *scanner
 	request    item
 	prev, next *Fingerprint // in zoneState.open, guarded by zoneState.mu
 
@@ -63,6 +67,8 @@ type Fingerprint struct {
 	size       int64
 	hash       maphash.Hash
 	complete   bool
+	scan       *scan // nil unless the body is being held
+	needs      needs.List
 	cached     bool // the cache replaced the upstream response, whose body is discarded
 	wait, idle time.Duration
 	idleSince  time.Time // zero unless the node is waiting for data
@@ -76,7 +82,7 @@ func (f *Fingerprint) Head(status int, h http.Header) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.begin(status, b)
+	f.begin(status, b, h.Get("Content-Type"), h.Get("Content-Encoding"))
 }
 
 // Cached records a response from the cache, unless the request itself has just fetched it. complete
@@ -88,10 +94,16 @@ func (f *Fingerprint) Cached(o *cache.Object, complete bool) {
 		return
 	}
 	b := make([]byte, 0, 1024)
+	var contentType, encoding string
 	for _, field := range o.Fields {
-		b = appendHeader(b, field.Name, field.Values)
+		switch b = appendHeader(b, field.Name, field.Values); field.Name {
+		case "Content-Type":
+			contentType = field.Values[0]
+		case "Content-Encoding":
+			encoding = field.Values[0]
+		}
 	}
-	f.begin(o.Status, b)
+	f.begin(o.Status, b, contentType, encoding)
 	if f.cached = true; complete {
 		f.write(o.Body)
 		f.complete = true
@@ -110,9 +122,18 @@ func appendHeader(b []byte, name string, values []string) []byte {
 	return b
 }
 
-func (f *Fingerprint) begin(status int, header []byte) {
-	f.status, f.header, f.size, f.complete = status, string(header), 0, false
+func (f *Fingerprint) begin(status int, header []byte, contentType, encoding string) {
+	f.complete = false
+	f.endScan()
+	f.scan = f.scanner.begin(status, contentType, encoding, f.now)
+	f.status, f.header, f.size = status, string(header), 0
 	f.hash.SetSeed(bodySeed)
+}
+
+func (f *Fingerprint) endScan() {
+	if f.scan != nil {
+		f.scan, f.needs = nil, f.scanner.end(f.scan, f.complete, f.now())
+	}
 }
 
 // Waited records how long the origin took to send its headers.
@@ -135,7 +156,9 @@ func (f *Fingerprint) write(p []byte) {
 	if f.size < hashedBody {
 		_, _ = f.hash.Write(p[:min(len(p), hashedBody-int(f.size))]) // never fails
 	}
-	f.size += int64(len(p))
+	if f.size += int64(len(p)); f.scan != nil {
+		f.scan.write(p)
+	}
 }
 
 // Await starts an idle period, and ends the previous one. Time spent on writing to a slow client is
@@ -166,6 +189,9 @@ func (f *Fingerprint) endIdle() {
 func (f *Fingerprint) pack(open bool) (data string, status int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if !open {
+		f.endScan()
+	}
 	wait, idle := f.wait, f.idle
 	if !f.idleSince.IsZero() {
 		idle = max(idle, f.now().Sub(f.idleSince))
@@ -177,11 +203,11 @@ func (f *Fingerprint) pack(open bool) (data string, status int) {
 	if f.complete {
 		hash = f.hash.Sum64() | 1
 	}
-	b := make([]byte, 0, 5*binary.MaxVarintLen64)
-	for _, n := range [...]uint64{uint64(f.status), uint64(f.size), hash, uint64(max(wait, 0)), uint64(idle)} {
+	b := make([]byte, 0, 6*binary.MaxVarintLen64)
+	for _, n := range [...]uint64{uint64(f.status), uint64(f.size), hash, uint64(max(wait, 0)), uint64(idle), uint64(len(f.needs))} {
 		b = binary.AppendUvarint(b, n)
 	}
-	return f.request.data + string(b) + f.header, f.status
+	return f.request.data + string(b) + string(f.needs) + f.header, f.status
 }
 
 // Response decodes the fingerprint of a sampled request's response. The caller owns the result.
@@ -193,13 +219,14 @@ func (s *Sample) Response() Response {
 		return n
 	}
 	r := Response{Status: int(next()), Size: int64(next()), Hash: next(), Wait: time.Duration(next()), Idle: time.Duration(next())}
-	r.Header = unpackHeader(data)
+	listed := next()
+	r.Needs, r.Header = needs.List(data[:listed]), unpackHeader(data[listed:])
 	return r
 }
 
 // beginSample adds a request to the zone's open requests.
 func (r *Recorder) beginSample(s *zoneState, request item) *Fingerprint {
-	f := &Fingerprint{now: r.now, request: request}
+	f := &Fingerprint{now: r.now, scanner: &r.scanner, request: request}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f.next, s.open = s.open, f; f.next != nil {

@@ -29,6 +29,8 @@ type Recorder struct {
 	watches atomic.Pointer[watchIndex] // nil if there are none
 	proxy   atomic.Pointer[Proxy]
 
+	scanner scanner
+
 	taken       atomic.Int64 // samples since the last sweep
 	sampleBytes atomic.Int64
 	reservoirs  atomic.Int64 // number of non-empty reservoirs

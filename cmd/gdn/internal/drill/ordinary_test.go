@@ -55,7 +55,7 @@ var ordinary = []drillCase{
 		responseHeader("X-Content-Type-Options", "nosniff"), responseHeader("Referrer-Policy", "strict-origin-when-cross-origin"))},
 	{name: "add a report-only CSP", change: responseHeader("Content-Security-Policy-Report-Only", "script-src 'none'")},
 	{name: "add a CSP against framing", change: responseHeader("Content-Security-Policy", "frame-ancestors 'self'")},
-	{name: "add a CSP that the pages satisfy", change: responseHeader("Content-Security-Policy", "script-src 'self'; object-src 'none'"), unknowable: true},
+	{name: "add a CSP that the pages satisfy", change: responseHeader("Content-Security-Policy", "script-src 'self'; object-src 'none'")},
 	{name: "hide X-Powered-By", change: addRule("transform_response", "true", "remove_header", "name: X-Powered-By")},
 	{name: "allow a second CORS origin", change: setRules("transform_response", rule(onAPI, "set_header",
 		`name: Access-Control-Allow-Origin, value_expression: 'http.headers["origin"] in ["`+appURL+`", "https://beta.example.com"] ? http.headers["origin"] : ""'`))},

@@ -37,7 +37,6 @@ type drillCase struct {
 	before, change, meanwhile, then step
 
 	// These fields are for ordinary changes.
-	unknowable bool     // no node can tell that it is harmless, so it may need consent
 	deliberate bool     // it turns away or slows down successful visitors, so it may need consent
 	failing    []string // the audiences whose visits may fail
 	only       string   // every effect that needs consent must mention this
@@ -154,7 +153,7 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 	all(c.change, c.meanwhile)(d)
 	began, sent, received := time.Now(), d.sent.all.Load(), d.received.all.Load()
 	r.outcome = d.publish(author, rig.Zone, nil)
-	if accept := r.acceptances(""); len(accept) > 0 && (c.deliberate || c.unknowable) {
+	if accept := r.acceptances(""); len(accept) > 0 && c.deliberate {
 		if d.t.Log(r.outcome); slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool { return !strings.Contains(describe(e), c.only) }) {
 			d.t.Errorf("an effect other than %q needs consent", c.only)
 		}
