@@ -36,6 +36,9 @@ const (
 // the document. The empty List means that the needs are unknown.
 type List string
 
+// Usual lists what most applications' scripts do: make connections and add styles.
+const Usual = List(string(Connection) + Any + " " + string(Style) + Any + " " + string(StyleAttribute) + Any)
+
 // maxList limits the length of a List. The needs of a page that exceeds it are unknown.
 const maxList = 1 << 10
 

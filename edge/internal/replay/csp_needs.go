@@ -26,8 +26,8 @@ func (h *history) pageNeeds(v *exchange) []needs.List {
 	})
 }
 
-// scriptNeeds returns the needs of all scripts that host was seen to serve. It returns nil if there
-// are none, or if the needs of one are unknown.
+// scriptNeeds returns the needs of all scripts that host was seen to serve. The needs of one that was
+// not scanned are empty.
 func (h *history) scriptNeeds(host string) []needs.List {
 	return memo(&h.hostNeeds, host, func() (all []needs.List) {
 		scanned := map[string]bool{}
@@ -42,7 +42,7 @@ func (h *history) scriptNeeds(host string) []needs.List {
 		}
 		for _, known := range scanned {
 			if !known {
-				return nil
+				return []needs.List{""}
 			}
 		}
 		return all
@@ -67,7 +67,10 @@ func (c *headerChange) needed(kind needs.Kind) (sources []string) {
 				host = source[strings.LastIndexByte(source, '/')+1:]
 			}
 			scripts := h.scriptNeeds(host)
-			if scripts == nil {
+			if scripts == nil && host == c.request.Host {
+				scripts = []needs.List{needs.Usual} // browsers have cached them
+			}
+			if scripts == nil || scripts[0] == "" {
 				return []string{needs.Any}
 			}
 			lists = append(lists, scripts...)
