@@ -90,6 +90,8 @@ func (f siteFlags) checkScopes(cmd *cobra.Command) error {
 	inPath := false
 	for i, flag := range f {
 		switch {
+		case flag.startsPath() && flag.value == "":
+			return usagef(cmd, "--path is empty; give a path such as /api")
 		case flag.startsPath() && (i+1 == len(f) || f[i+1].startsPath()):
 			return usagef(cmd, "--path %s has no option; put its options after it", flag.value)
 		case flag.startsPath():
