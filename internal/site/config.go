@@ -88,21 +88,6 @@ func WithoutDefaults(c Config) Config {
 	return c
 }
 
-// HideHashes empties the password hashes of c.
-func HideHashes(c *Config) {
-	hide := func(a *Auth) {
-		if a != nil {
-			for name := range a.Users {
-				a.Users[name] = ""
-			}
-		}
-	}
-	hide(c.Auth)
-	for _, p := range c.Paths {
-		hide(p.Auth)
-	}
-}
-
 // URLs returns the URLs of every server that c names.
 func URLs(c Config) []string {
 	all := slices.Clone(c.Origins)

@@ -92,7 +92,9 @@ func noSuchSite(host string) error { return fmt.Errorf("site %q: %w", host, mode
 func describeSite(p model.Principal, z *zone.Zone, host zone.Name) site.Saved {
 	saved, _ := site.Describe(z, host)
 	if !model.ReadsKeys(p) {
-		site.HideHashes(&saved.Config)
+		visible := *z
+		visible.LoadBalancers = map[zone.Name]zone.LoadBalancer{host: kinds.LoadBalancer.ForViewer(z.LoadBalancers[host])}
+		saved.Config, _ = site.Read(&visible, host)
 	}
 	return saved
 }
