@@ -181,3 +181,28 @@ func TestConcurrentSiteEditsAreAllKept(t *testing.T) {
 		t.Errorf("want the records of www and its 4 other names, got %s", body)
 	}
 }
+
+func TestSyncsAndChangeSetsEditTheSameSite(t *testing.T) {
+	p := newPlane(t)
+	ctx, editor := t.Context(), p.client("editor")
+	_, err := editor.AddSite(ctx, newSite("www.example.com", "192.0.2.1"))
+	p.must(err)
+	file := "zone: example.com\nsites:\n  www:\n    origins: 192.0.2.1\n"
+	sync := func(wantChange bool) {
+		t.Helper()
+		if res, err := p.sync("editor", syncOf(file)); err != nil || res.Synced != wantChange {
+			t.Fatalf("%s: got %+v, %v", file, res, err)
+		}
+	}
+	sync(false)
+	file += "    auth: {users: {alice: '" + aliceHash + "'}}\n"
+	sync(true)
+	sync(false)
+	_, err = editor.ChangeZone(ctx, "example.com", client.ChangeSet{Publish: new(false), Operations: []client.Operation{{
+		Op: "set", Kind: "load_balancer", Name: "www",
+		Value: []byte(`{"pools":["site-www"],"no_cache":true,"buffer":true,"https_only":true,"auth":{"users":{"alice":""}}}`),
+	}}})
+	p.must(err)
+	file += "    https_only: true\n"
+	sync(false)
+}

@@ -167,7 +167,7 @@ var readsText = reflect.TypeFor[encoding.TextUnmarshaler]()
 
 // Explain describes a JSON decoding error in YAML terms.
 func Explain(err *json.SemanticError) string {
-	member := strings.TrimPrefix(strings.ReplaceAll(string(err.JSONPointer), "/", "."), ".")
+	member := strings.Join(slices.Collect(err.JSONPointer.Tokens()), ".")
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
 		return fmt.Sprintf("unknown field %q", member)

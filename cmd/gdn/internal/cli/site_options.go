@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -47,8 +48,16 @@ func (in *optionInput) required(value string) (string, error) {
 }
 
 func (in *optionInput) file(path string) (string, error) {
-	text, _, err := in.readText(path, maxSiteFile)
-	return string(text), err
+	text, name, err := in.readText(path, maxSiteFile)
+	switch {
+	case err != nil:
+		return "", err
+	case len(text) == 0:
+		return "", fmt.Errorf("%s is empty", name)
+	case !utf8.Valid(text):
+		return "", fmt.Errorf("%s is not Unicode text; save it as UTF-8", name)
+	}
+	return string(text), nil
 }
 
 func (in *optionInput) ca(path string) (string, error) { return readCA(path) }

@@ -76,11 +76,11 @@ func (in *optionInput) password(prompt string) (string, error) {
 
 func (in *optionInput) nextLine() (string, error) {
 	if in.passwords == nil {
-		text, err := in.file("-")
+		text, _, err := in.readText("-", maxSiteFile)
 		if err != nil {
 			return "", err
 		}
-		in.passwords = strings.Split(text, "\n")
+		in.passwords = strings.Split(string(text), "\n")
 	}
 	if len(in.passwords) == 0 || in.passwords[0] == "" {
 		return "", errors.New("standard input has no password; send one line for each user")
