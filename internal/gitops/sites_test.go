@@ -74,7 +74,7 @@ func TestSiteProblemsHaveLines(t *testing.T) {
 		www + "    auth: {users: {alice: secret}}":               `3: site www: auth: user "alice": the password must be a bcrypt hash`,
 		www + "    https: true":                                  `5: unknown field "https"`,
 		www + "    paths:\n      /a: {origins: ./public}":        "5: site www: paths: /a: origin 1: a directory is not supported",
-		www + "    paths: {/a: {pool: x}}": `5: unknown field "paths./a.pool"`,
+		www + "    paths: {/a: {pool: x}}":                       `5: unknown field "paths./a.pool"`,
 		www + "ignore: [{name: www}]":                            "3: site www: the record of www.example.com matches an ignore pattern",
 		"sites:\n  www.example.org: 192.0.2.1":                   "3: site www.example.org: www.example.org is outside the zone",
 		"sites:\n  www: unix:/run/app.sock":                      "3: site www: origins: origin 1: a Unix socket is not supported",
