@@ -207,7 +207,7 @@ var inOrder = []struct {
 	{"Rolled-back zones for which a plan names the version that made the change", limit{"internal/controlplane/publish maxTracedZones", "n", "control TestPlanNamesTheVersionOfARolledBackChange"}},
 	{"Zones listed in a status", limit{"internal/controlplane/publish MaxZoneStates", "n", "control TestStatusListsProblemsFirst"}},
 	{"Origins in `gdn site add`", limit{"internal/site maxOrigins", "n", "api TestRejectedSiteSavesNothing"}},
-	{"Password of a site's user", limit{"internal/password maxLength", "b", "internal/password TestHashUsesTheWholePassword"}},
+	{"Password of a site's user", limit{"internal/password maxLength", "n", "internal/password TestHashUsesTheWholePassword"}},
 	{"Files per sync", limit{"internal/gitops MaxFiles", "n", "api TestSyncLimits"}},
 	{"YAML file size in `gdn sync`", limit{"cmd/gdn/internal/cli maxZoneYAML", "b", "cmd/gdn/internal/cli TestFilesHaveASizeLimit"}},
 	{"Records per file in a sync", limit{"internal/gitops maxFileRecords", "n", "internal/gitops TestRecordLimit"}},
