@@ -20,8 +20,8 @@ import (
 // the response.
 func (x *exchange) checkPassword(rule *rules.Rule) bool {
 	err := password.ErrWrong
-	if _, sent, ok := x.r.BasicAuth(); ok && x.repetition == nil {
-		err = x.server.passwords.Check(password.Attempt{Zone: x.rule.Zone, Client: x.rule.Client, Hash: rule.Parameters.Value, Password: sent})
+	if sent := x.r.Header["Authorization"]; sent != nil && x.repetition == nil {
+		err = x.server.passwords.Check(password.Attempt{Zone: x.rule.Zone, Client: x.rule.Client, Hash: rule.Parameters.Value, Authorization: sent[0]})
 	}
 	if err == nil {
 		return true

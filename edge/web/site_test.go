@@ -52,8 +52,10 @@ func signedIn(user string) string { return basic(user, user+"'s password") }
 func TestSitePassword(t *testing.T) {
 	o, n := startOrigin(t), startNode(t)
 	auth := users(t, "ann", "zoë")
+	longest := strings.Repeat("n", 128)
+	auth.Users[longest] = auth.Users["ann"]
 	n.publish(site(o.address(), options(func(b *zone.LoadBalancer) { b.Auth = auth })))
-	for _, sent := range []string{"Remote-User: ann", basic("ann", "wrong"), basic("nobody", "ann's password"), basic("", ""), "Authorization: Basic !"} {
+	for _, sent := range []string{"Remote-User: ann", basic("ann", "wrong"), basic("nobody", "ann's password"), basic("", ""), "Authorization: Basic !", strings.Replace(signedIn("ann"), "Basic", "Bearer", 1)} {
 		if got := n.get("/", sent); got.status != 401 || got.header.Get("WWW-Authenticate") != `Basic realm="www.example.com", charset="UTF-8"` {
 			t.Errorf("%s: got %+v", sent, got)
 		}
@@ -66,6 +68,9 @@ func TestSitePassword(t *testing.T) {
 		if h := o.take()[0].header; fmt.Sprint(h["Remote-User"], h["Remote_user"], h["Authorization"]) != "["+user+"] [] []" {
 			t.Errorf("the origin got %v for %s", h, user)
 		}
+	}
+	if got := n.get("/", basic(longest, "ann's password")); got.status != 200 {
+		t.Errorf("the longest name got %+v", got)
 	}
 	n.publish(site(o.address(), options(func(b *zone.LoadBalancer) { b.Auth = users(t, "zoë") })))
 	if got := n.get("/", signedIn("ann")); got.status != 401 {

@@ -41,7 +41,8 @@ func removeHeaders(h http.Header, names []string) {
 func Copies(entries []string, header string) bool {
 	return slices.ContainsFunc(entries, func(entry string) bool {
 		if !strings.HasSuffix(entry, "-*") {
-			return strings.EqualFold(entry, header) || strings.EqualFold(fieldname.Read(entry), header)
+			// Aliases have the same length, so most headers need no closer look.
+			return len(entry) == len(header) && (strings.EqualFold(entry, header) || strings.EqualFold(fieldname.Read(entry), header))
 		}
 		prefix := fieldname.Read(entry[:len(entry)-1])
 		return len(header) > len(prefix) && strings.EqualFold(header[:len(prefix)], prefix) && fieldname.SettableInRequest(header)

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
+	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -64,10 +65,11 @@ func NewChecker() *Checker {
 
 // Attempt is a password that a client sent to a zone.
 type Attempt struct {
-	Zone     string
-	Client   netip.Addr
-	Hash     string // empty for an unknown user
-	Password string
+	Zone   string
+	Client netip.Addr
+	Hash   string // empty for an unknown user
+	// Authorization is the value of that request header. It is decoded only for a check.
+	Authorization string
 }
 
 // Check returns nil, ErrWrong or ErrBusy. Only a client that has sent the correct password before
@@ -99,6 +101,10 @@ func (c *Checker) Check(a Attempt) error {
 
 // verify runs bcrypt when it is the zone's turn.
 func (c *Checker) verify(a *Attempt, deadline <-chan time.Time) error {
+	_, password, ok := (&http.Request{Header: http.Header{"Authorization": {a.Authorization}}}).BasicAuth()
+	if !ok {
+		return ErrWrong
+	}
 	releaseZone, ok := c.zones.take(a.Zone, maxZoneChecks, deadline)
 	if !ok {
 		return ErrBusy
@@ -113,7 +119,7 @@ func (c *Checker) verify(a *Attempt, deadline <-chan time.Time) error {
 		hash = decoy
 	}
 	start := time.Now()
-	if c.compare([]byte(hash), []byte(a.Password)) != nil || a.Hash == "" {
+	if c.compare([]byte(hash), []byte(password)) != nil || a.Hash == "" {
 		time.AfterFunc(restAfterWrong*time.Since(start), release)
 		return ErrWrong
 	}
@@ -132,7 +138,7 @@ func (c *Checker) fingerprint(a *Attempt, client netip.Addr) fingerprint {
 	address := client.As16()
 	b := append(make([]byte, 0, 256), c.secret[:]...)
 	b = append(append(b, address[:]...), byte(client.BitLen()), byte(len(a.Hash)))
-	return sha256.Sum256(append(append(b, a.Hash...), a.Password...))
+	return sha256.Sum256(append(append(b, a.Hash...), a.Authorization...))
 }
 
 func (c *Checker) remembers(f fingerprint) bool {

@@ -1,6 +1,7 @@
 package password
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -30,18 +31,22 @@ func simulated() (*Checker, *atomic.Int64) {
 	return c, checks
 }
 
+func basic(password string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte("ann:"+password))
+}
+
 func attempt(zone string, client int, password string) Attempt {
-	return Attempt{Zone: zone, Client: netip.AddrFrom4([4]byte{198, 18, byte(client >> 8), byte(client)}), Hash: "right " + zone, Password: password}
+	return Attempt{Zone: zone, Client: netip.AddrFrom4([4]byte{198, 18, byte(client >> 8), byte(client)}), Hash: "right " + zone, Authorization: basic(password)}
 }
 
 func TestHashesOfOtherPrograms(t *testing.T) {
 	// Made by libxcrypt, with the prefix that htpasswd -B writes.
 	const hash = "$2y$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
 	c := NewChecker()
-	if err := c.Check(Attempt{Hash: hash, Password: "U*U"}); err != nil {
+	if err := c.Check(Attempt{Hash: hash, Authorization: basic("U*U")}); err != nil {
 		t.Errorf("the right password: %v", err)
 	}
-	if err := c.Check(Attempt{Hash: hash, Password: "U*U*"}); err != ErrWrong {
+	if err := c.Check(Attempt{Hash: hash, Authorization: basic("U*U*")}); err != ErrWrong {
 		t.Errorf("a wrong password: %v", err)
 	}
 	if err := bcrypt.CompareHashAndPassword([]byte(decoy), nil); !errors.Is(err, bcrypt.ErrMismatchedHashAndPassword) {
@@ -67,7 +72,7 @@ func TestCorrectPasswordIsCheckedOnce(t *testing.T) {
 		if err := c.Check(attempt("b", 1, "right a")); err != ErrWrong {
 			t.Errorf("another hash: got %v", err)
 		}
-		if err := c.Check(Attempt{Password: decoy}); err != ErrWrong {
+		if err := c.Check(Attempt{Authorization: basic(decoy)}); err != ErrWrong {
 			t.Errorf("an unknown user: got %v", err)
 		}
 	})
@@ -111,7 +116,7 @@ func TestWrongPasswordsLeaveTheProcessorToOthers(t *testing.T) {
 			within("that user at a new address", attempt("a", 2, "right a"), 0)
 			within("a user of another zone", attempt("b", 3, "right b"), time.Second)
 			if clients == 1 {
-				within("another user of the zone", Attempt{Zone: "a", Hash: "own", Password: "own"}, 2*time.Second)
+				within("another user of the zone", Attempt{Zone: "a", Hash: "own", Authorization: basic("own")}, 2*time.Second)
 			}
 		})
 	}

@@ -1,6 +1,9 @@
 package sites
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,6 +20,9 @@ const ActionBasicAuth zone.Action = "basic_auth"
 
 // UserHeader tells the origin which user basic authentication admitted.
 const UserHeader = "Remote-User"
+
+// encodedUserSize is the length in base64 of the longest user name and its colon.
+const encodedUserSize = 172
 
 // Guard is the authentication of a site or prefix.
 type Guard struct {
@@ -56,12 +62,16 @@ func (s *Site) reserve(headers ...string) {
 // Rule returns the rule that must admit a request with the headers h. Each user has a rule of their
 // own, so a new password changes the handling of that user's requests alone.
 func (g *Guard) Rule(h http.Header) *rules.Rule {
-	if g.users != nil {
-		if user, _, ok := (&http.Request{Header: h}).BasicAuth(); ok && g.users[user] != nil {
-			return g.users[user]
-		}
+	sent := h["Authorization"]
+	if g.users == nil || sent == nil {
+		return g.rule
 	}
-	return g.rule
+	// This runs for every request, so it decodes only the start, and allocates nothing.
+	var encoded, decoded [encodedUserSize]byte
+	_, credentials, _ := strings.Cut(sent[0], " ")
+	n, _ := base64.StdEncoding.Decode(decoded[:], encoded[:copy(encoded[:], credentials)]) // the password check rejects bad input
+	user, _, _ := bytes.Cut(decoded[:n], []byte{':'})
+	return cmp.Or(g.users[string(user)], g.rule)
 }
 
 // Guards appends the guards of a request to all. path is in normal form, and sent is its spelling in
