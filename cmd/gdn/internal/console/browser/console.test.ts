@@ -262,6 +262,38 @@ step("purges are reported by the nodes", async () => {
   await tenant.inspect("cache");
 });
 
+step("a tenant protects a site, adds a path and removes the site", async () => {
+  await tenant.open("/sites");
+  await tenant.click("Add site");
+  assert.ok(await tenant.field("HTTPS only").isChecked());
+  await tenant.sees("A new site is not cached");
+  await tenant.fill({ "Host name": "wiki.example.net", Origins: "http://127.0.0.1:3000" });
+  await tenant.field("HTTPS only").uncheck();
+  await tenant.field("Do not request a certificate").check();
+  await tenant.click("Add site");
+  await tenant.sees("Not cached", "table");
+  await tenant.click("wiki.example.net");
+  assert.equal(await tenant.field("Password").isVisible(), false);
+  await tenant.field("Visitors need").selectOption("password");
+  await tenant.page.locator("summary", { hasText: "Add a path" }).click();
+  const path = tenant.page.getByRole("group", { name: "Add a path" });
+  await tenant.fill({ "User to add or change": "guest", Password: "first try", Prefix: "/api" });
+  await path.getByLabel("Origins", { exact: true }).fill("ftp://127.0.0.1");
+  await tenant.click("Save site");
+  await tenant.sees("Origin 1", ".field .error");
+  await tenant.inspect("site-edit");
+  await path.getByLabel("Origins", { exact: true }).fill("http://127.0.0.1:3001");
+  await tenant.fill({ Password: "correct horse" });
+  await tenant.click("Save site");
+  await tenant.sees("Not cached, authentication, 1 path");
+  await tenant.inspect("zone-sites");
+  await tenant.click("wiki.example.net");
+  await tenant.sees("guest");
+  await tenant.click("Remove site");
+  await tenant.notified("Saved.");
+  assert.equal(await tenant.page.getByRole("link", { name: "wiki.example.net" }).count(), 0);
+});
+
 step("a tenant adds a certificate and a function", async () => {
   await tenant.open("/zones/example.org/tls/host");
   await tenant.field("Certificate").selectOption("upload");
@@ -336,37 +368,6 @@ step("a user signs in with OIDC and gets the role of their group", async () => {
   await tenant.click("Continue");
   await tenant.sees(/sso@example.com\s*Editor/, "nav");
   await tenant.inspect("settings");
-});
-
-step("a tenant protects a site, adds a path and removes the site", async () => {
-  await tenant.open("/sites");
-  await tenant.click("Add site");
-  assert.ok(await tenant.field("HTTPS only").isChecked());
-  await tenant.sees("A new site is not cached");
-  await tenant.fill({ "Host name": "wiki.example.com", Origins: "http://127.0.0.1:3000" });
-  await tenant.field("HTTPS only").uncheck();
-  await tenant.field("Do not request a certificate").check();
-  await tenant.click("Add site");
-  await tenant.click("wiki.example.com");
-  assert.equal(await tenant.field("Password").isVisible(), false);
-  await tenant.field("Visitors need").selectOption("password");
-  await tenant.page.locator("summary", { hasText: "Add a path" }).click();
-  const path = tenant.page.getByRole("group", { name: "Add a path" });
-  await tenant.fill({ "User to add or change": "guest", Password: "first try", Prefix: "/api" });
-  await path.getByLabel("Origins", { exact: true }).fill("ftp://127.0.0.1");
-  await tenant.click("Save site");
-  await tenant.sees("Origin 1", ".field .error");
-  await tenant.inspect("site-edit");
-  await path.getByLabel("Origins", { exact: true }).fill("http://127.0.0.1:3001");
-  await tenant.fill({ Password: "correct horse" });
-  await tenant.click("Save site");
-  await tenant.sees("Not cached, authentication, 1 path");
-  await tenant.inspect("zone-sites");
-  await tenant.click("wiki.example.com");
-  await tenant.sees("guest");
-  await tenant.click("Remove site");
-  await tenant.notified("Saved.");
-  assert.equal(await tenant.page.getByRole("link", { name: "wiki.example.com" }).count(), 0);
 });
 
 step("every page is inspected", async () => {
