@@ -101,6 +101,7 @@ func (b *cachedZone) build(live *entry, in *Input, exprs *expressions, rules *ru
 	j.pools()
 	j.balancers()
 	j.tlsHosts()
+	j.alwaysHTTPS()
 	j.functions()
 	j.ceilings()
 	j.unused()

@@ -11,11 +11,11 @@ import (
 // siteOptions warns about the options of a load balancer that cannot take effect.
 func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer) {
 	if b.HTTPSOnly && !balancer.DeclaresTLS(j.z, host.String()) {
-		j.warn(object, "tls_missing", "https_only has no effect, because %s has no TLS host; add one with gdn tls add", host)
+		j.warn(object, "tls_missing", "the option https_only has no effect, because %s has no TLS host; add one with gdn tls add", host)
 	}
 	for _, name := range b.RedirectFrom {
 		if !j.leadsHere(name) {
-			j.warn(object, "balancer_unreached", "%s redirects to this site, but has no proxied record; add one, "+
+			j.warn(object, "balancer_unreached", "the name %s redirects to this site, but has no proxied record; add one, "+
 				"unless clients get the nodes' addresses elsewhere", name)
 		}
 	}
@@ -29,6 +29,13 @@ func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer)
 	checkLimit("", b.BodyLimit)
 	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
 		checkLimit(prefix, b.Paths[prefix].BodyLimit)
+	}
+}
+
+// alwaysHTTPS warns if that setting applies to no host.
+func (j *judge) alwaysHTTPS() {
+	if j.z.Settings.AlwaysHTTPS && len(j.z.TLSHosts) == 0 && !balancer.ProxyTerminatesTLS(j.z) && slices.ContainsFunc(j.z.Records, isProxied) {
+		j.warn("settings", "tls_missing", "the setting always_https has no effect, because the zone has no TLS host; add one with gdn tls add")
 	}
 }
 

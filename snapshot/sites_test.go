@@ -106,3 +106,12 @@ func TestProblemsOfSiteOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestAlwaysHTTPSWithoutTLSHosts(t *testing.T) {
+	z := siteWith(t, siteOptions{})
+	z.Settings.AlwaysHTTPS = true
+	_, warnings, err := snapshot.Build(snapshot.Input{Zones: []snapshot.ZoneInput{{Workspace: "w", Zone: z}}}, meta42)
+	if err != nil || !strings.Contains(fmt.Sprint(warnings), "always_https has no effect") {
+		t.Errorf("got %v, %v", warnings, err)
+	}
+}

@@ -24,7 +24,7 @@ type Transport struct {
 
 	config      zone.OriginTLS
 	roots       *x509.CertPool
-	pinned      [][]byte // the roots in DER
+	pinned      *[][]byte // the roots in DER; a pointer keeps the type comparable
 	certificate *tls.Certificate
 	sessions    tls.ClientSessionCache
 	err         error
@@ -42,8 +42,9 @@ func compileTransport(p *zone.Pool, old *Transport, load KeyLoader) *Transport {
 	if p.TLS.CA != "" {
 		t.roots = x509.NewCertPool()
 		t.roots.AppendCertsFromPEM([]byte(p.TLS.CA)) // the build has parsed them
+		t.pinned = new([][]byte)
 		for block, rest := pem.Decode([]byte(p.TLS.CA)); block != nil; block, rest = pem.Decode(rest) {
-			t.pinned = append(t.pinned, block.Bytes)
+			*t.pinned = append(*t.pinned, block.Bytes)
 		}
 	}
 	switch {
@@ -100,7 +101,7 @@ func (t *Transport) verify(c *tls.Config, s *tls.ConnectionState) error {
 	if c.Time != nil {
 		options.CurrentTime = c.Time()
 	}
-	if !slices.ContainsFunc(t.pinned, func(der []byte) bool { return bytes.Equal(der, leaf.Raw) }) {
+	if !slices.ContainsFunc(*t.pinned, func(der []byte) bool { return bytes.Equal(der, leaf.Raw) }) {
 		options.DNSName = cmp.Or(s.ServerName, c.ServerName) // the state omits an IP address
 	}
 	for _, intermediate := range s.PeerCertificates[1:] {

@@ -80,8 +80,10 @@ var acceptFlag = regexp.MustCompile(`--accept=\S+`)
 func TestPlainApplyReplays(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
-		f.gdn(exitGood, "settings", "set", rig.Zone, "always_https=true")
-		f.rejects([]string{"apply"}, "! traffic", "redirect to HTTPS without a certificate", "5 clients", "--safe --accept=")
+		signOut := zone.Rule{Expression: "true", Action: zone.ActionSetHeader, Parameters: zone.Parameters{Name: "Clear-Site-Data", Value: `"*"`}}
+		_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "transform_response", api.Ruleset{Rules: []zone.Rule{signOut}}, api.WriteOptions{})
+		f.Must(nil, err)
+		f.rejects([]string{"apply"}, "! traffic", "new Clear-Site-Data header", "5 clients", "--safe --accept=")
 		for _, scope := range []*api.Scope{nil, {Zones: []string{rig.Zone}}} {
 			_, err := f.API.Apply(t.Context(), api.ApplyRequest{Scope: scope})
 			if e := wantCode(t, err, "disruptive"); !e.Plan.Disruptive || len(e.Effects) != 1 || e.Effects[0].Accept == "" {
