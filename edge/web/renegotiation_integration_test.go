@@ -71,7 +71,7 @@ func startRenegotiatingOrigin(t *testing.T, pair, clients *testcert.Pair) string
 	})
 }
 
-func TestOriginRenegotiatesForClientCertificate(t *testing.T) {
+func TestIntegrationOriginRenegotiatesForClientCertificate(t *testing.T) {
 	clients := testcert.New(testcert.Authority("clients"), nil)
 	template := testcert.Server("client")
 	template.ExtKeyUsage = nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -30,6 +31,10 @@ const (
 	authPassword = "password"
 	authForward  = "forward"
 )
+
+// isBlank reports whether nothing was typed in a field. Its bound value cannot tell, because Blame
+// changes that.
+func isBlank(field *form.Field) bool { return strings.TrimSpace(field.Value) == "" }
 
 func originsField(name string, urls *[]string) *form.Field {
 	return form.Bind(name, "Origins", urls).Example("http://192.0.2.10:3000")
@@ -101,7 +106,7 @@ func bindKeyed[T any](f *siteForm, name string, texts keyed, saved map[string]T,
 			}
 			parsed, err := parseKey(*key)
 			switch _, twice := all[parsed]; {
-			case section.Fields[0].Value == "":
+			case isBlank(section.Fields[0]):
 				f.Reject(id+"key", form.ErrRequired)
 			case *key == "": // Blame is trying the form without this entry
 			case err != nil:
@@ -160,7 +165,7 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 	case public != nil && *public:
 		chosen = authPublic
 	}
-	choice := form.Bind(mode, "Visitors need", &chosen).Choose("", pick(public == nil, "Nothing", "What the shorter path needs"))
+	choice := form.Bind(mode, "Visitors need", &chosen).Choose("", pick(public == nil, "Nothing", "Inherited authentication"))
 	if public != nil {
 		choice.Choose(authPublic, "Nothing")
 	}
@@ -186,7 +191,7 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 		}
 		switch chosen {
 		case authForward:
-			f.Reject(id+"forward", pick(f.Field(id+"forward").Value == "" && f.Field(mode).Edited(), form.ErrRequired, nil))
+			f.Reject(id+"forward", pick(isBlank(f.Field(id+"forward")) && f.Field(mode).Edited(), form.ErrRequired, nil))
 			return &client.SiteAuth{Forward: a.Forward, ForwardCA: a.ForwardCA, CopyHeaders: a.CopyHeaders, SignIn: a.SignIn}
 		case authPassword:
 			users := map[string]string{}
@@ -194,8 +199,8 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 			for _, name := range removed {
 				delete(users, name)
 			}
-			switch typed := f.Field(id+"user").Value != ""; {
-			case !typed && (secret != "" || len(users) == 0):
+			switch {
+			case isBlank(f.Field(id+"user")) && (secret != "" || len(users) == 0):
 				f.Reject(id+"user", errors.New("enter a user name and a password"))
 			case user != "":
 				var err error

@@ -141,6 +141,8 @@ func TestSiteErrorsAppearBesideTheirFields(t *testing.T) {
 		"read_timeout,2h":                                  "read_timeout",
 		"auth.mode,password":                               "auth.user",
 		"auth.mode,password,auth.user,guest":               "auth.password",
+		"auth.mode,password,auth.user, ,auth.password,a":   "auth.user",
+		"path1.key, ,path1.buffer,on":                      "path1.key",
 		"auth.mode,forward":                                "auth.forward",
 		"auth.mode,forward,auth.forward,http://10.0.0.1/a": "auth.forward",
 		"path1.origins,192.0.2.1":                          "path1.key",

@@ -20,7 +20,7 @@ const operator = "op@example.com"
 // operatorIs reports whether the database of dir has an operator already.
 func operatorIs(t *testing.T, dir *durable.Dir) bool {
 	t.Helper()
-	db, err := store.Open(context.Background(), databaseURL(dir, DatabaseFile))
+	db, err := store.Open(context.Background(), databaseURL(dir.Path(), DatabaseFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,10 +56,10 @@ func TestFirstStartSurvivesCrashes(t *testing.T) {
 			dir, err := durable.Open(t.TempDir())
 			must(t, err)
 			defer dir.Close()
-			before, err := Init(t.Context(), dir, operator, "test")
+			before, err := Init(t.Context(), dir, Owner{Email: operator, Workspace: "test"})
 			must(t, err)
 			tt.crash(t, dir)
-			after, err := Init(t.Context(), dir, operator, "test")
+			after, err := Init(t.Context(), dir, Owner{Email: operator, Workspace: "test"})
 			must(t, err)
 			if same := cmp.Equal(before, after); same != tt.same {
 				t.Errorf("secrets are the same: %v, want %v", same, tt.same)
@@ -79,17 +79,17 @@ func TestSecretsOfAnEarlierBuild(t *testing.T) {
 	dir, err := durable.Open(t.TempDir())
 	must(t, err)
 	defer dir.Close()
-	first, err := Init(t.Context(), dir, operator, "test")
+	first, err := Init(t.Context(), dir, Owner{Email: operator, Workspace: "test"})
 	must(t, err)
 	old := first
 	old.SecretIdentity = ""
 	must(t, old.save(dir))
-	now, err := Init(t.Context(), dir, operator, "test")
+	now, err := Init(t.Context(), dir, Owner{Email: operator, Workspace: "test"})
 	must(t, err)
 	if _, err := age.ParseX25519Identity(now.SecretIdentity); err != nil {
 		t.Errorf("the sealing identity is %q: %v", now.SecretIdentity, err)
 	}
-	again, err := Init(t.Context(), dir, operator, "test")
+	again, err := Init(t.Context(), dir, Owner{Email: operator, Workspace: "test"})
 	must(t, err)
 	if !cmp.Equal(now, again) {
 		t.Error("the secrets change with each start")

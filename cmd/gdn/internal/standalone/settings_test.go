@@ -66,7 +66,7 @@ func TestUpdatePreservesEditsAndResolvesPaths(t *testing.T) {
 	changed := s.Update(map[string]string{
 		"GUARDYN_A": "new", "GUARDYN_B": "", "GUARDYN_ACME_CA_FILE": "", "GUARDYN_TLS_CERT": "api.pem",
 		"GUARDYN_ACCESS_LOG": "stdout", "GUARDYN_SECRET_IDENTITIES": "AGE-SECRET-KEY-1X", "GUARDYN_TLS_KEY": filepath.Join(dir, "api.key"),
-	}, "/home")
+	}, "/srv")
 	if want := []string{"GUARDYN_A", "GUARDYN_ACCESS_LOG", "GUARDYN_B", "GUARDYN_SECRET_IDENTITIES", "GUARDYN_TLS_CERT"}; !slices.Equal(changed, want) {
 		t.Errorf("changed %q, want %q", changed, want)
 	}
@@ -74,7 +74,7 @@ func TestUpdatePreservesEditsAndResolvesPaths(t *testing.T) {
 	text, err := os.ReadFile(s.Path())
 	must(t, err)
 	if want := "# mine\nGUARDYN_A=new\nGUARDYN_TLS_KEY = api.key # renewed daily\nGUARDYN_ACCESS_LOG=stdout\n" +
-		"GUARDYN_SECRET_IDENTITIES=AGE-SECRET-KEY-1X\nGUARDYN_TLS_CERT=/home/api.pem\n"; string(text) != want {
+		"GUARDYN_SECRET_IDENTITIES=AGE-SECRET-KEY-1X\nGUARDYN_TLS_CERT=/srv/api.pem\n"; string(text) != want {
 		t.Errorf("saved:\n%s\nwant:\n%s", text, want)
 	}
 	must(t, os.Chmod(s.Path(), 0o644))
