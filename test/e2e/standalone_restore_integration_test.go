@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e_test
 
 import (
@@ -29,7 +31,7 @@ func (m *machine) servedCertificate() string {
 	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
 }
 
-func TestStandaloneSurvivesRestartAndRestore(t *testing.T) {
+func TestIntegrationStandaloneSurvivesRestartAndRestore(t *testing.T) {
 	t.Parallel()
 	m := quickStart(t, gdn)
 	first := m.servedCertificate()
