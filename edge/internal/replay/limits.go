@@ -1,7 +1,9 @@
 package replay
 
 import (
+	"cmp"
 	"math"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // limitKey identifies one rate limit counter.
@@ -41,13 +44,14 @@ func (z *zoneRun) reportLimits() {
 		span := requests[len(requests)-1].At.Sub(requests[0].At)
 		refilled := float64(p.Limit) * float64(span) / float64(p.Period)
 		sent := leastSent(requests)
-		// Predict rate limiting in two ways. excess estimates the share of all requests, sampled or
-		// not, that exceed the limit. The meter detects bursts among the samples themselves.
-		excess := 1 - (float64(p.Limit)+refilled)/sent
+		// Predict rate limiting in two ways. excess estimates how many samples stand for requests that
+		// exceed the limit. The meter detects bursts among the samples themselves.
+		shared := clientsOf(requests) > evidence.FewClients
+		excess := excessSamples(requests, &p, shared)
 		var meter ratelimit.Meter
 		name, reached := decision.RuleName(k.rule), false
 		for i, r := range requests {
-			if meter.Take(k.rule.Limit.Rate, r.At) == 0 && float64(len(requests)-1-i) >= excess*float64(len(requests)) {
+			if meter.Take(k.rule.Limit.Rate, r.At) == 0 && float64(len(requests)-1-i) >= excess {
 				continue
 			}
 			if reached = true; !r.limited {
@@ -58,24 +62,75 @@ func (z *zoneRun) reportLimits() {
 				z.add(e)
 			}
 		}
-		if reached || span < sustained || sent-1 <= refilled {
+		var caution string
+		switch {
+		case reached:
+			continue
+		case span >= sustained && sent-1 > refilled:
+			caution = "will reach the limit of " + name + " at this rate"
+		case shared:
+			caution = "counted against a shared limit of " + name + ", which one client can use up"
+		default:
 			continue
 		}
 		for _, r := range requests {
 			e := r.effect
-			e.Kind, e.After, e.Harmful = evidence.KindRateLimit, "will reach the limit of "+name+" at this rate", false
+			e.Kind, e.After, e.Harmful = evidence.KindRateLimit, caution, false
 			z.add(e)
 		}
 	}
 }
 
-// leastSent estimates how many requests the samples represent. It returns a lower confidence bound,
-// at four standard deviations, so that a client's single sample is not mistaken for a burst.
-func leastSent(requests []*replayed) float64 {
-	var sum, variance float64
+func clientsOf(requests []*replayed) int {
+	clients := map[netip.Addr]bool{}
 	for _, r := range requests {
-		sum += r.Every
-		variance += r.Every * (r.Every - 1)
+		clients[r.effect.client] = true
 	}
-	return max(sum-4*math.Sqrt(variance), float64(len(requests)))
+	return len(clients)
+}
+
+// excessSamples returns the number of samples that exceed a limit, in the worst period that ends with
+// the last of them. A single period of all samples would let earlier, calmer traffic hide a rise.
+//
+// The samples of a busy path cover only seconds. If clients share the counter, their evicted requests
+// are presumed to have arrived a little more slowly than the recent ones. One client's may be a burst.
+func excessSamples(requests []*replayed, p *zone.Parameters, shared bool) (most float64) {
+	type arrival struct{ age, every, scale float64 }
+	arrivals, last := make([]arrival, len(requests)), requests[len(requests)-1].At
+	for i, r := range requests {
+		if arrivals[i] = (arrival{float64(last.Sub(r.At)), r.Every, 1}); shared {
+			arrivals[i].age, arrivals[i].scale = arrivals[i].age*(1+1.25*r.Evicted), 1+r.Evicted
+		}
+	}
+	slices.SortFunc(arrivals, func(a, b arrival) int { return cmp.Compare(a.age, b.age) })
+	var sent estimate
+	for _, a := range arrivals {
+		sent.add(a.every, a.scale)
+		allowed := float64(p.Limit) * (1 + a.age/float64(p.Period))
+		most = max(most, sent.samples*(1-allowed/sent.least()))
+	}
+	return most
+}
+
+// estimate counts the requests that samples represent.
+type estimate struct{ samples, sum, variance float64 }
+
+func (e *estimate) add(every, scale float64) {
+	e.samples, e.sum, e.variance = e.samples+1, e.sum+scale*every, e.variance+scale*every*(every-1)
+}
+
+// least returns a lower confidence bound, so that a client's single sample is not mistaken for a
+// burst.
+func (e *estimate) least() float64 {
+	const deviations = 4
+	return max(e.sum-deviations*math.Sqrt(e.variance), e.samples)
+}
+
+// leastSent estimates how many requests the samples represent.
+func leastSent(requests []*replayed) float64 {
+	var sent estimate
+	for _, r := range requests {
+		sent.add(r.Every, 1)
+	}
+	return sent.least()
 }

@@ -82,6 +82,8 @@ type Sample struct {
 	// Every is the sampling interval when the sample was taken: n means one in n. Volume estimates
 	// how many recent requests or queries the sample represents.
 	Every, Volume float64
+	// Evicted is the number of older requests like this one, for each that the samples still cover.
+	Evicted float64
 	// Status is the response status of a request, or 0 if it came from a change that was undone or
 	// has not arrived yet. Local means that the node itself generated the response.
 	Status int
@@ -136,16 +138,18 @@ func (r *Recorder) Samples(z *edge.Zone) (requests, queries []Sample) {
 
 // samplesOf converts items to samples. Each sample's Volume is the mean weight of its stratum.
 func samplesOf(items []item) []Sample {
-	var weight, count [strata]float64
+	var weight, covered, count [strata]float64
 	for _, it := range items {
 		weight[it.stratum] += float64(it.weight)
+		covered[it.stratum] += float64(uint32(1) << it.shift)
 		count[it.stratum]++
 	}
 	out := make([]Sample, len(items))
 	for i, it := range items {
 		out[i] = Sample{
 			At: time.Unix(0, it.at), Every: float64(uint32(1) << it.shift), Volume: weight[it.stratum] / count[it.stratum],
-			Status: int(max(it.status, -it.status)), Local: it.status < 0, data: it.data,
+			Evicted: max(weight[it.stratum]/covered[it.stratum]-1, 0),
+			Status:  int(max(it.status, -it.status)), Local: it.status < 0, data: it.data,
 		}
 	}
 	return out
