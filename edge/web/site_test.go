@@ -275,8 +275,10 @@ func TestSiteRedirects(t *testing.T) {
 
 func TestSiteBodyLimit(t *testing.T) {
 	o, n := startOrigin(t), startNode(t)
-	n.publish(site(o.address(), options(func(b *zone.LoadBalancer) { b.BodyLimit, b.Paths = 3, pathOptions{"/upload": {BodyLimit: 4}} })))
-	for path, want := range map[string]int{"/": 413, "/upload/x": 200} {
+	n.publish(site(o.address(), options(func(b *zone.LoadBalancer) {
+		b.BodyLimit, b.Paths = 3, pathOptions{"/upload": {BodyLimit: 4}, "/upload/small": {BodyLimit: 1}}
+	})))
+	for path, want := range map[string]int{"/": 413, "/upload/x": 200, "/upload/a%2Fb": 200, "/upload/small;x/a": 413} {
 		for _, body := range []string{"Content-Length: 4\r\n\r\nbody", "Transfer-Encoding: chunked\r\n\r\n4\r\nbody\r\n0\r\n\r\n"} {
 			if got := n.exchangeRaw("PUT " + path + " HTTP/1.1\r\nHost: www.example.com\r\nConnection: close\r\n" + body); got[0].status != want {
 				t.Errorf("%s, %q: got %+v, want %d", path, body, got, want)

@@ -92,10 +92,10 @@ type Decision struct {
 	MaxBody  int64
 	Timeouts zone.ClientTimeouts
 
-	site         *sites.Site // nil unless a load balancer of the zone has options
-	route        *sites.Route
-	ownBodyLimit bool   // MaxBody is the site's and not the zone's ceiling
-	setting      string // the site option behind the node's own response, if it has no rule
+	site      *sites.Site // nil unless a load balancer of the zone has options
+	route     *sites.Route
+	limitedBy *sites.Route // nil if MaxBody is the zone's ceiling
+	setting   string       // the site option behind the node's own response, if it has no rule
 
 	skipped, skippedBeforeCache, ended phaseSet
 	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
@@ -205,8 +205,8 @@ func (d *Decision) Cause() string {
 	switch {
 	case d.Rule != nil:
 		return RuleName(d.Rule)
-	case d.Outcome == BodyTooLarge && d.ownBodyLimit:
-		return "the body_limit of " + d.site.Host + d.route.LimitPrefix
+	case d.Outcome == BodyTooLarge && d.limitedBy != nil:
+		return "the body_limit of " + d.site.Host + d.limitedBy.LimitPrefix
 	case d.Outcome == BodyTooLarge:
 		return "the request_body ceiling"
 	case d.Outcome == Rejected:
@@ -218,7 +218,7 @@ func (d *Decision) Cause() string {
 // BySite reports whether an option of the site caused the node's own response.
 func (d *Decision) BySite() bool {
 	if d.Rule == nil {
-		return d.setting != "" || d.Outcome == BodyTooLarge && d.ownBodyLimit
+		return d.setting != "" || d.Outcome == BodyTooLarge && d.limitedBy != nil
 	}
 	_, option := sites.OptionName(d.Rule)
 	return option

@@ -65,15 +65,23 @@ func (d *Decision) enterSite(r *Request) {
 	s := d.site
 	d.route = s.Route(r.Path)
 	d.Buffer, d.Timeouts = d.route.Buffer, s.Config.Timeouts
-	if limit := d.route.MaxBody; limit != 0 && limit <= d.MaxBody {
-		d.MaxBody, d.ownBodyLimit = limit, true
+	sent, _ := r.ForwardedParts()
+	readings := s.Readings(r.Path, sent)
+	d.limitBody(d.route)
+	for _, reading := range readings {
+		d.limitBody(s.Route(reading))
 	}
 	removeHeaders(r.Header, s.IdentityHeaders)
-	sent, _ := r.ForwardedParts()
-	for _, g := range s.Guards(make([]*sites.Guard, 0, maxAuthRules), r.Path, sent) {
+	for _, g := range s.Guards(make([]*sites.Guard, 0, maxAuthRules), r.Path, readings) {
 		d.requireAuth(g.Rule(r.Header))
 	}
 	d.Fixed = s.Response(r.Path)
+}
+
+func (d *Decision) limitBody(r *sites.Route) {
+	if r.MaxBody != 0 && r.MaxBody <= d.MaxBody {
+		d.MaxBody, d.limitedBy = r.MaxBody, r
+	}
 }
 
 // selectSiteBackend applies the options that follow the rules.
@@ -103,11 +111,11 @@ func (d *Decision) strip(r *Request) {
 
 // BodyLimitName names the setting behind MaxBody and the command that changes it.
 func (d *Decision) BodyLimitName() string {
-	if !d.ownBodyLimit {
+	if d.limitedBy == nil {
 		return "the request_body ceiling of the workspace's plan (gdn workspace plan set PLAN request_body=SIZE)"
 	}
 	where := d.site.Host
-	if prefix := d.route.LimitPrefix; prefix != "" {
+	if prefix := d.limitedBy.LimitPrefix; prefix != "" {
 		where += " --path " + prefix
 	}
 	return "the site's body_limit (gdn site set " + where + " --body-limit SIZE)"

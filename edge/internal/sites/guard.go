@@ -74,33 +74,16 @@ func (g *Guard) Rule(h http.Header) *rules.Rule {
 	return cmp.Or(g.users[string(user)], g.rule)
 }
 
-// Guards appends the guards of a request to all. path is in normal form, and sent is its spelling in
-// the request. A guard applies if any origin could read the path as one that it protects, so a
+// Guards appends the guards of a request to all. path is in normal form, and readings come from
+// [Site.Readings]. A guard applies if any origin could read the path as one that it protects, so a
 // public prefix exempts only the paths on which all origins agree.
-func (s *Site) Guards(all []*Guard, path, sent string) []*Guard {
+func (s *Site) Guards(all []*Guard, path string, readings []string) []*Guard {
 	if !s.protected {
 		return all
 	}
 	all = s.guardsOf(all, path)
-	if len(s.prefixes) == 0 || requesttarget.Plain(sent) {
-		return all
-	}
-	readings, complete := requesttarget.Readings(sent)
-	if prefix := s.Route(path).Strip; prefix != "" {
-		stripped, listed := requesttarget.Readings(Strip(sent, prefix))
-		for _, reading := range stripped {
-			readings = append(readings, prefix+reading)
-		}
-		complete = complete && listed
-	}
 	for _, reading := range readings {
 		all = s.guardsOf(all, reading)
-	}
-	if !complete {
-		all = addGuard(all, s.root.guard)
-		for _, r := range s.prefixes {
-			all = addGuard(all, r.guard)
-		}
 	}
 	return all
 }

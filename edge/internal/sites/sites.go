@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/feature"
+	"github.com/guardyn-edge/guardyn/internal/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -145,6 +146,27 @@ func (s *Site) Route(path string) *Route {
 		}
 	}
 	return &s.root
+}
+
+// Readings returns the other paths that origins could take a request to mean, if that matters to the
+// site. path is in normal form, and sent is its spelling in the request. If there are too many to
+// list, the result includes every prefix.
+func (s *Site) Readings(path, sent string) []string {
+	if len(s.prefixes) == 0 || requesttarget.Plain(sent) {
+		return nil
+	}
+	readings, complete := requesttarget.Readings(sent)
+	if prefix := s.Route(path).Strip; prefix != "" {
+		stripped, listed := requesttarget.Readings(Strip(sent, prefix))
+		for _, reading := range stripped {
+			readings = append(readings, prefix+reading)
+		}
+		complete = complete && listed
+	}
+	if !complete {
+		readings = slices.AppendSeq(append(readings, "/"), maps.Keys(s.Config.Paths))
+	}
+	return readings
 }
 
 // Response returns the fixed response for a path in normal form, or nil.
