@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,6 +24,8 @@ const (
 	Style          Kind = 'c'
 	StyleAttribute Kind = 'a'
 	Connection     Kind = 'n'
+	Form           Kind = 'f'
+	Frame          Kind = 'i'
 )
 
 // Sources besides origins and hashes.
@@ -78,14 +81,29 @@ var signs = [...]struct {
 	words []string
 }{
 	{Eval, []string{"eval", "Function(", "WebAssembly", `setTimeout("`, "setTimeout('"}},
-	{Connection, []string{"fetch", "XMLHttpRequest", "WebSocket", "EventSource", "sendBeacon", "WebTransport"}},
 	{Script, []string{`"script"`, "'script'", "`script`", "<script", "import(", `from"http`, `from "http`, "from 'http", `import"http`, `import "http`, "import 'http"}},
 	{Handler, []string{"innerHTML", "insertAdjacentHTML", "document.write"}},
 	{Style, []string{`"style"`, "'style'", "`style`", "<style", "stylesheet"}},
 	{StyleAttribute, []string{`"style"`, "'style'", "`style`", "style="}},
 }
 
+var (
+	connectors = [...]string{"fetch", "XMLHttpRequest", "WebSocket", "EventSource", "sendBeacon", "WebTransport"}
+	// literalTarget matches the start of a call whose first argument spells out its origin.
+	literalTarget = regexp.MustCompile(`^\(\s*["'` + "`" + `]((?:\w+://[\w.:-]+)?/)[\w.-]`)
+)
+
 func (b *builder) addScript(code []byte) {
+	for _, word := range connectors {
+		for _, rest, found := bytes.Cut(code, []byte(word)); found && b.text.Len() <= maxList; _, rest, found = bytes.Cut(rest, []byte(word)) {
+			if target := literalTarget.FindSubmatch(rest[:min(len(rest), 300)]); target != nil {
+				b.add(Connection, sourceOf(string(target[1])))
+				continue
+			}
+			b.add(Connection, Any)
+			break
+		}
+	}
 	for _, s := range signs {
 		if slices.ContainsFunc(s.words, func(word string) bool { return bytes.Contains(code, []byte(word)) }) {
 			b.add(s.kind, Any)
@@ -138,6 +156,8 @@ func (b *builder) addElement(tag html.Token) Kind {
 			b.add(Script, Any)
 		case a.Key == "style":
 			b.add(StyleAttribute, Any)
+		case a.Key == "formaction":
+			b.add(Form, sourceOf(value))
 		case a.Key == "srcdoc": // a document that inherits the policy
 			b.unknown = true
 		}
@@ -148,6 +168,10 @@ func (b *builder) addElement(tag html.Token) Kind {
 		b.unknown = b.unknown || sourceOf(attributes["href"]) != Self
 	case tag.Data == "link" && strings.Contains(rel, "stylesheet"):
 		b.add(Style, sourceOf(attributes["href"]))
+	case tag.Data == "form":
+		b.add(Form, sourceOf(attributes["action"]))
+	case tag.Data == "iframe" && strings.Contains(attributes["src"], "/"): // not a blank one
+		b.add(Frame, sourceOf(attributes["src"]))
 	case tag.Data == "style":
 		return Style
 	case tag.Data != "script":

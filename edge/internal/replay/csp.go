@@ -28,20 +28,35 @@ func policies(h http.Header) (all []policy) {
 
 // restriction is something that a policy can block.
 type restriction struct {
-	what       string
-	kind       needs.Kind // 0 if every page is affected
-	directives []string   // the first that a policy has applies
-	everything []string   // the sources that are equivalent to no directive
+	what, preposition string
+	kind              needs.Kind // 0 if every page is affected
+	directives        []string   // the first that a policy has applies
+	everything        []string   // the sources that are equivalent to no directive
 }
 
 var restrictions = []restriction{
-	{"scripts", needs.Script, []string{"script-src-elem", "script-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
-	{"scripts", needs.Handler, []string{"script-src-attr", "script-src", "default-src"}, []string{"'unsafe-inline'"}},
-	{"scripts", needs.Eval, []string{"script-src", "default-src"}, []string{"'unsafe-eval'"}},
-	{"scripts", 0, []string{"sandbox"}, []string{"allow-scripts", "allow-same-origin", "allow-forms"}},
-	{"styles", needs.Style, []string{"style-src-elem", "style-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
-	{"styles", needs.StyleAttribute, []string{"style-src-attr", "style-src", "default-src"}, []string{"'unsafe-inline'"}},
-	{"connections", needs.Connection, []string{"connect-src", "default-src"}, []string{"*"}},
+	{"scripts", "from", needs.Script, []string{"script-src-elem", "script-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
+	{"inline event handlers", "", needs.Handler, []string{"script-src-attr", "script-src", "default-src"}, []string{"'unsafe-inline'"}},
+	{"use of eval", "", needs.Eval, []string{"script-src", "default-src"}, []string{"'unsafe-eval'"}},
+	{"scripts and forms with a sandbox", "", 0, []string{"sandbox"}, []string{"allow-scripts", "allow-same-origin", "allow-forms"}},
+	{"styles", "from", needs.Style, []string{"style-src-elem", "style-src", "default-src"}, []string{"*", "'unsafe-inline'"}},
+	{"style attributes", "", needs.StyleAttribute, []string{"style-src-attr", "style-src", "default-src"}, []string{"'unsafe-inline'"}},
+	{"connections", "to", needs.Connection, []string{"connect-src", "default-src"}, []string{"*"}},
+	{"forms", "that submit to", needs.Form, []string{"form-action"}, []string{"*"}},
+	{"frames", "from", needs.Frame, []string{"frame-src", "child-src", "default-src"}, []string{"*"}},
+}
+
+// describe says what happens to a source that the page needs.
+func (r *restriction) describe(source string) string {
+	switch {
+	case source == needs.Any:
+		return "may block the page's " + r.what
+	case isSignature(source):
+		return "blocks the page's inline " + r.what
+	case source == needs.Self:
+		source = "its own host"
+	}
+	return "blocks the page's " + r.what + " " + r.preposition + " " + shorten(source)
 }
 
 // allowed returns the sources that p allows, among those that matter to r.
@@ -52,7 +67,7 @@ func (r *restriction) allowed(p policy) []string {
 	}
 	sources := p[r.directives[i]]
 	// A nonce or hash disables 'unsafe-inline', and 'strict-dynamic' disables the hosts too.
-	dynamic := r.what == "scripts" && slices.Contains(sources, "'strict-dynamic'")
+	dynamic := strings.HasPrefix(r.directives[0], "script-src") && slices.Contains(sources, "'strict-dynamic'")
 	signed := dynamic || slices.ContainsFunc(sources, isSignature)
 	loads := r.everything[0] == "*"
 	return slices.DeleteFunc(slices.Clone(sources), func(s string) bool {
@@ -89,24 +104,34 @@ func covers(list []string, source string) bool {
 	})
 }
 
-// breaksContent reports a policy that blocks something that the old ones allowed, unless the page
-// is known not to need it.
-func breaksContent(c *headerChange, _ string) string {
+// blockedContent lists what a policy blocks that the old ones allowed, unless the page is known not
+// to need it. Each entry is an effect of its own, so consent to one does not cover another.
+func blockedContent(c *headerChange) (problems []string) {
 	if !isHTML(c.now) {
-		return ""
+		return nil
 	}
 	was := append(policies(c.was), policy{})
 	for _, now := range policies(c.now) {
 		for _, r := range restrictions {
 			allowed := r.allowed(now)
-			if !slices.ContainsFunc(was, func(old policy) bool {
+			if slices.ContainsFunc(was, func(old policy) bool {
 				return !slices.ContainsFunc(r.allowed(old), func(source string) bool { return !covers(allowed, source) })
-			}) && slices.ContainsFunc(c.needed(r.kind), func(source string) bool { return !c.permits(allowed, source) }) {
-				return contentPolicy + " can block the page's " + r.what
+			}) {
+				continue
+			}
+			sources, known := c.needed(r.kind)
+			if !known {
+				problems = append(problems, "may block what the page needs; the page or one of its scripts was not scanned")
+			}
+			for _, source := range sources {
+				if !c.permits(allowed, source) {
+					problems = append(problems, r.describe(source))
+				}
 			}
 		}
 	}
-	return ""
+	slices.Sort(problems)
+	return slices.Compact(problems)
 }
 
 func breaksFraming(c *headerChange, _ string) string {

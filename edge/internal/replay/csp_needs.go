@@ -18,7 +18,7 @@ func (h *history) pageNeeds(v *exchange) []needs.List {
 	key := resource{v.request.Host, traffic.PathGroup(v.request.Path), ""}
 	return memo(&h.groupNeeds, key, func() (all []needs.List) {
 		for _, other := range h.visits {
-			if other.response.Needs != "" && other.request.Host == key.host && isHTML(other.response.Header) && traffic.PathGroup(other.request.Path) == key.path {
+			if other.response.Needs != "" && !slices.Contains(all, other.response.Needs) && other.request.Host == key.host && isHTML(other.response.Header) && traffic.PathGroup(other.request.Path) == key.path {
 				all = append(all, other.response.Needs)
 			}
 		}
@@ -36,30 +36,31 @@ func (h *history) scriptNeeds(host string) []needs.List {
 			if v.request.Host != host || !script || v.response.Status != http.StatusOK && v.response.Status != http.StatusNotModified {
 				continue
 			}
-			if scanned[v.request.Path] = scanned[v.request.Path] || v.response.Needs != ""; v.response.Needs != "" {
+			if scanned[v.request.Path] = scanned[v.request.Path] || v.response.Needs != ""; v.response.Needs != "" && !slices.Contains(all, v.response.Needs) {
 				all = append(all, v.response.Needs)
 			}
 		}
 		for _, known := range scanned {
 			if !known {
-				return []needs.List{""}
+				return append(all, "")
 			}
 		}
 		return all
 	})
 }
 
-// needed returns the sources of one kind that the page and its scripts use.
-func (c *headerChange) needed(kind needs.Kind) (sources []string) {
+// needed returns the sources of one kind that the page and its scripts use. known is false if there
+// may be more, because one of them was not scanned.
+func (c *headerChange) needed(kind needs.Kind) (sources []string, known bool) {
+	if kind == 0 {
+		return []string{needs.Any}, true
+	}
 	h := c.zone.history()
 	page := h.pageNeeds(c.exchange)
-	if page == nil || kind == 0 {
-		return []string{needs.Any}
-	}
-	lists := slices.Clone(page)
+	lists, known := slices.Clone(page), page != nil
 	for _, list := range page {
 		for _, source := range list.Sources(needs.Script) {
-			if isSignature(source) {
+			if isSignature(source) || source == needs.Any {
 				continue // the page's list covers its inline scripts
 			}
 			host := c.request.Host
@@ -70,16 +71,13 @@ func (c *headerChange) needed(kind needs.Kind) (sources []string) {
 			if scripts == nil && host == c.request.Host {
 				scripts = []needs.List{needs.Usual} // browsers have cached them
 			}
-			if scripts == nil || scripts[0] == "" {
-				return []string{needs.Any}
-			}
-			lists = append(lists, scripts...)
+			lists, known = append(lists, scripts...), known && scripts != nil && !slices.Contains(scripts, "")
 		}
 	}
 	for _, list := range lists {
 		sources = append(sources, list.Sources(kind)...)
 	}
-	return sources
+	return sources, known
 }
 
 // permits reports whether a source list allows a source that the page needs.

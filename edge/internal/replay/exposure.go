@@ -1,12 +1,16 @@
 package replay
 
 import (
+	"crypto/tls"
+	"maps"
 	"net/http"
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
@@ -90,12 +94,52 @@ func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
 		return false
 	}
 	f.Before, f.rule = was.describe(r), rule
-	f = f.harm(evidence.KindExposure, "served to anyone", z.content(was.zone, rule), z.changedRules(was, now, exempts))
+	f = f.harm(evidence.KindExposure, "served to anyone", z.guardContent(was, rule), z.changedRules(was, now, exempts))
 	if !public {
 		f.After = "served"
 	}
 	z.exposures = append(z.exposures, exposure{f, public || len(was.Auth) > 0 && rule == was.Auth[0], before.open()})
 	return true
+}
+
+// reportUnprotected reports the sites and prefixes that lose their authentication, although no sample
+// shows that. A protected page is often one that is rarely visited.
+func (z *zoneRun) reportUnprotected() {
+	was := z.change.Before
+	if !z.mayExpose || was.Sites == nil || z.inherited {
+		return
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(was.Config.LoadBalancers), zone.Name.Compare) {
+		host, paths := strings.Replace(name.String(), "*", "any", 1), map[string]bool{"/": true}
+		for _, b := range [...]zone.LoadBalancer{was.Config.LoadBalancers[name], z.change.After.Config.LoadBalancers[name]} {
+			for prefix := range b.Paths {
+				paths[prefix] = true
+			}
+		}
+		for _, path := range slices.Sorted(maps.Keys(paths)) {
+			r := traffic.Request{Method: http.MethodGet, Host: host, Path: path, ProtoMajor: 2, SNI: host, TLSVersion: tls.VersionTLS13}
+			before, after := asStranger(z.Before, r, strangers[0]), asStranger(z.After, r, strangers[0])
+			if !before.served || before.open() || !after.open() {
+				continue
+			}
+			rule, label := before.Auth[0], z.change.Label(z.Before, host)
+			if _, option := sites.OptionName(rule); !option || slices.ContainsFunc(z.exposures, func(e exposure) bool {
+				return e.Name == label && e.rule.Phase == rule.Phase
+			}) {
+				continue
+			}
+			f := sampleEffect{ImpactEffect: evidence.ImpactEffect{Zone: z.change.Name(), Name: label, Before: before.describe(&r), Example: Example(&r)}}
+			z.add(f.harm(evidence.KindExposure, "served to anyone", z.guardContent(before, rule), z.changedRules(before, after, exempts)))
+		}
+	}
+}
+
+// guardContent identifies a lifted rule. A site's authentication is one guard, whoever the user is.
+func (z *zoneRun) guardContent(o *outcome, rule *rules.Rule) string {
+	if rule.Action == sites.ActionBasicAuth {
+		return digest(rule.Phase)
+	}
+	return z.content(o.zone, rule)
 }
 
 // reportExposures reports the lifted rules. Reopening a host and admitting a few more clients are harmless.

@@ -32,7 +32,8 @@ type headerSemantics struct {
 	onFailure bool
 }
 
-// headerTable lists the headers that clients act on. Changing any other is harmless.
+// headerTable lists the headers that clients act on. Changing any other is harmless, except as
+// blockedContent reports.
 var headerTable = []headerSemantics{
 	{names: []string{"Set-Cookie"}, breaks: breaksCookies},
 	{names: []string{"Location"}, breaks: breaksLocation},
@@ -49,7 +50,6 @@ var headerTable = []headerSemantics{
 	{names: []string{"Cache-Control", "Cdn-Cache-Control", "Surrogate-Control"}, breaks: breaksPrivacy},
 	{names: []string{"Vary"}, breaks: breaksVary},
 	{names: corsHeaders, breaks: breaksCORS},
-	{names: []string{contentPolicy}, breaks: breaksContent},
 	{names: []string{"X-Frame-Options", contentPolicy}, breaks: breaksFraming},
 	{names: []string{resourcePolicy}, breaks: breaksResource},
 	{names: []string{embedderPolicy}, breaks: breaksEmbedding},
@@ -75,6 +75,12 @@ func (z *zoneRun) checkHeaders(f sampleEffect, before, after *outcome) string {
 				z.add(f.harm(evidence.KindHeader, problem, s.names[0], z.changedRules(before, after, editsResponse(s.names))))
 				break
 			}
+		}
+	}
+	if f.Harmful && differs(contentPolicy) {
+		for _, problem := range blockedContent(c) {
+			source := z.changedRules(before, after, editsResponse([]string{contentPolicy}))
+			z.add(f.harm(evidence.KindHeader, contentPolicy+" "+problem, contentPolicy, source, problem))
 		}
 	}
 	for _, rule := range slices.Concat(after.matched, before.matched) {

@@ -109,6 +109,7 @@ func (c *Comparison) run(ctx context.Context, recorder *traffic.Recorder, limit 
 func (z *zoneRun) report(comparer *dns.Comparer) {
 	z.reportLimits()
 	z.reportHosts()
+	z.reportUnprotected()
 	z.reportExposures()
 	z.reportSharedEntries()
 	z.reportCollapses()
