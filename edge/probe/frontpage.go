@@ -42,15 +42,13 @@ const statusLoop = http.StatusLoopDetected + 1000
 
 // planFrontPage records how the host responds before the change.
 func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPage, live, candidate *edge.View, handling *traffic.Handling) {
-	was := live.Host(page.host)
-	existed := was != nil && new(decision.Decision).HasBackend(was, page.host)
 	for _, scheme := range []string{"http", "https"} {
 		if !s.m.offers(candidate, scheme, page.host) {
 			continue
 		}
 		probe := schemeProbe{scheme: scheme, anyStatus: hasCheck(p.zone, page.host, "/")}
 		var visited []*url.URL
-		if existed && s.m.offers(live, scheme, page.host) {
+		if !p.isNew && s.m.offers(live, scheme, page.host) {
 			err := s.m.baseline(ctx, func(ctx context.Context) (err error) {
 				if probe.before, visited, err = s.m.follow(ctx, page.url(scheme)); err == nil {
 					err = schemeProbe{}.compare(probe.before)
@@ -82,6 +80,11 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 	if len(p.urls) == 0 {
 		p.urls = []*url.URL{page.url("http")}
 	}
+}
+
+func hasBackend(v *edge.View, host string) bool {
+	z := v.Host(host)
+	return z != nil && new(decision.Decision).HasBackend(z, host)
 }
 
 // differs reports whether a change can affect the probe of any of the URLs.

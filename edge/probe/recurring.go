@@ -61,6 +61,11 @@ type recurring struct {
 	// failsWithout, if not nil, reports whether the probe fails without the change too.
 	failsWithout func(context.Context) bool
 
+	// unvisited is set for a new host or pool that no earlier visitor can reach.
+	unvisited bool
+	onlyWarns bool // a failure cannot stop the change
+	isNew     bool // the host was not served before
+
 	running atomic.Bool
 
 	passed   bool // at least once
@@ -104,6 +109,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	}
 	unamended := func(_ *edge.Zone, amended bool) bool { return !amended }
 	subjects, m := subjectsOf(live.Snapshot(), candidate.Snapshot()), s.m
+	visitors := audienceOf(live, candidate)
 	handlings := map[*edge.Zone]*traffic.Handling{}
 	handling := func(z *edge.Zone) *traffic.Handling {
 		if handlings[z] == nil {
@@ -117,17 +123,23 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	for _, host := range subjects.hosts {
 		page := &frontPage{m: m, host: host}
 		p := add("hosts", "host "+host, host, page.ask)
-		p.host, p.applies = host, s.whileAffected(p)
+		p.host, p.applies, p.unvisited = host, s.whileAffected(p), !visitors.reachesHost(host)
+		p.isNew = !hasBackend(live, host)
 		h := handling(p.zone)
 		baselines.Go(func() { s.planFrontPage(ctx, p, page, live, candidate, h) })
 	}
 	for _, r := range subjects.pools {
 		p := add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) })
-		p.host = "*." + r.apex
+		p.host, p.unvisited = "*."+r.apex, !visitors.reachesPool(r)
 		p.applies = func(live *edge.Zone, amended bool) bool {
 			return !amended || reflect.DeepEqual(live.Config.Pools[r.name], r.pool)
 		}
 		baselines.Go(func() { s.planPool(ctx, p, r, live) })
+	}
+	for _, p := range s.probes {
+		// A rollout that the operator chose has its replay in the vote. It requires even a new host
+		// to work.
+		p.onlyWarns = p.unvisited && !s.alone && !s.terms.Replay
 	}
 	limit := len(s.probes) + maxChecks
 	for _, c := range traffic.Changes(live, candidate) {
@@ -287,11 +299,11 @@ func (s *session) runProbe(ctx context.Context, p *recurring) time.Duration {
 	case err == nil:
 		p.pause = min(max(2*p.pause, 2*recheck), bakeInterval)
 		return p.pause
-	case p.baking && p.failed:
+	case p.baking && (p.failed || p.onlyWarns):
 		return bakeInterval
 	case p.baking:
 		return bakeRetry
-	case p.failed || p.shared:
+	case p.failed || p.shared || p.onlyWarns:
 		return recheck
 	}
 	return retryInterval
@@ -316,9 +328,13 @@ func (p *recurring) effect() *evidence.ImpactEffect {
 		signal = evidence.ServerErrors
 	}
 	id := evidence.FindingID(zone, p.host, signal, evidence.FrontPage)
+	before := "succeeded"
+	if p.isNew {
+		before = "not served"
+	}
 	return &evidence.ImpactEffect{
 		ID: id, Accept: id, Kind: evidence.KindRequest, Zone: zone, Name: p.host, Harmful: true, Example: evidence.FrontPage,
-		Cause: evidence.BackendCause(signal, evidence.FrontPage), Before: "succeeded", After: strconv.Itoa(e.status),
+		Cause: evidence.BackendCause(signal, evidence.FrontPage), Before: before, After: strconv.Itoa(e.status),
 	}
 }
 
@@ -328,7 +344,8 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 	defer s.mu.Unlock()
 	var failing []evidence.HealthFinding
 	for _, p := range s.probes {
-		if p.failures < 2 && !p.shared {
+		warning := p.onlyWarns && p.err != nil
+		if p.failures < 2 && !p.shared && !warning {
 			continue
 		}
 		text := p.err.Error()
@@ -336,10 +353,18 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 			Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: p.zone.Config.Name.String(), Host: p.host,
 			Message: safetext.Clip(text, maxDetail), Shared: p.shared, Effect: p.effect(),
 		}
-		if p.shared {
+		switch {
+		case p.shared:
 			f.Message += ", but it fails with the previous configuration too"
+		case warning:
+			// Like a shared failure, it neither stops the change nor makes it wait.
+			f.Shared, f.Effect = true, nil
+			f.Message += " (a warning, because it has no earlier visitors)"
+		case p.unvisited && !s.alone:
+			f.Effect = nil // accepting the host would not excuse its pool
+			f.Message += " (it has no earlier visitors, so gdn apply --safe only warns)"
 		}
-		if p.failed {
+		if p.failed && !warning {
 			f.Verdict = verdict.Harmful
 			failed = append(failed, f)
 		} else {

@@ -216,6 +216,11 @@ func trafficText(subjects []evidence.TrafficSubject) string {
 func (s *session) evidence(ctx context.Context) *Evidence {
 	now := s.m.c.Now()
 	subjects, work := s.watch.Subjects(now)
+	for _, p := range s.probes {
+		if p.onlyWarns && p.kind == "hosts" { // its first visitors cannot stop the change either
+			subjects = slices.DeleteFunc(subjects, func(t evidence.TrafficSubject) bool { return t.Host == p.host })
+		}
+	}
 	e := &Evidence{Impact: s.impact, FrontPages: s.frontPages, Switched: !s.switchedAt.IsZero()}
 	if e.Switched {
 		elapsed := now.Sub(s.switchedAt)
@@ -287,6 +292,7 @@ func (s *session) status() Status {
 			switch all++; {
 			case p.passed || slices.Contains(s.terms.Excused, p.host):
 				passed++
+			case p.err != nil && p.onlyWarns:
 			case p.err != nil:
 				pending = append(pending, p.err.Error())
 			default:
