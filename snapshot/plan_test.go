@@ -419,3 +419,13 @@ func TestPlanZoneMadeAgain(t *testing.T) {
 		t.Errorf("plan:\n%s\nwant:\n%s", got, want)
 	}
 }
+
+func TestPlanTextIsShortenedBetweenWords(t *testing.T) {
+	p := snapshot.Plan{LiveVersion: 1, Changes: 1, Zones: []snapshot.ZoneChange{{
+		Name: zone.MustName("example.com"), Action: snapshot.ActionChange,
+		Lines: []snapshot.Line{{Kind: "dns", Text: strings.Repeat("wordings ", 30) + "end"}},
+	}}}
+	if got := p.Text(true); !strings.Contains(got, " wordings … wordings ") {
+		t.Errorf("got %s", got)
+	}
+}

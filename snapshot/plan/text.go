@@ -100,11 +100,19 @@ func (z *ZoneChange) text(b *strings.Builder) {
 	}
 }
 
-// shorten replaces the middle of an overlong line with an ellipsis.
+// shorten replaces the middle of an overlong line with an ellipsis, between words if it can.
 func shorten(s string) string {
+	const maxWord = 16 // a longer word is cut
 	if utf8.RuneCountInString(s) <= planWidth {
 		return s
 	}
 	r := []rune(s)
-	return string(r[:planWidth-planTail-1]) + "…" + string(r[len(r)-planTail:])
+	head, tail := string(r[:planWidth-planTail-1]), string(r[len(r)-planTail:])
+	if i := strings.LastIndexByte(head, ' '); i >= len(head)-maxWord {
+		head = head[:i+1]
+	}
+	if i := strings.IndexByte(tail, ' '); i >= 0 && i < maxWord {
+		tail = tail[i:]
+	}
+	return head + "…" + tail
 }
