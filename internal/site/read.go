@@ -114,3 +114,14 @@ func put[K comparable, V any](m *map[K]V, key K, v V) {
 	}
 	(*m)[key] = v
 }
+
+// WithoutCertificate returns the names of a site that will have no certificate, given whether managed
+// ones are issued. It returns none for a site that does not use TLS.
+func WithoutCertificate(z *zone.Zone, host zone.Name, issued bool) []zone.Name {
+	if tlsHostOf(z, host).IsZero() {
+		return nil
+	}
+	serves := func(name zone.Name) bool { h := z.TLSHosts[name]; return h.Certificate != "" || h.Managed && issued }
+	names := append([]zone.Name{host}, z.LoadBalancers[host].RedirectFrom...)
+	return slices.DeleteFunc(names, func(name zone.Name) bool { return serves(name) || serves(wildcardOf(name)) })
+}

@@ -225,7 +225,7 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	}
 	z := d.zone
 	before, exists := site.Read(z, host)
-	first, hadTLS := site.IsFirst(z.Records), z.TLSHosts[host] != zone.TLSHost{}
+	first := site.IsFirst(z.Records)
 	res, err := edit(z, site.Options{Replace: w.Replace, OldNodes: !supported})
 	if err != nil {
 		return out, model.MalformedBy(row.Name, "site", err)
@@ -241,10 +241,7 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	warn := func(code, format string, args ...any) {
 		out.Warnings = append(out.Warnings, model.Problem{Code: code, Message: fmt.Sprintf(format, args...)})
 	}
-	if after.TLS == site.TLSManaged && !hadTLS && !s.ACMEEnabled {
-		warn("acme_disabled", "no certificate is issued until you start gdn standalone with --acme-email, "+
-			"or set GUARDYN_ACME_EMAIL on the control plane")
-	}
+	out.Warnings = s.certificateWarnings(z, host)
 	if res.DefaultsSkipped {
 		warn("feature_unsupported", "the site does not get the defaults of a new site, because a node does not support them; "+
 			"upgrade the nodes, then run gdn site set %s --cache=false --stream=false", host)
@@ -266,6 +263,28 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	}
 	out.ZoneCreated = d.saved == nil
 	return out, err
+}
+
+// certificateWarnings returns a warning if HTTPS will fail for any name of a site.
+func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name) []model.Problem {
+	var names, commands []string
+	code, source, otherwise := "acme_disabled", "--cert FILE --key FILE",
+		", or start gdn standalone with --acme-email, or set GUARDYN_ACME_EMAIL on the control plane"
+	if s.ACMEEnabled {
+		code, source, otherwise = "tls_missing", "--managed", ""
+	}
+	for _, name := range site.WithoutCertificate(z, host, s.ACMEEnabled) {
+		arg := name.String()
+		if name.IsWildcard() {
+			arg = "'" + arg + "'"
+		}
+		names, commands = append(names, name.String()), append(commands, fmt.Sprintf("gdn tls add %s %s %s", z.Name, arg, source))
+	}
+	if names == nil {
+		return nil
+	}
+	return []model.Problem{{Code: code, Message: fmt.Sprintf("HTTPS will fail for %s, because each name needs a certificate; run %s%s",
+		strings.Join(names, ", "), strings.Join(commands, " and "), otherwise)}}
 }
 
 // SiteOverwriteError means that saving a site would destroy other configuration. It matches ErrExists.
