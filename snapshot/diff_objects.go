@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/pair"
 	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/internal/sitediff"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -148,7 +149,7 @@ func (d *zoneDiff) pools(old, new *zone.Zone) {
 			})
 			what.value("policy", orDefault(o.Policy, zone.PolicyRoundRobin), orDefault(n.Policy, zone.PolicyRoundRobin))
 			if !sameHealth(o.Health, n.Health) {
-				what.add("health check " + pointerChange(o.Health, n.Health))
+				what.add("health check " + pair.Change(o.Health, n.Health))
 			}
 			what.value("slow start", durationOrNone(o.SlowStart), durationOrNone(n.SlowStart))
 			what.value("outlier detection", outlierText(o.OutlierDetection), outlierText(n.OutlierDetection))
@@ -195,7 +196,7 @@ func (d *zoneDiff) balancers(old, new *zone.Zone) {
 				what = "served name"
 			}
 			d.line(kindBalancers, disruptive(kindBalancers, what, added), "+ %s  to %s", name, strings.Join(n.Pools, ", "))
-			siteDiff{d, name, "+", what != ""}.siteOptions(old, &zone.LoadBalancer{}, n)
+			d.siteOptions(old, "+", name, what != "", sitediff.Between(nil, n))
 		case n == nil:
 			d.line(kindBalancers, disruptive(kindBalancers, "", removed), "- %s  to %s", name, strings.Join(o.Pools, ", "))
 		default:
@@ -203,10 +204,10 @@ func (d *zoneDiff) balancers(old, new *zone.Zone) {
 			what.value("pools", strings.Join(o.Pools, ", "), strings.Join(n.Pools, ", "))
 			what.value("fallback", o.Fallback, n.Fallback)
 			if (o.Sticky == nil) != (n.Sticky == nil) || o.Sticky != nil && *o.Sticky != *n.Sticky {
-				what.add("sticky sessions " + pointerChange(o.Sticky, n.Sticky))
+				what.add("sticky sessions " + pair.Change(o.Sticky, n.Sticky))
 			}
 			d.objectChanged(kindBalancers, name.String(), what)
-			siteDiff{d, name, "~", true}.siteOptions(old, o, n)
+			d.siteOptions(old, "~", name, true, sitediff.Between(o, n))
 		}
 	})
 }

@@ -36,17 +36,6 @@ func edits(came, gone int, noun string) string {
 	}
 }
 
-func pointerChange[T any](o, n *T) string {
-	switch {
-	case o == nil:
-		return "added"
-	case n == nil:
-		return "removed"
-	default:
-		return "changed"
-	}
-}
-
 func sameHealth(a, b *zone.HealthCheck) bool {
 	if a == nil || b == nil {
 		return a == b

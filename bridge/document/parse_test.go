@@ -33,7 +33,7 @@ func TestRefused(t *testing.T) {
 		edit []string
 		want string // the whole of it
 	}{
-		{"unknown field", []string{"log_level: debug", "loglevel: debug"}, `line 6: unknown field "bridge.loglevel"`},
+		{"unknown field", []string{"log_level: debug", "loglevel: debug"}, `line 6: unknown field "bridge.loglevel"; did you mean log_level?`},
 		{"unknown mode", []string{"deployment_mode: clustered", "deployment_mode: cluster"}, `line 3: bridge.deployment_mode: "cluster" is not standalone or clustered`},
 		{"number for a duration", []string{"shutdown_timeout: 40s", "shutdown_timeout: 40"}, "line 4: bridge.shutdown_timeout: \"40\" is not a valid duration; include a unit, as in 30s or 1h30m"},
 		{"no unit", []string{"shutdown_timeout: 40s", `shutdown_timeout: "40"`}, `line 4: bridge.shutdown_timeout: "40" is not a valid duration; include a unit, as in 30s or 1h30m`},
@@ -131,7 +131,7 @@ routes:
 		`line 5: sessions.a.id: "a" is already defined on line 4`,
 		`line 5: sessions.a.kind: "smtp" is not mqtt, http or nats`,
 		"line 6: sessions.2.id: required: use 1 to 64 letters, digits, '.', '_' and '-'",
-		`line 8: unknown field "routes.0.filtr"`,
+		`line 8: unknown field "routes.0.filtr"; did you mean filter?`,
 		"line 8: routes.r.from.share: every member would receive every message: set \"share\" to a shared subscription group, or make session a exclusive",
 		`line 8: routes.r.to.session: there is no session "b"`,
 		"line 9: routes.r.from.session: there is no session \"zz\"",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/internal/pair"
+	"github.com/guardyn-edge/guardyn/internal/sitediff"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -150,14 +151,36 @@ func (z *Diff) compareObjects(k *kinds.Kind, have, want *Zone) {
 			deletes = append(deletes, Put{key, o, nil})
 			z.add(Remove, title, "%s", k.JSON.Describe(o))
 			z.NeedsPrune = true
-		case k.JSON.Describe(o) != k.JSON.Describe(n):
-			z.add(Change, title, "%s → %s", k.JSON.Describe(o), k.JSON.Describe(n))
 		default:
-			z.add(Change, title, "changed")
+			for _, text := range describeChange(k, o, n) {
+				z.add(Change, title, "%s", text)
+			}
 		}
 	})
 	// Kinds are deleted in reverse order of the table.
 	z.Deletes = append(deletes, z.Deletes...)
+}
+
+// describeChange returns at least one line about two versions of an object.
+func describeChange(k *kinds.Kind, before, after []byte) (lines []string) {
+	if o, n := k.JSON.Describe(before), k.JSON.Describe(after); o != n {
+		lines = append(lines, o+" → "+n)
+	}
+	var o, n zone.LoadBalancer
+	if k == kinds.LoadBalancer.Kind && json.Unmarshal(before, &o) == nil && json.Unmarshal(after, &n) == nil {
+		for _, field := range changedMembers(before, after) {
+			if field == "fallback" || field == "sticky" { // these are not site options
+				lines = append(lines, field+" changed")
+			}
+		}
+		for _, c := range sitediff.Between(&o, &n) {
+			lines = append(lines, strings.TrimSpace(c.Path+"  "+c.Text))
+		}
+	}
+	if lines == nil {
+		return []string{"changed"}
+	}
+	return lines
 }
 
 // compareSingle diffs a per-zone singleton such as settings. An omitted object means the defaults.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,7 +66,8 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 		case m.name == "sites":
 			sites = m
 		case m.name != "records" && !isObject:
-			r.problem(m.at, "unknown field %q", m.name)
+			fields := append(slices.Sorted(maps.Keys(byKey)), "zone", "ignore", "sites", "records")
+			r.problem(m.at, "%s", strictyaml.UnknownField(m.name, m.name, fields))
 		case !known: // relative names cannot be parsed without the zone name
 		case m.name == "records":
 			r.records(m)

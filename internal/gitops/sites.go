@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -24,6 +23,9 @@ const compressionKey = "compression"
 
 // expandSite returns the records and objects of a site that is alone in its zone.
 func expandSite(apex, host zone.Name, c site.Config) (*Zone, error) {
+	if err := rejectFileNames(c); err != nil {
+		return nil, err
+	}
 	z := &zone.Zone{Name: apex}
 	if _, err := site.Write(z, host, c, site.Options{}); err != nil {
 		return nil, err
@@ -88,7 +90,11 @@ func (r *zoneReader) site(m member) *Zone {
 		into = &c.Origins
 	}
 	if err := json.Unmarshal(m.value, into, siteOptions); err != nil {
-		r.decodeProblem(m.at, err)
+		if e, ok := errors.AsType[*json.SemanticError](err); ok && e.JSONPointer == "/tls" {
+			r.problem(m.at+e.JSONPointer, "site %s: tls: write tls: none for no certificate, or tls: managed or tls: uploaded", m.name)
+		} else {
+			r.decodeProblem(m.at, err)
+		}
 		return nil
 	}
 	key := ObjectKey{kinds.TLSHost.Kind, host.String()}
@@ -101,14 +107,10 @@ func (r *zoneReader) site(m member) *Zone {
 	}
 	parts, err := expandSite(r.state.Name, host, c)
 	for _, e := range kinds.Unjoin(err) {
-		at := m.at
-		if of, ok := errors.AsType[*zone.ObjectError](e); ok {
-			if e = of.Err; of.Object != site.Whole {
-				field, _, _ := strings.Cut(of.Object, ":")
-				at, e = at.AppendToken(field), fmt.Errorf("%s: %w", of.Object, e)
-			}
+		if of, ok := errors.AsType[*zone.ObjectError](e); ok && of.Object == site.Whole {
+			e = of.Err
 		}
-		r.problem(at, "site %s: %s", m.name, e)
+		r.problem(locate(m, e.Error()), "site %s: %s", m.name, e)
 	}
 	return parts
 }

@@ -66,3 +66,15 @@ func compareFirst[T any](a, b []T, order func(a, b *T) int) int {
 	}
 	return order(&a[0], &b[0])
 }
+
+// Change returns "added", "removed" or "changed" for a pair that differs.
+func Change[T any](before, after *T) string {
+	switch {
+	case before == nil:
+		return "added"
+	case after == nil:
+		return "removed"
+	default:
+		return "changed"
+	}
+}

@@ -1,9 +1,12 @@
 package site
 
 import (
+	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -15,8 +18,8 @@ type servers struct {
 
 // pool saves wanted and returns the name of its pool. current is the pool that before describes, if
 // any. It is changed in place unless it is borrowed from something else. The site then gets a copy
-// with the name own.
-func (w *writer) pool(field, current, own string, before, wanted servers) string {
+// with the name own. Problems are reported for field, or for caField if they concern the CA.
+func (w *writer) pool(field, caField, current, own string, before, wanted servers) string {
 	p := w.z.Pools[current]
 	origins := p.Origins
 	if current == "" || !slices.Equal(before.urls, wanted.urls) {
@@ -43,6 +46,12 @@ func (w *writer) pool(field, current, own string, before, wanted servers) string
 	}
 	if !slices.Equal(urlsOf(p.Origins), urlsOf(origins)) {
 		p.Origins = mergeOrigins(p.Origins, origins)
+	}
+	if _, err := (zone.OriginTLS{CA: wanted.ca}).Normalize(); err != nil {
+		for _, e := range kinds.Unjoin(err) {
+			w.reject(caField, cmp.Or(errors.Unwrap(e), e)) // without the name of the pool's field
+		}
+		return current
 	}
 	p.TLS.CA = wanted.ca
 	p, err := p.Normalize()

@@ -82,7 +82,7 @@ func (w *writer) write(c Config) {
 	if c.Buffer != nil {
 		b.Buffer = *c.Buffer
 	}
-	b.Pools[0] = w.pool("origins", b.Pools[0], PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
+	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
 	b.Auth = w.auth("", saved.Auth, before.Auth, c.Auth)
 	b.Paths = w.paths(saved.Paths, before.Paths, c.Paths)
 	b.RedirectFrom = w.redirectNames(c.RedirectFrom)
@@ -125,7 +125,7 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
 		if len(p.Origins) > 0 || saved[prefix].Pool != "" && len(old.Origins) == 0 {
 			own := partPoolName(w.z.Name, w.host, prefix, rolePath)
-			o.Pool = w.pool(field, saved[prefix].Pool, own, servers{old.Origins, old.OriginCA}, servers{p.Origins, p.OriginCA})
+			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{old.Origins, old.OriginCA}, servers{p.Origins, p.OriginCA})
 		} else if p.OriginCA != "" {
 			w.reject(field, errors.New("origin_ca requires the prefix to have its own origins"))
 		}
@@ -161,7 +161,7 @@ func (w *writer) auth(prefix string, saved *zone.Auth, before, wanted *Auth) *zo
 	oldOrigin, _ := splitURL(before.Forward)
 	origin, target := splitURL(wanted.Forward)
 	old, next := servers{[]string{oldOrigin}, before.ForwardCA}, servers{[]string{origin}, wanted.ForwardCA}
-	a.Pool = w.pool(field, saved.Pool, partPoolName(w.z.Name, w.host, prefix, roleAuth), old, next)
+	a.Pool = w.pool(field, field+": forward_ca", saved.Pool, partPoolName(w.z.Name, w.host, prefix, roleAuth), old, next)
 	a.Path = cmp.Or(target, "/")
 	return a
 }

@@ -170,7 +170,7 @@ func Explain(err *json.SemanticError) string {
 	member := strings.Join(slices.Collect(err.JSONPointer.Tokens()), ".")
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
-		return fmt.Sprintf("unknown field %q", member)
+		return UnknownField(member, err.JSONPointer.LastToken(), fieldNames(err.GoType))
 	case err.Err == strconv.ErrRange, err.Err == strconv.ErrSyntax:
 		return member + ": the number is invalid or out of range" + expected(err.GoType)
 	case err.GoType == reflect.TypeFor[[]byte]():

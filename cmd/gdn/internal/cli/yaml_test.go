@@ -65,10 +65,10 @@ func TestDecodeYAMLTellsEveryProblem(t *testing.T) {
 		to   any
 		want []string
 	}{
-		"unknown fields": {"kind: ip\nitms: [a]\nfoo: 1\n", new(zone.List), []string{`f:2: unknown field "itms"`, `f:3: unknown field "foo"`}},
+		"unknown fields": {"kind: ip\nitms: [a]\nfoo: 1\n", new(zone.List), []string{`f:2: unknown field "itms"; did you mean items?`, `f:3: unknown field "foo"`}},
 		"at every depth": {
 			"rules:\n  - expresion: \"true\"\n    action: block\n    foo: 1\n  - {action: 3}\nbar: 2\n", new(api.Ruleset),
-			[]string{`f:2: unknown field "rules.0.expresion"`, `f:4: unknown field "rules.0.foo"`, "f:5: rules.1.action: a number is not allowed here; put text in quotes", `f:6: unknown field "bar"`},
+			[]string{`f:2: unknown field "rules.0.expresion"; did you mean expression?`, `f:4: unknown field "rules.0.foo"`, "f:5: rules.1.action: a number is not allowed here; put text in quotes", `f:6: unknown field "bar"`},
 		},
 		"no value": {"rules:\n", new(api.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
 		"null":     {"null\n", new(api.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
