@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -21,7 +22,8 @@ import (
 func (x *exchange) checkPassword(rule *rules.Rule) bool {
 	err := password.ErrWrong
 	if sent := x.r.Header["Authorization"]; sent != nil && x.repetition == nil {
-		err = x.server.passwords.Check(password.Attempt{Zone: x.rule.Zone, Client: x.rule.Client, Hash: rule.Parameters.Value, Authorization: sent[0]})
+		hash := cmp.Or(rule.Parameters.Value, rule.Parameters.Body)
+		err = x.server.passwords.Check(password.Attempt{Zone: x.rule.Zone, Client: x.rule.Client, Hash: hash, Authorization: sent[0]})
 	}
 	if err == nil {
 		return true

@@ -351,6 +351,7 @@ var elsewhere = map[string]string{
 
 	"edge/internal/compare":  "maxConnects maxHops", // docs/guide/safeguards.md
 	"edge/internal/needs":    "maxList",
+	"edge/internal/password": "maxRest",
 	"edge/internal/shape":    "maxDepth maxName",
 	"edge/internal/compress": "maxBodies maxStreams maxWindow", // docs/guide/compression.md
 	"edge/internal/decision": "maxAliases",

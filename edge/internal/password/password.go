@@ -33,8 +33,14 @@ const (
 // After a check, the next one waits for this multiple of the time that it took.
 const restAfterCorrect, restAfterWrong = 1, 3
 
-// decoy is checked for an unknown user, so that the delay does not reveal which users exist.
-const decoy = "$2a$10$000000000000000000000u0000000000000000000000000000000"
+// maxRest keeps a check that was slow because the machine was busy from delaying the next ones.
+const maxRest = 2 * time.Second
+
+// Decoy returns a hash that takes as long to check as the given one, and matches no password. Check
+// it for an unknown user, so that the delay does not reveal which users exist.
+func Decoy(hash string) string {
+	return hash[:min(len(hash), len("$2a$10$"))] + "000000000000000000000u0000000000000000000000000000000"
+}
 
 // Checker is safe for concurrent use. The zero value is not usable.
 type Checker struct {
@@ -67,7 +73,7 @@ func NewChecker() *Checker {
 type Attempt struct {
 	Zone   string
 	Client netip.Addr
-	Hash   string // empty for an unknown user
+	Hash   string
 	// Authorization is the value of that request header. It is decoded only for a check.
 	Authorization string
 }
@@ -114,16 +120,12 @@ func (c *Checker) verify(a *Attempt, deadline <-chan time.Time) error {
 	if !ok {
 		return ErrBusy
 	}
-	hash := a.Hash
-	if hash == "" {
-		hash = decoy
-	}
 	start := time.Now()
-	if c.compare([]byte(hash), []byte(password)) != nil || a.Hash == "" {
-		time.AfterFunc(restAfterWrong*time.Since(start), release)
+	if c.compare([]byte(a.Hash), []byte(password)) != nil {
+		time.AfterFunc(min(restAfterWrong*time.Since(start), maxRest), release)
 		return ErrWrong
 	}
-	time.AfterFunc(restAfterCorrect*time.Since(start), release)
+	time.AfterFunc(min(restAfterCorrect*time.Since(start), maxRest), release)
 	return nil
 }
 

@@ -49,7 +49,7 @@ func TestHashesOfOtherPrograms(t *testing.T) {
 	if err := c.Check(Attempt{Hash: hash, Authorization: basic("U*U*")}); err != ErrWrong {
 		t.Errorf("a wrong password: %v", err)
 	}
-	if err := bcrypt.CompareHashAndPassword([]byte(decoy), nil); !errors.Is(err, bcrypt.ErrMismatchedHashAndPassword) {
+	if err := bcrypt.CompareHashAndPassword([]byte(Decoy(hash)), []byte("U*U")); !errors.Is(err, bcrypt.ErrMismatchedHashAndPassword) {
 		t.Errorf("an unknown user is refused without the work of a check: %v", err)
 	}
 }
@@ -71,9 +71,6 @@ func TestCorrectPasswordIsCheckedOnce(t *testing.T) {
 		}
 		if err := c.Check(attempt("b", 1, "right a")); err != ErrWrong {
 			t.Errorf("another hash: got %v", err)
-		}
-		if err := c.Check(Attempt{Authorization: basic(decoy)}); err != ErrWrong {
-			t.Errorf("an unknown user: got %v", err)
 		}
 	})
 }

@@ -8,14 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/password"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // ActionBasicAuth is the action of the rules that stand for basic authentication. Their Name and
-// Value parameters hold the user and the password hash, and are empty for an unknown user. Key holds
-// the realm.
+// Value parameters hold the user and the password hash, and are empty for an unknown user, whose Body
+// holds a decoy instead. Key holds the realm.
 const ActionBasicAuth zone.Action = "basic_auth"
 
 // UserHeader tells the origin which user basic authentication admitted.
@@ -46,6 +47,7 @@ func (s *Site) compileGuard(prefix string, a *zone.Auth) *Guard {
 	s.reserve(UserHeader)
 	g.rule, g.users = optionRule(name, ActionBasicAuth, zone.Parameters{Key: realm}), make(map[string]*rules.Rule, len(a.Users))
 	for user, hash := range a.Users {
+		g.rule.Parameters.Body = max(g.rule.Parameters.Body, password.Decoy(hash))
 		g.users[user] = optionRule(name, ActionBasicAuth, zone.Parameters{Key: realm, Name: user, Value: hash})
 	}
 	return g
