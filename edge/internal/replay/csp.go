@@ -119,9 +119,9 @@ func blockedContent(c *headerChange) (problems []string) {
 			}) {
 				continue
 			}
-			sources, known := c.needed(r.kind)
-			if !known {
-				problems = append(problems, "may block what the page needs; the page or one of its scripts was not scanned")
+			sources, unscanned := c.needed(r.kind)
+			for _, what := range unscanned {
+				problems = append(problems, "may affect "+what+", which was not scanned")
 			}
 			for _, source := range sources {
 				if !c.permits(allowed, source) {

@@ -49,15 +49,18 @@ func (h *history) scriptNeeds(host string) []needs.List {
 	})
 }
 
-// needed returns the sources of one kind that the page and its scripts use. known is false if there
-// may be more, because one of them was not scanned.
-func (c *headerChange) needed(kind needs.Kind) (sources []string, known bool) {
+// needed returns the sources of one kind that the page and its scripts use. There may be more
+// in those that unscanned names.
+func (c *headerChange) needed(kind needs.Kind) (sources, unscanned []string) {
 	if kind == 0 {
-		return []string{needs.Any}, true
+		return []string{needs.Any}, nil
 	}
 	h := c.zone.history()
 	page := h.pageNeeds(c.exchange)
-	lists, known := slices.Clone(page), page != nil
+	if page == nil {
+		return nil, []string{"the page"}
+	}
+	lists := slices.Clone(page)
 	for _, list := range page {
 		for _, source := range list.Sources(needs.Script) {
 			if isSignature(source) || source == needs.Any {
@@ -71,13 +74,15 @@ func (c *headerChange) needed(kind needs.Kind) (sources []string, known bool) {
 			if scripts == nil && host == c.request.Host {
 				scripts = []needs.List{needs.Usual} // browsers have cached them
 			}
-			lists, known = append(lists, scripts...), known && scripts != nil && !slices.Contains(scripts, "")
+			if lists = append(lists, scripts...); scripts == nil || slices.Contains(scripts, "") {
+				unscanned = append(unscanned, "a script from "+shorten(host))
+			}
 		}
 	}
 	for _, list := range lists {
 		sources = append(sources, list.Sources(kind)...)
 	}
-	return sources, known
+	return sources, unscanned
 }
 
 // permits reports whether a source list allows a source that the page needs.

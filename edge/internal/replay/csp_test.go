@@ -35,7 +35,7 @@ func TestContentPolicy(t *testing.T) {
 		"event handler":         {nil, strict, visit(`<a onclick="go()">`, "x"), "event handlers"},
 		"style attribute":       {nil, strict, visit(`<p style="color: red">`, "x"), "style attributes"},
 		"foreign style sheet":   {nil, strict, visit(`<link rel=stylesheet href="https://cdn.example.org/a.css">`, "x"), "styles"},
-		"foreign script":        {nil, csp("default-src 'self' cdn.example.org"), visit(`<script src="https://cdn.example.org/a.js"></script>`, "x"), "not scanned"},
+		"foreign script":        {nil, csp("default-src 'self' cdn.example.org"), visit(`<script src="https://cdn.example.org/a.js"></script>`, "x"), "a script from cdn.example.org, which was not scanned"},
 		"script that connects":  {nil, strict, visit(own, "fetch(api)"), "connections"},
 		"script calls its host": {nil, strict, visit(own, `fetch("/api/" + id)`), ""},
 		"script calls an API":   {nil, strict, visit(own, "fetch('https://api.example.org/v1')"), "blocks the page's connections to https://api.example.org"},
