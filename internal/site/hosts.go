@@ -114,7 +114,7 @@ func (w *writer) writeTLS(wanted string, exists bool) {
 		put(&w.z.TLSHosts, w.host, h)
 	case TLSNone:
 		if reason := reasonToKeepTLSHost(w.z, w.host); reason != "" {
-			w.reject("tls", fmt.Errorf("TLS host %s was not removed, because %s; remove it with gdn tls rm", w.host, reason))
+			w.reject("tls", fmt.Errorf("TLS host %s was not removed, because %s; remove it on the console's TLS page or with gdn tls rm", w.host, reason))
 		}
 		delete(w.z.TLSHosts, w.host)
 	default:

@@ -86,6 +86,8 @@ func (w *writer) write(c Config) {
 	b.Auth = w.auth("", saved.Auth, before.Auth, c.Auth)
 	b.Paths = w.paths(saved.Paths, before.Paths, c.Paths)
 	b.RedirectFrom = w.redirectNames(c.RedirectFrom)
+	w.checkTimeouts(c.Timeouts)
+	w.checkErrorPages(c.ErrorPages)
 	if w.problems != nil {
 		return
 	}

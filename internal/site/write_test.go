@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-json-experiment/json"
 
@@ -173,5 +174,30 @@ func TestUnsupportedOrigins(t *testing.T) {
 				t.Errorf("%s: got %v, want %q", origin, err, want)
 			}
 		}
+	}
+}
+
+func TestWriteNamesTheInvalidSiteOption(t *testing.T) {
+	for want, c := range map[string]Config{
+		"status 401: the page is empty":                          {ErrorPages: map[string]string{"401": ""}},
+		"status 502: the page is empty":                          {ErrorPages: map[string]string{"502": " \n"}},
+		"the read timeout must be between 1s and 1h, got 999ms":  {Timeouts: zone.ClientTimeouts{Read: zone.Duration(999 * time.Millisecond)}},
+		"the write timeout must be between 1s and 1h, got 9999h": {Timeouts: zone.ClientTimeouts{Write: zone.Duration(9999 * time.Hour)}},
+	} {
+		c.Origins = []string{"nas"}
+		if _, err := Write(zoneOf(t, ""), www, c, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	limits := zone.ClientTimeouts{Read: zone.Duration(time.Second), Write: zone.Duration(time.Hour)}
+	change(t, zoneOf(t, ""), func(c *Config) { c.Origins, c.Timeouts = []string{"nas"}, limits })
+}
+
+func TestRemovingAnUploadedSiteCertificateNamesTheConsoleAndTheCommand(t *testing.T) {
+	z := zoneOf(t, `"tls_hosts": {"www.example.com": {"certificate": "uploaded"}}`)
+	change(t, z, func(c *Config) { c.Origins, c.TLS = []string{"nas"}, TLSUploaded })
+	_, err := Write(z, www, Config{Origins: []string{"nas"}, TLS: TLSNone}, Options{})
+	if err == nil || !strings.Contains(err.Error(), "on the console's TLS page or with gdn tls rm") {
+		t.Errorf("got %v", err)
 	}
 }
