@@ -88,10 +88,12 @@ func errorPosition(text string, err error) []string {
 
 // conflictLines compares what is saved now with the user's input.
 func conflictLines(f *form.Form) (lines []diff.Line) {
-	for _, field := range f.Fields() {
-		if field.Edited() && f.Applies(field) && field.Kind != form.Password {
-			lines = append(lines, diff.Line{Kind: diff.Heading, Text: field.Label})
-			lines = append(lines, diff.Compare(strings.Split(field.Saved, "\n"), strings.Split(field.Value, "\n"))...)
+	for _, s := range f.Sections {
+		for _, field := range s.Fields {
+			if field.Edited() && f.Applies(field) && field.Kind != form.Password {
+				lines = append(lines, diff.Line{Kind: diff.Heading, Text: pick(s.Title == "", "", s.Title+": ") + field.Label})
+				lines = append(lines, diff.Compare(strings.Split(field.Saved, "\n"), strings.Split(field.Value, "\n"))...)
+			}
 		}
 	}
 	return first(lines, pageSize)

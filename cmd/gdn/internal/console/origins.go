@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
@@ -160,6 +162,10 @@ func bindOriginTLS(f *form.Form, t *zone.OriginTLS, recipient string) {
 func editBalancer(r *request) error {
 	const help = "Requests go to the first pool that has a healthy origin. The host's other options are on the Sites page."
 	return editObject(r, kinds.LoadBalancer, "/origins", help, func(f *form.Form, b *zone.LoadBalancer) func() error {
+		others := *b
+		others.Pools, others.Fallback, others.Sticky = nil, "", nil
+		text, _ := json.Marshal(others, json.Deterministic(true)) // it was decoded from JSON
+		f.Unshown = fingerprint(string(text))
 		sticky, s := b.Sticky != nil, cmp.Or(b.Sticky, new(zone.Sticky))
 		f.Add(form.Bind("pools", "Pools", &b.Pools).Require().Hint("One on each line, in order of preference."),
 			form.Bind("fallback", "Fallback pool", &b.Fallback).Example("none"),

@@ -245,7 +245,8 @@ func (r *request) submit(f *form.Form, save func() error) bool {
 		return false
 	}
 	stale := f.Revision != r.PostForm.Get("revision")
-	f.Revision = r.PostForm.Get("revision") // a second attempt must conflict too
+	f.UnshownChanged = stale && f.Unshown != r.PostForm.Get("unshown")
+	f.Revision, f.Unshown = r.PostForm.Get("revision"), r.PostForm.Get("unshown") // a second attempt must conflict too
 	valid := f.Read(r.PostForm)
 	if stale {
 		f.Failure = errConflict

@@ -2,9 +2,11 @@ package console
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +25,8 @@ type siteForm struct {
 	// run repeatedly.
 	config  func() client.SiteConfig
 	replace bool
+	// posted is the submission, if there is one.
+	posted url.Values
 }
 
 // The choices of authentication. The empty one means none for a site, and inherited for a prefix.
@@ -50,8 +54,8 @@ func caField(name, label string, pem *string) *form.Field {
 	return field
 }
 
-func newSiteForm(c client.SiteConfig) *siteForm {
-	f := new(siteForm)
+func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
+	f := &siteForm{posted: posted}
 	cache, buffer := enabled(c.Cache), enabled(c.Buffer)
 	tls := form.Bind("tls", "Certificate", &c.TLS).Choose(site.TLSManaged, "Managed", site.TLSNone, "None of its own")
 	if c.TLS == site.TLSUploaded {
@@ -63,6 +67,7 @@ func newSiteForm(c client.SiteConfig) *siteForm {
 		form.Bind("buffer", "Buffer requests and responses", &buffer).Hint("Keeps slow clients from holding an origin. gRPC, WebSockets and event streams always stream."),
 		form.Bind("redirect_from", "Names that redirect here", &c.RedirectFrom).Hint("One on each line, such as the zone's own name."),
 		form.Bind("replace", "Replace addresses and pools that are in the way", &f.replace))
+	f.Unshown = fingerprint() // bindAuth adds the users
 	f.Section("Authentication", "")
 	auth := f.bindAuth("auth.", c.Auth, nil)
 	f.Section("Limits and timeouts", "",
@@ -73,10 +78,11 @@ func newSiteForm(c client.SiteConfig) *siteForm {
 	f.Section("Origin TLS", "", caField("origin_ca", "Trusted certificates", &c.OriginCA)).Folded = true
 	paths := bindKeyed(f, "path", keyed{"Path", "Add a path", "Prefix", "/api"}, c.Paths, site.ParsePrefix, f.bindPath)
 	responses := bindKeyed(f, "response", keyed{"Fixed response", "Add a fixed response", "Exact path", "/robots.txt"}, c.Responses, site.ParsePath, f.bindResponse)
-	anyStatus := func(status string) (string, error) { return status, nil }
-	pages := bindKeyed(f, "page", keyed{"Error page", "Add an error page", "Status", "502"}, c.ErrorPages, anyStatus, f.bindErrorPage)
+	pages := bindKeyed(f, "page", keyed{"Error page", "Add an error page", "Status", "502"}, c.ErrorPages, site.ParseStatus, f.bindErrorPage)
 	f.config = func() client.SiteConfig {
 		c.Cache, c.Buffer, c.Auth, c.Paths, c.Responses, c.ErrorPages = &cache, &buffer, auth(), paths(), responses(), pages()
+		// The field of an empty page is rejected, or else Blame is trying the form without it.
+		maps.DeleteFunc(c.ErrorPages, func(_, page string) bool { return page == "" })
 		return c
 	}
 	return f
@@ -85,16 +91,34 @@ func newSiteForm(c client.SiteConfig) *siteForm {
 // keyed holds the texts of an option that is a map.
 type keyed struct{ title, addTitle, keyLabel, keyExample string }
 
+// entryID starts the names of the fields of a map's entry, or of a new entry if key is empty. It
+// holds the key, so that input stays with its entry when someone else adds or removes another.
+func entryID(name, key string) string { return name + hex.EncodeToString([]byte(key)) + "." }
+
+// removedKeys returns the keys of the submitted entries that are no longer saved.
+func removedKeys[T any](posted url.Values, name string, saved map[string]T) (keys []string) {
+	for field := range posted {
+		decoded, _ := hex.DecodeString(strings.TrimSuffix(strings.TrimPrefix(field, name), ".key"))
+		key := string(decoded)
+		if _, exists := saved[key]; !exists && key != "" && field == entryID(name, key)+"key" {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return first(keys, pageSize)
+}
+
 // bindKeyed adds a folded section for each entry of a map, and one for another. bind adds the fields
 // of a value, whose names must start with id.
 func bindKeyed[T any](f *siteForm, name string, texts keyed, saved map[string]T, parseKey func(string) (string, error),
 	bind func(id string, value T) func() T,
 ) func() map[string]T {
-	keys := append(sortedKeys(saved), "")
+	keys := slices.Concat(sortedKeys(saved), removedKeys(f.posted, name, saved), []string{""})
 	var collect []func(map[string]T)
 	for i := range keys {
-		id, key, isNew, remove := fmt.Sprint(name, i, "."), &keys[i], i == len(saved), false
-		section := f.Section(pick(isNew, texts.addTitle, texts.title+" "+*key), "", form.Bind(id+"key", texts.keyLabel, key).Example(texts.keyExample))
+		id, isNew, remove := entryID(name, keys[i]), keys[i] == "", false
+		key := new(pick(i < len(saved), keys[i], ""))
+		section := f.Section(pick(isNew, texts.addTitle, texts.title+" "+keys[i]), "", form.Bind(id+"key", texts.keyLabel, key).Example(texts.keyExample))
 		section.Folded = true
 		value := bind(id, saved[*key])
 		if !isNew {
@@ -149,8 +173,12 @@ func (f *siteForm) bindResponse(id string, r zone.FixedResponse) func() zone.Fix
 }
 
 func (f *siteForm) bindErrorPage(id string, page string) func() string {
-	f.Add(form.Bind(id+"html", "HTML", &page).As(form.Area).Hint("It replaces the nodes' own page, not an origin's."))
-	return func() string { return page }
+	field := form.Bind(id+"html", "HTML", &page).As(form.Area).Hint("It replaces the nodes' own page, not an origin's.")
+	f.Add(field)
+	return func() string {
+		f.Reject(field.Name, site.CheckErrorPage(field.Value))
+		return page
+	}
 }
 
 // bindAuth adds the fields of a site's authentication, or of a prefix's if public is not nil. No
@@ -179,6 +207,7 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 			users.Choose(name, name)
 		}
 		f.Add(users)
+		f.Unshown = fingerprint(f.Unshown, id, a.Users)
 	}
 	f.Add(form.Bind(id+"forward", "URL of the service", &a.Forward).Example("http://192.0.2.10:4180/oauth2/auth").When(mode, authForward),
 		form.Bind(id+"sign_in", "Sign-in page after a 401", &a.SignIn).Example("/oauth2/start?rd={url}").When(mode, authForward),
@@ -200,6 +229,8 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 				delete(users, name)
 			}
 			switch {
+			case isBlank(f.Field(id+"user")) && secret == "" && len(users) == 0 && len(a.Users) > 0:
+				f.Reject(id+"removed", errors.New("a password needs at least one user. To remove the last user, change “Visitors need”"))
 			case isBlank(f.Field(id+"user")) && (secret != "" || len(users) == 0):
 				f.Reject(id+"user", errors.New("enter a user name and a password"))
 			case user != "":

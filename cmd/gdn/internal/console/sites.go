@@ -110,13 +110,13 @@ func editSite(r *request) error {
 	s, err := r.api.Site(r.ctx, host.String())
 	switch {
 	case r.Method == http.MethodPost && isStatus(err, http.StatusNotFound):
-		s = &client.SavedSite{Host: host.String(), Zone: r.zone} // revision 0 makes the submission conflict
+		return r.siteGone(host.String())
 	case err != nil:
 		return err
 	case !strings.EqualFold(s.Zone, r.zone):
 		return errNoPage
 	}
-	f := newSiteForm(s.Config)
+	f := newSiteForm(s.Config, r.PostForm)
 	f.Revision, f.Cancel = fmt.Sprint(s.Revision), r.zoneURL("/sites")
 	f.Diagnose = func() {
 		f.Blame(func() error {
@@ -146,6 +146,14 @@ func editSite(r *request) error {
 	help := "Pools: " + strings.Join(s.Pools, ", ") + ". Their health checks, weights and timeouts are on the Origins page."
 	remove := destroy(r, "Remove site", "Remove "+s.Host+" with its records, pools and managed certificates?", "revision", s.Revision)
 	return r.page(s.Host, formCard(r, s.Host, help, f.Form, remove))
+}
+
+// siteGone responds to a form whose site no longer exists. It repeats the input, so that the user can
+// copy it.
+func (r *request) siteGone(host string) error {
+	f := newSiteForm(client.SiteConfig{}, r.PostForm).Form
+	f.Read(r.PostForm)
+	return r.page(host, siteGonePage(r, host, pick(r.posted(f.ID), f, nil)))
 }
 
 func (r *request) siteRemoved(removal *client.SiteRemoval) error {

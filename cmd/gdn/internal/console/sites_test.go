@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -53,7 +55,8 @@ func TestNewSiteIsHTTPSOnlyAndNotCached(t *testing.T) {
 	opened = v.get(appSite)
 	opened.submit("delete").want(303)
 	v.get(example+"/sites").want(200, "No sites")
-	opened.submit("site", "origins", "127.0.0.1:9").want(200, "Nothing was overwritten", "127.0.0.1:9")
+	opened.submit("site", "origins", "127.0.0.1:9").want(200, "This site was removed", "127.0.0.1:9", "!Someone else", "!Pools:", "!Remove site", "!Save site")
+	opened.submit("delete").want(200, "This site was removed", "!Someone else", "!Pools:", "!Remove site")
 }
 
 func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
@@ -64,10 +67,10 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 	v.get(appSite).submit("site", "https_only", "on", "cache", "on", "buffer", "", "redirect_from", "example.com", "origin_ca", ca,
 		"body_limit", "1MiB", "read_timeout", "5s", "write_timeout", "6s",
 		"auth.mode", "forward", "auth.forward", "https://127.0.0.1:2/check", "auth.sign_in", "/login", "auth.copy_headers", "remote-user", "auth.forward_ca", ca,
-		"path0.key", "/api/", "path0.origins", "https://127.0.0.1:3", "path0.origin_ca", ca, "path0.strip", "on", "path0.buffer", "on",
-		"path0.body_limit", "2MiB", "path0.auth.mode", "public",
-		"response0.key", "/gone", "response0.status", "410", "response0.content_type", "text/html", "response0.body", markup,
-		"page0.key", "502", "page0.html", markup).stored()
+		"path.key", "/api/", "path.origins", "https://127.0.0.1:3", "path.origin_ca", ca, "path.strip", "on", "path.buffer", "on",
+		"path.body_limit", "2MiB", "path.auth.mode", "public",
+		"response.key", "/gone", "response.status", "410", "response.content_type", "text/html", "response.body", markup,
+		"page.key", "502", "page.html", markup).stored()
 	want := client.SiteConfig{
 		Origins: []string{"https://127.0.0.1:1"}, OriginCA: ca, TLS: "none", Cache: new(true), Buffer: new(false), HTTPSOnly: true,
 		RedirectFrom: []string{"example.com"}, BodyLimit: 1 << 20, ErrorPages: map[string]string{"502": markup},
@@ -94,7 +97,8 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 	same("saving the site unchanged")
 	v.get(example+"/origins/balancer?name=app").submit("object", "sticky", "on").want(303)
 	same("saving the load balancer")
-	v.get(appSite).submit("site", "path0.remove", "on", "response0.remove", "on", "page0.remove", "on", "auth.mode", "").stored()
+	remove := func(name, key string) string { return fmt.Sprintf("%s%x.remove", name, key) }
+	v.get(appSite).submit("site", remove("path", "/api"), "on", remove("response", "/gone"), "on", remove("page", "502"), "on", "auth.mode", "").stored()
 	want.Paths, want.Responses, want.ErrorPages, want.Auth = nil, nil, nil, nil
 	same("removing options")
 }
@@ -121,7 +125,7 @@ func TestSitePasswordsAreHashedAndNeverShown(t *testing.T) {
 	p.signIn("viewer").get(appSite).want(200, "guest", "read-only access", "!Save site", "!Remove site")
 	v.get(example+"/origins/balancer?name=app").submit("object", "sticky", "on").want(303)
 	v.get(appSite).submit("site", "auth.removed", markup).stored()
-	v.get(appSite).submit("site", "auth.removed", "guest").want(200, "Enter a user name")
+	v.get(appSite).submit("site", "auth.removed", "guest").want(200, "To remove the last user, change “Visitors need”", "!Enter a user name")
 	if users := p.appConfig().Auth.Users; len(users) != 1 || users["guest"] != first {
 		t.Errorf("after removing a user: %v", users)
 	}
@@ -142,15 +146,17 @@ func TestSiteErrorsAppearBesideTheirFields(t *testing.T) {
 		"auth.mode,password":                               "auth.user",
 		"auth.mode,password,auth.user,guest":               "auth.password",
 		"auth.mode,password,auth.user, ,auth.password,a":   "auth.user",
-		"path1.key, ,path1.buffer,on":                      "path1.key",
+		"path.key, ,path.buffer,on":                        "path.key",
 		"auth.mode,forward":                                "auth.forward",
 		"auth.mode,forward,auth.forward,http://10.0.0.1/a": "auth.forward",
-		"path1.origins,192.0.2.1":                          "path1.key",
-		"path1.key,/api/,path1.buffer,on":                  "path1.key",
-		"path1.key,/b,path1.origins,ftp://a":               "path1.origins",
-		"path1.key,/b,path1.origins,10.0.0.1":              "path1.origins",
-		"response0.key,/a,response0.status,301":            "response0.status",
-		"page0.key,200,page0.html,fine":                    "page0.key",
+		"path.origins,192.0.2.1":                           "path.key",
+		"path.key,/api/,path.buffer,on":                    "path.key",
+		"path.key,/b,path.origins,ftp://a":                 "path.origins",
+		"path.key,/b,path.origins,10.0.0.1":                "path.origins",
+		"response.key,/a,response.status,301":              "response.status",
+		"page.key,200,page.html,fine":                      "page.key",
+		"page.key,401":                                     "page.html",
+		"page.key,401,page.html,fine,origins,10.0.0.1":     "origins",
 	} {
 		got := opened.submit("site", strings.Split(input, ",")...)
 		var invalid []string
@@ -161,9 +167,55 @@ func TestSiteErrorsAppearBesideTheirFields(t *testing.T) {
 			t.Errorf("%s: errors beside %v, want %s", input, invalid, want)
 			continue
 		}
-		got.want(200, `!class="alert bad"`, "! --", "!gdn ")
+		got.want(200, `!class="alert bad"`, "! --", "!gdn ", "!rror_pages", "!Timeouts: ")
 	}
 	if !reflect.DeepEqual(p.appConfig(), before) {
 		t.Error("a refused form changed the site")
 	}
+}
+
+func TestSiteConflictPairsPathsByPrefix(t *testing.T) {
+	p := newPlane(t)
+	users := &client.SiteAuth{Users: map[string]string{"guest": string(must(bcrypt.GenerateFromPassword([]byte("a"), bcrypt.MinCost)))}}
+	paths := map[string]client.SitePath{"/admin": {Auth: users}, "/admin/health": {Public: true}, "/api": {BodyLimit: 1024}}
+	p.addApp(client.SiteConfig{Paths: paths})
+	opened := p.signIn("editor").get(appSite)
+	headings := func(got *page, want string) {
+		t.Helper()
+		var all []string
+		for _, m := range regexp.MustCompile(`class="diff-`+string(diff.Heading)+`">([^<]*)`).FindAllStringSubmatch(got.body, -1) {
+			all = append(all, m[1])
+		}
+		if strings.Join(all, ", ") != want {
+			t.Errorf("the comparison has %q, want %s", all, want)
+		}
+	}
+	paths["/aaa"] = client.SitePath{Public: true}
+	p.addApp(client.SiteConfig{Paths: paths})
+	const added = "Path /aaa: Prefix, Path /aaa: Visitors need"
+	got := opened.submit("site").want(200, "Nothing was overwritten", "!Other options")
+	headings(got, added)
+	headings(got.submit("site"), added)
+	delete(paths, "/api")
+	p.addApp(client.SiteConfig{Paths: paths})
+	headings(opened.submit("site"), added+", Path /api: Prefix, Path /api: Largest request body")
+}
+
+func TestSiteConflictReportsChangesThatNoFieldShows(t *testing.T) {
+	p := newPlane(t)
+	p.addApp(client.SiteConfig{})
+	v := p.signIn("editor")
+	const note, balancer = "Other options also changed", example + "/origins/balancer?name=app"
+	v.get(appSite).submit("site", "auth.mode", "password", "auth.user", "guest", "auth.password", "first").stored()
+	opened, openedBalancer := v.get(appSite), v.get(balancer)
+	v.get(balancer).submit("object", "sticky", "on").want(303)
+	openedBalancer.submit("object").want(200, "Nothing was overwritten", "!"+note)
+
+	openedBalancer = v.get(balancer)
+	v.get(appSite).submit("site", "read_timeout", "5s").stored()
+	openedBalancer.submit("object").want(200, note)
+	opened.submit("site", "body_limit", "1MiB").want(200, "Nothing was overwritten", "!"+note)
+
+	v.get(appSite).submit("site", "auth.user", "guest", "auth.password", "second").stored()
+	opened.submit("site", "body_limit", "1MiB").want(200, note, "!$2a$").submit("site").want(200, note)
 }

@@ -38,6 +38,10 @@ type Form struct {
 	Action, Cancel string
 	// Revision identifies the saved value that the form was filled from.
 	Revision string
+	// Unshown optionally identifies the saved options that no field shows. UnshownChanged reports
+	// whether they changed after the form was opened.
+	Unshown        string
+	UnshownChanged bool
 	// Hidden holds alternating names and values.
 	Hidden   []any
 	Danger   bool
