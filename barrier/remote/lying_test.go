@@ -204,8 +204,9 @@ func raw(t *testing.T, answer func(net.Conn)) (address string, accepted *atomic.
 func TestServersThatNeverEnd(t *testing.T) {
 	sent := new(atomic.Int64)
 	flood := func(conn net.Conn, piece string) {
-		for {
-			n, err := io.WriteString(conn, piece)
+		// Converting the piece for each write would count as an allocation of the client.
+		for data := []byte(piece); ; {
+			n, err := conn.Write(data)
 			sent.Add(int64(n))
 			if err != nil {
 				return
