@@ -21,6 +21,7 @@ func cappedMachine(t *testing.T) *machine {
 	args := append([]string{"-c", `ulimit -d 1000000 && exec "$@"`, "sh", m.binary}, m.standaloneArgs("--allow-origins", "127.0.0.1")...)
 	m.server = startBinary(t, "/bin/sh", "standalone", []string{"HOME=" + m.home, "XDG_CONFIG_HOME="}, args...)
 	m.awaitLog("Ready.")
+	m.gdn("workspace", "set", "default", "--plan", "standard")
 	m.publish("http://" + startOrigin(t))
 	return m
 }

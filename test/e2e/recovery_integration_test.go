@@ -24,6 +24,8 @@ func newTwoTenants(t *testing.T) *twoTenants {
 	m := &twoTenants{machine: newMachine(t, gdn)}
 	m.database = []string{"GUARDYN_DATABASE_URL=sqlite:" + filepath.Join(m.data, "guardyn.db")}
 	m.start()
+	// The operator adopts a lost zone, which would change its ceilings if the plans differed.
+	m.gdn("workspace", "set", "default", "--plan", "standard")
 	m.gdn("workspace", "create", "other")
 	m.gdn("user", "create", "tenant@example.org")
 	m.gdn("user", "grant", "tenant@example.org", "other", "admin")
