@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -145,18 +146,9 @@ func (a *audience) reachesPool(r poolRef) bool {
 		}
 	}
 	for host, b := range z.LoadBalancers {
-		if usesPool(&b, r.name) && a.reachesHost(host.String()) {
+		if slices.Contains(balancer.Pools(&b), r.name) && a.reachesHost(host.String()) {
 			return true
 		}
 	}
 	return false
-}
-
-func usesPool(b *zone.LoadBalancer, name string) bool {
-	for _, p := range b.Paths {
-		if p.Pool == name {
-			return true
-		}
-	}
-	return b.Fallback == name || slices.Contains(b.Pools, name) || slices.ContainsFunc(authsOf(b), func(a *zone.Auth) bool { return a.Pool == name })
 }
