@@ -26,8 +26,8 @@ func (h *history) pageNeeds(v *exchange) []needs.List {
 	})
 }
 
-// scriptNeeds returns the needs of all scripts that host was seen to serve. The needs of one that was
-// not scanned are empty.
+// scriptNeeds returns the needs of all scripts that host was seen to serve. The result includes an
+// empty list if one of them was not scanned.
 func (h *history) scriptNeeds(host string) []needs.List {
 	return memo(&h.hostNeeds, host, func() (all []needs.List) {
 		scanned := map[string]bool{}
@@ -49,8 +49,8 @@ func (h *history) scriptNeeds(host string) []needs.List {
 	})
 }
 
-// needed returns the sources of one kind that the page and its scripts use. There may be more
-// in those that unscanned names.
+// needed returns the sources of one kind that the page and its scripts use. unscanned describes
+// the page or scripts that were not scanned, and may therefore use other sources.
 func (c *headerChange) needed(kind needs.Kind) (sources, unscanned []string) {
 	if kind == 0 {
 		return []string{needs.Any}, nil

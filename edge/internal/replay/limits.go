@@ -93,7 +93,8 @@ func clientsOf(requests []*replayed) int {
 // the last of them. A single period of all samples would let earlier, calmer traffic hide a rise.
 //
 // The samples of a busy path cover only seconds. If clients share the counter, their evicted requests
-// are presumed to have arrived a little more slowly than the recent ones. One client's may be a burst.
+// are presumed to have arrived a little more slowly than the recent ones. That is not presumed for a
+// single client, whose samples may come from one short burst.
 func excessSamples(requests []*replayed, p *zone.Parameters, shared bool) (most float64) {
 	type arrival struct{ age, every, scale float64 }
 	arrivals, last := make([]arrival, len(requests)), requests[len(requests)-1].At

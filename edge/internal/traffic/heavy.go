@@ -17,11 +17,12 @@ import (
 const (
 	// maxSharedLimits limits the rate limit keys that are followed for one zone.
 	maxSharedLimits = 512
-	// fewSuccesses is the number of successes that count for a path group even if one client has all.
+	// Up to fewSuccesses of one client's successes always count for a path group, so that a quiet
+	// group keeps its baseline.
 	fewSuccesses = 10
-	// minOthers is the number of client buckets beside which one can be called dominant.
+	// A client counts as dominant only if at least minOthers other clients have succeeded too.
 	minOthers = 3
-	// othersPerWindow is the number of other clients' requests with which a dominant client's are compared.
+	// A dominant client's share is measured again after every othersPerWindow requests from others.
 	othersPerWindow = 20
 )
 
@@ -51,7 +52,8 @@ func (v *Visit) Limiting(rule *rules.Rule) {
 }
 
 // crowdedOut counts a request against a limit. It reports whether another client is the heaviest
-// under that key, and the rest stay within the limit. A forgotten key errs towards true.
+// under that key, and the rest stay within the limit. If a key was forgotten, its counts
+// restart at zero, so the change is less likely to be blamed.
 func (w *witnesses) crowdedOut(rule *rules.Rule, key string, bucket uint8, at time.Time) bool {
 	k, period := limitKey{*rule.Limit, key[:min(len(key), 256)]}, time.Duration(rule.Parameters.Period)
 	usage, ok := w.usage.get(k)
@@ -101,8 +103,8 @@ func (g *groupCounts) weighed() evidence.TrafficCounts {
 // client sends fewer, the others' usual failures are a larger share of the traffic.
 type dominance struct {
 	bucket uint8
-	// before and lowest are the client's requests for each of the others', before the change and
-	// since then. Both are 0 if no client dominated.
+	// before is the ratio of the client's requests to all others before the change, and lowest is the
+	// lowest ratio since then. Both are 0 if no client dominated.
 	before, lowest float64
 	own, others    float64 // in the current window
 }

@@ -82,7 +82,8 @@ type Sample struct {
 	// Every is the sampling interval when the sample was taken: n means one in n. Volume estimates
 	// how many recent requests or queries the sample represents.
 	Every, Volume float64
-	// Evicted is the number of older requests like this one, for each that the samples still cover.
+	// Evicted is a ratio for the sample's stratum: the requests whose samples were evicted, divided by
+	// those that the remaining samples represent.
 	Evicted float64
 	// Status is the response status of a request, or 0 if it came from a change that was undone or
 	// has not arrived yet. Local means that the node itself generated the response.
