@@ -86,6 +86,8 @@ func routeTable() map[string]routeRow {
 		"GET /v1/zone-states":          {who: "viewer"},
 		"GET /v1/zones/{zone}/pending": {who: "viewer"},
 		"GET /v1/zones/{zone}/traffic": {who: "viewer"},
+		"GET /v1/problems":             {who: "viewer"},
+		"PUT /v1/node/problems":        {who: "node", body: `{}`},
 		"POST /v1/node/traffic":        {who: "node", body: `{}`},
 
 		"GET /v1/config/diff":       {who: "operator", query: "?from=1&to=1"},

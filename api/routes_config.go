@@ -97,8 +97,8 @@ func configStatusOf(st publish.StatusReport, err error) (ConfigStatus, error) {
 	}
 	out := ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
-		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress),
-		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving},
+		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress, st.Problems),
+		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving}, Problems: runtimeProblemsOf(st.Problems),
 	}
 	if st.NotServed != nil {
 		out.NotServed = &NotServed{Problems: problemsOf(st.NotServed.Problems)}

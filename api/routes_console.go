@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 )
 
 const trafficPath = "/v1/node/traffic"
@@ -73,9 +74,13 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}
+	runtime, err := c.runtimeProblems(fleet.ProblemQuery{})
+	if err != nil {
+		return client.ZoneStatePage{}, err
+	}
 	// The page key includes the ID, because a deleted zone and its replacement share a name.
 	l := cut(found.Items, func(z control.ZoneState) string { return z.Name.String() + " " + string(z.ID) }, page)
-	out := client.ZoneStatePage{Items: zoneStatesOf(&control.ZoneStates{Items: l.Items}, found.Progress).Items, Counts: found.Counts, Next: cursor(l.Next)}
+	out := client.ZoneStatePage{Items: zoneStatesOf(&control.ZoneStates{Items: l.Items}, found.Progress, runtime).Items, Counts: found.Counts, Next: cursor(l.Next)}
 	out.Certificates, err = c.urgentCertificates(l.Items)
 	return out, err
 }

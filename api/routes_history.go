@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 )
@@ -156,11 +157,12 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 
-func zoneStatesOf(s *control.ZoneStates, progress publish.Progress) *ZoneStates {
+func zoneStatesOf(s *control.ZoneStates, progress publish.Progress, runtime fleet.ProblemList) *ZoneStates {
 	out := &ZoneStates{Counts: s.Counts, Unconsented: problemsOf(s.Unconsented)}
 	for _, z := range s.Items {
 		state := ZoneState{
 			Name: z.Name.String(), State: z.State, Deleted: z.Deleted, Problems: problemsOf(z.Problems), Warnings: problemsOf(z.Warnings),
+			RuntimeProblems: runtime.ByZone[z.ID],
 		}
 		if p, ok := progress[z.ID]; ok {
 			state.Progress = &client.ZoneProgress{State: p.State, Saved: p.Saved, Change: p.Change, Stage: p.Stage, Stages: p.Stages, Reason: reasonOf(p.Reason)}

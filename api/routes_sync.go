@@ -14,6 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/memory"
@@ -86,7 +87,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 		if err != nil {
 			return err
 		}
-		after = zoneStatesOf(states, nil)
+		after = zoneStatesOf(states, nil, fleet.ProblemList{})
 	}
 	out := syncResultOf(plan, o)
 	if out.States = after; !dryRun {

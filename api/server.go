@@ -143,7 +143,7 @@ func (h *Handler) allRoutes() []*route {
 		h.accountRoutes(), h.workspaceMemberRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
 		h.historyRoutes(), h.autoPublishRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),
-		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.archiveRoutes(), h.siteRoutes(),
+		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
 	} {
 		all = append(all, group...)
 	}

@@ -79,6 +79,8 @@ type ConfigStatus struct {
 	Zones *ZoneStates `json:"zones,omitempty"`
 	// Delivery is absent if the control plane is of an earlier release.
 	Delivery *Delivery `json:"delivery,omitzero" doc:"How many nodes serve the published zones."`
+	// Problems is absent if the control plane is of an earlier release.
+	Problems *RuntimeProblems `json:"problems,omitzero" doc:"The published objects that do not work."`
 }
 
 // NotServed explains why nodes do not serve all of the live configuration.

@@ -36,6 +36,8 @@ type ZoneState struct {
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings lists findings that do not prevent publishing.
 	Warnings []Problem `json:"warnings,omitempty"`
+	// RuntimeProblems is the number of published objects that do not work. See [Client.Problems].
+	RuntimeProblems int `json:"runtime_problems,omitzero" doc:"The number of published objects that do not work."`
 	// Progress is absent unless edits of the zone are on their way to being published.
 	Progress *ZoneProgress `json:"progress,omitzero" doc:"How far the zone's edits are on their way to being published, if they are."`
 }

@@ -31,6 +31,7 @@ type OriginStatus struct {
 	Error     string    `json:"error,omitempty"`   // most recent error
 	DownOn    []string  `json:"down_on,omitempty"` // node names; operators only
 
+	Failing     int    `json:"failing,omitzero" doc:"The number of nodes that keep the origin in service although its latest requests failed. They do not count as serving."`
 	Unpublished bool   `json:"unpublished,omitzero" doc:"The origin is enabled, but the live version lacks it, disables it or gives it another address. Its counts are then zero."`
 	Pending     string `json:"pending,omitempty" doc:"The unpublished edit that will take this live origin out of service: disable, address or remove."`
 }

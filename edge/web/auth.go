@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/credential"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
 // maxAuthBody limits the body of a denial, which is buffered.
@@ -61,7 +62,7 @@ func (a *authCall) run(identity *http.Header) (admitted bool) {
 	}
 	var result pool.Result
 	a.begin(o)
-	defer func() { x.endOrigin(a.target.Origin, result) }()
+	defer func() { a.end(result) }()
 	cancel := &canceller{conn: x.w.conn, request: x.r.Context(), server: x.server.life, cache: &x.cache}
 	call := x.server.origins.NewCall(cancel, a)
 	defer call.Close()
@@ -178,13 +179,18 @@ func (a *authCall) begin(o *pool.Origin) {
 	a.target = originclient.PoolTarget(a.x.zone.Config, o, a.x.rule.Host, nil)
 }
 
+func (a *authCall) end(r pool.Result) {
+	a.x.noteOrigin(problem.AuthService, &a.target, r)
+	a.x.endOrigin(a.target.Origin, r)
+}
+
 // Failover selects another origin of the same pool.
 func (a *authCall) Failover(err error) *originclient.Target {
 	o := a.x.zone.Pools.Next("", a.x.client(), a.tried)
 	if o == nil {
 		return nil
 	}
-	a.x.endOrigin(a.target.Origin, pool.Result{Err: err, Latency: time.Since(a.started)})
+	a.end(pool.Result{Err: err, Latency: time.Since(a.started)})
 	a.begin(o)
 	return &a.target
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
 // maxHeaderBytes limits the headers of HTTP/2 requests (431, with some slack in net/http).
@@ -47,6 +48,8 @@ type Config struct {
 	Zones *perzone.Set[ZoneCounts]
 	// Traffic, if not nil, samples and counts requests for rollouts. See probe.NewTraffic.
 	Traffic *traffic.Recorder
+	// Problems, if not nil, records the origins, authentication services and functions that fail.
+	Problems *problem.Board
 	// Cache stores responses and may outlive the server. If nil, caching is disabled.
 	Cache *cache.Cache
 	// CacheWait is how long a collapsed request waits before contacting the origin itself (default

@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
 // produce gets a response from the function or origin. If a 304 does not match the cached object,
@@ -58,7 +59,11 @@ func (x *exchange) forward() {
 		Header: r.Header, Zone: r.Zone, Client: r.Client, Chain: x.chain,
 		ContentLength: r.ContentLength, Body: x.body, Spellings: x.w.conn.Spellings(),
 	}
-	switch err := call.Do(); {
+	err := call.Do()
+	if err == nil {
+		x.noteOrigin(problem.Origin, x.target, pool.Result{Status: call.Head.Status})
+	}
+	switch {
 	case err != nil:
 		x.originFailed(call, err)
 	case call.Head.Status == http.StatusSwitchingProtocols:
@@ -111,6 +116,7 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 	case !awaited:
 		x.result.Err = err // slow uploads are excluded so that clients cannot eject origins
 	}
+	x.noteOrigin(problem.Origin, x.target, x.result)
 	x.tryFailed(err)
 	x.server.counters.originErrors.Add(1)
 	if unread {

@@ -21,6 +21,7 @@ func (x *exchange) callFunction() {
 	x.called()
 	resp, err := x.function.Call(ctx, request)
 	release()
+	x.noteFunction(err)
 	if x.trace != nil {
 		x.returned(functionUsage(resp, err), err)
 	}

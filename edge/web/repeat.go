@@ -77,7 +77,7 @@ func (p repeater) Send(ctx context.Context, view *edge.View, sample *traffic.Req
 // unobserved returns a server for one request with view. It shares only the origin connections with
 // s, so the request leaves no trace in the cache, metrics, logs or samples.
 func (s *Server) unobserved(view *edge.View) *Server {
-	u := &Server{config: s.config, origins: s.origins, life: s.life}
+	u := &Server{config: s.config, origins: s.origins, life: s.life, live: s.live}
 	c := &u.config
 	c.View, c.Cache, c.Traffic, c.AccessLog, c.Trace = func() *edge.View { return view }, nil, nil, nil, nil
 	u.cache.Encoders, u.cache.View, u.cache.Now = s.cache.Encoders, c.View, c.Now

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
@@ -26,6 +27,7 @@ import (
 // configuration changes.
 type Server struct {
 	config    Config
+	live      func() *edge.View // config.View, unless the server repeats a request with another view
 	http1     *http1.Server
 	http2     *http.Server // over TLS
 	origins   *originclient.Client
@@ -61,6 +63,7 @@ const lingerTime = 5 * time.Second
 // NewServer returns a server that does not listen yet.
 func NewServer(c Config) *Server {
 	s := &Server{config: c.withDefaults()}
+	s.live = s.config.View
 	s.requests = make(chan struct{}, s.config.MaxRequests)
 	s.tunnels = newTunnelLimiter(&s.config)
 	s.passwords = password.NewChecker()

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -111,6 +112,7 @@ func (x *exchange) Failover(err error) *originclient.Target {
 	if x.decision.Pool == "" {
 		x.stick(x.zone.Pools.Balancer(x.balanced).Sticky(), o)
 	}
+	x.noteOrigin(problem.Origin, x.target, pool.Result{Err: err})
 	x.endOrigin(failed, pool.Result{Err: err, Latency: time.Since(x.sent)})
 	x.tryFailed(err)
 	x.beginOrigin(o)

@@ -83,6 +83,8 @@ func (c *Issued) Lifetime() time.Duration { return c.NotAfter.Sub(c.NotBefore) }
 type Retry struct {
 	Error string `json:"error"`
 	Code  string `json:"code"`
+	// Since is the time of the first of them. Older releases did not store it.
+	Since time.Time `json:"since,omitzero"`
 	// Rejected counts rejections by the CA. Interrupted counts other failures since the last rejection.
 	Rejected    int `json:"rejected,omitzero"`
 	Interrupted int `json:"interrupted,omitzero"`

@@ -67,6 +67,8 @@ type Tables struct {
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
 	Queue publish.QueueStore
 	Index Index
+	// Problems may be nil. Runtime problems are then only those that acknowledgements show.
+	Problems fleet.ProblemStore
 	// RequestKeys may be nil. Requests that create something then ignore their idempotency key.
 	RequestKeys idempotency.Store
 }
@@ -159,7 +161,7 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		Clock: clock, Log: log, Counters: &p.count,
+		Problems: cfg.Tables.Problems, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
 	p.publish = publish.New(publish.Config{

@@ -101,7 +101,7 @@ func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *co
 	begun, limits := time.Now(), c.timeouts(&t.key)
 	tcp, err := c.dialer.dialTarget(ctx, t, limits.dial)
 	if err != nil {
-		return nil, "", err
+		return nil, "", connectError{error: err}
 	}
 	tcp = socket.Direct(tcp)
 	if !t.secure() {
@@ -112,14 +112,14 @@ func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *co
 	config.ServerName, config.NextProtos = strings.Trim(t.sni, "[]"), protocols
 	if err := t.key.transport.ConfigureTLS(config); err != nil {
 		tcp.Close()
-		return nil, "", err
+		return nil, "", connectError{err, true}
 	}
 	secured := tls.Client(tcp, config)
 	ctx, cancel := context.WithTimeout(ctx, limits.dial)
 	defer cancel()
 	if err := secured.HandshakeContext(ctx); err != nil {
 		tcp.Close()
-		return nil, "", fmt.Errorf("TLS handshake with server name %s: %w", strconv.Quote(config.ServerName), err)
+		return nil, "", connectError{fmt.Errorf("TLS handshake with server name %s: %w", strconv.Quote(config.ServerName), err), true}
 	}
 	c.connects.Observe(time.Since(begun))
 	state, conn := secured.ConnectionState(), newConn(secured, tcp, t.key, limits.write)

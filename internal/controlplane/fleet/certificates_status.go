@@ -68,25 +68,30 @@ const (
 	inChildZone  = "not ordered, because the name belongs to a child zone; declare the host there"
 )
 
-func (c *Certificates) statuses(ctx context.Context, workspace string, selects func(certstate.Declaration) bool) ([]Certificate, error) {
+func (c *Certificates) statuses(ctx context.Context, workspace string, selects func(certstate.Declaration) bool) (all []Certificate, err error) {
+	err = c.each(ctx, workspace, selects, func(s *issuance, d certstate.Declaration) { all = append(all, s.status(d)) })
+	return all, err
+}
+
+// each calls visit for the selected hosts, which must belong to workspace unless that is empty.
+func (c *Certificates) each(ctx context.Context, workspace string, selects func(certstate.Declaration) bool, visit func(*issuance, certstate.Declaration)) error {
 	declared, err := c.Declared(ctx)
 	if err != nil || !slices.ContainsFunc(declared, selects) {
-		return nil, err
+		return err
 	}
 	state, err := c.readIssuance(ctx, workspace)
 	if err == nil && workspace != "" && slices.ContainsFunc(declared, func(d certstate.Declaration) bool { return selects(d) && state.queued(d) }) {
 		state, err = c.readIssuance(ctx, "") // another workspace's host may have recorded a pause
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var all []Certificate
 	for _, d := range declared {
 		if selects(d) {
-			all = append(all, state.status(d))
+			visit(state, d)
 		}
 	}
-	return all, nil
+	return nil
 }
 
 // issuance is the stored state from which statuses are derived.

@@ -20,6 +20,7 @@ type Config struct {
 	Store           Store
 	Index           PurgeIndex
 	Certificates    CertificateStore
+	Problems        ProblemStore // may be nil
 	Cohort          model.Cohort // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
@@ -40,6 +41,7 @@ type Services struct {
 	Purges       *Purges
 	Pools        *Pools
 	Certificates *Certificates
+	Problems     *Problems
 	Traffic      *Traffic
 }
 
@@ -69,6 +71,10 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		store: c.Store, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, state: l.State, versions: l.Versions,
 		hosts: c.Certificates, feed: managed.NewFeed(c.Certificates, l.Keys.Signing, c.Clock.Now),
 		target: certstate.Target{Directory: c.ACMEDirectory, Recipient: c.SecretRecipient},
+	}
+	s.Problems = &Problems{
+		store: c.Store, reports: c.Problems, clock: c.Clock, resolver: a.Resolver, state: l.State, versions: l.Versions,
+		presence: s.Presence, certificates: s.Certificates,
 	}
 	s.Traffic = &Traffic{
 		store: c.Store, clock: c.Clock, log: c.Log, resolver: a.Resolver,

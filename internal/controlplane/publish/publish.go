@@ -80,7 +80,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 
 	s.Status = &Status{
 		store: c.Store, resolver: a.Resolver, workspaces: a.Workspaces, builder: builder,
-		queue: c.Queue, presence: f.Presence, stages: stages, auto: &s.auto,
+		queue: c.Queue, presence: f.Presence, problems: f.Problems, stages: stages, auto: &s.auto,
 	}
 	s.History = &History{store: c.Store, clock: c.Clock, audit: a.Audit}
 	s.ZoneHistory = &ZoneHistory{

@@ -18,8 +18,9 @@ const (
 	MessageBlocked     = "Some of your saved changes need attention before they can go live."
 )
 
-// The messages for edits that are on their way.
+// The messages that package control does not export.
 const (
+	messageProblems  = "Your saved configuration is published, but some of it does not work."
 	messageEmpty     = "Nothing is saved or published yet."
 	messageAutomatic = "Your saved configuration differs from what is being served. It will be published automatically."
 	messageReview    = "Some of your saved changes need an operator's review, so they are not published automatically."
@@ -44,6 +45,7 @@ type StatusReport struct {
 	ConfigStatus
 	Delivery Delivery
 	Progress Progress
+	Problems fleet.ProblemList
 }
 
 // Status reports whether saved zones are valid, published and served.
@@ -55,6 +57,7 @@ type Status struct {
 	bakes      *Bakes
 	queue      QueueStore // may be nil
 	presence   *fleet.Presence
+	problems   *fleet.Problems
 	stages     *stages
 	auto       *AutoPublisher // only for its settings
 
@@ -109,6 +112,9 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	if st.Delivery, err = s.delivery(ctx, p, saved, only); err != nil {
 		return StatusReport{}, err
 	}
+	if st.Problems, err = s.problems.List(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
+		return StatusReport{}, err
+	}
 	if problems := saved.servingProblems(p); problems != nil {
 		st.NotServed = &NotServed{problems}
 	}
@@ -138,6 +144,8 @@ func (st *StatusReport) message() string {
 		return messageAutomatic
 	case st.NotServed != nil:
 		return MessageNotServed
+	case len(st.Problems.Items) > 0:
+		return messageProblems
 	case st.Live == nil:
 		return messageEmpty
 	}

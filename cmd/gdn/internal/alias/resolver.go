@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,8 @@ const (
 	maxPrepareTime = 3 * time.Second
 	// maxUnusedAge is how long an unused target keeps its answer, for a revert or rollback.
 	maxUnusedAge = 48 * time.Hour
+	// briefFailure is how long a target can fail without a report, if it has an answer.
+	briefFailure = 10 * time.Second
 	// scanInterval is the time between searches for targets that are due.
 	scanInterval = 500 * time.Millisecond
 )
@@ -239,8 +242,8 @@ func (r *Resolver) resolve(ctx context.Context, t *target) {
 		return // interrupted, which is not the target's fault
 	}
 	r.mu.Lock()
-	wasFailing := t.retry > 0
-	if t.busy = false; t.update(answers, err != nil) {
+	defer r.mu.Unlock()
+	if t.busy = false; t.update(answers, err) {
 		r.markUnsaved()
 	}
 	if err != nil {
@@ -248,12 +251,28 @@ func (r *Resolver) resolve(ctx context.Context, t *target) {
 	} else {
 		r.stats.Succeeded++
 	}
-	r.mu.Unlock()
-	if err != nil && !wasFailing {
-		r.config.Logger.Warn("cannot resolve an alias target; will retry", "target", t.name, "has_answer", t.answered(), "error", err)
-	} else if err == nil && wasFailing {
-		r.config.Logger.Info("an alias target resolves again", "target", t.name)
+}
+
+// Failure explains why a target does not resolve.
+type Failure struct {
+	Cause  string // for tenants
+	Detail string // can name the resolver and private addresses
+	Since  time.Time
+}
+
+// Failures returns the live targets whose lookups fail, by name. It omits one that still has an
+// answer until the failure has lasted for briefFailure.
+func (r *Resolver) Failures() map[string]Failure {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	failures := map[string]Failure{}
+	for _, t := range r.live {
+		if t.retry > 0 && (!t.answered() || time.Since(t.failure.Since) >= briefFailure) {
+			name, _ := rrset.AppendWire(nil, strings.TrimSuffix(t.name, "."))
+			failures[string(name)] = t.failure
+		}
 	}
+	return failures
 }
 
 // Stats returns the current counters.

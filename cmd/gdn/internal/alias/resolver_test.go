@@ -186,11 +186,15 @@ func TestFailureKeepsTheLastGoodAnswer(t *testing.T) {
 				r.pass(10 * time.Minute)
 				r.expect("cdn", kept)
 				r.expect("new", "unknown, unknown")
-				if s := r.Stats(); s.Failing != 2 || s.Failed == 0 || strings.Count(r.log.String(), "cannot resolve") != 2 {
-					t.Errorf("want 2 failing targets, each logged once; got %+v and\n%s", s, &r.log)
+				failures := r.Failures()
+				if s := r.Stats(); s.Failing != 2 || s.Failed == 0 || len(failures) != 2 {
+					t.Errorf("want 2 failing targets; got %+v and %+v", s, failures)
+				}
+				if f := failures[wire("new")[0]]; f.Cause == "" || strings.Contains(f.Cause, "10.0.0.1") || time.Since(f.Since) < 9*time.Minute {
+					t.Errorf("got the failure %+v", f)
 				}
 				r.restart()
-				r.expect("cdn", "[192.0.2.1] 1, [2001:db8::1] 1")
+				r.expect("cdn", kept)
 				r.publish("cdn")
 				r.pass(time.Minute)
 				r.expect("cdn", kept)
@@ -201,6 +205,27 @@ func TestFailureKeepsTheLastGoodAnswer(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOutdatedAnswersEnd(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		r.set("cdn", "192.0.2.1")
+		r.publish("cdn")
+		r.set("cdn", "NXDOMAIN")
+		r.pass(2 * time.Minute)
+		// The node is off for most of the time, so a restart must not reset the age.
+		for _, step := range []struct {
+			off  time.Duration
+			want string
+		}{{maxStale - time.Hour, "[192.0.2.1] 30, [] 30"}, {time.Hour, "unknown, unknown"}, {0, "unknown, unknown"}} {
+			r.stop()
+			r.pass(step.off)
+			r.restart()
+			r.publish("cdn")
+			r.pass(time.Minute)
+			r.expect("cdn", step.want)
+		}
+	})
 }
 
 func TestTypesFailSeparately(t *testing.T) {

@@ -28,6 +28,8 @@ const (
 // answer. TTLs are not stored, so a node refreshes every target when it starts.
 type storedAnswers struct {
 	Targets map[string]map[string][]netip.Addr `json:"targets"`
+	// StaleAt has the same keys, for the answers that could not be refreshed.
+	StaleAt map[string]map[string]time.Time `json:"stale_at,omitempty"`
 }
 
 // load returns the stored targets. The map is usable even with an error.
@@ -55,6 +57,7 @@ func (r *Resolver) load() (map[string]*target, error) {
 		for i, rrtype := range addressTypes {
 			if addresses, ok := byType[dns.TypeToString[rrtype]]; ok {
 				answers[i] = newAnswer(addresses, rrtype, r.config.Allowed)
+				answers[i].staleAt = stored.StaleAt[name][dns.TypeToString[rrtype]]
 			}
 		}
 		if hasAddress(answers) { // the allowed ranges may have changed
@@ -91,13 +94,19 @@ func (r *Resolver) saveChanges(ctx context.Context) {
 
 // save writes the file and returns the time to wait before the next write.
 func (r *Resolver) save() time.Duration {
-	stored := storedAnswers{Targets: map[string]map[string][]netip.Addr{}}
+	stored := storedAnswers{Targets: map[string]map[string][]netip.Addr{}, StaleAt: map[string]map[string]time.Time{}}
 	for _, t := range *r.targets.Load() {
-		byType := map[string][]netip.Addr{}
+		byType, staleAt := map[string][]netip.Addr{}, map[string]time.Time{}
 		for i, rrtype := range addressTypes {
 			if a := t.answers[i].Load(); a != nil {
 				byType[dns.TypeToString[rrtype]] = a.addresses
+				if !a.staleAt.IsZero() {
+					staleAt[dns.TypeToString[rrtype]] = a.staleAt
+				}
 			}
+		}
+		if len(staleAt) > 0 {
+			stored.StaleAt[t.name] = staleAt
 		}
 		if len(byType) > 0 {
 			stored.Targets[t.name] = byType

@@ -27,6 +27,9 @@ const (
 	maxRetry = 30 * time.Second
 	// staleTTL is the TTL in seconds of an answer that could not be refreshed (RFC 8767 §4).
 	staleTTL = 30
+	// maxStale is how long such an answer is served, because its addresses may pass to someone else
+	// (RFC 8767 §5).
+	maxStale = 72 * time.Hour
 )
 
 // addressTypes are the types of target.answers.
@@ -43,6 +46,7 @@ type target struct {
 	busy     bool      // a refresh is in flight
 	due      time.Time
 	retry    time.Duration // zero unless the last lookup failed
+	failure  Failure       // of that lookup
 }
 
 func (t *target) answered() bool { return t.answers[0].Load() != nil || t.answers[1].Load() != nil }
@@ -52,7 +56,7 @@ type answer struct {
 	addresses []netip.Addr
 	set       rrset.Set
 	expires   time.Time
-	stale     bool // a later lookup has failed
+	staleAt   time.Time // when later lookups began to fail, if they have
 }
 
 // newAnswer drops the addresses that tenants may not use, which an internal resolver could
@@ -83,13 +87,26 @@ func (a *answer) ttl() uint32 {
 	switch left := time.Until(a.expires); {
 	case left > 0:
 		return uint32((left + time.Second - 1) / time.Second)
-	case a.stale:
+	case !a.staleAt.IsZero():
 		return staleTTL
 	}
 	return 1 // until the refresh, which is imminent
 }
 
-var errNoAddress = errors.New("the name has no A or AAAA record")
+var (
+	errNoAddress = errors.New("the name has no A or AAAA record")
+	errNotPublic = errors.New("the name has no public address; an operator can allow its range with GUARDYN_ALLOWED_ORIGINS")
+)
+
+// cause describes the error of a lookup without the addresses that tenants may not learn.
+func cause(err error) string {
+	for _, known := range []error{errNoSuchName, errNoAddress, errNotPublic} {
+		if errors.Is(err, known) {
+			return known.Error()
+		}
+	}
+	return "the node's resolver failed or did not respond"
+}
 
 // lookUp queries both types. An answer is nil if its query failed, and empty if the resolver replied
 // without a usable address. That includes NXDOMAIN for one type (RFC 4074 §4.2) and the addresses
@@ -109,7 +126,7 @@ func (r *Resolver) lookUp(ctx context.Context, name string) (answers [2]*answer,
 			answers[i] = newAnswer(got.addresses, rrtype, r.config.Allowed)
 			answers[i].expires = time.Now().Add(min(time.Duration(got.ttl)*time.Second, maxRefresh))
 			if len(answers[i].addresses) == 0 && len(got.addresses) > 0 {
-				unusable[i] = fmt.Errorf("%s is not a public address; an operator can allow its range with GUARDYN_ALLOWED_ORIGINS", got.addresses[0])
+				unusable[i] = fmt.Errorf("%s: %w", got.addresses[0], errNotPublic)
 			}
 		})
 	}
@@ -120,10 +137,15 @@ func (r *Resolver) lookUp(ctx context.Context, name string) (answers [2]*answer,
 	return answers, cmp.Or(failed[0], failed[1])
 }
 
-// update stores the result of a lookup and schedules the next. It reports whether addresses changed.
-func (t *target) update(answers [2]*answer, failed bool) (changed bool) {
+// update stores the result of a lookup and schedules the next. It reports whether the stored form
+// has changed.
+func (t *target) update(answers [2]*answer, err error) (changed bool) {
 	wait := maxRefresh
-	if failed {
+	if err != nil {
+		if t.retry == 0 {
+			t.failure.Since = time.Now()
+		}
+		t.failure.Cause, t.failure.Detail = cause(err), err.Error()
 		t.retry = min(max(2*t.retry, minRefresh), maxRetry)
 		wait = t.retry
 	} else {
@@ -132,13 +154,17 @@ func (t *target) update(answers [2]*answer, failed bool) (changed bool) {
 	for i, a := range answers {
 		switch old := t.answers[i].Load(); {
 		case a != nil:
-			changed = changed || old == nil || !slices.Equal(old.addresses, a.addresses)
+			changed = changed || old == nil || !old.staleAt.IsZero() || !slices.Equal(old.addresses, a.addresses)
 			wait = min(wait, time.Until(a.expires))
 			t.answers[i].Store(a)
-		case old != nil:
+		case old == nil:
+		case old.staleAt.IsZero():
 			stale := *old
-			stale.stale = true
+			stale.staleAt, changed = time.Now(), true
 			t.answers[i].Store(&stale)
+		case time.Since(old.staleAt) >= maxStale:
+			changed = true
+			t.answers[i].Store(nil)
 		}
 	}
 	t.due = time.Now().Add(max(wait, minRefresh))

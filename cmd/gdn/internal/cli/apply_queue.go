@@ -41,7 +41,7 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 			result.Rollout, _ = w.c.Rollout(ctx, w.change.Rollout) // the change already gives the outcome
 		}
 		updateResult(result, w.change)
-		return a.finishChange(w.change, result, err)
+		return w.finish(ctx, result, err)
 	}
 	if w.change.State == client.ChangeQueued {
 		a.announce(w.change)

@@ -133,7 +133,7 @@ func (a *app) changeWaitCommand() *cobra.Command {
 	cmd := a.changeIDCommand("wait", "Wait until the nodes serve a change", func(ctx context.Context, c *api.Client, id string) error {
 		w := a.newChangeWait(c, limit)
 		err := w.untilServed(ctx, id)
-		return a.finishChange(w.change, w.change, err)
+		return w.finish(ctx, w.change, err)
 	})
 	cmd.Long = "Wait until the nodes serve a change. Progress goes to standard error." + changeExitHelp
 	limit.add(cmd)

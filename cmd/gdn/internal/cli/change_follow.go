@@ -134,7 +134,15 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 		err = w.untilServed(ctx, w.change.ID)
 	}
 	*ch = w.change
-	return w.a.finishChange(w.change, result, err)
+	return w.finish(ctx, result, err)
+}
+
+// finish is like finishChange. If nodes serve the change, it also prints the problems of its zones.
+func (w *changeWait) finish(ctx context.Context, result any, err error) error {
+	if err = w.a.finishChange(w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
+		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones)
+	}
+	return err
 }
 
 // announce prints the ID of a change that may take a while, so that the user can cancel it.

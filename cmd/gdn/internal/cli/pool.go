@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,8 @@ func (a *app) poolStatusCommand() *cobra.Command {
 		Long: `Show origin health as reported by the nodes. Nodes report changes within seconds.
 
 SERVING is "2/3" when two of three reporting nodes send traffic to the origin. STATE gives the reason
-on the other nodes: unhealthy (health checks failed) or ejected (requests failed).
+on the other nodes: unhealthy (health checks failed), ejected (out of service after failed requests)
+or failing (the latest requests failed, but it is still in service).
 
 With --watch, the status is printed again on every change until you interrupt the command.`,
 		Args: args(1, 2),
@@ -102,7 +104,7 @@ func (a *app) printPoolStatus(all []api.PoolStatus) error {
 
 // overdueChecks qualifies the state of an origin that is checked in a pool whose checks are overdue.
 func overdueChecks(p api.PoolStatus, o api.OriginStatus) string {
-	if p.Overdue == 0 || o.Serving+o.Unhealthy+o.Ejected == 0 {
+	if p.Overdue == 0 || o.Serving+o.Unhealthy+o.Ejected+o.Failing == 0 {
 		return ""
 	}
 	return fmt.Sprintf("; pool's checks overdue on %d", p.Overdue)
@@ -116,7 +118,6 @@ var pendingOriginEdits = map[string]string{
 }
 
 func originState(p api.PoolStatus, o api.OriginStatus) string {
-	down := ""
 	switch {
 	case !o.Enabled && o.Pending == "":
 		return "disabled"
@@ -124,15 +125,16 @@ func originState(p api.PoolStatus, o api.OriginStatus) string {
 		return "not published"
 	case p.Nodes == 0:
 		return "unknown"
-	case o.Unhealthy > 0 && o.Ejected > 0:
-		down = fmt.Sprintf("unhealthy on %d, ejected on %d", o.Unhealthy, o.Ejected)
-	case o.Unhealthy > 0:
-		down = fmt.Sprintf("unhealthy on %d", o.Unhealthy)
-	case o.Ejected > 0:
-		down = fmt.Sprintf("ejected on %d", o.Ejected)
-	default:
+	case o.Unhealthy+o.Ejected+o.Failing == 0:
 		return "serving"
 	}
+	var states []string
+	for i, n := range []int{o.Unhealthy, o.Ejected, o.Failing} {
+		if n > 0 {
+			states = append(states, fmt.Sprintf("%s on %d", [...]string{"unhealthy", "ejected", "failing"}[i], n))
+		}
+	}
+	down := strings.Join(states, ", ")
 	if len(o.DownOn) > 0 {
 		down += " (" + join(o.DownOn) + ")"
 	}

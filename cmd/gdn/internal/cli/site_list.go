@@ -12,9 +12,16 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/siteproblems"
 	"github.com/guardyn-edge/guardyn/internal/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
+
+// listedSite is the JSON form of a site in gdn site list.
+type listedSite struct {
+	client.SavedSite
+	Problems []client.RuntimeProblem `json:"problems,omitempty"`
+}
 
 func (a *app) siteListCommand() *cobra.Command {
 	var only string
@@ -26,15 +33,30 @@ func (a *app) siteListCommand() *cobra.Command {
 			if err != nil {
 				return explainSite(err, zone.Name{})
 			}
-			t := &table{head: []string{"HOST", "ZONE", "TLS", "CACHE", "ORIGINS"}}
-			for _, s := range all {
-				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(s.Config.Origins))
+			problems, err := c.Problems(ctx, only)
+			if err != nil {
+				return err
 			}
-			return a.printTable(t, all)
+			t := &table{head: []string{"HOST", "ZONE", "TLS", "CACHE", "ORIGINS", "PROBLEMS"}}
+			listed := make([]listedSite, len(all))
+			for i, s := range all {
+				listed[i] = listedSite{s, siteproblems.Of(problems, s)}
+				var codes []string
+				for _, p := range listed[i].Problems {
+					codes = append(codes, p.Code)
+				}
+				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(s.Config.Origins), join(slices.Compact(slices.Sorted(slices.Values(codes)))))
+			}
+			if err := a.printTable(t, listed); err != nil || a.json {
+				return err
+			}
+			printProblems(a.printf, problems, problemsAfterChange)
+			return nil
 		}))
 	cmd.Long = `List the workspace's saved sites with their origins. Every host with a load balancer is a site.
 
-TLS is managed, uploaded, none, or the name of the wildcard certificate that covers the host.`
+TLS is managed, uploaded, none, or the name of the wildcard certificate that covers the host.
+PROBLEMS has the codes of what does not work in the published site.`
 	cmd.Flags().StringVar(&only, "zone", "", "list only the sites of this `ZONE`")
 	return cmd
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/zoneprogress"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
@@ -18,7 +19,10 @@ func (a *app) statusCommand() *cobra.Command {
 		Short: "Show the live version and the state of each zone",
 		Long: `Show the live version and the state of each zone, including edits that are queued or on trial.
 The configuration counts as being served once every node has reported a version that contains the
-last published edits. Until then, the output gives the number of nodes that have.`,
+last published edits. Until then, the output gives the number of nodes that have.
+
+Published origins, aliases, certificates and functions that do not work are listed with their cause
+and fix. A zone that has one is shown as failing; with --json, it is live and has runtime_problems.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -57,6 +61,9 @@ last published edits. Until then, the output gives the number of nodes that have
 			a.printf("%s\n", s.Message)
 			if s.NotServed != nil {
 				for _, p := range s.NotServed.Problems {
+					if p.Code == string(problem.HostFailed) && s.Problems != nil {
+						continue // listed with the runtime problems
+					}
 					if p.Object != "" {
 						p.Message = p.Object + ": " + p.Message
 					}
@@ -65,6 +72,12 @@ last published edits. Until then, the output gives the number of nodes that have
 			}
 			if a.printZoneStates(s.Zones); s.Zones != nil {
 				a.printUnconsented(s.Zones.Unconsented)
+			}
+			if p := s.Problems; p != nil {
+				printProblems(a.printf, p, len(p.Items))
+				if p.Unreported > 0 {
+					a.notef("the problems of %s are not fully known: they run an earlier release, or have too many to list\n", count(p.Unreported, "node"))
+				}
 			}
 			return nil
 		},
@@ -77,6 +90,9 @@ last published edits. Until then, the output gives the number of nodes that have
 func printZoneState(printf func(string, ...any), z api.ZoneState) {
 	if z.Deleted {
 		z.Name += " (deleted)"
+	}
+	if z.RuntimeProblems > 0 && z.State == "live" {
+		z.State = "failing"
 	}
 	printf("%-12s %s\n", strings.ReplaceAll(z.State, "_", " "), z.Name)
 	if p := z.Progress; p != nil {

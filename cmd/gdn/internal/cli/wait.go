@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -77,6 +75,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 		nodes, err := collect(deadline, 0, c.Nodes)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
 			a.notef("version %d is live; only an operator's token can check that each node serves it\n", p.version)
+			a.warnProblems(ctx, ownProblems(c), nil)
 			return nil
 		}
 		if err == nil {
@@ -102,12 +101,12 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 			if len(behind) == 0 {
 				a.waitProgress("")
 				a.notef("✓ %s on version %d\n", count(len(nodes)-len(others), "node"), p.version)
-				a.warnFailedHosts(nodes)
 				a.warnDuplicated(nodes)
 				if len(others) > 0 {
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",
 						safetext.Terminal(strings.Join(others, ", ")))
 				}
+				a.warnProblems(ctx, c.AllProblems, nil)
 				return nil
 			}
 			a.waitProgress(waitLine(len(nodes)-len(others), behind, p.version, took))
@@ -127,21 +126,6 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 				hint:    "gdn node list shows when each was last seen", code: "nodes_behind", rollout: ro,
 			}
 		}
-	}
-}
-
-// warnFailedHosts prints each TLS host that nodes could not load, once per cause.
-func (a *app) warnFailedHosts(nodes []api.Node) {
-	affected := make(map[string]int)
-	for _, n := range nodes {
-		if n.FailedHosts != nil {
-			for _, h := range n.FailedHosts.Hosts {
-				affected[h.Title()+": "+h.Message]++
-			}
-		}
-	}
-	for _, failure := range slices.Sorted(maps.Keys(affected)) {
-		a.notef("warning: %s cannot load %s\n", count(affected[failure], "node"), safetext.Terminal(failure))
 	}
 }
 

@@ -32,7 +32,7 @@ var pendingOriginEdits = map[string]string{
 }
 
 func originHealth(o client.OriginStatus) (tone, string) {
-	switch down := o.Unhealthy + o.Ejected; {
+	switch down := o.Unhealthy + o.Ejected + o.Failing; {
 	case !o.Enabled && o.Pending == "":
 		return neutral, "Disabled"
 	case down+o.Serving == 0:

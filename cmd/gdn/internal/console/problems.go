@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -31,6 +32,23 @@ func withinZone(all []client.Problem) (lines []string) {
 			p.Message = "managed certificates are turned off; upload one on the TLS page, or ask an operator to enable ACME"
 		}
 		lines = append(lines, capitalize(p.String()))
+	}
+	return lines
+}
+
+// maxListedProblems limits the runtime problems above a page.
+const maxListedProblems = 10
+
+func describeRuntimeProblems(list *client.RuntimeProblems) (lines []string) {
+	for _, p := range list.Items[:min(len(list.Items), maxListedProblems)] {
+		seen := fmt.Sprintf("%d of %s", p.Nodes, count(list.Nodes, "node"))
+		if !p.Since.IsZero() {
+			seen += ", since " + p.Since.UTC().Format("2006-01-02 15:04 MST")
+		}
+		lines = append(lines, fmt.Sprintf("%s: %s (%s). Fix: %s.", capitalize(p.Object), p.Cause, seen, p.Fix))
+	}
+	if more := len(list.Items) + list.Omitted - len(lines); more > 0 {
+		lines = append(lines, "And "+number(more)+" more.")
 	}
 	return lines
 }

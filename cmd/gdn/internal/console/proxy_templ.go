@@ -301,7 +301,7 @@ func originRow(r *request, p client.PoolStatus, o client.OriginStatus) templ.Com
 		}
 		ctx = templ.InitializeContext(ctx)
 		ctx = templ.ClearChildren(ctx)
-		down, open := o.Unhealthy+o.Ejected, r.param("pool") == p.Pool && r.param("origin") == o.Name
+		down, open := o.Unhealthy+o.Ejected+o.Failing, r.param("pool") == p.Pool && r.param("origin") == o.Name
 		templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 17, "<div class=\"rule\"><div><strong>")
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err

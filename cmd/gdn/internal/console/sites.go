@@ -21,7 +21,11 @@ func listSites(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page("Sites", sitesPage(r, found))
+	problems, err := r.api.Problems(r.ctx, r.zone)
+	if err != nil {
+		return err
+	}
+	return r.page("Sites", sitesPage(r, found, problems))
 }
 
 func siteCertificate(s client.SavedSite) string {

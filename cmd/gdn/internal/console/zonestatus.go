@@ -15,7 +15,8 @@ import (
 // zoneStatus is what the console shows about the publication of a zone.
 type zoneStatus struct {
 	client.ZoneState
-	delivery *client.Delivery // nil in a listing
+	delivery *client.Delivery        // nil in a listing
+	runtime  *client.RuntimeProblems // nil in a listing
 }
 
 func (r *request) zoneState() (zoneStatus, error) {
@@ -26,7 +27,7 @@ func (r *request) zoneState() (zoneStatus, error) {
 	}
 	for _, z := range status.Zones.Items {
 		if state.Deleted { // prefer a zone to the deleted one that it replaces
-			state = zoneStatus{z, status.Delivery}
+			state = zoneStatus{z, status.Delivery, status.Problems}
 		}
 	}
 	return state, nil
@@ -64,9 +65,16 @@ func (z zoneStatus) undelivered() bool {
 	return z.State == control.ZoneLive && d != nil && (d.Nodes == 0 || d.Serving < d.Nodes)
 }
 
+// failing reports whether the only thing to say about the zone is that parts of it do not work.
+func (z zoneStatus) failing() bool {
+	return z.RuntimeProblems > 0 && z.State == control.ZoneLive && z.Progress == nil
+}
+
 // badge returns the state to display. A problem of the saved zone takes precedence over progress.
 func (z zoneStatus) badge() (tone, string) {
 	switch p := z.Progress; {
+	case z.failing():
+		return bad, "Failing"
 	case p == nil || len(z.Problems) > 0 || p.State == "automatic":
 		return toneOf(z.State), label(z.State)
 	case !z.inQueue():
@@ -92,6 +100,8 @@ func (z zoneStatus) reason() string {
 		return z.progress()
 	case z.Deleted && z.State == control.ZonePending:
 		return "The zone is deleted, but nodes serve it until that is published."
+	case z.failing():
+		return "Published, but with " + count(z.RuntimeProblems, "problem") + "."
 	case z.undelivered() && z.delivery.Nodes == 0:
 		return "Everything saved is published, but no node is connected."
 	case z.undelivered():
@@ -109,7 +119,7 @@ func (z zoneStatus) reason() string {
 
 // hasBanner reports whether there is more to say than that the zone is served.
 func (z zoneStatus) hasBanner() bool {
-	return z.State != control.ZoneLive || z.Progress != nil || z.undelivered()
+	return z.State != control.ZoneLive || z.Progress != nil || z.undelivered() && !z.failing()
 }
 
 // moving reports whether the status is about to change without anyone's action.
@@ -119,7 +129,7 @@ func (z zoneStatus) moving() bool {
 
 // refreshEvery returns how often to read the status again, or "" for never.
 func (z zoneStatus) refreshEvery() string {
-	return cmp.Or(pick(z.moving(), "2s", ""), pick(z.hasBanner() && z.State != "deleted", "15s", ""))
+	return cmp.Or(pick(z.moving(), "2s", ""), pick(z.hasBanner() && z.State != "deleted" || z.RuntimeProblems > 0, "15s", ""))
 }
 
 // unpublished describes a saved edit of the page's zone that is not live.

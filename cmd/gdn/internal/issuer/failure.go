@@ -50,7 +50,9 @@ func problemType(err error) string {
 func (a *attempt) recordFailure(err error) {
 	h, r, now := &a.host, &a.host.Retry, a.cfg.Now()
 	r.Directory, r.Challenge, r.NotBefore, r.AllHosts = a.cfg.Directory, a.challenge, a.last.retryAfter, false
-	r.Code, r.Error = describe(err)
+	if r.Code, r.Error = describe(err); r.Since.IsZero() && r.Code != certstate.CodeWaiting {
+		r.Since = now
+	}
 	_, final := errors.AsType[rejection](err)
 	accountLost := problemType(err) == acme.ProblemTypeAccountDoesNotExist
 	limit := maxRejectedBackoff

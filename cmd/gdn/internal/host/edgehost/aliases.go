@@ -1,44 +1,62 @@
 package edgehost
 
 import (
+	"cmp"
 	"context"
+	"strings"
 
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
-// viewAliases describes the aliases of a compiled view.
-type viewAliases struct {
-	external []string          // the targets to resolve
-	broken   []edge.AliasState // aliases that fail within the snapshot
-}
-
 // prepareAliases resolves the new external targets of v, so that it can answer as soon as it is live.
-func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (found viewAliases) {
+// It returns all of its external targets.
+func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (external []string) {
 	if e.cfg.DNSAddr == Off {
-		return found
+		return nil
 	}
 	for a := range v.Aliases() {
 		if a.External != "" {
-			found.external = append(found.external, a.External)
-		} else if a.Err != nil {
-			found.broken = append(found.broken, a)
+			external = append(external, a.External)
 		}
 	}
-	e.aliases.Prepare(ctx, found.external)
-	return found
+	e.aliases.Prepare(ctx, external)
+	return external
 }
 
-// useAliases must be called when the view that found describes goes live.
-func (e *Edge) useAliases(found viewAliases) {
-	e.aliases.Use(found.external)
-	if len(found.broken) > 0 {
-		first := found.broken[0]
-		e.cfg.Logger.Warn("aliases cannot be resolved from the snapshot and get SERVFAIL",
-			"count", len(found.broken), "first", first.Record.Name.String(), "target", first.Record.Content, "error", first.Err)
+// addAliasProblems adds the aliases of v that get SERVFAIL or an outdated answer.
+func (e *Edge) addAliasProblems(r *problem.Report, v *edge.View) {
+	if e.cfg.DNSAddr == Off {
+		return
+	}
+	failing := e.aliases.Failures()
+	affected := map[*edge.Zone]bool{}
+	for a := range v.Aliases() {
+		if _, fails := failing[a.External]; fails || a.Err != nil {
+			affected[v.ZoneFor(strings.TrimPrefix(a.Record.Name.String(), "*."))] = true
+		}
+	}
+	for z := range affected {
+		if z == nil {
+			continue
+		}
+		for a := range v.AliasesOf(z) {
+			p := problem.Problem{Object: problem.Object{Kind: problem.Alias, Name: a.Record.Name.String()}, Code: problem.AliasUnresolved}
+			f, fails := failing[a.External]
+			switch p.Cause, p.Detail, p.Since = f.Cause, f.Detail, f.Since; {
+			case a.Err != nil:
+				p.Cause = "it gets SERVFAIL, because its target " + a.Record.Content + " does not resolve: " + cmp.Or(f.Cause, a.Err.Error())
+			case fails:
+				p.Code, p.Cause = problem.AliasStale, "its answer is outdated or incomplete, because its target "+a.Record.Content+" does not resolve: "+f.Cause
+			default:
+				continue
+			}
+			r.Add(string(z.Config.ID), p)
+		}
 	}
 }
 

@@ -55,6 +55,8 @@ type Edge struct {
 	monitor *probe.Monitor
 	pools   *pool.Monitor   // origin state, shared across views
 	checks  *health.Checker // checks the live view's origins
+	// problems reports and logs the published objects that do not work.
+	problems *problemReporter
 	// reportedOverdue is what the last acknowledgement said about the checks.
 	reportedOverdue atomic.Pointer[[]health.Overdue]
 	// functions compiles and runs WebAssembly functions for all views.
@@ -108,6 +110,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		return err
 	}
 	e.watchPools()
+	e.problems = e.newProblemReporter()
 	e.aliases = alias.New(alias.Config{Servers: e.cfg.AliasResolvers, Allowed: e.cfg.AllowedOrigins, Dir: e.state, Logger: e.cfg.Logger})
 	e.traffic = probe.NewTraffic(e.cfg.Now)
 	if err := e.openFunctions(); err != nil {
@@ -118,7 +121,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		e.cache = cache.New(int64(e.cfg.CacheMemory))
 	}
 	agent := node.Config{
-		Source: e.source, Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
+		Source: reportingSource{e.source, e.problems}, Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport, SendBack: e.source.SendBack, MaxPreviews: maxPreviews,
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
@@ -155,7 +158,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
 		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
 		AccessLog: e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
-		Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
+		Problems: e.problems.board, Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
 	})
 	if e.admin, err = e.adminServer(); err != nil {
 		return err
@@ -196,6 +199,7 @@ func (e *Edge) run() {
 	running.Go(func() { e.aliases.Run(work) })
 	running.Go(func() { e.reportTraffic(work) })
 	running.Go(func() { e.tellPools(work) })
+	running.Go(func() { e.problems.run(work) })
 	running.Go(func() { e.pruneFunctions(work) })
 	running.Go(func() { host.ReturnIdleMemory(work) })
 	if e.cfg.DNSAddr != Off {
@@ -243,14 +247,14 @@ type compiled struct {
 	e          *Edge
 	view       *edge.View
 	generation uint64
-	aliases    viewAliases
+	aliases    []string // the external targets
 }
 
 func (c compiled) Swap() {
 	before := c.e.live.Load()
 	c.e.traffic.Swapping(before, c.view)
 	c.e.live.Store(c.view)
-	c.e.useAliases(c.aliases)
+	c.e.aliases.Use(c.aliases)
 	c.e.checks.Swapped(before, c.view)
 	c.e.managed.swapped(before, c.view)
 	c.e.expiry.swapped(before, c.view)

@@ -164,6 +164,7 @@ func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
 	histogram(out, descDNSSeconds, d.UDPSeconds)
 
 	c.e.collectPools(out)
+	c.e.problems.collectMetrics(gauge)
 	c.e.collectPurges(gauge, count)
 	c.e.managed.collect(gauge, count)
 	c.e.collectCache(gauge, count)

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
@@ -17,7 +18,7 @@ import (
 func (e *Edge) watchPools() {
 	e.pools = pool.NewMonitor()
 	e.checks = health.New(health.Config{
-		Client: health.NewClient(health.ClientConfig{AllowedOrigins: e.cfg.AllowedOrigins}), Monitor: e.pools, Logger: e.cfg.Logger,
+		Client: health.NewClient(health.ClientConfig{AllowedOrigins: e.cfg.AllowedOrigins}), Monitor: e.pools,
 	})
 }
 
@@ -70,6 +71,26 @@ func (e *Edge) poolReport() *nodeproto.Pools {
 	}
 	r.OverdueOmitted = len(overdue) - fit
 	return r
+}
+
+// addPoolProblems adds the origins that are out of service and the overdue checks. It skips an
+// origin whose failed requests are already in r, because they give the more exact cause.
+func (e *Edge) addPoolProblems(r *problem.Report) {
+	type origin struct{ zone, pool, name string }
+	known := map[origin]bool{}
+	for id, share := range r.Zones {
+		for _, p := range share.Problems {
+			known[origin{id, p.Object.Pool, p.Object.Name}] = true
+		}
+	}
+	for _, i := range e.pools.Impaired() {
+		if (i.Unhealthy || i.Ejected) && !known[origin{string(i.Zone), i.Pool, i.Origin}] {
+			r.Add(string(i.Zone), problem.OutOfService(i.Pool, i.Origin, i.Unhealthy, i.Reason, i.Since))
+		}
+	}
+	for _, p := range e.checks.Overdue() {
+		r.Add(string(p.Zone), problem.Overdue(p.Pool, p.Origins))
+	}
 }
 
 var (

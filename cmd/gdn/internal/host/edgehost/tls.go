@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -52,14 +53,46 @@ func (c compiled) FailedHosts() (all, introduced []nodeproto.FailedHost) {
 		failing[[2]string{f.Host, f.Pool}] = f.Config
 	}
 	for _, f := range c.view.TLSFailures() {
-		message := safetext.Clip(f.Err.Error(), maxHostError)
-		h := nodeproto.FailedHost{Zone: string(f.Zone.ID), Host: f.Host, Pool: f.Pool, Message: strings.Map(dropEscaped, message)}
+		h := failedHost(f)
 		all = append(all, h)
 		if failing[[2]string{f.Host, f.Pool}] != f.Config {
 			introduced = append(introduced, h)
 		}
 	}
 	return all, introduced
+}
+
+func failedHost(f edge.TLSFailure) nodeproto.FailedHost {
+	message := strings.Map(dropEscaped, safetext.Clip(f.Err.Error(), maxHostError))
+	return nodeproto.FailedHost{Zone: string(f.Zone.ID), Host: f.Host, Pool: f.Pool, Message: message}
+}
+
+// addCertificateProblems adds the uploaded certificates of v that cannot be loaded or have expired.
+// The control plane knows the state of managed ones.
+func (e *Edge) addCertificateProblems(r *problem.Report, v *edge.View) {
+	for _, f := range v.TLSFailures() {
+		r.Add(string(f.Zone.ID), problem.NotLoaded(failedHost(f)))
+	}
+	now := time.Now()
+	if first := e.expiry.first(); first.IsZero() || now.Before(first) {
+		return
+	}
+	v.TLSHosts(func(name string, h *edge.TLSHost) bool {
+		end := h.Leaf().NotAfter
+		if !now.After(end) {
+			return true
+		}
+		// Another certificate of the zone may cover the name.
+		if z := v.ZoneFor(strings.TrimPrefix(name, "*.")); z != nil && z.TLS.Host(name) == h {
+			if managed, _ := v.ManagedHost(z.Config.ID, name); !managed {
+				r.Add(string(z.Config.ID), problem.Problem{
+					Object: problem.Object{Kind: problem.Certificate, Name: name}, Code: problem.Expired, Since: end,
+					Cause: "it expired at " + end.UTC().Format(time.RFC3339),
+				})
+			}
+		}
+		return true
+	})
 }
 
 // dropEscaped drops the characters that JSON would escape, so that the size of a message is known.

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"time"
+)
+
+// RuntimeProblem is a published object that does not work.
+type RuntimeProblem struct {
+	Zone   string    `json:"zone" doc:"The zone's name."`
+	Kind   string    `json:"kind" doc:"The kind of object: origin, auth_service, health_check, alias, certificate or function."`
+	Code   string    `json:"code" doc:"The stable class of the problem, such as connection_refused."`
+	Object string    `json:"object" doc:"The object, such as origin app/a."`
+	Hosts  []string  `json:"hosts,omitempty" doc:"The host names that are known to depend on the object."`
+	Cause  string    `json:"cause" doc:"What was observed."`
+	Detail string    `json:"detail,omitempty" doc:"The underlying error. Only operators see it."`
+	Fix    string    `json:"fix" doc:"How to remove the problem."`
+	Since  time.Time `json:"since,omitzero" doc:"When the problem began, if that is known."`
+
+	Nodes     int      `json:"nodes" doc:"The number of nodes that have the problem."`
+	NodeNames []string `json:"node_names,omitempty" doc:"The names of the nodes that report it. Only operators see them."`
+}
+
+// RuntimeProblems lists the published objects of some zones that do not work.
+type RuntimeProblems struct {
+	Items      []RuntimeProblem `json:"items" doc:"Up to 1,000 problems, newest first."`
+	Omitted    int              `json:"omitted,omitzero" doc:"The number of further problems."`
+	Nodes      int              `json:"nodes" doc:"The number of connected nodes."`
+	Unreported int              `json:"unreported,omitzero" doc:"The number of those whose problems are not fully known, because they run an earlier release or have too many."`
+}
+
+// Problems returns the runtime problems of a zone, or of the workspace if zone is empty. An operator
+// can name a zone of any workspace.
+func (c *Client) Problems(ctx context.Context, zone string) (*RuntimeProblems, error) {
+	query := url.Values{}
+	if zone != "" {
+		query.Set("zone", zone)
+	}
+	return get[RuntimeProblems](ctx, c, "/v1/problems", query)
+}
+
+// AllProblems returns the runtime problems of every workspace. It needs an operator's token.
+func (c *Client) AllProblems(ctx context.Context) (*RuntimeProblems, error) {
+	return get[RuntimeProblems](ctx, c, "/v1/problems", url.Values{"all": {"true"}})
+}

@@ -1,0 +1,69 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"reflect"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/problem"
+)
+
+const problemsPath = "/v1/node/problems"
+
+func (h *Handler) problemRoutes() []*route {
+	routes := []*route{
+		read(route{
+			pattern: "/v1/problems", access: forUsers, role: "viewer", scope: scopeStatus, query: []string{"zone", "all"},
+			summary: "List the workspace's published objects that do not work",
+		}, func(c *call) (*client.RuntimeProblems, error) {
+			all, err := c.flag("all")
+			if err != nil {
+				return nil, err
+			}
+			list, err := c.runtimeProblems(fleet.ProblemQuery{Zone: c.args["zone"], All: all})
+			return runtimeProblemsOf(list), err
+		}),
+	}
+	if !h.plane.Fleet().Problems.Stored() {
+		return routes
+	}
+	return append(routes, &route{
+		method: http.MethodPut, pattern: problemsPath, access: forNodes, status: http.StatusNoContent, limit: problem.MaxBytes,
+		summary: "Replace this node's report of runtime problems", in: reflect.TypeFor[problem.Report](), serve: h.reportProblems,
+	})
+}
+
+func (c *call) runtimeProblems(q fleet.ProblemQuery) (fleet.ProblemList, error) {
+	return c.h.plane.Fleet().Problems.List(c.r.Context(), c.principal, q)
+}
+
+func runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems {
+	out := &client.RuntimeProblems{Items: []client.RuntimeProblem{}, Omitted: list.Omitted, Nodes: list.Nodes, Unreported: list.Unreported}
+	for _, p := range list.Items {
+		out.Items = append(out.Items, client.RuntimeProblem{
+			Zone: p.Zone.String(), Kind: string(p.Object.Kind), Code: string(p.Code), Object: p.Object.String(), Hosts: p.Hosts,
+			Cause: p.Cause, Detail: p.Detail, Fix: p.Code.Fix(), Since: utc(p.Since), Nodes: p.Nodes, NodeNames: p.NodeNames,
+		})
+	}
+	return out
+}
+
+// reportProblems ignores unknown fields, because nodes are upgraded before the control plane.
+func (h *Handler) reportProblems(c *call) error {
+	var report problem.Report
+	if err := c.decodeJSON(&report, problem.MaxBytes); err != nil {
+		return err
+	}
+	if err := h.plane.Fleet().Problems.Report(c.r.Context(), c.principal, &report); err != nil {
+		return err
+	}
+	return c.noContent()
+}
+
+// ReportProblems replaces this node's report of runtime problems.
+func (n *NodeClient) ReportProblems(ctx context.Context, r *problem.Report) error {
+	return n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPut, Path: problemsPath, Body: r}, nil)
+}

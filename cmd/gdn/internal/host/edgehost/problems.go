@@ -1,0 +1,207 @@
+package edgehost
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	// problemScan is the time between searches for problems that no request announces.
+	problemScan = 2 * time.Second
+	// problemPause is the least time between two reports of failed requests.
+	problemPause = time.Second
+	// problemTimeout limits the report that precedes an acknowledgement.
+	problemTimeout = 2 * time.Second
+	// maxProblemLines limits the log lines about problems in a minute, and maxZoneLines those of a zone.
+	maxProblemLines = 200
+	maxZoneLines    = 10
+)
+
+// problemReporter sends and logs the node's problems.
+type problemReporter struct {
+	board   *problem.Board
+	collect func() *problem.Report
+	send    func(context.Context, *problem.Report) error
+	log     problemLog
+	latest  atomic.Pointer[problem.Report]
+
+	turn   chan struct{}   // a lock for the fields below, for which a caller can stop waiting
+	sent   *problem.Report // nil if the control plane's copy is unknown
+	sendAt time.Time       // of the next heartbeat or, if sent is nil, the next attempt
+	failed int             // consecutive attempts
+}
+
+func (e *Edge) newProblemReporter() *problemReporter {
+	return &problemReporter{
+		board: problem.NewBoard(), collect: e.collectProblems, send: e.source.ReportProblems, turn: make(chan struct{}, 1),
+		log: problemLog{logger: e.cfg.Logger, view: e.live.Load},
+	}
+}
+
+// run keeps the control plane informed until ctx is done.
+func (p *problemReporter) run(ctx context.Context) {
+	var retries sync.WaitGroup
+	defer retries.Wait()
+	scan := time.NewTicker(problemScan)
+	defer scan.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-scan.C:
+		case <-p.board.Changed():
+		}
+		p.board.Retry(ctx, &retries)
+		if p.update(ctx) {
+			wait.Sleep(ctx, problemPause)
+		}
+	}
+}
+
+// update sends the current problems if they have changed or a heartbeat is due, and reports whether
+// it tried to.
+func (p *problemReporter) update(ctx context.Context) bool {
+	select {
+	case p.turn <- struct{}{}:
+		defer func() { <-p.turn }()
+	case <-ctx.Done():
+		return false
+	}
+	r := p.collect()
+	p.log.compare(r, p.latest.Load())
+	p.latest.Store(r)
+	if time.Now().Before(p.sendAt) && (p.sent == nil || r.SameProblems(p.sent)) {
+		return false
+	}
+	err := p.send(ctx, r)
+	if err == nil {
+		p.sent, p.sendAt, p.failed = r, time.Now().Add(problem.Heartbeat), 0
+		return true
+	}
+	delay := wait.Backoff(problemScan, p.failed, nodeproto.MaxBackoff/2)
+	if errors.Is(err, evidence.ErrUnsupported) {
+		delay = problem.Heartbeat
+	}
+	p.sent, p.sendAt, p.failed = nil, time.Now().Add(delay), p.failed+1
+	p.log.logger.Debug("could not report problems", "error", err)
+	return true
+}
+
+// reportingSource sends the node's problems before each acknowledgement, so that whoever waits for
+// a version also finds the problems that it began or ended.
+type reportingSource struct {
+	*api.NodeClient
+	problems *problemReporter
+}
+
+func (s reportingSource) Ack(ctx context.Context, a nodeproto.Ack) error {
+	limited, cancel := context.WithTimeout(ctx, problemTimeout)
+	s.problems.update(limited)
+	cancel()
+	return s.NodeClient.Ack(ctx, a)
+}
+
+// collectProblems returns the problems of the live view.
+func (e *Edge) collectProblems() *problem.Report {
+	r := &problem.Report{At: e.cfg.Now(), Listen: problem.Listen{DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr()}}
+	e.problems.board.Collect(r)
+	e.addPoolProblems(r)
+	if v := e.live.Load(); v != nil {
+		e.addAliasProblems(r, v)
+		e.addCertificateProblems(r, v)
+	}
+	r.Limit()
+	return r
+}
+
+// problemLog logs the beginning and end of problems at a limited rate.
+type problemLog struct {
+	logger *slog.Logger
+	view   func() *edge.View
+	since  time.Time
+	lines  map[string]int // by zone ID, since that time
+	total  int
+}
+
+// compare logs the differences between two reports. before may be nil. Problems in now that have no
+// start time get the one from before, or else the current time.
+func (l *problemLog) compare(now, before *problem.Report) {
+	type key struct {
+		zone   string
+		object problem.Object
+		code   problem.Code
+	}
+	ended := map[key]time.Time{}
+	if before != nil {
+		for id, s := range before.Zones {
+			for _, p := range s.Problems {
+				ended[key{id, p.Object, p.Code}] = p.Since
+			}
+		}
+	}
+	for id, s := range now.Zones {
+		for i := range s.Problems {
+			p := &s.Problems[i]
+			k := key{id, p.Object, p.Code}
+			since, known := ended[k]
+			if delete(ended, k); !known {
+				since = now.At.UTC().Truncate(time.Second)
+				l.write(slog.LevelWarn, "a published object does not work", id, p.Object, p.Code, "cause", p.Cause, "error", p.Detail, "hint", p.Code.Fix())
+			}
+			if p.Since.IsZero() {
+				p.Since = since
+			}
+		}
+	}
+	for k := range ended {
+		l.write(slog.LevelInfo, "a problem has ended", k.zone, k.object, k.code)
+	}
+}
+
+func (l *problemLog) write(level slog.Level, message, zoneID string, o problem.Object, code problem.Code, attrs ...any) {
+	if time.Since(l.since) >= time.Minute {
+		l.since, l.lines, l.total = time.Now(), map[string]int{}, 0
+	}
+	if l.total == maxProblemLines || l.lines[zoneID] == maxZoneLines {
+		return
+	}
+	l.total++
+	l.lines[zoneID]++
+	name := zoneID
+	if v := l.view(); v != nil {
+		if z := v.Snapshot().Zone(zone.ID(zoneID)); z != nil {
+			name = z.Name.String()
+		}
+	}
+	l.logger.Log(context.Background(), level, message, append([]any{"zone", name, "object", o.String(), "code", string(code)}, attrs...)...)
+}
+
+var descProblems = desc("problems", "Published objects that do not work on this node, by kind.", "kind")
+
+func (p *problemReporter) collectMetrics(gauge func(*prometheus.Desc, float64, ...string)) {
+	counts := map[problem.Kind]float64{}
+	if r := p.latest.Load(); r != nil {
+		for _, s := range r.Zones {
+			for _, found := range s.Problems {
+				counts[found.Object.Kind]++
+			}
+		}
+	}
+	for _, kind := range problem.Kinds() {
+		gauge(descProblems, counts[kind], string(kind))
+	}
+}

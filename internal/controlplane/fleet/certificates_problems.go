@@ -1,0 +1,46 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/certstate"
+	"github.com/guardyn-edge/guardyn/internal/problem"
+)
+
+// problems returns the managed hosts of a workspace, or of all if it is empty, that will not get or
+// keep a certificate unless someone acts.
+func (c *Certificates) problems(ctx context.Context, workspace string) (found []Problem, err error) {
+	selects := func(d certstate.Declaration) bool { return workspace == "" || d.Workspace == workspace }
+	err = c.each(ctx, workspace, selects, func(s *issuance, d certstate.Declaration) {
+		if p, ok := s.problem(d); ok {
+			found = append(found, Problem{Problem: p, Zone: d.ZoneName, ZoneID: d.Zone})
+		}
+	})
+	return found, err
+}
+
+// problem returns the problem of a host, if it has one. An order that makes progress is none.
+func (s *issuance) problem(d certstate.Declaration) (p problem.Problem, ok bool) {
+	st := s.status(d)
+	p = problem.Problem{
+		Object: problem.Object{Kind: problem.Certificate, Name: d.Name}, Code: problem.NotRenewed,
+		Cause: st.Warning, Since: s.hosts[d.Key].Retry.Since,
+	}
+	switch st.State {
+	case certstate.Valid, certstate.Renewing, certstate.Pending:
+	case certstate.Expired:
+		p.Since = cmp.Or(p.Since, st.NotAfter)
+		p.Cause = "it expired at " + st.NotAfter.Format(time.RFC3339) + ": " + cmp.Or(st.Warning, st.LastError, "waiting for "+st.WaitingFor)
+	default:
+		p.Cause = cmp.Or(st.Warning, st.LastError, "waiting for "+st.WaitingFor)
+	}
+	switch {
+	case st.Warning != "":
+		p.Code = problem.Unusable
+	case st.Serial == "":
+		p.Code = problem.NotIssued
+	}
+	return p, p.Cause != ""
+}

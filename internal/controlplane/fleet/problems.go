@@ -1,0 +1,154 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// ProblemStore holds the latest problem report of each node.
+type ProblemStore interface {
+	// Put replaces a node's report, which arrived at the given time. It ignores a deleted node.
+	Put(ctx context.Context, nodeID string, received time.Time, r *problem.Report) error
+	// Reports returns the reports by node ID. Their Zones have only the zones of workspace, or all
+	// zones if that is empty.
+	Reports(ctx context.Context, workspace string) (map[string]StoredReport, error)
+}
+
+// StoredReport is a node's report and the database time at which it arrived.
+type StoredReport struct {
+	problem.Report
+	Received time.Time
+}
+
+// Problems collects what is wrong with published objects at run time.
+type Problems struct {
+	store        Store
+	reports      ProblemStore // may be nil
+	clock        *model.Clock
+	resolver     *access.Resolver
+	state        *live.State
+	versions     *live.Versions
+	presence     *Presence
+	certificates *Certificates
+}
+
+// Stored reports whether the database can hold the reports of nodes.
+func (s *Problems) Stored() bool { return s != nil && s.reports != nil }
+
+// Report stores the report of the calling node.
+func (s *Problems) Report(ctx context.Context, p model.Principal, r *problem.Report) error {
+	if err := model.RequireNode(p); err != nil {
+		return err
+	}
+	for id := range r.Zones {
+		if _, err := zone.ParseID(id); err != nil || len(r.Zones) > problem.MaxTotal {
+			return model.Malformed("", "zones", "problems_malformed", "a report must have at most %d zones, named by ID", problem.MaxTotal)
+		}
+	}
+	r.Limit()
+	return s.reports.Put(ctx, p.NodeID, s.clock.DatabaseNow(), r)
+}
+
+// NodeReport is what is known about the problems of one connected node.
+type NodeReport struct {
+	Node model.Node
+	problem.Report
+	// Received is zero if the node sends no reports. Report is then derived from its acknowledgement.
+	Received time.Time
+}
+
+// ClockOffset returns how far the node's clock was ahead of the database's, less the time in transit.
+func (n *NodeReport) ClockOffset() (offset time.Duration, known bool) {
+	return n.At.Sub(n.Received), !n.Received.IsZero()
+}
+
+// Nodes returns the reports of the connected nodes by name, with the zones of workspace, or all if
+// it is empty. It checks no permission.
+func (s *Problems) Nodes(ctx context.Context, workspace string) ([]NodeReport, error) {
+	nodes, err := s.store.ListNodes(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing nodes: %w", err)
+	}
+	var stored map[string]StoredReport
+	if s.reports != nil {
+		if stored, err = s.reports.Reports(ctx, workspace); err != nil {
+			return nil, err
+		}
+	}
+	var all []NodeReport
+	now := s.clock.DatabaseNow()
+	for _, n := range nodes {
+		if now.Sub(n.LastSeen) > silentAfter || s.presence.Unreachable(&n) {
+			continue
+		}
+		if r, ok := stored[n.ID]; ok && now.Sub(r.Received) <= problem.Lifetime {
+			all = append(all, NodeReport{Node: n, Report: r.Report, Received: r.Received})
+		} else {
+			all = append(all, NodeReport{Node: n, Report: acknowledgedProblems(&n)})
+		}
+	}
+	return all, nil
+}
+
+// ProblemQuery selects zones. The zero value selects those of the caller's workspace.
+type ProblemQuery struct {
+	Zone string // a name or ID; an operator can name a zone of any workspace
+	All  bool   // every workspace, for operators
+}
+
+// List returns the problems of the selected zones. It requires the viewer role.
+func (s *Problems) List(ctx context.Context, p model.Principal, q ProblemQuery) (ProblemList, error) {
+	workspace, err := p.Workspace, model.Require(p, model.RoleViewer)
+	operator := model.RequireOperator(p)
+	if q.All || q.Zone != "" && operator == nil {
+		workspace, err = "", operator
+	}
+	if err != nil {
+		return ProblemList{}, err
+	}
+	var only map[zone.ID]string
+	if q.Zone != "" {
+		if only, err = s.resolver.LookUpZone(ctx, q.Zone, workspace); err != nil {
+			return ProblemList{}, err
+		}
+		if len(only) == 0 || !model.ScopeCoversRef(p.Scope, q.Zone) {
+			return ProblemList{}, fmt.Errorf("zone %q: %w", q.Zone, model.ErrNotFound)
+		}
+	}
+	nodes, err := s.Nodes(ctx, workspace)
+	if err != nil {
+		return ProblemList{}, err
+	}
+	m := merger{operator: p.Operator && p.Scope == nil}
+	for i := range nodes {
+		m.addNode(&nodes[i])
+	}
+	// An unreadable live version is reported elsewhere. It must not hide what the nodes say.
+	var current live.Version
+	if _, row, err := s.state.ReadLive(ctx); err == nil && len(m.zones) > 0 {
+		current, _ = s.versions.OpenLive(ctx, row)
+	}
+	if certificates, err := s.certificates.problems(ctx, workspace); err == nil {
+		for _, c := range certificates {
+			m.addCertificate(c)
+		}
+	} else {
+		m.incomplete = true
+	}
+	owners, err := s.store.ZoneOwners(ctx, slices.Collect(maps.Keys(m.zones)))
+	if err != nil {
+		return ProblemList{}, err
+	}
+	return m.list(current.Snap, func(id zone.ID, name zone.Name) bool {
+		return (workspace == "" || owners[id] == workspace) && (only == nil || only[id] != "") && model.ScopeCovers(p.Scope, name)
+	}), nil
+}

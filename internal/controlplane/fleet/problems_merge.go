@@ -1,0 +1,171 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/balancer"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// maxProblems limits ProblemList.Items.
+const maxProblems = 1000
+
+// Problem is a problem that one or more nodes have. Since is the earliest of their times.
+type Problem struct {
+	problem.Problem
+	Zone      zone.Name
+	ZoneID    zone.ID
+	Hosts     []string // the sites that depend on the object
+	Nodes     int
+	NodeNames []string // for operators
+}
+
+// ProblemList holds the problems of some zones.
+type ProblemList struct {
+	Items   []Problem // newest first
+	Omitted int
+	// ByZone counts the problems of each zone, including omitted ones.
+	ByZone map[zone.ID]int
+	// Nodes counts the connected nodes, and Unreported those whose problems are not fully known.
+	Nodes, Unreported int
+}
+
+type problemKey struct {
+	object problem.Object
+	code   problem.Code
+}
+
+type zoneProblems struct {
+	name    zone.Name // zero until it is known
+	found   map[problemKey]*Problem
+	omitted int
+}
+
+// merger combines the reports of nodes.
+type merger struct {
+	operator          bool
+	zones             map[zone.ID]*zoneProblems
+	nodes, unreported int
+	incomplete        bool // the certificates could not be read
+}
+
+func (m *merger) add(id zone.ID, p problem.Problem) *Problem {
+	if m.zones == nil {
+		m.zones = map[zone.ID]*zoneProblems{}
+	}
+	if m.zones[id] == nil {
+		m.zones[id] = &zoneProblems{found: map[problemKey]*Problem{}}
+	}
+	if !m.operator {
+		p.Detail = ""
+	}
+	found, k := m.zones[id].found, problemKey{p.Object, p.Code}
+	if found[k] == nil {
+		found[k] = &Problem{Problem: p, ZoneID: id}
+	} else if p.Since.Before(found[k].Since) {
+		found[k].Since = p.Since
+	}
+	return found[k]
+}
+
+func (m *merger) addNode(n *NodeReport) {
+	if m.nodes++; n.Received.IsZero() || n.OmittedZones > 0 {
+		m.unreported++
+	}
+	for id, share := range n.Zones {
+		for _, p := range share.Problems {
+			merged := m.add(zone.ID(id), p)
+			if merged.Nodes++; m.operator {
+				merged.NodeNames = append(merged.NodeNames, n.Node.Name)
+			}
+		}
+		if z := m.zones[zone.ID(id)]; z != nil {
+			z.omitted = max(z.omitted, share.Omitted)
+		}
+	}
+}
+
+// addCertificate adds the problem of an order, which every node shares. Call it after addNode.
+func (m *merger) addCertificate(c Problem) {
+	merged := m.add(c.ZoneID, c.Problem)
+	merged.Nodes, merged.NodeNames, m.zones[c.ZoneID].name = m.nodes, nil, c.Zone
+}
+
+// list returns the problems of the selected zones. live may be nil.
+func (m *merger) list(live *snapshot.Snapshot, selects func(zone.ID, zone.Name) bool) ProblemList {
+	out := ProblemList{Nodes: m.nodes, Unreported: m.unreported, ByZone: map[zone.ID]int{}}
+	if m.incomplete {
+		out.Unreported = m.nodes
+	}
+	for id, z := range m.zones {
+		config := model.ZoneIn(live, id)
+		if config != nil {
+			z.name = config.Name
+		}
+		if z.name.IsZero() || !selects(id, z.name) { // a zone that is not live has no name
+			continue
+		}
+		out.Omitted, out.ByZone[id] = out.Omitted+z.omitted, len(z.found)+z.omitted
+		for _, p := range z.found {
+			p.Zone, p.Hosts = z.name, affectedHosts(config, &p.Problem)
+			out.Items = append(out.Items, *p)
+		}
+	}
+	slices.SortFunc(out.Items, func(a, b Problem) int {
+		return cmp.Or(b.Since.Compare(a.Since), a.Zone.Compare(b.Zone), a.Object.Compare(b.Object), cmp.Compare(a.Code, b.Code))
+	})
+	if more := len(out.Items) - maxProblems; more > 0 {
+		out.Items, out.Omitted = out.Items[:maxProblems], out.Omitted+more
+	}
+	return out
+}
+
+// affectedHosts returns the sites that use the pool of p, and the host that p names. z may be nil.
+func affectedHosts(z *zone.Zone, p *problem.Problem) (hosts []string) {
+	if p.Host != "" {
+		hosts = append(hosts, p.Host)
+	}
+	if kind := p.Object.Kind; p.Object.Name != "" && (kind == problem.Certificate || kind == problem.Alias) {
+		hosts = append(hosts, p.Object.Name)
+	}
+	if z != nil && p.Object.Pool != "" {
+		for host, b := range z.LoadBalancers {
+			if slices.Contains(balancer.Pools(&b), p.Object.Pool) {
+				hosts = append(hosts, host.String())
+			}
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// acknowledgedProblems returns the problems that a node's acknowledgement shows.
+func acknowledgedProblems(n *model.Node) (r problem.Report) {
+	if n.Acked == nil {
+		return r
+	}
+	add := func(id string, p problem.Problem) {
+		p.Since = cmp.Or(p.Since, n.AckedAt)
+		r.Add(id, p)
+	}
+	if pools := n.Acked.Pools; pools != nil {
+		for _, d := range pools.Down {
+			add(d.Zone, problem.OutOfService(d.Pool, d.Origin, d.State == nodeproto.OriginUnhealthy, d.Error, d.Since))
+		}
+		for _, o := range pools.Overdue {
+			add(o.Zone, problem.Overdue(o.Pool, o.Origins))
+		}
+	}
+	if failed := n.Acked.FailedHosts; failed != nil {
+		for _, h := range failed.Hosts {
+			add(h.Zone, problem.NotLoaded(h))
+		}
+	}
+	r.Limit()
+	return r
+}

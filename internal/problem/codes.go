@@ -1,0 +1,76 @@
+package problem
+
+// Code is the class of a problem. Codes are part of the API.
+type Code string
+
+// The problems of origins and authentication services.
+const (
+	NotAllowed        Code = "address_not_allowed"
+	NameUnresolved    Code = "name_unresolved"
+	ConnectionRefused Code = "connection_refused"
+	Unreachable       Code = "unreachable"
+	NotTLS            Code = "not_tls"
+	Untrusted         Code = "certificate_untrusted"
+	WrongName         Code = "certificate_wrong_name"
+	PeerExpired       Code = "certificate_invalid"
+	HandshakeFailed   Code = "handshake_failed"
+	TimedOut          Code = "timed_out"
+	NoResponse        Code = "no_response"
+	InvalidResponse   Code = "invalid_response"
+	ServerError       Code = "server_error"
+	Ejected           Code = "ejected"
+)
+
+// The problems of other objects.
+const (
+	Unhealthy       Code = "unhealthy"
+	ChecksOverdue   Code = "checks_overdue"
+	AliasUnresolved Code = "alias_unresolved"
+	AliasStale      Code = "alias_stale"
+	FunctionFailed  Code = "function_failed"
+	FunctionLimit   Code = "function_limit"
+	HostFailed      Code = "tls_host_failed"
+	ClientKeyFailed Code = "client_certificate_failed"
+	Expired         Code = "certificate_expired"
+	NotIssued       Code = "certificate_not_issued"
+	Unusable        Code = "certificate_unmanageable"
+	NotRenewed      Code = "certificate_not_renewed"
+)
+
+var fixes = map[Code]string{
+	NotAllowed:        "use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins of gdn standalone)",
+	NameUnresolved:    "correct the name, or create its DNS record",
+	ConnectionRefused: "start the server, or correct its address and port",
+	Unreachable:       "correct the address, or let the nodes through the server's firewall",
+	NotTLS:            "use http:// instead of https://, or the port on which the server offers TLS",
+	Untrusted:         "trust the server's CA with gdn site set --origin-ca or gdn pool tls --ca, or give the server a public certificate",
+	WrongName:         "set the origin's sni to a name in its certificate, or give the server a certificate for this name",
+	PeerExpired:       "renew the server's certificate",
+	HandshakeFailed:   "check the server's TLS settings; if it requires a client certificate, add one with gdn pool tls",
+	TimedOut:          "find out why the server is slow, or raise the pool's timeouts.response_header",
+	NoResponse:        "read the server's log; it may have crashed, or expect https:// or a client certificate",
+	InvalidResponse:   "check that the port serves HTTP, and use https:// if it expects TLS",
+	ServerError:       "read the server's log",
+	Ejected:           "repair the server; nodes try it again by themselves",
+
+	Unhealthy:       "repair the server, or correct the path and expected_status of the pool's health check",
+	ChecksOverdue:   "shorten the timeout of health checks that hang, or remove their origins",
+	AliasUnresolved: "correct the alias's target, or give that name an A or AAAA record",
+	AliasStale:      "correct the alias's target, or give that name an A or AAAA record",
+	FunctionFailed:  "reproduce the failure with gdn function test, and upload a corrected module",
+	FunctionLimit:   "measure the function with gdn function test, and reduce its work or raise its limits",
+	HostFailed:      "upload it again with gdn tls add (a previous certificate works only until nodes restart)",
+	ClientKeyFailed: "upload it again with gdn pool tls",
+	Expired:         "upload a new certificate with gdn tls add, or switch to a managed one with gdn tls add --managed",
+	NotIssued:       "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
+	Unusable:        "correct that, or upload a certificate with gdn tls add",
+	NotRenewed:      "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
+}
+
+// Fix says how to remove a problem. A newer node can report a code that this build does not know.
+func (c Code) Fix() string {
+	if fix, ok := fixes[c]; ok {
+		return fix
+	}
+	return "run gdn doctor for the zone"
+}
