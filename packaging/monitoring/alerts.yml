@@ -199,6 +199,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has taken {{ $value }} origins out of rotation."
+      - alert: GuardynProblems
+        expr: max by (kind) (guardyn_edge_problems) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} published objects of the kind {{ $labels.kind }} do not work."
       - alert: GuardynCertificateEnds
         expr: guardyn_edge_tls_certificate_expires_seconds - time() < 14 * 86400
         for: 1h
