@@ -40,6 +40,7 @@ var inOrder = []struct {
 	{"Addresses of an external alias target", limit{"cmd/gdn/internal/alias maxAddresses", "n", "cmd/gdn/internal/alias TestTargetsAndAddressesAreBounded"}},
 	{"Concurrent alias lookups", limit{"cmd/gdn/internal/alias maxLookups", "n", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},
 	{"Wait for new alias targets before a snapshot is served", limit{"cmd/gdn/internal/alias maxPrepareTime", "t", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},
+	{"Age of an alias's answer that cannot be refreshed", limit{"cmd/gdn/internal/alias maxStale", "t", "cmd/gdn/internal/alias TestOutdatedAnswersEnd"}},
 	{"Alias resolvers", limit{"cmd/gdn/internal/alias maxServers", "n", "cmd/gdn/internal/alias TestServers"}},
 	{"Targets with addresses in the additional section", limit{"edge/dns maxTargets", "n", "edge/dns TestTargetsAreBounded"}},
 	{"Node addresses", limit{"edge MaxServiceAddresses", "n", "edge TestCompileErrors"}},
@@ -108,6 +109,9 @@ var inOrder = []struct {
 	{"Stored origin error length", limit{"edge/pool maxReason", "b", "cmd/gdn/internal/host/edgehost TestPoolReport"}},
 	{"Ejection duration", limit{"edge/pool maxEjectionTime", "t", "edge/pool TestEjection"}},
 	{"Down origins listed in a node's status report", limit{"internal/nodeproto MaxOriginsDown", "n", "cmd/gdn/internal/host/edgehost TestPoolReportIsBounded"}},
+	{"Runtime problems in a node's report", limit{"internal/problem MaxTotal", "n", "internal/problem TestOneZoneCannotHideAnother TestLargestReportFits"}},
+	{"Runtime problems in one API response", limit{"internal/controlplane/fleet maxProblems", "n", "internal/controlplane/fleet TestProblemListIsBounded"}},
+	{"Log lines about runtime problems", limit{"cmd/gdn/internal/host/edgehost maxProblemLines", "n", "cmd/gdn/internal/host/edgehost TestProblemLogIsLimited"}},
 	// Rules, lists, rate limits.
 	{"Rate limit keys", limit{"edge/ratelimit DefaultEntries", "n", "edge/ratelimit TestFloodOfNewKeysDoesNotEraseWhoIsAtTheLimit"}},
 	{"Cached compiled expressions", limit{"edge/rules DefaultPrograms", "n", "edge/rules TestProgramsAreSharedAndBounded"}},

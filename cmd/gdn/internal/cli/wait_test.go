@@ -41,8 +41,12 @@ func TestWaitForNodes(t *testing.T) {
 		{"direct, one refuses it", nil, []api.Node{node("a", 7, false, true), refuses}, "node_refused", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Content-Type", "application/json")
+				if r.URL.Path == "/v1/problems" {
+					_ = json.MarshalWrite(w, struct{}{})
+					return
+				}
 				_ = json.MarshalWrite(w, map[string]any{"items": tt.nodes})
 			}))
 			defer server.Close()

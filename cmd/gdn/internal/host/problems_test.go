@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -57,7 +58,8 @@ func (f fleet) prints(args []string, texts ...string) {
 }
 
 func TestDeadOriginIsReportedEverywhere(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		const site, origin = "http://www.example.com/", "127.0.0.1:3999"
 		var log lockedBuffer
 		f := startFleet(t, 3, rig.WithNodes(func(c *edgehost.EdgeConfig) {
@@ -96,7 +98,8 @@ func TestDeadOriginIsReportedEverywhere(t *testing.T) {
 }
 
 func TestApplyEndsWithTheProblemsOfItsVersion(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		f := startFleet(t, 2)
 		f.edit("one", rig.Refused)
 		f.Publish()
@@ -149,7 +152,8 @@ func TestTenantsSeeOnlyTheirOwnProblems(t *testing.T) {
 }
 
 func TestProblemsSurviveALostConnection(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		f := startFleet(t, 1)
 		f.edit("one", rig.Refused)
 		f.Publish()

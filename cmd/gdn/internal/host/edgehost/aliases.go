@@ -8,6 +8,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/problem"
@@ -29,11 +30,7 @@ func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (external []str
 }
 
 // addAliasProblems adds the aliases of v that get SERVFAIL or an outdated answer.
-func (e *Edge) addAliasProblems(r *problem.Report, v *edge.View) {
-	if e.cfg.DNSAddr == Off {
-		return
-	}
-	failing := e.aliases.Failures()
+func addAliasProblems(r *problem.Report, v *edge.View, failing map[string]alias.Failure) {
 	affected := map[*edge.Zone]bool{}
 	for a := range v.Aliases() {
 		if _, fails := failing[a.External]; fails || a.Err != nil {

@@ -110,7 +110,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		return err
 	}
 	e.watchPools()
-	e.problems = e.newProblemReporter()
+	e.problems = newProblemReporter(e)
 	e.aliases = alias.New(alias.Config{Servers: e.cfg.AliasResolvers, Allowed: e.cfg.AllowedOrigins, Dir: e.state, Logger: e.cfg.Logger})
 	e.traffic = probe.NewTraffic(e.cfg.Now)
 	if err := e.openFunctions(); err != nil {

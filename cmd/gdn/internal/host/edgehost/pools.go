@@ -75,7 +75,7 @@ func (e *Edge) poolReport() *nodeproto.Pools {
 
 // addPoolProblems adds the origins that are out of service and the overdue checks. It skips an
 // origin whose failed requests are already in r, because they give the more exact cause.
-func (e *Edge) addPoolProblems(r *problem.Report) {
+func addPoolProblems(r *problem.Report, pools *pool.Monitor, checks *health.Checker) {
 	type origin struct{ zone, pool, name string }
 	known := map[origin]bool{}
 	for id, share := range r.Zones {
@@ -83,12 +83,12 @@ func (e *Edge) addPoolProblems(r *problem.Report) {
 			known[origin{id, p.Object.Pool, p.Object.Name}] = true
 		}
 	}
-	for _, i := range e.pools.Impaired() {
+	for _, i := range pools.Impaired() {
 		if (i.Unhealthy || i.Ejected) && !known[origin{string(i.Zone), i.Pool, i.Origin}] {
 			r.Add(string(i.Zone), problem.OutOfService(i.Pool, i.Origin, i.Unhealthy, i.Reason, i.Since))
 		}
 	}
-	for _, p := range e.checks.Overdue() {
+	for _, p := range checks.Overdue() {
 		r.Add(string(p.Zone), problem.Overdue(p.Pool, p.Origins))
 	}
 }

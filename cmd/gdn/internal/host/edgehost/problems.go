@@ -3,7 +3,6 @@ package edgehost
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,12 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/internal/wait"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -26,9 +23,6 @@ const (
 	problemPause = time.Second
 	// problemTimeout limits the report that precedes an acknowledgement.
 	problemTimeout = 2 * time.Second
-	// maxProblemLines limits the log lines about problems in a minute, and maxZoneLines those of a zone.
-	maxProblemLines = 200
-	maxZoneLines    = 10
 )
 
 // problemReporter sends and logs the node's problems.
@@ -45,7 +39,7 @@ type problemReporter struct {
 	failed int             // consecutive attempts
 }
 
-func (e *Edge) newProblemReporter() *problemReporter {
+func newProblemReporter(e *Edge) *problemReporter {
 	return &problemReporter{
 		board: problem.NewBoard(), collect: e.collectProblems, send: e.source.ReportProblems, turn: make(chan struct{}, 1),
 		log: problemLog{logger: e.cfg.Logger, view: e.live.Load},
@@ -119,75 +113,14 @@ func (s reportingSource) Ack(ctx context.Context, a nodeproto.Ack) error {
 func (e *Edge) collectProblems() *problem.Report {
 	r := &problem.Report{At: e.cfg.Now(), Listen: problem.Listen{DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr()}}
 	e.problems.board.Collect(r)
-	e.addPoolProblems(r)
+	addPoolProblems(r, e.pools, e.checks)
 	if v := e.live.Load(); v != nil {
-		e.addAliasProblems(r, v)
-		e.addCertificateProblems(r, v)
+		if addCertificateProblems(r, v, e.expiry.first()); e.cfg.DNSAddr != Off {
+			addAliasProblems(r, v, e.aliases.Failures())
+		}
 	}
 	r.Limit()
 	return r
-}
-
-// problemLog logs the beginning and end of problems at a limited rate.
-type problemLog struct {
-	logger *slog.Logger
-	view   func() *edge.View
-	since  time.Time
-	lines  map[string]int // by zone ID, since that time
-	total  int
-}
-
-// compare logs the differences between two reports. before may be nil. Problems in now that have no
-// start time get the one from before, or else the current time.
-func (l *problemLog) compare(now, before *problem.Report) {
-	type key struct {
-		zone   string
-		object problem.Object
-		code   problem.Code
-	}
-	ended := map[key]time.Time{}
-	if before != nil {
-		for id, s := range before.Zones {
-			for _, p := range s.Problems {
-				ended[key{id, p.Object, p.Code}] = p.Since
-			}
-		}
-	}
-	for id, s := range now.Zones {
-		for i := range s.Problems {
-			p := &s.Problems[i]
-			k := key{id, p.Object, p.Code}
-			since, known := ended[k]
-			if delete(ended, k); !known {
-				since = now.At.UTC().Truncate(time.Second)
-				l.write(slog.LevelWarn, "a published object does not work", id, p.Object, p.Code, "cause", p.Cause, "error", p.Detail, "hint", p.Code.Fix())
-			}
-			if p.Since.IsZero() {
-				p.Since = since
-			}
-		}
-	}
-	for k := range ended {
-		l.write(slog.LevelInfo, "a problem has ended", k.zone, k.object, k.code)
-	}
-}
-
-func (l *problemLog) write(level slog.Level, message, zoneID string, o problem.Object, code problem.Code, attrs ...any) {
-	if time.Since(l.since) >= time.Minute {
-		l.since, l.lines, l.total = time.Now(), map[string]int{}, 0
-	}
-	if l.total == maxProblemLines || l.lines[zoneID] == maxZoneLines {
-		return
-	}
-	l.total++
-	l.lines[zoneID]++
-	name := zoneID
-	if v := l.view(); v != nil {
-		if z := v.Snapshot().Zone(zone.ID(zoneID)); z != nil {
-			name = z.Name.String()
-		}
-	}
-	l.logger.Log(context.Background(), level, message, append([]any{"zone", name, "object", o.String(), "code", string(code)}, attrs...)...)
 }
 
 var descProblems = desc("problems", "Published objects that do not work on this node, by kind.", "kind")

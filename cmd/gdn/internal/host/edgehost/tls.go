@@ -69,12 +69,12 @@ func failedHost(f edge.TLSFailure) nodeproto.FailedHost {
 
 // addCertificateProblems adds the uploaded certificates of v that cannot be loaded or have expired.
 // The control plane knows the state of managed ones.
-func (e *Edge) addCertificateProblems(r *problem.Report, v *edge.View) {
+func addCertificateProblems(r *problem.Report, v *edge.View, firstExpiry time.Time) {
 	for _, f := range v.TLSFailures() {
 		r.Add(string(f.Zone.ID), problem.NotLoaded(failedHost(f)))
 	}
 	now := time.Now()
-	if first := e.expiry.first(); first.IsZero() || now.Before(first) {
+	if firstExpiry.IsZero() || now.Before(firstExpiry) {
 		return
 	}
 	v.TLSHosts(func(name string, h *edge.TLSHost) bool {
