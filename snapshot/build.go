@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/recordlint"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -26,6 +27,9 @@ type Input struct {
 	// Check, if not nil, returns additional problems of a well-formed zone. It receives the served
 	// form of the zone and is called concurrently.
 	Check func(*zone.Zone) []Problem
+	// IsTopLevel, if not nil, reports whether a label is a top-level domain. It improves the
+	// warnings about names that lack a final dot. All inputs of a Builder must have the same one.
+	IsTopLevel func(label string) bool
 }
 
 // ZoneInput is a saved zone and the workspace that owns it.
@@ -52,7 +56,9 @@ type validation struct {
 	problems []Problem
 	warnings []Problem
 	aliases  []*zone.Record // the flattened records
-	bindings []binding
+	// unchecked holds the aliases that other zones may leave without an address.
+	unchecked []*zone.Record
+	bindings  []binding
 }
 
 // build validates one saved zone by itself. live is its published content, or nil.
@@ -94,6 +100,7 @@ func (b *cachedZone) build(live *entry, in *Input, exprs *expressions, rules *ru
 		j.live = live.zone
 	}
 	j.records()
+	j.soaNames()
 	j.aliases()
 	j.collectBindings()
 	j.occluded()
@@ -144,6 +151,8 @@ type judge struct {
 
 	usedLists, usedPools map[string]bool
 	names                map[zone.Name]bool // see exists
+	lint                 *recordlint.Zone   // see linter
+	mistakes             map[string]int     // counts by code
 }
 
 func (j *judge) problem(object, code, format string, args ...any) {

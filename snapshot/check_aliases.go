@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/internal/recordlint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -64,12 +65,45 @@ func (j *judge) aliasTarget(alias *zone.Record) {
 		}
 		return nil
 	})
-	if loops {
+	switch {
+	case loops:
 		j.problem(j.label(alias), "alias_loop", aliasLoops, alias.Content, maxChain)
-	} else if !dangling.IsZero() {
-		j.warn(j.label(alias), "alias_dangling", "the alias leads to %s, which has no address in this zone; "+
-			"add an A or AAAA record there, or correct the target", dangling)
+	case dangling.IsZero():
+		j.out.unchecked = append(j.out.unchecked, alias)
+		j.warnOfTarget(alias, recordlint.Finding{})
+	default:
+		j.warnOfTarget(alias, recordlint.Finding{Code: codeAliasDangling, Message: "the alias leads to " + dangling.String() +
+			", which has no address in this zone; add an A or AAAA record there, or correct the target"})
 	}
+}
+
+const codeAliasDangling = "alias_dangling"
+
+// danglingAliases warns of the aliases of v that end without an address in another zone of its
+// workspace. The result does not depend on other workspaces, whose pending edits are private.
+func (x *workspaceCheck) danglingAliases(v *validation, workspace string) (warnings []Problem) {
+	if len(v.unchecked) == 0 {
+		return nil
+	}
+	own := &judge{z: v.entry.zone}
+	zoneOf := func(n zone.Name) *judge {
+		j := x.index.enclosing(n)
+		for j != nil && x.workspaceOf(j.z) != workspace {
+			j = x.index.enclosing(j.z.Name.Parent())
+		}
+		if n.Under(own.z.Name) && (j == nil || own.z.Name.Under(j.z.Name)) {
+			return own // the index may hold its published form
+		}
+		return j
+	}
+	for _, alias := range v.unchecked {
+		if dangling, _ := followAlias(alias, zoneOf); !dangling.IsZero() && len(warnings) < maxMistakes {
+			// The message omits the rest of the chain, which a scoped token may not read.
+			warnings = append(warnings, v.about(own.label(alias), codeAliasDangling, "the target %s has no address in "+
+				"the workspace's zones; add an A or AAAA record there, or correct the target", alias.Target()))
+		}
+	}
+	return warnings
 }
 
 const aliasLoops = "the chain of aliases from %s loops or has more than %d records; point it at a name with an A or AAAA record"

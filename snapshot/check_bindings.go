@@ -46,23 +46,24 @@ func (j *judge) collectBindings() {
 	}
 }
 
-// bindingCheck warns of the bindings that nodes do not serve as they are saved.
-type bindingCheck struct {
+// workspaceCheck finds the warnings that depend on the other zones of a workspace.
+type workspaceCheck struct {
 	c     *Composition
 	index *zoneIndex
 }
 
-func (c *Composition) newBindingCheck() *bindingCheck {
-	return &bindingCheck{c: c, index: c.newZoneIndex()}
+func (c *Composition) newWorkspaceCheck() *workspaceCheck {
+	return &workspaceCheck{c: c, index: c.newZoneIndex()}
 }
 
 // warnings returns the warnings of v, the validation of a zone in workspace, with those about its
-// bindings.
-func (x *bindingCheck) warnings(v *validation, workspace string) []Problem {
+// aliases and bindings.
+func (x *workspaceCheck) warnings(v *validation, workspace string) []Problem {
+	all := append(slices.Clip(v.warnings), x.danglingAliases(v, workspace)...)
 	if len(v.bindings) == 0 {
-		return v.warnings
+		return all
 	}
-	all, own := slices.Clip(v.warnings), &judge{z: v.entry.zone}
+	own := &judge{z: v.entry.zone}
 	proxied := func(name []byte) ([]netip.Addr, bool) { return x.proxied(own, workspace, name) }
 	for _, b := range v.bindings {
 		var message string
@@ -110,7 +111,7 @@ func describeBinding(c svcb.Changes) string {
 }
 
 // proxied implements svcb.Proxied. It ignores other workspaces, whose pending edits are private.
-func (x *bindingCheck) proxied(own *judge, workspace string, wire []byte) (origins []netip.Addr, ok bool) {
+func (x *workspaceCheck) proxied(own *judge, workspace string, wire []byte) (origins []netip.Addr, ok bool) {
 	text, _, _ := dns.UnpackDomainName(wire, 0)
 	n, _ := zone.ParseOwner(strings.TrimSuffix(text, ".")) // zero if it is invalid
 	for range maxChain {
@@ -138,7 +139,7 @@ func (x *bindingCheck) proxied(own *judge, workspace string, wire []byte) (origi
 	return nil, false
 }
 
-func (x *bindingCheck) workspaceOf(z *zone.Zone) string {
+func (x *workspaceCheck) workspaceOf(z *zone.Zone) string {
 	at, _ := slices.BinarySearchFunc(x.c.zones, z.ID, func(b builtZone, id zone.ID) int { return cmp.Compare(b.id, id) })
 	return x.c.zones[at].workspace
 }

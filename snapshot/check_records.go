@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/originguard"
+	"github.com/guardyn-edge/guardyn/internal/recordlint"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -24,6 +25,7 @@ func (j *judge) records() {
 		}
 		j.name(rs[start:end])
 		j.mailPolicies(rs[start:end])
+		j.likelyMistakes(rs[start:end])
 		start = end
 	}
 }
@@ -55,7 +57,7 @@ func (j *judge) name(rs []zone.Record) {
 				j.warn(j.label(r), "target_cname", "the target %s is a CNAME; point the record at a name with addresses (RFC 2181 §10.3)", t)
 			}
 		}
-		if r.Type == zone.TypeNS || r.Type == zone.TypeMX || r.Type == zone.TypeSRV {
+		if namesHost(r.Type) {
 			j.targetAddress(r)
 			j.targetProxied(r)
 		}
@@ -79,20 +81,27 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 		if r.Proxied || r.Name == j.z.Name {
 			j.checkBesideHiddenCNAME(r, rs)
 		} else if len(rs) > cnames {
-			j.problem(j.label(r), "cname_conflict", "a CNAME cannot coexist with other records of the same name "+
-				"(RFC 1034 §3.6.2); remove the CNAME or the other records")
+			fix := "remove the CNAME or the other records"
+			if !slices.ContainsFunc(rs, func(o zone.Record) bool {
+				return o.Type != zone.TypeCNAME && (givesAddress(o) || o.Type == zone.TypeNS)
+			}) {
+				fix = "change it to an ALIAS if the name needs only the target's addresses, or " + fix
+			}
+			j.problem(j.label(r), "cname_conflict", "a CNAME cannot coexist with other records of the same name (RFC 1034 §3.6.2); %s", fix)
 		}
 	}
 	if r.Type == zone.TypeALIAS {
 		j.checkBesideAlias(r, rs)
 	}
-	if last := i + math.MaxUint16; last < len(rs) && rs[last].Type == r.Type {
-		j.problem(j.label(r), "rrset_too_large", "the name has more than %d records of this type; remove some", math.MaxUint16)
+	low, differ, end := r.EffectiveTTL(), false, i+1
+	for ; end < len(rs) && rs[end].Type == r.Type; end++ {
+		differ = differ || rs[end].EffectiveTTL() != r.EffectiveTTL()
+		low = min(low, rs[end].EffectiveTTL())
 	}
-	low, differ := r.EffectiveTTL(), false
-	for k := i + 1; k < len(rs) && rs[k].Type == r.Type; k++ {
-		differ = differ || rs[k].EffectiveTTL() != r.EffectiveTTL()
-		low = min(low, rs[k].EffectiveTTL())
+	if end-i > math.MaxUint16 {
+		j.problem(j.label(r), "rrset_too_large", "the name has more than %d records of this type; remove some", math.MaxUint16)
+	} else {
+		j.answerSize(rs[i:end])
 	}
 	if differ {
 		j.warn(j.label(r), "ttl_differs", "the records of this name and type have several TTLs; the lowest, %d, is served for all of them (RFC 2181 §5.2)", low)
@@ -130,11 +139,14 @@ func (j *judge) proxied(r *zone.Record) {
 		if err == nil {
 			err = originguard.Check(addr, j.in.AllowedOrigins)
 		}
-		if err != nil {
+		if s := recordlint.ServiceOf(*r, j.z.Name); err != nil && s != nil {
+			j.problem(j.label(r), "origin_refused", "the placeholder %s cannot be an origin; use the origin's address, add a site, "+
+				"or use an A record of 192.0.2.1 if rules respond to every request", r.Content)
+		} else if err != nil {
 			j.problem(j.label(r), "origin_refused", "%v", err)
 		}
 	case zone.TypeCNAME, zone.TypeALIAS:
-		if j.routed() {
+		if j.hasRule(zone.ActionRoute, zone.ActionFunction) { // these can override any host's origin
 			return
 		}
 		if why := j.deadEnd(r); why != "" {
@@ -144,12 +156,11 @@ func (j *judge) proxied(r *zone.Record) {
 	}
 }
 
-// routed reports whether the zone has a route or function rule, which can override any host's
-// origin.
-func (j *judge) routed() bool {
+// hasRule reports whether the zone has a rule with one of the actions.
+func (j *judge) hasRule(actions ...zone.Action) bool {
 	for _, rules := range j.z.Rulesets {
 		for i := range rules {
-			if a := rules[i].Action; a == zone.ActionRoute || a == zone.ActionFunction {
+			if slices.Contains(actions, rules[i].Action) {
 				return true
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/recordlint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -43,10 +44,15 @@ func isProxied(r zone.Record) bool { return r.Proxied }
 // one.
 func (j *judge) targetAddress(r *zone.Record) {
 	t := r.Target()
-	if t.IsZero() || !t.Under(j.z.Name) || j.delegated(t) || j.renamed(t) || slices.ContainsFunc(j.lookup(t), givesAddress) {
+	if !t.Under(j.z.Name) {
 		return
 	}
-	j.warn(j.label(r), "target_dangling", "the target %s has no address in this zone; add an A or AAAA record there, or correct the target", t)
+	var dangling recordlint.Finding
+	if !j.delegated(t) && !j.renamed(t) && !slices.ContainsFunc(j.lookup(t), givesAddress) {
+		dangling = recordlint.Finding{Code: "target_dangling", Message: "the target " + t.String() +
+			" has no address in this zone; add an A or AAAA record there, or correct the target"}
+	}
+	j.warnOfTarget(r, dangling)
 }
 
 // targetProxied warns if r sends a protocol other than HTTP to a proxied name.

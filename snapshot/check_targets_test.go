@@ -11,7 +11,7 @@ import (
 func TestWarningsAboutTargetsAndMailPolicies(t *testing.T) {
 	const (
 		mx       = "@ MX 10 mail.example.com."
-		proxied  = "mail A 192.0.2.1 proxied"
+		proxied  = "mail A 192.0.2.7 proxied"
 		include  = "@ TXT v=spf1 include:_spf.example.com -all"
 		dangling = "record @ TXT spf_target_missing"
 	)
@@ -19,10 +19,10 @@ func TestWarningsAboutTargetsAndMailPolicies(t *testing.T) {
 	for records, want := range map[string]string{
 		mx + "|" + proxied:                                         "record @ MX target_proxied",
 		mx + "|* CNAME example.net. proxied":                       "record @ MX target_proxied",
-		mx + "|mail ALIAS example.com.|@ A 192.0.2.1 proxied":      "record @ MX target_proxied",
-		mx + "|mail A 192.0.2.1|* A 192.0.2.1 proxied":             "",
+		mx + "|mail ALIAS example.com.|@ A 192.0.2.7 proxied":      "record @ MX target_proxied",
+		mx + "|mail A 192.0.2.1|* A 192.0.2.7 proxied":             "",
 		mx + "|mail ALIAS example.net.":                            "",
-		mx + "|mail NS ns.example.net.|* A 192.0.2.1 proxied":      "",
+		mx + "|mail NS ns.example.net.|* A 192.0.2.7 proxied":      "",
 		"lab NS mail.example.com.|" + proxied:                      "record lab NS target_proxied",
 		"_imap._tcp SRV 0 0 143 mail.example.com.|" + proxied:      "record _imap._tcp SRV target_proxied",
 		"_caldavs._tcp SRV 0 0 443 mail.example.com.|" + proxied:   "",
@@ -30,7 +30,7 @@ func TestWarningsAboutTargetsAndMailPolicies(t *testing.T) {
 
 		include:                          dangling,
 		include + "|_spf TXT v=spf -all": dangling,
-		include + "|_spf CNAME gone.example.com.":                        dangling,
+		include + "|_spf CNAME gone.example.com.":                        dangling + "|record _spf CNAME target_missing",
 		include + "|_spf CNAME example.net. proxied":                     dangling,
 		"@ TXT v=spf1 redirect=_spf.example.com":                         dangling,
 		`@ TXT "V=SPF1 ?Include:_SPF.exam" "ple.com. -all"`:              dangling,

@@ -164,9 +164,9 @@ func (c *Composition) Snapshot(meta Meta) (*Snapshot, error) {
 
 // Warnings returns the warnings of the zones that come from their saved rows, sorted by zone.
 func (c *Composition) Warnings() []Problem {
-	warnings, bindings := c.aliasesAcrossWorkspaces(), c.newBindingCheck()
+	warnings, check := c.aliasesAcrossWorkspaces(), c.newWorkspaceCheck()
 	for i := range c.zones {
-		warnings = append(warnings, bindings.warnings(&c.zones[i].validation, c.zones[i].workspace)...)
+		warnings = append(warnings, check.warnings(&c.zones[i].validation, c.zones[i].workspace)...)
 		warnings = append(warnings, c.zones[i].nesting...)
 	}
 	sortProblems(warnings)
@@ -196,7 +196,7 @@ func (z SelectedZone) Name() zone.Name { return cmp.Or(z.Saved, z.Live).Name }
 // Selected returns an iterator over the selected zones in ID order.
 func (c *Composition) Selected() iter.Seq[SelectedZone] {
 	return func(yield func(SelectedZone) bool) {
-		bindings := c.newBindingCheck()
+		check := c.newWorkspaceCheck()
 		for i := range c.zones {
 			b := &c.zones[i]
 			if !b.selected || b.saved == nil && b.live == nil {
@@ -208,7 +208,7 @@ func (c *Composition) Selected() iter.Seq[SelectedZone] {
 			}
 			if r := b.result; r != nil && r.entry != nil {
 				z.Served, z.Pending = r.entry.zone, b.live == nil || !b.live.same(r.entry)
-				z.Warnings = bindings.warnings(&r.validation, b.workspace)
+				z.Warnings = check.warnings(&r.validation, b.workspace)
 			}
 			if b.nesting != nil {
 				z.Warnings = slices.Concat(z.Warnings, b.nesting)

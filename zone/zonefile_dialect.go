@@ -60,12 +60,8 @@ func (f *fileReader) proxied(e entry) bool {
 	return false
 }
 
-// translateCloudflareCNAME turns a flattened CNAME into an ALIAS, and warns of a tunnel.
+// translateCloudflareCNAME turns a flattened CNAME into an ALIAS.
 func (f *fileReader) translateCloudflareCNAME(e entry, r *Record) {
-	if strings.HasSuffix(r.Content, ".cfargotunnel.com") {
-		f.warn(e.line, "provider_service", "%s points to a Cloudflare Tunnel, which only Cloudflare's proxy can reach; "+
-			"point it to an origin before you change the name servers", r.Label(f.zone))
-	}
 	_, tags, _ := strings.Cut(strings.ToLower(e.comment), cloudflareTags)
 	for _, tag := range cloudflareTag.FindAllStringSubmatch(tags, -1) {
 		if tag[1] == "cf-flatten-cname" && strings.Trim(tag[2], `"`) != "false" && !r.Proxied {

@@ -37,9 +37,6 @@ func (f *fileReader) inspectContent(e entry, t RRType, words []word) {
 	switch {
 	case words[0].isKeyword(`\#`):
 	case t.isText(), t == TypeCAA:
-		if mailPolicy.MatchString(words[0].text) && strings.Contains(joinEntry(words), noBreakSpace) {
-			f.warn(e.line, "no_break_space", "the %s value has a no-break space, which makes the policy invalid; replace it with an ordinary space", t)
-		}
 		if err := checkQuoting(t, joinEntry(words)); err != nil {
 			f.warn(e.line, "typographic_quotes", "%s: %s", t, err)
 		} else {

@@ -73,6 +73,12 @@ var localTLDs = []string{
 	"private", "svc", "test",
 }
 
+// IsTopLevel reports whether label is a public top-level domain.
+func IsTopLevel(label string) bool {
+	_, listed := publicsuffix.PublicSuffix(label)
+	return listed
+}
+
 func knownTLD(name string) bool {
 	suffix, listed := publicsuffix.PublicSuffix(name)
 	return listed || strings.Contains(suffix, ".") || slices.Contains(localTLDs, suffix)

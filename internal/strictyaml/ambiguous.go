@@ -17,6 +17,7 @@ const (
 	numberMessage  = "ambiguous number: write decimal digits without leading zeros or underscores, or quote it if it is text"
 	commentMessage = `" #" starts a comment and cuts this value short; put the value in quotes`
 	commaMessage   = "a comma splits this value in two; put the whole value in quotes"
+	colonMessage   = `the final ":" makes this value a key; put the whole value in quotes`
 	indentMessage  = "this item would be joined to the previous one; align the dashes, or quote the value"
 )
 
@@ -56,6 +57,8 @@ func (c *checker) walk(n, parent *yaml.Node, isKey bool) {
 	switch {
 	case c.peek() == '!':
 		c.report(n.Line, tagMessage)
+	case n.Kind == yaml.MappingNode && endsInColons(n):
+		c.report(n.Line, colonMessage)
 	case isKey || n.Kind != yaml.ScalarNode || n.Style != 0:
 	case n.Anchor != "" && !c.aliased[n] && n.Tag != "!!int" && n.Tag != "!!bool":
 		c.report(n.Line, anchorMessage)
@@ -69,6 +72,11 @@ func (c *checker) walk(n, parent *yaml.Node, isKey bool) {
 	for i, child := range n.Content {
 		c.walk(child, n, n.Kind == yaml.MappingNode && i%2 == 0)
 	}
+}
+
+// endsInColons reports whether the mapping n is text that ends in "::", such as an IPv6 address.
+func endsInColons(n *yaml.Node) bool {
+	return len(n.Content) == 2 && n.Content[0].Style == 0 && strings.HasSuffix(n.Content[0].Value, ":") && n.Content[1].Tag == "!!null"
 }
 
 // plainText checks that the unquoted scalar at the cursor ends where its author meant it to.
@@ -91,7 +99,8 @@ func (c *checker) plainText(n, parent *yaml.Node) {
 	}
 	switch end.peek() {
 	case ',':
-		if openQuote(n.Value) != 0 || strings.Count(n.Value, "(") > strings.Count(n.Value, ")") {
+		if openQuote(n.Value) != 0 || strings.Count(n.Value, "(") > strings.Count(n.Value, ")") ||
+			parent.Kind == yaml.SequenceNode && continuesText(end.restOfLine()[1:], c.key, n) {
 			c.report(end.line, commaMessage)
 		}
 	case '#':
@@ -106,6 +115,15 @@ func (c *checker) plainText(n, parent *yaml.Node) {
 
 // freeText lists the fields whose values may well contain " #word".
 var freeText = []string{"body", "content", "description", "password", "payload", "token", "txt", "value"}
+
+// continuesText reports whether what follows a comma in a list reads as more of the item n, as in
+// "rua=mailto:a@example.com,mailto:b@example.com". Lists such as [GET,POST] do not.
+func continuesText(after []byte, key string, n *yaml.Node) bool {
+	if len(after) == 0 || strings.IndexByte(" \t\r]\"'{", after[0]) >= 0 {
+		return false
+	}
+	return slices.Contains(freeText, strings.ToLower(key)) || strings.Contains(n.Value, "=") && strings.Contains(n.Value, " ")
+}
 
 // isNote reports whether text that directly follows a "#" reads as a comment, as in "action: block
 // #temporary": it starts with a letter, and the value before it is one word or a closed expression.

@@ -29,15 +29,18 @@ func TestAlteredValuesAreRejectedAtTheirLine(t *testing.T) {
 
 func TestAlteredValuesInOtherPositions(t *testing.T) {
 	for text, line := range map[string]int{
-		"! a: b":                     1,
-		"weight: 010":                1,
-		"weight: 1_0":                1,
-		"TXT:\n  - color=red #fff\n": 2,
-		"password: open #sesame\n":   1,
-		"a: see our #faq\n":          1,
-		"a: one\n  two #3\n":         2,
-		"a:\n  - one\n   - two\n":    3,
-		"a: 'x\u2028 y'\nb: ! c":     3,
+		"TXT: [a,b]": 1,
+		"a: [v=DMARC1; rua=mailto:a@example.org,mailto:b@example.org]": 1,
+		"AAAA:\n  - 2001:db8::\n":                                      2,
+		"! a: b":                                                       1,
+		"weight: 010":                                                  1,
+		"weight: 1_0":                                                  1,
+		"TXT:\n  - color=red #fff\n":                                   2,
+		"password: open #sesame\n":                                     1,
+		"a: see our #faq\n":                                            1,
+		"a: one\n  two #3\n":                                           2,
+		"a:\n  - one\n   - two\n":                                      3,
+		"a: 'x\u2028 y'\nb: ! c":                                       3,
 	} {
 		for name, data := range testtext.Encodings(text) {
 			if p := strictyaml.Read(data).Problems(); len(p) != 1 || p[0].Line != line {
@@ -55,6 +58,7 @@ func TestUnambiguousValuesAreAccepted(t *testing.T) {
 		`a == 'b' # or 'c'`: `"a == 'b'"`, "|-\n  ! a #b": `"! a #b"`, "a\n  - b": `"a - b"`,
 		"a\n#b": `"a"`, `0`: `0`, `-10 #c`: `-10`, `0x10`: `16`, `no`: `"no"`, `1:30`: `"1:30"`,
 		`2026-01-02`: `"2026-01-02"`, `[f(a), b]`: `["f(a)","b"]`,
+		`[GET,POST]`: `["GET","POST"]`, `[10 a,20 b]`: `["10 a","20 b"]`, `[a=1 b, c]`: `["a=1 b","c"]`,
 	} {
 		for name, data := range testtext.Encodings("k: " + value + "\n") {
 			d := strictyaml.Read(data)

@@ -200,6 +200,7 @@ var inOrder = []struct {
 	{"Words in one zone file entry", limit{"zone maxEntryWords", "n", "internal/zoneimport TestOneEntryIsLimitedWhileReading"}},
 	{"`$INCLUDE` directives per import", limit{"internal/zoneimport maxIncludes", "n", "internal/zoneimport TestLimits"}},
 	{"One imported record set", limit{"zone MaxFileEntry", "b", "internal/zoneimport TestLimits"}},
+	{"Warnings about likely mistakes in records", limit{"snapshot maxMistakes", "n", "snapshot TestWarningsAboutMistakesAreLimited"}},
 	{"Import report", limit{"internal/zoneimport MaxWarnings", "n", "internal/zoneimport TestCommonWarningsDoNotHideRareOnes"}},
 	{"Zone transfer size, as a zone file with hexadecimal data", limit{"cmd/gdn/internal/cli maxZoneFile", "b", "cmd/gdn/internal/nameserver TestTransferFailures"}},
 	{"Zone transfer time", limit{"cmd/gdn/internal/nameserver maxTransferTime", "t", "cmd/gdn/internal/nameserver TestTransferTimeouts"}},

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/internal/memory"
+	"github.com/guardyn-edge/guardyn/internal/recordlint"
 	"github.com/guardyn-edge/guardyn/internal/zoneimport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -136,6 +137,10 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		}
 	}
 	report := &ImportReport{ImportResult: res, Revision: revision, Notes: r.file.Notes}
+	if res.Translated.Proxied > 0 && !settings.OriginHTTPS {
+		report.Notes = append(slices.Clip(report.Notes), fmt.Sprintf("nodes reach the origins of proxied records over plain HTTP on port 80; "+
+			"if those need HTTPS or redirect to it, run gdn settings set %s origin_https=on", apex))
+	}
 	after := recordsOf(applyChange(ch, have))
 	if err := r.review(ctx, report, after); err != nil {
 		return nil, err
@@ -214,20 +219,28 @@ func (r *importRun) review(ctx context.Context, report *ImportReport, records []
 	if state.State == model.ZoneHeld {
 		report.Problems = state.Problems[:min(len(state.Problems), zone.MaxLineErrors)]
 	}
-	lines := map[string]int{}
+	lines, serviceLines := map[string]int{}, map[string]int{}
 	if len(report.Problems)+len(state.Warnings) > 0 {
 		for i, record := range slices.Backward(r.file.Records) {
-			lines["record "+record.Label(r.zone.Name)] = r.file.Lines[i]
+			object := "record " + record.Label(r.zone.Name)
+			if lines[object] = r.file.Lines[i]; recordlint.ServiceOf(record, r.zone.Name) != nil {
+				serviceLines[object] = r.file.Lines[i]
+			}
 		}
 	}
 	for i, p := range report.Problems {
 		report.Problems[i].Line = lines[p.Object]
 	}
 	for _, w := range state.Warnings {
-		if (w.Code == "target_dangling" || w.Code == "alias_dangling") && warnings.HasBadTarget(strings.TrimPrefix(w.Object, "record ")) {
-			continue // the file's warning is more precise
+		dangling := w.Code == "target_dangling" || w.Code == "alias_dangling"
+		if recordlint.Reports(w.Code) || dangling && warnings.HasBadTarget(strings.TrimPrefix(w.Object, "record ")) {
+			continue // already listed, with the line of the record itself
 		}
-		if line, inFile := lines[w.Object]; inFile {
+		line, inFile := lines[w.Object]
+		if w.Code == recordlint.CodeProviderService {
+			line, inFile = serviceLines[w.Object]
+		}
+		if inFile {
 			warnings.Add(line, w.Code, "%s: %s", w.Object, w.Message)
 		}
 	}

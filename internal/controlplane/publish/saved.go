@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/recordcheck"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -137,7 +138,8 @@ func (s *Builder) compose(r *savedRows, src snapshot.Sources, forOperator bool) 
 		src.Owners = r.deleted
 	}
 	c := s.composer.Compose(snapshot.Input{
-		Zones: r.zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.old, Check: s.nodes.ZoneCheck(r.nodes, forOperator),
+		IsTopLevel: recordcheck.IsTopLevel,
+		Zones:      r.zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.old, Check: s.nodes.ZoneCheck(r.nodes, forOperator),
 	}, src)
 	s.count.Builds.Add(1)
 	s.count.BuildNanos.Add(uint64(time.Since(began)))

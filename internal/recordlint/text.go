@@ -1,0 +1,28 @@
+package recordlint
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// policyStart matches the start of an SPF, DKIM, DMARC or similar value.
+var policyStart = regexp.MustCompile(`(?i)^'?(v=(spf|dkim|dmarc|sts|tlsrpt|bimi)|spf2\.|k=(rsa|ed25519))`)
+
+// Text checks a mail policy for invisible characters.
+func Text(r zone.Record) Finding {
+	// Normalised content escapes every byte that is not printable ASCII.
+	if r.Type != zone.TypeTXT && r.Type != zone.TypeSPF || !strings.Contains(r.Content, `\`) {
+		return Finding{}
+	}
+	text := strings.ReplaceAll(r.JoinStrings().Content, `\\`, "")
+	switch {
+	case !policyStart.MatchString(text) && !strings.Contains(r.Name.String(), "._domainkey."):
+	case strings.Contains(text, `\194\160`):
+		return finding(CodeNoBreakSpace, "the %s value has a no-break space, which makes the policy invalid; replace it with an ordinary space", r.Type)
+	case strings.Contains(text, `\010`), strings.Contains(text, `\013`):
+		return finding(CodeLineBreak, `the %s value has a line break, so receivers may reject the policy; remove it, and in YAML write ">-" instead of ">" or "|"`, r.Type)
+	}
+	return Finding{}
+}
