@@ -47,6 +47,9 @@ type Flattened struct {
 // DNAME produces, and does not allocate.
 func (v *View) Flatten(a *rrset.Alias, rrtype uint16, buf *[rrset.MaxName]byte) (f Flattened) {
 	f.Name, f.TTL = a.Target, a.Record.EffectiveTTL()
+	if !a.Serves(rrtype) {
+		return f
+	}
 	for range maxAliasChain {
 		z, offset := v.index.find(f.Name)
 		if z == nil {
@@ -75,10 +78,11 @@ func (v *View) Flatten(a *rrset.Alias, rrtype uint16, buf *[rrset.MaxName]byte) 
 				f.Err = errNoService
 			}
 			return f
-		case records.IsAlias(m.Node):
-			next := records.Alias(m.Node)
-			f.Name, f.TTL = next.Target, min(f.TTL, next.Record.EffectiveTTL())
 		default:
+			if next := records.AliasFor(m.Node, rrtype); next != nil {
+				f.Name, f.TTL = next.Target, min(f.TTL, next.Record.EffectiveTTL())
+				continue
+			}
 			if cname, ok := records.Set(m.Node, dns.TypeCNAME); ok {
 				f.Name, f.TTL = cname.Target(), min(f.TTL, cname.TTL())
 				continue
@@ -108,7 +112,7 @@ type AliasState struct {
 	*rrset.Alias
 	// External is the name, in wire format, that the node must resolve. It is empty if there is none.
 	External string
-	// Err is set if neither the A nor the AAAA records are known.
+	// Err is set if none of the types that the alias serves is known.
 	Err error
 }
 
@@ -123,12 +127,17 @@ func (v *View) AliasesOf(zones ...*Zone) iter.Seq[AliasState] {
 			aliases := z.Records.Aliases()
 			for i := range aliases {
 				s := AliasState{Alias: &aliases[i]}
-				f := v.Flatten(s.Alias, dns.TypeA, &buf)
-				if f.External {
-					s.External = string(f.Name)
-				}
-				if f.Err != nil {
-					s.Err = v.Flatten(s.Alias, dns.TypeAAAA, &buf).Err
+				for _, rrtype := range [...]uint16{dns.TypeA, dns.TypeAAAA} {
+					if !s.Serves(rrtype) {
+						continue
+					}
+					f := v.Flatten(s.Alias, rrtype, &buf)
+					if f.External && s.External == "" {
+						s.External = string(f.Name)
+					}
+					if s.Err = f.Err; f.Err == nil {
+						break
+					}
 				}
 				if !yield(s) {
 					return

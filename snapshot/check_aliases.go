@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/plural"
 	"github.com/guardyn-edge/guardyn/internal/recordlint"
@@ -20,20 +21,31 @@ func isIndirect(r zone.Record) bool { return r.Type == zone.TypeCNAME || r.Type 
 // givesAddress reports whether r holds an address or leads to one.
 func givesAddress(r zone.Record) bool { return r.Type.Proxiable() }
 
-// checkBesideAlias checks the other records of an ALIAS record's name.
-func (j *judge) checkBesideAlias(alias *zone.Record, rs []zone.Record) {
+// givesType reports whether r holds or leads to addresses of type t. Type 0 stands for either.
+func givesType(r zone.Record, t zone.RRType) bool {
+	only := zone.AliasType(r)
+	if !isIndirect(r) && !r.Proxied {
+		only = r.Type
+	}
+	return givesAddress(r) && (t == 0 || only == 0 || only == t)
+}
+
+// checkBesideAlias checks the other records of an ALIAS record's name, and reports a conflict.
+func (j *judge) checkBesideAlias(alias *zone.Record, rs []zone.Record) (conflict bool) {
 	for i := range rs {
 		switch r := &rs[i]; {
-		case r == alias:
+		case r == alias || !givesType(*r, zone.AliasType(*alias)):
 		case r.Type == zone.TypeALIAS:
-			j.problem(j.label(alias), "alias_multiple", "the name has several ALIAS records, but only one is allowed; remove the others")
-			return
-		case givesAddress(*r):
+			j.problem(j.label(alias), "alias_multiple", "the name has several ALIAS records, but only one is allowed for each "+
+				"address type; remove the others, or put A or AAAA before each target")
+			return true
+		default:
 			j.problem(j.label(alias), "alias_conflict", "an ALIAS supplies the addresses of its name, so it cannot "+
-				"coexist with the name's %s record; remove one of them", r.Type)
-			return
+				"coexist with the name's %s record; remove one of them, or limit the ALIAS by putting A or AAAA before its target", r.Type)
+			return true
 		}
 	}
+	return false
 }
 
 // aliases checks the targets of flattened aliases, as far as they are in the zone.
@@ -41,7 +53,7 @@ func (j *judge) aliases() {
 	targets := map[string]bool{}
 	for i := range j.z.Records {
 		if r := &j.z.Records[i]; r.Flattened(j.z.Name) {
-			targets[r.Content] = true
+			targets[r.Content[strings.LastIndexByte(r.Content, ' ')+1:]] = true
 			j.out.aliases = append(j.out.aliases, r)
 			j.aliasTarget(r)
 		}
@@ -55,7 +67,7 @@ func (j *judge) aliases() {
 // aliasTarget checks one alias. A missing address is only a warning, because a child zone may
 // supply it.
 func (j *judge) aliasTarget(alias *zone.Record) {
-	if alias.Content == "." {
+	if alias.Content == "." || strings.HasSuffix(alias.Content, " .") {
 		j.problem(j.label(alias), "alias_target", "the target is the root, which has no address; point the record at a host name")
 		return
 	}
@@ -72,8 +84,9 @@ func (j *judge) aliasTarget(alias *zone.Record) {
 		j.out.unchecked = append(j.out.unchecked, alias)
 		j.warnOfTarget(alias, recordlint.Finding{})
 	default:
+		address, record := wantedAddress(alias)
 		j.warnOfTarget(alias, recordlint.Finding{Code: codeAliasDangling, Message: "the alias leads to " + dangling.String() +
-			", which has no address in this zone; add an A or AAAA record there, or correct the target"})
+			", which has no " + address + " in this zone; add " + record + " there, or correct the target"})
 	}
 }
 
@@ -98,9 +111,10 @@ func (x *workspaceCheck) danglingAliases(v *validation, workspace string) (warni
 	}
 	for _, alias := range v.unchecked {
 		if dangling, _ := followAlias(alias, zoneOf); !dangling.IsZero() && len(warnings) < maxMistakes {
+			address, record := wantedAddress(alias)
 			// The message omits the rest of the chain, which a scoped token may not read.
-			warnings = append(warnings, v.about(own.label(alias), codeAliasDangling, "the target %s has no address in "+
-				"the workspace's zones; add an A or AAAA record there, or correct the target", alias.Target()))
+			warnings = append(warnings, v.about(own.label(alias), codeAliasDangling, "the target %s has no %s in "+
+				"the workspace's zones; add %s there, or correct the target", alias.Target(), address, record))
 		}
 	}
 	return warnings
@@ -111,14 +125,26 @@ const aliasLoops = "the chain of aliases from %s loops or has more than %d recor
 // followAlias follows an alias through the zones that zoneOf returns, until it reaches an address, a
 // DNAME or an external name. If it reaches a name without an address instead, it returns that name.
 func followAlias(alias *zone.Record, zoneOf func(zone.Name) *judge) (dangling zone.Name, loops bool) {
-	t := alias.Target()
-	for range maxChain {
+	return followType(alias.Target(), zone.AliasType(*alias), maxChain, zoneOf)
+}
+
+// followType follows at most steps records from t for addresses of type only, or of either if it is 0.
+func followType(t zone.Name, only zone.RRType, steps int, zoneOf func(zone.Name) *judge) (dangling zone.Name, loops bool) {
+	for ; steps > 0; steps-- {
 		j := zoneOf(t)
 		if j == nil || j.delegated(t) || j.renamed(t) {
 			return zone.Name{}, false
 		}
 		rs := j.lookup(t)
-		next := slices.IndexFunc(rs, givesAddress)
+		if only == 0 && slices.ContainsFunc(rs, func(r zone.Record) bool { return zone.AliasType(r) != 0 }) {
+			dangling4, loops4 := followType(t, zone.TypeA, steps, zoneOf)
+			dangling6, loops6 := followType(t, zone.TypeAAAA, steps, zoneOf)
+			if dangling6.IsZero() {
+				dangling4 = zone.Name{}
+			}
+			return dangling4, loops4 || loops6
+		}
+		next := slices.IndexFunc(rs, func(r zone.Record) bool { return givesType(r, only) })
 		if next < 0 {
 			return t, false
 		}
@@ -128,6 +154,14 @@ func followAlias(alias *zone.Record, zoneOf func(zone.Name) *judge) (dangling zo
 		t = rs[next].Target()
 	}
 	return zone.Name{}, true
+}
+
+// wantedAddress names what an alias needs at its target, for messages.
+func wantedAddress(alias *zone.Record) (address, record string) {
+	if only := zone.AliasType(*alias); only != 0 {
+		return only.String() + " record", "one"
+	}
+	return "address", "an A or AAAA record"
 }
 
 // zoneIndex finds the zone of a name. It reads zones on first use.

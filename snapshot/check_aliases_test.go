@@ -43,3 +43,30 @@ func TestNewZoneThatCapturesAnAliasIsDisruptive(t *testing.T) {
 		}
 	}
 }
+
+func TestAliasesOfOneType(t *testing.T) {
+	for records, want := range map[string]string{
+		"x ALIAS A a.test.|x AAAA ::1":                                                  "",
+		"x ALIAS A a.test.|x ALIAS AAAA b.test.":                                        "",
+		"x ALIAS A x.test.|x ALIAS AAAA a.example.com.|a AAAA ::1":                      "",
+		"x ALIAS A y.example.com.|y A 192.0.2.7|y ALIAS AAAA x.example.com.|x AAAA ::1": "",
+		"x ALIAS A a.test.|x A 192.0.2.7":                                               "alias_conflict",
+		"x ALIAS A a.test.|x AAAA 2001:db8::7 proxied":                                  "alias_conflict",
+		"x ALIAS A a.test.|x ALIAS AAAA b.test.|x AAAA ::1":                             "alias_conflict",
+		"x ALIAS A a.test.|x ALIAS A b.test.":                                           "alias_multiple",
+		"x ALIAS A a.test.|x ALIAS b.test.":                                             "alias_multiple",
+		"x ALIAS A .":                                                                   "alias_target",
+		"x ALIAS AAAA a.example.com.|a A 192.0.2.7":                                     "alias_dangling",
+		"x ALIAS y.example.com.|y A 192.0.2.7|y ALIAS AAAA x.example.com.":              "alias_loop alias_loop",
+	} {
+		_, found, err := snapshot.Build(snapshot.Input{Zones: inputs(zoneWith(t, 1, "example.com", strings.Split(records, "|")...))}, meta42)
+		problems, _ := errors.AsType[snapshot.Problems](err)
+		var codes []string
+		for _, p := range append(found, problems...) {
+			codes = append(codes, p.Code)
+		}
+		if got := strings.Join(codes, " "); got != want {
+			t.Errorf("%s: got %q, want %q", records, got, want)
+		}
+	}
+}

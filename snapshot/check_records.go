@@ -91,7 +91,10 @@ func (j *judge) rrset(rs []zone.Record, i, cnames int) {
 		}
 	}
 	if r.Type == zone.TypeALIAS {
-		j.checkBesideAlias(r, rs)
+		if !j.checkBesideAlias(r, rs) && i+1 < len(rs) {
+			j.checkBesideAlias(&rs[i+1], rs) // ALIAS sorts last, so this is the one for the other type
+		}
+		return // each has its own TTL
 	}
 	low, differ, end := r.EffectiveTTL(), false, i+1
 	for ; end < len(rs) && rs[end].Type == r.Type; end++ {

@@ -18,11 +18,15 @@ func markAliasTargets(changes []ZoneChange, old *Snapshot) {
 		return
 	}
 	published := &zoneIndex{zones: old.Zones()}
+	var reached zone.Name // by the current alias, whose two types may both lead there
 	zoneOf := func(n zone.Name) *judge {
 		j := published.enclosing(n)
 		for ; !n.IsZero() && (j == nil || n != j.z.Name); n = n.Parent() {
 			if _, added := captured[n]; added {
-				captured[n]++
+				if n != reached {
+					captured[n]++
+				}
+				reached = n
 				return nil
 			}
 		}
@@ -31,6 +35,7 @@ func markAliasTargets(changes []ZoneChange, old *Snapshot) {
 	for z := range old.Zones() {
 		for i := range z.Records {
 			if r := &z.Records[i]; r.Flattened(z.Name) {
+				reached = zone.Name{}
 				followAlias(r, zoneOf)
 			}
 		}

@@ -19,6 +19,8 @@ const MaxRDATA = 65535
 // like [Name], with "." for the root and escapes for other bytes (RFC 1035 §5.1). Any type may be
 // written as \# LENGTH HEX (RFC 3597 §5); known types are converted to their usual form.
 //
+// The target of an ALIAS may follow "A" or "AAAA"; see [AliasType].
+//
 // TXT, SPF and AVC input that starts with a quote is a sequence of character-strings (RFC 1035
 // §5.1). Other input is one value, including its spaces, which is split every 255 octets. Strings
 // that equal such a split are normalised to one unquoted value, and others are each quoted.
@@ -71,7 +73,9 @@ func parseRDATA(t RRType, content string, in nameBase) (string, error) {
 		return "", errors.New("must not be empty")
 	}
 	switch t {
-	case TypeCNAME, TypeNS, TypePTR, TypeDNAME, TypeALIAS:
+	case TypeALIAS:
+		return parseAlias(content, in)
+	case TypeCNAME, TypeNS, TypePTR, TypeDNAME:
 		return parseNumbersAndTarget(content, in)
 	case TypeMX:
 		return parseNumbersAndTarget(content, in, "preference")

@@ -3,6 +3,7 @@ package zone
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -12,7 +13,10 @@ import (
 // ParseOwner parses the absolute name of a record. Unlike [ParseName], it accepts any octet in a
 // label (RFC 2181 §11). Characters other than letters, digits and -_/*+= must be escaped as \X or
 // \DDD. The result uses \DDD for all of them, so every dot in its text separates two labels.
+//
+// Unicode is converted to A-labels, except in a DNS-SD instance name, which stays UTF-8.
 func ParseOwner(s string) (Name, error) {
+	s = escapeInstance(s)
 	if n, err := ParseName(s); err == nil {
 		return n, nil
 	}
@@ -28,6 +32,7 @@ func ParseOwner(s string) (Name, error) {
 
 // ParseOwnerIn is like [ParseNameIn], but accepts the labels that [ParseOwner] does.
 func ParseOwnerIn(zone Name, s string) (Name, error) {
+	s = escapeInstance(s)
 	if n, err := ParseNameIn(zone, s); err == nil {
 		return n, nil
 	}
@@ -43,6 +48,33 @@ func ParseOwnerIn(zone Name, s string) (Name, error) {
 		return Name{}, fmt.Errorf("name %s is outside the zone %s", quote(s), zone)
 	}
 	return ParseOwner(n.s + "." + zone.s)
+}
+
+// instanceName captures the text before the service and protocol labels of a DNS-SD name.
+var instanceName = regexp.MustCompile(`(?i)^(.+?)\._[a-z0-9-]+\._(?:tcp|udp)(?:\.|$)`)
+
+// escapeInstance escapes the UTF-8 of a DNS-SD instance name, which must not be converted to an
+// A-label (RFC 6763 §4.1.1).
+func escapeInstance(s string) string {
+	if !strings.Contains(s, "._") || !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) {
+		return s
+	}
+	m := instanceName.FindStringSubmatch(s)
+	if m == nil || !utf8.ValidString(s) {
+		return s
+	}
+	var b []byte
+	for i, escaped := 0, false; i < len(m[1]); i++ {
+		switch c := s[i]; {
+		case c < utf8.RuneSelf:
+			b, escaped = append(b, c), c == '\\' && !escaped
+		case escaped:
+			b, escaped = fmt.Appendf(b, "%03d", c), false
+		default:
+			b = fmt.Appendf(b, `\%03d`, c)
+		}
+	}
+	return string(b) + s[len(m[1]):]
 }
 
 // IsPlain reports whether [ParseName] accepts n. Only the name of a record can fail this test.

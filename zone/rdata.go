@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -72,6 +73,9 @@ func parseByLibrary(t RRType, content string, in nameBase) (string, error) {
 	if uint16(t) == dns.TypeLOC {
 		content = completeLOC(content)
 	}
+	if (t == TypeHTTPS || t == TypeSVCB) && slices.ContainsFunc(fields(content), automaticHint.MatchString) {
+		return "", errors.New(`only PowerDNS fills in a hint of "auto"; list the addresses, or remove the hint`)
+	}
 	text, err := plainRDATA(content, in.at)
 	if err != nil {
 		return "", err
@@ -92,6 +96,8 @@ func parseByLibrary(t RRType, content string, in nameBase) (string, error) {
 	}
 	return text, err
 }
+
+var automaticHint = regexp.MustCompile(`(?i)^ipv[46]hint="?auto"?$`)
 
 // plainRDATA prepares RDATA text for the DNS library. It rejects control characters, comments and
 // unclosed quotes, and replaces "@" with at. It treats unquoted non-ASCII words as names and
@@ -167,6 +173,9 @@ func plainError(err error) error {
 	s := strings.TrimPrefix(printableMessage(err), "dns: ")
 	if i := strings.LastIndex(s, " at line: "); i >= 0 {
 		s = s[:i]
+	}
+	if token, ok := strings.CutPrefix(s, ": "); ok { // the library gives no reason for a bad SVCB value
+		s = "invalid value: " + token
 	}
 	return errors.New(strings.TrimSuffix(s, `: "\n"`))
 }

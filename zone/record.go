@@ -116,6 +116,9 @@ func (r *Record) settle() error {
 	if r.Proxied && !r.Type.Proxiable() {
 		errs = append(errs, fmt.Errorf("a %s record cannot be proxied: only A, AAAA, CNAME and ALIAS can", r.Type))
 	}
+	if r.Proxied && AliasType(*r) != 0 {
+		errs = append(errs, fmt.Errorf("a proxied ALIAS cannot be limited to one type; remove the %s before its target", AliasType(*r)))
+	}
 	return errors.Join(errs...)
 }
 
@@ -150,9 +153,9 @@ func (r Record) Flattened(apex Name) bool {
 func (r Record) Target() Name {
 	s := r.Content
 	switch r.Type {
-	case TypeCNAME, TypeNS, TypePTR, TypeDNAME, TypeALIAS:
-	case TypeMX, TypeSRV:
-		s = s[strings.LastIndexByte(s, ' ')+1:]
+	case TypeCNAME, TypeNS, TypePTR, TypeDNAME:
+	case TypeMX, TypeSRV, TypeALIAS:
+		s = lastWord(s)
 	default:
 		return Name{}
 	}

@@ -27,6 +27,7 @@ func foldTarget(s string, in nameBase) (string, error) {
 	if s == "." {
 		return s, nil
 	}
+	s = escapeInstance(s)
 	if n, err := ParseName(s); err == nil {
 		return n.s, nil
 	}

@@ -2,6 +2,7 @@ package zone
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -81,6 +82,7 @@ func (f *fileReader) inspectComment(line int, comment string) {
 	if f.from(transfer) && comment == "transfer failed." {
 		f.report(line, 0, "the zone transfer failed; allow transfers to your address and run dig again")
 	}
+	f.tagged = f.tagged || strings.Contains(comment, cloudflareTags) || strings.Contains(comment, "cf-proxied")
 	if strings.Contains(comment, cloudflareTags) || f.afterDomain && strings.HasPrefix(comment, "; exported:") {
 		f.translated.Provider = cloudflare
 	}
@@ -117,5 +119,25 @@ func (f *fileReader) translateTTLs() {
 			r.TTL = 0
 			f.translated.AutomaticTTLs++
 		}
+	}
+}
+
+// translateRootOwner reads "@" as the zone in Cloudflare's older exports, which set "$ORIGIN .".
+func (f *fileReader) translateRootOwner(w word) word {
+	if f.from(cloudflare) && f.origin == "" && w.isKeyword("@") {
+		f.note(`read "@" under "$ORIGIN ." as the zone apex`)
+		w.text = f.zone.s + "."
+	}
+	return w
+}
+
+// warnOfMissingTags warns if a Cloudflare export does not say which records were proxied.
+func (f *fileReader) warnOfMissingTags() {
+	if !f.from(cloudflare) || f.tagged || slices.ContainsFunc(f.records, func(r Record) bool { return r.Proxied }) {
+		return
+	}
+	if i := slices.IndexFunc(f.records, func(r Record) bool { return r.Type.Proxiable() }); i >= 0 {
+		f.warn(f.lines[i], "proxied_unknown", "this Cloudflare export does not say which names were proxied, so their origins "+
+			`would become public; export the zone again, or end the lines of those records with "; proxied"`)
 	}
 }

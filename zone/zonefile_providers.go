@@ -112,6 +112,11 @@ func (f *fileReader) translate(e entry, words []word) []word {
 		return f.translateGeneric(e, words)
 	case kind.isKeyword("AWS", "AZURE") && len(rdata) > 0 && rdata[0].isKeyword("ALIAS"):
 		return f.translateAlias(e, kind, rdata[1:])
+	case kind.isKeyword("LUA"):
+		f.leaveOut(e, "LUA records run only in PowerDNS; add the records that it generates, or a load balancer for HTTP")
+		return nil
+	case kind.isKeyword("HTTPS", "SVCB"):
+		return f.withoutAutomaticHints(words)
 	case kind.isKeyword("WINS", "WINSR"):
 		f.leaveOut(e, "%s lookups exist only in Windows DNS; add records for the hosts that rely on them", strings.ToUpper(kind.text))
 		return nil
@@ -130,6 +135,23 @@ func (f *fileReader) translate(e entry, words []word) []word {
 		}
 	}
 	return words
+}
+
+// withoutAutomaticHints removes the address hints that PowerDNS fills in by itself.
+func (f *fileReader) withoutAutomaticHints(words []word) (kept []word) {
+	for i := 0; i < len(words); i++ {
+		end := i + 1
+		if end < len(words) && words[end].glued { // a quoted value
+			end++
+		}
+		if automaticHint.MatchString(joinEntry(words[i:end])) {
+			f.note("left out an automatic address hint of PowerDNS, so clients look the addresses up")
+			i = end - 1
+		} else {
+			kept = append(kept, words[i])
+		}
+	}
+	return kept
 }
 
 func (f *fileReader) leaveOut(e entry, format string, args ...any) {
@@ -161,8 +183,9 @@ func (f *fileReader) translateAlias(e entry, vendor word, words []word) []word {
 	}
 	switch {
 	case kind.isKeyword("A", "AAAA"):
-		f.note("read an alias of type A or AAAA as ALIAS, which serves both")
-		kind.text = "ALIAS"
+		f.note("read an alias of type A or AAAA as an ALIAS of that type, or a pair with one target as one ALIAS")
+		f.typedAliases = true
+		return []word{{text: "ALIAS", line: kind.line, column: kind.column}, kind, target}
 	case kind.isKeyword("CNAME"):
 		f.note("read an alias of type CNAME as a CNAME to its target")
 	default:
@@ -170,6 +193,26 @@ func (f *fileReader) translateAlias(e entry, vendor word, words []word) []word {
 		return nil
 	}
 	return []word{kind, target}
+}
+
+// joinAliases turns a provider's A and AAAA aliases with the same target and TTL into one ALIAS. It
+// reports whether r has joined an earlier record.
+func (f *fileReader) joinAliases(r Record) bool {
+	only, target := AliasType(r), lastWord(r.Content)
+	if !f.typedAliases || only == 0 {
+		return false
+	}
+	other := TypeA
+	if only == TypeA {
+		other = TypeAAAA
+	}
+	i, ok := f.seen[recordKey{r.Name, r.Type, other.String() + " " + target}]
+	if !ok || f.records[i].EffectiveTTL() != r.EffectiveTTL() {
+		return false
+	}
+	f.records[i].Content = target
+	f.seen[recordKey{r.Name, r.Type, r.Content}], f.seen[recordKey{r.Name, r.Type, target}] = i, i
+	return true
 }
 
 var (
@@ -201,20 +244,21 @@ func (f *fileReader) addStandbys() {
 	}
 	active := map[recordKey]bool{}
 	for _, r := range f.records {
-		overlaps := []RRType{r.Type}
-		switch r.Type {
-		case TypeALIAS:
-			overlaps = append(overlaps, TypeA, TypeAAAA)
-		case TypeA, TypeAAAA:
-			overlaps = append(overlaps, TypeALIAS)
-		}
-		for _, t := range overlaps {
+		for _, t := range answeredTypes(r) {
 			active[recordKey{name: r.Name, rrtype: t}] = true
 		}
 	}
 	for _, s := range f.standbys {
-		if !active[recordKey{name: s.Name, rrtype: s.Type}] {
+		if !slices.ContainsFunc(answeredTypes(s.Record), func(t RRType) bool { return active[recordKey{name: s.Name, rrtype: t}] }) {
 			f.add(s.line, s.Record)
 		}
 	}
+}
+
+// answeredTypes returns the types of the queries that r answers.
+func answeredTypes(r Record) []RRType {
+	if r.Type == TypeALIAS && AliasType(r) == 0 {
+		return []RRType{TypeA, TypeAAAA}
+	}
+	return []RRType{cmp.Or(AliasType(r), r.Type)}
 }

@@ -70,6 +70,7 @@ func ReadZoneFileFunc(r io.Reader, zone Name, admit func(record Record, count in
 		return nil, f.errs
 	}
 	f.translateTTLs()
+	f.warnOfMissingTags()
 	f.unsign()
 	return f.file(), nil
 }
@@ -104,6 +105,8 @@ type fileReader struct {
 	more          int
 	translated    Translations
 	afterDomain   bool // the previous comment was a ";; Domain:" heading
+	tagged        bool // a comment has Cloudflare's tags
+	typedAliases  bool // the file has a provider's A or AAAA alias
 
 	undottedRecords []lineRecord
 

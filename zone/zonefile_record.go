@@ -17,7 +17,7 @@ func (f *fileReader) record(e entry) {
 		f.note("left out TSIG")
 		return
 	case !e.indented:
-		f.takeOwner(words[0])
+		f.takeOwner(f.translateRootOwner(words[0]))
 		words = words[1:]
 	case !f.ownerSet:
 		f.report(e.line, words[0].column, "the first record has no name to inherit; write @ for the zone itself")
@@ -66,6 +66,9 @@ func (f *fileReader) record(e entry) {
 	}
 	f.inspectContent(e, t, words[1:])
 	rec.Proxied = t.Proxiable() && f.proxied(e)
+	if rec.Proxied && f.typedAliases && t == TypeALIAS {
+		rec.Content = lastWord(rec.Content) // a proxied name has both types
+	}
 	if t == TypeCNAME {
 		f.translateCloudflareCNAME(e, &rec)
 	}
@@ -140,14 +143,14 @@ func (f *fileReader) add(line int, rec Record) {
 		switch old := f.records[i]; {
 		case old.Proxied != rec.Proxied:
 			f.report(line, 0, "duplicate of an earlier record, but only one of them is proxied; remove one")
-		case old != rec:
+		case old.EffectiveTTL() != rec.EffectiveTTL():
 			f.warn(line, "duplicate_record", "left out this duplicate of %s, which already has ttl %d; remove one of them", rec.Label(f.zone), old.EffectiveTTL())
 		case rec.Type != TypeALIAS:
 			f.note("left out an exact duplicate")
 		}
 		return
 	}
-	if f.hasRoom(line, rec, len(f.records)) {
+	if !f.joinAliases(rec) && f.hasRoom(line, rec, len(f.records)) {
 		f.seen[key] = len(f.records)
 		f.records, f.lines = append(f.records, rec), append(f.lines, line)
 	}

@@ -2,11 +2,12 @@ package dns
 
 import (
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/rrset"
 )
 
 // flatten answers an A or AAAA question for an alias with the addresses of its target.
-func (r *responder) flatten(v *edge.View, z *edge.Zone, node, offset int) {
-	f := v.Flatten(z.Records.Alias(node), r.query.qtype, &r.nameBuf)
+func (r *responder) flatten(v *edge.View, z *edge.Zone, alias *rrset.Alias, offset int) {
+	f := v.Flatten(alias, r.query.qtype, &r.nameBuf)
 	at := len(r.message.buf)
 	switch {
 	case f.Err != nil:

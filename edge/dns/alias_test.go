@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/dns"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // ipv4Only gives each listed name one IPv4 address and an empty AAAA answer, with a TTL of 45.
@@ -46,6 +47,8 @@ func TestFlattening(t *testing.T) {
 		"sub NS ns.example.org", "cut ALIAS a.sub.example.com", "hidden.sub ALIAS hidden.example.org",
 		"unknown ALIAS unknown.example.org", "unknown TXT x", "to-unknown CNAME unknown.example.com",
 		"gone ALIAS gone.example.net", "far ALIAS 2.example.net",
+		"v4 ALIAS A web.example.com", "mixed ALIAS A cdn.example.org", "mixed AAAA 2001:db8::9", "to-mixed ALIAS mixed.example.com",
+		"split ALIAS A x.w.example.net", "split ALIAS AAAA web.example.com", "v6 ALIAS AAAA v6.example.org",
 		// The build does not follow a DNAME, so it accepts these.
 		"loop ALIAS loop.d.example.com", "too-far ALIAS far.d.example.com",
 	}
@@ -66,33 +69,42 @@ func TestFlattening(t *testing.T) {
 	live.Store(view)
 	server := start(t, dns.Config{Live: &live})
 	for query, want := range map[string]string{
-		"A":            "NOERROR, example.com. 600 A 192.0.2.1",
-		"AAAA":         "NOERROR, example.com. 20 AAAA 2001:db8::1",
-		"MX":           "NOERROR, example.com. 300 MX 10 mail.example.org.",
-		"CNAME":        "NOERROR, SOA 300",
-		"TXT":          "NOERROR, SOA 300",
-		"chain.A":      "NOERROR, chain 70 A 192.0.2.1",
-		"chain.ANY":    `NOERROR, chain 3600 HINFO "RFC8482" ""`,
-		"wild.A":       "NOERROR, wild 300 A 192.0.2.2",
-		"wild.AAAA":    "NOERROR, SOA 300",
-		"X.any.A":      "NOERROR, X.any 300 A 192.0.2.1",
-		"www.A":        "NOERROR, www 300 CNAME example.com., example.com. 600 A 192.0.2.1",
-		"to-site.A":    "NOERROR, to-site 300 A 198.51.100.1",
-		"proxied.A":    "NOERROR, proxied 300 A 198.51.100.1",
-		"renamed.A":    "NOERROR, renamed 80 A 192.0.2.1",
-		"ext.A":        "NOERROR, ext 45 A 203.0.113.1",
-		"ext.AAAA":     "NOERROR, SOA 45",
-		"short.A":      "NOERROR, short 5 A 203.0.113.1",
-		"cut.A":        "NOERROR, cut 45 A 203.0.113.2",
-		"hidden.sub.A": "NOERROR, NS 300",
-		"unknown.A":    "SERVFAIL",
-		"unknown.AAAA": "SERVFAIL",
-		"unknown.TXT":  `NOERROR, unknown 300 TXT "x"`,
-		"to-unknown.A": "SERVFAIL",
-		"gone.A":       "SERVFAIL",
-		"loop.A":       "SERVFAIL",
-		"far.A":        "NOERROR, far 300 A 192.0.2.17",
-		"too-far.A":    "SERVFAIL",
+		"A":             "NOERROR, example.com. 600 A 192.0.2.1",
+		"AAAA":          "NOERROR, example.com. 20 AAAA 2001:db8::1",
+		"MX":            "NOERROR, example.com. 300 MX 10 mail.example.org.",
+		"CNAME":         "NOERROR, SOA 300",
+		"TXT":           "NOERROR, SOA 300",
+		"chain.A":       "NOERROR, chain 70 A 192.0.2.1",
+		"chain.ANY":     `NOERROR, chain 3600 HINFO "RFC8482" ""`,
+		"wild.A":        "NOERROR, wild 300 A 192.0.2.2",
+		"wild.AAAA":     "NOERROR, SOA 300",
+		"X.any.A":       "NOERROR, X.any 300 A 192.0.2.1",
+		"www.A":         "NOERROR, www 300 CNAME example.com., example.com. 600 A 192.0.2.1",
+		"to-site.A":     "NOERROR, to-site 300 A 198.51.100.1",
+		"proxied.A":     "NOERROR, proxied 300 A 198.51.100.1",
+		"renamed.A":     "NOERROR, renamed 80 A 192.0.2.1",
+		"ext.A":         "NOERROR, ext 45 A 203.0.113.1",
+		"ext.AAAA":      "NOERROR, SOA 45",
+		"short.A":       "NOERROR, short 5 A 203.0.113.1",
+		"cut.A":         "NOERROR, cut 45 A 203.0.113.2",
+		"hidden.sub.A":  "NOERROR, NS 300",
+		"unknown.A":     "SERVFAIL",
+		"unknown.AAAA":  "SERVFAIL",
+		"unknown.TXT":   `NOERROR, unknown 300 TXT "x"`,
+		"to-unknown.A":  "SERVFAIL",
+		"gone.A":        "SERVFAIL",
+		"loop.A":        "SERVFAIL",
+		"far.A":         "NOERROR, far 300 A 192.0.2.17",
+		"v4.A":          "NOERROR, v4 300 A 192.0.2.1",
+		"v4.AAAA":       "NOERROR, SOA 300",
+		"mixed.A":       "NOERROR, mixed 45 A 203.0.113.1",
+		"mixed.AAAA":    "NOERROR, mixed 300 AAAA 2001:db8::9",
+		"to-mixed.AAAA": "NOERROR, to-mixed 300 AAAA 2001:db8::9",
+		"split.A":       "NOERROR, split 300 A 192.0.2.2",
+		"split.AAAA":    "NOERROR, split 20 AAAA 2001:db8::1",
+		"v6.A":          "NOERROR, SOA 300",
+		"v6.AAAA":       "SERVFAIL",
+		"too-far.A":     "SERVFAIL",
 	} {
 		at := strings.LastIndexByte(query, '.') + 1
 		if got := summary(ask(t, server, "udp", question(query[:at]+"example.com", mdns.StringToType[query[at:]]))); got != want {
@@ -101,12 +113,15 @@ func TestFlattening(t *testing.T) {
 	}
 	var external []string
 	for a := range view.Aliases() {
+		if zone.AliasType(*a.Record) != 0 && (a.Err != nil) != (a.Record.Name.String() == "v6.example.com") {
+			t.Errorf("%s: unexpected state %v", a.Record.Name, a.Err)
+		}
 		if a.External != "" {
 			external = append(external, traffic.NameOf([]byte(a.External)))
 		}
 	}
 	slices.Sort(external)
-	if got, want := strings.Join(slices.Compact(external), " "), "a.sub.example.com cdn.example.org unknown.example.org"; got != want {
+	if got, want := strings.Join(slices.Compact(external), " "), "a.sub.example.com cdn.example.org unknown.example.org v6.example.org"; got != want {
 		t.Errorf("external targets: got %q, want %q", got, want)
 	}
 }

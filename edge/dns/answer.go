@@ -153,8 +153,10 @@ func (r *responder) answer(v *edge.View, z *edge.Zone, node, offset int) (target
 			return 0
 		}
 	case records.IsAlias(node) && (qtype == mdns.TypeA || qtype == mdns.TypeAAAA):
-		r.flatten(v, z, node, offset)
-		return 0
+		if alias := records.AliasFor(node, qtype); alias != nil {
+			r.flatten(v, z, alias, offset)
+			return 0
+		}
 	default:
 		if set, ok = records.Set(node, mdns.TypeCNAME); ok && qtype != mdns.TypeCNAME {
 			at := len(r.message.buf) + recordOverhead(r.owner, r.message.buf)

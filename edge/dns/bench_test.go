@@ -157,7 +157,8 @@ func BenchmarkUDP(b *testing.B) {
 
 // TestNoAllocation: what a query costs does not grow the heap, from the socket to the socket.
 func TestNoAllocation(t *testing.T) {
-	s := served(t, Config{Live: benchView(t, 10, [3]string{"flat", "ALIAS", "c.zone1.example"}), Addr: "127.0.0.1:0", RateLimitSlip: 1, RateLimit: 1000, NSID: "node"})
+	s := served(t, Config{Live: benchView(t, 10, [3]string{"flat", "ALIAS", "c.zone1.example"},
+		[3]string{"two", "A", "192.0.2.1"}, [3]string{"two", "A", "192.0.2.2"}), Addr: "127.0.0.1:0", RateLimitSlip: 1, RateLimit: 1000, NSID: "node"})
 	conn, err := net.Dial("udp", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +171,7 @@ func TestNoAllocation(t *testing.T) {
 		{"c.zone7.example.", mdns.TypeA},
 		{"flat.zone7.example.", mdns.TypeA},
 		{"flat.zone7.example.", mdns.TypeAAAA},
+		{"two.zone7.example.", mdns.TypeA},
 		{"none.zone7.example.", mdns.TypeA},
 		{"x.w.zone7.example.", mdns.TypeTXT},
 		{"zone7.example.", mdns.TypeSOA},

@@ -67,7 +67,14 @@ var anyRecord zone.Record
 
 // proxied implements svcb.Proxied. It follows name in the same way as an alias to it.
 func (b *bindings) proxied(v *edge.View, name []byte) ([]netip.Addr, bool) {
-	f := v.Flatten(&rrset.Alias{Record: &anyRecord, Target: name}, mdns.TypeA, &b.name)
+	if origins, ok := b.proxiedFor(v, name, mdns.TypeA); ok {
+		return origins, true
+	}
+	return b.proxiedFor(v, name, mdns.TypeAAAA) // it may have its own alias
+}
+
+func (b *bindings) proxiedFor(v *edge.View, name []byte, rrtype uint16) ([]netip.Addr, bool) {
+	f := v.Flatten(&rrset.Alias{Record: &anyRecord, Target: name}, rrtype, &b.name)
 	z, offset := v.ZoneForWire(f.Name)
 	if z == nil {
 		return nil, false

@@ -213,6 +213,7 @@ func TestConformance(t *testing.T) {
 	s := start(t, dns.Config{Live: live, NSID: "edge-7", RateLimit: -1})
 	for _, row := range c.cases {
 		m, networks := row.query(t)
+		m.Id = 5040 // divisible by the size of every set, so addresses do not rotate
 		for _, network := range networks {
 			t.Run(fmt.Sprintf("%s: %s %s", row.name, row.question, network), func(t *testing.T) {
 				packed, err := m.Pack()

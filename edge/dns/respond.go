@@ -69,6 +69,7 @@ func (r *responder) lookUp(c *Config, from netip.Addr) {
 		if c.Traffic != nil {
 			r.record(c.Traffic, view, from)
 		}
+		r.message.rotateAddresses(q) // after record, which compares answers byte by byte
 	}
 }
 

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // aliasProbe returns a probe for the zone's aliases that do not resolve in candidate, or nil if
@@ -31,14 +33,15 @@ func aliasProbe(live, candidate *edge.View, c traffic.Change) func(context.Conte
 	return func(context.Context) error {
 		var buf [rrset.MaxName]byte
 		for _, a := range unresolved {
-			f := candidate.Flatten(a.Alias, dns.TypeA, &buf)
+			only := uint16(zone.AliasType(*a.Record))
+			f := candidate.Flatten(a.Alias, cmp.Or(only, dns.TypeA), &buf)
 			if f.Zone != nil {
 				if _, proxied := f.Zone.ProxiedOrigin(traffic.NameOf(f.Name)); proxied {
 					continue // the node lacks addresses, which is not the change's fault
 				}
 			}
 			err := f.Err
-			if err != nil && candidate.Flatten(a.Alias, dns.TypeAAAA, &buf).Err != nil {
+			if err != nil && candidate.Flatten(a.Alias, cmp.Or(only, dns.TypeAAAA), &buf).Err != nil {
 				return fmt.Errorf("alias %s: cannot resolve %s: %w", a.Record.Name, a.Record.Content, err)
 			}
 		}

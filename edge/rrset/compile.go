@@ -149,7 +149,9 @@ func (c *Compiler) addName(apex zone.Name, key []byte, entries []entry) error {
 		switch r := entries[0].record; {
 		case proxied && rrtype.Proxiable():
 		case r.Flattened(apex):
-			err = c.addAlias(at, r)
+			for i := 0; i < n && err == nil; i++ {
+				err = c.addAlias(at, entries[i].record)
+			}
 		default:
 			err = c.packSet(uint16(rrtype), entries[:n])
 		}

@@ -37,6 +37,7 @@ func All() []Feature {
 		{"pool_timeouts", anyPool(func(p zone.Pool) bool { return p.Timeouts != zone.PoolTimeouts{} })},
 		{"pool_tls", anyPool(func(p zone.Pool) bool { return p.TLS != zone.OriginTLS{} })},
 		{"alias_records", hasAliases},
+		{"alias_families", anyRecord(func(r zone.Record) bool { return zone.AliasType(r) != 0 })},
 		{"any_octet_names", anyRecord(hasUnusualName)},
 		{"txt_strings", anyRecord(zone.Record.HasStringBoundaries)},
 		{"zero_ttl", hasZeroTTL},

@@ -108,7 +108,7 @@ func TestIntegrationNewRecordFormsNeedUpgradedNodes(t *testing.T) {
 		"a 0 A 192.0.2.1": "zero_ttl", "@ 60 SOA ns dns 1 2 3 4 0": "zero_ttl",
 		"a.* 60 A 192.0.2.1": "any_octet_names", "a 60 CNAME xn--0.example.": "any_octet_names",
 		`a 60 TXT "x" "y"`: "txt_strings", "a 60 ALIAS example.net.": "alias_records",
-		"@ 60 CNAME example.net.": "alias_records",
+		"@ 60 CNAME example.net.": "alias_records", "a 60 ALIAS A example.net.": "alias_families",
 	} {
 		writeFile(t, g.dir, "records", record)
 		g.run("zone import example.com records")

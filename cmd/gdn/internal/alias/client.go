@@ -25,6 +25,8 @@ const (
 	udpSize = 1232
 	// defaultNegativeTTL applies to an empty answer without a SOA record, in seconds.
 	defaultNegativeTTL = 60
+
+	systemResolvConf = "/etc/resolv.conf"
 )
 
 // ParseServers parses resolver addresses. The default port is 53.

@@ -71,7 +71,7 @@ type Stats struct {
 // New returns a Resolver with the answers that are stored in c.Dir.
 func New(c Config) *Resolver {
 	r := &Resolver{
-		config: c, query: (&client{servers: c.Servers, resolvConf: "/etc/resolv.conf"}).query, capacity: maxTargets,
+		config: c, query: (&client{servers: c.Servers, resolvConf: systemResolvConf}).query, capacity: maxTargets,
 		newSlots: make(chan struct{}, maxLookups), unsaved: make(chan struct{}, 1), used: make(chan struct{}),
 	}
 	targets, err := r.load()

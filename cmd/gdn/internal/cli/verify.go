@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/nameserver"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/zoneverify"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -22,8 +24,9 @@ const maxExpectedShown = 10
 
 func (a *app) verifyCommand() *cobra.Command {
 	var (
-		o     zoneverify.Options
-		names []string
+		o         zoneverify.Options
+		names     []string
+		resolvers string
 	)
 	cmd := a.jsonFlag(a.apiCommand("verify NAME --against HOST[:PORT]", "Compare a zone's saved records with another name server's answers", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
@@ -37,6 +40,18 @@ func (a *app) verifyCommand() *cobra.Command {
 					return fmt.Errorf("--name: %w", err)
 				}
 				o.Names = append(o.Names, name)
+			}
+			servers, err := a.aliasResolvers(resolvers)
+			if err != nil {
+				return err
+			}
+			o.Resolve = alias.Lookup(servers)
+			o.Saved = func(ctx context.Context, apex zone.Name) (*zone.Zone, error) {
+				other, err := savedRecords(ctx, c, apex.String())
+				if e, ok := errors.AsType[*api.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusForbidden) {
+					return nil, nil
+				}
+				return other, err
 			}
 			line := a.newProgressLine()
 			o.Progress = func(done, total int) { line.show("%s: %d of %d queries", o.Address, done, total) }
@@ -54,7 +69,8 @@ To find records that an import missed, the command also queries common types, wi
 well-known names such as www and _dmarc. It cannot find other names unless you pass --name.
 
 The exit code is 1 if there is a difference. Differences in the SOA, the apex NS records, TTLs,
-proxied names and aliases are expected, and are only explained.`
+proxied names and aliases are expected, and are only explained. An alias whose target has no
+address is a difference.`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case o.Address == "":
@@ -69,6 +85,7 @@ proxied names and aliases are expected, and are only explained.`
 	flags := cmd.Flags()
 	flags.Var((*serverValue)(&o.Address), "against", "the provider's name server, as `HOST[:PORT]`")
 	flags.StringSliceVar(&names, "name", nil, "also look for these `NAMES` at the provider")
+	flags.StringVar(&resolvers, "alias-resolvers", "", aliasResolversUsage+" ($"+envAliasResolvers+")")
 	flags.IntVar(&o.Rate, "rate", 200, "send at most `N` queries per second; 0 means no limit")
 	flags.Var(durationFlag(&o.Timeout, 2*time.Second), "timeout", "how long to wait for each response")
 	return cmd

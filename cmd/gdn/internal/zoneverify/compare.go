@@ -48,7 +48,7 @@ func (c *comparison) compareSet(k key) {
 	case k.name == c.saved.apex && c.compareApex(k, theirs, ours):
 	case len(indirect) > 0 && k.rrtype == indirect[0].Type:
 		c.compareIndirect(k, indirect)
-	case len(indirect) > 0 && k.rrtype.Proxiable():
+	case k.rrtype.Proxiable() && slices.ContainsFunc(indirect, func(r zone.Record) bool { return supplies(r, k.rrtype) }):
 	case len(indirect) > 0 && k.rrtype == zone.TypeHTTPS && len(ours.data) == 0 && c.providerProxies(indirect):
 		// A provider that proxies a name may advertise its proxy's protocols.
 	case !exists && (len(theirs.data) == 0 || same || c.fromWildcard(k, theirs)):
@@ -69,6 +69,11 @@ func (c *comparison) compareSet(k key) {
 	default:
 		add(&c.Differences, "data_differs", k, theirs.data, ours.data)
 	}
+}
+
+// supplies reports whether the proxied or ALIAS record r stands for the provider's records of type t.
+func supplies(r zone.Record, t zone.RRType) bool {
+	return zone.AliasType(r) == 0 || zone.AliasType(r) == t || t == zone.TypeCNAME
 }
 
 // compareApex reports whether k belongs to the provider rather than to the zone's data.
@@ -101,7 +106,9 @@ func (c *comparison) fromWildcard(k key, theirs recordSet) bool {
 // addresses returns the provider's CNAME target or addresses for a name, and the saved content.
 func (c *comparison) addresses(records []zone.Record) (theirs, ours []string) {
 	for _, t := range []zone.RRType{zone.TypeA, zone.TypeAAAA, zone.TypeCNAME} {
-		theirs = append(theirs, c.provider.sets[key{records[0].Name, t}].data...)
+		if slices.ContainsFunc(records, func(r zone.Record) bool { return supplies(r, t) }) {
+			theirs = append(theirs, c.provider.sets[key{records[0].Name, t}].data...)
+		}
 	}
 	for _, r := range records {
 		ours = append(ours, r.Content)

@@ -26,10 +26,11 @@ type Finding struct {
 // messages explains each code.
 var messages = map[string]string{
 	// Differences.
-	"only_provider": "only the provider has it",
-	"only_guardyn":  "the provider does not serve it",
-	"data_differs":  "the records differ",
-	"unanswered":    "could not be compared",
+	"only_provider":    "only the provider has it",
+	"only_guardyn":     "the provider does not serve it",
+	"data_differs":     "the records differ",
+	"unanswered":       "could not be compared",
+	"alias_no_address": "the alias target has no address, so the name would not resolve",
 	// Expected differences.
 	"soa":             "nodes generate their own SOA record",
 	"apex_ns":         "each provider lists its own name servers",
@@ -41,6 +42,7 @@ var messages = map[string]string{
 	"txt_split":       "the text is the same, but is split into other strings, which clients join",
 	"hidden":          "a delegation or DNAME hides these records, so they are not compared",
 	// Warnings.
+	"alias_unchecked": "could not resolve the alias target",
 	"dnssec_signed": "the provider signs the zone, but Guardyn serves it unsigned; remove the DS record at the registrar " +
 		"and let it expire before you change the name servers, or validating resolvers reject the whole domain",
 	"ns_unchanged": "the saved NS records are the same as the provider's; make sure that they name your nodes before you change the delegation",

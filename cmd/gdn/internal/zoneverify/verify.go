@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -33,6 +34,10 @@ type Options struct {
 	Names []zone.Name
 	// Progress is called after each query, never concurrently.
 	Progress func(done, total int)
+	// Saved returns another saved zone, or nil if there is none with that apex. Resolve returns the
+	// addresses of a name outside the saved zones. Both are used for the targets of aliases.
+	Saved   func(ctx context.Context, apex zone.Name) (*zone.Zone, error)
+	Resolve func(context.Context, zone.Name, zone.RRType) ([]netip.Addr, error)
 }
 
 // Run compares the normalised zone z with the server's answers. It returns a [*nameserver.Error] if
@@ -50,7 +55,11 @@ func Run(ctx context.Context, z *zone.Zone, o Options) (*Report, error) {
 	if err := p.queryAll(ctx, address); err != nil {
 		return nil, err
 	}
-	return compare(s, p), nil
+	report := compare(s, p)
+	if err := checkAliases(ctx, s, o, report); err != nil {
+		return nil, err
+	}
+	return report, nil
 }
 
 // provider collects the server's answers.

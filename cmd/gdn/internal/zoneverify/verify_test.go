@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +30,21 @@ func verify(ctx context.Context, t *testing.T, text, address string, timeout tim
 	}
 	return Run(ctx, &zone.Zone{Name: apex, Records: file.Records}, Options{
 		Address: address, Timeout: timeout, Names: []zone.Name{zone.MustName("requested.example.com")}, Progress: func(int, int) {},
+		Saved: func(_ context.Context, n zone.Name) (*zone.Zone, error) {
+			if n != zone.MustName("saved.test") {
+				return nil, nil
+			}
+			return &zone.Zone{Name: n, Records: []zone.Record{{Name: zone.MustName("lb.saved.test"), Type: zone.TypeA, Content: "192.0.2.7"}}}, nil
+		},
+		Resolve: func(_ context.Context, n zone.Name, rrtype zone.RRType) ([]netip.Addr, error) {
+			switch {
+			case n.String() == "slow.test":
+				return nil, context.DeadlineExceeded
+			case n.String() == "b.test" && rrtype == zone.TypeA:
+				return []netip.Addr{netip.MustParseAddr("192.0.2.7")}, nil
+			}
+			return nil, nil
+		},
 	})
 }
 
@@ -103,6 +119,12 @@ func TestFindings(t *testing.T) {
 		"apex CNAME":                {"@ CNAME b.test.\n@ TXT x", "@ A 192.0.2.1\n@ TXT x", "alias example.com ALIAS"},
 		"alias, absent":             {"a ALIAS b.test.", "", "!only_guardyn a ALIAS"},
 		"alias elsewhere":           {"a ALIAS b.test.", "a CNAME c.test.", "!data_differs a ALIAS"},
+		"alias with a typo":         {"a ALIAS typo.test.", "a A 192.0.2.1", "!alias_no_address a ALIAS"},
+		"alias of a missing type":   {"a ALIAS AAAA b.test.", "a AAAA ::1", "!alias_no_address a ALIAS"},
+		"alias, resolver down":      {"a ALIAS slow.test.", "a A 192.0.2.1", "alias a ALIAS, alias_unchecked a ALIAS"},
+		"alias into a saved zone":   {"a ALIAS lb.d\nd DNAME saved.test.", "a A 192.0.2.1\nd DNAME saved.test.", "alias a ALIAS"},
+		"alias to a missing name":   {"a ALIAS gone.saved.test.", "a A 192.0.2.1", "!alias_no_address a ALIAS"},
+		"alias beside an address":   {"a ALIAS A b.test.\na AAAA ::1", "a A 192.0.2.1\na AAAA ::2", "!data_differs a AAAA, alias a ALIAS"},
 		"signed":                    {"", "@ DNSKEY 257 3 13 AAAA", "dnssec_signed example.com DNSKEY"},
 		"same name servers":         {"@ NS ns.provider.test.", "@ NS ns.guardyn.test.", "ns_unchanged example.com NS"},
 	} {
