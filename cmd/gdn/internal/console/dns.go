@@ -23,7 +23,7 @@ var contentHints = map[string]string{
 	"A":     "An IPv4 address, such as 192.0.2.1",
 	"AAAA":  "An IPv6 address, such as 2001:db8::1",
 	"CNAME": "The target name, such as app.example.net",
-	"ALIAS": "The name whose addresses are returned, such as app.example.net. Put A or AAAA before it to return only that type.",
+	"ALIAS": "The target name, with A or AAAA before it to return only that type, such as app.example.net",
 	"MX":    "Priority and mail server, such as 10 mail.example.com",
 	"TXT":   "Text, such as v=spf1 mx -all",
 	"NS":    "A name server, such as ns1.example.net",

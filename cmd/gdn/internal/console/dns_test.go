@@ -66,6 +66,16 @@ mail A 192.0.2.25 ; proxied
 	p.signIn("viewer").get(example+"/dns").want(200, "mail.example.com is proxied", "more than one SPF policy", "has no SPF record")
 }
 
+func TestRecordEditorAcceptsTypedAliasesAndWarnsOfMistakes(t *testing.T) {
+	p := newPlane(t)
+	p.addZone("example.com", "app 300 AAAA 2001:db8::7")
+	v := p.signIn("editor")
+	for _, r := range [][3]string{{"app", "ALIAS", "A lb.example.net"}, {"@", "TXT", "v=spf1\u00a0-all"}, {"@", "MX", "1 route1.mx.cloudflare.net"}} {
+		v.get(example+"/dns?edit=new").submit("record", "name", r[0], "type", r[1], "content", r[2])
+	}
+	v.get(example+"/dns").want(200, "A lb.example.net", "2 warnings", "no-break space", "Cloudflare Email Routing")
+}
+
 func TestPublishedAliasIntoAnotherWorkspaceStaysOnTheReviewPage(t *testing.T) {
 	p := newPlane(t)
 	must(p.client.CreateWorkspace(t.Context(), client.NewWorkspace{Name: "Other", Plan: "standard"}))
