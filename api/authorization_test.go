@@ -90,6 +90,10 @@ func routeTable() map[string]routeRow {
 		"PUT /v1/node/problems":        {who: "node", body: `{}`},
 		"POST /v1/node/traffic":        {who: "node", body: `{}`},
 
+		"GET /v1/zones/{zone}/events":         {who: "viewer"},
+		"GET /v1/zones/{zone}/request-counts": {who: "viewer"},
+		"POST /v1/node/events":                {who: "node", body: `{}`},
+
 		"GET /v1/config/diff":       {who: "operator", query: "?from=1&to=1"},
 		"GET /v1/zones/{zone}/diff": {who: "viewer", query: "?from=1&to=1"},
 		"GET /v1/secrets/recipient": {who: "viewer"},

@@ -141,7 +141,7 @@ func (h *Handler) allRoutes() []*route {
 	for _, group := range [][]*route{
 		h.publicRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
 		h.accountRoutes(), h.workspaceMemberRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
-		h.historyRoutes(), h.autoPublishRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
+		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),
 		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
 	} {

@@ -76,6 +76,9 @@ func (q querier) deleteZone(ctx context.Context, ws string, id zone.ID) error {
 	if err != nil {
 		return missing(err)
 	}
+	if err := q.deleteEvents(ctx, id); err != nil {
+		return err
+	}
 	_, err = q.exec(ctx, `
 		INSERT INTO edge.deleted_zone (id, workspace_id, name, revision) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (id) DO UPDATE SET revision = excluded.revision`, string(id), ws, z.Name.String(), z.Revision)

@@ -37,6 +37,10 @@ type Settings struct {
 	NoReplay bool `json:"no_replay,omitzero"`
 	// NoCompare stops nodes from contacting the zone's backends to compare them before a change.
 	NoCompare bool `json:"no_compare,omitzero"`
+	// NoEvents stops nodes from reporting the zone's blocked, logged and failed requests.
+	NoEvents bool `json:"no_events,omitzero" doc:"Whether nodes report no events of the zone's requests."`
+	// EventClientAddresses adds the client's address to those events.
+	EventClientAddresses bool `json:"event_client_addresses,omitzero" doc:"Whether events include the client's address."`
 	// Checks holds the zone's own trial checks by name.
 	Checks map[string]Check `json:"checks,omitempty"`
 }

@@ -325,11 +325,15 @@ func (c *Conn) refuse(status int) {
 	if c.server.config.Refused != nil {
 		c.server.config.Refused(c, status)
 	}
+	requestID := ""
+	if c.server.config.RefusalID != nil {
+		requestID = c.server.config.RefusalID(c, status)
+	}
 	w := &c.response
 	c.request.Method, c.request.ProtoMajor, c.request.ProtoMinor = http.MethodGet, 1, 1
 	c.body.none()
 	w.begin()
-	w.refused(status)
+	w.refused(status, requestID)
 	w.release()
 	if w.err == nil {
 		c.linger()

@@ -358,8 +358,12 @@ func (w *Response) trailer() {
 }
 
 // refused sends a plain-text error response to an invalid request.
-func (w *Response) refused(status int) {
+func (w *Response) refused(status int, requestID string) {
 	text := strconv.Itoa(status) + " " + http.StatusText(status) + "\n"
+	if requestID != "" {
+		text += "Request ID: " + requestID + "\n"
+		w.header["X-Guardyn-Request-Id"] = []string{requestID}
+	}
 	w.closes = true
 	w.header["Content-Type"] = []string{"text/plain; charset=utf-8"}
 	w.header["Content-Length"] = []string{strconv.Itoa(len(text))}

@@ -31,7 +31,7 @@ const (
 	farewell = 50 * time.Millisecond
 )
 
-// Config configures a Server. All fields except Logger and Refused are required.
+// Config configures a Server. All fields except Logger, Refused and RefusalID are required.
 type Config struct {
 	// Handler serves a request. It must not retain w, r or their header maps, but may retain header
 	// values. It can panic with [http.ErrAbortHandler] to abort the response.
@@ -39,6 +39,9 @@ type Config struct {
 	// Refused, if not nil, is called with the status of each request rejected before reaching
 	// Handler. It must not block.
 	Refused func(c *Conn, status int)
+	// RefusalID is like Refused. Unless its result is empty, the response shows it in its body and
+	// in X-Guardyn-Request-Id.
+	RefusalID func(c *Conn, status int) string
 	// HeaderTimeout limits the time from a request's first byte to the end of its headers; slower
 	// requests get 408. It also limits the wait for a connection's first request. IdleTimeout
 	// limits the wait for later requests. Both are checked at intervals of an eighth of the shorter

@@ -1,12 +1,10 @@
 package web
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"log/slog"
-	"math/rand/v2"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -23,15 +21,15 @@ type logDetails struct {
 
 // beginLog assigns the request ID, and saves headers before rules change them.
 func (x *exchange) beginLog() {
-	var id [16]byte
-	binary.BigEndian.PutUint64(id[:], rand.Uint64())
-	binary.BigEndian.PutUint64(id[8:], rand.Uint64())
-	x.w.requestID = []string{hex.EncodeToString(id[:])}
+	x.w.requestID = []string{events.NewID(x.event.start, nil).String()}
 	x.log.userAgent, x.log.referrer = x.r.Header.Get("User-Agent"), x.r.Header.Get("Referer")
 }
 
-// findZoneForLog sets the zone of a request that was rejected before its host was looked up.
-func (x *exchange) findZoneForLog() {
+// findZone sets the zone of a request that was rejected before its host was looked up.
+func (x *exchange) findZone() {
+	if x.view == nil {
+		x.view = x.server.config.View()
+	}
 	if x.zone != nil || x.view == nil {
 		return
 	}
@@ -48,11 +46,7 @@ func (x *exchange) appendLogDetails(attrs []slog.Attr) []slog.Attr {
 			attrs = append(attrs, slog.String(f[0], f[1][:min(len(f[1]), maxLoggedHeader)]))
 		}
 	}
-	if t := x.target; t != nil {
-		name := t.Address()
-		if t.Origin != nil {
-			name = t.Origin.Pool + "/" + t.Origin.Name
-		}
+	if name := x.originName(); name != "" {
 		attrs = append(attrs, slog.String("origin", name), slog.Float64("origin_seconds", x.result.Latency.Seconds()))
 	}
 	switch {
@@ -62,6 +56,18 @@ func (x *exchange) appendLogDetails(attrs []slog.Attr) []slog.Attr {
 		attrs = append(attrs, slog.String("error", x.log.refusal))
 	}
 	return attrs
+}
+
+// originName returns the request's origin as pool/name or as an address, or "" if it has none.
+func (x *exchange) originName() string {
+	switch t := x.target; {
+	case t == nil:
+		return ""
+	case t.Origin != nil:
+		return t.Origin.Pool + "/" + t.Origin.Name
+	default:
+		return t.Address()
+	}
 }
 
 // withoutSecrets removes the query, fragment and user information from a URL.

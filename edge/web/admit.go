@@ -9,6 +9,8 @@ import (
 // busy responds with 503 when the node or zone has reached its request or tunnel limit.
 func (x *exchange) busy() {
 	x.server.counters.shed.Add(1)
+	x.log.refusal = "This node is busy."
+	x.identifyRefusal()
 	h := x.w.Header()
 	h.Set("Retry-After", "1")
 	if x.failGRPC(http.StatusServiceUnavailable) {
@@ -21,7 +23,7 @@ func (x *exchange) busy() {
 		x.w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	x.fail(http.StatusServiceUnavailable, "This node is busy.")
+	x.fail(http.StatusServiceUnavailable, x.log.refusal)
 }
 
 // enter counts the request against its zone's concurrency limit. If the limit is exceeded, it
@@ -47,6 +49,7 @@ func (x *exchange) withinRate(now time.Time) bool {
 	if wait == 0 {
 		return true
 	}
+	x.event.overRate = true
 	x.w.Header().Set("Retry-After", retryAfter(wait))
 	x.fail(http.StatusServiceUnavailable, "This site has exceeded the request rate limit of its plan.")
 	return false

@@ -19,7 +19,8 @@ type recorder struct {
 	conn    *http1.Conn // nil for HTTP/2
 	version string      // X-Guardyn-Version value, if enabled
 	hsts    string      // Strict-Transport-Security, empty for none
-	// requestID is the X-Guardyn-Request-Id header. It is nil without an access log.
+	// requestID is the X-Guardyn-Request-Id header. Without an access log, only the node's own
+	// errors have one.
 	requestID []string
 	// cacheStatus is this node's Cache-Status entry, or nil.
 	cacheStatus []string
@@ -112,7 +113,7 @@ func (x *exchange) fail(status int, text string) {
 		x.answer(status, "text/html; charset=utf-8", page)
 		return
 	}
-	x.answer(status, "text/plain; charset=utf-8", strconv.Itoa(status)+" "+http.StatusText(status)+"\n"+text+"\n")
+	x.answer(status, "text/plain; charset=utf-8", x.errorText(status, text))
 }
 
 // redirected sends a redirect. Clients may cache permanent redirects indefinitely (RFC 9110
@@ -139,14 +140,16 @@ func (x *exchange) answer(status int, contentType, body string) {
 }
 
 func (x *exchange) write(status int, contentType, cacheControl, body string) {
+	if status >= 400 {
+		x.identifyRefusal()
+	}
 	if x.failGRPC(status) {
 		return
 	}
-	h := x.w.Header()
-	h.Set("Content-Type", contentType)
-	h.Set("Content-Length", strconv.Itoa(len(body)))
-	h.Set("Cache-Control", cacheControl)
-	h.Set("X-Content-Type-Options", "nosniff")
+	h, values := x.w.Header(), []string{contentType, strconv.Itoa(len(body)), cacheControl, "nosniff"}
+	for i, name := range [...]string{"Content-Type", "Content-Length", "Cache-Control", "X-Content-Type-Options"} {
+		h[name] = values[i : i+1 : i+1]
+	}
 	x.transformOwnResponse()
 	x.w.WriteHeader(status)
 	if x.r.Method != http.MethodHead {

@@ -28,6 +28,7 @@ func (x *exchange) authenticate() bool {
 	var identity http.Header
 	for _, rule := range x.decision.Auth {
 		var admitted bool
+		x.event.authRule = rule
 		if rule.Action == sites.ActionBasicAuth {
 			admitted = x.checkPassword(rule)
 		} else {
@@ -38,6 +39,7 @@ func (x *exchange) authenticate() bool {
 			return false
 		}
 	}
+	x.event.authRule = nil
 	x.decision.Authenticated(&x.rule, identity)
 	return true
 }
@@ -152,6 +154,7 @@ func (a *authCall) deny(head *originclient.Head, body []byte) {
 		if len(h["Content-Type"]) == 0 {
 			h["Content-Type"] = nil // disable net/http's content sniffing on HTTP/2
 		}
+		x.identifyRefusal()
 		x.transformOwnResponse()
 		x.w.WriteHeader(head.Status)
 		if x.r.Method != http.MethodHead {
@@ -170,6 +173,7 @@ func (a *authCall) deny(head *originclient.Head, body []byte) {
 			h.Add(f.Name, f.Value)
 		}
 	}
+	x.identifyRefusal()
 	x.redirected(http.StatusFound, location)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
@@ -50,6 +51,9 @@ type Config struct {
 	Traffic *traffic.Recorder
 	// Problems, if not nil, records the origins, authentication services and functions that fail.
 	Problems *problem.Board
+	// Events, if not nil, samples blocked and failed requests and counts all by host, status and
+	// rule. The server's own errors then carry a request ID even without an access log.
+	Events *events.Collector
 	// Cache stores responses and may outlive the server. If nil, caching is disabled.
 	Cache *cache.Cache
 	// CacheWait is how long a collapsed request waits before contacting the origin itself (default

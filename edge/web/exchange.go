@@ -61,6 +61,7 @@ type exchange struct {
 
 	cache proxycache.Transaction
 	visit traffic.Visit
+	event eventDetails
 
 	repetition *repetition // nil for a visitor's request
 

@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 
@@ -112,7 +113,7 @@ func (x *exchange) functionFailed(err error) {
 	}
 	x.originErr = err
 	if told := bytes.TrimSpace(failed.Usage.Stderr); len(told) > 0 {
-		x.originErr = errors.New(err.Error() + ": " + strconv.Quote(string(told[max(0, len(told)-maxTold):])))
+		x.originErr = fmt.Errorf("%w: %q", err, told[max(0, len(told)-maxTold):])
 	}
 	switch {
 	case failed.Kind == function.Busy:

@@ -31,6 +31,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, conn *http1.Conn)
 	}
 	start := s.config.Now()
 	x := s.exchange(w, r, conn)
+	x.event.start = start
 	if s.config.AccessLog != nil {
 		x.beginLog()
 	}

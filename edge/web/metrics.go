@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -135,10 +136,11 @@ func (s *Server) finish(x *exchange, start time.Time) {
 		s.counters.ruleErrors.Add(uint64(n))
 	}
 	x.endTrace(end)
+	x.recordEvents(end)
 	if s.config.AccessLog == nil {
 		return
 	}
-	x.findZoneForLog()
+	x.findZone()
 	if x.zone != nil && !picked(x.zone.Config.Settings.LogSampling, zone.DefaultLogSampling) {
 		return
 	}
@@ -196,16 +198,20 @@ func pathOf(target string) string {
 	return path
 }
 
-// refusedHead counts and logs a request rejected by the HTTP/1.1 server.
-func (s *Server) refusedHead(c *http1.Conn, status int) {
+// refusedHead counts and logs a request rejected by the HTTP/1.1 server, and returns its ID.
+func (s *Server) refusedHead(c *http1.Conn, status int) (requestID string) {
 	s.meters.next().requests[status/100].Observe(0)
-	s.logUnparsed(c.Peer(), status, "invalid or incomplete request headers")
+	if s.config.Events != nil || s.config.AccessLog != nil {
+		requestID = events.NewID(s.config.Now(), nil).String()
+	}
+	s.logUnparsed(c.Peer(), status, "invalid or incomplete request headers", slog.String("request_id", requestID))
+	return requestID
 }
 
 // logUnparsed writes an access log record for input that never became a request.
-func (s *Server) logUnparsed(peer netip.Addr, status int, reason string) {
+func (s *Server) logUnparsed(peer netip.Addr, status int, reason string, more ...slog.Attr) {
 	if s.config.AccessLog != nil {
-		s.config.AccessLog.LogAttrs(s.life, slog.LevelInfo, "request", slog.Time("start", s.config.Now()), slog.String("client", peer.String()),
-			slog.Int("status", status), slog.String("error", reason))
+		attrs := []slog.Attr{slog.Time("start", s.config.Now()), slog.String("client", peer.String()), slog.Int("status", status), slog.String("error", reason)}
+		s.config.AccessLog.LogAttrs(s.life, slog.LevelInfo, "request", append(attrs, more...)...)
 	}
 }

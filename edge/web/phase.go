@@ -61,6 +61,7 @@ func (x *exchange) decide() bool {
 // Matched implements decision.Observer. It records a match in the metrics, trace and access log.
 func (x *exchange) Matched(rule *rules.Rule) {
 	x.server.counters.ruleMatches.Add(1)
+	x.countMatch(rule)
 	if x.trace != nil {
 		x.trace.matched(rule)
 	}

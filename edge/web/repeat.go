@@ -80,6 +80,7 @@ func (s *Server) unobserved(view *edge.View) *Server {
 	u := &Server{config: s.config, origins: s.origins, life: s.life, live: s.live}
 	c := &u.config
 	c.View, c.Cache, c.Traffic, c.AccessLog, c.Trace = func() *edge.View { return view }, nil, nil, nil, nil
+	c.Events = nil
 	u.cache.Encoders, u.cache.View, u.cache.Now = s.cache.Encoders, c.View, c.Now
 	return u
 }

@@ -85,7 +85,7 @@ func NewServer(c Config) *Server {
 	logger := s.config.stdLogger()
 	s.http1 = http1.NewServer(context.Background(), http1.Config{
 		Handler:       func(w *http1.Response, r *http.Request) { s.serve(w, r, w.Conn()) },
-		Refused:       s.refusedHead,
+		RefusalID:     s.refusedHead,
 		HeaderTimeout: s.config.HeaderTimeout, IdleTimeout: s.config.IdleTimeout, WriteStall: s.config.WriteStall,
 		Linger: lingerTime, Logger: s.config.Logger,
 	})

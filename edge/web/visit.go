@@ -47,14 +47,19 @@ func (x *exchange) completeFingerprint() {
 	}
 }
 
-// endVisit reports the outcome. A truncated response or a panic counts as a server error.
-func (x *exchange) endVisit(end time.Time) {
-	status := x.w.status
-	if status == 0 || x.originErr != nil && errors.Is(x.originErr, errBrokenOff) {
-		status = http.StatusBadGateway
+// outcomeStatus returns the status to count. A truncated response or a panic counts as a server
+// error.
+func (x *exchange) outcomeStatus() int {
+	if x.w.status == 0 || x.originErr != nil && errors.Is(x.originErr, errBrokenOff) {
+		return http.StatusBadGateway
 	}
+	return x.w.status
+}
+
+// endVisit reports the outcome.
+func (x *exchange) endVisit(end time.Time) {
 	x.visit.CacheHit = x.cache.Outcome() == "hit" || x.cache.Outcome() == "stale"
-	x.visit.End(status, end)
+	x.visit.End(x.outcomeStatus(), end)
 }
 
 func (s *Server) beginHandshake(view *edge.View, hello *tls.ClientHelloInfo) {

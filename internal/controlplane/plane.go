@@ -32,6 +32,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/zoneowners"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -62,6 +63,8 @@ type Tables struct {
 	Consents consent.Store
 	// Archive may be nil. Lost and damaged versions then cannot be recovered from nodes.
 	Archive archive.Store
+	// Events may be nil. The nodes' events and request counts are then not accepted.
+	Events events.Store
 	// ZoneOwners is for zoneowners.Run, which the host starts.
 	ZoneOwners zoneowners.Store
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
@@ -161,7 +164,8 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		Problems: cfg.Tables.Problems, Clock: clock, Log: log, Counters: &p.count,
+		Problems: cfg.Tables.Problems,
+		Events:   cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
 	p.publish = publish.New(publish.Config{

@@ -32,6 +32,9 @@ func (p *Plane) Run(ctx context.Context) error {
 	observing.Go(func() { p.publish.Bakes.Run(ctx) })
 	observing.Go(func() { p.publish.Queue.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
+	if p.fleet.Events != nil {
+		observing.Go(func() { p.fleet.Events.Run(ctx) })
+	}
 	watchCtx, cancel := context.WithCancel(ctx)
 	all := p.store.Changes(watchCtx)
 	defer func() {

@@ -26,6 +26,8 @@ func Sections() []Section {
 			{Key: "log_sampling", Label: "Requests logged", Default: "100.00%"},
 			{Key: "trace_sampling", Label: "Requests traced", Default: "1.00%"},
 			{Key: "version_header", Label: "Add X-Guardyn-Version to responses"},
+			{Key: "no_events", Label: "Do not record blocked, logged and failed requests as events", Feature: "request_events"},
+			{Key: "event_client_addresses", Label: "Store client addresses in events", Feature: "request_events"},
 			{Key: "no_replay", Label: "Do not sample this zone's traffic for replay", Feature: FeatureTrafficEvidence},
 			{Key: "no_compare", Label: "Do not send requests to compare old and new backends", Feature: "no_compare"},
 		}},

@@ -38,14 +38,14 @@ func (c Change) replacesZone() bool {
 }
 
 // changesObjects reports whether the zone was added or removed, or differs in anything other than
-// its records, SOA, checks, and no_replay and no_compare settings.
+// its records, SOA, checks, and settings for replay, comparisons and events.
 func (c Change) changesObjects() bool {
 	if c.Before == nil || c.After == nil {
 		return true
 	}
 	strip := func(z zone.Zone) zone.Zone {
 		z.Records, z.Settings.SOA, z.Settings.Checks, z.Settings.NoReplay = nil, zone.SOA{}, nil, false
-		z.Settings.NoCompare = false
+		z.Settings.NoCompare, z.Settings.NoEvents, z.Settings.EventClientAddresses = false, false, false
 		return z
 	}
 	return !reflect.DeepEqual(strip(*c.Before.Config), strip(*c.After.Config))

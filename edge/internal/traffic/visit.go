@@ -77,9 +77,9 @@ func (w *watchedRequest) update(f func()) {
 // Begin starts v for a request that z serves. z is nil if view has no zone for the host. If Begin
 // returns true, the caller should call Capture.
 func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path string, h http.Header, start time.Time) (sample bool) {
-	if token := h[ProbeHeader]; len(token) > 0 {
-		delete(h, ProbeHeader)
-		if v.Probe = subtle.ConstantTimeCompare([]byte(token[0]), []byte(r.token)) == 1; v.Probe {
+	if len(h[ProbeHeader]) > 0 {
+		v.Probe = IsProbe(r, h)
+		if delete(h, ProbeHeader); v.Probe {
 			return false
 		}
 	}
@@ -99,6 +99,22 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	v.sample.stratum = requestStratum(host, path)
 	v.sample.shift, sample = v.state.requests.draw(v.sample.stratum, shift)
 	return sample && !z.Config.Settings.NoReplay
+}
+
+// IsProbe reports whether h belongs to one of the node's probes. Begin removes the evidence, so use
+// Visit.Probe after it. r may be nil.
+func IsProbe(r *Recorder, h http.Header) bool {
+	token := h[ProbeHeader]
+	return r != nil && len(token) > 0 && subtle.ConstantTimeCompare([]byte(token[0]), []byte(r.token)) == 1
+}
+
+// CountedHost returns the request's host if it has counters of its own, and otherwise "". Hosts that
+// only a wildcard covers have none.
+func CountedHost(v *Visit) string {
+	if v.history == nil {
+		return ""
+	}
+	return v.history.name
 }
 
 // watch counts the request for w if it concerns w.

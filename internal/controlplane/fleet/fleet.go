@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/internal/managed"
 )
@@ -21,6 +22,7 @@ type Config struct {
 	Index           PurgeIndex
 	Certificates    CertificateStore
 	Problems        ProblemStore // may be nil
+	Events          events.Store // may be nil
 	Cohort          model.Cohort // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
@@ -43,6 +45,7 @@ type Services struct {
 	Certificates *Certificates
 	Problems     *Problems
 	Traffic      *Traffic
+	Events       *Events // nil without Config.Events
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -78,7 +81,10 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	}
 	s.Traffic = &Traffic{
 		store: c.Store, clock: c.Clock, log: c.Log, resolver: a.Resolver,
-		writer: model.NewID(), minutes: map[int64]*trafficMinute{},
+		writer: model.NewID(),
+	}
+	if c.Events != nil {
+		s.Events = newEvents(c, a.Resolver, zones)
 	}
 	return s
 }

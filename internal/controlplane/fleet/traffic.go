@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
-	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
@@ -24,12 +22,8 @@ type (
 )
 
 const (
-	trafficMinutes     = 60
-	maxRollbackMarkers = 10
-	// maxTrafficZones limits the zones that one control plane counts in a minute.
-	maxTrafficZones = 10_000
-	// maxEarlyTrafficZones is the size up to which a minute is also stored before it has ended.
-	maxEarlyTrafficZones = 200
+	trafficMinutes       = 60
+	maxRollbackMarkers   = 10
 	trafficFlushInterval = 5 * time.Second
 )
 
@@ -47,14 +41,7 @@ type Traffic struct {
 	log      *slog.Logger
 	resolver *access.Resolver
 	writer   string
-
-	mu      sync.Mutex
-	minutes map[int64]*trafficMinute // at most the current minute and the previous one
-}
-
-type trafficMinute struct {
-	zones          map[string]TrafficSummary
-	reports, saved int
+	minutes  minuteSums[string, TrafficSummary]
 }
 
 func (t *Traffic) minute() int64 { return t.clock.DatabaseNow().Unix() / 60 }
@@ -69,59 +56,24 @@ func (t *Traffic) Report(p model.Principal, r TrafficReport) error {
 			return model.Malformed("", "zones", "traffic_malformed", "a report must have at most %d zones, named by ID", evidence.MaxSummaryZones)
 		}
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.minute()
-	maps.DeleteFunc(t.minutes, func(minute int64, _ *trafficMinute) bool { return minute != now && minute != now-1 })
-	if t.minutes[now] == nil {
-		t.minutes[now] = &trafficMinute{zones: map[string]TrafficSummary{}}
-	}
-	m := t.minutes[now]
-	m.reports++
-	for id, counts := range r.Zones {
-		if sum, known := m.zones[id]; known || len(m.zones) < maxTrafficZones {
-			sum.Add(counts)
-			m.zones[id] = sum
-		}
-	}
+	t.minutes.add(t.minute(), r.Zones, func(sum, counts TrafficSummary, _ int) TrafficSummary {
+		sum.Add(counts)
+		return sum
+	})
 	return nil
 }
 
 // Run stores the reports until ctx is done, and once more before it returns.
 func (t *Traffic) Run(ctx context.Context) {
-	tick := time.NewTicker(trafficFlushInterval)
-	defer tick.Stop()
-	for last := false; !last; {
-		select {
-		case <-ctx.Done():
-			last = true
-		case <-tick.C:
-		}
-		flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), model.FlushTimeout)
-		if err := t.flush(flush, last); err != nil {
+	flushEvery(ctx, trafficFlushInterval, func(ctx context.Context, last bool) {
+		now := t.minute()
+		err := t.minutes.flush(now, last, func(minute int64, zones map[string]TrafficSummary) error {
+			return t.store.PutTraffic(ctx, t.writer, minute, now-trafficMinutes, zones)
+		})
+		if err != nil {
 			t.log.Warn("could not store traffic summaries", "error", err)
 		}
-		cancel()
-	}
-}
-
-func (t *Traffic) flush(ctx context.Context, all bool) error {
-	now := t.minute()
-	for _, minute := range []int64{now - 1, now} {
-		t.mu.Lock()
-		m := t.minutes[minute]
-		if m == nil || m.saved == m.reports || !all && minute == now && len(m.zones) > maxEarlyTrafficZones {
-			t.mu.Unlock()
-			continue
-		}
-		zones, reports := maps.Clone(m.zones), m.reports
-		t.mu.Unlock()
-		if err := t.store.PutTraffic(ctx, t.writer, minute, now-trafficMinutes, zones); err != nil {
-			return err
-		}
-		m.saved = reports // only Run uses this field
-	}
-	return nil
+	})
 }
 
 // Zone returns the last hour of a zone's traffic. It requires the viewer role.

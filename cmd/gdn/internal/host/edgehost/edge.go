@@ -26,6 +26,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/probe"
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/internal/feature"
 	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
@@ -52,6 +53,7 @@ type Edge struct {
 	aliases *alias.Resolver
 	access  *accessLog // nil if disabled
 	traffic *probe.Traffic
+	events  *events.Collector
 	monitor *probe.Monitor
 	pools   *pool.Monitor   // origin state, shared across views
 	checks  *health.Checker // checks the live view's origins
@@ -112,7 +114,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	e.watchPools()
 	e.problems = newProblemReporter(e)
 	e.aliases = alias.New(alias.Config{Servers: e.cfg.AliasResolvers, Allowed: e.cfg.AllowedOrigins, Dir: e.state, Logger: e.cfg.Logger})
-	e.traffic = probe.NewTraffic(e.cfg.Now)
+	e.traffic, e.events = probe.NewTraffic(e.cfg.Now), events.NewCollector()
 	if err := e.openFunctions(); err != nil {
 		return err
 	}
@@ -157,6 +159,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		MaxConnections: e.cfg.Limits.Connections, MaxRequests: e.cfg.Limits.Requests, MaxRequestsPerZone: e.cfg.Limits.RequestsPerZone,
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
 		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
+		Events:    e.events,
 		AccessLog: e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
 		Problems: e.problems.board, Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
 	})
@@ -198,6 +201,7 @@ func (e *Edge) run() {
 	running.Go(func() { e.managed.Run(work) })
 	running.Go(func() { e.aliases.Run(work) })
 	running.Go(func() { e.reportTraffic(work) })
+	running.Go(func() { e.events.Run(work, e.source.ReportEvents, e.cfg.Logger) })
 	running.Go(func() { e.tellPools(work) })
 	running.Go(func() { e.problems.run(work) })
 	running.Go(func() { e.pruneFunctions(work) })

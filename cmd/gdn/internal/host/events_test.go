@@ -1,0 +1,109 @@
+package host_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// blockPaths gives a zone a proxied host, a disabled rule, and then a rule for each path.
+func (f fleet) blockPaths(c *api.Client, name string, paths ...string) {
+	f.t.Helper()
+	rules := []zone.Rule{{Expression: "true", Action: zone.ActionBlock, Enabled: new(false)}}
+	for _, path := range paths {
+		rules = append(rules, zone.Rule{Description: "deny " + path, Expression: fmt.Sprintf("http.path == %q", path), Action: zone.ActionBlock})
+	}
+	f.Must(c.ImportZone(f.t.Context(), name, strings.NewReader("www 300 A 192.0.2.1 ; proxied\n"), api.ImportOptions{Replace: true}))
+	_, _, err := c.PutRuleset(f.t.Context(), name, "custom", api.Ruleset{Rules: rules}, api.WriteOptions{})
+	f.Must(nil, err)
+}
+
+// requestID returns the ID of a request that the first node refuses or fails.
+func (f fleet) requestID(url string) string {
+	f.t.Helper()
+	resp, body, err := f.Nodes[0].Request(url)
+	f.Must(nil, err)
+	id := resp.Header.Get("X-Guardyn-Request-Id")
+	if len(id) != 32 || !strings.Contains(body, id) {
+		f.t.Fatalf("%s: ID %q, body %q", url, id, body)
+	}
+	return id
+}
+
+func (f fleet) events(c *api.Client, name string, q client.EventQuery) *client.RequestEvents {
+	f.t.Helper()
+	found, err := c.RequestEvents(f.t.Context(), name, q)
+	f.Must(nil, err)
+	return found
+}
+
+func TestEventsOfTwoTenantsDuringAFlood(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, ctx := startFleet(t, 1), t.Context()
+		tenants := f.pipelines(2)
+		noisy, quiet := tenants[0], tenants[1]
+		f.blockPaths(noisy.admin, noisy.zone, "/flood", "/rare")
+		f.blockPaths(quiet.admin, quiet.zone, "/admin")
+		f.Publish()
+		var last string
+		const flood = 200
+		for range flood {
+			last = f.requestID("http://www." + noisy.zone + "/flood")
+		}
+		rare, other := f.requestID("http://www."+noisy.zone+"/rare"), f.requestID("http://www."+quiet.zone+"/admin")
+		time.Sleep(3 * time.Second)
+
+		if got := f.events(quiet.Client, quiet.zone, client.EventQuery{}); len(got.Items) != 1 || got.Items[0].ID != other || got.Items[0].Rule.Number != 2 {
+			t.Errorf("the quiet tenant sees %+v", got)
+		}
+		if got := f.events(noisy.Client, noisy.zone, client.EventQuery{Rule: "custom/3"}); len(got.Items) != 1 || got.Items[0].ID != rare {
+			t.Errorf("the rare rule has %+v", got)
+		}
+		got := f.events(noisy.Client, noisy.zone, client.EventQuery{ID: strings.ToUpper(last)})
+		if len(got.Items) != 0 || got.Inferred == nil || got.Inferred.Rule.Description != "deny /flood" {
+			t.Errorf("a request that was sampled out gives %+v", got)
+		}
+		if got := f.events(quiet.Client, quiet.zone, client.EventQuery{ID: rare}); len(got.Items) != 0 || got.Inferred != nil {
+			t.Errorf("another tenant's ID gives %+v", got)
+		}
+		f.Must(quiet.admin.CreateZone(ctx, api.NewZone{Name: "unscoped.example"}))
+		for _, name := range []string{noisy.zone, "unscoped.example"} {
+			_, err := quiet.RequestEvents(ctx, name, client.EventQuery{})
+			_, countsErr := quiet.RequestCounts(ctx, name)
+			for _, err := range []error{err, countsErr} {
+				if e, ok := errors.AsType[*client.Error](err); !ok || e.Status != 404 {
+					t.Errorf("reading %s with a token for %s: %v", name, quiet.zone, err)
+				}
+			}
+		}
+
+		time.Sleep(15 * time.Second)
+		if got := f.events(noisy.Client, noisy.zone, client.EventQuery{Host: "WWW." + noisy.zone}); len(got.Items) != events.Burst+1 || got.SampledOut != flood-events.Burst {
+			t.Errorf("%d events are stored and %d sampled out", len(got.Items), got.SampledOut)
+		}
+		counts, err := noisy.RequestCounts(ctx, noisy.zone)
+		if err != nil || fmt.Sprint(counts.Requests) != "[{www.t0.example 403 201}]" || len(counts.Rules) != 2 || counts.Rules[0].Matches != flood {
+			t.Errorf("counts %+v, %v", counts, err)
+		}
+
+		// The node still serves the deleted zone while another workspace has its name.
+		f.Must(nil, noisy.admin.DeleteZone(ctx, noisy.zone))
+		f.requestID("http://www." + noisy.zone + "/rare")
+		f.Publish()
+		f.Must(f.API.CreateZone(ctx, api.NewZone{Name: noisy.zone}))
+		f.blockPaths(f.API, noisy.zone, "/flood", "/rare")
+		time.Sleep(15 * time.Second)
+		for _, q := range []client.EventQuery{{}, {ID: rare}} {
+			if got := f.events(f.API, noisy.zone, q); len(got.Items) != 0 || got.Inferred != nil || got.SampledOut != 0 {
+				t.Errorf("the next owner of the name sees %+v", got)
+			}
+		}
+	})
+}

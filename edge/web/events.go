@@ -1,0 +1,227 @@
+package web
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"github.com/guardyn-edge/guardyn/edge/function"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/originguard"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// eventDetails holds what a request needs for its ID and its events.
+type eventDetails struct {
+	start    time.Time
+	zone     *events.Zone   // see exchange.eventZone
+	logRules []*events.Rule // the matched log rules that the sample includes
+	// refused is set if the node itself refused or failed the request.
+	refused bool
+	// overRate is set if the zone's request_rate ceiling did so.
+	overRate bool
+	// authRule is the rule whose authentication is running or has ended the request.
+	authRule *rules.Rule
+}
+
+// eventZone returns the zone's state in the collector, or nil if the request is not to be counted.
+func (x *exchange) eventZone() *events.Zone {
+	if c := x.server.config.Events; x.event.zone == nil && c != nil && x.zone != nil && !x.visit.Probe {
+		x.event.zone = c.Zone(x.zone.Config.ID)
+	}
+	return x.event.zone
+}
+
+// eventRule returns a rule's state in the collector, or nil. rule may be nil or a site's option.
+func (x *exchange) eventRule(rule *rules.Rule) *events.Rule {
+	if rule == nil || rule.Index < 0 || x.eventZone() == nil {
+		return nil
+	}
+	return x.event.zone.Rule(rule.Phase, x.zone.Config.Rulesets[rule.Phase], rule.Index)
+}
+
+// countMatch counts a rule's match, and samples it if the rule logs.
+func (x *exchange) countMatch(rule *rules.Rule) {
+	r := x.eventRule(rule)
+	if r == nil {
+		return
+	}
+	r.Matched()
+	if rule.Action == zone.ActionLog && !x.zone.Config.Settings.NoEvents && x.event.zone.Sample(events.Logged, r, x.server.config.Now()) {
+		x.event.logRules = append(x.event.logRules, r)
+	}
+}
+
+// decidingRule returns the rule that refused the request, or nil.
+func (x *exchange) decidingRule() *rules.Rule {
+	if x.event.authRule != nil && x.originErr == nil {
+		return x.event.authRule
+	}
+	if x.decision.Outcome == decision.Redirect {
+		return nil
+	}
+	return x.decision.Rule
+}
+
+// identifyRefusal gives the node's own refusal or error its request ID. It replaces the access log's
+// ID with one that names the deciding rule, unless an authentication service has received it.
+func (x *exchange) identifyRefusal() {
+	if x.event.refused || x.server.config.Events == nil {
+		return
+	}
+	x.event.refused = true
+	if x.w.requestID == nil || x.decision.Rule != nil {
+		x.w.requestID = []string{events.NewID(x.event.start, x.eventRule(x.decidingRule())).String()}
+	}
+}
+
+// errorText returns the node's default body for an error.
+func (x *exchange) errorText(status int, text string) string {
+	x.identifyRefusal()
+	label, id := "", ""
+	if x.event.refused {
+		label, id = "\nRequest ID: ", x.w.requestID[0]
+	}
+	return strconv.Itoa(status) + " " + http.StatusText(status) + "\n" + text + label + id + "\n"
+}
+
+// recordEvents counts a request that has ended, and records the events that the sample includes.
+func (x *exchange) recordEvents(end time.Time) {
+	if x.event.refused { // possibly before the zone was looked up, or a probe was recognised
+		x.visit.Probe = x.visit.Probe || traffic.IsProbe(x.server.config.Traffic, x.r.Header)
+		x.findZone()
+	}
+	if x.eventZone() == nil {
+		return
+	}
+	z, status := x.event.zone, x.outcomeStatus()
+	z.Count(traffic.CountedHost(&x.visit), status)
+	for _, rule := range x.event.logRules {
+		z.Record(x.newEvent(events.Logged, status), rule)
+	}
+	if !x.event.refused && x.originErr == nil && status < 500 || x.zone.Config.Settings.NoEvents {
+		return
+	}
+	decider := x.decidingRule()
+	kind, rule := x.eventKind(decider, status), x.eventRule(decider)
+	if !z.Sample(kind, rule, end) {
+		return
+	}
+	e := x.newEvent(kind, status)
+	if e.Reason = x.eventReason(decider, kind); kind == events.Failed {
+		e.Origin = x.originName()
+	}
+	z.Record(e, rule)
+}
+
+func (x *exchange) eventKind(decider *rules.Rule, status int) events.Kind {
+	switch {
+	case x.decision.Outcome == decision.Rejected:
+		return events.Rejected
+	case decider != nil && decider == x.decision.Rule:
+		return events.KindOf(decider.Action)
+	case x.event.overRate, decider != nil && status == http.StatusTooManyRequests:
+		return events.Limited
+	case status >= 500, status < 400 && decider == nil: // the cache can hide an origin's failure
+		return events.Failed
+	case decider != nil:
+		return events.Blocked
+	}
+	return events.Rejected
+}
+
+func (x *exchange) newEvent(kind events.Kind, status int) events.Event {
+	if x.w.requestID == nil {
+		x.w.requestID = []string{events.NewID(x.event.start, nil).String()}
+	}
+	// A rewrite can copy the query or a header into the path, and path parameters can hold a session.
+	path := pathOf(x.r.RequestURI)
+	if i := strings.IndexAny(path, ";#"); i >= 0 {
+		path = path[:i]
+	}
+	host, _ := zone.NormalizeHost(x.r.Host)
+	e := events.Event{ID: x.w.requestID[0], Time: x.event.start.UTC(), Kind: kind, Status: status, Method: x.r.Method, Host: host, Path: path}
+	if client := cmp.Or(x.rule.Client, x.peerOf()); x.zone.Config.Settings.EventClientAddresses && client.IsValid() {
+		e.Client = client.String()
+	}
+	return e
+}
+
+// eventReason explains an event as far as its rule does not.
+func (x *exchange) eventReason(decider *rules.Rule, kind events.Kind) string {
+	switch {
+	case x.decision.Outcome == decision.Rejected:
+		return x.decision.Err.Error()
+	case decider != nil:
+		if option, ok := sites.OptionName(decider); ok {
+			return "Refused by " + option + "."
+		}
+		if kind == events.Failed {
+			return "The site's authentication service returned a server error."
+		}
+		return ""
+	case x.decision.Outcome == decision.BodyTooLarge:
+		return "The request's body exceeds " + x.decision.Cause() + "."
+	case x.originErr == nil && x.log.refusal == "":
+		return "The response came from the site, not from the node."
+	}
+	text := cmp.Or(x.log.refusal, "The site's server did not complete its response.")
+	if cause := publicCause(x.originErr); cause != "" {
+		text = strings.TrimSuffix(text, ".") + ": " + cause
+	}
+	return text
+}
+
+// publicCause describes the errors whose text is known to be safe for every member of a workspace,
+// and returns "" for others. Those can quote a response, a function's output or the node's own
+// addresses and files.
+func publicCause(err error) string {
+	if e, ok := errors.AsType[*function.Error](err); ok {
+		return fmt.Sprintf("function %s: %s", e.Function, e.Kind)
+	}
+	if e, ok := errors.AsType[*originguard.RefusedError](err); ok {
+		return e.Error()
+	}
+	if e, ok := errors.AsType[*net.DNSError](err); ok {
+		return "cannot resolve " + e.Name
+	}
+	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return e.Error()
+	}
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return "the server does not speak TLS"
+	}
+	if e, ok := errors.AsType[http2.StreamError](err); ok {
+		return "HTTP/2 stream error " + e.Code.String()
+	}
+	if e, ok := errors.AsType[syscall.Errno](err); ok {
+		return e.Error()
+	}
+	switch e, _ := errors.AsType[*net.OpError](err); {
+	case err == nil:
+	case errors.Is(err, originclient.ErrMalformed):
+		return err.Error()
+	case originclient.IsTimeout(err):
+		return "timeout"
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return "the connection was closed"
+	case e != nil && e.Op == "remote error": // how crypto/tls reports an alert
+		return e.Err.Error()
+	}
+	return ""
+}

@@ -1,0 +1,113 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	eventFlushInterval  = time.Second
+	eventExpiryInterval = 5 * time.Minute
+	// maxFlushedEvents limits the events that one control plane stores in an eventFlushInterval.
+	maxFlushedEvents = 500
+	// The zones of one minute share sharedCounts, but each can have minZoneCounts.
+	sharedCounts  = 100_000
+	minZoneCounts = 16
+)
+
+// Events stores the nodes' events and request counts in batches, so that database writes grow with
+// neither the fleet nor a flood.
+type Events struct {
+	store    events.Store
+	clock    *model.Clock
+	log      *slog.Logger
+	resolver *access.Resolver
+	rulesets edit.Objects[[]zone.Rule]
+	settings edit.Objects[zone.Settings]
+	writer   string
+
+	queue   *events.Queue
+	minutes minuteSums[zone.ID, events.Counts]
+}
+
+func newEvents(c Config, resolver *access.Resolver, zones *edit.Zones) *Events {
+	s := &Events{
+		store: c.Events, clock: c.Clock, log: c.Log, resolver: resolver, writer: model.NewID(),
+		rulesets: edit.ObjectsOf(zones, kinds.Ruleset), settings: edit.ObjectsOf(zones, kinds.Settings),
+	}
+	s.queue = events.NewQueue(maxFlushedEvents, func(id zone.ID) { s.count(map[zone.ID]events.Counts{id: {SampledOut: 1}}) })
+	return s
+}
+
+func (s *Events) minute() int64 { return s.clock.DatabaseNow().Unix() / 60 }
+
+// firstMinute returns the start of the hour that counts cover.
+func (s *Events) firstMinute() int64 { return s.minute() - trafficMinutes + 1 }
+
+func (s *Events) count(report map[zone.ID]events.Counts) {
+	s.minutes.add(s.minute(), report, func(a, b events.Counts, zones int) events.Counts {
+		return events.Sum(a, b, min(max(sharedCounts/(zones+1), minZoneCounts), events.MaxZoneCounts))
+	})
+}
+
+// Report accepts a node's report.
+func (s *Events) Report(p model.Principal, r events.Report) error {
+	if err := model.RequireNode(p); err != nil {
+		return err
+	}
+	if err := r.Normalize(); err != nil {
+		return model.Malformed("", "report", "events_malformed", "%v", err)
+	}
+	for id, list := range r.Events {
+		s.queue.Add(id, list...)
+	}
+	if len(r.Counts) > 0 {
+		s.count(r.Counts)
+	}
+	return nil
+}
+
+// Run stores the reports and deletes expired rows until ctx is done.
+func (s *Events) Run(ctx context.Context) {
+	counted, expired, failing := time.Now(), time.Now(), false
+	flushEvery(ctx, eventFlushInterval, func(ctx context.Context, last bool) {
+		err := s.storeEvents(ctx)
+		if last || time.Since(counted) >= trafficFlushInterval {
+			counted = time.Now()
+			err = errors.Join(err, s.minutes.flush(s.minute(), last, func(minute int64, zones map[zone.ID]events.Counts) error {
+				return s.store.PutCounts(ctx, s.writer, minute, zones)
+			}))
+		}
+		if time.Since(expired) >= eventExpiryInterval {
+			expired = time.Now()
+			err = errors.Join(err, s.store.Expire(ctx, s.clock.DatabaseNow().Add(-events.Retention), s.firstMinute()))
+		}
+		if err != nil && !failing {
+			s.log.Warn("could not store request events", "error", err)
+		}
+		failing = err != nil
+	})
+}
+
+func (s *Events) storeEvents(ctx context.Context) error {
+	batch := s.queue.Take()
+	if len(batch) == 0 {
+		return nil
+	}
+	err := s.store.Add(ctx, s.clock.DatabaseNow(), batch)
+	if err != nil {
+		for id, list := range batch {
+			s.queue.Add(id, list...)
+		}
+	}
+	return err
+}
