@@ -14,7 +14,7 @@ func (a *app) rulesCommand() *cobra.Command {
 	size := func(r api.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
 	cmd := objectCommand(a, objects[api.Ruleset, api.Ruleset]{
 		verb: "rules", short: "Manage the ruleset of each request phase", kind: kinds.Ruleset.Kind,
-		size: size, summary: size, check: requireRules,
+		size: size, summary: size, check: requireRules, notes: matchNotes,
 		warnings: func(r api.Ruleset) []api.Problem { return r.Warnings },
 	})
 	cmd.AddCommand(a.rulesTestCommand())
