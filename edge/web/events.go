@@ -2,11 +2,8 @@ package web
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -22,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/events"
-	"github.com/guardyn-edge/guardyn/internal/originguard"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -187,41 +184,23 @@ func (x *exchange) eventReason(decider *rules.Rule, kind events.Kind) string {
 	return text
 }
 
-// publicCause describes the errors whose text is known to be safe for every member of a workspace,
-// and returns "" for others. Those can quote a response, a function's output or the node's own
-// addresses and files.
+// publicCause describes err without text that could quote a response, a function's output, or the
+// node's own addresses and files. It returns "" if nothing remains.
 func publicCause(err error) string {
+	if err == nil {
+		return ""
+	}
 	if e, ok := errors.AsType[*function.Error](err); ok {
 		return fmt.Sprintf("function %s: %s", e.Function, e.Kind)
 	}
-	if e, ok := errors.AsType[*originguard.RefusedError](err); ok {
-		return e.Error()
-	}
-	if e, ok := errors.AsType[*net.DNSError](err); ok {
-		return "cannot resolve " + e.Name
-	}
-	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return e.Error()
-	}
-	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return "the server does not speak TLS"
+	if code, cause := originclient.Diagnose(err); code != problem.NoResponse {
+		return cause
 	}
 	if e, ok := errors.AsType[http2.StreamError](err); ok {
 		return "HTTP/2 stream error " + e.Code.String()
 	}
 	if e, ok := errors.AsType[syscall.Errno](err); ok {
 		return e.Error()
-	}
-	switch e, _ := errors.AsType[*net.OpError](err); {
-	case err == nil:
-	case errors.Is(err, originclient.ErrMalformed):
-		return err.Error()
-	case originclient.IsTimeout(err):
-		return "timeout"
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "the connection was closed"
-	case e != nil && e.Op == "remote error": // how crypto/tls reports an alert
-		return e.Err.Error()
 	}
 	return ""
 }

@@ -179,9 +179,9 @@ func TestCausesOmitForeignText(t *testing.T) {
 	for err, want := range map[error]string{
 		fmt.Errorf("%w: %q", &function.Error{Function: "f", Kind: function.Busy, Reason: "SECRET"}, "SECRET"): fmt.Sprint("function f: ", function.Busy),
 		&net.OpError{Op: "read", Source: node, Err: os.NewSyscallError("read", syscall.ECONNRESET)}:           "connection reset by peer",
-		&net.DNSError{Name: "origin.example", Server: "10.0.0.2:53", Err: "no such host"}:                     "cannot resolve origin.example",
+		&net.DNSError{Name: "origin.example", Server: "10.0.0.2:53", Err: "no such host"}:                     "the node's resolver did not resolve its name",
 		&os.PathError{Op: "write", Path: "/var/lib/buffers/1", Err: syscall.ENOSPC}:                           "no space left on device",
-		fmt.Errorf("SECRET: %w", io.ErrUnexpectedEOF):                                                         "the connection was closed",
+		fmt.Errorf("SECRET: %w", io.ErrUnexpectedEOF):                                                         "",
 		errors.New(`invalid header field value "SECRET"`):                                                     "",
 	} {
 		if got := publicCause(err); got != want {

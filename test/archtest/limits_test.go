@@ -267,6 +267,16 @@ var inOrder = []struct {
 	{"Wait for nodes to serve a challenge", limit{"cmd/gdn/internal/issuer deliveryTimeout", "t", "cmd/gdn/internal/issuer TestValidationWaitsForEveryNode"}},
 	{"Issued certificate chain", limit{"cmd/gdn/internal/issuer maxChain", "b", "cmd/gdn/internal/issuer TestUnusableResponseKeepsCertificate"}},
 	{"Response from the CA", limit{"cmd/gdn/internal/issuer maxResponse", "b", "cmd/gdn/internal/issuer TestUnusableResponseKeepsCertificate"}},
+	// Request events.
+	{"Events at once per rule or kind, on a node", limit{"internal/events Burst", "n", "internal/events TestSamplerAdmitsABurstAndThenARate"}},
+	{"Events that a node reports per second", limit{"internal/events MaxReportEvents", "n", "internal/events TestFloodsLeaveRoomForOtherZonesAndRules"}},
+	{"Events that a control plane stores per second", limit{"internal/controlplane/fleet maxFlushedEvents", "n", "cmd/gdn/internal/host TestControlPlaneSharesItsEventsBetweenZones"}},
+	{"Stored events per zone", limit{"internal/events MaxStored", "n", "store TestEventsAreBoundedExpireAndGoWithTheirZone"}},
+	{"Event age", limit{"internal/events Retention", "t", "cmd/gdn/internal/host TestControlPlaneSharesItsEventsBetweenZones"}},
+	{"Path, origin or error in an event", limit{"internal/events maxText", "b", "internal/events TestReportsAreBoundedAndLoseNoRequests"}},
+	{"Zones with events and counts on a node", limit{"internal/events maxZones", "n", "internal/events TestZonesAreBounded"}},
+	{"Pairs of host and status, and rules, counted per zone and minute", limit{"internal/events MaxZoneCounts", "n", "internal/events TestReportsAreBoundedAndLoseNoRequests"}},
+	{"Counts in a node's report", limit{"internal/events MaxReportCounts", "n", "internal/events TestReportsAreBoundedAndLoseNoRequests"}},
 	// Web console.
 	{"Session lifetime", limit{"internal/controlplane/access SessionLifetime", "t", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
 	{"Sessions, and links, per token or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},

@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
 	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -42,6 +45,43 @@ func (f fleet) events(c *api.Client, name string, q client.EventQuery) *client.R
 	found, err := c.RequestEvents(f.t.Context(), name, q)
 	f.Must(nil, err)
 	return found
+}
+
+func TestControlPlaneSharesItsEventsBetweenZones(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var ahead atomic.Int64
+		f := startFleet(t, 0, rig.WithControl(func(c *controlhost.ControlConfig) {
+			c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		}))
+		token, err := f.API.CreateNode(t.Context(), api.NewNode{Name: "edge-1"})
+		f.Must(token, err)
+		node, err := api.NewNodeClient(f.URL, token.Secret, f.HTTP)
+		f.Must(node, err)
+		report := func(id string, n int) error {
+			list := make([]events.Event, n)
+			for i := range list {
+				list[i] = events.Event{ID: events.NewID(time.Now(), nil).String(), Time: time.Now(), Kind: events.Failed}
+			}
+			return node.ReportEvents(t.Context(), events.Report{Events: map[zone.ID][]events.Event{zone.ID(id): list}})
+		}
+		quiet, err := f.API.CreateZone(t.Context(), api.NewZone{Name: "quiet.example"})
+		f.Must(quiet, err)
+		noisy, err := f.API.CreateZone(t.Context(), api.NewZone{Name: "noisy.example"})
+		f.Must(noisy, err)
+		f.Must(nil, errors.Join(report(quiet.ID, 2), report(noisy.ID, 500), report(noisy.ID, 500)))
+		if report(noisy.ID, events.MaxReportEvents+1) == nil {
+			t.Error("accepted too many events")
+		}
+		time.Sleep(10 * time.Second)
+		all := client.EventQuery{Limit: events.MaxStored}
+		if q, n := f.events(f.API, quiet.ID, all), f.events(f.API, noisy.ID, all); len(q.Items) != 2 || len(n.Items) != 498 || n.SampledOut != 502 {
+			t.Errorf("stored %d and %d events, and sampled out %d", len(q.Items), len(n.Items), n.SampledOut)
+		}
+		ahead.Store(int64(events.Retention))
+		if q := f.events(f.API, quiet.ID, all); len(q.Items) != 0 {
+			t.Errorf("a day later: %+v", q)
+		}
+	})
 }
 
 func TestEventsOfTwoTenantsDuringAFlood(t *testing.T) {
