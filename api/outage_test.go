@@ -60,7 +60,7 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
-// The access log has one line for each request that is no poll, whatever is in it, and no secret.
+// The log has one line for each write and each failure, whatever is in it, and no secret.
 func TestAccessLog(t *testing.T) {
 	var log syncBuffer
 	p := newPlane(t, func(c *planeConfig) { c.logs = &log })
@@ -69,11 +69,12 @@ func TestAccessLog(t *testing.T) {
 	for _, target := range []string{"/v1/zones", "/v1/zones/%0d%0amsg=request%1b[31m", "/v1/nothing%E2%80%AE"} {
 		p.request("viewer", "GET", target, "")
 	}
+	p.request("editor", "POST", "/v1/zones", `{"name":"logged.example"}`)
 	p.request("node", "GET", "/v1/node/config?have=0", "")
 	p.request("node", "GET", "/v1/node/config?have=bad", "")
 	text := log.String()
 	if got := accessLines(text) - before; got != 3 {
-		t.Errorf("%d lines for 3 requests:\n%s", got, text)
+		t.Errorf("%d lines for a write and 2 failures:\n%s", got, text)
 	}
 	for _, r := range []string{"\x1b", "\u202e", "\r"} {
 		if strings.Contains(text, r) {

@@ -297,8 +297,8 @@ func (h *Handler) finish(c *call) {
 		// Routine node reports appear in the node list, and rejections are logged separately.
 		level = slog.LevelDebug
 	}
-	if c.session && c.r.Method == http.MethodGet && c.status < http.StatusBadRequest {
-		level = slog.LevelDebug // open console pages poll
+	if c.r.Method == http.MethodGet && c.status < http.StatusBadRequest {
+		level = slog.LevelDebug // commands that wait and open console pages poll
 	}
 	h.log.LogAttrs(c.r.Context(), level, "request",
 		slog.String("method", httpapi.Inert(clip(c.r.Method))), slog.String("path", httpapi.Inert(c.r.URL.Path)), slog.String("route", pattern),

@@ -33,7 +33,17 @@ rm -rf "$out"
 mkdir "$out"
 go run ./cmd/gdn/internal/cli/commandref "$stage"
 gzip -9n "$stage"/man/*
-cp -R README.md CHANGELOG.md packaging "$stage"
+cp -R README.md CHANGELOG.md CONTRIBUTING.md docs packaging "$stage"
+{
+	echo "Guardyn is copyright The Guardyn project. The gdn binary includes the following software."
+	{
+		echo "Go $(go env GOROOT)"
+		go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/gdn | sort -u
+	} | while read -r module dir; do
+		printf '\n==== %s\n\n' "$module"
+		find "$dir/" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) | sort | xargs cat
+	done
+} >"$stage/copyright"
 chmod -R a+rX "$stage"/*
 
 for target; do
@@ -45,9 +55,9 @@ for target; do
 	(
 		cd "$stage"
 		if [ "$os" = windows ]; then
-			zip -q "$out/$name.zip" gdn.exe ./*.md completions/gdn.ps1
+			zip -qr "$out/$name.zip" gdn.exe ./*.md docs copyright completions/gdn.ps1
 		else
-			tar -czf "$out/$name.tar.gz" gdn *.md man completions packaging/{env,monitoring,systemd,sysusers.conf}
+			tar -czf "$out/$name.tar.gz" gdn *.md docs copyright man completions packaging/{env,monitoring,systemd,sysusers.conf}
 		fi
 		if [ "$os" = linux ]; then
 			for format in deb rpm; do

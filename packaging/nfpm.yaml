@@ -6,11 +6,17 @@ section: net
 maintainer: The Guardyn project
 homepage: https://github.com/guardyn-edge/guardyn
 description: Authoritative DNS server and reverse proxy with automatic HTTPS
+overrides:
+  deb:
+    depends: [systemd | systemd-standalone-sysusers | systemd-sysusers]
+  rpm:
+    depends: [/usr/bin/systemd-sysusers]
 recommends: [ca-certificates]
 umask: 0o022
 scripts:
   postinstall: packaging/scripts/postinstall.sh
   preremove: packaging/scripts/preremove.sh
+  postremove: packaging/scripts/postremove.sh
 contents:
   - {src: gdn, dst: /usr/bin/gdn}
   - {src: packaging/systemd/*.service, dst: /usr/lib/systemd/system/}
@@ -19,6 +25,8 @@ contents:
   - {src: packaging/monitoring/*, dst: /usr/share/guardyn/}
   - {src: man/*.gz, dst: /usr/share/man/man1/}
   - {src: ./*.md, dst: /usr/share/doc/guardyn/}
+  - {src: docs, dst: /usr/share/doc/guardyn/docs, type: tree}
+  - {src: copyright, dst: /usr/share/doc/guardyn/copyright}
   - {src: completions/gdn.bash, dst: /usr/share/bash-completion/completions/gdn}
   - {src: completions/gdn.fish, dst: /usr/share/fish/vendor_completions.d/gdn.fish}
   - {src: completions/_gdn, dst: /usr/share/zsh/vendor-completions/_gdn, packager: deb}

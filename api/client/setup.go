@@ -39,6 +39,7 @@ type NodeSettings struct {
 	PublicKeys      []string `json:"public_keys" doc:"The keys that may sign snapshots."`
 	AllowedOrigins  []string `json:"allowed_origins" doc:"The private ranges that origins may use."`
 	SecretRecipient string   `json:"secret_recipient,omitempty" doc:"The age recipient whose identity a node needs for TLS."`
+	DNSOff          bool     `json:"dns_off,omitzero" doc:"Whether the fleet has nodes, and none serves DNS."`
 }
 
 // NodeSettings returns the settings for a new node. It requires an operator's token.

@@ -33,6 +33,8 @@ type Node struct {
 	ID, Name   string
 	Recipients []string     // those for which it has an age identity
 	Addresses  []netip.Addr // those that it returns for proxied names, if it reports them
+	DNSOff     bool         // it is known not to serve DNS
+	Empty      bool         // it has reported no configuration
 }
 
 // Target is what new certificates are issued with. Directory is empty if ACME is disabled.
@@ -74,6 +76,8 @@ type Issued struct {
 	WindowStart time.Time `json:"window_start,omitzero"`
 	WindowEnd   time.Time `json:"window_end,omitzero"`
 	CheckAt     time.Time `json:"check_at"`
+	// Explanation is the URL of the CA's reason for the window, if it gave one.
+	Explanation string `json:"explanation,omitempty"`
 }
 
 // Lifetime returns the length of the validity period, or 0 if there is no certificate.
@@ -83,6 +87,8 @@ func (c *Issued) Lifetime() time.Duration { return c.NotAfter.Sub(c.NotBefore) }
 type Retry struct {
 	Error string `json:"error"`
 	Code  string `json:"code"`
+	// Nodes names the nodes that did not serve the challenge. Only operators may see it.
+	Nodes string `json:"nodes,omitempty"`
 	// Since is the time of the first of them. Older releases did not store it.
 	Since time.Time `json:"since,omitzero"`
 	// Rejected counts rejections by the CA. Interrupted counts other failures since the last rejection.
@@ -97,7 +103,7 @@ type Retry struct {
 	Directory string `json:"directory"`
 	Challenge string `json:"challenge"`
 	// At ends the back-off, which a user can skip. NotBefore is the CA's Retry-After, which a user
-	// cannot. If AllHosts is set, NotBefore applies to every host.
+	// cannot. If AllHosts is set, other hosts wait too; see Host.PausesAll.
 	At        time.Time `json:"at,omitzero"`
 	NotBefore time.Time `json:"not_before,omitzero"`
 	AllHosts  bool      `json:"all_hosts,omitzero"`
@@ -172,10 +178,17 @@ func (h *Host) usedOtherCA(t Target) bool {
 	return h.Retry.Directory != "" && h.Retry.Directory != t.Directory
 }
 
+// maxPause limits how long one response of the CA delays other hosts.
+const maxPause = time.Hour
+
 // PausesAll returns the time until which h's last failure pauses every host, or zero.
 func (h *Host) PausesAll(t Target, now time.Time) time.Time {
-	if r := &h.Retry; r.AllHosts && r.Directory == t.Directory && now.Before(r.NotBefore) {
-		return r.NotBefore
+	r, until := &h.Retry, h.Retry.NotBefore
+	if limit := h.UpdatedAt.Add(maxPause); !h.UpdatedAt.IsZero() && limit.Before(until) {
+		until = limit
+	}
+	if r.AllHosts && r.Directory == t.Directory && now.Before(until) {
+		return until
 	}
 	return time.Time{}
 }

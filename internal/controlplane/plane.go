@@ -17,6 +17,7 @@ package controlplane
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,6 +26,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/archive"
+	"github.com/guardyn-edge/guardyn/internal/certstate"
 	"github.com/guardyn-edge/guardyn/internal/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -36,6 +38,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/zoneowners"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Defaults of Config.
@@ -180,6 +183,10 @@ func New(cfg Config) (*Plane, error) {
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
 		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents,
 		FleetSupports: p.fleet.Nodes.Supports, Validator: p.publish.Status,
+		Obstacles: func(ctx context.Context, z *zone.Zone) ([]certstate.Obstacle, error) {
+			nodes, err := p.fleet.Nodes.Active(ctx)
+			return p.fleet.Certificates.Obstacles(nodes)(z), err
+		},
 	})
 	return p, nil
 }

@@ -23,18 +23,19 @@ const (
 
 // The problems of other objects.
 const (
-	Unhealthy       Code = "unhealthy"
-	ChecksOverdue   Code = "checks_overdue"
-	AliasUnresolved Code = "alias_unresolved"
-	AliasStale      Code = "alias_stale"
-	FunctionFailed  Code = "function_failed"
-	FunctionLimit   Code = "function_limit"
-	HostFailed      Code = "tls_host_failed"
-	ClientKeyFailed Code = "client_certificate_failed"
-	Expired         Code = "certificate_expired"
-	NotIssued       Code = "certificate_not_issued"
-	Unusable        Code = "certificate_unmanageable"
-	NotRenewed      Code = "certificate_not_renewed"
+	Unhealthy         Code = "unhealthy"
+	ChecksOverdue     Code = "checks_overdue"
+	AliasUnresolved   Code = "alias_unresolved"
+	AliasStale        Code = "alias_stale"
+	FunctionFailed    Code = "function_failed"
+	FunctionLimit     Code = "function_limit"
+	HostFailed        Code = "tls_host_failed"
+	ClientKeyFailed   Code = "client_certificate_failed"
+	Expired           Code = "certificate_expired"
+	NotIssued         Code = "certificate_not_issued"
+	Unusable          Code = "certificate_unmanageable"
+	ChallengeUnserved Code = "challenge_not_served"
+	NotRenewed        Code = "certificate_not_renewed"
 )
 
 var fixes = map[Code]string{
@@ -53,18 +54,19 @@ var fixes = map[Code]string{
 	ServerError:       "read the server's log",
 	Ejected:           "repair the server; nodes try it again by themselves",
 
-	Unhealthy:       "repair the server, or correct the path and expected_status of the pool's health check",
-	ChecksOverdue:   "shorten the timeout of health checks that hang, or remove their origins",
-	AliasUnresolved: "correct the alias's target, or give that name an A or AAAA record",
-	AliasStale:      "correct the alias's target, or give that name an A or AAAA record",
-	FunctionFailed:  "reproduce the failure with gdn function test, and upload a corrected module",
-	FunctionLimit:   "measure the function with gdn function test, and reduce its work or raise its limits",
-	HostFailed:      "upload it again with gdn tls add (a previous certificate works only until nodes restart)",
-	ClientKeyFailed: "upload it again with gdn pool tls",
-	Expired:         "upload a new certificate with gdn tls add, or switch to a managed one with gdn tls add --managed",
-	NotIssued:       "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
-	Unusable:        "correct that, or upload a certificate with gdn tls add",
-	NotRenewed:      "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
+	Unhealthy:         "repair the server, or correct the path and expected_status of the pool's health check",
+	ChecksOverdue:     "shorten the timeout of health checks that hang, or remove their origins",
+	AliasUnresolved:   "correct the alias's target, or give that name an A or AAAA record",
+	AliasStale:        "correct the alias's target, or give that name an A or AAAA record",
+	FunctionFailed:    "reproduce the failure with gdn function test, and upload a corrected module",
+	FunctionLimit:     "measure the function with gdn function test, and reduce its work or raise its limits",
+	HostFailed:        "upload it again with gdn tls add (a previous certificate works only until nodes restart)",
+	ClientKeyFailed:   "upload it again with gdn pool tls",
+	Expired:           "upload a new certificate with gdn tls add, or switch to a managed one with gdn tls add --managed",
+	NotIssued:         "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
+	Unusable:          "correct that, or upload a certificate with gdn tls add",
+	ChallengeUnserved: "confirm the trial that adds the host, or have an operator repair or remove the nodes",
+	NotRenewed:        "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
 }
 
 // Fix says how to remove a problem. A newer node can report a code that this build does not know.

@@ -25,7 +25,7 @@ func installScript(t *testing.T, root, script string) {
 
 // TestDistDeb installs the output of "make dist" under a temporary root directory.
 func TestDistDeb(t *testing.T) {
-	const dpkg = `dpkg --root="$ROOT" --log=/dev/null --force-not-root,script-chrootless `
+	const dpkg = `dpkg --root="$ROOT" --log=/dev/null --force-not-root,script-chrootless,depends `
 	root := t.TempDir()
 	installScript(t, root, `
 		(cd dist && sha256sum --check SHA256SUMS)
@@ -36,6 +36,10 @@ func TestDistDeb(t *testing.T) {
 		gzip -t usr/share/man/man1/gdn-site-add.1.gz
 		bash -n usr/share/bash-completion/completions/gdn
 		test -s usr/share/guardyn/alerts.yml -a -s usr/share/guardyn/dashboard.json
+		grep -q '^==== github.com/miekg/dns$' usr/share/doc/guardyn/copyright
+		(cd usr/share/doc/guardyn && ls $(grep -o '](docs/[^)#]*' README.md | cut -c3-) >/dev/null)
+		test -x var/lib/dpkg/info/guardyn.postrm
+		grep -q '^Depends:.*systemd-sysusers' var/lib/dpkg/status
 		for name in standalone edge control; do
 			unit=guardyn-$name.service
 			sed "s|/usr/bin/gdn|$ROOT&|" usr/lib/systemd/system/$unit > $unit

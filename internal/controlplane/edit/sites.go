@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/certstate"
 	"github.com/guardyn-edge/guardyn/internal/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/feature"
@@ -35,7 +36,9 @@ type SiteConfig struct {
 	Consents       consent.Reader // may be nil
 	// FleetSupports reports whether every active node has a feature.
 	FleetSupports func(ctx context.Context, feature string) (bool, error)
-	Validator     Validator
+	// Obstacles returns what would keep the managed hosts of a zone from getting their certificates.
+	Obstacles func(context.Context, *zone.Zone) ([]certstate.Obstacle, error)
+	Validator Validator
 }
 
 // NewSites returns a Sites for the zones of z.
@@ -242,6 +245,15 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 		out.Warnings = append(out.Warnings, model.Problem{Code: code, Message: fmt.Sprintf(format, args...)})
 	}
 	out.Warnings = s.certificateWarnings(z, host)
+	obstacles, err := s.Obstacles(ctx, z)
+	if err != nil {
+		return out, err
+	}
+	for _, o := range obstacles {
+		if name := o.Host.String(); o.Host == host || name == out.Saved.TLSHost || slices.Contains(after.RedirectFrom, name) {
+			warn(o.Code, "HTTPS will fail for %s: %s", o.Host, o.Message)
+		}
+	}
 	if res.DefaultsSkipped {
 		warn("feature_unsupported", "the site does not get the defaults of a new site, because a node does not support them; "+
 			"upgrade the nodes, then run gdn site set %s --cache=false --stream=false", host)

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/feature"
 	"github.com/guardyn-edge/guardyn/internal/managed"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -28,6 +29,7 @@ type Certificates struct {
 	resolver *access.Resolver
 	state    *live.State
 	versions *live.Versions
+	presence *Presence
 
 	hosts  CertificateStore
 	feed   *managed.Feed
@@ -66,17 +68,38 @@ func (c *Certificates) Nodes(ctx context.Context) (active []certstate.Node, err 
 	nodes, err := c.store.ListNodes(ctx)
 	now := c.clock.DatabaseNow()
 	for _, n := range nodes {
-		if now.Sub(n.LastSeen) > silentAfter {
-			continue
+		if now.Sub(n.LastSeen) <= silentAfter && !c.presence.Unreachable(&n) {
+			active = append(active, issuerNode(&n))
 		}
-		node := certstate.Node{ID: n.ID, Name: n.Name}
-		if b := model.BuildOf(&n); b != nil {
-			node.Recipients, node.Addresses = b.Recipients, b.Addresses
-		}
-		active = append(active, node)
 	}
 	return active, err
 }
+
+func issuerNode(n *model.Node) certstate.Node {
+	node := certstate.Node{ID: n.ID, Name: n.Name, Empty: n.Acked == nil || n.Acked.Version == 0}
+	if b := model.BuildOf(n); b != nil {
+		// Releases without this feature do not report whether they serve DNS.
+		node.Recipients, node.Addresses, node.DNSOff = b.Recipients, b.Addresses, !b.ServesDNS && HasFeature(n, feature.SiteOptions)
+	}
+	return node
+}
+
+// Obstacles returns a function that finds what would keep the managed hosts of a zone from getting
+// their certificates with the given nodes.
+func (c *Certificates) Obstacles(active Active) func(*zone.Zone) []certstate.Obstacle {
+	nodes := active.forIssuer()
+	return func(z *zone.Zone) []certstate.Obstacle { return certstate.Obstacles(z, c.target.Directory, nodes) }
+}
+
+func (a Active) forIssuer() (nodes []certstate.Node) {
+	for i := range a {
+		nodes = append(nodes, issuerNode(&a[i]))
+	}
+	return nodes
+}
+
+// DNSOff reports whether there are nodes, and all are known not to serve DNS.
+func (a Active) DNSOff() bool { return certstate.DNSOff(a.forIssuer()) }
 
 // Declared returns the managed hosts of the live snapshot and of a running trial, ordered by name.
 // Pending edits have no effect. The caller must not modify the slice.

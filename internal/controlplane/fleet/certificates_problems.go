@@ -23,22 +23,28 @@ func (c *Certificates) problems(ctx context.Context, workspace string) (found []
 
 // problem returns the problem of a host, if it has one. An order that makes progress is none.
 func (s *issuance) problem(d certstate.Declaration) (p problem.Problem, ok bool) {
-	st := s.status(d)
-	p = problem.Problem{
-		Object: problem.Object{Kind: problem.Certificate, Name: d.Name}, Code: problem.NotRenewed,
-		Cause: st.Warning, Since: s.hosts[d.Key].Retry.Since,
+	st, retry, hindrance := s.status(d), s.hosts[d.Key].Retry, s.hindrance(d)
+	p = problem.Problem{Object: problem.Object{Kind: problem.Certificate, Name: d.Name}, Code: problem.NotRenewed, Cause: hindrance, Since: retry.Since}
+	if st.ErrorCode == certstate.CodeWaiting {
+		st.LastError = ""
 	}
+	cause := cmp.Or(hindrance, st.LastError, "waiting for "+st.WaitingFor)
 	switch st.State {
-	case certstate.Valid, certstate.Renewing, certstate.Pending:
+	case certstate.Valid, certstate.Renewing:
+	case certstate.Pending:
+		if s.awaitsNodes(d) || !s.pausedUntil.IsZero() {
+			p.Cause = cause
+		}
 	case certstate.Expired:
-		p.Since = cmp.Or(p.Since, st.NotAfter)
-		p.Cause = "it expired at " + st.NotAfter.Format(time.RFC3339) + ": " + cmp.Or(st.Warning, st.LastError, "waiting for "+st.WaitingFor)
+		p.Cause, p.Since = "it expired at "+st.NotAfter.Format(time.RFC3339)+": "+cause, cmp.Or(p.Since, st.NotAfter)
 	default:
-		p.Cause = cmp.Or(st.Warning, st.LastError, "waiting for "+st.WaitingFor)
+		p.Cause = cause
 	}
 	switch {
-	case st.Warning != "":
+	case hindrance != "":
 		p.Code = problem.Unusable
+	case s.awaitsNodes(d):
+		p.Code, p.Detail = problem.ChallengeUnserved, "not served by "+retry.Nodes
 	case st.Serial == "":
 		p.Code = problem.NotIssued
 	}

@@ -56,6 +56,8 @@ func (s *issuance) obstacle(d certstate.Declaration) (code, why string) {
 		return "acme_disabled", acmeDisabled
 	case d.Shadowed:
 		return "renewal_blocked", inChildZone
+	case d.Challenge == zone.ChallengeDNS && s.dnsOff:
+		return "renewal_blocked", certstate.NoDNS
 	case budget.After(retryAfter):
 		return "renewal_delayed", fmt.Sprintf("the name has used its %d failed or discarded orders of the last hour; "+
 			"a new order can start at %s", certstate.MaxRejections, formatAttempt(budget))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Certificate is the status of a published managed host. client.Certificate documents its fields.
@@ -41,7 +42,7 @@ func (c *Certificates) List(ctx context.Context, p model.Principal, all bool) ([
 	if err != nil {
 		return nil, err
 	}
-	return c.statuses(ctx, workspace, func(d certstate.Declaration) bool {
+	return c.statuses(ctx, workspace, p.Operator, func(d certstate.Declaration) bool {
 		return all || d.Workspace == workspace && model.ScopeCovers(p.Scope, d.ZoneName)
 	})
 }
@@ -52,7 +53,7 @@ func (c *Certificates) OfZone(ctx context.Context, p model.Principal, ref string
 	if err != nil {
 		return nil, err
 	}
-	return c.statuses(ctx, p.Workspace, func(d certstate.Declaration) bool { return d.Zone == z.ID })
+	return c.statuses(ctx, p.Workspace, p.Operator, func(d certstate.Declaration) bool { return d.Zone == z.ID })
 }
 
 // ForMetrics returns all certificates. It reads nothing if ACME has never been used.
@@ -60,7 +61,7 @@ func (c *Certificates) ForMetrics(ctx context.Context) ([]Certificate, error) {
 	if c.target.Directory == "" && c.feed.Sequence() == 0 {
 		return nil, nil
 	}
-	return c.statuses(ctx, "", func(certstate.Declaration) bool { return true })
+	return c.statuses(ctx, "", false, func(certstate.Declaration) bool { return true })
 }
 
 const (
@@ -68,8 +69,17 @@ const (
 	inChildZone  = "not ordered, because the name belongs to a child zone; declare the host there"
 )
 
-func (c *Certificates) statuses(ctx context.Context, workspace string, selects func(certstate.Declaration) bool) (all []Certificate, err error) {
-	err = c.each(ctx, workspace, selects, func(s *issuance, d certstate.Declaration) { all = append(all, s.status(d)) })
+func (c *Certificates) statuses(ctx context.Context, workspace string, nameNodes bool, selects func(certstate.Declaration) bool) (all []Certificate, err error) {
+	err = c.each(ctx, workspace, selects, func(s *issuance, d certstate.Declaration) {
+		st := s.status(d)
+		if names := s.hosts[d.Key].Retry.Nodes; nameNodes && names != "" {
+			st.LastError += " (" + names + ")"
+			if s.awaitsNodes(d) && st.WaitingFor != "" {
+				st.WaitingFor += " (" + names + ")"
+			}
+		}
+		all = append(all, st)
+	})
 	return all, err
 }
 
@@ -101,6 +111,7 @@ type issuance struct {
 	hosts       map[certstate.Key]certstate.Host
 	pausedUntil time.Time
 	nodes       int
+	dnsOff      bool
 	identities  map[string]int // nodes by recipient
 }
 
@@ -112,6 +123,7 @@ func (c *Certificates) readIssuance(ctx context.Context, workspace string) (*iss
 	}
 	nodes, err := c.Nodes(ctx)
 	s := &issuance{target: c.target, now: c.clock.Now(), hosts: map[certstate.Key]certstate.Host{}, nodes: len(nodes), identities: map[string]int{}}
+	s.dnsOff = certstate.DNSOff(nodes)
 	for _, h := range stored {
 		s.hosts[h.Key] = h
 		if until := h.PausesAll(s.target, s.now); until.After(s.pausedUntil) {
@@ -151,16 +163,33 @@ func (s *issuance) status(d certstate.Declaration) Certificate {
 			st.NextAttempt = s.pausedUntil.UTC()
 		}
 	}
-	switch lacking := s.nodes - s.identities[h.Issued.Recipient]; {
-	case s.target.Directory == "":
-		st.Warning = acmeDisabled
-	case d.Shadowed:
-		st.Warning = inChildZone
-	case st.Serial != "" && lacking > 0:
-		st.Warning = fmt.Sprintf("%d of %d nodes cannot decrypt the private key; add the identity of %s to GUARDYN_SECRET_IDENTITIES",
-			lacking, s.nodes, h.Issued.Recipient)
+	if st.Warning = s.hindrance(d); st.Warning == "" && h.Issued.Explanation != "" {
+		st.Warning = "the CA explains the time of the renewal at " + h.Issued.Explanation
 	}
 	return st
+}
+
+// hindrance returns a local reason why a certificate is not ordered or not served, or "".
+func (s *issuance) hindrance(d certstate.Declaration) string {
+	issued := s.hosts[d.Key].Issued
+	switch lacking := s.nodes - s.identities[issued.Recipient]; {
+	case s.target.Directory == "":
+		return acmeDisabled
+	case d.Shadowed:
+		return inChildZone
+	case d.Challenge == zone.ChallengeDNS && s.dnsOff:
+		return "not ordered, because " + certstate.NoDNS
+	case len(issued.Serial) > 0 && lacking > 0:
+		return fmt.Sprintf("%d of %d nodes cannot decrypt the private key; add the identity of %s to GUARDYN_SECRET_IDENTITIES",
+			lacking, s.nodes, issued.Recipient)
+	}
+	return ""
+}
+
+// awaitsNodes reports whether the host's order has waited in vain for nodes to serve its challenge.
+func (s *issuance) awaitsNodes(d certstate.Declaration) bool {
+	h := s.hosts[d.Key]
+	return h.Retry.Nodes != "" && h.Order.URL != "" && h.Order.Stage == 0 && s.pausedUntil.IsZero()
 }
 
 // waitingFor completes the phrase "waiting for" for a host that wants an order.
@@ -172,6 +201,8 @@ func (s *issuance) waitingFor(d certstate.Declaration) string {
 		return "the CA to become available"
 	case s.identities[s.target.Recipient] == 0:
 		return "an active node that can decrypt the private key"
+	case d.Challenge == zone.ChallengeDNS && s.dnsOff:
+		return "a node that serves DNS"
 	case !retryAfter.IsZero():
 		return "the end of the CA's Retry-After"
 	case open && h.Order.Since.IsZero():

@@ -72,7 +72,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	}
 	s.Certificates = &Certificates{
 		store: c.Store, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, state: l.State, versions: l.Versions,
-		hosts: c.Certificates, feed: managed.NewFeed(c.Certificates, l.Keys.Signing, c.Clock.Now),
+		presence: s.Presence, hosts: c.Certificates, feed: managed.NewFeed(c.Certificates, l.Keys.Signing, c.Clock.Now),
 		target: certstate.Target{Directory: c.ACMEDirectory, Recipient: c.SecretRecipient},
 	}
 	s.Problems = &Problems{

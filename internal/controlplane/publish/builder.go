@@ -33,6 +33,7 @@ type Builder struct {
 	state          *live.State
 	versions       *live.Versions
 	nodes          *fleet.Nodes
+	certificates   *fleet.Certificates
 	evidence       *Evidence
 	allowedOrigins []netip.Prefix
 	started        time.Time
@@ -131,6 +132,7 @@ func (s *Builder) previewFrom(ctx context.Context, saved *savedRows, src snapsho
 	pre.plan = s.diff(saved.live, saved.baseline(), pre.snap)
 	pre.plan.Warnings = append(pre.plan.Warnings, pre.built.Warnings()...)
 	pre.plan.Warnings = append(pre.plan.Warnings, saved.addressWarnings(pre.built)...)
+	pre.plan.Warnings = append(pre.plan.Warnings, s.certificateWarnings(saved, pre.built)...)
 	pre.plan.Warnings = append(pre.plan.Warnings, recordWarnings(saved.baseline(), pre.snap)...)
 	pre.plan.Warnings = append(pre.plan.Warnings, saved.keyWarnings()...)
 	for _, e := range saved.excludedIn(src.Saved) {

@@ -111,7 +111,7 @@ func (a *app) nodeEnviron(ctx context.Context, c *api.Client, target apiTarget, 
 	} else if settings.SecretRecipient != "" {
 		a.notef("warning: the control plane does not hold the identity that decrypts TLS keys; fill in %s\n", envIdentities)
 	}
-	if len(addresses) == 0 {
+	if len(addresses) == 0 && !settings.DNSOff {
 		a.notef("warning: without --addresses, the node answers DNS queries for proxied names with SERVFAIL; "+
 			"fill in %s, or set %s=off\n", envEdgeAddresses, envDNSListen)
 	}

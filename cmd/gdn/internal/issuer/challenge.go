@@ -88,9 +88,17 @@ func (a *attempt) challengeRecord(value map[string]string) seal.ManagedRecord {
 	}
 }
 
-// awaitNodes waits until every active node reports that it serves the challenge. In the last quarter
-// of a certificate's lifetime, one node is enough after the timeout: a validation that may fail is
-// better than a certain expiry.
+// lagging is the error of an attempt that waited in vain for some nodes.
+type lagging struct {
+	error
+	names []string
+}
+
+func (l lagging) Unwrap() error { return l.error }
+
+// awaitNodes waits until every node with a configuration reports that it serves the challenge. In the
+// last quarter of a certificate's lifetime, one node is enough after the timeout: a validation that
+// may fail is better than a certain expiry.
 func (a *attempt) awaitNodes(ctx context.Context, sequence uint64) error {
 	timeout, current := deliveryTimeout, &a.host.Issued
 	if current.Lifetime() > 0 {
@@ -104,6 +112,7 @@ func (a *attempt) awaitNodes(ctx context.Context, sequence uint64) error {
 			a.stop(err)
 			return err
 		}
+		nodes = slices.DeleteFunc(nodes, func(n certstate.Node) bool { return n.Empty && !slices.Contains(served[n.ID], sequence) })
 		var missing []string
 		for _, n := range nodes {
 			if !slices.Contains(served[n.ID], sequence) {
@@ -114,12 +123,13 @@ func (a *attempt) awaitNodes(ctx context.Context, sequence uint64) error {
 			return nil
 		}
 		if a.cfg.Now().After(deadline) {
-			// Tenants can read the error, so only the log names the nodes.
-			a.cfg.Logger.Warn("nodes do not serve an ACME challenge yet", "host", a.host.Name, "nodes", missing[:min(len(missing), 10)])
+			names := missing[:min(len(missing), 10)]
+			a.cfg.Logger.Warn("nodes do not serve an ACME challenge yet", "host", a.host.Name, "nodes", names)
 			if current.Lifetime() > 0 && current.NotAfter.Sub(deadline) < current.Lifetime()/4 && len(missing) < len(nodes) {
 				return nil
 			}
-			return fmt.Errorf("%w for %d of %d active nodes to serve the challenge", errWaiting, len(missing), len(nodes))
+			// Tenants can read the message, so it does not name the nodes.
+			return lagging{fmt.Errorf("%w for %d of %d active nodes to serve the challenge", errWaiting, len(missing), len(nodes)), names}
 		}
 	}
 	return ctx.Err()

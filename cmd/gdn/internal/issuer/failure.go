@@ -53,6 +53,8 @@ func (a *attempt) recordFailure(err error) {
 	if r.Code, r.Error = describe(err); r.Since.IsZero() && r.Code != certstate.CodeWaiting {
 		r.Since = now
 	}
+	late, _ := errors.AsType[lagging](err)
+	r.Nodes = strings.Join(late.names, ", ")
 	_, final := errors.AsType[rejection](err)
 	accountLost := problemType(err) == acme.ProblemTypeAccountDoesNotExist
 	limit := maxRejectedBackoff
@@ -94,7 +96,8 @@ func (a *attempt) recordFailure(err error) {
 			r.NotBefore = now.Add(min(wait.Backoff(time.Second, int(a.outage.Add(1))/maxStarts, time.Minute), limit))
 		}
 	}
-	if accountLost {
+	// A deactivated account is unauthorized (RFC 8555 §7.3.6). Looking it up again shows whether it is.
+	if accountLost || a.last.status/100 == 4 && problemType(err) == acme.ProblemTypeUnauthorized {
 		a.ca.forgetAccount()
 	}
 	delay = min(delay, limit)
@@ -151,7 +154,11 @@ func describe(err error) (code, message string) {
 		message += "; " + sub.Detail
 	}
 	if errors.Is(err, errAccount) {
-		message = errAccount.Error() + "; check the GUARDYN_ACME_ variables: " + message
+		fix := "check the GUARDYN_ACME_ variables"
+		if p.Type == acme.ProblemTypeUnauthorized {
+			fix = "if it was deactivated, set GUARDYN_ACME_ACCOUNT_SECRET to a new secret to get another; otherwise " + fix
+		}
+		message = errAccount.Error() + "; " + fix + ": " + message
 	}
 	return safetext.OneLine(code, maxErrorText), safetext.OneLine(message, maxErrorText)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/certstate"
 	"github.com/guardyn-edge/guardyn/internal/managed"
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const day = 24 * time.Hour
@@ -54,11 +55,74 @@ func TestOrderResumesAtEveryStep(t *testing.T) {
 func TestValidationWaitsForEveryNode(t *testing.T) {
 	r := newRig(t, testacme.Options{})
 	r.lagging.Store(true)
-	r.want(goodHost, certstate.Pending, certstate.CodeWaiting)
+	if h := r.want(goodHost, certstate.Pending, certstate.CodeWaiting); h.Retry.Nodes != "edge-b" || strings.Contains(h.Retry.Error, "edge-b") {
+		t.Errorf("got %+v, want the node's name outside the message", h.Retry)
+	}
 	r.wantRequests(testacme.Challenge, 0)
 	r.lagging.Store(false)
 	r.want(goodHost, certstate.Valid, "")
 	r.wantRequests(testacme.NewOrder, 1)
+}
+
+func TestValidationSkipsANodeThatHasNeverServed(t *testing.T) {
+	r := newRig(t, testacme.Options{})
+	r.lagging.Store(true)
+	r.empty.Store(true)
+	r.want(goodHost, certstate.Valid, "")
+}
+
+func TestNoDNSChallengeWithoutDNS(t *testing.T) {
+	r := newRig(t, testacme.Options{})
+	r.dnsOff.Store(true)
+	(&attempt{term: r.restart(), host: r.stored("*.example.com"), challenge: zone.ChallengeDNS}).run(t.Context(), t.Context())
+	if h := r.stored("*.example.com"); h.Retry.Code != certstate.CodeWaiting || len(h.Rejections) > 0 {
+		t.Errorf("got %+v", h.Retry)
+	}
+	r.wantRequests(testacme.NewOrder, 0)
+	r.want(goodHost, certstate.Valid, "")
+}
+
+func TestOneResponsePausesAllHostsForAnHourAtMost(t *testing.T) {
+	r := newRig(t, testacme.Options{})
+	r.ca.Intercept(testacme.NewOrder, problem(http.StatusServiceUnavailable, "serverInternal", "604800"))
+	if h := r.try(t.Context(), badHost); h.Retry.Since.IsZero() || r.due("other", goodHost) {
+		t.Errorf("another host is not paused after %+v", h.Retry)
+	}
+	if r.advance(time.Hour + time.Second); !r.due("other", goodHost) {
+		t.Error("another host is still paused")
+	}
+}
+
+func TestDeactivatedAccountNamesItsFix(t *testing.T) {
+	r := newRig(t, testacme.Options{})
+	term, ctx := r.restart(), context.WithValue(t.Context(), lastResponseKey{}, new(lastResponse))
+	account := must(term.ca.account(ctx))
+	must(term.ca.UpdateAccount(ctx, acme.Account{PrivateKey: account.PrivateKey, Location: account.Location, Status: acme.StatusDeactivated}))
+	a := &attempt{term: term, host: r.stored(goodHost), challenge: zone.ChallengeHTTP}
+	for range 2 { // the first attempt uses the account that the term remembers
+		a.run(t.Context(), t.Context())
+	}
+	if !strings.Contains(a.host.Retry.Error, "GUARDYN_ACME_ACCOUNT_SECRET") {
+		t.Errorf("got %q", a.host.Retry.Error)
+	}
+	r.cfg.AccountSecret = "another"
+	r.want(goodHost, certstate.Valid, "")
+}
+
+func TestWindowThatMovesIntoThePast(t *testing.T) {
+	now := time.Now()
+	window := func(start time.Time) *acme.RenewalInfo {
+		info := &acme.RenewalInfo{SelectedTime: start, ExplanationURL: "https://ca.example.com/incident"}
+		info.SuggestedWindow.Start, info.SuggestedWindow.End = start, start.Add(time.Minute)
+		return info
+	}
+	for first, want := range map[time.Duration]time.Duration{60 * day: 0, -day: time.Hour} {
+		c := certstate.Issued{At: now, NotBefore: now, NotAfter: now.Add(90 * day)}
+		scheduleRenewal(&c, window(now.Add(first)), now)
+		if scheduleRenewal(&c, window(now.Add(-time.Hour)), now.Add(time.Minute)); c.RenewAt.Sub(now) != want || c.Explanation == "" {
+			t.Errorf("first window after %s: renewal after %s, want %s; explanation %q", first, c.RenewAt.Sub(now), want, c.Explanation)
+		}
+	}
 }
 
 func TestOneIssuerAtATime(t *testing.T) {
@@ -137,10 +201,10 @@ func TestRetryAfter(t *testing.T) {
 			r.wantRequests(testacme.NewOrder, 1)
 			h.Forced, h.Retry.At = true, time.Time{} // a user's request
 			must(r.Save(t.Context(), "test", certstate.Change{Host: h}))
-			if r.advance(time.Hour); r.due("w", goodHost) || r.due("other", "example.net") == tc.othersWait {
+			if r.advance(50 * time.Minute); r.due("w", goodHost) || r.due("other", "example.net") == tc.othersWait {
 				t.Errorf("wrong hosts are due after %+v", h.Retry)
 			}
-			if r.advance(time.Hour); !r.due("w", goodHost) {
+			if r.advance(70 * time.Minute); !r.due("w", goodHost) {
 				t.Error("no attempt after Retry-After")
 			}
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/managed"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -148,6 +149,9 @@ func (a *attempt) checkNodes() error {
 	}
 	if !slices.ContainsFunc(nodes, func(n certstate.Node) bool { return slices.Contains(n.Recipients, a.cfg.Recipient) }) {
 		return fmt.Errorf("%w for an active node with the identity of %s in GUARDYN_SECRET_IDENTITIES", errWaiting, a.cfg.Recipient)
+	}
+	if a.challenge == zone.ChallengeDNS && certstate.DNSOff(nodes) {
+		return fmt.Errorf("%w for a node that serves DNS", errWaiting)
 	}
 	return nil
 }

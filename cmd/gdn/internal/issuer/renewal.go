@@ -10,6 +10,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/guardyn-edge/guardyn/internal/certstate"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
 // defaultCheckInterval separates ARI queries if the CA sets no Retry-After.
@@ -28,7 +29,11 @@ func (a *attempt) checkRenewalInfo(ctx context.Context) {
 	if !a.last.retryAfter.IsZero() {
 		info.RetryAfter = &a.last.retryAfter
 	}
-	scheduleRenewal(&a.host.Issued, &info, a.cfg.Now())
+	c := &a.host.Issued
+	before := c.Explanation
+	if scheduleRenewal(c, &info, a.cfg.Now()); c.Explanation != before && c.Explanation != "" {
+		a.cfg.Logger.Warn("the CA has explained its renewal window", "host", a.host.Name, "renew_at", c.RenewAt, "explanation", c.Explanation)
+	}
 }
 
 // scheduleRenewal sets the renewal time to two thirds of the lifetime, or to a random time in the
@@ -41,7 +46,13 @@ func scheduleRenewal(c *certstate.Issued, info *acme.RenewalInfo, now time.Time)
 	if info != nil && info.RetryAfter != nil {
 		c.CheckAt = now.Add(min(max(info.RetryAfter.Sub(now), time.Minute), 24*time.Hour))
 	}
+	// A backdated certificate, or a window that is always in the past, must not cause an order loop.
+	earliest := c.At.Add(min(c.NotAfter.Sub(c.At)/3, time.Hour))
+	if c.WindowStart.After(earliest) {
+		earliest = c.At // the CA may bring forward a window that it once put in the future
+	}
 	if info != nil && info.HasWindow() {
+		c.Explanation = safetext.OneLine(info.ExplanationURL, maxErrorText)
 		if w := info.SuggestedWindow; !w.Start.Equal(c.WindowStart) || !w.End.Equal(c.WindowEnd) {
 			c.WindowStart, c.WindowEnd, c.RenewAt = w.Start, w.End, info.SelectedTime
 		}
@@ -49,8 +60,7 @@ func scheduleRenewal(c *certstate.Issued, info *acme.RenewalInfo, now time.Time)
 	if latest := c.NotAfter.Add(-c.Lifetime() / 4); c.RenewAt.After(latest) {
 		c.RenewAt = latest
 	}
-	// A backdated certificate, or a window that is always in the past, must not cause an order loop.
-	if earliest := c.At.Add(min(c.NotAfter.Sub(c.At)/3, time.Hour)); c.RenewAt.Before(earliest) {
+	if c.RenewAt.Before(earliest) {
 		c.RenewAt = earliest
 	}
 }

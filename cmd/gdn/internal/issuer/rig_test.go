@@ -37,6 +37,8 @@ type rig struct {
 	identity *age.X25519Identity
 	offset   atomic.Int64 // of the issuer's clock
 	lagging  atomic.Bool  // the second node reports no challenges
+	empty    atomic.Bool  // it has no configuration
+	dnsOff   atomic.Bool
 }
 
 func must[T any](v T, err error) T {
@@ -100,7 +102,10 @@ func (r *rig) Declared(context.Context) ([]certstate.Declaration, error) {
 }
 
 func (r *rig) Nodes(context.Context) ([]certstate.Node, error) {
-	return []certstate.Node{{ID: "a", Recipients: []string{r.identity.Recipient().String()}}, {ID: "b"}}, nil
+	return []certstate.Node{
+		{ID: "a", Recipients: []string{r.identity.Recipient().String()}, DNSOff: r.dnsOff.Load()},
+		{ID: "b", Name: "edge-b", Empty: r.empty.Load(), DNSOff: r.dnsOff.Load()},
+	}, nil
 }
 
 func (r *rig) ServedChallenges(context.Context) (map[string][]uint64, error) {

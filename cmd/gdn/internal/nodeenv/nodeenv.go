@@ -17,6 +17,7 @@ const (
 	AllowedOrigins = "GUARDYN_ALLOWED_ORIGINS"
 	EdgeAddresses  = "GUARDYN_EDGE_ADDRESSES"
 	HTTPSListen    = "GUARDYN_HTTPS_LISTEN"
+	DNSListen      = "GUARDYN_DNS_LISTEN"
 	NodeToken      = "GUARDYN_NODE_TOKEN"
 )
 
@@ -41,6 +42,9 @@ func Settings(apiURL string, fleet *client.NodeSettings, identities string, addr
 			return "", err
 		}
 		b.WriteString(line)
+	}
+	if fleet.DNSOff {
+		b.WriteString(DNSListen + "=off\n")
 	}
 	return b.String(), nil
 }

@@ -10,11 +10,13 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/issuer"
+	"github.com/guardyn-edge/guardyn/internal/caa"
 	"github.com/guardyn-edge/guardyn/internal/certfile"
 	"github.com/guardyn-edge/guardyn/internal/certstate"
 	"github.com/guardyn-edge/guardyn/internal/textfile"
@@ -77,6 +79,12 @@ func (c ACMEConfig) withDefaults(recipient string) (ACMEConfig, error) {
 	return c, errors.Join(append(errs, err)...)
 }
 
+// hasExampleContact reports whether the address is copied from an example, and the CA rejects that.
+func (c ACMEConfig) hasExampleContact() bool {
+	_, domain, _ := strings.Cut(strings.ToLower(c.Email), "@")
+	return caa.Issuer(c.Directory) == "letsencrypt.org" && slices.Contains([]string{"example.com", "example.net", "example.org"}, domain)
+}
+
 func (c ACMEConfig) resolvers() ([]netip.AddrPort, error) {
 	servers, err := alias.ParseServers(strings.Fields(strings.ReplaceAll(c.Resolvers, ",", " ")))
 	if err != nil {
@@ -110,6 +118,10 @@ func (c *Control) newIssuer() (*issuer.Issuer, error) {
 	now := c.cfg.Now
 	if now == nil {
 		now = time.Now
+	}
+	if acme.hasExampleContact() {
+		c.cfg.Logger.Warn("Let's Encrypt rejects example addresses, so the ACME account gets no contact; set GUARDYN_ACME_EMAIL to your own", "email", acme.Email)
+		acme.Email = ""
 	}
 	return issuer.New(issuer.Config{
 		Target: certstate.Target{Directory: acme.Directory, Recipient: c.cfg.SecretRecipient},

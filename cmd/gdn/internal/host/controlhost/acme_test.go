@@ -25,3 +25,15 @@ func TestACMEConfig(t *testing.T) {
 		}
 	}
 }
+
+func TestExampleContactIsNotSentToLetsEncrypt(t *testing.T) {
+	for c, want := range map[ACMEConfig]bool{
+		{Email: "ops@Example.com"}:                                     true,
+		{Email: "ops@my.example.com"}:                                  false,
+		{Email: "ops@example.com", Directory: "https://127.0.0.1/dir"}: false,
+	} {
+		if got, err := c.withDefaults("recipient"); err != nil || got.hasExampleContact() != want {
+			t.Errorf("%+v: want %t, error %v", c, want, err)
+		}
+	}
+}
