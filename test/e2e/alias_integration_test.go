@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,7 +39,8 @@ func TestIntegrationAliasOutlivesItsResolver(t *testing.T) {
 		}
 		got := fmt.Sprint(dns.RcodeToString[m.Rcode], " ", len(m.Answer))
 		if len(m.Answer) > 0 {
-			got += " " + dns.Field(m.Answer[0], 1)
+			// Addresses rotate, so name the lowest.
+			got += " " + dns.Field(slices.MinFunc(m.Answer, func(a, b dns.RR) int { return strings.Compare(a.String(), b.String()) }), 1)
 		}
 		if got != want {
 			return fmt.Errorf("%s %s: got %q, want %q", name, dns.Type(qtype), got, want)
