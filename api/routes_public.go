@@ -74,17 +74,7 @@ func (h *Handler) serveDocument(c *call) error {
 }
 
 func (h *Handler) serveReady(c *call) error {
-	ctx, cancel := context.WithTimeout(c.r.Context(), readyTimeout)
-	defer cancel()
-	var problems []Problem
-	if err := h.plane.Ready(ctx); err != nil {
-		// This route is unauthenticated, so log the database error instead of returning it.
-		h.log.Warn("not ready", "error", err)
-		problems = append(problems, notReady(err))
-	} else if h.ready != nil {
-		problems = h.ready(ctx)
-	}
-	if len(problems) > 0 {
+	if problems := h.readiness(c.r.Context()); len(problems) > 0 {
 		return &Error{
 			Type: "about:blank", Status: http.StatusServiceUnavailable, Code: "not_ready",
 			Detail: "The control plane is not ready.", Errors: problems,
@@ -108,4 +98,19 @@ func notReady(err error) Problem {
 		p.Code, p.Message = "database_read_only", dberr.ErrReadOnly.Error()
 	}
 	return p
+}
+
+// readiness returns the readiness checks that fail.
+func (h *Handler) readiness(ctx context.Context) []Problem {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	if err := h.plane.Ready(ctx); err != nil {
+		// /readyz is unauthenticated, so log the database error instead of returning it.
+		h.log.Warn("not ready", "error", err)
+		return []Problem{notReady(err)}
+	}
+	if h.ready == nil {
+		return nil
+	}
+	return h.ready(ctx)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
@@ -70,6 +71,8 @@ type Options struct {
 	// OnSync, if set, is called with the size in bytes of a sync's files once they have arrived. The
 	// handler calls done before it sends the response. A program can use it to manage its memory.
 	OnSync func(size int) (done func())
+	// CheckACME looks up the ACME account for GET /v1/installation. It is nil if ACME is disabled.
+	CheckACME func(context.Context) *client.ACMEAccount
 }
 
 // Handler serves the API. It is safe for concurrent use. If Options.Rollouts is set, call Close
@@ -94,6 +97,7 @@ type Handler struct {
 	recipient string
 	signInURL string
 	onSync    func(size int) (done func())
+	checkACME func(context.Context) *client.ACMEAccount
 	// The OpenAPI document without and with operator routes.
 	document, operatorDocument func() ([]byte, error)
 	privateMetrics             bool
@@ -104,7 +108,7 @@ func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 	h := &Handler{
 		plane: (*controlplane.Plane)(svc), log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
 		routes: newRouter(), signInURL: o.SignInURL, recipient: o.SecretRecipient, simulate: o.SimulateRules, privateMetrics: o.PrivateMetrics,
-		onSync: o.OnSync,
+		onSync: o.OnSync, checkACME: o.CheckACME,
 	}
 	if h.log == nil {
 		h.log = slog.New(slog.DiscardHandler)
@@ -139,7 +143,7 @@ func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 func (h *Handler) allRoutes() []*route {
 	var all []*route
 	for _, group := range [][]*route{
-		h.publicRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
+		h.publicRoutes(), h.doctorRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
 		h.accountRoutes(), h.workspaceMemberRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
 		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),

@@ -38,6 +38,7 @@ type Services struct {
 	Reports      *Reports
 	Presence     *Presence
 	Nodes        *Nodes
+	Diagnosis    *Diagnosis
 	Delivery     *Delivery
 	PurgeLog     *PurgeLog
 	Purges       *Purges
@@ -57,6 +58,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		keys: l.Keys, state: l.State, reports: c.Reports, presence: s.Presence,
 		allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient,
 	}
+	s.Diagnosis = &Diagnosis{nodes: s.Nodes, clock: c.Clock, acmeDirectory: c.ACMEDirectory}
 	s.PurgeLog = &PurgeLog{store: c.Store, clock: c.Clock, count: c.Counters, keys: l.Keys, state: l.State}
 	s.Delivery = &Delivery{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,

@@ -96,8 +96,8 @@ func (a *app) root() *cobra.Command {
 	section("Edit zones and DNS", a.zoneCommand(), a.recordCommand(), a.settingsCommand(), a.exportAllCommand(), a.syncCommand())
 	section("Configure the proxy", a.siteCommand(), a.rulesCommand(), a.listCommand(), a.poolCommand(), a.balancerCommand(),
 		a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand(), a.eventsCommand())
-	section("Review and publish", a.consoleCommand(), a.statusCommand(), a.planCommand(), a.diffCommand(), a.applyCommand(), a.changeCommand(),
-		a.rolloutCommand(), a.rollbackCommand(), a.discardCommand(), a.historyCommand())
+	section("Review and publish", a.consoleCommand(), a.statusCommand(), a.doctorCommand(), a.planCommand(), a.diffCommand(), a.applyCommand(),
+		a.changeCommand(), a.rolloutCommand(), a.rollbackCommand(), a.discardCommand(), a.historyCommand())
 	section("Manage the fleet", a.nodeCommand(), a.clusterCommand(), a.keysCommand())
 	section("Choose a control plane", a.loginCommand(), a.logoutCommand(), a.contextCommand())
 	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.tokenCommand(), a.auditCommand())

@@ -2,6 +2,7 @@ package controlhost
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/issuer"
 	"github.com/guardyn-edge/guardyn/internal/caa"
@@ -93,6 +95,17 @@ func (c ACMEConfig) resolvers() ([]netip.AddrPort, error) {
 	return servers, nil
 }
 
+// acmeCheck returns the value of api.Options.CheckACME.
+func (c *Control) acmeCheck() func(context.Context) *client.ACMEAccount {
+	if c.issuer == nil {
+		return nil
+	}
+	return func(ctx context.Context) *client.ACMEAccount {
+		url, failure := c.issuer.LookUpAccount(ctx)
+		return &client.ACMEAccount{Directory: c.cfg.ACME.Directory, URL: url, Error: failure}
+	}
+}
+
 // newIssuer returns the certificate issuer, or nil if ACME is disabled.
 func (c *Control) newIssuer() (*issuer.Issuer, error) {
 	acme := c.cfg.ACME
@@ -100,6 +113,9 @@ func (c *Control) newIssuer() (*issuer.Issuer, error) {
 		return nil, nil
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
+	if c.cfg.Network != nil {
+		transport.Proxy, transport.DialContext = nil, c.cfg.Network.DialContext
+	}
 	if acme.CAFile != "" {
 		text, err := textfile.ReadRawFile(acme.CAFile, certfile.MaxBytes)
 		if err != nil {

@@ -137,6 +137,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
 		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run,
 		PrivateMetrics: c.cfg.MetricsListen != "", SignInURL: c.cfg.Console.SignInURL(), OnSync: host.CollectEagerly,
+		CheckACME: c.acmeCheck(),
 	})
 	if err != nil {
 		drain()

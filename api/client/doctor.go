@@ -1,0 +1,57 @@
+package client
+
+import (
+	"context"
+	"net/netip"
+	"time"
+)
+
+// ZoneEndpoints describes where a zone's name servers and address records must point.
+type ZoneEndpoints struct {
+	NameServers         []string       `json:"name_servers" doc:"The targets of the zone's saved apex NS records."`
+	Addresses           []netip.Addr   `json:"addresses" doc:"The addresses that active nodes return for proxied names."`
+	Nodes               int            `json:"nodes" doc:"The number of active nodes."`
+	ServesDNS           bool           `json:"serves_dns" doc:"Whether an active node reports that it answers DNS queries."`
+	Listeners           []NodeListener `json:"listeners" doc:"Up to 4 places where nodes accept requests."`
+	ManagedCertificates bool           `json:"managed_certificates" doc:"Whether ACME is enabled."`
+	CAAIssuer           string         `json:"caa_issuer,omitempty" doc:"The name of the ACME CA in CAA records, if it is a well-known CA."`
+}
+
+// NodeListener is an address at which a node accepts requests.
+type NodeListener struct {
+	HTTP  string `json:"http" doc:"The IP address and port for plain HTTP."`
+	HTTPS string `json:"https,omitempty" doc:"The IP address and port for HTTPS. Absent if HTTPS is off."`
+}
+
+// ZoneEndpoints returns the name servers and addresses that serve a zone.
+func (c *Client) ZoneEndpoints(ctx context.Context, zone string) (*ZoneEndpoints, error) {
+	return get[ZoneEndpoints](ctx, c, path("v1", "zones", zone, "endpoints"), nil)
+}
+
+// Installation is what a control plane observes about itself and its nodes.
+type Installation struct {
+	Time         time.Time          `json:"time" doc:"The control plane's clock when it responded."`
+	DatabaseTime time.Time          `json:"database_time" doc:"The database's clock at the same moment."`
+	Problems     []Problem          `json:"problems" doc:"The readiness checks that fail."`
+	Nodes        []InstallationNode `json:"nodes" doc:"The active nodes, by name."`
+	ACME         *ACMEAccount       `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
+}
+
+// InstallationNode is what an active node has reported about itself.
+type InstallationNode struct {
+	Name           string   `json:"name" doc:"The node's name."`
+	ClockOffset    *float64 `json:"clock_offset,omitzero" doc:"How many seconds the node's clock is ahead. Absent if the node does not report it."`
+	LacksAddresses bool     `json:"lacks_addresses,omitzero" doc:"Whether the node answers DNS queries without addresses for proxied names."`
+}
+
+// ACMEAccount is the result of looking up the control plane's account at the CA.
+type ACMEAccount struct {
+	Directory string `json:"directory" doc:"The CA's directory URL."`
+	URL       string `json:"url,omitempty" doc:"The account's URL. Absent if the lookup failed or the account is not registered yet."`
+	Error     string `json:"error,omitempty" doc:"Why the lookup failed."`
+}
+
+// Installation checks the control plane and its ACME account. It requires an operator's token.
+func (c *Client) Installation(ctx context.Context) (*Installation, error) {
+	return get[Installation](ctx, c, "/v1/installation", nil)
+}

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// acmeCheckTimeout limits the lookup of the ACME account.
+const acmeCheckTimeout = 10 * time.Second
+
+func (h *Handler) doctorRoutes() []*route {
+	return []*route{
+		read(route{
+			pattern: "/v1/zones/{zone}/endpoints", access: forUsers, role: "viewer", scope: scopeRead,
+			summary: "Return the name servers and node addresses that serve a zone",
+		}, h.zoneEndpoints),
+		read(route{
+			pattern: "/v1/installation", access: forOperators,
+			summary: "Check the control plane's readiness, clocks and ACME account",
+		}, h.installation),
+	}
+}
+
+func (h *Handler) zoneEndpoints(c *call) (out client.ZoneEndpoints, err error) {
+	ctx := c.r.Context()
+	records, err := h.plane.Edit().Records.ListRecords(ctx, c.principal, c.param("zone"),
+		control.RecordQuery{Name: "@", Type: zone.TypeNS.String()}, control.Page{Limit: control.MaxPage})
+	if err != nil {
+		return out, err
+	}
+	e, err := h.plane.Fleet().Diagnosis.Endpoints(ctx, c.principal)
+	out = client.ZoneEndpoints{Addresses: e.Addresses, Nodes: e.Nodes, ServesDNS: e.ServesDNS, CAAIssuer: e.CAAIssuer, ManagedCertificates: h.checkACME != nil}
+	for _, row := range records.Items {
+		out.NameServers = append(out.NameServers, row.Record.Content)
+	}
+	for _, l := range e.Listeners {
+		out.Listeners = append(out.Listeners, client.NodeListener(l))
+	}
+	return out, err
+}
+
+func (h *Handler) installation(c *call) (out client.Installation, err error) {
+	ctx, diagnosis := c.r.Context(), h.plane.Fleet().Diagnosis
+	nodes, err := diagnosis.Nodes(ctx, c.principal)
+	if err != nil {
+		return out, err
+	}
+	for _, n := range nodes {
+		out.Nodes = append(out.Nodes, client.InstallationNode(n))
+	}
+	out.Problems = h.readiness(ctx)
+	if h.checkACME != nil {
+		ctx, cancel := context.WithTimeout(ctx, acmeCheckTimeout)
+		defer cancel()
+		out.ACME = h.checkACME(ctx)
+	}
+	out.Time, out.DatabaseTime = diagnosis.Clocks()
+	return out, nil
+}

@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
+	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func (a *app) doctorCommand() *cobra.Command {
+	var resolvers []string
+	cmd := a.jsonFlag(&cobra.Command{
+		Use:   "doctor [ZONE | HOST]",
+		Short: "Find out why a zone, a site or the installation does not work",
+		Long: fmt.Sprintf(`Follow a visitor's path to a host, or to the first %d sites of a zone: publication, delegation, DS,
+address and CAA records, the certificate, the rules and the origin. Each site receives a GET request
+for / through a node.
+
+Without an argument, check the database, keys, clocks, nodes and ACME account. That requires an
+operator's token.
+
+Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed. A run takes at most
+%s, and changes nothing.`, doctor.MaxSites, doctor.Timeout),
+		Example: `  gdn doctor
+  gdn doctor example.com
+  gdn doctor www.example.com --resolver 192.0.2.53`,
+		Args: args(0, 1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			checker := doctor.Checker{Network: network.FromContext(cmd.Context())}
+			if checker.Resolvers, err = alias.ParseServers(resolvers); err != nil {
+				return usagef(cmd, "--resolver: %s", err)
+			}
+			check := checker.Installation
+			if len(args) == 1 {
+				name, err := zone.ParseOwner(args[0])
+				if err != nil {
+					return usagef(cmd, "%q: want a domain name such as www.example.com, without a scheme, port or path", args[0])
+				}
+				check = func(ctx context.Context) (*doctor.Report, error) { return checker.Name(ctx, name) }
+			}
+			t, err := a.target()
+			if err != nil {
+				return err
+			}
+			if checker.API, err = a.clientOf(t); err != nil {
+				return err
+			}
+			checker.Local = onThisMachine(t.URL)
+			report, err := check(cmd.Context())
+			switch {
+			case cmd.Context().Err() != nil:
+				return cmd.Context().Err()
+			case errors.Is(err, doctor.ErrNotOperator):
+				return hint(err, "run gdn doctor ZONE or gdn doctor HOST; gdn zone list shows your zones")
+			case refusalOf(err).NothingHere():
+				return hint(errors.New("the control plane does not support gdn doctor"), "upgrade it, and use a user's token")
+			case err != nil:
+				return err
+			}
+			return a.printDiagnosis(report)
+		},
+	})
+	cmd.Flags().StringSliceVar(&resolvers, "resolver", nil, "query the recursive resolver at this `ADDRESS` instead of the system's")
+	return cmd
+}
+
+func onThisMachine(apiURL string) bool {
+	u, err := url.Parse(apiURL)
+	if err != nil {
+		return false
+	}
+	address, _ := netip.ParseAddr(u.Hostname())
+	return address.IsLoopback() || u.Hostname() == "localhost"
+}
+
+func (a *app) printDiagnosis(r *doctor.Report) error {
+	if a.json {
+		if err := a.printJSON(r); err != nil {
+			return err
+		}
+	} else {
+		a.printSteps(r)
+	}
+	if r.Count(doctor.Failed) > 0 {
+		return exitCode(exitError)
+	}
+	return nil
+}
+
+// printSteps prints a line for each step, and then one fix, because later failures often follow from
+// the first.
+func (a *app) printSteps(r *doctor.Report) {
+	var heading string
+	var first *doctor.Step
+	for _, s := range r.Steps {
+		subject := s.Host
+		if subject == "" && r.Zone != "" {
+			subject = "zone " + r.Zone
+		}
+		if subject != heading {
+			heading = subject
+			a.printf("%s\n", heading)
+		}
+		a.printf("  %-8s %-14s %s\n", string(s.Status), s.Name, s.Observed)
+		if s.Fix != "" && (first == nil || first.Status != doctor.Failed && s.Status == doctor.Failed) {
+			first = &s
+		}
+	}
+	a.printf("\n%s\n", r.Summary())
+	if first != nil {
+		a.printf("fix (%s): %s\n", strings.TrimSpace(first.Host+" "+first.Name), first.Fix)
+		for _, command := range first.Commands {
+			a.printf("  %s\n", command)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package fleet
+
+import (
+	"context"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+)
+
+// maxListeners limits Endpoints.Listeners.
+const maxListeners = 4
+
+// Diagnosis reports the facts about the fleet that gdn doctor checks.
+type Diagnosis struct {
+	nodes         *Nodes
+	clock         *model.Clock
+	acmeDirectory string
+}
+
+// Endpoints describes where the active nodes serve. client.ZoneEndpoints documents its fields.
+type Endpoints struct {
+	Addresses []netip.Addr
+	Nodes     int
+	ServesDNS bool
+	Listeners []Listener
+	CAAIssuer string
+}
+
+// Listener holds a node's addresses as IP:PORT. HTTPS is empty if it is off.
+type Listener struct{ HTTP, HTTPS string }
+
+// Endpoints returns the addresses of the active nodes (viewer).
+func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints, error) {
+	if err := model.Require(p, model.RoleViewer); err != nil {
+		return Endpoints{}, err
+	}
+	nodes, err := d.nodes.Active(ctx)
+	if err != nil {
+		return Endpoints{}, err
+	}
+	e := Endpoints{Nodes: len(nodes), CAAIssuer: caaIssuer(d.acmeDirectory)}
+	for _, n := range nodes {
+		var public []netip.Addr
+		if b := model.BuildOf(&n); b != nil {
+			public, e.ServesDNS = b.Addresses, e.ServesDNS || b.ServesDNS
+		}
+		e.Addresses = append(e.Addresses, public...)
+		remote, _ := netip.ParseAddr(n.Address)
+		for _, l := range listenersOf(Listener{}, public, remote, model.RequireOperator(p) == nil) {
+			if len(e.Listeners) < maxListeners && !slices.Contains(e.Listeners, l) {
+				e.Listeners = append(e.Listeners, l)
+			}
+		}
+	}
+	slices.SortFunc(e.Addresses, netip.Addr.Compare)
+	e.Addresses = slices.Compact(e.Addresses)
+	return e, nil
+}
+
+// listenersOf returns where to connect to a node. bound is zero if the node does not report its
+// listen addresses. Only operators learn an address that is neither public nor loopback.
+func listenersOf(bound Listener, public []netip.Addr, remote netip.Addr, operator bool) (all []Listener) {
+	http, err := netip.ParseAddrPort(bound.HTTP)
+	https, _ := netip.ParseAddrPort(bound.HTTPS)
+	add := func(a netip.Addr, httpPort, httpsPort uint16) {
+		l := Listener{HTTP: netip.AddrPortFrom(a, httpPort).String()}
+		if err != nil || https.IsValid() {
+			l.HTTPS = netip.AddrPortFrom(a, httpsPort).String()
+		}
+		// A loopback address means the control plane's machine.
+		if !a.IsLoopback() || remote.IsLoopback() {
+			all = append(all, l)
+		}
+	}
+	own := http.Addr()
+	if own.IsUnspecified() {
+		own = remote
+	}
+	if http.Addr().IsLoopback() || len(public) == 0 {
+		if own.IsLoopback() || own.IsValid() && operator {
+			add(own, http.Port(), https.Port())
+		}
+		return all
+	}
+	for _, a := range public {
+		switch {
+		case !a.IsLoopback():
+			add(a, 80, 443)
+		case err == nil:
+			add(a, http.Port(), https.Port())
+		}
+	}
+	return all
+}
+
+// caaIssuer returns the CAA name of the CA with an ACME directory, or "" if it is not known.
+func caaIssuer(directory string) string {
+	u, err := url.Parse(directory)
+	if err != nil {
+		return ""
+	}
+	for domain, issuer := range map[string]string{".letsencrypt.org": "letsencrypt.org", ".pki.goog": "pki.goog", ".zerossl.com": "sectigo.com"} {
+		if strings.HasSuffix(u.Hostname(), domain) {
+			return issuer
+		}
+	}
+	return ""
+}
+
+// NodeDiagnosis describes an active node. client.InstallationNode documents its fields.
+type NodeDiagnosis struct {
+	Name           string
+	ClockOffset    *float64
+	LacksAddresses bool
+}
+
+// Nodes describes the active nodes (operator).
+func (d *Diagnosis) Nodes(ctx context.Context, p model.Principal) (all []NodeDiagnosis, err error) {
+	if err := model.RequireOperator(p); err != nil {
+		return nil, err
+	}
+	nodes, err := d.nodes.Active(ctx)
+	for _, n := range nodes {
+		all = append(all, NodeDiagnosis{Name: n.Name, LacksAddresses: LacksAddresses(&n)})
+	}
+	return all, err
+}
+
+// Clocks returns the current time of this process and of the database.
+func (d *Diagnosis) Clocks() (own, database time.Time) {
+	now := d.clock.Now()
+	return now.UTC(), d.clock.ToDatabase(now)
+}
