@@ -9,9 +9,9 @@ import (
 // ZoneEndpoints describes where a zone's name servers and address records must point.
 type ZoneEndpoints struct {
 	NameServers         []string       `json:"name_servers" doc:"The targets of the zone's saved apex NS records."`
-	Addresses           []netip.Addr   `json:"addresses" doc:"The addresses that active nodes return for proxied names."`
-	Nodes               int            `json:"nodes" doc:"The number of active nodes."`
-	ServesDNS           bool           `json:"serves_dns" doc:"Whether an active node reports that it answers DNS queries."`
+	Addresses           []netip.Addr   `json:"addresses" doc:"The addresses that connected nodes return for proxied names."`
+	Nodes               int            `json:"nodes" doc:"The number of connected nodes."`
+	ServesDNS           bool           `json:"serves_dns" doc:"Whether a connected node reports that it answers DNS queries."`
 	Listeners           []NodeListener `json:"listeners" doc:"Up to 4 places where nodes accept requests."`
 	ManagedCertificates bool           `json:"managed_certificates" doc:"Whether ACME is enabled."`
 	CAAIssuer           string         `json:"caa_issuer,omitempty" doc:"The name of the ACME CA in CAA records, if it is a well-known CA."`
@@ -33,14 +33,14 @@ type Installation struct {
 	Time         time.Time          `json:"time" doc:"The control plane's clock when it responded."`
 	DatabaseTime time.Time          `json:"database_time" doc:"The database's clock at the same moment."`
 	Problems     []Problem          `json:"problems" doc:"The readiness checks that fail."`
-	Nodes        []InstallationNode `json:"nodes" doc:"The active nodes, by name."`
+	Nodes        []InstallationNode `json:"nodes" doc:"The connected nodes, by name."`
 	ACME         *ACMEAccount       `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
 }
 
-// InstallationNode is what an active node has reported about itself.
+// InstallationNode is what a connected node has reported about itself.
 type InstallationNode struct {
 	Name           string   `json:"name" doc:"The node's name."`
-	ClockOffset    *float64 `json:"clock_offset,omitzero" doc:"How many seconds the node's clock is ahead. Absent if the node does not report it."`
+	ClockOffset    *float64 `json:"clock_offset,omitzero" doc:"How many seconds the node's clock is ahead of the database's. Absent if the node does not report it."`
 	LacksAddresses bool     `json:"lacks_addresses,omitzero" doc:"Whether the node answers DNS queries without addresses for proxied names."`
 }
 

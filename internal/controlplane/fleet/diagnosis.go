@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
 // maxListeners limits Endpoints.Listeners.
@@ -16,12 +17,12 @@ const maxListeners = 4
 
 // Diagnosis reports the facts about the fleet that gdn doctor checks.
 type Diagnosis struct {
-	nodes         *Nodes
+	problems      *Problems
 	clock         *model.Clock
 	acmeDirectory string
 }
 
-// Endpoints describes where the active nodes serve. client.ZoneEndpoints documents its fields.
+// Endpoints describes where the connected nodes serve. client.ZoneEndpoints documents its fields.
 type Endpoints struct {
 	Addresses []netip.Addr
 	Nodes     int
@@ -33,24 +34,24 @@ type Endpoints struct {
 // Listener holds a node's addresses as IP:PORT. HTTPS is empty if it is off.
 type Listener struct{ HTTP, HTTPS string }
 
-// Endpoints returns the addresses of the active nodes (viewer).
+// Endpoints returns the addresses of the connected nodes (viewer).
 func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints, error) {
 	if err := model.Require(p, model.RoleViewer); err != nil {
 		return Endpoints{}, err
 	}
-	nodes, err := d.nodes.Active(ctx)
+	nodes, err := d.problems.Nodes(ctx, p.Workspace)
 	if err != nil {
 		return Endpoints{}, err
 	}
 	e := Endpoints{Nodes: len(nodes), CAAIssuer: caaIssuer(d.acmeDirectory)}
 	for _, n := range nodes {
 		var public []netip.Addr
-		if b := model.BuildOf(&n); b != nil {
+		if b := model.BuildOf(&n.Node); b != nil {
 			public, e.ServesDNS = b.Addresses, e.ServesDNS || b.ServesDNS
 		}
 		e.Addresses = append(e.Addresses, public...)
-		remote, _ := netip.ParseAddr(n.Address)
-		for _, l := range listenersOf(Listener{}, public, remote, model.RequireOperator(p) == nil) {
+		remote, _ := netip.ParseAddr(n.Node.Address)
+		for _, l := range listenersOf(n.Listen, public, remote, model.RequireOperator(p) == nil) {
 			if len(e.Listeners) < maxListeners && !slices.Contains(e.Listeners, l) {
 				e.Listeners = append(e.Listeners, l)
 			}
@@ -63,7 +64,7 @@ func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints
 
 // listenersOf returns where to connect to a node. bound is zero if the node does not report its
 // listen addresses. Only operators learn an address that is neither public nor loopback.
-func listenersOf(bound Listener, public []netip.Addr, remote netip.Addr, operator bool) (all []Listener) {
+func listenersOf(bound problem.Listen, public []netip.Addr, remote netip.Addr, operator bool) (all []Listener) {
 	http, err := netip.ParseAddrPort(bound.HTTP)
 	https, _ := netip.ParseAddrPort(bound.HTTPS)
 	add := func(a netip.Addr, httpPort, httpsPort uint16) {
@@ -78,7 +79,9 @@ func listenersOf(bound Listener, public []netip.Addr, remote netip.Addr, operato
 	}
 	own := http.Addr()
 	if own.IsUnspecified() {
-		own = remote
+		if own = remote; !remote.IsLoopback() {
+			own = netip.Addr{} // it may be that of a proxy or of NAT
+		}
 	}
 	if http.Addr().IsLoopback() || len(public) == 0 {
 		if own.IsLoopback() || own.IsValid() && operator {
@@ -111,21 +114,25 @@ func caaIssuer(directory string) string {
 	return ""
 }
 
-// NodeDiagnosis describes an active node. client.InstallationNode documents its fields.
+// NodeDiagnosis describes a connected node. client.InstallationNode documents its fields.
 type NodeDiagnosis struct {
 	Name           string
 	ClockOffset    *float64
 	LacksAddresses bool
 }
 
-// Nodes describes the active nodes (operator).
+// Nodes describes the connected nodes (operator).
 func (d *Diagnosis) Nodes(ctx context.Context, p model.Principal) (all []NodeDiagnosis, err error) {
 	if err := model.RequireOperator(p); err != nil {
 		return nil, err
 	}
-	nodes, err := d.nodes.Active(ctx)
+	nodes, err := d.problems.Nodes(ctx, p.Workspace)
 	for _, n := range nodes {
-		all = append(all, NodeDiagnosis{Name: n.Name, LacksAddresses: LacksAddresses(&n)})
+		node := NodeDiagnosis{Name: n.Node.Name, LacksAddresses: LacksAddresses(&n.Node)}
+		if offset, known := n.ClockOffset(); known {
+			node.ClockOffset = new(offset.Seconds())
+		}
+		all = append(all, node)
 	}
 	return all, err
 }

@@ -58,7 +58,6 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		keys: l.Keys, state: l.State, reports: c.Reports, presence: s.Presence,
 		allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient,
 	}
-	s.Diagnosis = &Diagnosis{nodes: s.Nodes, clock: c.Clock, acmeDirectory: c.ACMEDirectory}
 	s.PurgeLog = &PurgeLog{store: c.Store, clock: c.Clock, count: c.Counters, keys: l.Keys, state: l.State}
 	s.Delivery = &Delivery{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
@@ -88,5 +87,6 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	if c.Events != nil {
 		s.Events = newEvents(c, a.Resolver, zones)
 	}
+	s.Diagnosis = &Diagnosis{problems: s.Problems, clock: c.Clock, acmeDirectory: c.ACMEDirectory}
 	return s
 }

@@ -59,5 +59,6 @@ func (a *app) consoleConfig() (c console.Config, err error) {
 	if c.OIDC.Roles, err = control.ParseGroupRoles(a.Getenv(envOIDCRoles)); err != nil {
 		return c, fmt.Errorf("%s: %w", envOIDCRoles, err)
 	}
-	return c, nil
+	c.Resolvers, err = a.aliasResolvers("")
+	return c, err
 }

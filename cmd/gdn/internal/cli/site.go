@@ -65,7 +65,11 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err != nil {
 				return err
 			}
-			return a.printSavedSite(added, !noTLS, false)
+			if err := a.printSavedSite(added, !noTLS, false); err != nil || a.json {
+				return err
+			}
+			a.printf("once it is live, gdn doctor %s checks it and shows the DNS records to set\n", shellHost(added.Host))
+			return nil
 		},
 	})
 	flags.register(cmd, siteOptions())

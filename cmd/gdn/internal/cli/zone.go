@@ -28,6 +28,9 @@ func (a *app) zoneCommand() *cobra.Command {
 				return a.printJSON(z)
 			}
 			a.printf("created zone %s (%s)\n", z.Name, z.ID)
+			if a.StderrIsTerminal {
+				a.notef("next: add records and publish them; gdn doctor %s then shows the name servers to set\n", z.Name)
+			}
 			return nil
 		},
 	})

@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/network"
 )
 
 // root is the path under which the console is served.
@@ -26,6 +28,9 @@ type Config struct {
 	// URL (GUARDYN_CONSOLE_URL) is the scheme and host that browsers use. OIDC requires it.
 	URL  string
 	OIDC OIDCConfig
+	// Resolvers and Network serve the checks of the Overview page, as in doctor.Checker.
+	Resolvers []netip.AddrPort
+	Network   network.Network
 }
 
 // Check validates c without contacting the identity provider.
@@ -63,6 +68,7 @@ type server struct {
 	sameOrigin http.CrossOriginProtection
 	uploading  sync.Map      // IDs of the users who have a large form in flight
 	uploads    chan struct{} // semaphore for large forms
+	checks     checkSlots
 }
 
 // contentPolicy allows nothing inline and nothing from another host.

@@ -103,6 +103,9 @@ func (r *request) siteSaved(title string, s *client.Site) error {
 	if len(s.Warnings) > 0 {
 		return r.page(title, siteNotes(r, title, s.Zone, "The site may not work yet.", withinZone(s.Warnings)))
 	}
+	if r.zone == "" { // a new site
+		return r.redirect(zoneURL(s.Zone, "/overview"), saved+" Point the name at the nodes as shown below.")
+	}
 	return r.redirect(zoneURL(s.Zone, "/sites"), saved)
 }
 

@@ -34,7 +34,7 @@ func addZone(r *request) error {
 		rejectProblems(f, "name", err)
 		return err
 	}) {
-		return r.redirect(zoneURL(z.Name, "/dns"), saved)
+		return r.redirect(zoneURL(z.Name, "/dns"), "Saved. Add records and publish them. The Overview tab then shows the name servers to set.")
 	}
 	return r.page("Create a zone", newZoneTabs(r), formCard(r, "Empty zone", "Start without records and add them yourself.", f))
 }

@@ -51,6 +51,8 @@ func (h *host) checkCertificate(ctx context.Context, order *client.Certificate) 
 	}
 	unreachable, isUnreachable := errors.AsType[*connectError](err)
 	switch {
+	case ctx.Err() != nil:
+		return unchecked(ctx.Err()), false
 	case order != nil && order.Serial == "" && h.tls.Certificate == "":
 		return h.judgeOrder(order, "there is no certificate yet", Failed), false
 	case errors.Is(err, errHTTPSOff):

@@ -83,17 +83,10 @@ func (z *zoneRun) delegate(s Step) Step {
 		return s.fix("add NS records that name the nodes at the zone's apex, and set the same name servers at the registrar")
 	}
 	s = s.fix("give the zone a name server as below, then set ns1.%s (%s) as its name server at the registrar", z.zone, list(z.nodes.Addresses, ", "))
-	s.Commands = NameServerCommands(z.zone.String(), z.nodes.Addresses)
-	return z.publish(s)
-}
-
-// NameServerCommands returns the commands that make ns1.ZONE a name server with the nodes' addresses.
-func NameServerCommands(zone string, addresses []netip.Addr) []string {
-	var s Step
-	for _, a := range addresses {
-		s = s.run("gdn record add %s ns1 %s %s", zone, RecordType(a), a)
+	for _, a := range z.nodes.Addresses {
+		s = s.run("gdn record add %s ns1 %s %s", z.zone, RecordType(a), a)
 	}
-	return s.run("gdn record add %s @ NS ns1.%[1]s.", zone).Commands
+	return z.publish(s.run("gdn record add %s @ NS ns1.%[1]s.", z.zone))
 }
 
 // RecordType returns A or AAAA.

@@ -135,9 +135,12 @@ func dnsFaults() []fault {
 		name: "DS record left at the registrar", breaks: func(s *site) { s.dns.add(ds) },
 		step: "dnssec", says: []string{"not signed", "SERVFAIL", "delete the DS records"}, byHand: removeDS,
 	}, {
-		name:   "invalid signatures at the provider",
-		breaks: func(s *site) { s.dns.useProvider(pointsToNode, ds, dnskey); s.dns.change(func() { s.dns.bogus = true }) },
-		step:   "dnssec", says: []string{"fail validation"}, byHand: removeDS,
+		name: "invalid signatures at the provider",
+		breaks: func(s *site) {
+			s.dns.useProvider(pointsToNode, ds, dnskey)
+			s.dns.change(func() { s.dns.bogus = true })
+		},
+		step: "dnssec", says: []string{"fail validation"}, byHand: removeDS,
 	}}
 }
 
@@ -221,7 +224,9 @@ func ruleFaults() []fault {
 	}, {
 		name: "origin redirects to HTTPS",
 		breaks: func(s *site) {
-			s.respond(func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "https://"+www+"/", http.StatusMovedPermanently) })
+			s.respond(func(w http.ResponseWriter, r *http.Request) {
+				http.Redirect(w, r, "https://"+www+"/", http.StatusMovedPermanently)
+			})
 		},
 		step: "rules", says: []string{"the origin redirects", "X-Forwarded-Proto"},
 		byHand: func(s *site, _ *doctor.Step) {

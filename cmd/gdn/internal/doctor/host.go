@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -51,7 +52,9 @@ func (z *zoneRun) checkHost(ctx context.Context, name zone.Name) (r Report) {
 		r.add("caa", z.public(func() Step { return h.checkCAA(ctx, order) }))
 	}
 	certificate, secure := h.checkCertificate(ctx, order)
-	r.add("certificate", certificate)
+	if r.add("certificate", certificate); certificate.Fix != "" {
+		z.explained.Store(problem.Object{Kind: problem.Certificate, Name: h.tlsName.String()}.String(), true)
+	}
 	v := h.visit(ctx, secure)
 	r.add("rules", h.checkRules(ctx, v))
 	r.add("origin", h.checkOrigin(ctx, v))

@@ -54,6 +54,7 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	r.add("clocks", clocks)
 	r.add("nodes", c.checkNodes(ctx, state))
 	r.add("acme", checkAccount(state.ACME))
+	r.add("problems", c.countProblems(ctx))
 	return r, nil
 }
 
@@ -126,11 +127,12 @@ func checkClocks(state *client.Installation, began, ended time.Time) Step {
 		}
 	}
 	compare("this machine", max(began.Sub(state.Time), 0)+min(ended.Sub(state.Time), 0))
-	compare("the database", state.DatabaseTime.Sub(state.Time))
+	database := state.DatabaseTime.Sub(state.Time)
+	compare("the database", database)
 	for _, n := range state.Nodes {
 		if n.ClockOffset != nil {
 			compared++
-			compare("node "+n.Name, time.Duration(*n.ClockOffset*float64(time.Second)))
+			compare("node "+n.Name, database+time.Duration(*n.ClockOffset*float64(time.Second)))
 		}
 	}
 	if wrong != nil {

@@ -20,9 +20,8 @@ type internet struct {
 	mu      sync.Mutex
 	records []dns.RR // everything that the nodes do not serve
 	// rcodes makes the resolver fail for the names at and below a key.
-	rcodes  map[string]int
-	bogus   bool // the provider's signatures are invalid
-	queries int
+	rcodes map[string]int
+	bogus  bool // the provider's signatures are invalid
 }
 
 func startInternet(f *rig.Fleet) (*internet, func()) {
@@ -91,7 +90,6 @@ func (n *internet) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply.RecursionAvailable = true
 	fromNode := false
 	n.change(func() {
-		n.queries++
 		servers := n.find("example.com.", dns.TypeNS)
 		inZone := dns.IsSubDomain("example.com.", q.Name) && q.Qtype != dns.TypeDS
 		invalid := n.find("example.com.", dns.TypeDS) != nil && (n.bogus || n.find("example.com.", dns.TypeDNSKEY) == nil)

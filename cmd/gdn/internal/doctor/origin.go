@@ -9,12 +9,15 @@ import (
 
 // checkOrigin judges the last response of a visit.
 func (h *host) checkOrigin(ctx context.Context, v visit) Step {
+	if ctx.Err() != nil {
+		return unchecked(ctx.Err())
+	}
 	if unreachable, ok := errors.AsType[*connectError](v.err); ok {
 		return unreachable.step()
 	}
 	switch {
 	case errors.Is(v.err, context.DeadlineExceeded):
-		return h.explainFailure(ctx, Failed.saying("%v", v.err))
+		return h.explainFailure(ctx, Failed.saying("%v", v.err), h.name.String())
 	case v.err != nil && len(v.hops) > 0:
 		target := v.hops[len(v.hops)-1].location.Hostname()
 		return Failed.saying("after a redirect, %v", v.err).fix("give %s a working certificate, or remove the redirect", target)
@@ -35,7 +38,7 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	case last.status == http.StatusLoopDetected:
 		return Failed.saying("%s: the origin leads back to a node", response).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner))
 	case last.status >= http.StatusInternalServerError:
-		return h.explainFailure(ctx, Failed.saying("%s", response))
+		return h.explainFailure(ctx, Failed.saying("%s", response), last.url.Hostname())
 	case last.cached:
 		return Skipped.saying("%s from the cache, so the origin was not contacted", response)
 	case err != nil:

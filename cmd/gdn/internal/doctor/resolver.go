@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/internal/network"
 )
+
+const queryTimeout = 2 * time.Second
 
 var errServerFailure = errors.New("the resolver returned SERVFAIL")
 
@@ -55,9 +58,9 @@ func (r *resolver) query(ctx context.Context, name string, qtype uint16, validat
 		server := r.servers[attempt%len(r.servers)].String()
 		q := new(dns.Msg).SetQuestion(dns.Fqdn(name), qtype).SetEdns0(1232, false)
 		q.CheckingDisabled = !validate
-		m, failure := network.ExchangeDNS(ctx, "udp", server, q)
+		m, failure := exchange(ctx, "udp", server, q)
 		if m != nil && m.Truncated {
-			m, failure = network.ExchangeDNS(ctx, "tcp", server, q)
+			m, failure = exchange(ctx, "tcp", server, q)
 		}
 		if server = "the resolver " + server; r.conceal {
 			server = "the resolver"
@@ -84,6 +87,12 @@ func (r *resolver) query(ctx context.Context, name string, qtype uint16, validat
 		r.down = err
 	}
 	return nil, err
+}
+
+func exchange(ctx context.Context, protocol, server string, q *dns.Msg) (*dns.Msg, error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	return network.ExchangeDNS(ctx, protocol, server, q)
 }
 
 // addresses returns the A and AAAA records of name, after any CNAME records.

@@ -34,6 +34,8 @@ type zoneRun struct {
 	delegated, elsewhere bool
 	// simulating serialises rule tests, which the API limits for each user.
 	simulating sync.Mutex
+	// explained has the runtime problems, or their objects, that a host's step already covers.
+	explained sync.Map
 }
 
 // Name checks a zone with up to MaxSites of its sites, or one host.
@@ -76,7 +78,9 @@ func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
 	if more {
 		report.add("sites", Skipped.saying("only the first %d sites were checked; run gdn doctor HOST for another", MaxSites))
 	}
-	z.addProblems(ctx, report, name)
+	if z.addProblems(ctx, report, name); ctx.Err() != nil {
+		report.add("time", Failed.saying("the checks did not finish within %s", Timeout).fix("check one host at a time, or use another resolver"))
+	}
 	return report, nil
 }
 
@@ -180,9 +184,9 @@ func (z *zoneRun) sites(ctx context.Context) (names []zone.Name, more bool, err 
 // publish completes a fix that consists of saved edits.
 func (z *zoneRun) publish(s Step) Step {
 	if z.operator {
-		return s.run("gdn apply --zone %s", z.zone)
+		return s.run("gdn apply --zone %s --safe", z.zone)
 	}
-	return s.fix("%s; an operator publishes with gdn apply --zone %s", s.Fix, z.zone)
+	return s.fix("%s; an operator publishes with gdn apply --zone %s --safe", s.Fix, z.zone)
 }
 
 func (z *zoneRun) checkPublished(ctx context.Context) Step {

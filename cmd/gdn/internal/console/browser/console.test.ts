@@ -271,6 +271,9 @@ step("a tenant protects a site, adds a path and removes the site", async () => {
   await tenant.field("HTTPS only").uncheck();
   await tenant.field("Do not request a certificate").check();
   await tenant.click("Add site");
+  await tenant.sees("wiki.example.net is saved, but not published", "#checks");
+  await tenant.inspect("overview");
+  await tenant.open("/zones/example.net/sites");
   await tenant.sees("Not cached", "table");
   await tenant.click("wiki.example.net");
   assert.equal(await tenant.field("Password").isVisible(), false);

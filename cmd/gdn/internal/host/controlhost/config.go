@@ -124,7 +124,10 @@ func (c ControlConfig) withDefaults() (ControlConfig, error) {
 		return c, fmt.Errorf("connection limit must be at least 1, got %d", c.MaxConns)
 	}
 	var err error
-	c.ACME, err = c.ACME.withDefaults(c.SecretRecipient)
+	if c.ACME, err = c.ACME.withDefaults(c.SecretRecipient); err == nil && c.ACME.Resolvers != "" {
+		c.Console.Resolvers, err = c.ACME.resolvers()
+	}
+	c.Console.Network = c.Network
 	return c, err
 }
 

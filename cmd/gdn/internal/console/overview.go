@@ -1,0 +1,95 @@
+package console
+
+import (
+	"net/http"
+	"sync"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Checks query a resolver and the nodes for up to doctor.Timeout, so few may run at once.
+const (
+	maxChecks             = 16
+	maxChecksPerWorkspace = 2
+)
+
+// checkSlots counts the running checks.
+type checkSlots struct {
+	mu          sync.Mutex
+	total       int
+	byWorkspace map[string]int
+}
+
+func (s *checkSlots) enter(workspace string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.total == maxChecks || s.byWorkspace[workspace] == maxChecksPerWorkspace {
+		return false
+	}
+	if s.byWorkspace == nil {
+		s.byWorkspace = map[string]int{}
+	}
+	s.total++
+	s.byWorkspace[workspace]++
+	return true
+}
+
+func (s *checkSlots) leave(workspace string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.total--
+	if s.byWorkspace[workspace]--; s.byWorkspace[workspace] == 0 {
+		delete(s.byWorkspace, workspace)
+	}
+}
+
+// checkResult is a report, or why there is none. It is zero until the checks have run.
+type checkResult struct {
+	report  *doctor.Report
+	failure string
+}
+
+// showOverview shows how to point a zone at the nodes. The checks run only for a POST request, which
+// the page sends once it has loaded.
+func showOverview(r *request) error {
+	z, err := r.api.Zone(r.ctx, r.zone)
+	if err != nil {
+		return err
+	}
+	var result checkResult
+	if r.posted("check") {
+		if result = r.runChecks(z.Name); r.Header.Get("HX-Request") != "" {
+			return r.render(http.StatusOK, checksView(r, result))
+		}
+	}
+	endpoints, err := r.api.ZoneEndpoints(r.ctx, r.zone)
+	if err != nil {
+		return err
+	}
+	return r.page("Overview", overviewPage(r, z.Name, endpoints, result))
+}
+
+func (r *request) runChecks(zoneName string) checkResult {
+	if !r.server.checks.enter(r.user.Workspace) {
+		return checkResult{failure: "Other checks are running. Try again in a moment."}
+	}
+	defer r.server.checks.leave(r.user.Workspace)
+	config := r.server.config
+	checker := doctor.Checker{API: r.api, Resolvers: config.Resolvers, Network: config.Network, Local: true, Remote: true}
+	name, _ := zone.ParseName(zoneName) // validated when the zone was created
+	report, err := checker.Name(r.ctx, name)
+	if err != nil {
+		return checkResult{failure: "The checks could not run. " + r.explain(err).Detail}
+	}
+	return checkResult{report: report}
+}
+
+func stepTone(s doctor.Status) tone {
+	return map[doctor.Status]tone{doctor.OK: good, doctor.Warning: warning, doctor.Failed: bad, doctor.Skipped: neutral}[s]
+}
+
+func stepLabel(name string) string {
+	labels := map[string]string{"dnssec": "DNSSEC", "ipv6": "IPv6", "caa": "CAA", "ok": "OK"}
+	return pick(labels[name] != "", labels[name], label(name))
+}
