@@ -277,9 +277,16 @@ var inOrder = []struct {
 	{"Zones with events and counts on a node", limit{"internal/events maxZones", "n", "internal/events TestZonesAreBounded"}},
 	{"Pairs of host and status, and rules, counted per zone and minute", limit{"internal/events MaxZoneCounts", "n", "internal/events TestReportsAreBoundedAndLoseNoRequests"}},
 	{"Counts in a node's report", limit{"internal/events MaxReportCounts", "n", "internal/events TestReportsAreBoundedAndLoseNoRequests"}},
+	// gdn doctor.
+	{"Duration of a run", limit{"cmd/gdn/internal/doctor Timeout", "t", "cmd/gdn/internal/doctor TestSlowOriginDoesNotHoldTheRun"}},
+	{"Sites checked for a zone", limit{"cmd/gdn/internal/doctor MaxSites", "n", "cmd/gdn/internal/doctor TestZoneIsLimitedToItsFirstSites"}},
+	{"Wait for the resolver", limit{"cmd/gdn/internal/doctor queryTimeout", "t", "cmd/gdn/internal/doctor TestFailingResolverIsNoFinding"}},
+	{"Wait for a site's response", limit{"cmd/gdn/internal/doctor requestTimeout", "t", "cmd/gdn/internal/doctor TestSlowOriginDoesNotHoldTheRun"}},
+	{"Redirects followed", limit{"cmd/gdn/internal/doctor maxRedirects", "n", "cmd/gdn/internal/doctor TestEachFaultIsNamedWithAFixThatWorks"}},
 	// Web console.
 	{"Session lifetime", limit{"internal/controlplane/access SessionLifetime", "t", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
 	{"Sessions, and links, per token or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
+	{"Concurrent checks on Overview pages", limit{"cmd/gdn/internal/console maxChecks", "n", "cmd/gdn/internal/console TestOverviewShowsWhatToSetAndRunsTheChecks"}},
 	{"Console form", limit{"cmd/gdn/internal/console maxForm", "b", "cmd/gdn/internal/console TestUploadsAreLimited TestForgedAndOversizedForms"}},
 	{"Concurrent forms above 1 MiB", limit{"cmd/gdn/internal/console maxUploads", "n", "cmd/gdn/internal/console TestUploadsAreLimited"}},
 	{"One page of a diff", limit{"cmd/gdn/internal/console planLines", "n", "cmd/gdn/internal/console TestLargeDiffsAndRolloutsAreCut"}},

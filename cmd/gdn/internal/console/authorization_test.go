@@ -24,7 +24,7 @@ func expectedAccess(method, pattern string) string {
 		}
 		return "viewer"
 	case "zones", "new":
-		if section == "new" || strings.HasSuffix(pattern, "/restore") || method == "POST" && !strings.HasSuffix(pattern, "/test") {
+		if section == "new" || strings.HasSuffix(pattern, "/restore") || method == "POST" && !strings.HasSuffix(pattern, "/test") && !strings.HasSuffix(pattern, "/overview") {
 			return "editor"
 		}
 		return "viewer"

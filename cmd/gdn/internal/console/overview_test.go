@@ -1,10 +1,12 @@
 package console_test
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -15,9 +17,11 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := rig.NewFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.ServiceAddresses = []netip.Addr{netip.MustParseAddr("127.0.0.9")} }))
-		release := make(chan struct{})
+		held, release := context.WithCancel(t.Context())
+		defer synctest.Wait()
+		defer release()
 		origin := f.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
-			<-release
+			<-held.Done()
 			http.Redirect(w, r, "https://other.test/?<script>", http.StatusFound)
 		})
 		signIn := func(token string) *visitor {
@@ -34,17 +38,17 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 			submit("check").want(200, "www.example.com is saved, but not published")
 		must(f.API.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "@", Type: "NS", Content: "ns.edge.test."}))
 		must(f.API.Apply(t.Context(), client.ApplyRequest{AcceptDisruption: true}))
-		synctest.Wait()
+		time.Sleep(3 * time.Second)
 		overview := v.get(example+"/overview").want(200, "<code>ns.edge.test</code>", "<code>127.0.0.9</code>")
 
 		// While two checks wait for the origin, only another workspace can start one.
-		results := make(chan *page)
+		results := make(chan *page, 2)
 		for range 2 {
 			go func() { results <- overview.submit("check") }()
 			synctest.Wait()
 		}
 		overview.submit("check").want(200, "Other checks are running")
-		workspace := must(f.API.CreateWorkspace(t.Context(), client.NewWorkspace{Name: "Other"}))
+		workspace := must(f.API.CreateWorkspace(t.Context(), client.NewWorkspace{Name: "Other", Plan: "standard"}))
 		must(f.API.CreateUser(t.Context(), client.NewUser{Email: "other@example.net"}))
 		check(f.API.SetMembership(t.Context(), "other@example.net", client.Membership{Workspace: workspace.ID, Role: "editor"}))
 		other := signIn(must(f.API.CreateToken(t.Context(), client.NewToken{Name: "other", User: "other@example.net", Workspace: workspace.ID})).Secret)
@@ -52,7 +56,7 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 		other.get("/zones/example.net/overview").submit("check").want(200, "not published", "!example.com")
 		other.get(example + "/overview").want(404)
 
-		close(release)
+		release()
 		for range 2 {
 			(<-results).want(200, "returned 302 to https://other.test/?&lt;script&gt;", "!<script>")
 		}

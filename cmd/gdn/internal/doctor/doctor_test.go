@@ -107,6 +107,28 @@ func TestFailingResolverIsNoFinding(t *testing.T) {
 	})
 }
 
+func TestSlowOriginDoesNotHoldTheRun(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.respond(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		s.want(s.doctor(www), "origin", doctor.Failed, "no response within 15s")
+
+		s.respond(func(w http.ResponseWriter, r *http.Request) {
+			select {
+			case <-r.Context().Done():
+			case <-time.After(10 * time.Second):
+				http.Redirect(w, r, r.URL.Path+"x", http.StatusFound)
+			}
+		})
+		began := time.Now()
+		r := s.doctor(www)
+		s.want(r, "time", doctor.Failed)
+		s.want(r, "origin", doctor.Skipped, "could not check")
+		if took := time.Since(began); took > doctor.Timeout {
+			t.Errorf("the run took %s", took)
+		}
+	})
+}
+
 func TestOriginIsNotReportedOKUnlessReached(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.respond(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", "public, max-age=600") })

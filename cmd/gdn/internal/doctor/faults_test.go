@@ -172,7 +172,7 @@ func certificateFaults() []fault {
 			template.NotAfter = time.Now().Add(10 * time.Second)
 			s.upload(template)
 			s.publish()
-			time.Sleep(10 * time.Second)
+			s.wait(10 * time.Second)
 		},
 		step: "certificate", says: []string{"expired on 2000-01-01"}, byHand: newCertificate,
 	}, {
@@ -258,7 +258,7 @@ func (f fault) check(s *site) {
 		f.byHand(s, &fix)
 	}
 	s.paste(fix)
-	time.Sleep(5 * time.Second)
+	s.wait(5 * time.Second)
 
 	report = s.doctor(target)
 	s.want(report, f.step, doctor.OK)

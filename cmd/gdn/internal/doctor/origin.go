@@ -17,7 +17,7 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	}
 	switch {
 	case errors.Is(v.err, context.DeadlineExceeded):
-		return h.explainFailure(ctx, Failed.saying("%v", v.err), h.name.String())
+		return h.explainFailure(ctx, Failed.saying("%s had no response within %s", h.name, requestTimeout), h.name.String())
 	case v.err != nil && len(v.hops) > 0:
 		target := v.hops[len(v.hops)-1].location.Hostname()
 		return Failed.saying("after a redirect, %v", v.err).fix("give %s a working certificate, or remove the redirect", target)

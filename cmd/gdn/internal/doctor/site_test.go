@@ -136,8 +136,11 @@ func (s *site) rules(phase string, rules ...string) {
 func (s *site) publish() {
 	s.t.Helper()
 	s.gdn("apply --direct --accept-disruption --wait")
-	time.Sleep(3 * time.Second) // for the nodes' reports
+	s.wait(3 * time.Second) // for the nodes' reports
 }
+
+// wait lets virtual time pass.
+func (*site) wait(d time.Duration) { time.Sleep(d) }
 
 var word = regexp.MustCompile(`'[^']*'|\S+`)
 
