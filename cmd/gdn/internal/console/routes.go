@@ -63,6 +63,7 @@ func routes() []route {
 		{"/zones/{zone}/functions/edit", viewer, editor, editFunction},
 		{"/zones/{zone}/functions/secrets", viewer, editor, editSecrets},
 		{"/zones/{zone}/traffic", viewer, nobody, showTraffic},
+		{"/zones/{zone}/events", viewer, nobody, listEvents},
 		{"/zones/{zone}/pending", viewer, nobody, showPending},
 		{"/zones/{zone}/history", viewer, nobody, zoneHistory},
 		{"/zones/{zone}/history/compare", viewer, nobody, compareVersions},

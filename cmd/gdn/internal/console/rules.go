@@ -58,11 +58,12 @@ func listRules(r *request) error {
 	if r.act("arrange", func() error { return arrangeRule(r, sets[zone.Phase(r.PostForm.Get("phase"))]) }) {
 		return r.redirect(r.self(), saved)
 	}
+	matches, countsErr := matchCounts(r)
 	lists, err := collectInZone(r, r.api.Lists)
-	if err != nil {
+	if err := cmp.Or(err, countsErr); err != nil {
 		return err
 	}
-	return r.page("Rules", rulesPage(r, sets, lists))
+	return r.page("Rules", rulesPage(r, sets, matches, lists))
 }
 
 // arrangeRule moves a rule or turns it on or off.

@@ -3,12 +3,15 @@ package console
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/events"
 )
 
 // timeChart is a chart of stacked bars, one for each minute.
@@ -106,15 +109,16 @@ func axisLabel(v float64) string {
 
 func showTraffic(r *request) error {
 	t, trafficErr := r.api.Traffic(r.ctx, r.zone)
+	counts, countsErr := requestCounts(r)
 	versions, err := r.api.ZoneHistory(r.ctx, r.zone, false, client.PageOptions{})
-	if err := cmp.Or(trafficErr, err); err != nil {
+	if err := cmp.Or(trafficErr, countsErr, err); err != nil {
 		return err
 	}
 	var total client.TrafficSummary
 	for _, minute := range t.Minutes {
 		total.Add(minute)
 	}
-	return r.page("Traffic", trafficPage(r, t, total, markers(t, versions.Items)))
+	return r.page("Traffic", trafficPage(r, t, total, counts, markers(t, versions.Items)))
 }
 
 // marker is a change of the zone on a chart.
@@ -136,4 +140,35 @@ func markers(t *client.ZoneTraffic, versions []client.ZoneVersion) (all []marker
 	}
 	slices.SortStableFunc(all, func(a, b marker) int { return b.at.Compare(a.at) })
 	return all
+}
+
+// share counts the requests of one host or status.
+type share[K cmp.Ordered] struct {
+	key      K
+	requests uint64
+	byClass  [10]uint64
+}
+
+// splitBy groups the counts by key, largest group first.
+func splitBy[K cmp.Ordered](counts []events.RequestCount, key func(events.RequestCount) K) (all []share[K], total uint64) {
+	groups := map[K]share[K]{}
+	for _, c := range counts {
+		s := groups[key(c)]
+		s.key, s.requests, total = key(c), s.requests+c.Count, total+c.Count
+		s.byClass[c.Status/100] += c.Count
+		groups[s.key] = s
+	}
+	return slices.SortedFunc(maps.Values(groups), func(a, b share[K]) int {
+		return cmp.Or(cmp.Compare(b.requests, a.requests), cmp.Compare(a.key, b.key))
+	}), total
+}
+
+func statusName(status int) string {
+	switch status {
+	case 0:
+		return "Other"
+	case 499:
+		return "499 Client left"
+	}
+	return fmt.Sprint(status, " ", http.StatusText(status))
 }

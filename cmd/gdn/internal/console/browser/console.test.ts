@@ -1,7 +1,7 @@
 // The tests run in order, and each continues from the state that the previous one left.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { api, fleet, identityProvider, origin, resolves, visit, visitUntil } from "./fleet.js";
+import { api, fleet, identityProvider, origin, requestTarget, resolves, visit, visitUntil } from "./fleet.js";
 import { browser, faults, inspected, User } from "./user.js";
 
 const zone = "/zones/example.com";
@@ -331,6 +331,8 @@ step("a tenant adds a certificate and a function", async () => {
   await tenant.inspect("secrets");
 });
 
+let nodeToken: string | undefined;
+
 step("an operator manages tokens, members and nodes", async () => {
   await operator.open("/tokens");
   await operator.fill({ Name: markup, Zones: "example.com" });
@@ -351,13 +353,36 @@ step("an operator manages tokens, members and nodes", async () => {
   await operator.field("Add it to the cohort now").check();
   await operator.inspect("new-node");
   await operator.click("Add node");
-  const token = (await operator.page.innerText(".secret")).split("=").at(-1);
-  await api("POST", "/node/ack", { boot: "0".repeat(32), error: { code: "disk_failed", message: markup } }, token);
+  nodeToken = (await operator.page.innerText(".secret")).split("=").at(-1);
+  await api("POST", "/node/ack", { boot: "0".repeat(32), error: { code: "disk_failed", message: markup } }, nodeToken);
   await operator.open("/fleet/nodes/syd-1");
   await operator.click("Drain");
   await operator.sees("do not wait for this node");
   await operator.sees(markup);
   await operator.inspect("node");
+});
+
+step("a tenant takes the ID from a 403 page and reaches the rule", async () => {
+  const visitor = await browser.newPage();
+  assert.equal((await visitor.goto(`http://www.example.com:${fleet.nodes[0].http.split(":")[1]}/search?token=secret`))?.status(), 403);
+  const [, id] = (await visitor.innerText("body")).match(/Request ID: (\w{32})/) ?? assert.fail("the page has no ID");
+  await visitor.close();
+
+  await tenant.open(`${zone}/rules`);
+  await tenant.click("Events");
+  const path = "/<b/id=injected>%zz</b>";
+  assert.equal(await requestTarget(path), 400);
+  const failure = { id: "0".repeat(32), time: new Date(), kind: "failed", status: 502, method: "GET", origin: markup, reason: `Error ${markup}` };
+  await api("POST", "/node/events", { events: { [(await api<{ id: string }>("GET", zone)).id]: [failure] } }, nodeToken);
+  await tenant.sees(path);
+  await tenant.sees(`Error ${markup}`);
+  await tenant.inspect("events");
+
+  await tenant.fill({ "Request ID": id });
+  await tenant.page.locator("tbody tr").nth(1).waitFor({ state: "detached" });
+  await tenant.sees(/^GET www.example.com\/search$/);
+  await tenant.click("Custom rules, rule 1");
+  assert.equal(await tenant.field("Expression").inputValue(), 'http.path == "/search"');
 });
 
 step("a user signs in with OIDC and gets the role of their group", async () => {
@@ -392,6 +417,8 @@ step("every page is inspected", async () => {
 step("traffic is reported by the nodes", async () => {
   await tenant.click("Traffic");
   await tenant.sees(/Requests\s*[1-9].*DNS queries\s*[1-9]/s);
+  await tenant.sees("403 Forbidden", "table");
+  await tenant.inspect("traffic-splits");
 });
 
 test("the inspection finds planted faults", async () => {

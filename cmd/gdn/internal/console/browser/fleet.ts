@@ -71,6 +71,12 @@ export function visit(...paths: string[]) {
   return Promise.all(fleet.nodes.flatMap((node) => paths.map((path) => get(`http://${node.http}${path}`))));
 }
 
+/** Sends the first node a request target without escaping it, and returns the status. */
+export async function requestTarget(path: string) {
+  const [response] = await once(http.get(`http://${fleet.nodes[0].http}`, { path, headers: { Host: "www.example.com" } }), "response");
+  return (response as http.IncomingMessage).resume().statusCode;
+}
+
 /** Repeats a visit until done settles. Rounds never overlap, however slow the nodes are. */
 export async function visitUntil(done: Promise<void>, ...paths: string[]) {
   const finished = done.then(() => true);
