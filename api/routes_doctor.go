@@ -33,7 +33,10 @@ func (h *Handler) zoneEndpoints(c *call) (out client.ZoneEndpoints, err error) {
 		return out, err
 	}
 	e, err := h.plane.Fleet().Diagnosis.Endpoints(ctx, c.principal)
-	out = client.ZoneEndpoints{Addresses: e.Addresses, Nodes: e.Nodes, ServesDNS: e.ServesDNS, CAAIssuer: e.CAAIssuer, ManagedCertificates: h.checkACME != nil}
+	out = client.ZoneEndpoints{
+		Addresses: e.Addresses, Nodes: e.Nodes, ServesDNS: e.ServesDNS, CAAIssuer: e.CAAIssuer,
+		LoopbackOnly: e.LoopbackOnly, ManagedCertificates: h.checkACME != nil,
+	}
 	for _, row := range records.Items {
 		out.NameServers = append(out.NameServers, row.Record.Content)
 	}

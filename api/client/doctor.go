@@ -13,6 +13,7 @@ type ZoneEndpoints struct {
 	Nodes               int            `json:"nodes" doc:"The number of connected nodes."`
 	ServesDNS           bool           `json:"serves_dns" doc:"Whether a connected node reports that it answers DNS queries."`
 	Listeners           []NodeListener `json:"listeners" doc:"Up to 4 places where nodes accept requests."`
+	LoopbackOnly        bool           `json:"loopback_only,omitzero" doc:"Whether the nodes are known to serve only on loopback, as in gdn dev."`
 	ManagedCertificates bool           `json:"managed_certificates" doc:"Whether ACME is enabled."`
 	CAAIssuer           string         `json:"caa_issuer,omitempty" doc:"The name of the ACME CA in CAA records, if it is a well-known CA."`
 }

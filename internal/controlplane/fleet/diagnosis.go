@@ -24,11 +24,12 @@ type Diagnosis struct {
 
 // Endpoints describes where the connected nodes serve. client.ZoneEndpoints documents its fields.
 type Endpoints struct {
-	Addresses []netip.Addr
-	Nodes     int
-	ServesDNS bool
-	Listeners []Listener
-	CAAIssuer string
+	Addresses    []netip.Addr
+	Nodes        int
+	ServesDNS    bool
+	LoopbackOnly bool
+	Listeners    []Listener
+	CAAIssuer    string
 }
 
 // Listener holds a node's addresses as IP:PORT. HTTPS is empty if it is off.
@@ -43,13 +44,14 @@ func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints
 	if err != nil {
 		return Endpoints{}, err
 	}
-	e := Endpoints{Nodes: len(nodes), CAAIssuer: caaIssuer(d.acmeDirectory)}
+	e := Endpoints{Nodes: len(nodes), LoopbackOnly: len(nodes) > 0, CAAIssuer: caaIssuer(d.acmeDirectory)}
 	for _, n := range nodes {
 		var public []netip.Addr
 		if b := model.BuildOf(&n.Node); b != nil {
 			public, e.ServesDNS = b.Addresses, e.ServesDNS || b.ServesDNS
 		}
 		e.Addresses = append(e.Addresses, public...)
+		e.LoopbackOnly = e.LoopbackOnly && loopbackOnly(n.Listen, public)
 		remote, _ := netip.ParseAddr(n.Node.Address)
 		for _, l := range listenersOf(n.Listen, public, remote, model.RequireOperator(p) == nil) {
 			if len(e.Listeners) < maxListeners && !slices.Contains(e.Listeners, l) {
@@ -60,6 +62,16 @@ func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints
 	slices.SortFunc(e.Addresses, netip.Addr.Compare)
 	e.Addresses = slices.Compact(e.Addresses)
 	return e, nil
+}
+
+// loopbackOnly reports whether only a node's own machine can visit it. A node that listens on every
+// address, as a standalone server does by default, may have a public one that it does not report.
+func loopbackOnly(bound problem.Listen, public []netip.Addr) bool {
+	if len(public) > 0 {
+		return !slices.ContainsFunc(public, func(a netip.Addr) bool { return !a.IsLoopback() })
+	}
+	http, _ := netip.ParseAddrPort(bound.HTTP)
+	return http.Addr().IsLoopback()
 }
 
 // listenersOf returns where to connect to a node. bound is zero if the node does not report its

@@ -35,3 +35,14 @@ func TestListenersOf(t *testing.T) {
 		}
 	}
 }
+
+func TestLoopbackOnly(t *testing.T) {
+	for listen, want := range map[string]bool{"[::]:80": false, "": false, "127.0.0.1:8081": true} {
+		if got := loopbackOnly(problem.Listen{HTTP: listen}, nil); got != want {
+			t.Errorf("%q: got %t", listen, got)
+		}
+	}
+	if loopbackOnly(problem.Listen{HTTP: "127.0.0.1:8081"}, []netip.Addr{netip.MustParseAddr("203.0.113.1")}) {
+		t.Error("a node behind a local proxy has a public address")
+	}
+}

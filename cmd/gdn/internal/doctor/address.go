@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 
@@ -49,6 +50,8 @@ func (h *host) checkAddresses(ctx context.Context) (address, ipv6 Step) {
 	switch {
 	case len(all) == 0:
 		address = h.point(Failed.saying("the name has no A or AAAA record"))
+	case len(h.nodes.Addresses) == 0 && h.isOnlyNode(first):
+		address = OK.saying("resolves to the node's machine: %s", h.show(first))
 	case len(h.nodes.Addresses) == 0:
 		address = Skipped.saying("resolves to %s, but the nodes report no addresses to compare (GUARDYN_EDGE_ADDRESSES)", h.show(all))
 	case len(h.strangers(first)) > 0:
@@ -59,14 +62,41 @@ func (h *host) checkAddresses(ctx context.Context) (address, ipv6 Step) {
 	switch {
 	case len(v6) == 0:
 		ipv6 = OK.saying("there is no AAAA record")
+	case len(h.nodes.Addresses) == 0 && h.isOnlyNode(v6):
+		ipv6 = OK.saying("resolves to the node's machine: %s", h.show(v6))
+	case len(h.nodes.Addresses) == 0 && h.nodeIsHere():
+		// Unlike IPv4 addresses, IPv6 addresses are rarely translated.
+		ipv6 = Warning.saying("the AAAA record %s is not an address of the node's machine", h.show(v6)).
+			fix("unless it is forwarded to the node, delete the AAAA record of %s at the DNS provider", h.owner)
 	case len(h.nodes.Addresses) == 0:
-		ipv6 = address
+		ipv6 = Skipped.saying("resolves to %s, but the nodes report no addresses to compare", h.show(v6))
 	case len(h.strangers(v6)) > 0:
 		ipv6 = h.point(wrong.saying("the AAAA record %s is not a node, so IPv6 visitors and CAs reach another server", h.show(h.strangers(v6))))
 	default:
 		ipv6 = OK.saying("resolves to the nodes: %s", h.show(v6))
 	}
 	return address, ipv6
+}
+
+// nodeIsHere reports whether the fleet is one node on this machine, as with a standalone server.
+func (z *zoneRun) nodeIsHere() bool {
+	if !z.Local || z.nodes.Nodes != 1 || len(z.nodes.Listeners) == 0 {
+		return false
+	}
+	listener, _ := netip.ParseAddrPort(z.nodes.Listeners[0].HTTP)
+	return listener.Addr().IsLoopback()
+}
+
+// isOnlyNode reports whether nodeIsHere, and all addresses belong to this machine.
+func (z *zoneRun) isOnlyNode(addresses []netip.Addr) bool {
+	interfaces, _ := net.InterfaceAddrs() // without a list, no address is confirmed
+	var own []netip.Addr
+	for _, a := range interfaces {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			own = append(own, prefix.Addr())
+		}
+	}
+	return z.nodeIsHere() && !slices.ContainsFunc(addresses, func(a netip.Addr) bool { return !slices.Contains(own, a) })
 }
 
 // point sets the fix that makes the name resolve to the nodes.

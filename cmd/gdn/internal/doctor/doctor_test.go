@@ -75,6 +75,14 @@ func TestNodesWithoutDNSAreHealthy(t *testing.T) {
 		s.dns.useProvider(pointsToNode)
 		s.wantOutline(www, strings.Replace(healthy, "address:ok", "address:skipped", 1))
 		s.wantHealthy(s.doctor(""))
+
+		// Without addresses to compare, those of this machine count.
+		s.dns.remove(www+".", dns.TypeA)
+		s.want(s.doctor(www), "address", doctor.Failed, "add an A record")
+		s.dns.add(www+". A 127.0.0.1", www+". AAAA 2001:db8::7")
+		r := s.doctor(www)
+		s.want(r, "address", doctor.OK, "the node's machine")
+		s.want(r, "ipv6", doctor.Warning, "2001:db8::7")
 	}, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.DNSAddr, c.ServiceAddresses = edgehost.Off, nil }))
 }
 

@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -124,19 +123,12 @@ func (z *zoneRun) conceals() bool { return z.Remote && !z.operator }
 
 // whyPrivate returns why public DNS cannot lead to the nodes, or "" if it can.
 func whyPrivate(name zone.Name, nodes *client.ZoneEndpoints) string {
-	reachable := nodes.Addresses
-	if len(reachable) == 0 {
-		for _, l := range nodes.Listeners {
-			a, _ := netip.ParseAddrPort(l.HTTP)
-			reachable = append(reachable, a.Addr())
-		}
-	}
 	switch {
 	case nodes.Nodes == 0:
 		return "no node is connected"
 	case strings.HasSuffix("."+name.String(), ".localhost"):
 		return "names below localhost are not in DNS"
-	case len(reachable) > 0 && !slices.ContainsFunc(reachable, func(a netip.Addr) bool { return !a.IsLoopback() }):
+	case nodes.LoopbackOnly:
 		return "the nodes have no public address, so public DNS was not queried"
 	}
 	return ""
