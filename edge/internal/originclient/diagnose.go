@@ -38,8 +38,10 @@ func Diagnose(err error) (code problem.Code, cause string) {
 		return problem.NameUnresolved, "the node's resolver did not resolve its name"
 	}
 	connecting, ok := errors.AsType[connectError](err)
+	op, _ := errors.AsType[*net.OpError](err)
 	switch {
-	case connecting.handshake:
+	// In TLS 1.3, a server rejects a client's certificate with an alert after the handshake.
+	case connecting.handshake, op != nil && op.Op == "remote error":
 		return diagnoseHandshake(err)
 	case ok && errors.Is(err, syscall.ECONNREFUSED):
 		return problem.ConnectionRefused, "connection refused"

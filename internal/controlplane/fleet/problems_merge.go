@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -61,7 +62,7 @@ func (m *merger) add(id zone.ID, p problem.Problem) *Problem {
 	if m.zones[id] == nil {
 		m.zones[id] = &zoneProblems{found: map[problemKey]*Problem{}}
 	}
-	if !m.operator {
+	if !m.operator || strings.Contains(p.Cause, p.Detail) {
 		p.Detail = ""
 	}
 	found, k := m.zones[id].found, problemKey{p.Object, p.Code}

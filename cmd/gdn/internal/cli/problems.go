@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -34,7 +33,7 @@ func printProblems(printf func(string, ...any), list *client.RuntimeProblems, li
 			seen = "affects " + firstNames(p.Hosts) + " " + seen
 		}
 		lines := []string{fmt.Sprintf("  ! %s: %s: %s [%s]", p.Zone, p.Object, p.Cause, p.Code), "    " + seen}
-		if p.Detail != "" && !strings.Contains(p.Cause, p.Detail) {
+		if p.Detail != "" {
 			lines = append(lines, "    error: "+p.Detail)
 		}
 		for _, line := range append(lines, "    fix: "+p.Fix) {

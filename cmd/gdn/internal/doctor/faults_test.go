@@ -12,6 +12,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 )
 
@@ -26,6 +28,8 @@ type fault struct {
 	step   string
 	status doctor.Status
 	says   []string
+	// code is the runtime problem that gdn status must show. The step then defaults to origin.
+	code problem.Code
 	// byHand does what the fix says to do outside gdn. The fix's commands run afterwards.
 	byHand func(*site, *doctor.Step)
 	// remains names a step that may still have a warning after the fix.
@@ -172,9 +176,9 @@ func certificateFaults() []fault {
 			template.NotAfter = time.Now().Add(10 * time.Second)
 			s.upload(template)
 			s.publish()
-			s.wait(10 * time.Second)
+			s.wait(12 * time.Second)
 		},
-		step: "certificate", says: []string{"expired on 2000-01-01"}, byHand: newCertificate,
+		step: "certificate", code: problem.Expired, says: []string{"expired on 2000-01-01"}, byHand: newCertificate,
 	}, {
 		name: "untrusted certificate",
 		breaks: func(s *site) {
@@ -240,12 +244,13 @@ func ruleFaults() []fault {
 }
 
 func TestEachFaultIsNamedWithAFixThatWorks(t *testing.T) {
-	for _, f := range slices.Concat(publicationFaults(), dnsFaults(), certificateFaults(), ruleFaults()) {
+	for _, f := range slices.Concat(publicationFaults(), dnsFaults(), certificateFaults(), ruleFaults(), originFaults(), backendFaults()) {
 		t.Run(f.name, func(t *testing.T) { withSite(t, f.check, f.options...) })
 	}
 }
 
 func (f fault) check(s *site) {
+	f.step = cmp.Or(f.step, "origin")
 	f.breaks(s)
 	target, status := cmp.Or(f.target, www), cmp.Or(f.status, doctor.Failed)
 	report := s.doctor(target)
@@ -253,6 +258,9 @@ func (f fault) check(s *site) {
 	first := report.Steps[slices.IndexFunc(report.Steps, func(step doctor.Step) bool { return step.Status == doctor.Failed || step.Status == status })]
 	if first.Name != f.step || fix.Fix == "" {
 		s.t.Fatalf("the first fix is not that of %s:\n%s", f.step, format(report))
+	}
+	if status := s.gdn("status"); f.code != "" && (!strings.Contains(status, "["+string(f.code)+"]") || !strings.Contains(status, "failing ")) {
+		s.t.Fatalf("gdn status lacks the problem %s:\n%s", f.code, status)
 	}
 	if f.byHand != nil {
 		f.byHand(s, &fix)
@@ -264,4 +272,7 @@ func (f fault) check(s *site) {
 	s.want(report, f.step, doctor.OK)
 	report.Steps = slices.DeleteFunc(report.Steps, func(step doctor.Step) bool { return step.Name == f.remains && step.Status == doctor.Warning })
 	s.wantHealthy(report)
+	if s.wait(2 * time.Second); f.code != "" && !strings.Contains(s.gdn("status"), control.MessagePublished) {
+		s.t.Errorf("gdn status after the fix:\n%s", s.gdn("status"))
+	}
 }

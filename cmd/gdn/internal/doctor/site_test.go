@@ -60,6 +60,7 @@ type site struct {
 	// origin is the URL of a server that calls handler.
 	origin  string
 	handler atomic.Pointer[http.HandlerFunc]
+	stopTLS func() // nil unless an HTTPS origin runs
 	// token is the one that gdn uses. dir holds the files that commands name.
 	token, dir string
 }
