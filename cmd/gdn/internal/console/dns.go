@@ -56,7 +56,7 @@ func editDNS(r *request) error {
 			return err
 		}
 		if done {
-			return r.redirect(r.self("edit", ""), saved)
+			return r.redirect(r.self("edit", ""), r.recordNotice(z.Name))
 		}
 	}
 	records, err := r.api.Records(r.ctx, r.zone, client.RecordFilter{Search: r.param("q"), Type: r.param("type")}, r.pageOptions())
@@ -67,6 +67,19 @@ func editDNS(r *request) error {
 		return err
 	}
 	return r.page("DNS", dnsPage(r, z, records, f))
+}
+
+// recordNotice confirms the submitted record, and warns if it is that of a site.
+func (r *request) recordNotice(apex string) string {
+	parent, _ := zone.ParseName(apex) // validated when the zone was created
+	name, err := zone.ParseNameIn(parent, r.PostForm.Get("name"))
+	if err != nil || r.PostForm.Get("proxied") == "" || r.PostForm.Has("delete") {
+		return saved
+	}
+	if _, err := r.api.Site(r.ctx, name.String()); err != nil {
+		return saved
+	}
+	return "Saved, but this moves no traffic, because the name is a site. Change its origin on the Sites page."
 }
 
 // editRecord handles the editor and the proxy switch of one record.

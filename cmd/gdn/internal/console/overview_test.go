@@ -63,3 +63,14 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 		overview.submit("check").want(200, "Check again", "!Other checks")
 	})
 }
+
+func TestEditingTheRecordOfASitePointsToItsOrigin(t *testing.T) {
+	p := newPlane(t)
+	p.addZone("example.com", "")
+	must(p.client.AddSite(t.Context(), client.NewSite{Host: "www.example.com", Origins: []string{"192.0.2.1"}, NoTLS: true}))
+	v := p.signIn("editor")
+	for name, notice := range map[string]string{"www": "this moves no traffic", "other": "!this moves no traffic"} {
+		v.get(example+"/dns?edit=new").submit("record", "name", name, "content", "192.0.2.2", "proxied", "on").want(303)
+		v.get(example+"/dns").want(200, notice)
+	}
+}
