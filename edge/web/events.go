@@ -34,12 +34,15 @@ type eventDetails struct {
 	overRate bool
 	// authRule is the rule whose authentication is running or has ended the request.
 	authRule *rules.Rule
+	// lastState caches the result of eventRule for lastRule.
+	lastRule  *rules.Rule
+	lastState *events.Rule
 }
 
 // eventZone returns the zone's state in the collector, or nil if the request is not to be counted.
 func (x *exchange) eventZone() *events.Zone {
 	if c := x.server.config.Events; x.event.zone == nil && c != nil && x.zone != nil && !x.visit.Probe {
-		x.event.zone = c.Zone(x.zone.Config.ID)
+		x.event.zone = c.CachedZone(traffic.EventCache(&x.visit), x.zone.Config.ID)
 	}
 	return x.event.zone
 }
@@ -49,7 +52,10 @@ func (x *exchange) eventRule(rule *rules.Rule) *events.Rule {
 	if rule == nil || rule.Index < 0 || x.eventZone() == nil {
 		return nil
 	}
-	return x.event.zone.Rule(rule.Phase, x.zone.Config.Rulesets[rule.Phase], rule.Index)
+	if e := &x.event; rule != e.lastRule {
+		e.lastRule, e.lastState = rule, e.zone.Rule(rule.Phase, x.zone.Config.Rulesets[rule.Phase], rule.Index)
+	}
+	return x.event.lastState
 }
 
 // countMatch counts a rule's match, and samples it if the rule logs.
@@ -99,7 +105,7 @@ func (x *exchange) errorText(status int, text string) string {
 
 // recordEvents counts a request that has ended, and records the events that the sample includes.
 func (x *exchange) recordEvents(end time.Time) {
-	if x.event.refused { // possibly before the zone was looked up, or a probe was recognised
+	if x.event.refused && x.event.zone == nil { // possibly before the zone or a probe was recognised
 		x.visit.Probe = x.visit.Probe || traffic.IsProbe(x.server.config.Traffic, x.r.Header)
 		x.findZone()
 	}

@@ -51,15 +51,22 @@ func NewCollector() *Collector {
 type Zone struct {
 	collector  *Collector
 	id         zone.ID
-	requests   atomic.Pointer[map[hostStatus]*atomic.Uint64] // writers replace the map
-	rulesets   atomic.Pointer[[]ruleset]                     // writers replace the slice
+	requests   atomic.Pointer[map[hostStatus]*counter] // writers replace the map
+	rulesets   atomic.Pointer[[]ruleset]               // writers replace the slice
 	byKind     [len(kinds)]sampler
 	sampledOut atomic.Uint64
+	busiest    atomic.Pointer[counter] // saves most requests the lookup in requests
+	dropped    atomic.Bool             // the collector no longer has the zone
 
 	mu    sync.Mutex // held by the writers above
 	rules map[RuleKey]*Rule
 
 	taken, active time.Time // only Take uses these
+}
+
+type counter struct {
+	key hostStatus
+	n   atomic.Uint64
 }
 
 // ruleset holds the state of each rule of a served ruleset, which it identifies by address.
@@ -105,13 +112,27 @@ func (c *Collector) Zone(id zone.ID) *Zone {
 			return nil
 		}
 		fresh := &Zone{collector: c, id: id, rules: map[RuleKey]*Rule{}}
-		fresh.requests.Store(new(map[hostStatus]*atomic.Uint64))
+		fresh.requests.Store(new(map[hostStatus]*counter))
 		fresh.rulesets.Store(new([]ruleset))
 		if z, ok = c.zones.LoadOrStore(fresh.id, fresh); !ok {
 			c.zoneCount.Add(1)
 		}
 	}
 	return z.(*Zone) //nolint:errcheck // the map holds nothing else
+}
+
+// CachedZone is like Zone, but saves the lookup by using cache, which belongs to the zone's ID and
+// may be nil.
+func (c *Collector) CachedZone(cache *atomic.Pointer[Zone], id zone.ID) *Zone {
+	if cache == nil {
+		return c.Zone(id)
+	}
+	z := cache.Load()
+	if z == nil || z.collector != c || z.dropped.Load() {
+		z = c.Zone(id)
+		cache.Store(z)
+	}
+	return z
 }
 
 // Rule returns the state of served[index]. served is the zone's ruleset of phase in some view.
@@ -160,28 +181,33 @@ func (r *Rule) Matched() { r.matches.Add(1) }
 // Count counts a request. Pass an empty host unless the zone names it, so that clients cannot fill
 // the table.
 func (z *Zone) Count(host string, status int) {
-	table, limit := *z.requests.Load(), MaxZoneCounts
 	k := hostStatus{host, status}
-	n := table[k]
-	if n == nil {
+	if c := z.busiest.Load(); c != nil && c.key == k {
+		c.n.Add(1)
+		return
+	}
+	table, limit := *z.requests.Load(), MaxZoneCounts
+	c := table[k]
+	if c == nil {
 		if z.collector.counts.Load() >= maxNodeCounts {
 			limit = minZoneCounts
 		}
-		if n = table[within(table, k, limit)]; n == nil {
-			n = z.addCounter(k, limit)
+		if c = table[within(table, k, limit)]; c == nil {
+			c = z.addCounter(k, limit)
 		}
 	}
-	n.Add(1)
+	c.n.Add(1)
 }
 
-func (z *Zone) addCounter(k hostStatus, limit int) *atomic.Uint64 {
+func (z *Zone) addCounter(k hostStatus, limit int) *counter {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	table := *z.requests.Load()
 	if k = within(table, k, limit); table[k] != nil {
 		return table[k]
 	}
-	next := map[hostStatus]*atomic.Uint64{{strings.Clone(k.host), k.status}: new(atomic.Uint64)}
+	k.host = strings.Clone(k.host)
+	next := map[hostStatus]*counter{k: {key: k}}
 	maps.Copy(next, table)
 	z.requests.Store(&next)
 	z.collector.counts.Add(1)
@@ -234,6 +260,8 @@ func (c *Collector) Take(now time.Time) Report {
 		case now.Sub(z.active) >= idleAfter:
 			c.zones.Delete(z.id)
 			c.zoneCount.Add(-1)
+			z.dropped.Store(true)
+			z.rulesets.Store(new([]ruleset)) // a cache must not keep the rules alive
 		}
 	}
 	return report
@@ -244,12 +272,17 @@ func (z *Zone) take() Counts {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	c, table := Counts{SampledOut: z.sampledOut.Swap(0)}, *z.requests.Load()
-	used := make(map[hostStatus]*atomic.Uint64, len(table))
-	for k, counter := range table {
-		if n := counter.Swap(0); n > 0 {
-			c.Requests, used[k] = append(c.Requests, RequestCount{k.host, k.status, n}), counter
+	used := make(map[hostStatus]*counter, len(table))
+	for k, entry := range table {
+		if n := entry.n.Swap(0); n > 0 {
+			c.Requests, used[k] = append(c.Requests, RequestCount{k.host, k.status, n}), entry
 		}
 	}
+	var busiest *counter
+	if slices.SortFunc(c.Requests, largestFirst); len(c.Requests) > 0 {
+		busiest = used[hostStatus{c.Requests[0].Host, c.Requests[0].Status}]
+	}
+	z.busiest.Store(busiest)
 	z.requests.Store(&used)
 	z.collector.counts.Add(int64(len(used) - len(table)))
 

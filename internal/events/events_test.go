@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -151,6 +152,21 @@ func TestReportsAreBoundedAndLoseNoRequests(t *testing.T) {
 	}
 	if c.Take(epoch.Add(time.Hour)); c.zoneCount.Load() != 0 || c.counts.Load() != 0 {
 		t.Errorf("an idle node retains %d zones and %d counts", c.zoneCount.Load(), c.counts.Load())
+	}
+}
+
+func TestCountsSurviveReportsAndIdleness(t *testing.T) {
+	c, cache := NewCollector(), new(atomic.Pointer[Zone])
+	for _, at := range []time.Duration{0, countInterval, 2 * time.Hour} {
+		if at > time.Hour {
+			c.Take(epoch.Add(time.Hour)) // drops the zone
+		}
+		for _, status := range []int{200, 404, 200} {
+			c.CachedZone(cache, zoneID(1)).Count("www", status)
+		}
+		if got := fmt.Sprint(c.Take(epoch.Add(at)).Counts[zoneID(1)].Requests); got != "[{www 200 2} {www 404 1}]" {
+			t.Errorf("at %s: %s", at, got)
+		}
 	}
 }
 

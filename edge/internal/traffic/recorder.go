@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -48,6 +49,7 @@ type Recorder struct {
 // the samples survive a reverted trial.
 type zoneState struct {
 	unreported unreported
+	events     atomic.Pointer[events.Zone] // see EventCache
 
 	// history counts the requests since the zone's HTTP configuration last changed.
 	history           hostTable

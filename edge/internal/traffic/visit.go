@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 )
 
@@ -106,6 +107,14 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 func IsProbe(r *Recorder, h http.Header) bool {
 	token := h[ProbeHeader]
 	return r != nil && len(token) > 0 && subtle.ConstantTimeCompare([]byte(token[0]), []byte(r.token)) == 1
+}
+
+// EventCache returns the slot in which the proxy caches the event state of the request's zone, or nil.
+func EventCache(v *Visit) *atomic.Pointer[events.Zone] {
+	if v.state == nil {
+		return nil
+	}
+	return &v.state.events
 }
 
 // CountedHost returns the request's host if it has counters of its own, and otherwise "". Hosts that
