@@ -64,7 +64,7 @@ var fixes = map[Code]string{
 	ClientKeyFailed:   "upload it again with gdn pool tls",
 	Expired:           "upload a new certificate with gdn tls add, or switch to a managed one with gdn tls add --managed",
 	NotIssued:         "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
-	Unusable:          "correct that, or upload a certificate with gdn tls add",
+	Unusable:          "correct that, upload a certificate with gdn tls add, or do without HTTPS with gdn site set --no-tls",
 	ChallengeUnserved: "confirm the trial that adds the host, or have an operator repair or remove the nodes",
 	NotRenewed:        "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
 }
