@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -128,8 +129,8 @@ func (h *Handler) userRoutes() []*route {
 func (h *Handler) tokenRoutes() []*route {
 	return []*route{
 		read(route{
-			pattern: "/v1/tokens", access: forUsers, role: "admin", query: []string{"limit", "cursor", "all"},
-			summary: "List tokens, newest first",
+			pattern: "/v1/tokens", access: forUsers, role: "viewer", query: []string{"limit", "cursor", "all"},
+			summary: "List tokens, newest first; viewers and editors get only their own",
 		}, func(c *call) (Page[Token], error) {
 			p, err := c.page()
 			if err != nil {
@@ -140,10 +141,13 @@ func (h *Handler) tokenRoutes() []*route {
 				return Page[Token]{}, err
 			}
 			l, err := h.plane.Access().Tokens.ListTokens(c.r.Context(), c.principal, all, p)
-			return pageOf(l, tokenOf), err
+			if err != nil {
+				return Page[Token]{}, err
+			}
+			return h.describeTokens(c, l)
 		}),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/tokens", access: forUsers, role: "admin", scope: scopeAny, status: http.StatusCreated,
+			method: http.MethodPost, pattern: "/v1/tokens", access: forUsers, role: "viewer", scope: scopeAny, status: http.StatusCreated,
 			summary: "Create a token; its secret is returned only once",
 		}, func(c *call, in NewToken) (CreatedToken, error) {
 			r, err := tokenRequest(in)
@@ -154,17 +158,31 @@ func (h *Handler) tokenRoutes() []*route {
 			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),
 		read(route{
-			pattern: "/v1/tokens/{id}", access: forUsers, role: "admin", summary: "Return a token, without its secret",
+			pattern: "/v1/tokens/{id}", access: forUsers, role: "viewer", summary: "Return a token, without its secret",
 		}, func(c *call) (Token, error) {
 			t, err := h.plane.Access().Tokens.Token(c.r.Context(), c.principal, c.param("id"))
-			return tokenOf(t), err
+			if err != nil {
+				return Token{}, err
+			}
+			page, err := h.describeTokens(c, control.Listing[control.Token]{Items: []control.Token{t}})
+			return page.Items[0], err
 		}),
 		remove(route{
-			pattern: "/v1/tokens/{id}", access: forUsers, role: "admin", summary: "Revoke a token",
+			pattern: "/v1/tokens/{id}", access: forUsers, role: "viewer", summary: "Revoke a token",
 		}, func(c *call) error {
 			return h.plane.Access().Tokens.RevokeToken(c.r.Context(), c.principal, c.param("id"))
 		}),
 	}
+}
+
+// describeTokens converts tokens that the caller may see, and adds their details.
+func (h *Handler) describeTokens(c *call, l control.Listing[control.Token]) (Page[Token], error) {
+	details, err := h.plane.Access().TokenUses.Details(c.r.Context(), l.Items...)
+	return pageOf(l, func(t control.Token) Token {
+		out, d := tokenOf(t), details[t.ID]
+		out.Email, out.IssuedBy, out.LastUsedAt = d.Owner, d.Issuer, d.LastUsed.UTC().Truncate(time.Minute)
+		return out
+	}), err
 }
 
 func (h *Handler) fleetRoutes() []*route {

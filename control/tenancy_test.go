@@ -204,13 +204,13 @@ func TestAuthorisation(t *testing.T) {
 			return err
 		}},
 		{"config", "yyy---", func(p control.Principal) error { _, err := w.svc.ConfigStatus(ctx, p); return err }},
-		{"tokens", "ffy---", func(p control.Principal) error { _, err := w.svc.ListTokens(ctx, p, false, control.Page{}); return err }},
+		{"tokens", "yyy---", func(p control.Principal) error { _, err := w.svc.ListTokens(ctx, p, false, control.Page{}); return err }},
 		{"all tokens", "---y--", func(p control.Principal) error { _, err := w.svc.ListTokens(ctx, p, true, control.Page{}); return err }},
-		{"create token", "ffyy--", func(p control.Principal) error {
+		{"create token", "yyyy--", func(p control.Principal) error {
 			_, err := w.svc.CreateToken(ctx, p, control.TokenRequest{})
 			return err
 		}},
-		{"revoke token", "ffyy--", func(p control.Principal) error { return w.svc.RevokeToken(ctx, p, "x") }},
+		{"revoke token", "yyyy--", func(p control.Principal) error { return w.svc.RevokeToken(ctx, p, "x") }},
 		{"audit", "ffy---", func(p control.Principal) error { _, err := w.svc.ListAudit(ctx, p, false, control.Page{}); return err }},
 		{"all audit", "---y--", func(p control.Principal) error { _, err := w.svc.ListAudit(ctx, p, true, control.Page{}); return err }},
 		{"plan", "---y--", func(p control.Principal) error { _, err := w.svc.Plan(ctx, p); return err }},

@@ -3,7 +3,9 @@ package control
 import (
 	"context"
 	"slices"
+	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -25,14 +27,22 @@ func (u unindexed) FindRecords(ctx context.Context, ws string, id zone.ID, s edi
 
 func (unindexed) FormerIDs(context.Context, zone.ID, []RecordRow) ([]string, error) { return nil, nil }
 
-func (u unindexed) TokenPage(ctx context.Context, ws string, p Page) (Listing[Token], error) {
+func (u unindexed) TokenPage(ctx context.Context, ws, userID string, p Page) (Listing[Token], error) {
 	rows, err := u.store.ListTokens(ctx, ws, p)
-	return model.NewListing(rows, p, func(t Token) string { return t.ID }), err
+	l := model.NewListing(rows, p, func(t Token) string { return t.ID })
+	l.Items = slices.DeleteFunc(l.Items, func(t Token) bool { return userID != "" && t.UserID != userID })
+	return l, err
 }
+
+func (unindexed) TokenDetails(context.Context, []string) (map[string]access.TokenDetails, error) {
+	return nil, nil
+}
+
+func (unindexed) SaveTokenUses(context.Context, map[string]time.Time) error { return nil }
 
 func (u unindexed) TokenByID(ctx context.Context, ws, id string) (Token, error) {
 	for p := (Page{Limit: MaxPage}); ; {
-		l, err := u.TokenPage(ctx, ws, p)
+		l, err := u.TokenPage(ctx, ws, "", p)
 		if err != nil {
 			return Token{}, err
 		}

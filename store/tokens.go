@@ -45,7 +45,11 @@ func (db *DB) CreateToken(ctx context.Context, t control.Token, a control.AuditE
 				return missing(err)
 			}
 		}
-		return q.insertToken(ctx, t)
+		if err := q.insertToken(ctx, t); err != nil {
+			return err
+		}
+		_, err := q.exec(ctx, `UPDATE edge.token SET issued_by = $1 WHERE id = $2`, textArg(a.Actor), t.ID)
+		return err
 	}, a)
 	if err != nil {
 		return fmt.Errorf("create token %s: %w", t.ID, err)
@@ -71,7 +75,7 @@ func (q querier) insertToken(ctx context.Context, t control.Token) error {
 // ListTokens implements control.DirectoryStore. It includes revoked tokens and returns ErrNotFound
 // for an unknown page key.
 func (db *DB) ListTokens(ctx context.Context, ws string, p control.Page) ([]control.Token, error) {
-	l, err := index{db}.TokenPage(ctx, ws, p)
+	l, err := index{db}.TokenPage(ctx, ws, "", p)
 	return l.Items, err
 }
 
@@ -82,11 +86,14 @@ type tokenKey struct {
 }
 
 // TokenPage implements access.Index.
-func (x index) TokenPage(ctx context.Context, ws string, p control.Page) (none control.Listing[control.Token], err error) {
+func (x index) TokenPage(ctx context.Context, ws, userID string, p control.Page) (none control.Listing[control.Token], err error) {
 	if err := checkPage(p); err != nil {
 		return none, fmt.Errorf("list tokens: %w", err)
 	}
 	w := tokensOf(ws)
+	if userID != "" {
+		w.and(`user_id = ?`, userID)
+	}
 	var tokens []control.Token
 	err = x.read(ctx, func(q querier) error {
 		if k, ok := sortKeyOf[tokenKey](p); ok {

@@ -78,7 +78,7 @@ type TokenOptions struct {
 	All bool
 }
 
-// Tokens lists the workspace's tokens, newest first. Admins only.
+// Tokens lists the workspace's tokens, newest first. Viewers and editors get only their own.
 func (c *Client) Tokens(ctx context.Context, o TokenOptions) (*Page[Token], error) {
 	q := url.Values{}
 	if o.All {
@@ -87,17 +87,18 @@ func (c *Client) Tokens(ctx context.Context, o TokenOptions) (*Page[Token], erro
 	return get[Page[Token]](ctx, c, "/v1/tokens", o.values(q))
 }
 
-// Token returns a token without its secret, even if it is revoked. Admins only.
+// Token returns a token without its secret, even if it is revoked. Only admins can read those of
+// other users.
 func (c *Client) Token(ctx context.Context, id string) (*Token, error) {
 	return get[Token](ctx, c, path("v1", "tokens", id), nil)
 }
 
-// CreateToken creates a token. Its secret is returned only once. Admins only.
+// CreateToken creates a token. Its secret is returned only once.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (*CreatedToken, error) {
 	return exchange[CreatedToken](ctx, c, http.MethodPost, "/v1/tokens", t)
 }
 
-// RevokeToken revokes the token with this id. Admins only.
+// RevokeToken revokes the token with this id. Only admins can revoke those of other users.
 func (c *Client) RevokeToken(ctx context.Context, id string) error {
 	return c.delete(ctx, path("v1", "tokens", id), WriteOptions{})
 }

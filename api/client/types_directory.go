@@ -60,6 +60,11 @@ type Token struct {
 	ExpiresAt time.Time   `json:"expires_at,omitzero"` // zero if it never expires
 	RevokedAt time.Time   `json:"revoked_at,omitzero"` // zero if not revoked
 	Scope     *TokenScope `json:"scope,omitzero"`      // nil if unscoped
+
+	// These fields are zero if unknown, and in a [CreatedToken].
+	Email      string    `json:"email,omitempty" doc:"The address of the token's user."`
+	IssuedBy   string    `json:"issued_by,omitempty" doc:"The address of the user who created the token."`
+	LastUsedAt time.Time `json:"last_used_at,omitzero" doc:"The minute of the last recorded use. Absent for the tokens of nodes."`
 }
 
 // NewToken is a request to create a token for a user (by email) in a workspace (by name or ID).

@@ -31,6 +31,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	defer observing.Wait()
 	observing.Go(func() { p.publish.Bakes.Run(ctx) })
 	observing.Go(func() { p.publish.Queue.Run(ctx) })
+	observing.Go(func() { p.access.TokenUses.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
 	if p.fleet.Events != nil {
 		observing.Go(func() { p.fleet.Events.Run(ctx) })

@@ -3,6 +3,7 @@ package access
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
@@ -15,6 +16,7 @@ type Services struct {
 	Workspaces *Workspaces
 	Users      *Users
 	Tokens     *Tokens
+	TokenUses  *TokenUses
 	Accounts   *Accounts
 	Sessions   *Sessions
 }
@@ -22,12 +24,13 @@ type Services struct {
 // New connects the parts of this package. It does not access the store.
 func New(store Store, index Index, clock *model.Clock, log *slog.Logger) Services {
 	audit := &AuditLog{store: store, index: index, clock: clock, log: log}
-	auth := &Authenticator{store: store, clock: clock, lookups: make(chan struct{}, maxLookups)}
+	uses := &TokenUses{index: index, clock: clock, log: log, unsaved: map[string]time.Time{}}
+	auth := &Authenticator{store: store, clock: clock, uses: uses, lookups: make(chan struct{}, maxLookups)}
 	workspaces := &Workspaces{store: store, clock: clock, audit: audit}
 	users := &Users{store: store, clock: clock, audit: audit, auth: auth, workspaces: workspaces}
 	tokens := &Tokens{store: store, index: index, clock: clock, audit: audit, auth: auth, users: users, workspaces: workspaces}
 	return Services{
-		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens,
+		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens, TokenUses: uses,
 		Accounts: &Accounts{store: store, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},
 		Sessions: &Sessions{store: store, clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces},
 	}

@@ -28,6 +28,7 @@ const (
 type Authenticator struct {
 	store Store
 	clock *model.Clock
+	uses  *TokenUses
 
 	credentials
 	hashers sync.Pool     // of *blake3.Hasher
@@ -98,6 +99,7 @@ func (s *Authenticator) Authenticate(ctx context.Context, bearer string) (model.
 	if !c.expires.IsZero() && !s.clock.Now().Before(c.expires) {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
+	s.uses.note(c.principal)
 	return c.principal, nil
 }
 

@@ -128,6 +128,7 @@ func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.P
 	if p = limitedBy(p, t); p.Role == "" && !p.Operator || !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt) {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
+	c.auth.uses.note(p)
 	return p, nil
 }
 

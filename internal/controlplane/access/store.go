@@ -82,9 +82,14 @@ type Store interface {
 
 // Index reads the tokens and audit entries of workspace ws, or of the platform if ws is empty.
 type Index interface {
-	// TokenPage lists tokens, newest first. It includes revoked ones, as does TokenByID.
-	TokenPage(ctx context.Context, ws string, p model.Page) (model.Listing[model.Token], error)
+	// TokenPage lists tokens, newest first. It includes revoked ones, as does TokenByID. An empty
+	// userID matches all users.
+	TokenPage(ctx context.Context, ws, userID string, p model.Page) (model.Listing[model.Token], error)
 	TokenByID(ctx context.Context, ws, id string) (model.Token, error)
+	// TokenDetails returns what is known about up to model.MaxPage tokens, by ID.
+	TokenDetails(ctx context.Context, ids []string) (map[string]TokenDetails, error)
+	// SaveTokenUses advances the last use of tokens, by ID. It ignores unknown ones.
+	SaveTokenUses(ctx context.Context, uses map[string]time.Time) error
 	// AuditPage lists the entries that match f, newest first.
 	AuditPage(ctx context.Context, ws string, f AuditFilter, p model.Page) (model.Listing[model.AuditEntry], error)
 }

@@ -36,36 +36,37 @@ type Tokens struct {
 	workspaces *Workspaces
 }
 
-// ListTokens lists tokens, newest first. An admin can list the tokens of their workspace. An
-// operator can set all to list every token.
+// ListTokens lists tokens, newest first. An admin gets the tokens of their workspace, and other
+// members get their own. An operator can set all to list every token.
 func (s *Tokens) ListTokens(ctx context.Context, p model.Principal, all bool, page model.Page) (model.Listing[model.Token], error) {
-	ws := p.Workspace
+	ws, owner := p.Workspace, ""
 	if all {
 		if err := model.RequireOperator(p); err != nil {
 			return model.Listing[model.Token]{}, err
 		}
 		ws = ""
-	} else if err := model.Require(p, model.RoleAdmin); err != nil {
+	} else if err := model.Require(p, model.RoleViewer); err != nil {
 		return model.Listing[model.Token]{}, err
+	} else if p.Role != model.RoleAdmin {
+		owner = p.UserID
 	}
 	page, err := model.CheckPage(page)
 	if err != nil {
 		return model.Listing[model.Token]{}, err
 	}
-	l, err := s.index.TokenPage(ctx, ws, page)
+	l, err := s.index.TokenPage(ctx, ws, owner, page)
 	if err != nil {
 		return model.Listing[model.Token]{}, fmt.Errorf("listing tokens: %w", err)
 	}
 	return l, nil
 }
 
-// CreateToken creates a token. The caller must be an admin or an operator. The token's user must be
-// a workspace member or an operator.
+// CreateToken creates a token. The caller must be an admin, an operator, or a member whose token has
+// no scope. The token's user must be a workspace member or an operator.
 func (s *Tokens) CreateToken(ctx context.Context, p model.Principal, r TokenRequest) (NewToken, error) {
-	if err := model.RequireOperator(p); err != nil {
-		if err := model.Require(p, model.RoleAdmin); err != nil {
-			return NewToken{}, err
-		}
+	own, err := managesOnlyOwn(p)
+	if err != nil {
+		return NewToken{}, err
 	}
 	if err := s.checkToken(r); err != nil {
 		return NewToken{}, err
@@ -87,7 +88,57 @@ func (s *Tokens) CreateToken(ctx context.Context, p model.Principal, r TokenRequ
 				"the user has no role in the workspace; assign one first")
 		}
 	}
-	return s.issueToken(ctx, p, model.Token{UserID: user.ID, Workspace: ws}, email, r)
+	t := model.Token{UserID: user.ID, Workspace: ws}
+	if own {
+		if err := s.checkOwnToken(ctx, p, r); err != nil {
+			return NewToken{}, err
+		}
+		t.Parent = p.TokenID
+	}
+	return s.issueToken(ctx, p, t, email, r)
+}
+
+// managesOnlyOwn reports whether p is limited to their own tokens. It fails if p can manage none.
+func managesOnlyOwn(p model.Principal) (bool, error) {
+	if model.RequireOperator(p) == nil {
+		return false, nil
+	}
+	if p.Scope != nil || p.Role == model.RoleAdmin {
+		return false, model.Require(p, model.RoleAdmin)
+	}
+	return true, model.Require(p, model.RoleViewer)
+}
+
+// maxOwnTokens is the number of valid tokens up to which a viewer or an editor can create more.
+const maxOwnTokens = 100
+
+// checkOwnToken validates the request of a viewer or an editor. The new token must not outlive the
+// one in use, whose expiry an admin may have chosen.
+func (s *Tokens) checkOwnToken(ctx context.Context, p model.Principal, r TokenRequest) error {
+	valid := 0
+	for page := (model.Page{Limit: model.MaxPage}); ; {
+		l, err := s.index.TokenPage(ctx, p.Workspace, p.UserID, page)
+		if err != nil {
+			return fmt.Errorf("listing tokens: %w", err)
+		}
+		for _, t := range l.Items {
+			expires := !t.ExpiresAt.IsZero()
+			if t.ID == p.TokenID && expires && (r.ExpiresAt.IsZero() || r.ExpiresAt.After(t.ExpiresAt)) {
+				return model.Malformed("", "token", "expiry_invalid", "the token in use expires at %s; choose an earlier expiry, or ask an admin",
+					t.ExpiresAt.UTC().Format(time.RFC3339))
+			}
+			if t.RevokedAt.IsZero() && (!expires || t.ExpiresAt.After(s.clock.Now())) {
+				valid++
+			}
+		}
+		if page.After = l.Next; page.After == "" {
+			break
+		}
+	}
+	if valid >= maxOwnTokens {
+		return model.Malformed("", "token", "too_many_tokens", "you have %d valid tokens, which is the limit; revoke one, or ask an admin", valid)
+	}
+	return nil
 }
 
 // issueToken completes and stores a token for the user and workspace in owner.
@@ -162,10 +213,10 @@ func (s *Tokens) tokenWorkspace(ctx context.Context, p model.Principal, ref stri
 	return w.ID, err
 }
 
-// RevokeToken revokes a token. An admin can revoke tokens in their workspace, and an operator can
-// revoke any. Other processes stop accepting the token within Config.Refresh.
+// RevokeToken revokes a token. Members can revoke their own, an admin those of their workspace, and
+// an operator any. Other processes stop accepting the token within Config.Refresh.
 func (s *Tokens) RevokeToken(ctx context.Context, p model.Principal, id string) error {
-	ws, id, err := managedToken(p, id)
+	ws, id, err := s.managedToken(ctx, p, id)
 	if err != nil {
 		return err
 	}
@@ -179,7 +230,7 @@ func (s *Tokens) RevokeToken(ctx context.Context, p model.Principal, id string) 
 
 // Token returns a token that the caller could revoke, even if it is already revoked.
 func (s *Tokens) Token(ctx context.Context, p model.Principal, id string) (model.Token, error) {
-	ws, id, err := managedToken(p, id)
+	ws, id, err := s.managedToken(ctx, p, id)
 	if err != nil {
 		return model.Token{}, err
 	}
@@ -192,16 +243,26 @@ func (s *Tokens) Token(ctx context.Context, p model.Principal, id string) (model
 
 // managedToken normalises a token ID, and returns the workspace whose tokens p manages. That is
 // empty for an operator.
-func managedToken(p model.Principal, ref string) (ws, id string, err error) {
+func (s *Tokens) managedToken(ctx context.Context, p model.Principal, ref string) (ws, id string, err error) {
+	own, err := managesOnlyOwn(p)
+	if err != nil {
+		return "", "", err
+	}
 	if model.RequireOperator(p) != nil {
-		if err := model.Require(p, model.RoleAdmin); err != nil {
-			return "", "", err
-		}
 		ws = p.Workspace
 	}
 	parsed, err := zone.ParseID(ref)
 	if err != nil {
 		return "", "", fmt.Errorf("token %q: %w", ref, model.ErrNotFound)
+	}
+	if own {
+		t, err := s.index.TokenByID(ctx, ws, string(parsed))
+		if err == nil && t.UserID != p.UserID {
+			err = model.ErrNotFound
+		}
+		if err != nil {
+			return "", "", fmt.Errorf("token %s: %w", parsed, model.Unrepeated(err))
+		}
 	}
 	return ws, string(parsed), nil
 }

@@ -57,7 +57,8 @@ type Token struct {
 	// GrantedBy is the ID of the operator who granted plan or publish. The store clears it when that
 	// user stops being an operator, which withdraws those actions.
 	GrantedBy string
-	// Parent is the ID of the scoped token that created this one. Revoking it revokes this one too.
+	// Parent is the ID of the token that created this one, if that has a scope or belongs to a viewer
+	// or an editor. Revoking it revokes this one too.
 	Parent string
 	// Delegated marks a token that an admin issued for another member. It never has operator rights.
 	Delegated bool

@@ -28,9 +28,9 @@ func (a *app) tokenCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t := &table{head: []string{"ID", "NAME", "CREATED", "EXPIRES", "REVOKED", "SCOPE"}}
+			t := &table{head: []string{"ID", "NAME", "CREATED", "EXPIRES", "REVOKED", "SCOPE", "USER", "ISSUER", "USED"}}
 			for _, k := range all {
-				t.row(k.ID, k.Name, moment(k.CreatedAt), moment(k.ExpiresAt), moment(k.RevokedAt), scopeText(k.Scope))
+				t.row(k.ID, k.Name, moment(k.CreatedAt), moment(k.ExpiresAt), moment(k.RevokedAt), scopeText(k.Scope), k.Email, k.IssuedBy, moment(k.LastUsedAt))
 			}
 			return a.printTable(t, all)
 		},
@@ -62,7 +62,7 @@ func (a *app) tokenCommand() *cobra.Command {
 			return nil
 		},
 	}
-	return group("token", "Manage API tokens (requires the admin role)", list, create, a.tokenShowCommand(), remove)
+	return group("token", "Manage your API tokens or, as an admin, the workspace's", list, create, a.tokenShowCommand(), remove)
 }
 
 type tokenIssuer func(context.Context, *api.Client, []string, client.NewMemberToken) (*api.CreatedToken, error)

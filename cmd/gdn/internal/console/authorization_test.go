@@ -14,9 +14,9 @@ func expectedAccess(method, pattern string) string {
 	switch section := strings.Split(pattern, "/")[1]; section {
 	case "sign-in", "oidc":
 		return "anonymous"
-	case "members", "tokens", "audit":
+	case "members", "audit":
 		return "admin"
-	case "session", "{$}", "quotas", "sites":
+	case "session", "{$}", "quotas", "sites", "tokens":
 		return "viewer"
 	case "changes":
 		if method == "POST" && pattern == "/changes" {
@@ -67,7 +67,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 				ok = strings.HasPrefix(got.Header.Get("Location"), "/console/sign-in")
 			case offered == "", need == "operator" && role != need:
 				ok = hidden
-			case rank[role] < rank[need], role == "scoped" && pattern == "/quotas":
+			case rank[role] < rank[need], role == "scoped" && (pattern == "/quotas" || pattern == "/tokens"):
 				ok = got.StatusCode == 403
 			default:
 				ok = got.StatusCode < 400 || got.StatusCode == 404 && !strings.Contains(got.body, "This page does not exist")

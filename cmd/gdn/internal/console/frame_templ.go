@@ -395,7 +395,7 @@ func navigation(r *request) templ.Component {
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		templ_7745c5c3_Err = navLink(r, admin, "tokens", "API tokens").Render(ctx, templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = navLink(r, member, "tokens", "API tokens").Render(ctx, templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}

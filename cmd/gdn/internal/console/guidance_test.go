@@ -58,7 +58,7 @@ func TestTesterAssumesHTTPS(t *testing.T) {
 func TestTokensOfOtherUsersAreMarked(t *testing.T) {
 	p := newPlane(t)
 	p.signIn("admin").get("/tokens").want(200, "Revoke the token admin? This signs you out.",
-		"Revoke the token bootstrap? It belongs to another user", "Another user&#39;s · All rights")
+		"Revoke the token bootstrap? It belongs to operator@example.com", "editor@example.com, issued by operator@example.com")
 }
 
 func TestRollbackRolloutDoesNotMisnameItsTarget(t *testing.T) {

@@ -19,7 +19,7 @@ func TestAPIErrorsAppearBesideTheirField(t *testing.T) {
 		{"operator", "/fleet/new", "node", "name," + long, "name"},
 		{"operator", "/fleet/nodes/fra-1", "labels", "labels,a b=c", "labels"},
 		{"admin", "/members", "member", "email,nobody", "email"},
-		{"admin", "/members", "member", "email,admin@example.com,role,viewer", "role"},
+		{"admin", "/members?email=admin@example.com", "member", "email,admin@example.com,role,viewer", "role"},
 		{"admin", "/tokens", "token", "name," + long, "name"},
 		{"admin", "/tokens", "token", "name,ci,zones,a..b", "zones"},
 		{"admin", "/tokens", "token", "name,ci,member,nobody", "member"},

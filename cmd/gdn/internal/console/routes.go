@@ -75,7 +75,7 @@ func routes() []route {
 		{"/changes/{change}/revert", signedIn, signedIn, revertChange},
 
 		{"/members", admin, admin, listMembers},
-		{"/tokens", admin, admin, listTokens},
+		{"/tokens", member, member, listTokens},
 		{"/quotas", member, nobody, showQuotas},
 		{"/audit", admin, nobody, listAudit},
 

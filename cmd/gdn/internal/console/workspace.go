@@ -2,6 +2,8 @@ package console
 
 import (
 	"cmp"
+	"crypto/rand"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -30,7 +32,15 @@ func listMembers(r *request) error {
 			Hint("Viewers read. Editors also change zones. Admins also manage members and tokens."))
 	f.Revision, f.Field("role").Focus = role, email != ""
 	save := func() error {
-		_, err := r.api.SetMember(r.ctx, email, role)
+		// SetMember also changes a role, which must not happen to a member that the form did not show.
+		m, err := r.api.Member(r.ctx, email)
+		if err == nil && m.Email != r.param("email") {
+			f.Reject("email", errors.New("this is already a member, with the role "+m.Role+"; select Change role in the list"))
+			return nil
+		}
+		if err == nil || isStatus(err, http.StatusNotFound) {
+			_, err = r.api.SetMember(r.ctx, email, role)
+		}
 		return placeError(f, err, map[string]string{"email_invalid": "email", "in_use": "role"})
 	}
 	if r.submit(f, save) ||
@@ -53,24 +63,42 @@ type tokenDraft struct {
 
 func newTokenDraft(r *request) (*tokenDraft, *form.Form) {
 	d := &tokenDraft{rights: "scoped", days: 90, scope: client.TokenScope{Actions: []string{"read"}}}
-	actions := form.Bind("actions", "Actions", &d.scope.Actions).Choose("read", "Read", "edit", "Edit", "purge", "Purge")
+	actions := form.Bind("actions", "Actions", &d.scope.Actions).Choose("read", "Read")
+	if r.can(editor) {
+		actions.Choose("edit", "Edit", "purge", "Purge")
+	}
 	if r.can(operator) {
 		actions.Choose("plan", "Plan", "publish", "Publish")
 	}
-	return d, form.New("token", "Create token",
-		form.Bind("name", "Name", &d.name).Require().Stretch(), form.Bind("member", "Member", &d.member).Example(r.user.Email).Stretch(),
-		form.Bind("days", "Expires", &d.days).Choose("7", "In 7 days", "30", "In 30 days", "90", "In 90 days", "365", "In a year", "", "Never"),
+	f := form.New("token", "Create token", form.Bind("name", "Name", &d.name).Require().Stretch())
+	f.Hidden = []any{"key", rand.Text(), "opened", time.Now().UTC().Format(time.RFC3339)}
+	if r.can(admin) {
+		f.Add(form.Bind("member", "Member", &d.member).Example(r.user.Email).Stretch())
+	}
+	f.Add(form.Bind("days", "Expires", &d.days).Choose("7", "In 7 days", "30", "In 30 days", "90", "In 90 days", "365", "In a year", "", "Never"),
 		form.Bind("rights", "Rights", &d.rights).Choose("scoped", "Limited", "all", "Full"),
 		actions.Require().When("rights", "scoped"),
 		form.Bind("zones", "Zones", &d.scope.Zones).Hint("One on each line. Leave this empty for all zones.").When("rights", "scoped"))
+	return d, f
 }
 
-func (d *tokenDraft) create(r *request) (*client.CreatedToken, error) {
-	scope, expires := pick(d.rights == "all", nil, &d.scope), pick(d.days == 0, time.Time{}, time.Now().AddDate(0, 0, d.days))
-	if d.member == "" || strings.EqualFold(d.member, r.user.Email) {
-		return r.api.CreateToken(r.ctx, client.NewToken{Name: d.name, ExpiresAt: expires, Scope: scope})
+// create sends the same request for a repeated submission, so that a reload creates no second token.
+func (d *tokenDraft) create(r *request) (t *client.CreatedToken, err error) {
+	opened, err := time.Parse(time.RFC3339, r.PostForm.Get("opened"))
+	if err != nil {
+		return nil, errForged
 	}
-	return r.api.CreateMemberToken(r.ctx, d.member, client.NewMemberToken{Name: d.name, ExpiresAt: expires, Scope: scope})
+	api := r.api.WithIdempotencyKey(fingerprint(r.PostForm.Get("key")))
+	scope, expires := pick(d.rights == "all", nil, &d.scope), pick(d.days == 0, time.Time{}, opened.AddDate(0, 0, d.days))
+	if d.member == "" || strings.EqualFold(d.member, r.user.Email) {
+		t, err = api.CreateToken(r.ctx, client.NewToken{Name: d.name, ExpiresAt: expires, Scope: scope})
+	} else {
+		t, err = api.CreateMemberToken(r.ctx, d.member, client.NewMemberToken{Name: d.name, ExpiresAt: expires, Scope: scope})
+	}
+	if hasCode(err, "idempotency_key_reused") || hasCode(err, "idempotency_key_in_use") {
+		err = problem(http.StatusConflict, "This form has already created a token. Select Create token to create another.")
+	}
+	return t, err
 }
 
 // tokenFields names the field of the token form that causes each error code.
@@ -101,9 +129,14 @@ func revokeQuestion(r *request, t client.Token) string {
 	case t.ID == r.user.TokenID:
 		return question + " This signs you out. Commands that use the token stop working too."
 	case t.User != string(r.user.UserID):
-		return question + " It belongs to another user, who may depend on it."
+		return question + " It belongs to " + cmp.Or(t.Email, "another user") + ", who may depend on it."
 	}
 	return question
+}
+
+// ownerText names the user of a token, and its issuer if that is known.
+func ownerText(t client.Token) string {
+	return t.Email + pick(t.IssuedBy == "", "", ", issued by "+t.IssuedBy)
 }
 
 func scopeText(s *client.TokenScope) string {
