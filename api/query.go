@@ -58,7 +58,7 @@ func queryParameters() map[string]parameter {
 		"open":         {"Only the changes that are queued or on trial.", yes},
 		"member":       {"The node's id.", text},
 		"zone":         {"Only this zone, by name. For a new site, the zone to use or create.", text},
-		"search":       {"Only items with this text in their name or, for records, their content. ASCII case is ignored.", text},
+		"search":       {"Only items with this text in their name or, for records, their content. ASCII case is ignored. Records also match by the Unicode form of their names.", text},
 		"state":        {"Only zones in this state: live, pending, held, rejected or rolled_back.", text},
 		"actor":        {"Only the entries of this actor, such as an email address.", text},
 		"id":           {"Only the events of the request with this ID.", text},

@@ -154,6 +154,9 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 		return nil
 	}
 	edits := syncResultOf(&gitops.Plan{Zones: r.Zones}, gitops.Options{})
+	for i := range edits.Zones {
+		edits.Zones[i].Objects = publish.RestoredObjects(r, i)
+	}
 	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // SyncFile defines one zone in the format of gdn export, with function modules inline. Set exactly
@@ -54,6 +55,8 @@ type SyncZone struct {
 	Edits   []SyncEdit `json:"edits,omitempty"`
 	Records int        `json:"records"`         // before the sync
 	Removed int        `json:"records_removed"` // deleted without a replacement
+
+	Objects []plan.ObjectChange `json:"objects,omitempty" doc:"The content of the edited objects other than records, without secrets. Only the dry run of a restore or discard has it."`
 }
 
 // SyncEdit describes one difference between a saved zone and its file.

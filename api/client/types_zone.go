@@ -46,7 +46,8 @@ type RecordEdit struct {
 type RecordFilter struct {
 	Name string // relative to the zone, or absolute
 	Type string
-	// Search is text that the name or content must contain, ignoring ASCII case.
+	// Search is text that the name or content must contain, ignoring case. International names also
+	// match in Unicode.
 	Search string
 }
 

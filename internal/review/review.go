@@ -4,11 +4,13 @@ package review
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/internal/pair"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -29,6 +31,19 @@ func Objects(before, after *zone.Zone) ([]plan.ObjectChange, error) {
 	}
 	changes = append(changes, compare("ceilings", bodies{"": old["ceilings"]}, bodies{"": next["ceilings"]})...)
 	return changes, e.err
+}
+
+// Edits returns the objects that d saves or deletes. It omits records.
+func Edits(d *gitops.Diff) (changes []plan.ObjectChange) {
+	for _, put := range slices.Concat(d.Puts, d.Deletes) {
+		c := plan.ObjectChange{Kind: put.Kind.ID}
+		if !put.Kind.Singleton() {
+			c.Name = put.Name
+		}
+		c.Before, c.After = put.Kind.JSON.Review(put.Before, put.After)
+		changes = append(changes, c)
+	}
+	return changes
 }
 
 // bodies holds JSON values by name.

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"unicode"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/idn"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -26,7 +29,8 @@ type RecordInput struct {
 type RecordQuery struct {
 	Name string
 	Type string
-	// Search is text that the name or content must contain, ignoring ASCII case.
+	// Search is text that the name or content must contain, ignoring case. International names also
+	// match in Unicode.
 	Search string
 }
 
@@ -65,11 +69,41 @@ func (s *Records) ListRecords(ctx context.Context, p model.Principal, ref string
 		return model.Listing[model.RecordRow]{}, &model.ProblemsError{Problems: problems}
 	}
 	f.Search = q.Search
-	l, err := s.index.RecordPage(ctx, p.Workspace, z.ID, f, page)
+	list := s.index.RecordPage
+	if strings.ContainsFunc(q.Search, func(c rune) bool { return c > unicode.MaxASCII }) {
+		list = s.searchUnicode
+	}
+	l, err := list(ctx, p.Workspace, z.ID, f, page)
 	if err != nil {
 		return model.Listing[model.RecordRow]{}, fmt.Errorf("listing records of %s: %w", z.Name, err)
 	}
 	return l, nil
+}
+
+// searchUnicode is like Index.RecordPage, but decodes each record. The database holds Punycode, in
+// which part of a label has no fixed spelling.
+func (s *Records) searchUnicode(ctx context.Context, ws string, id zone.ID, f model.RecordFilter, page model.Page) (found model.Listing[model.RecordRow], _ error) {
+	text := f.Search
+	f.Search = ""
+	for next := (model.Page{After: page.After, Limit: model.MaxPage}); ; {
+		l, err := s.index.RecordPage(ctx, ws, id, f, next)
+		if err != nil {
+			return found, err
+		}
+		for _, r := range l.Items {
+			if !idn.Contains(r.Name.String(), text) && !idn.Contains(r.Content, text) {
+				continue
+			}
+			if len(found.Items) == page.Limit {
+				found.Next = found.Items[page.Limit-1].ID
+				return found, nil
+			}
+			found.Items = append(found.Items, r)
+		}
+		if next.After = l.Next; next.After == "" {
+			return found, nil
+		}
+	}
 }
 
 // AddRecord adds a record. It returns ErrExists if a record has the same name, type and content;

@@ -12,7 +12,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/review"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,7 +30,12 @@ type Restored struct {
 	Zones   []*gitops.Diff // without object bodies
 	Notes   []string       // what could not be restored
 	Saved   bool
+
+	objects map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
 }
+
+// RestoredObjects returns the content of the objects that a dry run would change in r.Zones[i].
+func RestoredObjects(r *Restored, i int) []plan.ObjectChange { return r.objects[r.Zones[i]] }
 
 // Fingerprint changes whenever the edits or the saved zones that they apply to change.
 func (r *Restored) Fingerprint() string {
@@ -56,6 +63,9 @@ func (h *ZoneHistory) RestoreIf(ctx context.Context, p model.Principal, ref stri
 	r := restoration{Restorer: h.restorer, action: actionRestore, Restored: Restored{Version: number}}
 	if version == 0 {
 		r.action = actionDiscard
+	}
+	if dryRun {
+		r.objects = map[*gitops.Diff][]plan.ObjectChange{}
 	}
 	if err := r.load(ctx, p, z, number); err != nil {
 		return nil, err
@@ -165,6 +175,9 @@ func (r *restoration) add(ctx context.Context, p model.Principal, have savedCont
 	a := r.audit.Entry(p, p.Workspace, r.action, diff.Zone)
 	a.Detail = model.AuditDetail(map[string]any{"version": version, "edits": len(diff.Edits)})
 	change.Audit = append(change.Audit, a)
+	if r.objects != nil {
+		r.objects[diff] = review.Edits(diff)
+	}
 	diff.Puts, diff.Deletes = nil, nil
 	r.Zones, r.changes = append(r.Zones, diff), append(r.changes, change)
 	return nil

@@ -66,7 +66,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 		err = concealError(err)
 	}
 	if err == nil && req.Verbose {
-		err = errors.Join(addObjects(pre.plan, pre.baseline(), pre.snap), r.addEditors(ctx, pre))
+		err = errors.Join(addObjects(pre.plan, pre.baseline(), pre.snap, r.liveSource(ctx, pre.savedRows), savedSource(pre.built)), r.addEditors(ctx, pre))
 	}
 	if err != nil {
 		return PlanReport{}, err
@@ -111,7 +111,7 @@ func (r *Reviewer) Diff(ctx context.Context, p model.Principal, from, to uint64,
 	} else {
 		plan = snapshot.DiffZones(old.Snap, next.Snap, ids)
 	}
-	return plan, addObjects(plan, old.Snap, next.Snap)
+	return plan, addObjects(plan, old.Snap, next.Snap, r.sourceIn(ctx, from), r.sourceIn(ctx, to))
 }
 
 // Pending returns the objects of one of the caller's zones that differ from the live version, even
@@ -135,15 +135,43 @@ func (r *Reviewer) Pending(ctx context.Context, p model.Principal, ref string) (
 	}
 	var next *zone.Zone
 	named := func(z *zone.Zone, _ string) bool { return slices.Contains(ids, z.ID) }
-	for z := range r.builder.compose(saved, snapshot.Sources{Saved: named}, false).Selected() {
+	built := r.builder.compose(saved, snapshot.Sources{Saved: named}, false)
+	for z := range built.Selected() {
 		next = cmp.Or(z.Served, z.Saved, next)
 	}
-	c.Objects, err = review.Objects(firstIn(saved.old, ids), next)
+	c.Objects, err = review.Described(firstIn(saved.old, ids), next, r.liveSource(ctx, saved), savedSource(built))
 	return c, err
 }
 
+// sourceIn finds the saved form of the zones of a version.
+func (r *Reviewer) sourceIn(ctx context.Context, version uint64) review.Source {
+	return func(served *zone.Zone) (*zone.Zone, error) {
+		z, _, err := savedForm(ctx, r.builder.store, served, version)
+		return z, err
+	}
+}
+
+// liveSource is sourceIn for the live version, if there is one.
+func (r *Reviewer) liveSource(ctx context.Context, saved *savedRows) review.Source {
+	return r.sourceIn(ctx, cmp.Or(saved.live, new(model.SnapshotRow)).Version)
+}
+
+// savedSource finds the saved form of the zones that a build selected.
+func savedSource(built *snapshot.Composition) review.Source {
+	byID := sync.OnceValue(func() map[zone.ID]*zone.Zone {
+		all := map[zone.ID]*zone.Zone{}
+		for z := range built.Selected() {
+			if !z.Held {
+				all[z.ID] = z.Saved
+			}
+		}
+		return all
+	})
+	return func(served *zone.Zone) (*zone.Zone, error) { return byID()[served.ID], nil }
+}
+
 // addObjects adds the content of each change to the plan from old to next.
-func addObjects(plan *snapshot.Plan, old, next *snapshot.Snapshot) (err error) {
+func addObjects(plan *snapshot.Plan, old, next *snapshot.Snapshot, oldSource, nextSource review.Source) (err error) {
 	removed := sync.OnceValue(func() map[zone.Name]*zone.Zone {
 		byName := map[zone.Name]*zone.Zone{}
 		for _, z := range next.Delta(old).Removed {
@@ -161,7 +189,7 @@ func addObjects(plan *snapshot.Plan, old, next *snapshot.Snapshot) (err error) {
 		if before == nil && z.Action == snapshot.ActionChange {
 			before = removed()[z.Name] // the zone was deleted and created again
 		}
-		if z.Objects, err = review.Objects(before, next.Zone(z.ID)); err != nil {
+		if z.Objects, err = review.Described(before, next.Zone(z.ID), oldSource, nextSource); err != nil {
 			return fmt.Errorf("comparing zone %s: %w", z.Name, err)
 		}
 		for _, o := range z.Objects {

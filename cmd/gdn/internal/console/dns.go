@@ -59,7 +59,7 @@ func editDNS(r *request) error {
 			return r.redirect(r.self("edit", ""), r.recordNotice(z.Name))
 		}
 	}
-	records, err := r.api.Records(r.ctx, r.zone, client.RecordFilter{Search: r.param("q"), Type: r.param("type")}, r.pageOptions())
+	records, err := listRecords(r, z.Name)
 	if isStatus(err, http.StatusNotFound) && r.param("after") != "" { // the cursor's record was deleted
 		return r.redirect(r.self("after", ""), "")
 	}

@@ -194,13 +194,13 @@ func editLines(r *request, result *client.RestoreResult) (lines []diff.Line, pag
 	for _, z := range result.Zones {
 		lines = append(lines, diff.Line{Kind: diff.Heading, Text: "Zone " + z.Zone + map[string]string{"+": " is created", "-": " is deleted"}[z.Sign]})
 		for _, e := range z.Edits {
-			kind := cmp.Or(signs[e.Sign], diff.Changed)
-			lines = append(lines, diff.Line{Kind: kind, Text: e.Object + ": " + e.Text})
+			if e.Object == "dns" || len(z.Objects) == 0 {
+				lines = append(lines, diff.Line{Kind: cmp.Or(signs[e.Sign], diff.Changed), Text: excerpt(e.Object + ": " + e.Text)})
+			}
 		}
+		lines = append(lines, diff.Objects(z.Objects, r.intParam("line")+planLines)...)
 	}
 	lines, pages = paginate(r, "line", lines, planLines)
-	for i := range lines {
-		lines[i].Text = excerpt(lines[i].Text)
-	}
+	pages.summary = "Lines " + number(pages.start+1) + "–" + number(pages.start+len(lines))
 	return lines, pages
 }

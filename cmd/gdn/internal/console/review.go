@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Limits on one page of a plan. Its zones share the lines.
@@ -131,6 +132,22 @@ func (r *request) apply(in *client.ApplyRequest, g grant) (*client.ApplyResult, 
 // aliasesAcrossWorkspaces returns the warnings that the page shows whatever is selected or pending.
 func aliasesAcrossWorkspaces(all *client.Plan) []plan.Problem {
 	return slices.DeleteFunc(slices.Clone(all.Warnings), func(p plan.Problem) bool { return p.Code != "alias_other_workspace" })
+}
+
+// splitPlanWarnings separates the warnings about unchanged zones from the others.
+func splitPlanWarnings(p *client.Plan) (relevant, unchanged []plan.Problem) {
+	changed := map[zone.Name]bool{}
+	for _, z := range p.Zones {
+		changed[z.Name] = true
+	}
+	for _, w := range p.Warnings {
+		if w.Zone.IsZero() || changed[w.Zone] {
+			relevant = append(relevant, w)
+		} else {
+			unchanged = append(unchanged, w)
+		}
+	}
+	return relevant, unchanged
 }
 
 // submitPlan is like submit for a form that publishes the plan that reviewed identifies. If the user

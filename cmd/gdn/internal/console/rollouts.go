@@ -2,13 +2,16 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rolloutreason"
+	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func listRollouts(r *request) error {
@@ -37,7 +40,63 @@ func showRollout(r *request) error {
 		return err
 	}
 	labelRemovedNodes(ro)
-	return r.page(rolloutTitle(ro), rolloutPage(r, ro))
+	var content *rolloutContent
+	if r.Header.Get("HX-Request") == "" { // it never changes, so the page does not refresh it
+		content = readRolloutContent(r, ro)
+	}
+	return r.page(rolloutTitle(ro), rolloutPage(r, ro), rolloutZones(r, content))
+}
+
+// rolloutContent is what a rollout changes. A field is zero if it could not be read.
+type rolloutContent struct {
+	from, to uint64
+	plan     *client.Plan
+}
+
+// contentTimeout keeps slow builds from delaying the page on which a rollout is stopped.
+const contentTimeout = 3 * time.Second
+
+func readRolloutContent(r *request, ro *client.Rollout) *rolloutContent {
+	ctx, cancel := context.WithTimeout(r.ctx, contentTimeout)
+	defer cancel()
+	c := &rolloutContent{to: ro.Version}
+	if history, err := r.api.History(ctx, client.PageOptions{Limit: control.MaxPage}); err == nil {
+		c.from = replacedVersion(ro, history.Items)
+	}
+	if c.from != 0 {
+		c.plan, _ = r.api.Diff(ctx, c.from, c.to, "") // the linked page reports the error
+	}
+	return c
+}
+
+// replacedVersion returns the version that was live when ro began, or 0 if history does not show it.
+func replacedVersion(ro *client.Rollout, history []client.HistoryEntry) (version uint64) {
+	var latest uint64
+	for _, e := range history {
+		if e.Version == ro.Version && ro.Kind != "rollback" { // a rollback can reuse an old version
+			return e.ParentVersion
+		}
+		for _, g := range e.Generations {
+			if latest < g && g < ro.Generation {
+				latest, version = g, e.Version
+			}
+		}
+	}
+	return version
+}
+
+// nextStep says what becomes of an open rollout if nobody intervenes.
+func nextStep(ro *client.Rollout) string {
+	const trial = "The change is confirmed automatically if every node stays healthy, and is reverted if one fails or time runs out. Nobody has to confirm it."
+	switch {
+	case ro.OnTrial && ro.Stage < ro.StageCount:
+		return fmt.Sprintf("Stage %d starts once the nodes on trial have been healthy for %s. %s", ro.Stage+1, zone.Duration(ro.Soak), trial)
+	case ro.OnTrial:
+		return trial
+	case ro.ConfirmWindow > 0:
+		return "The trial starts once every node accepts the change. " + trial
+	}
+	return "The change goes live automatically once every node accepts it."
 }
 
 // rolloutTitle does not call a rollback's version its target: rolling back a zone builds a new one.
@@ -72,7 +131,7 @@ func countdown(ro *client.Rollout) (name, value, note string) {
 	}
 	switch {
 	case ro.OnTrial:
-		return "Time left", format(ro.ConfirmDeadline.Sub(ro.Now)), "reverts unless confirmed"
+		return "Time left", format(ro.ConfirmDeadline.Sub(ro.Now)), "for the trial to pass"
 	case ro.Open:
 		return "Time left", format(ro.Deadline.Sub(ro.Now)), "aborts unless all nodes accept"
 	}
