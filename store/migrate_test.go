@@ -49,7 +49,7 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			raw := d.raw(t, url)
 			// This build's queries need these later columns. They are dropped before the migration.
 			alter := func(format string) {
-				for column, table := range map[string]string{"scope": "token", "granted_by": "token", "parent_id": "token", "delegated": "token", "duplicated": "node", "zero_ttl": "record"} {
+				for column, table := range map[string]string{"scope": "token", "granted_by": "token", "parent_id": "token", "delegated": "token", "issued_by": "token", "duplicated": "node", "zero_ttl": "record"} {
 					definition := "text"
 					if column == "delegated" || column == "duplicated" || column == "zero_ttl" {
 						definition = map[string]string{"SQLite": "INTEGER", "Postgres": "boolean"}[d.name] + " DEFAULT false"
@@ -86,6 +86,9 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			deletion := auditEntry("w1")
 			deletion.Action, deletion.Target, deletion.Detail = "zone.delete", "gone.example", `{"zone_id":"gone"}`
 			must(old.Append(ctx, deletion))
+			issue := auditEntry("w1")
+			issue.Action, issue.Target = "token.create", "t1"
+			must(old.Append(ctx, issue))
 			before := read(old)
 			must(old.Close())
 			alter("ALTER TABLE %[1]s DROP COLUMN %[2]s")
@@ -106,6 +109,9 @@ func TestMigrateWhatIsThere(t *testing.T) {
 				t.Fatalf("opened before it was migrated: %v", err)
 			}
 			db := open(t, url)
+			if d, err := db.Tables().Index.TokenDetails(ctx, []string{"t1"}); err != nil || d["t1"].Issuer != issue.Actor {
+				t.Errorf("the token's issuer is not that of its audit entry: %+v, %v", d, err)
+			}
 			if diff := cmp.Diff(before, read(db), cmp.AllowUnexported(zone.Name{})); diff != "" {
 				t.Errorf("(-before +after):\n%s", diff)
 			}

@@ -53,6 +53,17 @@ var (
 	}
 )
 
+// Variable describes a variable that expressions can read.
+type Variable struct{ Name, Example string }
+
+// Variables lists the variables in the order of the reference.
+func Variables() (all []Variable) {
+	for _, e := range referenceVariables {
+		all = append(all, Variable{e.name, e.example})
+	}
+	return all
+}
+
 // WriteReference writes the expression language reference as Markdown.
 func WriteReference(w io.Writer) error {
 	var b strings.Builder

@@ -23,7 +23,7 @@ func editFunction(r *request) error {
 		f.Add(form.Bind("module", "Module", new(string)).As(form.File).Hint(pick(r.posted(f.ID), "If you chose a file, choose it again.", hint)),
 			form.Bind("memory", "Memory limit", &fn.Memory).Example(quota), form.Bind("timeout", "Time limit", &fn.Timeout).Example(quota),
 			form.Bind("output", "Output limit", &fn.Output).Example(quota),
-			form.Bind("environment", "Environment", &fn.Environment).Hint("One NAME=VALUE on each line. Members can read these, so put credentials in secrets."))
+			form.Bind("environment", "Environment", &fn.Environment).Secret().Hint("One NAME=VALUE on each line. Members can read these, so put credentials in secrets."))
 		return func() error {
 			file, _, err := r.FormFile("module")
 			if err != nil {

@@ -11,7 +11,7 @@ import (
 func TestHintStaysBesideAnError(t *testing.T) {
 	p := newPlane(t)
 	p.addObjects()
-	p.signIn("editor").get(example+"/rules/edit?phase=custom").submit("rule", "expression", `uri eq "/"`).want(200, "Syntax error", "A CEL condition")
+	p.signIn("editor").get(example+"/rules/edit?phase=custom").submit("rule", "expression", `uri eq "/"`).want(200, "Syntax error", "A condition in CEL")
 }
 
 func TestContentHintFollowsTheRecordType(t *testing.T) {
@@ -42,7 +42,7 @@ func TestHeldZoneIsNotPromisedToGoLive(t *testing.T) {
 	p := newPlane(t)
 	p.addObjects()
 	v := p.signIn("operator")
-	v.get(example+"/origins/balancer?name=www").submit("object", "pools", "absent").want(303)
+	v.get(example + "/origins/pool?name=web").submit("delete").want(303)
 	v.get(example+"/dns").want(200, "Saved, but", "!goes live")
 	v.get("/review").want(200, "Nothing to publish", "!as soon as someone saves")
 }

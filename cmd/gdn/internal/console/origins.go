@@ -161,17 +161,29 @@ func bindOriginTLS(f *form.Form, t *zone.OriginTLS, recipient string) {
 
 func editBalancer(r *request) error {
 	const help = "Requests go to the first pool that has a healthy origin. The host's other options are on the Sites page."
+	pools, err := objectNames(r, r.api.Pools)
+	if err != nil {
+		return err
+	}
 	return editObject(r, kinds.LoadBalancer, "/origins", help, func(f *form.Form, b *zone.LoadBalancer) func() error {
 		others := *b
 		others.Pools, others.Fallback, others.Sticky = nil, "", nil
 		text, _ := json.Marshal(others, json.Deterministic(true)) // it was decoded from JSON
 		f.Unshown = fingerprint(string(text))
 		sticky, s := b.Sticky != nil, cmp.Or(b.Sticky, new(zone.Sticky))
-		f.Add(form.Bind("pools", "Pools", &b.Pools).Require().Hint("One on each line, in order of preference."),
-			form.Bind("fallback", "Fallback pool", &b.Fallback).Example("none"),
+		f.Add(form.Bind("pools", "Pools", &b.Pools).Require().Hint("One on each line, in order of preference. The zone has: "+cmp.Or(some(pools), "no pools")+"."),
+			form.Bind("fallback", "Fallback pool", &b.Fallback),
 			form.Bind("sticky", "Keep each visitor on one origin", &sticky),
 			form.Bind("cookie", "Cookie name", &s.Cookie).Example("guardyn_origin").When("sticky", "on"),
 			form.Bind("ttl", "Cookie lifetime", &s.TTL).Example("1h").When("sticky", "on"))
-		return func() error { b.Sticky = pick(sticky, s, nil); return nil }
+		checkFallback := chooseObject(f, f.Field("fallback"), "pool", "None", pools)
+		return func() error {
+			b.Sticky = pick(sticky, s, nil)
+			for name := range strings.FieldsSeq(f.Field("pools").Value) {
+				f.Reject("pools", checkExists("pool", name, pools))
+			}
+			checkFallback()
+			return cmp.Or(f.Field("pools").Error, f.Field("fallback").Error)
+		}
 	})
 }

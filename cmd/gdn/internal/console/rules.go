@@ -112,16 +112,36 @@ func editRule(r *request) error {
 	rewriteQuery := rule.Parameters.Query != nil
 	f := ruleForm(phase, rule, &rewriteQuery)
 	f.Revision, f.Cancel = fmt.Sprint(revision), r.zoneURL("/rules")
+	lists, listsErr := collectInZone(r, r.api.Lists)
+	pools, poolsErr := objectNames(r, r.api.Pools)
+	functions, err := objectNames(r, r.api.Functions)
+	if err := cmp.Or(listsErr, poolsErr, err); err != nil {
+		return err
+	}
+	checkPool := chooseObject(f, f.Field("pool"), "pool", "", pools)
+	checkFunction := chooseObject(f, f.Field("function"), "function", "", functions)
+	builder := &ruleBuilder{lists: lists}
+	if r.can(editor) {
+		builder.addTo(f)
+	}
+	checkExpression := func(name, text string, want expr.Kind) {
+		checked, err := expr.Check(text, want)
+		if f.Reject(name, err); err == nil {
+			for _, ref := range checked.Lists {
+				f.Reject(name, builder.checkList(ref))
+			}
+		}
+	}
 	prepare := func() {
 		p := &rule.Parameters
 		p.Query = pick(rewriteQuery, cmp.Or(p.Query, new("")), nil)
 		// The API would save a type error and hold the zone. Show it while the text is still here.
-		_, err := expr.Check(rule.Expression, expr.Bool)
-		f.Reject("expression", err)
+		checkExpression("expression", rule.Expression, expr.Bool)
 		for name, text := range p.Expressions() {
-			_, err = expr.Check(text, expr.String)
-			f.Reject(name, err)
+			checkExpression(name, text, expr.String)
 		}
+		checkPool()
+		checkFunction()
 		switch {
 		case rule.Action == zone.ActionRedirect && p.Location == "" && p.LocationExpression == "":
 			f.Reject("location", errors.New("enter a location, or an expression that computes it"))
@@ -139,11 +159,11 @@ func editRule(r *request) error {
 		}
 		return putRules(r, string(phase), set.Rules)
 	}
-	if r.submit(f, save) || r.act("delete", func() error { return putRules(r, string(phase), slices.Delete(set.Rules, i, i+1)) }) {
+	if !builder.apply(r, f) && r.submit(f, save) || r.act("delete", func() error { return putRules(r, string(phase), slices.Delete(set.Rules, i, i+1)) }) {
 		return r.redirect(f.Cancel, saved)
 	}
 	title = phaseTitles[phase][0] + ": " + title
-	return r.page(title, formCard(r, title, phaseTitles[phase][1], f, remove))
+	return r.page(title, ruleEditor(formCard(r, title, phaseTitles[phase][1], f, remove)))
 }
 
 func ruleForm(phase zone.Phase, rule *zone.Rule, rewriteQuery *bool) *form.Form {
@@ -159,8 +179,8 @@ func ruleForm(phase zone.Phase, rule *zone.Rule, rewriteQuery *bool) *form.Form 
 	f := form.New("rule", "Save rule",
 		form.Bind("description", "Description", &rule.Description).Stretch(),
 		form.Bind("expression", "Expression", &rule.Expression).As(form.Area).Require().Example(`http.path.startsWith("/admin")`).
-			Hint(`A CEL condition on values such as http.host, http.method, http.path, http.headers["name"] and ip.src. Write true to match every request.`),
-		action)
+			Hint("A condition in CEL. Write true to match every request."))
+	f.Section("Then", "", action)
 	add := func(actions string, fields ...*form.Field) {
 		for _, field := range fields {
 			f.Add(field.When("action", strings.Fields(actions)...))
@@ -187,8 +207,8 @@ func ruleForm(phase zone.Phase, rule *zone.Rule, rewriteQuery *bool) *form.Form 
 		form.Bind("rewrite_query", "Replace the query string", rewriteQuery))
 	f.Add(form.Bind("query", "New query string", &p.Query).When("rewrite_query", "on"))
 	add("set_header remove_header", form.Bind("name", "Header name", &p.Name).Require())
-	add("set_header", form.Bind("value", "Header value", &p.Value),
-		form.Bind("value_expression", "Or compute the value", &p.ValueExpression).Example("string(ip.src)"))
+	add("set_header", form.Bind("value", "Header value", &p.Value).Secret(),
+		form.Bind("value_expression", "Or compute the value", &p.ValueExpression).Secret().Example("string(ip.src)"))
 	if phase == zone.PhaseTransformResponse {
 		add("set_header remove_header", form.Bind("always", "Also apply to the nodes' own redirects and errors", &p.Always))
 	}
@@ -226,7 +246,7 @@ func testRules(r *request) error {
 		form.Bind("url", "URL", &in.URL).Require().Stretch(),
 		form.Bind("method", "Method", &in.Method).Example("GET").Suggest("GET", "HEAD", "POST", "PUT", "DELETE"),
 		form.Bind("client", "Client address", &in.Client).Example("192.0.2.1"),
-		form.Bind("headers", "Headers", &in.Headers).Example("User-Agent: curl/8").Hint("One on each line."))
+		form.Bind("headers", "Headers", &in.Headers).Secret().Example("User-Agent: curl/8").Hint("One on each line."))
 	f.Action = r.zoneURL("/rules/test")
 	var result *client.RuleTestResult
 	run := func() (err error) {

@@ -52,7 +52,7 @@ step("a tenant signs in with a token, and an operator with a link", async () => 
 
 step("a tenant imports a zone, edits a record and adds a site", async () => {
   const file = `$TTL 300\n@ NS ns1.example.net.\n@ MX 10 mail\nmail._domainkey TXT "v=DKIM1; p=${"MIIB".repeat(55)}"\nmail 3600 A 192.0.2.25
-api A 192.0.2.1 ; not proxied yet\ndocs CNAME example.org.\nnote TXT "${markup}"\n`;
+api A 192.0.2.1 ; not proxied yet\ndocs CNAME xn--bcher-kva.example.\nnote TXT "${markup}"\n`;
   await tenant.fill({ Domain: "example.com" });
   await tenant.field("Load from a file: Zone file").setInputFiles({ name: "zone.txt", mimeType: "text/plain", buffer: Buffer.from(file) });
   await tenant.holds("Zone file", "$TTL");
@@ -121,7 +121,15 @@ step("an operator reviews and publishes, and DNS returns the record", async () =
 step("replay shows a bad change, which needs its own consent", async () => {
   await tenant.open(`${zone}/rules`);
   await tenant.click("Add rule: Custom rules");
-  await tenant.fill({ Description: markup, Expression: 'http.path !== "/admin"' });
+  await tenant.fill({ Description: markup, Value: markup });
+  await tenant.click("Add condition");
+  await tenant.holds("Expression", `http.path == "${markup}"`);
+  await tenant.field("Field").selectOption("ip.src");
+  await tenant.field("Join with").selectOption("or");
+  await tenant.fill({ Value: "192.0.2.0/24" });
+  await tenant.page.keyboard.press("Enter");
+  await tenant.holds("Expression", '" || cidr("192.0.2.0/24")');
+  await tenant.fill({ Expression: 'http.path !== "/admin"' });
   await tenant.click("Save rule");
   await tenant.sees("Line 1, column 13");
   await tenant.inspect("rule");
@@ -178,6 +186,8 @@ step("a harmful trial is reverted while its page updates", async () => {
   await operator.page.evaluate("window.sameDocument = true");
   await operator.fill({ Reason: "half typed" });
   await operator.sees("Checks pass");
+  await operator.sees("Nobody has to confirm it");
+  await operator.sees("example.com", "table");
   broken.add("/cart"); // the comparison of backends would have found it earlier
   await visit("/", "/search", "/");
   await operator.sees("Server errors");
@@ -383,6 +393,32 @@ step("a tenant takes the ID from a 403 page and reaches the rule", async () => {
   await tenant.sees(/^GET www.example.com\/search$/);
   await tenant.click("Custom rules, rule 1");
   assert.equal(await tenant.field("Expression").inputValue(), 'http.path == "/search"');
+});
+
+step("input outlives a session, but secrets do not", async () => {
+  const signInAgain = async (token: string) => {
+    await tenant.fill({ "API token": token });
+    assert.doesNotMatch(await tenant.page.evaluate(() => JSON.stringify(sessionStorage)), /write-only/);
+    await tenant.click("Sign in");
+  };
+  await tenant.open("/zones/example.org/functions/secrets?name=greeting");
+  await tenant.fill({ Variable: "KEPT", Value: "write-only" });
+  await tenant.page.context().clearCookies();
+  await tenant.click("Save secret");
+  await signInAgain(fleet.tokens.editor);
+  await tenant.sees("Your input is restored");
+  assert.deepEqual([await tenant.field("Variable").inputValue(), await tenant.field("Value").inputValue()], ["KEPT", ""]);
+  await tenant.inspect("restored");
+
+  for (const [token, content] of [[fleet.tokens.admin, ""], [fleet.tokens.admin, "192.0.2.77"]]) {
+    await tenant.open(`${zone}/dns?edit=new`);
+    await tenant.fill({ Name: "kept", Content: "192.0.2.77" });
+    await tenant.page.context().clearCookies();
+    await tenant.page.keyboard.press("Enter");
+    await signInAgain(token); // another user at first, and then the same one
+    await tenant.page.waitForFunction(() => !sessionStorage.getItem("draft"));
+    assert.equal(await tenant.field("Content").inputValue(), content);
+  }
 });
 
 step("a user signs in with OIDC and gets the role of their group", async () => {

@@ -59,7 +59,12 @@ type Section struct {
 	Fields      []*Field
 	// Folded sections start closed unless one of their fields was edited.
 	Folded bool
+	// Button, if set, labels a second submit button below the fields. It is named SectionButton.
+	Button string
 }
+
+// SectionButton is in a submission that a section's button sent.
+const SectionButton = "section"
 
 // Option is a choice of a Select or Checkboxes field, or a suggestion for a Text field.
 type Option struct{ Value, Label string }
@@ -74,6 +79,8 @@ type Field struct {
 	FromFile bool
 	// NoPrivateKey stops the browser from sending an unencrypted key, and the page from repeating one.
 	NoPrivateKey bool
+	// Sensitive marks visible text that may hold a credential.
+	Sensitive bool
 	// NewPassword stops the browser from filling in a password that it has saved.
 	NewPassword bool
 	// EncryptTo is the age recipient for which the browser encrypts such a key instead.
@@ -230,6 +237,14 @@ func (f *Field) As(k Kind) *Field { f.Kind, f.Wide = k, k != Text && k != Select
 
 // Require rejects empty input.
 func (f *Field) Require() *Field { f.Required = true; return f }
+
+// Secret keeps the browser from storing the input when a session ends.
+func (f *Field) Secret() *Field { f.Sensitive = true; return f }
+
+// Storable reports whether the browser may store the input until the user has signed in again.
+func (f *Field) Storable() bool {
+	return !f.Sensitive && !f.NoPrivateKey && f.EncryptTo == "" && f.Kind != Password && f.Kind != File
+}
 
 // Stretch gives the field a row of its own.
 func (f *Field) Stretch() *Field { f.Wide = true; return f }

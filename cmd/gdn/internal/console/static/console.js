@@ -156,3 +156,74 @@ on("focusin", "[data-opener]", HTMLElement, (editor) => (editorLink = editor.dat
 document.addEventListener("htmx:after:settle", () => {
   if (document.activeElement === document.body) document.getElementById(editorLink)?.focus();
 });
+
+// Input outlives an ended session. A page stores it for this tab when it closes, and the next page
+// deletes it unless that page is an interruption, such as the sign-in page.
+
+/** @typedef {{ page: string, interrupted?: boolean, forms: Record<string, Record<string, string[]>> }} Draft */
+
+/** Identifies the page together with its user and workspace. */
+function draftPage() {
+  const query = new URLSearchParams(location.search);
+  query.sort();
+  return `${document.querySelector("main")?.dataset.owner} ${location.pathname}?${query}`;
+}
+
+/**
+ * Returns the controls that may be stored. The server marks those that hold no secret and no consent.
+ * @param {HTMLFormElement} form
+ */
+function keptControls(form) {
+  const all = form.querySelectorAll("[data-keep] [name], [name=revision], [name=unshown]");
+  return /** @type {HTMLInputElement[]} */ ([...all]);
+}
+
+/** @param {HTMLFormElement} form */
+function keptValues(form) {
+  const values = new FormData(form);
+  return Object.fromEntries(keptControls(form).map(({ name }) => [name, values.getAll(name).map(String)]));
+}
+
+/** Returns the page's editable forms with their IDs. */
+function keptForms() {
+  const forms = [...document.forms].filter((form) => form.querySelector("[data-keep] :enabled"));
+  return forms.map((form) => ({ form, id: String(new FormData(form).get("do")) }));
+}
+
+/** @param {Draft} draft */
+function storeDraft(draft) {
+  try {
+    sessionStorage.setItem("draft", JSON.stringify(draft));
+  } catch {
+    // The input exceeds the browser's quota.
+  }
+}
+
+addEventListener("pagehide", () => {
+  const forms = Object.fromEntries(keptForms().map(({ form, id }) => [id, keptValues(form)]));
+  if (Object.keys(forms).length > 0) storeDraft({ page: draftPage(), forms });
+});
+
+addEventListener("pageshow", () => {
+  /** @type {Draft | null} */
+  const draft = JSON.parse(sessionStorage.getItem("draft") ?? "null");
+  sessionStorage.removeItem("draft");
+  if (draft && document.querySelector("[data-interrupted]")) return storeDraft({ ...draft, interrupted: true });
+  if (!draft?.interrupted || draft.page !== draftPage()) return;
+  for (const { form, id } of keptForms()) {
+    const values = draft.forms[id];
+    if (!values || JSON.stringify(values) === JSON.stringify(keptValues(form))) continue;
+    // The revision is restored too, so that saving detects what others have changed since.
+    for (const control of keptControls(form)) {
+      const kept = values[control.name];
+      if (!kept) continue;
+      const before = [control.value, control.checked].join();
+      if (control.type === "checkbox") control.checked = kept.includes(control.value);
+      else control.value = kept[0] ?? "";
+      if (before !== [control.value, control.checked].join()) control.closest("details")?.setAttribute("open", "");
+    }
+    form.dispatchEvent(new Event("change", { bubbles: true }));
+    const textContent = "Your input is restored, but not saved. Enter any passwords, keys and files again.";
+    form.prepend(Object.assign(document.createElement("p"), { className: "alert active", role: "status", textContent }));
+  }
+});
