@@ -253,6 +253,7 @@ var inOrder = []struct {
 	{"Zones per workspace", limit{"", "", "api TestPublicSuffixesAndZoneCeiling"}},
 	{"Members per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},
 	{"Consents per parent zone", limit{"internal/consent MaxPerZone", "n", "api TestConsentsAreLimited"}},
+	{"Valid tokens up to which a viewer or editor can create more", limit{"internal/controlplane/access maxOwnTokens", "n", "cmd/gdn/internal/console TestMembersManageTheirOwnTokens"}},
 	{"Zones per scoped token", limit{"internal/controlplane/access maxTokenZones", "n", "api TestAccountAndReviewLimits"}},
 	{"Record names, and record types, per token", limit{"internal/controlplane/model maxRecordLimits", "n", "api TestRecordLimitsOfNewTokens"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/publish maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
