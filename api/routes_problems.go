@@ -41,7 +41,7 @@ func (c *call) runtimeProblems(q fleet.ProblemQuery) (fleet.ProblemList, error) 
 }
 
 func runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems {
-	out := &client.RuntimeProblems{Items: []client.RuntimeProblem{}, Omitted: list.Omitted, Nodes: list.Nodes, Unreported: list.Unreported}
+	out := &client.RuntimeProblems{Items: []client.RuntimeProblem{}, Omitted: list.Omitted, Nodes: list.Nodes, Unreported: list.Unreported, Silent: list.Silent}
 	for _, p := range list.Items {
 		out.Items = append(out.Items, client.RuntimeProblem{
 			Zone: p.Zone.String(), Kind: string(p.Object.Kind), Code: string(p.Code), Object: p.Object.String(), Hosts: p.Hosts,

@@ -28,6 +28,7 @@ type RuntimeProblems struct {
 	Omitted    int              `json:"omitted,omitzero" doc:"The number of further problems."`
 	Nodes      int              `json:"nodes" doc:"The number of connected nodes."`
 	Unreported int              `json:"unreported,omitzero" doc:"The number of those whose problems are not fully known, because they run an earlier release or have too many."`
+	Silent     int              `json:"silent,omitzero" doc:"The number of registered nodes that are no longer connected."`
 }
 
 // Problems returns the runtime problems of a zone, or of the workspace if zone is empty. An operator

@@ -30,6 +30,8 @@ type Request struct {
 	Zone string
 	// Errors counts evaluation errors.
 	Errors int
+	// FirstFailed is the rule of the first one, or nil.
+	FirstFailed *Rule
 	// DryRun excludes this request's errors from [Set.Errors].
 	DryRun bool
 

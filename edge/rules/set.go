@@ -243,7 +243,9 @@ func (rule *Rule) holds(r *Request) bool {
 
 // Failed records an error in the rule's expression or action.
 func (rule *Rule) Failed(r *Request) {
-	r.Errors++
+	if r.Errors++; r.FirstFailed == nil {
+		r.FirstFailed = rule
+	}
 	if !r.DryRun {
 		rule.errors.Add(1)
 	}

@@ -117,6 +117,7 @@ func (x *exchange) recordEvents(end time.Time) {
 	for _, rule := range x.event.logRules {
 		z.Record(x.newEvent(events.Logged, status), rule)
 	}
+	x.recordSkippedRule(status, end)
 	if !x.event.refused && x.originErr == nil && status < 500 || x.zone.Config.Settings.NoEvents {
 		return
 	}
@@ -130,6 +131,20 @@ func (x *exchange) recordEvents(end time.Time) {
 		e.Origin = x.originName()
 	}
 	z.Record(e, rule)
+}
+
+// recordSkippedRule records the first rule that could not be evaluated, unless that ended the request.
+// It omits the error, which can quote a header.
+func (x *exchange) recordSkippedRule(status int, end time.Time) {
+	failed := x.rule.FirstFailed
+	if failed == nil || failed == x.decidingRule() || x.zone.Config.Settings.NoEvents {
+		return
+	}
+	if rule := x.eventRule(failed); rule != nil && x.event.zone.Sample(events.Failed, rule, end) {
+		e := x.newEvent(events.Failed, status)
+		e.Reason = "An expression of the rule failed on this request; gdn rules test shows why."
+		x.event.zone.Record(e, rule)
+	}
 }
 
 func (x *exchange) eventKind(decider *rules.Rule, status int) events.Kind {

@@ -174,6 +174,20 @@ func TestEventSettingsAndCounts(t *testing.T) {
 	}
 }
 
+func TestRuleThatCannotBeEvaluatedMakesAnEvent(t *testing.T) {
+	n := startNode(t, withEvents)
+	z := site(startOrigin(t).address(), func(z *zone.Zone) {
+		z.Rulesets = map[zone.Phase][]zone.Rule{zone.PhaseCustom: {{Expression: `int(http.headers["x-n"]) > 3`, Action: zone.ActionBlock}}}
+	})
+	n.publish(z)
+	n.get("/", "X-N: 1")
+	n.get("/", "X-N: secret")
+	list, _ := n.report(z)
+	if len(list) != 1 || list[0].Kind != events.Failed || list[0].Status != 200 || list[0].Rule.Action != zone.ActionBlock || strings.Contains(list[0].Reason, "secret") {
+		t.Errorf("got %+v", list)
+	}
+}
+
 func TestCausesOmitForeignText(t *testing.T) {
 	node := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 4000}
 	for err, want := range map[error]string{

@@ -18,11 +18,12 @@ const (
 	CodeTargetMissing = "target_missing"
 	CodeNoBreakSpace  = "no_break_space"
 	CodeLineBreak     = "line_break"
+	CodeNotASCII      = "not_ascii"
 )
 
 // Reports reports whether code is that of a [Finding].
 func Reports(code string) bool {
-	return slices.Contains([]string{CodeMissingDot, CodeTargetMissing, CodeNoBreakSpace, CodeLineBreak}, code)
+	return slices.Contains([]string{CodeMissingDot, CodeTargetMissing, CodeNoBreakSpace, CodeLineBreak, CodeNotASCII}, code)
 }
 
 // Finding is a likely mistake. The zero value means that there is none.

@@ -3,11 +3,10 @@ package fleet
 import (
 	"context"
 	"net/netip"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/caa"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 )
@@ -44,7 +43,7 @@ func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints
 	if err != nil {
 		return Endpoints{}, err
 	}
-	e := Endpoints{Nodes: len(nodes), LoopbackOnly: len(nodes) > 0, CAAIssuer: caaIssuer(d.acmeDirectory)}
+	e := Endpoints{Nodes: len(nodes), LoopbackOnly: len(nodes) > 0, CAAIssuer: caa.Issuer(d.acmeDirectory)}
 	for _, n := range nodes {
 		var public []netip.Addr
 		if b := model.BuildOf(&n.Node); b != nil {
@@ -110,20 +109,6 @@ func listenersOf(bound problem.Listen, public []netip.Addr, remote netip.Addr, o
 		}
 	}
 	return all
-}
-
-// caaIssuer returns the CAA name of the CA with an ACME directory, or "" if it is not known.
-func caaIssuer(directory string) string {
-	u, err := url.Parse(directory)
-	if err != nil {
-		return ""
-	}
-	for domain, issuer := range map[string]string{".letsencrypt.org": "letsencrypt.org", ".pki.goog": "pki.goog", ".zerossl.com": "sectigo.com"} {
-		if strings.HasSuffix(u.Hostname(), domain) {
-			return issuer
-		}
-	}
-	return ""
 }
 
 // NodeDiagnosis describes a connected node. client.InstallationNode documents its fields.

@@ -74,20 +74,28 @@ func (n *NodeReport) ClockOffset() (offset time.Duration, known bool) {
 // Nodes returns the reports of the connected nodes by name, with the zones of workspace, or all if
 // it is empty. It checks no permission.
 func (s *Problems) Nodes(ctx context.Context, workspace string) ([]NodeReport, error) {
+	all, _, err := s.nodes(ctx, workspace)
+	return all, err
+}
+
+// nodes is like Nodes, and also counts the nodes that were connected once but are silent now.
+func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeReport, silent int, err error) {
 	nodes, err := s.store.ListNodes(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("listing nodes: %w", err)
+		return nil, 0, fmt.Errorf("listing nodes: %w", err)
 	}
 	var stored map[string]StoredReport
 	if s.reports != nil {
 		if stored, err = s.reports.Reports(ctx, workspace); err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 	}
-	var all []NodeReport
 	now := s.clock.DatabaseNow()
 	for _, n := range nodes {
 		if now.Sub(n.LastSeen) > silentAfter || s.presence.Unreachable(&n) {
+			if !n.LastSeen.IsZero() {
+				silent++
+			}
 			continue
 		}
 		if r, ok := stored[n.ID]; ok && now.Sub(r.Received) <= problem.Lifetime {
@@ -96,7 +104,7 @@ func (s *Problems) Nodes(ctx context.Context, workspace string) ([]NodeReport, e
 			all = append(all, NodeReport{Node: n, Report: acknowledgedProblems(&n)})
 		}
 	}
-	return all, nil
+	return all, silent, nil
 }
 
 // ProblemQuery selects zones. The zero value selects those of the caller's workspace.
@@ -124,11 +132,11 @@ func (s *Problems) List(ctx context.Context, p model.Principal, q ProblemQuery) 
 			return ProblemList{}, fmt.Errorf("zone %q: %w", q.Zone, model.ErrNotFound)
 		}
 	}
-	nodes, err := s.Nodes(ctx, workspace)
+	nodes, silent, err := s.nodes(ctx, workspace)
 	if err != nil {
 		return ProblemList{}, err
 	}
-	m := merger{operator: p.Operator && p.Scope == nil}
+	m := merger{operator: p.Operator && p.Scope == nil, silent: silent}
 	for i := range nodes {
 		m.addNode(&nodes[i])
 	}

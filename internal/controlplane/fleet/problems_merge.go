@@ -34,6 +34,7 @@ type ProblemList struct {
 	ByZone map[zone.ID]int
 	// Nodes counts the connected nodes, and Unreported those whose problems are not fully known.
 	Nodes, Unreported int
+	Silent            int // nodes that are no longer connected
 }
 
 type problemKey struct {
@@ -52,6 +53,7 @@ type merger struct {
 	operator          bool
 	zones             map[zone.ID]*zoneProblems
 	nodes, unreported int
+	silent            int
 	incomplete        bool // the certificates could not be read
 }
 
@@ -99,7 +101,7 @@ func (m *merger) addCertificate(c Problem) {
 
 // list returns the problems of the selected zones. live may be nil.
 func (m *merger) list(live *snapshot.Snapshot, selects func(zone.ID, zone.Name) bool) ProblemList {
-	out := ProblemList{Nodes: m.nodes, Unreported: m.unreported, ByZone: map[zone.ID]int{}}
+	out := ProblemList{Nodes: m.nodes, Unreported: m.unreported, Silent: m.silent, ByZone: map[zone.ID]int{}}
 	if m.incomplete {
 		out.Unreported = m.nodes
 	}

@@ -38,6 +38,9 @@ out. With --follow, events are printed oldest first, and --json prints one on ea
 	cmd.Example = `  gdn events example.com --id 6b2f1a3c9e4d7b805c1f22e0a97d4c13
   gdn events example.com --rule custom/2 --follow`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if q.Kind != "" && !slices.Contains(events.Kinds(), events.Kind(q.Kind)) {
+			return usagef(cmd, "--kind %q: use blocked, limited, rejected, logged or failed", q.Kind)
+		}
 		if q.Limit < 1 || q.Limit > events.MaxStored {
 			return usagef(cmd, "--limit %d: use a number from 1 to %d", q.Limit, events.MaxStored)
 		}
@@ -49,7 +52,7 @@ out. With --follow, events are printed oldest first, and --json prints one on ea
 	cmd.Flags().StringVar(&q.Kind, "kind", "", "only events of this `KIND`: blocked, limited, rejected, logged or failed")
 	cmd.Flags().IntVar(&q.Limit, "limit", 50, "list at most `N` earlier events")
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "print new events until interrupted")
-	return cmd
+	return a.withZoneHint(cmd)
 }
 
 func searchEvents(ctx context.Context, c *client.Client, zone string, q client.EventQuery) (*client.RequestEvents, error) {

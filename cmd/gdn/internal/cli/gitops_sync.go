@@ -110,7 +110,7 @@ func (a *app) sync(ctx context.Context, c *api.Client, wanted []*gitops.Zone, f 
 	}
 	result := syncResult{Zones: edits, States: diff.States}
 	// A dry run must fail here like a real sync, because pre-merge checks rely on its exit code.
-	if err := cmp.Or(refuseSync(diff), a.reportSyncStates(diff.States, f.dryRun)); err != nil {
+	if err := cmp.Or(refuseSync(diff), a.reportSyncStates(diff.States, edits, f.dryRun)); err != nil {
 		if a.json {
 			return errors.Join(err, a.printJSON(result))
 		}
@@ -123,7 +123,7 @@ func (a *app) sync(ctx context.Context, c *api.Client, wanted []*gitops.Zone, f 
 			return explainSync(ctx, c, err)
 		}
 		for _, w := range saved.Warnings {
-			if !a.json { // States has them
+			if !a.json && diff.States == nil { // States has them
 				a.notef("warning: %s\n", w.String())
 			}
 		}

@@ -64,6 +64,7 @@ func (a *app) recordAddCommand() *cobra.Command {
 				return a.printJSON(r)
 			}
 			a.printf("added %s\n", recordLine(*r))
+			a.warnAboutRecords(cmd.Context(), c, args[0], r.Name, r.Type)
 			return nil
 		},
 	})
@@ -102,6 +103,7 @@ func (a *app) recordSetCommand() (cmd *cobra.Command) {
 			for _, r := range page.Items {
 				a.printf("set %s\n", recordLine(r))
 			}
+			a.warnAboutRecords(ctx, c, args[0], op.Name, op.Type)
 			return nil
 		}))
 	cmd.Args = args(4, -1)

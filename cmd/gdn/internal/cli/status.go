@@ -75,6 +75,9 @@ and fix. A zone that has one is shown as failing; with --json, it is live and ha
 			}
 			if p := s.Problems; p != nil {
 				printProblems(a.printf, p, len(p.Items))
+				if p.Silent > 0 {
+					a.notef("warning: no contact with %d of %s; an operator can check that with gdn doctor\n", p.Silent, count(p.Silent+p.Nodes, "node"))
+				}
 				if p.Unreported > 0 {
 					a.notef("the problems of %s are not fully known: they run an earlier release, or have too many to list\n", count(p.Unreported, "node"))
 				}
@@ -128,14 +131,18 @@ func (a *app) printZoneStates(s *api.ZoneStates) {
 	}
 }
 
-// reportSyncStates prints the problems that zones have after a sync. A dry run also prints
-// warnings, and fails if a zone would be held.
-func (a *app) reportSyncStates(s *api.ZoneStates, dryRun bool) error {
+// reportSyncStates prints the problems that zones have after a sync. It also prints the warnings of
+// the zones that are edited, or of all in a dry run. A dry run fails if a zone would be held.
+func (a *app) reportSyncStates(s *api.ZoneStates, edits []api.SyncZone, dryRun bool) error {
 	if s == nil {
 		return nil
 	}
+	edited := map[string]bool{}
+	for _, z := range edits {
+		edited[z.Zone] = true
+	}
 	for _, z := range s.Items {
-		if !a.json && (len(z.Problems) > 0 || dryRun && len(z.Warnings) > 0) {
+		if !a.json && (len(z.Problems) > 0 || len(z.Warnings) > 0 && (dryRun || edited[z.Name])) {
 			printZoneState(a.notef, z)
 		}
 	}

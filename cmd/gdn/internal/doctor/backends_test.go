@@ -170,6 +170,19 @@ func backendFaults() []fault {
 		code: problem.ConnectionRefused, says: []string{"authentication service", "start the server"},
 		byHand: doing(func(s *site) { s.Serve(unusedPort, func(http.ResponseWriter, *http.Request) {}) }),
 	}, {
+		name:   "wrong path of the authentication service",
+		breaks: func(s *site) { s.set("--forward-auth http://" + s.Serve(":0", http.NotFound) + "/typo") },
+		status: doctor.Warning, says: []string{"404", "path of the authentication service"},
+		byHand: doing(func(s *site) { s.set("--forward-auth " + s.origin + "/check") }),
+	}, {
+		name: "origin certificate without names",
+		breaks: useTLSOrigin(func() *x509.Certificate {
+			template := testcert.Server(www)
+			template.DNSNames = nil
+			return template
+		}, func() *testcert.Pair { return nil }, tls.NoClientCert),
+		code: problem.WrongName, says: []string{"--origin-ca"}, byHand: doing(func(s *site) { s.set("--origin-ca origin.pem") }),
+	}, {
 		name: "function exits with an error", breaks: func(s *site) { s.function(wat.Answer("", 3)) },
 		code: problem.FunctionFailed, says: []string{"function page", "gdn function test"}, byHand: page,
 	}, {

@@ -43,6 +43,9 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 		return Skipped.saying("%s from the cache, so the origin was not contacted", response)
 	case err != nil:
 		return Skipped.saying("%s, but its source is unknown: %v", response, err)
+	case len(route.AuthPools) > 0 && last.status > http.StatusForbidden:
+		return Warning.saying("%s, from the authentication service or the origin", response).
+			fix("check the path of the authentication service; it must return 2xx to admit a visitor, and 401 or a redirect to ask for a sign-in")
 	case last.status == http.StatusUnauthorized, len(route.AuthPools) > 0 && last.status >= http.StatusMultipleChoices:
 		return Skipped.saying("%s: a password or sign-in is required, so the origin was not checked", response)
 	case last.status >= http.StatusBadRequest:

@@ -93,7 +93,7 @@ func TestDeadOriginIsReportedEverywhere(t *testing.T) {
 		f.Serve(origin, func(http.ResponseWriter, *http.Request) {})
 		time.Sleep(time.Minute)
 		f.awaitProblems(f.API)
-		f.prints([]string{"status"}, "live         example.com")
+		f.prints([]string{"status"}, "live         example.com", "no contact with 2 of 3 nodes")
 	})
 }
 

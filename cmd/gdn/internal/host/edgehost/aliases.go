@@ -44,7 +44,8 @@ func addAliasProblems(r *problem.Report, v *edge.View, failing map[string]alias.
 		for a := range v.AliasesOf(z) {
 			p := problem.Problem{Object: problem.Object{Kind: problem.Alias, Name: a.Record.Name.String()}, Code: problem.AliasUnresolved}
 			f, fails := failing[a.External]
-			switch p.Cause, p.Detail, p.Since = f.Cause, f.Detail, f.Since; {
+			// Workspaces share targets, so the start of the failure could reveal another's alias.
+			switch p.Detail = f.Detail; {
 			case a.Err != nil:
 				p.Cause = "it gets SERVFAIL, because its target " + a.Record.Content + " does not resolve: " + cmp.Or(f.Cause, a.Err.Error())
 			case fails:

@@ -1,0 +1,32 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// warnAboutRecords prints the build's warnings about a record set that was just saved. It ignores
+// errors, because the edit has succeeded and the plan repeats the warnings.
+func (a *app) warnAboutRecords(ctx context.Context, c *api.Client, zoneRef, name, rrtype string) {
+	status, err := c.ZoneStatus(ctx, zoneRef)
+	if err != nil || status.Zones == nil {
+		return
+	}
+	for _, z := range status.Zones.Items {
+		apex, _ := zone.ParseName(z.Name)
+		owner, err := zone.ParseNameIn(apex, name)
+		if err != nil {
+			continue
+		}
+		object := "record " + zone.Record{Name: owner, Type: zone.RRType(strings.ToUpper(rrtype))}.Label(apex)
+		for _, w := range z.Warnings {
+			if w.Object == object {
+				a.notef("warning: %s\n", safetext.Terminal(w.Message))
+			}
+		}
+	}
+}
