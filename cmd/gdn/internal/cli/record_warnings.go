@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
@@ -12,6 +11,7 @@ import (
 // warnAboutRecords prints the build's warnings about a record set that was just saved. It ignores
 // errors, because the edit has succeeded and the plan repeats the warnings.
 func (a *app) warnAboutRecords(ctx context.Context, c *api.Client, zoneRef, name, rrtype string) {
+	t, _ := zone.ParseRRType(rrtype) // the control plane has accepted it
 	status, err := c.ZoneStatus(ctx, zoneRef)
 	if err != nil || status.Zones == nil {
 		return
@@ -22,7 +22,7 @@ func (a *app) warnAboutRecords(ctx context.Context, c *api.Client, zoneRef, name
 		if err != nil {
 			continue
 		}
-		object := "record " + zone.Record{Name: owner, Type: zone.RRType(strings.ToUpper(rrtype))}.Label(apex)
+		object := "record " + zone.Record{Name: owner, Type: t}.Label(apex)
 		for _, w := range z.Warnings {
 			if w.Object == object {
 				a.notef("warning: %s\n", safetext.Terminal(w.Message))
