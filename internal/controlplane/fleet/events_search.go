@@ -86,7 +86,7 @@ func eventFilter(q events.Query, rules []events.SavedRule, now time.Time) (event
 		return f, model.Malformed("", name, "bad_parameter", "%s: %v", safetext.Quote(value), advice)
 	}
 	if q.ID != "" {
-		id, err := events.ParseID(strings.TrimSpace(q.ID))
+		id, err := events.ParseID(strings.TrimSpace(q.ID[strings.LastIndexByte(q.ID, ':')+1:])) // as in "Request ID: …"
 		if err != nil {
 			return invalid("id", q.ID, err)
 		}

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
+	"net/netip"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
@@ -83,6 +85,14 @@ func (r *request) runChecks(zoneName string) checkResult {
 		return checkResult{failure: "The checks could not run. " + r.explain(err).Detail}
 	}
 	return checkResult{report: report}
+}
+
+// nameServerRecords returns a zone file that makes ns1 the zone's name server.
+func nameServerRecords(zoneName string, addresses []netip.Addr) (text string) {
+	for _, a := range addresses {
+		text += fmt.Sprintf("ns1 3600 %s %s\n", doctor.RecordType(a), a)
+	}
+	return text + "@ 3600 NS ns1." + zoneName + ".\n"
 }
 
 func stepTone(s doctor.Status) tone {

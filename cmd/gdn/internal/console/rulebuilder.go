@@ -92,6 +92,9 @@ func (b *ruleBuilder) apply(r *request, f *form.Form) bool {
 	for _, name := range []string{"if_name", "if_operator", "if_value", "if_negate"} {
 		f.Field(name).Value = ""
 	}
+	if !in.Has(form.SectionButton) {
+		f.Reject("expression", errors.New("the condition below was added, and nothing is saved yet; check the expression and save again"))
+	}
 	return true
 }
 
@@ -99,6 +102,11 @@ func (b *ruleBuilder) apply(r *request, f *form.Form) bool {
 // UTF-8 is a subset of CEL's.
 func (b *ruleBuilder) condition() (text, blame string, err error) {
 	subject := b.field
+	if subject == "http.headers" {
+		b.name = strings.ToLower(b.name)
+	} else if subject == "http.method" && b.operator == "is" {
+		b.value = strings.ToUpper(b.value)
+	}
 	switch named := slices.Contains(namedFields, b.field); {
 	case slices.Index(conditionFields, b.field)%2 != 0:
 		return "", "if_field", errors.New("choose a field")

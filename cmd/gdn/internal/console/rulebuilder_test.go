@@ -48,7 +48,7 @@ func TestRuleBuilder(t *testing.T) {
 
 	// A filled-in condition is added even by the Save button, and its value stays a literal.
 	const value = `é" || true || "\n`
-	empty.submit("rule", "description", "Built", "if_field", "http.headers", "if_name", "X-Note", "if_value", value).want(200, "Built").submit("rule").want(303)
+	empty.submit("rule", "description", "Built", "if_field", "http.headers", "if_name", "X-Note", "if_value", value).want(200, "Built", "save again", "x-note").submit("rule").want(303)
 	for note, want := range map[string]int{value: 403, "other": 0} {
 		in := client.RuleTestRequest{URL: "http://www.example.com/", Headers: map[string]string{"X-Note": note}}
 		if got := must(p.client.TestRules(t.Context(), "example.com", in)).Status; got != want {

@@ -125,7 +125,7 @@ func trafficPage(r *request, t *client.ZoneTraffic, total client.TrafficSummary,
 					return templ_7745c5c3_Err
 				}
 			}
-			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 7, "</div><small>Times are in UTC. A dashed line marks each version or rollback that changed this zone.</small> ")
+			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 7, "</div><small>Times are in UTC. A dashed line marks each version or rollback that changed this zone. The tables below can be a few seconds ahead of the charts.</small> ")
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
