@@ -143,7 +143,7 @@ func TestClientCertificateLifecycle(t *testing.T) {
 	m.must(armored.Close())
 	m.gdn(setPool(map[string]string{"certificate": string(other), "sealed_key": sealed.String()})...)
 	apply("502")
-	if out, _ := m.try(nil, "status"); !strings.Contains(out, "pool web of example.com") {
+	if out, _ := m.try(nil, "status"); !strings.Contains(out, "example.com: pool web: cannot load the client certificate") || strings.Contains(out, "handshake_failed") {
 		t.Errorf("the status does not name the pool:\n%s", out)
 	}
 }

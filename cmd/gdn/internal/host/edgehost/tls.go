@@ -71,7 +71,14 @@ func failedHost(f edge.TLSFailure) nodeproto.FailedHost {
 // The control plane knows the state of managed ones.
 func addCertificateProblems(r *problem.Report, v *edge.View, firstExpiry time.Time) {
 	for _, f := range v.TLSFailures() {
-		r.Add(string(f.Zone.ID), problem.NotLoaded(failedHost(f)))
+		id := string(f.Zone.ID)
+		if share, ok := r.Zones[id]; ok && f.Pool != "" { // the pool's failed handshakes have this cause
+			share.Problems = slices.DeleteFunc(share.Problems, func(p problem.Problem) bool {
+				return p.Object.Pool == f.Pool && p.Code == problem.HandshakeFailed
+			})
+			r.Zones[id] = share
+		}
+		r.Add(id, problem.NotLoaded(failedHost(f)))
 	}
 	now := time.Now()
 	if firstExpiry.IsZero() || now.Before(firstExpiry) {
