@@ -83,7 +83,7 @@ func TestIntegrationBadTLSKeyFailsAlone(t *testing.T) {
 	tenant.putTLSHost("bad.example.net", other)
 	f.publishTXT("second")
 	f.wantCertificate("good.example.net", good)
-	f.wantOutput(tenant.gdn("status"), "nodes do not serve all of it", "rejected     example.net", "TLS host bad.example.net: 2 of 2 nodes cannot load")
+	f.wantOutput(tenant.gdn("status"), "nodes do not serve all of it", "rejected     example.net", "certificate bad.example.net: cannot load", "on 2 of 2 nodes")
 	f.awaitOutput(allServed, "status")
 	f.wantOutput(f.gdn("node", "list"), "tls_host_failed: TLS host bad.example.net")
 
@@ -106,7 +106,7 @@ func TestIntegrationBadTLSKeyFailsAlone(t *testing.T) {
 	f.wantOutput(f.gdn("node", "list", "--json"), `"versions_behind": 1`)
 
 	// After a direct apply, the host keeps its previous certificate.
-	f.wantOutput(f.gdnBoth("apply", "--accept-disruption", "--wait"), "warning: 2 nodes cannot load TLS host good.example.net")
+	f.wantOutput(f.gdnBoth("apply", "--accept-disruption", "--wait"), "certificate good.example.net: cannot load", "affects good.example.net on 2 of 2 nodes")
 	f.wantCertificate("good.example.net", good)
 
 	good = tenant.putTLSHost("good.example.net", id.Recipient())
