@@ -31,6 +31,9 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	if last.location != nil {
 		response += " to " + show(last.location)
 	}
+	if last.status < http.StatusInternalServerError {
+		h.responded.Store(last.url.Hostname(), true)
+	}
 	route, err := h.simulate(ctx, last.url)
 	switch {
 	case err == nil && route.Status == last.status && (decidingRule(route) != nil || route.Fixed || route.Location != ""):

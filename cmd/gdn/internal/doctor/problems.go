@@ -45,9 +45,25 @@ func (h *host) explainFailure(ctx context.Context, s Step, requested string) Ste
 	return s.fix("the nodes report no cause; read the origin's log, and check its pool").run("gdn pool status %s", h.zone)
 }
 
+// currentProblems reads the zone's problems. A request that succeeded in this run may have ended one,
+// so it gives the node time to report that.
+func (z *zoneRun) currentProblems(ctx context.Context) (all *client.RuntimeProblems, err error) {
+	mayHaveEnded := func(p client.RuntimeProblem) bool {
+		kind := problem.Kind(p.Kind)
+		return (kind == problem.Origin || kind == problem.AuthService || kind == problem.Function) &&
+			slices.ContainsFunc(p.Hosts, func(host string) bool { _, ok := z.responded.Load(host); return ok })
+	}
+	for poll := 0; ; poll++ {
+		all, err = z.API.Problems(ctx, z.zone.String())
+		if err != nil || !slices.ContainsFunc(all.Items, mayHaveEnded) || poll == reportPolls || !pause(ctx, reportInterval) {
+			return all, err
+		}
+	}
+}
+
 // addProblems adds the runtime problems of name that no earlier step has explained.
 func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
-	all, err := z.API.Problems(ctx, z.zone.String())
+	all, err := z.currentProblems(ctx)
 	if err != nil {
 		r.add("problems", unchecked(err))
 		return

@@ -35,6 +35,8 @@ type zoneRun struct {
 	simulating sync.Mutex
 	// explained has the runtime problems, or their objects, that a host's step already covers.
 	explained sync.Map
+	// responded holds the hosts whose request did not fail.
+	responded sync.Map
 }
 
 // Name checks a zone with up to MaxSites of its sites, or one host.
