@@ -100,7 +100,7 @@ func (c *checker) plainText(n, parent *yaml.Node) {
 	switch end.peek() {
 	case ',':
 		if openQuote(n.Value) != 0 || strings.Count(n.Value, "(") > strings.Count(n.Value, ")") ||
-			parent.Kind == yaml.SequenceNode && continuesText(end.restOfLine()[1:], c.key, n) {
+			parent.Kind == yaml.SequenceNode && continuesText(end.rest[1:], c.key, n) {
 			c.report(end.line, commaMessage)
 		}
 	case '#':
@@ -119,7 +119,7 @@ var freeText = []string{"body", "content", "description", "password", "payload",
 // continuesText reports whether what follows a comma in a list reads as more of the item n, as in
 // "rua=mailto:a@example.com,mailto:b@example.com". Lists such as [GET,POST] do not.
 func continuesText(after []byte, key string, n *yaml.Node) bool {
-	if len(after) == 0 || strings.IndexByte(" \t\r]\"'{", after[0]) >= 0 {
+	if len(after) == 0 || strings.IndexByte(" \t\r\n]\"'{", after[0]) >= 0 {
 		return false
 	}
 	return slices.Contains(freeText, strings.ToLower(key)) || strings.Contains(n.Value, "=") && strings.Contains(n.Value, " ")

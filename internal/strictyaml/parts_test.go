@@ -35,6 +35,15 @@ func TestPartsMatchWholeDocument(t *testing.T) {
 	}
 }
 
+// Reading the rest of the line for each item would exceed any test timeout.
+func TestLongListOnOneLine(t *testing.T) {
+	const items = 200_000
+	d := Read([]byte("items: [" + strings.Repeat("192.0.2.1, ", items-1) + "192.0.2.1]\n"))
+	if n := strings.Count(string(d.Text()), "192.0.2.1"); n != items {
+		t.Errorf("got %d items; problems: %v", n, d.Problems())
+	}
+}
+
 func TestLargeDocuments(t *testing.T) {
 	item := strings.Repeat("x", 600)
 	block := "items:\n" + strings.Repeat("- "+item+"\n", 1000)

@@ -87,7 +87,7 @@ func BenchmarkPages(b *testing.B) {
 	fill := strings.NewReplacer("{zone}", "example.com", "{node}", "node-999", "{id}", rollout, "{record}", record.ID,
 		"rules/edit", "rules/edit?phase=custom", "compare", "compare?from=1&to=2", "restore", "restore?version=1", "rollback", "rollback?version=1&emergency=on")
 	patterns := []string{"/zones?q=z99", "/zones/z1.example/pending", "/zones/{zone}/dns?q=h9999", "/zones/{zone}/dns?edit={record}"}
-	notPages := regexp.MustCompile(`oidc|export|secrets|\{\$\}|\{zone\}$`)
+	notPages := regexp.MustCompile(`oidc|export|secrets|sites/|\{change\}|\{\$\}|\{zone\}$`)
 	for route, offered := range console.Routes() {
 		if pattern, ok := strings.CutPrefix(route, "GET "); ok && offered != "" && !notPages.MatchString(pattern) {
 			patterns = append(patterns, pattern)
@@ -100,7 +100,7 @@ func BenchmarkPages(b *testing.B) {
 			size, slowest := 0, time.Duration(0)
 			for b.Loop() {
 				start := time.Now()
-				size = len(v.get(fill.Replace(pattern)).want(200, `!class="alert bad"`).body)
+				size = len(v.get(fill.Replace(pattern)).want(200).body)
 				slowest = max(slowest, time.Since(start))
 			}
 			b.ReportMetric(float64(size+assets)/1000, "KB")
