@@ -213,7 +213,7 @@ func TestOriginErrors(t *testing.T) {
 		{"slow", slow.address(), 504},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			n := startNode(t, func(c *Config) { c.OriginHeaderTimeout = 50 * time.Millisecond })
+			n := startNode(t, timeoutFor(tc.status))
 			n.publish(site(tc.address))
 			got := n.get("/")
 			if got.status != tc.status || strings.Contains(got.body, "127.0.0.1") {
@@ -316,5 +316,15 @@ func TestZonesDoNotShareConnections(t *testing.T) {
 	n.publish(one, two)
 	if ask("www.example.com") != a || ask("www.example.net") != b {
 		t.Error("idle connections did not survive the swap")
+	}
+}
+
+// timeoutFor shortens the wait for an origin only in a case that expects status 504, so that the
+// other cases do not race a deadline.
+func timeoutFor(status int) func(*Config) {
+	return func(c *Config) {
+		if status == 504 {
+			c.OriginHeaderTimeout = 50 * time.Millisecond
+		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/net/http2"
 
@@ -206,7 +205,7 @@ func TestOriginErrorsOverHTTP2(t *testing.T) {
 		{"breaks off", o.Listener.Addr().String(), "/broken", 200},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			n := startNode(t, func(c *Config) { c.OriginHeaderTimeout = 100 * time.Millisecond })
+			n := startNode(t, timeoutFor(tc.status))
 			n.publish(site(tc.address, scheme(zone.SchemeH2C)))
 			c := n.dial()
 			fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: www.example.com\r\nConnection: close\r\n\r\n", tc.path)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -57,7 +56,7 @@ func TestTraceOfTries(t *testing.T) {
 		{"slow", origins(scriptedOrigin(t, func(_ int, _ net.Conn, b *bufio.Reader) { io.Copy(io.Discard, b) })), false, 504, "failed error.type=504", []string{"a failed error.type=timeout"}},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			n, traces := tracedNode(t, func(c *Config) { c.OriginHeaderTimeout = 200 * time.Millisecond })
+			n, traces := tracedNode(t, timeoutFor(row.status))
 			n.publish(site("", row.origins, sampled(100_00)))
 			if row.warm {
 				n.get("/")
