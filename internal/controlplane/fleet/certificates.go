@@ -66,9 +66,8 @@ func (c *Certificates) Poll(ctx context.Context, p model.Principal, q managed.Po
 // nodes even if they are in the cohort, so that a dead node cannot make certificates expire.
 func (c *Certificates) Nodes(ctx context.Context) (active []certstate.Node, err error) {
 	nodes, err := c.store.ListNodes(ctx)
-	now := c.clock.DatabaseNow()
 	for _, n := range nodes {
-		if now.Sub(n.LastSeen) <= silentAfter && !c.presence.Unreachable(&n) {
+		if c.presence.connected(&n) {
 			active = append(active, issuerNode(&n))
 		}
 	}

@@ -46,6 +46,11 @@ func (s *Presence) Unreachable(n *model.Node) bool {
 	return !n.LastSeen.IsZero() && s.silentSince(n.LastSeen)
 }
 
+// connected reports whether a node has made contact recently, and is not known to have gone silent.
+func (s *Presence) connected(n *model.Node) bool {
+	return s.clock.DatabaseNow().Sub(n.LastSeen) <= silentAfter && !s.Unreachable(n)
+}
+
 // silentSince reports whether a running node would have made contact after t.
 func (s *Presence) silentSince(t time.Time) bool {
 	since := s.listening.Load()

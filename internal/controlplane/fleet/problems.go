@@ -92,7 +92,7 @@ func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeRepor
 	}
 	now := s.clock.DatabaseNow()
 	for _, n := range nodes {
-		if now.Sub(n.LastSeen) > silentAfter || s.presence.Unreachable(&n) {
+		if !s.presence.connected(&n) {
 			if !n.LastSeen.IsZero() {
 				silent++
 			}
@@ -140,10 +140,12 @@ func (s *Problems) List(ctx context.Context, p model.Principal, q ProblemQuery) 
 	for i := range nodes {
 		m.addNode(&nodes[i])
 	}
-	// An unreadable live version is reported elsewhere. It must not hide what the nodes say.
 	var current live.Version
-	if _, row, err := s.state.ReadLive(ctx); err == nil && len(m.zones) > 0 {
-		current, _ = s.versions.OpenLive(ctx, row)
+	if len(m.zones) > 0 {
+		// An unreadable live version is reported elsewhere, so it is not an error here.
+		if _, row, err := s.state.ReadLive(ctx); err == nil {
+			current, _ = s.versions.OpenLive(ctx, row)
+		}
 	}
 	if certificates, err := s.certificates.problems(ctx, workspace); err == nil {
 		for _, c := range certificates {

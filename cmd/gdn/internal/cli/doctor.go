@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"net/url"
 	"strings"
 
@@ -54,7 +53,9 @@ Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed
 			if checker.API, err = a.clientOf(t); err != nil {
 				return err
 			}
-			checker.Local = onThisMachine(t.URL)
+			if u, err := url.Parse(t.URL); err == nil {
+				checker.Local = isLoopbackURL(u)
+			}
 			report, err := check(cmd.Context())
 			switch {
 			case cmd.Context().Err() != nil:
@@ -71,15 +72,6 @@ Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed
 	})
 	cmd.Flags().StringSliceVar(&resolvers, "resolver", nil, "query the recursive resolver at this `ADDRESS` instead of the system's")
 	return cmd
-}
-
-func onThisMachine(apiURL string) bool {
-	u, err := url.Parse(apiURL)
-	if err != nil {
-		return false
-	}
-	address, _ := netip.ParseAddr(u.Hostname())
-	return address.IsLoopback() || u.Hostname() == "localhost"
 }
 
 func (a *app) printDiagnosis(r *doctor.Report) error {

@@ -6,7 +6,6 @@
 package doctor
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -161,13 +160,4 @@ func quote(word any) string {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

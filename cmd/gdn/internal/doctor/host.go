@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/certstate"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -48,7 +49,7 @@ func (z *zoneRun) checkHost(ctx context.Context, name zone.Name) (r Report) {
 	order, err := h.order(ctx)
 	if err != nil {
 		r.add("caa", unchecked(err))
-	} else if order != nil && order.State != "disabled" {
+	} else if order != nil && order.State != certstate.Disabled {
 		r.add("caa", z.public(func() Step { return h.checkCAA(ctx, order) }))
 	}
 	certificate, secure := h.checkCertificate(ctx, order)

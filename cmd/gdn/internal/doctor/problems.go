@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/plural"
 	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,7 +29,7 @@ func describe(p client.RuntimeProblem) string {
 
 // explainFailure adds the cause of a failed request, as the nodes report it.
 func (h *host) explainFailure(ctx context.Context, s Step, requested string) Step {
-	for poll := 0; poll == 0 || poll <= reportPolls && pause(ctx, reportInterval); poll++ {
+	for poll := 0; poll == 0 || poll <= reportPolls && wait.Sleep(ctx, reportInterval); poll++ {
 		all, err := h.API.Problems(ctx, h.zone.String())
 		if err != nil {
 			break
@@ -55,7 +56,7 @@ func (z *zoneRun) currentProblems(ctx context.Context) (all *client.RuntimeProbl
 	}
 	for poll := 0; ; poll++ {
 		all, err = z.API.Problems(ctx, z.zone.String())
-		if err != nil || !slices.ContainsFunc(all.Items, mayHaveEnded) || poll == reportPolls || !pause(ctx, reportInterval) {
+		if err != nil || !slices.ContainsFunc(all.Items, mayHaveEnded) || poll == reportPolls || !wait.Sleep(ctx, reportInterval) {
 			return all, err
 		}
 	}
