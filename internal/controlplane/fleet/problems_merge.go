@@ -81,8 +81,13 @@ func (m *merger) addNode(n *NodeReport) {
 		m.unreported++
 	}
 	for id, share := range n.Zones {
+		counted := map[*Problem]bool{} // a name's A and AAAA aliases are one object
 		for _, p := range share.Problems {
 			merged := m.add(zone.ID(id), p)
+			if counted[merged] {
+				continue
+			}
+			counted[merged] = true
 			if merged.Nodes++; m.operator {
 				merged.NodeNames = append(merged.NodeNames, n.Node.Name)
 			}

@@ -53,3 +53,22 @@ func TestProblemsOfAnOlderNode(t *testing.T) {
 		t.Errorf("missing %v; %d nodes count as unreported, want 1", want, m.unreported)
 	}
 }
+
+// A name can have one alias for each address type, and both can fail.
+func TestNodeCountsOnceForEachProblem(t *testing.T) {
+	var r problem.Report
+	for _, cause := range []string{"A fails", "AAAA fails"} {
+		r.Add("id", problem.Problem{Object: problem.Object{Kind: problem.Alias, Name: "example.com"}, Code: problem.AliasUnresolved, Cause: cause})
+	}
+	r.Limit()
+	m := merger{operator: true}
+	m.addNode(&NodeReport{Node: model.Node{Name: "edge-1"}, Report: r})
+	if found := m.zones["id"].found; len(found) != 1 {
+		t.Fatalf("got %d problems, want 1", len(found))
+	}
+	for _, p := range m.zones["id"].found {
+		if p.Nodes != 1 || len(p.NodeNames) != 1 {
+			t.Errorf("one node counts as %d: %v", p.Nodes, p.NodeNames)
+		}
+	}
+}
