@@ -205,8 +205,8 @@ func (x *exchange) eventReason(decider *rules.Rule, kind events.Kind) string {
 	return text
 }
 
-// publicCause describes err without text that could quote a response, a function's output, or the
-// node's own addresses and files. It returns "" if nothing remains.
+// publicCause describes err for a tenant. The text never includes a response, a function's output, or
+// the node's own addresses and files. It returns "" for an error that it cannot describe safely.
 func publicCause(err error) string {
 	if err == nil {
 		return ""

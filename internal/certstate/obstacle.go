@@ -29,7 +29,8 @@ type Obstacle struct {
 	Code, Message string
 }
 
-// Obstacles returns what the configuration shows against the managed hosts of z, ordered by host.
+// Obstacles returns the reasons, ordered by host, why managed hosts of z will get no certificate. It
+// uses only the configuration, and contacts neither DNS nor the CA.
 func Obstacles(z *zone.Zone, directory string, nodes []Node) (found []Obstacle) {
 	if directory == "" || len(z.TLSHosts) == 0 {
 		return nil

@@ -20,7 +20,7 @@ const (
 	maxRetries = 32
 )
 
-// Failure is a request that an object failed.
+// Failure describes one failed request to an origin, authentication service or function.
 type Failure struct {
 	Problem
 	// Needs is the number of consecutive failures that make a problem, if it is more than one.

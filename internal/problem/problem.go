@@ -54,7 +54,7 @@ func (o Object) Compare(p Object) int {
 	return cmp.Or(cmp.Compare(o.Kind, p.Kind), cmp.Compare(o.Pool, p.Pool), cmp.Compare(o.Name, p.Name))
 }
 
-// Problem is what one node knows against one object.
+// Problem describes an object that does not work on one node.
 type Problem struct {
 	Object Object `json:"object" doc:"The object that does not work."`
 	Code   Code   `json:"code" doc:"The class of the problem."`

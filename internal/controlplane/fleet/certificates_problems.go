@@ -21,7 +21,7 @@ func (c *Certificates) problems(ctx context.Context, workspace string) (found []
 	return found, err
 }
 
-// problem returns the problem of a host, if it has one. An order that makes progress is none.
+// problem returns the problem of a host, if it has one. An order in progress is not a problem.
 func (s *issuance) problem(d certstate.Declaration) (p problem.Problem, ok bool) {
 	st, retry, hindrance := s.status(d), s.hosts[d.Key].Retry, s.hindrance(d)
 	p = problem.Problem{Object: problem.Object{Kind: problem.Certificate, Name: d.Name}, Code: problem.NotRenewed, Cause: hindrance, Since: retry.Since}

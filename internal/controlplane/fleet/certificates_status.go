@@ -83,7 +83,8 @@ func (c *Certificates) statuses(ctx context.Context, workspace string, nameNodes
 	return all, err
 }
 
-// each calls visit for the selected hosts, which must belong to workspace unless that is empty.
+// each calls visit for each managed host for which selects returns true. If workspace is not empty,
+// only its orders are read, so selects must accept only its hosts.
 func (c *Certificates) each(ctx context.Context, workspace string, selects func(certstate.Declaration) bool, visit func(*issuance, certstate.Declaration)) error {
 	declared, err := c.Declared(ctx)
 	if err != nil || !slices.ContainsFunc(declared, selects) {
@@ -186,7 +187,7 @@ func (s *issuance) hindrance(d certstate.Declaration) string {
 	return ""
 }
 
-// awaitsNodes reports whether the host's order has waited in vain for nodes to serve its challenge.
+// awaitsNodes reports whether the host's order is delayed by nodes that do not serve its challenge.
 func (s *issuance) awaitsNodes(d certstate.Declaration) bool {
 	h := s.hosts[d.Key]
 	return h.Retry.Nodes != "" && h.Order.URL != "" && h.Order.Stage == 0 && s.pausedUntil.IsZero()

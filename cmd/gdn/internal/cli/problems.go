@@ -13,7 +13,7 @@ import (
 // problemsAfterChange limits the problems that follow the result of a change.
 const problemsAfterChange = 10
 
-// printProblems prints the first runtime problems of a list, which may be nil.
+// printProblems prints up to limit runtime problems. It prints nothing if list is nil or empty.
 func printProblems(printf func(string, ...any), list *client.RuntimeProblems, limit int) {
 	if list == nil || len(list.Items) == 0 {
 		return

@@ -65,7 +65,7 @@ func (z zoneStatus) undelivered() bool {
 	return z.State == control.ZoneLive && d != nil && (d.Nodes == 0 || d.Serving < d.Nodes)
 }
 
-// failing reports whether the only thing to say about the zone is that parts of it do not work.
+// failing reports whether the zone has runtime problems and no unpublished change.
 func (z zoneStatus) failing() bool {
 	return z.RuntimeProblems > 0 && z.State == control.ZoneLive && z.Progress == nil
 }

@@ -97,7 +97,8 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 	}
 }
 
-// withoutProblems returns the step for a list that has no relevant problem.
+// withoutProblems returns the step to show when no problem was found. It is OK only if every
+// connected node has sent a complete report.
 func withoutProblems(all *client.RuntimeProblems) Step {
 	switch {
 	case all.Nodes == 0:

@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// otherPath is a path that no rule is likely to name. A rule that matches both it and / is taken to
-// match every path.
+// otherPath is a path that no rule is likely to name. If a rule matches both the site's first page
+// and this path, the check assumes that it matches every path.
 const otherPath = "/gdn-doctor/page"
 
 // simulate runs the saved rules for a visitor without cookies or a known address.

@@ -140,7 +140,7 @@ func (s *site) publish() {
 	s.wait(3 * time.Second) // for the nodes' reports
 }
 
-// wait lets virtual time pass.
+// wait lets virtual time pass. Every site runs in the synctest bubble of withSite.
 func (*site) wait(d time.Duration) { time.Sleep(d) }
 
 var word = regexp.MustCompile(`'[^']*'|\S+`)

@@ -123,7 +123,8 @@ func (c *Checker) locate(ctx context.Context, name zone.Name) (*zoneRun, error) 
 
 func (z *zoneRun) conceals() bool { return z.Remote && !z.operator }
 
-// whyPrivate returns why public DNS cannot lead to the nodes, or "" if it can.
+// whyPrivate returns the reason to skip the checks of public DNS, such as nodes that listen only on
+// loopback. It returns "" if the checks should run.
 func whyPrivate(name zone.Name, nodes *client.ZoneEndpoints) string {
 	switch {
 	case nodes.Nodes == 0:

@@ -88,7 +88,7 @@ func (a *attempt) challengeRecord(value map[string]string) seal.ManagedRecord {
 	}
 }
 
-// lagging is the error of an attempt that waited in vain for some nodes.
+// lagging is the error of an attempt that timed out while waiting for the named nodes.
 type lagging struct {
 	error
 	names []string

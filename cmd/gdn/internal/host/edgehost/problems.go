@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// problemScan is the time between searches for problems that no request announces.
+	// problemScan is the time between searches for problems that are not caused by a request, such
+	// as failing aliases and expired certificates.
 	problemScan = 2 * time.Second
 	// problemPause is the least time between two reports of failed requests.
 	problemPause = time.Second
