@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 )
 
 // ZoneEndpoints describes where a zone's name servers and address records must point.
@@ -55,4 +58,11 @@ type ACMEAccount struct {
 // Installation checks the control plane and its ACME account. It requires an operator's token.
 func (c *Client) Installation(ctx context.Context) (*Installation, error) {
 	return get[Installation](ctx, c, "/v1/installation", nil)
+}
+
+// Ready returns nil if the control plane is ready. If it is not, the error is an *[Error] whose
+// Errors field lists the reasons. The check works without the database, and accepts any token.
+func (c *Client) Ready(ctx context.Context) error {
+	_, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: "/readyz"}, nil)
+	return err
 }

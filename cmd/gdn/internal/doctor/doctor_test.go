@@ -259,3 +259,17 @@ func TestInstallationFaults(t *testing.T) {
 		c.Now = func() time.Time { return time.Now().Add(2 * time.Minute) }
 	}))
 }
+
+func TestUnavailableDatabaseIsNamed(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.wantHealthy(s.doctor(www))
+		s.Must(nil, s.Control.Store().Close())
+		// The control plane remembers a token that it has just checked, but must look up another.
+		for _, s.token = range []string{s.Token, s.Token[:len(s.Token)-8] + "AAAAAAAA"} {
+			for _, name := range []string{"", www} {
+				r := s.wantOutline(name, "control_plane:ok database:failed")
+				s.want(r, "database", doctor.Failed, "the database is not responding", "GUARDYN_DATABASE_URL")
+			}
+		}
+	})
+}

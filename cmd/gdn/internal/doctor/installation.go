@@ -31,20 +31,15 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 		r.add("control_plane", Failed.saying("%v", err).
 			fix("start it with gdn standalone, gdn serve or gdn dev, or correct GUARDYN_API_URL or the context"))
 		return r, nil
-	case responded && refusal.Status >= http.StatusInternalServerError:
-		r.add("control_plane", OK.saying("the API responds"))
-		r.add("database", Failed.saying("the control plane cannot look up the token: %v", err).
-			fix("check that the database runs and that GUARDYN_DATABASE_URL is correct; the control plane's log has the error"))
-		return r, nil
 	case err != nil:
-		return nil, err
+		return c.explain(ctx, err)
 	case !me.Operator:
 		return nil, ErrNotOperator
 	}
 	began := time.Now()
 	state, err := c.API.Installation(ctx)
 	if err != nil {
-		return nil, err
+		return c.explain(ctx, err)
 	}
 	clocks := checkClocks(state, began, time.Now())
 	r.add("control_plane", OK.saying("the API responds, and accepts the token of %s", me.Email))
@@ -58,11 +53,31 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	return r, nil
 }
 
-func checkReadiness(problems []client.Problem) Step {
-	if len(problems) > 0 {
-		return Failed.saying("%s", messages(problems)).fix("do as the message says; the control plane's log has details")
+// explain handles an API error that ends a run. If the control plane failed because it is not
+// ready, explain returns a report with the reason. Otherwise it returns err.
+func (c *Checker) explain(ctx context.Context, err error) (*Report, error) {
+	if failure, ok := errors.AsType[*client.Error](err); !ok || failure.Status < http.StatusInternalServerError {
+		return nil, err
 	}
-	return OK.saying("the database responds, and its schema and live version are usable")
+	notReady, ok := errors.AsType[*client.Error](c.API.Ready(ctx))
+	if !ok || len(notReady.Errors) == 0 {
+		return nil, err
+	}
+	r := new(Report)
+	r.add("control_plane", OK.saying("the API responds"))
+	r.add("database", checkReadiness(notReady.Errors))
+	return r, nil
+}
+
+func checkReadiness(problems []client.Problem) Step {
+	if len(problems) == 0 {
+		return OK.saying("the database responds, and its schema and live version are usable")
+	}
+	step := Failed.saying("%s", messages(problems))
+	if problems[0].Code == "database_unavailable" {
+		return step.fix("check that the database runs and that GUARDYN_DATABASE_URL is correct; the control plane's log has the error")
+	}
+	return step.fix("do as the message says; the control plane's log has details")
 }
 
 func (c *Checker) checkSigningKey(ctx context.Context) Step {

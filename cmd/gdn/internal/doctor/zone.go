@@ -45,7 +45,7 @@ func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
 	defer cancel()
 	z, err := c.locate(ctx, name)
 	if err != nil {
-		return nil, err
+		return c.explain(ctx, err)
 	}
 	report := new(Report)
 	if z == nil {
@@ -57,7 +57,7 @@ func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
 	names, more := []zone.Name{name}, false
 	if name == z.zone {
 		if names, more, err = z.sites(ctx); err != nil {
-			return nil, err
+			return c.explain(ctx, err)
 		}
 	}
 	report.add("published", z.checkPublished(ctx))
