@@ -50,7 +50,7 @@ func ParseOwnerIn(zone Name, s string) (Name, error) {
 	return ParseOwner(n.s + "." + zone.s)
 }
 
-// instanceName captures the text before the service and protocol labels of a DNS-SD name.
+// instanceName captures the instance in a DNS-SD name, such as "Printer" in "Printer._ipp._tcp".
 var instanceName = regexp.MustCompile(`(?i)^(.+?)\._[a-z0-9-]+\._(?:tcp|udp)(?:\.|$)`)
 
 // escapeInstance escapes the UTF-8 of a DNS-SD instance name, which must not be converted to an

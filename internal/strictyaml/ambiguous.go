@@ -74,7 +74,8 @@ func (c *checker) walk(n, parent *yaml.Node, isKey bool) {
 	}
 }
 
-// endsInColons reports whether the mapping n is text that ends in "::", such as an IPv6 address.
+// endsInColons reports whether the mapping n was meant as text. YAML reads an unquoted value that
+// ends in "::", such as 2001:db8::, as a key with no value.
 func endsInColons(n *yaml.Node) bool {
 	return len(n.Content) == 2 && n.Content[0].Style == 0 && strings.HasSuffix(n.Content[0].Value, ":") && n.Content[1].Tag == "!!null"
 }

@@ -41,7 +41,8 @@ type Problems struct {
 	certificates *Certificates
 }
 
-// Stored reports whether the database can hold the reports of nodes.
+// Stored reports whether the store implements [ProblemStore], and so can save the problems that
+// nodes send.
 func (s *Problems) Stored() bool { return s != nil && s.reports != nil }
 
 // Report stores the report of the calling node.
