@@ -55,6 +55,31 @@ func TestIntegrationDefaultIsolation(t *testing.T) {
 	}
 }
 
+// A serializable statement can fail as it commits, after the server has sent its rows.
+func TestIntegrationPooledConflictAtCommit(t *testing.T) {
+	direct := migrated.URL(t)
+	_, err := openSQL(t, "pgx", direct).Exec(`
+		CREATE TABLE public.item (n int);
+		CREATE SEQUENCE public.attempt;
+		CREATE FUNCTION public.conflict_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			IF nextval('public.attempt') = 1 THEN RAISE serialization_failure; END IF;
+			RETURN NULL;
+		END $$;
+		CREATE CONSTRAINT TRIGGER conflict AFTER INSERT ON public.item INITIALLY DEFERRED
+			FOR EACH ROW EXECUTE FUNCTION public.conflict_once()`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pool, _ := open(t, strictPooler(t, direct)).Pools()
+	var n, count int
+	if err := pool.QueryRow(`INSERT INTO public.item VALUES (7) RETURNING n`).Scan(&n); err != nil || n != 7 {
+		t.Fatalf("insert returned %d, %v; want 7", n, err)
+	}
+	if err := pool.QueryRow(`SELECT count(*) FROM public.item`).Scan(&count); err != nil || count != 1 {
+		t.Errorf("stored %d rows, %v; want 1", count, err)
+	}
+}
+
 func concurrently(t *testing.T, n int, f func() error) {
 	t.Helper()
 	errs := make([]error, n)

@@ -120,14 +120,27 @@ func (c *pooledConn) ExecContext(ctx context.Context, query string, args []drive
 	return retryConflicts(c, func() (driver.Result, error) { return c.pgxConn.ExecContext(ctx, query, args) })
 }
 
+// QueryContext reads the whole result of a statement outside a transaction before it returns. Such
+// a statement commits after its last row, and must be repeated if that commit fails to serialize.
 func (c *pooledConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	return retryConflicts(c, func() (driver.Rows, error) { return c.pgxConn.QueryContext(ctx, query, args) })
+	if c.inTx() {
+		return c.pgxConn.QueryContext(ctx, query, args)
+	}
+	return retryConflicts(c, func() (driver.Rows, error) {
+		rows, err := c.pgxConn.QueryContext(ctx, query, args)
+		if err != nil {
+			return nil, err
+		}
+		return buffer(rows)
+	})
 }
+
+func (c *pooledConn) inTx() bool { return c.Conn().PgConn().TxStatus() != 'I' }
 
 // retryConflicts repeats a statement that fails to serialize outside a transaction, where the
 // server's default isolation level applies.
 func retryConflicts[T any](c *pooledConn, run func() (T, error)) (T, error) {
-	inTx := c.Conn().PgConn().TxStatus() != 'I'
+	inTx := c.inTx()
 	for attempt := 1; ; attempt++ {
 		result, err := run()
 		pg, ok := errors.AsType[*pgconn.PgError](err)
