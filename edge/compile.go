@@ -198,6 +198,7 @@ func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, er
 	}
 	ceilings := z.Ceilings.Effective()
 	out := &Zone{Config: z, MaxBody: int64(ceilings.RequestBody), Rate: ratelimit.NewRate(uint32(ceilings.RequestRate), time.Second)}
+	out.owners = v.managed.Owners()
 	var oldRules *rules.Set
 	var oldPools *pool.Set
 	var oldTLS *TLS

@@ -8,17 +8,23 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Managed holds the certificates and ACME challenges of managed hosts. Unlike a view, it changes in
-// place, and it outlives rollbacks. A view uses an entry only if the zone with that ID declares the
-// host as managed. The zero value is empty. It is safe for concurrent use.
+// Managed holds the certificates and ACME challenges of managed hosts, and the owners of zones.
+// Unlike a view, it changes in place, and it outlives rollbacks. A view uses a host's entry only if
+// the zone with that ID declares the host as managed. The zero value is empty. It is safe for
+// concurrent use.
 type Managed struct {
 	certificates sync.Map // managedKey to *TLSHost
 	challenges   sync.Map // managedKey to *challenge
+	owners       fair.Owners
 }
+
+// Owners returns the workspaces of zones, which [Zone.Owner] reads.
+func (m *Managed) Owners() *fair.Owners { return &m.owners }
 
 type managedKey struct {
 	zone zone.ID

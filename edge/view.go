@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -132,7 +133,14 @@ type Zone struct {
 
 	apex    string // wire format
 	traffic atomic.Value
+	owners  *fair.Owners
+	owner   fair.Memo
 }
+
+// Owner returns who the zone's use of shared resources is charged to. The result can change while
+// the zone is served, so release a resource with the value that acquired it. Its Workspace is empty
+// until the node has the zone's record, and always in an installation with one workspace.
+func (z *Zone) Owner() fair.Owner { return z.owner.Of(z.owners, z.Config.ID) }
 
 // TrafficState returns the slot in which the node's traffic recorder caches its state for the zone.
 // It saves a map lookup for each request and query.

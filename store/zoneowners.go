@@ -3,27 +3,58 @@ package store
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/managed"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // ownerRecords implements zoneowners.Store.
 type ownerRecords struct{ db *DB }
 
-// PublishZoneOwners writes the workspace of up to limit zones to the managed state, and returns
-// their number. It selects zones that have a health check, unless their record lasts for more than
-// half of lifetime. A zone never changes its workspace.
+func (s ownerRecords) LastEdit(ctx context.Context) (position int64, err error) {
+	err = s.db.single().row(ctx, `SELECT coalesce(max(position), 0) FROM edge.audit`).Scan(&position)
+	return position, during("read the newest audit entry", err)
+}
+
 func (s ownerRecords) PublishZoneOwners(ctx context.Context, lifetime time.Duration, limit int) (int, error) {
 	const what = "publish the owners of zones"
 	now, err := s.db.single().now(ctx)
 	if err != nil {
 		return 0, during(what, err)
 	}
-	var records []seal.ManagedRecord
-	// The pattern also finds an origin named "health". A needless record does no harm.
-	err = s.db.single().each(bulk(ctx), func(rows *sql.Rows) error {
+	records, err := s.outdated(bulk(ctx), now, lifetime, limit)
+	if err != nil || len(records) == 0 {
+		return 0, during(what, err)
+	}
+	for part := range slices.Chunk(records, managed.MaxBatch) {
+		if err := s.db.write(ctx, func(q querier) error {
+			_, err := q.putManaged(ctx, part, now)
+			return err
+		}); err != nil {
+			return 0, during(what, err)
+		}
+	}
+	return len(records), during(what, s.db.write(ctx, func(q querier) error {
+		// Without ACME, nothing else deletes expired records.
+		_, err := q.exec(ctx, `DELETE FROM edge.managed_record WHERE kind = $1 AND expires < $2`, managed.KindOwner, timeArg(now))
+		return err
+	}))
+}
+
+// outdated returns the records to write. A zone that has a record keeps it, because nodes may serve an
+// earlier version of the zone. Another zone needs one if it has an object, a proxied name or an alias.
+func (s ownerRecords) outdated(ctx context.Context, now time.Time, lifetime time.Duration, limit int) (records []seal.ManagedRecord, err error) {
+	var needed bool
+	err = s.db.single().row(ctx, `
+		SELECT (SELECT count(*) FROM edge.workspace) > 1 OR EXISTS (SELECT 1 FROM edge.managed_record WHERE kind = $1)`,
+		managed.KindOwner).Scan(&needed)
+	if err != nil || !needed {
+		return nil, err
+	}
+	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
 		var workspace string
 		r := seal.ManagedRecord{Kind: managed.KindOwner, Name: managed.OwnerName, Expires: now.Add(lifetime)}
 		err := rows.Scan(&r.Zone, &workspace)
@@ -32,18 +63,10 @@ func (s ownerRecords) PublishZoneOwners(ctx context.Context, lifetime time.Durat
 		return err
 	}, `
 		SELECT z.id, z.workspace_id FROM edge.zone z
-		WHERE NOT EXISTS (SELECT 1 FROM edge.managed_record m WHERE m.kind = $1 AND m.zone = z.id AND m.expires > $2)
-		AND EXISTS (SELECT 1 FROM edge.object o WHERE o.zone_id = z.id AND o.kind = 'pool' AND o.body LIKE '%"health"%')
-		LIMIT $3`, managed.KindOwner, timeArg(now.Add(lifetime/2)), limit)
-	if err != nil || len(records) == 0 {
-		return 0, during(what, err)
-	}
-	return len(records), during(what, s.db.write(ctx, func(q querier) error {
-		if _, err := q.putManaged(ctx, records, now); err != nil {
-			return err
-		}
-		// Without ACME, nothing else deletes expired records.
-		_, err := q.exec(ctx, `DELETE FROM edge.managed_record WHERE kind = $1 AND expires < $2`, managed.KindOwner, timeArg(now))
-		return err
-	}))
+		LEFT JOIN edge.managed_record m ON m.kind = $1 AND m.zone = z.id
+		WHERE CASE WHEN m.zone IS NOT NULL THEN m.expires <= $2 OR m.value <> '{"workspace":"' || z.workspace_id || '"}'
+		ELSE EXISTS (SELECT 1 FROM edge.object o WHERE o.zone_id = z.id)
+			OR EXISTS (SELECT 1 FROM edge.record r WHERE r.zone_id = z.id AND (r.proxied OR r.type = $3 OR r.type = $4 AND r.name = z.name))
+		END LIMIT $5`, managed.KindOwner, timeArg(now.Add(lifetime/2)), int(zone.TypeALIAS), int(zone.TypeCNAME), limit)
+	return records, err
 }

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -10,8 +11,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-func TestOwnersOfCheckedZonesArePublishedOnce(t *testing.T) {
-	ctx, db := t.Context(), open(t, databases[0].made(t))
+func TestOwnersOfZonesThatShareResourcesArePublished(t *testing.T) {
+	url := databases[0].made(t)
+	ctx, db := t.Context(), open(t, url)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -26,22 +28,51 @@ func TestOwnersOfCheckedZonesArePublishedOnce(t *testing.T) {
 	must(err)
 	p, err := svc.Authenticate(ctx, first.Token.Secret)
 	must(err)
-	for name, check := range map[string]*zone.HealthCheck{"a.example": {}, "b.example": {Path: "/up"}, "unchecked.example": nil} {
+	for name, r := range map[string]control.RecordInput{
+		"plain.example":   {Name: "www", Type: "CNAME", Content: "example.net."},
+		"pool.example":    {Name: "www", Type: "A", Content: "192.0.2.1"},
+		"proxied.example": {Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true},
+		"alias.example":   {Name: "www", Type: "ALIAS", Content: "example.net."},
+		"apex.example":    {Name: "@", Type: "CNAME", Content: "example.net."},
+	} {
 		_, err = svc.CreateZone(ctx, p, name)
 		must(err)
-		_, err = svc.Pools().Put(ctx, p, name, "main", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}, Health: check}, control.Any)
+		_, err = svc.AddRecord(ctx, p, name, r)
 		must(err)
 	}
-	for i, step := range []struct {
-		lifetime    time.Duration
-		limit, want int
-	}{{time.Hour, 1, 1}, {time.Hour, 5, 1}, {time.Hour, 5, 0}, {3 * time.Hour, 5, 2}} {
-		if n, err := db.Tables().ZoneOwners.PublishZoneOwners(ctx, step.lifetime, step.limit); err != nil || n != step.want {
-			t.Errorf("step %d wrote %d records, want %d: %v", i, n, step.want, err)
+	_, err = svc.Pools().Put(ctx, p, "pool.example", "main", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}}, control.Any)
+	must(err)
+	owners := db.Tables().ZoneOwners
+	publish := func(lifetime time.Duration, limit, want int) {
+		t.Helper()
+		if n, err := owners.PublishZoneOwners(ctx, lifetime, limit); err != nil || n != want {
+			t.Fatalf("wrote %d records, want %d: %v", n, want, err)
 		}
 	}
+	publish(time.Hour, 9, 0) // one workspace
+
+	before, err := owners.LastEdit(ctx)
+	must(err)
+	beta, err := svc.CreateWorkspace(ctx, p, "beta", "standard")
+	must(err)
+	if after, err := owners.LastEdit(ctx); err != nil || after == before {
+		t.Errorf("the last edit is still %d: %v", after, err)
+	}
+	publish(time.Hour, 1, 1)
+	publish(time.Hour, 9, 3)
+	publish(time.Hour, 9, 0)
+	publish(3*time.Hour, 9, 4)
+
+	transfer := `UPDATE edge.zone SET workspace_id = $1 WHERE name = 'pool.example'`
+	if databases[0].name == "SQLite" {
+		transfer = strings.ReplaceAll(transfer, "edge.", "")
+	}
+	_, err = databases[0].raw(t, url).ExecContext(ctx, transfer, beta.ID)
+	must(err)
+	publish(time.Hour, 9, 1)
 	page, err := db.Certificates().RecordsAfter(ctx, 0, 10)
-	if err != nil || len(page.Records) != 2 || page.Records[0].Value[managed.FieldWorkspace] != p.Workspace {
+	if err != nil || len(page.Records) != 4 || page.Records[0].Value[managed.FieldWorkspace] != p.Workspace ||
+		page.Records[3].Value[managed.FieldWorkspace] != beta.ID {
 		t.Errorf("got %+v, %v", page, err)
 	}
 }

@@ -143,7 +143,7 @@ func (f *Follower) step(ctx context.Context) time.Duration {
 	case <-woken, stopped, more:
 		return 0
 	case err != nil:
-		f.cfg.Logger.Warn("could not update managed certificates; still serving the current ones", "error", err)
+		f.cfg.Logger.Warn("could not update managed certificates and zone owners; still using the current ones", "error", err)
 		return wait.Jitter(wait.Backoff(minPause, f.status.Failures, f.cfg.Interval))
 	case f.replica.position != before:
 		return minPause

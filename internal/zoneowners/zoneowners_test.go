@@ -12,9 +12,11 @@ import (
 
 // backlog is a store with a number of zones that lack a record.
 type backlog struct {
-	zones, calls atomic.Int64
-	down         atomic.Bool
+	zones, calls, edit atomic.Int64
+	down               atomic.Bool
 }
+
+func (b *backlog) LastEdit(context.Context) (int64, error) { return b.edit.Load(), nil }
 
 func (b *backlog) PublishZoneOwners(_ context.Context, _ time.Duration, limit int) (int, error) {
 	if b.calls.Add(1); b.down.Load() {
@@ -25,11 +27,10 @@ func (b *backlog) PublishZoneOwners(_ context.Context, _ time.Duration, limit in
 	return int(n), nil
 }
 
-func TestRunFollowsPublishesAndRetries(t *testing.T) {
+func TestRunFollowsEditsAndRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var store backlog
-		var generation atomic.Uint64
-		go Run(t.Context(), &store, generation.Load, slog.New(slog.DiscardHandler))
+		go Run(t.Context(), &store, slog.New(slog.DiscardHandler))
 		after := func(d time.Duration, zones, calls int64) {
 			t.Helper()
 			time.Sleep(d)
@@ -37,15 +38,20 @@ func TestRunFollowsPublishesAndRetries(t *testing.T) {
 				t.Fatalf("%d zones left after %d calls, want %d and %d", store.zones.Load(), store.calls.Load(), zones, calls)
 			}
 		}
+		after(5*time.Second, 0, 1)
 		store.zones.Store(batch + 1)
-		after(5*time.Second, batch+1, 0)
-		generation.Add(1)
-		after(time.Second, 0, 2)
+		after(5*time.Second, batch+1, 1)
+		store.edit.Add(1)
+		after(time.Second, 0, 3)
+		store.zones.Store(1) // its edit committed after a later one
+		after(recheck, 0, 4)
+		after(2*recheck, 0, 4)
 		store.zones.Store(1)
 		store.down.Store(true)
-		generation.Add(1)
-		after(time.Second, 1, 3)
+		store.edit.Add(1)
+		after(time.Second, 1, 5)
 		store.down.Store(false)
-		after(recheck, 0, 4)
+		after(recheck, 0, 6)
+		after(renewal, 0, 7)
 	})
 }

@@ -23,6 +23,7 @@ func TestNodesLearnOwnersAndReportOverdueChecks(t *testing.T) {
 			name := fmt.Sprint("o", i)
 			pool.Origins = append(pool.Origins, zone.Origin{Name: name, Address: silent.Addr().String(), HostHeader: name + ".example"})
 		}
+		f.Must(f.API.CreateWorkspace(ctx, api.NewWorkspace{Name: "beta", Plan: "standard"})) // one workspace needs no records
 		zones := []string{"example.com", "example.org"}
 		for _, name := range zones {
 			f.Must(f.API.CreateZone(ctx, api.NewZone{Name: name}))

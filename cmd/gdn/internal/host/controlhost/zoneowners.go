@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/zoneowners"
 )
 
-// publishZoneOwners keeps nodes informed of each checked zone's workspace until ctx is done.
+// publishZoneOwners keeps nodes informed of each zone's workspace until ctx is done.
 func (c *Control) publishZoneOwners(ctx context.Context) {
-	zoneowners.Run(ctx, c.db.Tables().ZoneOwners, func() uint64 { return c.plane.Stats().LiveGeneration }, c.cfg.Logger)
+	zoneowners.Run(ctx, c.db.Tables().ZoneOwners, c.cfg.Logger)
 }

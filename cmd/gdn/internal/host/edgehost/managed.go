@@ -1,13 +1,13 @@
 package edgehost
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/internal/managed"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,6 +23,8 @@ type managedState struct {
 	e     *Edge
 	state edge.Managed
 	hosts atomic.Int64 // managed hosts in the live view
+	// sharing counts the zones of the live view for which sharesResources is true.
+	sharing atomic.Int64
 	// neededSince is when the node began waiting for the certificates of its first snapshot.
 	// Missing certificates keep the node unready for at most maxDownloadWait from then. The pointer
 	// is nil if that snapshot had no managed hosts.
@@ -40,12 +42,18 @@ func (e *Edge) newManagedState() *managedState {
 
 func (m *managedState) Activation() seal.Activation { return m.e.agent.Activation() }
 
-func (m *managedState) Wanted() bool { return m.hosts.Load() > 0 || m.checksCompete() }
+// Wanted is true for every zone that can use a shared resource, because a snapshot does not show
+// whether its zones have different owners.
+func (m *managedState) Wanted() bool { return m.hosts.Load() > 0 || m.sharing.Load() > 0 }
 
-// checksCompete reports whether health checks can run out of slots. Only then does the node need to
-// know which zones belong to one workspace.
-func (m *managedState) checksCompete() bool {
-	return m.e.checks.Counts().Origins > health.DefaultWorkers
+// sharesResources reports whether z, which may be nil, proxies requests, checks origins or has
+// aliases. The control plane publishes the owners of such zones.
+func sharesResources(z *edge.Zone) bool {
+	if z == nil {
+		return false
+	}
+	return z.Pools != nil || z.Rules != nil || len(z.Records.Aliases()) > 0 ||
+		slices.ContainsFunc(z.Config.Records, func(r zone.Record) bool { return r.Proxied })
 }
 
 func (m *managedState) Put(k managed.Key, value map[string]string) error {
@@ -56,6 +64,7 @@ func (m *managedState) Put(k managed.Key, value map[string]string) error {
 	case managed.KindChallenge:
 		m.state.SetChallenge(k.Zone, k.Name, value[managed.FieldType], value[managed.FieldKeyAuthorization])
 	case managed.KindOwner:
+		m.state.Owners().Set(k.Zone, value[managed.FieldWorkspace])
 		m.e.checks.SetWorkspace(k.Zone, value[managed.FieldWorkspace])
 	}
 	return nil
@@ -66,11 +75,18 @@ func (m *managedState) ServesChallenge(k managed.Key) bool {
 	return challenged
 }
 
-// swapped wakes the follower if a zone with managed hosts has changed, or if it is needed for health
-// checks. The checker must already have the new view. before may be nil.
+// swapped wakes the follower if a zone with managed hosts has changed, or if the first zone needs
+// its owner. before may be nil.
 func (m *managedState) swapped(before, after *edge.View) {
 	var removed, added int
+	wanted := m.Wanted()
 	after.Changed(before, func(was, is *edge.Zone) {
+		if sharesResources(is) {
+			m.sharing.Add(1)
+		}
+		if sharesResources(was) {
+			m.sharing.Add(-1)
+		}
 		if was != nil {
 			removed += was.TLS.ManagedHosts()
 		}
@@ -79,7 +95,7 @@ func (m *managedState) swapped(before, after *edge.View) {
 		}
 	})
 	if removed+added == 0 {
-		if m.checksCompete() {
+		if !wanted && m.Wanted() {
 			m.Wake()
 		}
 		return
