@@ -53,7 +53,6 @@ func TestMemberManagement(t *testing.T) {
 	p.issue("stranger", `POST /v1/members/new@example.com/tokens {"name":"delegated"}`)
 	p.issue("delegated", `POST /v1/tokens {"name":"child"}`)
 	p.expect("stranger", `POST /v1/members/viewer@example.com/tokens {"name":"x"}`, 404)
-	p.expect("admin", `POST /v1/members/operator@example.com/tokens {"name":"x"}`, 422, "operator_required")
 
 	// The admin has seen these tokens, so they must not gain the user's new rights.
 	p.expect("operator", `PATCH /v1/users/new@example.com {"operator":true}`, 200)

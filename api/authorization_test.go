@@ -67,6 +67,12 @@ func routeTable() map[string]routeRow {
 		"PUT /v1/zones/{zone}/record-sets/{name}/{type}":    {who: "editor", body: `{}`},
 		"DELETE /v1/zones/{zone}/record-sets/{name}/{type}": {who: "editor"},
 
+		"GET /v1/invitations":                     {who: "viewer"},
+		"POST /v1/invitations/{workspace}/accept": {who: "viewer"},
+		"DELETE /v1/invitations/{workspace}":      {who: "viewer"},
+		"GET /v1/sent-invitations":                {who: "admin"},
+		"DELETE /v1/sent-invitations/{email}":     {who: "admin"},
+
 		"GET /v1/quota":                     {who: "viewer"},
 		"GET /v1/members":                   {who: "admin"},
 		"PUT /v1/members/{email}":           {who: "admin", body: `{"role":""}`},

@@ -75,10 +75,10 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPut, pattern: "/v1/members/{email}", access: forUsers, role: "admin",
-			summary: "Add a member or change their role",
+			summary: "Add or invite a member, or change their role",
 		}, func(c *call, in client.MemberEdit) (client.Member, error) {
-			email, err := accounts.SetMember(c.r.Context(), c.principal, c.param("email"), control.Role(in.Role))
-			return client.Member{Email: email, Role: in.Role}, err
+			email, invited, err := accounts.SetMember(c.r.Context(), c.principal, c.param("email"), control.Role(in.Role))
+			return client.Member{Email: email, Role: in.Role, Invited: invited}, err
 		}),
 		remove(route{
 			pattern: "/v1/members/{email}", access: forUsers, role: "admin", summary: "Remove a member and revoke their tokens",

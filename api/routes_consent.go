@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -80,7 +81,7 @@ func (c *call) consentChange() (by consent.Caller, name zone.Name, err error) {
 	if err != nil {
 		return by, name, &control.ProblemsError{Problems: []control.Problem{{Code: "zone_name_invalid", Message: err.Error()}}}
 	}
-	return consent.Caller{Workspace: p.Workspace, Operator: p.Operator, Actor: p.Email, From: p.From, At: c.h.now().UTC()}, name, nil
+	return consent.Caller{Workspace: p.Workspace, Operator: p.Operator, Actor: model.Actor(p), From: p.From, At: c.h.now().UTC()}, name, nil
 }
 
 func consentError(name zone.Name, err error) error {

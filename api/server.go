@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // Server limits. Together with the listener's connection limit, they cap the resources that clients
@@ -144,7 +145,7 @@ func (h *Handler) allRoutes() []*route {
 	var all []*route
 	for _, group := range [][]*route{
 		h.publicRoutes(), h.doctorRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
-		h.accountRoutes(), h.workspaceMemberRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
+		h.accountRoutes(), h.workspaceMemberRoutes(), h.invitationRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
 		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),
 		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
@@ -292,9 +293,9 @@ func (h *Handler) finish(c *call) {
 	}
 	took := h.now().Sub(c.start)
 	h.metrics.request(c.r.Method, pattern, c.status, took)
-	actor := c.principal.Email
-	if c.principal.NodeID != "" {
-		actor = "node " + c.principal.NodeName
+	actor := ""
+	if c.principal.Email != "" || c.principal.NodeID != "" {
+		actor = model.Actor(c.principal)
 	}
 	level := slog.LevelInfo
 	if c.route != nil && (c.route.access == public || c.route.access == forNodes && c.status < http.StatusBadRequest) {

@@ -83,7 +83,8 @@ func (x *Accounts) RemoveMember(ctx context.Context, p Principal, email string) 
 
 // SetMember calls [access.Accounts.SetMember].
 func (x *Accounts) SetMember(ctx context.Context, p Principal, email string, role Role) (string, error) {
-	return x.s.plane().Access().Accounts.SetMember(ctx, p, email, role)
+	email, _, err := x.s.plane().Access().Accounts.SetMember(ctx, p, email, role)
+	return email, err
 }
 
 // SetOperator calls [access.Accounts.SetOperator].

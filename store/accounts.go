@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/plural"
@@ -43,7 +44,28 @@ func (q querier) execFound(ctx context.Context, statement string, args ...any) e
 
 // SetOperator implements control.AccountStore.
 func (db *DB) SetOperator(ctx context.Context, userID string, operator bool, a control.AuditEntry) error {
-	return db.writeDirectory(ctx, func(q querier) error { return q.setOperator(ctx, userID, operator) }, a)
+	return db.writeDirectory(ctx, func(q querier) error {
+		if operator {
+			return q.promote(ctx, userID)
+		}
+		return q.setOperator(ctx, userID, false)
+	}, a)
+}
+
+// promote makes a user an operator, unless someone may have claimed their address at a provider.
+func (q querier) promote(ctx context.Context, userID string) error {
+	n, err := q.countRows(ctx, `edge.user_identity JOIN edge.app_user ON id = user_id WHERE id = $1 AND NOT email_verified AND NOT operator`, userID)
+	if err != nil {
+		return err
+	}
+	if n > 0 {
+		return &control.ProblemsError{Problems: []control.Problem{{
+			Code: "email_unverified",
+			Message: "the user signed in with an address that the identity provider has not verified; " +
+				"have the provider verify it, map one of their groups to operator, or delete the user and create them again",
+		}}}
+	}
+	return q.setOperator(ctx, userID, true)
 }
 
 func (q querier) setOperator(ctx context.Context, userID string, operator bool) error {
@@ -153,37 +175,60 @@ func (q querier) ensureUser(ctx context.Context, u control.User) (control.User, 
 
 // PutWorkspaceMember implements control.AccountStore.
 func (db *DB) PutWorkspaceMember(ctx context.Context, ws string, u control.User, role control.Role, limit int, a control.AuditEntry) error {
-	const members = `edge.membership WHERE workspace_id = $1`
 	return db.writeDirectory(ctx, func(q querier) error {
 		u, err := q.ensureUser(ctx, u)
 		if err != nil {
 			return err
 		}
-		existing, err := q.exec(ctx, `DELETE FROM `+members+` AND user_id = $2`, ws, u.ID)
-		if err != nil {
+		if _, err := q.deleteInvitation(ctx, ws, u.ID); err != nil {
 			return err
 		}
-		if role != "" {
-			_, err = q.exec(ctx, `INSERT INTO edge.membership (user_id, workspace_id, role) VALUES ($1, $2, $3)`, u.ID, ws, string(role))
-		} else if !u.Operator {
-			_, err = q.exec(ctx, `UPDATE edge.token SET revoked_at = $1 WHERE user_id = $2 AND workspace_id = $3 AND revoked_at IS NULL`,
-				timeArg(a.At), u.ID, ws)
-		}
-		if err != nil {
-			return q.identity(err)
-		}
-		if err := q.endSessionsWithoutAccess(ctx, u.ID); err != nil {
-			return err
-		}
-		if existing == 0 {
-			return q.checkCeiling(ctx, members, ws, "member", limit)
-		}
-		admins, err := q.countRows(ctx, members+` AND role = 'admin'`, ws)
-		if err == nil && admins == 0 {
-			return fmt.Errorf("the account is %w as the workspace's only admin; add another admin first", control.ErrInUse)
-		}
-		return err
+		return q.putMember(ctx, ws, u.ID, role, limit, a.At)
 	}, a)
+}
+
+const (
+	members = `edge.membership WHERE workspace_id = $1`
+	// seats lists a workspace's members and invited users.
+	seats = `(SELECT user_id FROM ` + members + ` UNION SELECT user_id FROM edge.invitation WHERE workspace_id = $1) seats`
+)
+
+// putMember sets or removes a role within the rules for admins.
+func (q querier) putMember(ctx context.Context, ws, userID string, role control.Role, limit int, now time.Time) error {
+	existing, err := q.countRows(ctx, members+` AND user_id = $2`, ws, userID)
+	if err != nil {
+		return err
+	}
+	if role == "" {
+		err = q.removeMember(ctx, ws, userID, now)
+	} else {
+		err = q.upsertMembership(ctx, control.Membership{UserID: userID, Workspace: ws, Role: role})
+	}
+	if err != nil {
+		return err
+	}
+	if existing == 0 {
+		return q.checkCeiling(ctx, seats, ws, "member", limit)
+	}
+	admins, err := q.countRows(ctx, members+` AND role = 'admin'`, ws)
+	if err == nil && admins == 0 {
+		return fmt.Errorf("the account is %w as the workspace's only admin; add another admin first", control.ErrInUse)
+	}
+	return err
+}
+
+// removeMember removes a role, and revokes the user's tokens for ws. An operator's own tokens stay
+// valid, because an admin must not be able to lock operators out.
+func (q querier) removeMember(ctx context.Context, ws, userID string, now time.Time) error {
+	if _, err := q.exec(ctx, `DELETE FROM `+members+` AND user_id = $2`, ws, userID); err != nil {
+		return err
+	}
+	_, err := q.exec(ctx, `UPDATE edge.token SET revoked_at = $1 WHERE user_id = $2 AND workspace_id = $3 AND revoked_at IS NULL
+		AND (delegated OR NOT (SELECT operator FROM edge.app_user WHERE id = $2))`, timeArg(now), userID, ws)
+	if err != nil {
+		return err
+	}
+	return q.endSessionsWithoutAccess(ctx, userID)
 }
 
 // RecoverOperator implements control.AccountStore.
@@ -193,7 +238,7 @@ func (db *DB) RecoverOperator(ctx context.Context, u control.User, t control.Tok
 		if err != nil {
 			return err
 		}
-		if err := q.setOperator(ctx, u.ID, true); err != nil {
+		if err := q.promote(ctx, u.ID); err != nil {
 			return err
 		}
 		t.UserID = u.ID

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
@@ -59,7 +60,9 @@ func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, 
 		w.and(x.dialect.auditZone()+` = ? AND `+aboutZone, f.Zone)
 	}
 	if f.Actor != "" {
-		w.and(`lower(actor) = lower(?)`, f.Actor)
+		// An actor that names a token's issuer is a list of words, which may end in a parenthesis.
+		word := strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`).Replace(f.Actor)
+		w.and(`(lower(actor) = lower(?) OR actor LIKE '%)' AND lower(' ' || replace(actor, ')', ' ')) LIKE lower(?) ESCAPE '\')`, f.Actor, "% "+word+" %")
 	}
 	if !f.Since.IsZero() {
 		w.and(`at >= ?`, timeArg(f.Since))

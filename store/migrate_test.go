@@ -49,7 +49,7 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			raw := d.raw(t, url)
 			// This build's queries need these later columns. They are dropped before the migration.
 			alter := func(format string) {
-				for column, table := range map[string]string{"scope": "token", "granted_by": "token", "parent_id": "token", "delegated": "token", "issued_by": "token", "duplicated": "node", "zero_ttl": "record"} {
+				for column, table := range map[string]string{"scope": "token", "granted_by": "token", "parent_id": "token", "delegated": "token", "issued_by": "token", "issuer": "token", "first_issuer": "token", "duplicated": "node", "zero_ttl": "record"} {
 					definition := "text"
 					if column == "delegated" || column == "duplicated" || column == "zero_ttl" {
 						definition = map[string]string{"SQLite": "INTEGER", "Postgres": "boolean"}[d.name] + " DEFAULT false"
@@ -62,6 +62,9 @@ func TestMigrateWhatIsThere(t *testing.T) {
 				}
 			}
 			alter("ALTER TABLE %s ADD COLUMN %s %s")
+			invitations := map[string]string{"SQLite": "invitation", "Postgres": "edge.invitation"}[d.name]
+			_, err = raw.ExecContext(ctx, "CREATE TABLE "+invitations+" (user_id text, workspace_id text)")
+			must(err)
 			fillWith(t, old, func(z control.ZoneRow, a control.AuditEntry) error {
 				// As builds of that schema did.
 				at, table := "0", "zone"
@@ -92,6 +95,8 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			before := read(old)
 			must(old.Close())
 			alter("ALTER TABLE %[1]s DROP COLUMN %[2]s")
+			_, err = raw.ExecContext(ctx, "DROP TABLE "+invitations)
+			must(err)
 			var logged []string
 			rows, err := raw.QueryContext(ctx, map[string]string{
 				"SQLite": `SELECT id FROM audit ORDER BY rowid DESC`, "Postgres": `SELECT id FROM edge.audit ORDER BY ctid DESC`,

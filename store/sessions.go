@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 var _ control.SessionStore = (*DB)(nil)
@@ -72,25 +73,43 @@ func (db *DB) UserWorkspaces(ctx context.Context, userID string) (all []control.
 }
 
 // SyncIdentity implements control.SessionStore.
-func (db *DB) SyncIdentity(ctx context.Context, issuer, subject string, fresh control.User, g control.Grants, a control.AuditEntry) (u control.User, err error) {
+func (db *DB) SyncIdentity(ctx context.Context, issuer, subject string, fresh control.User, g control.Grants, a control.AuditEntry) (control.User, error) {
+	return db.syncIdentity(ctx, issuer, subject, fresh, true, g, a)
+}
+
+// SyncAssumedIdentity implements access.People.
+func (s people) SyncAssumedIdentity(ctx context.Context, issuer, subject string, fresh control.User, g control.Grants, a control.AuditEntry) (control.User, error) {
+	return s.db.syncIdentity(ctx, issuer, subject, fresh, false, g, a)
+}
+
+func (db *DB) syncIdentity(ctx context.Context, issuer, subject string, fresh control.User, verified bool, g control.Grants, a control.AuditEntry) (u control.User, err error) {
 	err = db.writeDirectory(ctx, func(q querier) (err error) {
 		var before control.Grants
-		row := q.row(ctx, `SELECT `+userColumns+`, grants FROM edge.app_user JOIN edge.user_identity ON user_id = id
+		var proven sql.NullBool // the provider has verified the user's address
+		row := q.row(ctx, `SELECT `+userColumns+`, grants, email_verified FROM edge.app_user JOIN edge.user_identity ON user_id = id
 			WHERE issuer = $1 AND subject = $2`, issuer, subject)
-		u, err = scanUser(func(to ...any) error { return row.Scan(append(to, jsonColumn{&before})...) })
+		u, err = scanUser(func(to ...any) error { return row.Scan(append(to, jsonColumn{&before}, &proven)...) })
 		first := errors.Is(missing(err), control.ErrNotFound)
 		if first {
 			u, err = q.userForIdentity(ctx, issuer, fresh, g)
 		}
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
+		case first && !verified && u.Operator:
+			return access.ErrIdentityOperator
+		case verified && fresh.Email == u.Email:
+			proven = sql.NullBool{Bool: true, Valid: true}
+		case !verified:
+			proven.Valid = true
 		}
 		changed, err := q.applyGrants(ctx, &u, before, g)
 		if err != nil {
 			return err
 		}
-		_, err = q.exec(ctx, `INSERT INTO edge.user_identity (issuer, subject, user_id, grants) VALUES ($1, $2, $3, $4)
-			ON CONFLICT (issuer, subject) DO UPDATE SET grants = excluded.grants`, issuer, subject, u.ID, jsonColumn{&g})
+		_, err = q.exec(ctx, `INSERT INTO edge.user_identity (issuer, subject, user_id, grants, email_verified) VALUES ($1, $2, $3, $4, $5)
+			ON CONFLICT (issuer, subject) DO UPDATE SET grants = excluded.grants, email_verified = excluded.email_verified`,
+			issuer, subject, u.ID, jsonColumn{&g}, proven)
 		if err != nil || !first && !changed {
 			return err
 		}
@@ -139,6 +158,7 @@ func (q querier) applyGrants(ctx context.Context, u *control.User, before, after
 		}
 	}
 	for ws, role := range after.Roles {
+		apply(`DELETE FROM edge.invitation WHERE user_id = $1 AND workspace_id = $2`, u.ID, ws)
 		apply(`INSERT INTO edge.membership AS m (user_id, workspace_id, role) VALUES ($1, $2, $3)
 			ON CONFLICT (user_id, workspace_id) DO UPDATE SET role = excluded.role WHERE m.role <> excluded.role`, u.ID, ws, string(role))
 	}
@@ -156,6 +176,6 @@ func (q querier) endSessionsWithoutAccess(ctx context.Context, userID string) er
 		JOIN edge.app_user u ON u.id = s.user_id
 		LEFT JOIN edge.token t ON t.id = s.token_id
 		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = coalesce(s.workspace_id, t.workspace_id)
-		WHERE s.user_id = $1 AND NOT u.operator AND m.role IS NULL)`, userID)
+		WHERE s.user_id = $1 AND (NOT u.operator OR t.delegated) AND m.role IS NULL)`, userID)
 	return err
 }

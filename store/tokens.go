@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/failpoint"
 )
 
 const tokenColumns = `t.id, t.name, t.hash, t.user_id, t.node_id, t.workspace_id, t.created_at, t.expires_at, t.revoked_at,
-	coalesce(t.scope, 'null'), t.granted_by, t.parent_id, t.delegated`
+	coalesce(t.scope, 'null'), t.granted_by, t.parent_id, t.delegated, t.issuer, t.first_issuer`
 
 // tokenTargets returns the Scan destinations for tokenColumns.
 func tokenTargets(t *control.Token, hash *[]byte) []any {
@@ -28,6 +29,8 @@ func tokenTargets(t *control.Token, hash *[]byte) []any {
 		textColumn{&t.GrantedBy},
 		textColumn{&t.Parent},
 		&t.Delegated,
+		textColumn{&model.TokenIssuer(t).Email},
+		textColumn{&model.TokenIssuer(t).First},
 	}
 }
 
@@ -61,14 +64,15 @@ func (q querier) insertToken(ctx context.Context, t control.Token) error {
 	if err := failpoint.Hit(failpoint.TokenInsert); err != nil {
 		return err
 	}
+	issuer := model.TokenIssuer(&t)
 	_, err := q.exec(ctx, `
 		INSERT INTO edge.token (id, name, hash, user_id, node_id, workspace_id, created_at, expires_at, revoked_at,
-			scope, granted_by, parent_id, delegated)
+			scope, granted_by, parent_id, delegated, issuer, first_issuer)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9,
-			nullif($10, 'null'), (SELECT id FROM edge.app_user WHERE id = $11 AND operator), $12, $13)`,
+			nullif($10, 'null'), (SELECT id FROM edge.app_user WHERE id = $11 AND operator), $12, $13, $14, $15)`,
 		t.ID, t.Name, t.Hash[:], textArg(t.UserID), textArg(t.NodeID), textArg(t.Workspace),
 		timeArg(t.CreatedAt), timeArg(t.ExpiresAt), timeArg(t.RevokedAt),
-		jsonColumn{t.Scope}, t.GrantedBy, textArg(t.Parent), t.Delegated)
+		jsonColumn{t.Scope}, t.GrantedBy, textArg(t.Parent), t.Delegated, textArg(issuer.Email), textArg(issuer.First))
 	return q.identity(err)
 }
 

@@ -65,13 +65,14 @@ func (db *DB) SetMembership(ctx context.Context, m control.Membership, a control
 		if m.Role == "" {
 			return q.deleteMembership(ctx, m)
 		}
-		_, err := q.exec(ctx, `
-			INSERT INTO edge.membership (user_id, workspace_id, role) VALUES ($1, $2, $3)
-			ON CONFLICT (user_id, workspace_id) DO UPDATE SET role = excluded.role`, m.UserID, m.Workspace, string(m.Role))
-		if err != nil {
-			return q.identity(err)
+		// The directory is locked first, as when an invitation is answered.
+		if err := q.touchDirectory(ctx); err != nil {
+			return err
 		}
-		return q.touchDirectory(ctx)
+		if _, err := q.deleteInvitation(ctx, m.Workspace, m.UserID); err != nil {
+			return err
+		}
+		return q.upsertMembership(ctx, m)
 	}, a)
 	if err != nil {
 		return fmt.Errorf("set membership of user %s in workspace %s: %w", m.UserID, m.Workspace, err)
@@ -79,7 +80,17 @@ func (db *DB) SetMembership(ctx context.Context, m control.Membership, a control
 	return nil
 }
 
+func (q querier) upsertMembership(ctx context.Context, m control.Membership) error {
+	_, err := q.exec(ctx, `
+		INSERT INTO edge.membership (user_id, workspace_id, role) VALUES ($1, $2, $3)
+		ON CONFLICT (user_id, workspace_id) DO UPDATE SET role = excluded.role`, m.UserID, m.Workspace, string(m.Role))
+	return q.identity(err)
+}
+
 func (q querier) deleteMembership(ctx context.Context, m control.Membership) error {
+	if _, err := q.deleteInvitation(ctx, m.Workspace, m.UserID); err != nil {
+		return err
+	}
 	n, err := q.exec(ctx, `DELETE FROM edge.membership WHERE user_id = $1 AND workspace_id = $2`, m.UserID, m.Workspace)
 	if err != nil {
 		return err

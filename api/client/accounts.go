@@ -36,6 +36,8 @@ type Quota struct {
 type Member struct {
 	Email string `json:"email"`
 	Role  string `json:"role"`
+	// Invited is set by SetMember if the user gets the role only once they accept it.
+	Invited bool `json:"invited,omitzero" doc:"The user has access elsewhere, and gets the role only after accepting an invitation."`
 }
 
 // MemberEdit is a request to set a member's role: viewer, editor or admin.
@@ -88,7 +90,8 @@ func (c *Client) Member(ctx context.Context, email string) (*Member, error) {
 	return get[Member](ctx, c, path("v1", "members", email), nil)
 }
 
-// SetMember adds a member to the workspace or changes their role. Admins only.
+// SetMember adds a member to the workspace or changes their role. A user who has access elsewhere
+// is only invited. Admins only.
 func (c *Client) SetMember(ctx context.Context, email, role string) (*Member, error) {
 	return exchange[Member](ctx, c, http.MethodPut, path("v1", "members", email), MemberEdit{Role: role})
 }

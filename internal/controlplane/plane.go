@@ -73,6 +73,8 @@ type Tables struct {
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
 	Queue publish.QueueStore
 	Index Index
+	// People may be nil. Admins then add any user without an invitation.
+	People access.People
 	// Problems may be nil. Runtime problems are then only those that acknowledgements show.
 	Problems fleet.ProblemStore
 	// RequestKeys may be nil. Requests that create something then ignore their idempotency key.
@@ -159,7 +161,7 @@ func New(cfg Config) (*Plane, error) {
 	}
 
 	reports := fleet.NewReports(cfg.Stores.Fleet, clock)
-	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, clock, log)
+	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, cfg.Tables.People, clock, log)
 	p.live = live.New(live.Config{
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck,

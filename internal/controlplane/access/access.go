@@ -19,19 +19,26 @@ type Services struct {
 	TokenUses  *TokenUses
 	Accounts   *Accounts
 	Sessions   *Sessions
+	// Invitations is nil if the database stores none.
+	Invitations *Invitations
 }
 
-// New connects the parts of this package. It does not access the store.
-func New(store Store, index Index, clock *model.Clock, log *slog.Logger) Services {
+// New connects the parts of this package. It does not access the store. people may be nil.
+func New(store Store, index Index, people People, clock *model.Clock, log *slog.Logger) Services {
 	audit := &AuditLog{store: store, index: index, clock: clock, log: log}
 	uses := &TokenUses{index: index, clock: clock, log: log, unsaved: map[string]time.Time{}}
 	auth := &Authenticator{store: store, clock: clock, uses: uses, lookups: make(chan struct{}, maxLookups)}
 	workspaces := &Workspaces{store: store, clock: clock, audit: audit}
 	users := &Users{store: store, clock: clock, audit: audit, auth: auth, workspaces: workspaces}
 	tokens := &Tokens{store: store, index: index, clock: clock, audit: audit, auth: auth, users: users, workspaces: workspaces}
+	var invitations *Invitations
+	if people != nil {
+		invitations = &Invitations{people: people, audit: audit, auth: auth}
+	}
 	return Services{
 		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens, TokenUses: uses,
-		Accounts: &Accounts{store: store, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},
-		Sessions: &Sessions{store: store, clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces},
+		Accounts:    &Accounts{store: store, people: people, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},
+		Sessions:    &Sessions{store: store, people: people, clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces},
+		Invitations: invitations,
 	}
 }

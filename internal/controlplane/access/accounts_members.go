@@ -42,22 +42,29 @@ func (c *Accounts) member(ctx context.Context, p model.Principal, email string) 
 func (c *Accounts) Member(ctx context.Context, p model.Principal, email string) (WorkspaceMember, error) {
 	m, err := c.member(ctx, p, email)
 	if err == nil && m.Role == "" {
-		err = fmt.Errorf("member %s: %w", m.Email, model.ErrNotFound)
+		err = notAMember(m.Email)
 	}
 	return m, err
 }
 
 // SetMember adds a member to the caller's workspace or changes their role, and returns the
-// normalised address. It does not reveal whether the user existed. It requires the admin role.
-func (c *Accounts) SetMember(ctx context.Context, p model.Principal, email string, role model.Role) (string, error) {
+// normalised address. A user who has access elsewhere is only invited, unless the caller is an
+// operator. It requires the admin role.
+func (c *Accounts) SetMember(ctx context.Context, p model.Principal, email string, role model.Role) (_ string, invited bool, _ error) {
 	m, err := c.member(ctx, p, email)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	if model.RoleRank(role) == 0 {
-		return "", unknownRole()
+		return "", false, unknownRole()
 	}
-	return m.Email, c.setRole(ctx, p, m, role)
+	if p.Operator || c.people == nil {
+		return m.Email, false, c.setRole(ctx, p, m, role)
+	}
+	a := c.audit.membershipEntry(p, p.Workspace, m.Email, m.Role, role)
+	defer c.auth.Forget()
+	invited, err = c.people.Invite(ctx, p.Workspace, model.User{ID: model.NewID(), Email: m.Email, CreatedAt: a.At}, role, maxWorkspaceMembers, a)
+	return m.Email, invited, err
 }
 
 func unknownRole() error {
@@ -79,19 +86,27 @@ func (c *Accounts) setRole(ctx context.Context, p model.Principal, m WorkspaceMe
 	return c.store.PutWorkspaceMember(ctx, p.Workspace, model.User{ID: model.NewID(), Email: m.Email, CreatedAt: a.At}, role, maxWorkspaceMembers, a)
 }
 
-// CreateMemberToken issues a token for the member r.User of the caller's workspace. The token gains
-// no rights if that user later becomes an operator. It requires the admin role.
+// CreateMemberToken issues a token for the member r.User of the caller's workspace. The token never
+// has operator rights, and its edits name the caller. It requires the admin role.
 func (c *Accounts) CreateMemberToken(ctx context.Context, p model.Principal, r TokenRequest) (NewToken, error) {
-	m, err := c.Member(ctx, p, r.User)
+	m, err := c.member(ctx, p, r.User)
 	if err != nil {
 		return NewToken{}, err
+	}
+	pending, err := pendingInvitations(ctx, c.people, p.Workspace, "")
+	switch {
+	case err != nil:
+		return NewToken{}, err
+	case slices.ContainsFunc(pending, func(v Invitation) bool { return v.Email == m.Email }):
+		return NewToken{}, model.Malformed("", "user "+m.Email, "invitation_pending",
+			"the user has not accepted the invitation; ask them to accept it, or an operator to run gdn user grant")
+	case m.Role == "":
+		return NewToken{}, notAMember(m.Email)
 	}
 	if err := c.tokens.checkToken(r); err != nil {
 		return NewToken{}, err
 	}
-	if m.Operator {
-		// With such a token, an admin could make edits that plans attribute to the operator.
-		return NewToken{}, model.Malformed("", "user "+m.Email, "operator_required", "an operator must create their own token, with gdn token create")
-	}
 	return c.tokens.issueToken(ctx, p, model.Token{UserID: m.ID, Workspace: p.Workspace, Delegated: true}, m.Email, r)
 }
+
+func notAMember(email string) error { return fmt.Errorf("member %s: %w", email, model.ErrNotFound) }

@@ -11,8 +11,8 @@ import (
 
 // AuditFilter selects audit entries. Zero fields match everything.
 type AuditFilter struct {
-	Zone         string // a zone name, which need not exist any more
-	Actor        string
+	Zone         string    // a zone name, which need not exist any more
+	Actor        string    // also matches the issuer of a token
 	Since, Until time.Time // Since is inclusive, and Until is exclusive
 }
 

@@ -41,6 +41,7 @@ type SessionWorkspace struct{ ID, Name string }
 // that is unknown, expired or revoked.
 type Sessions struct {
 	store      Store
+	people     People // may be nil
 	clock      *model.Clock
 	log        *slog.Logger
 	audit      *AuditLog

@@ -17,6 +17,8 @@ var (
 	ErrIdentityEmail  = fmt.Errorf("sign-in %w: the identity provider sent no verified email address", model.ErrForbidden)
 	ErrIdentityTaken  = fmt.Errorf("sign-in %w: the email address belongs to another identity; contact an operator", model.ErrForbidden)
 	ErrIdentityNoRole = fmt.Errorf("sign-in %w: the account has no role; ask a workspace admin to add it", model.ErrForbidden)
+	// ErrIdentityOperator has the text of ErrIdentityTaken, so that it does not reveal an operator.
+	ErrIdentityOperator = fmt.Errorf("%w", ErrIdentityTaken)
 )
 
 // Identity is a user whom an identity provider has authenticated. Issuer and Subject identify them.
@@ -66,6 +68,26 @@ type Grants struct {
 // SignInIdentity updates a user's roles from their groups and returns the secret of a new session.
 // The caller must have verified the identity.
 func (c *Sessions) SignInIdentity(ctx context.Context, id Identity, mapping []GroupRole, from string) (string, error) {
+	return c.signInIdentity(ctx, id, mapping, from, c.store.SyncIdentity)
+}
+
+// SignInAssumed is like SignInIdentity, but the provider has not verified id.Email. The address
+// therefore never leads to operator rights; only a mapped group does.
+func (c *Sessions) SignInAssumed(ctx context.Context, id Identity, mapping []GroupRole, from string) (string, error) {
+	if c.people == nil {
+		return "", ErrIdentityEmail
+	}
+	secret, err := c.signInIdentity(ctx, id, mapping, from, c.people.SyncAssumedIdentity)
+	if errors.Is(err, ErrIdentityOperator) {
+		c.log.Warn("refused a sign-in with an operator's address, because the provider has not verified it",
+			"issuer", id.Issuer, "subject", id.Subject, "email", id.Email)
+	}
+	return secret, err
+}
+
+type syncFunc func(ctx context.Context, issuer, subject string, u model.User, g Grants, a model.AuditEntry) (model.User, error)
+
+func (c *Sessions) signInIdentity(ctx context.Context, id Identity, mapping []GroupRole, from string, sync syncFunc) (string, error) {
 	if id.Issuer == "" || id.Subject == "" {
 		return "", model.ErrUnauthenticated
 	}
@@ -79,7 +101,7 @@ func (c *Sessions) SignInIdentity(ctx context.Context, id Identity, mapping []Gr
 	}
 	a := c.audit.Entry(model.Principal{From: from}, "", "identity.sync", email)
 	a.Detail = model.AuditDetail(map[string]any{"issuer": id.Issuer, "subject": id.Subject, "after": grants})
-	u, err := c.store.SyncIdentity(ctx, id.Issuer, id.Subject, model.User{ID: model.NewID(), Email: email, CreatedAt: a.At}, grants, a)
+	u, err := sync(ctx, id.Issuer, id.Subject, model.User{ID: model.NewID(), Email: email, CreatedAt: a.At}, grants, a)
 	if err != nil {
 		return "", err
 	}
@@ -87,13 +109,26 @@ func (c *Sessions) SignInIdentity(ctx context.Context, id Identity, mapping []Gr
 	if err != nil || len(workspaces) == 0 && !u.Operator {
 		return "", cmp.Or(err, ErrIdentityNoRole)
 	}
-	p := model.Principal{UserID: u.ID, Email: u.Email, From: from}
-	if len(workspaces) > 0 {
-		// Any admin can add any address to their workspace, so prefer one that a group grants.
-		i := slices.IndexFunc(workspaces, func(w SessionWorkspace) bool { return grants.Roles[w.ID] != "" })
-		p.Workspace = workspaces[max(i, 0)].ID
+	pending, err := pendingInvitations(ctx, c.people, "", u.ID)
+	if err != nil {
+		return "", err
 	}
-	return c.create(ctx, p, "oidc", false)
+	return c.create(ctx, model.Principal{UserID: u.ID, Email: u.Email, From: from, Workspace: firstWorkspace(u, workspaces, grants, pending)}, "oidc", false)
+}
+
+// firstWorkspace chooses the workspace that a session opens in. Any admin can enrol an unused
+// address, so it avoids a workspace that the user has not accepted.
+func firstWorkspace(u model.User, all []SessionWorkspace, g Grants, pending []Invitation) string {
+	i := slices.IndexFunc(all, func(w SessionWorkspace) bool { return g.Roles[w.ID] != "" })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(w SessionWorkspace) bool {
+			return !slices.ContainsFunc(pending, func(v Invitation) bool { return v.Workspace == w.ID })
+		})
+	}
+	if i < 0 && u.Operator {
+		return ""
+	}
+	return all[max(i, 0)].ID
 }
 
 // grants returns the highest role that the groups have in each workspace.

@@ -51,7 +51,7 @@ type Store interface {
 	// WorkspaceMembers lists the members of ws by email address.
 	WorkspaceMembers(ctx context.Context, ws string) ([]WorkspaceMember, error)
 	// PutWorkspaceMember sets the role of u.Email, and inserts u if the address is new. An empty role
-	// removes the member and, unless they are an operator, revokes their tokens for ws. It returns
+	// removes the member and revokes their tokens for ws, except an operator's own. It returns
 	// ErrInUse if no admin would remain, and a *ProblemsError if it would exceed limit members.
 	PutWorkspaceMember(ctx context.Context, ws string, u model.User, role model.Role, limit int, a model.AuditEntry) error
 
@@ -92,4 +92,24 @@ type Index interface {
 	SaveTokenUses(ctx context.Context, uses map[string]time.Time) error
 	// AuditPage lists the entries that match f, newest first.
 	AuditPage(ctx context.Context, ws string, f AuditFilter, p model.Page) (model.Listing[model.AuditEntry], error)
+}
+
+// People holds invitations, and what is known about the addresses of external identities. Its writes
+// are transactions, like those of Store.
+type People interface {
+	// Invite is like PutWorkspaceMember for a role that the user has not accepted. If the user has
+	// access elsewhere and none to ws, it records only an invitation and reports true. Invitations
+	// count towards limit.
+	Invite(ctx context.Context, ws string, u model.User, role model.Role, limit int, a model.AuditEntry) (invited bool, err error)
+	// PendingInvitations lists invitations by workspace name and address. An empty ws or userID
+	// matches all.
+	PendingInvitations(ctx context.Context, ws, userID string) ([]Invitation, error)
+	// EndInvitation deletes an invitation, or returns ErrNotFound. The user then has its role if
+	// accepted is set, and otherwise neither a role nor tokens in ws.
+	EndInvitation(ctx context.Context, ws, userID string, accepted bool, a model.AuditEntry) error
+
+	// SyncAssumedIdentity is like SyncIdentity for an address that the provider did not verify. It
+	// returns ErrIdentityOperator instead of attaching the identity to an operator. SetOperator and
+	// RecoverOperator refuse the user until SyncIdentity has confirmed the address.
+	SyncAssumedIdentity(ctx context.Context, issuer, subject string, u model.User, g Grants, a model.AuditEntry) (model.User, error)
 }

@@ -148,6 +148,9 @@ func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.
 	if err := restrict(&t.Token, p, r.Scope); err != nil {
 		return NewToken{}, err
 	}
+	if t.Delegated {
+		*model.TokenIssuer(&t.Token) = model.NextIssuer(p, email)
+	}
 	if restricted(&t.Token) {
 		t.Secret += restrictedSuffix
 	}

@@ -118,16 +118,18 @@ type Author struct {
 	Email    string `json:"email,omitempty"`
 	From     string `json:"from,omitempty"`
 	Operator bool   `json:"operator,omitzero"`
+	// Issuer is set for a token that an admin issued for the user.
+	Issuer model.Issuer `json:"issuer,omitzero"`
 }
 
 // AuthorOf returns p as an author.
 func AuthorOf(p model.Principal) Author {
-	return Author{UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator}
+	return Author{UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator, Issuer: model.IssuerOf(p)}
 }
 
 // Principal returns the author for use in audit entries. It has no rights.
 func (a Author) Principal() model.Principal {
-	return model.Principal{UserID: a.UserID, Email: a.Email, From: a.From}
+	return model.IssuedBy(model.Principal{UserID: a.UserID, Email: a.Email, From: a.From}, a.Issuer)
 }
 
 // String returns the author's name in the audit log.

@@ -64,7 +64,7 @@ type AuditEntry struct {
 	ID        string // UUIDv7
 	At        time.Time
 	Workspace string // empty for platform actions
-	Actor     string // email, "node NAME", or "system"
+	Actor     string // email, with the issuer of a delegated token; "node NAME"; or "system"
 	From      string // remote address
 	Action    string // zone.create, record.add, config.apply, config.node_rejected
 	Target    string

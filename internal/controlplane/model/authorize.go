@@ -60,7 +60,7 @@ func Actor(p Principal) string {
 	case p.NodeID != "":
 		return "node " + p.NodeName
 	case p.Email != "":
-		return p.Email
+		return userActor(p)
 	}
 	return "system"
 }

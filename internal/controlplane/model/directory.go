@@ -62,6 +62,8 @@ type Token struct {
 	Parent string
 	// Delegated marks a token that an admin issued for another member. It never has operator rights.
 	Delegated bool
+
+	issuer Issuer
 }
 
 // Principal is the authenticated user or node behind a request.
@@ -84,6 +86,8 @@ type Principal struct {
 	Delegated    bool
 	// InScope is set by For.
 	InScope bool
+
+	issuer Issuer
 }
 
 // Node is a registered edge node and its last reported state.

@@ -100,7 +100,7 @@ func (mg *merged) credit() (p model.Principal, message string) {
 	first := mg.changes[0]
 	p, message = first.Author.Principal(), first.Message
 	for _, c := range mg.changes[1:] {
-		if c.Author.Email != first.Author.Email {
+		if c.Author.String() != first.Author.String() {
 			p = model.Principal{}
 		}
 		if c.Message != first.Message || first.Message == "" {

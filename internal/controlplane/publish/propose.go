@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/safetext"
 )
 
 // actionPropose is the audit log action for proposing a rollout.
@@ -28,7 +29,7 @@ func (s *Publisher) propose(ctx context.Context, p model.Principal, h *publishin
 		SeenGeneration: c.platform.Generation, Insert: c.insert, Zones: &c.zones, Stages: h.stages,
 		Also: append(s.overrideEntries(p, h, c.sealed.Version), c.also...),
 		Proposal: barrier.Proposal{
-			Proposer: model.Actor(p), Digest: barrier.Digest(nodeproto.CandidateDigest(c.sealed.ContentHash)), Version: c.sealed.Version,
+			Proposer: safetext.Clip(model.Actor(p), barrier.MaxNameBytes), Digest: barrier.Digest(nodeproto.CandidateDigest(c.sealed.ContentHash)), Version: c.sealed.Version,
 			RosterRevision: h.roster.Revision, Seen: h.head.Generation, After: c.platform.Generation, Deadline: h.Deadline, Window: h.ConfirmWindow,
 		},
 	}

@@ -31,9 +31,12 @@ func (a *app) memberCommand() *cobra.Command {
 			}
 			return a.printTable(t, all)
 		}))
-	set := a.apiCommand("set EMAIL {viewer|editor|admin}", "Add a member or change their role", 2,
+	set := a.apiCommand("set EMAIL {viewer|editor|admin}", "Add or invite a member, or change their role", 2,
 		func(ctx context.Context, c *api.Client, args []string) error {
-			_, err := c.SetMember(ctx, args[0], args[1])
+			m, err := c.SetMember(ctx, args[0], args[1])
+			if err == nil && m.Invited {
+				return a.confirm(err, "invited %s as %s; they can accept in the web console or with gdn invitation accept", args[0], args[1])
+			}
 			return a.confirm(err, "%s is now %s", args[0], args[1])
 		})
 	set.Aliases = []string{"add"}

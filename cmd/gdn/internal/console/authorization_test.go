@@ -16,7 +16,7 @@ func expectedAccess(method, pattern string) string {
 		return "anonymous"
 	case "members", "audit":
 		return "admin"
-	case "session", "{$}", "quotas", "sites", "tokens":
+	case "session", "{$}", "quotas", "sites", "tokens", "invitations":
 		return "viewer"
 	case "changes":
 		if method == "POST" && pattern == "/changes" {

@@ -20,7 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -51,7 +51,7 @@ func withSite(t *testing.T, test func(*testing.T, *site)) {
 		s := &site{Fleet: rig.NewFleet(t, 1)}
 		service, log := s.Control.Service(), slog.New(slog.DiscardHandler)
 		handler := must(api.NewHandler(service, api.Options{Logger: log}))
-		address := s.Serve(":0", console.New(console.Config{}, interceptedAPI{handler, s}, control.NewSessions(service), log).ServeHTTP)
+		address := s.Serve(":0", console.New(console.Config{}, interceptedAPI{handler, s}, (*controlplane.Plane)(service).Access().Sessions, log).ServeHTTP)
 		s.visitor = newVisitor(t, "http://"+address, s.HTTP.Transport)
 		s.get("/sign-in").submit("token", "token", s.Token).want(303)
 		s.Edit("www A 192.0.2.1 ; proxied")

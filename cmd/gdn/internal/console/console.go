@@ -14,7 +14,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/control"
+	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/network"
 )
 
@@ -62,7 +62,7 @@ type API interface {
 type server struct {
 	config     Config
 	api        API
-	sessions   *control.Sessions
+	sessions   *accounts.Sessions
 	log        *slog.Logger
 	sso        *provider // nil without OIDC
 	sameOrigin http.CrossOriginProtection
@@ -77,7 +77,7 @@ const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; 
 
 // New returns a handler that serves the console and passes all other paths to next. c must have
 // passed Check.
-func New(c Config, next API, sessions *control.Sessions, log *slog.Logger) http.Handler {
+func New(c Config, next API, sessions *accounts.Sessions, log *slog.Logger) http.Handler {
 	if c.Disabled {
 		return next
 	}

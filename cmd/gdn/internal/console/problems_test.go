@@ -24,7 +24,6 @@ func TestAPIErrorsAppearBesideTheirField(t *testing.T) {
 		{"admin", "/tokens", "token", "name,ci,zones,a..b", "zones"},
 		{"admin", "/tokens", "token", "name,ci,member,nobody", "member"},
 		{"admin", "/tokens", "token", "name,ci,member,nobody@example.com", "member"},
-		{"admin", "/tokens", "token", "name,ci,member,operator@example.com", "member"},
 	} {
 		t.Run(tt.form+" "+tt.invalid, func(t *testing.T) {
 			v := p.signIn(tt.role)

@@ -49,8 +49,9 @@ type request struct {
 	notice string        // confirms the previous request
 	failed *client.Error // of a button that has no form to show it in
 
-	status zoneStatus     // of the zone; page sets it before it renders its content
-	freeze *client.Freeze // see frozen
+	status  zoneStatus     // of the zone; page sets it before it renders its content
+	freeze  *client.Freeze // see frozen
+	invited bool           // the user has an invitation to answer
 }
 
 // problem returns an error for the user in the form that the API uses.
@@ -223,6 +224,7 @@ func (r *request) page(title string, content ...templ.Component) error {
 	if r.frozen() && r.route.pattern != "/changes" { // that page has a banner that refreshes
 		body = templ.Join(freezeBanner(r), body)
 	}
+	r.invited = r.hasInvitations()
 	return r.render(http.StatusOK, frame(r, title, body))
 }
 

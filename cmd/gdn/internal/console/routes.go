@@ -75,6 +75,7 @@ func routes() []route {
 		{"/changes/{change}/revert", signedIn, signedIn, revertChange},
 
 		{"/members", admin, admin, listMembers},
+		{"/invitations", signedIn, signedIn, listInvitations},
 		{"/tokens", member, member, listTokens},
 		{"/quotas", member, nobody, showQuotas},
 		{"/audit", admin, nobody, listAudit},

@@ -15,6 +15,9 @@ const (
 	sessionCookie = "gdn_session"
 	noticeCookie  = "gdn_notice"
 	oidcCookie    = "gdn_oidc"
+	// idTokenCookie holds the ID token, which identifies the provider's session at sign-out.
+	idTokenCookie   = "gdn_id_token"
+	signedOutCookie = "gdn_signed_out"
 )
 
 // newCookie returns a cookie without a value. Over TLS, the __Host- prefix stops a site on a sibling
@@ -110,6 +113,9 @@ func changeSession(r *request) error {
 			return err
 		}
 		r.setCookie(sessionCookie, "", -time.Second)
+		if r.server.sso != nil && r.user.TokenID == "" {
+			return r.signOutOfProvider()
+		}
 		return r.redirect(link("/sign-in"), "")
 	case r.posted("switch"):
 		if err := r.server.sessions.SwitchWorkspace(r.ctx, r.secret, r.PostForm.Get("workspace")); err != nil {

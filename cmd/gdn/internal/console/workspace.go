@@ -31,6 +31,7 @@ func listMembers(r *request) error {
 		form.Bind("role", "Role", &role).Choose("viewer", "Viewer", "editor", "Editor", "admin", "Admin").Stretch().
 			Hint("Viewers read. Editors also change zones. Admins also manage members and tokens."))
 	f.Revision, f.Field("role").Focus = role, email != ""
+	notice := "The members are updated."
 	save := func() error {
 		// SetMember also changes a role, which must not happen to a member that the form did not show.
 		m, err := r.api.Member(r.ctx, email)
@@ -39,19 +40,26 @@ func listMembers(r *request) error {
 			return nil
 		}
 		if err == nil || isStatus(err, http.StatusNotFound) {
-			_, err = r.api.SetMember(r.ctx, email, role)
+			if m, err = r.api.SetMember(r.ctx, email, role); err == nil && m.Invited {
+				notice = "The user is invited, and becomes a member once they accept."
+			}
 		}
 		return placeError(f, err, map[string]string{"email_invalid": "email", "in_use": "role"})
 	}
 	if r.submit(f, save) ||
+		r.act("withdraw", func() error { return r.api.WithdrawInvitation(r.ctx, r.PostForm.Get("email")) }) ||
 		r.act("delete", func() error { return r.api.RemoveMember(r.ctx, r.PostForm.Get("email")) }) {
-		return r.redirect(r.self("email", ""), "The members are updated.")
+		return r.redirect(r.self("email", ""), notice)
 	}
 	members, err := r.api.Members(r.ctx, r.pageOptions())
 	if err != nil {
 		return err
 	}
-	return r.page("Members", membersPage(r, f, members))
+	sent, err := collect(r, r.api.SentInvitations)
+	if err != nil {
+		return err
+	}
+	return r.page("Members", membersPage(r, f, members), sentInvitations(r, sent))
 }
 
 // tokenDraft is the input for a new token.
@@ -104,7 +112,7 @@ func (d *tokenDraft) create(r *request) (t *client.CreatedToken, err error) {
 // tokenFields names the field of the token form that causes each error code.
 var tokenFields = map[string]string{
 	"name_invalid": "name", "expiry_invalid": "days", "zone_name_invalid": "zones", "scope_invalid": "zones",
-	"email_invalid": "member", "not_found": "member", "not_a_member": "member", "operator_required": "member",
+	"email_invalid": "member", "not_found": "member", "not_a_member": "member", "invitation_pending": "member",
 }
 
 func listTokens(r *request) error {

@@ -105,7 +105,7 @@ api A 192.0.2.1 ; not proxied yet\ndocs CNAME xn--bcher-kva.example.\nnote TXT "
 
 step("an operator reviews and publishes, and DNS returns the record", async () => {
   await operator.open("/review");
-  await operator.sees("Edited by editor@example.com");
+  await operator.sees("Edited by editor@example.com (token issued by operator@example.com)");
   await operator.sees(markup);
   await operator.field("example.org").uncheck();
   await operator.sees("Publish 1 zone");
@@ -421,17 +421,42 @@ step("input outlives a session, but secrets do not", async () => {
   }
 });
 
-step("a user signs in with OIDC and gets the role of their group", async () => {
-  await identityProvider();
-  await tenant.click("Sign out");
-  await tenant.open(`${zone}/settings`);
+async function singleSignOn() {
   await tenant.click("Continue with single sign-on");
   await tenant.page.fill("[name=login]", "sso");
   await tenant.page.fill("[name=password]", "any");
   await tenant.click("Sign-in");
   await tenant.click("Continue");
   await tenant.sees(/sso@example.com\s*Editor/, "nav");
+}
+
+step("a user signs in with OIDC and gets the role of their group", async () => {
+  await identityProvider();
+  await tenant.click("Sign out");
+  await tenant.open(`${zone}/settings`);
+  await singleSignOn();
   await tenant.inspect("settings");
+});
+
+step("an invitation is accepted, and signing out ends the provider's session", async () => {
+  await api("POST", "/workspaces", { name: "Contoso", plan: "standard" });
+  await api("PUT", "/users/admin@example.com/memberships", { workspace: "Contoso", role: "admin" });
+  const { secret } = await api<{ secret: string }>("POST", "/tokens", { name: "other", user: "admin@example.com", workspace: "Contoso" });
+  await api("PUT", "/members/sso@example.com", { role: "viewer" }, secret);
+  await tenant.open("/zones");
+  await tenant.click("Invitations");
+  await tenant.inspect("invitations");
+  await tenant.click("Accept");
+  await tenant.sees("No invitations");
+
+  const providerCookies = async () => (await tenant.page.context().cookies()).filter(({ name }) => name === "_session").length;
+  assert.equal(await providerCookies(), 1);
+  await tenant.page.getByRole("button", { name: "Sign out" }).click();
+  await tenant.page.getByRole("button", { name: "Yes, sign me out" }).click();
+  await tenant.page.waitForURL(/session\/end\/success/);
+  assert.equal(await providerCookies(), 0);
+  await tenant.open("/zones");
+  await singleSignOn();
 });
 
 step("every page is inspected", async () => {

@@ -143,7 +143,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		drain()
 		return err
 	}
-	site := console.New(c.cfg.Console, handler, control.NewSessions(c.Service()), c.cfg.Logger)
+	site := console.New(c.cfg.Console, handler, c.plane.Access().Sessions, c.cfg.Logger)
 	c.handler, c.server = handler, api.NewHTTPServer(gateway.Trust(c.cfg.TrustedProxies, site), c.cfg.Logger)
 	if c.cfg.TLSCert != "" {
 		pair, err := certfile.LoadPair(c.cfg.TLSCert, c.cfg.TLSKey, certfile.MaxBytes)
