@@ -123,6 +123,10 @@ func routeTable() map[string]routeRow {
 		"GET /v1/workspaces/{workspace}/auto-publish": {who: "operator"},
 		"PUT /v1/workspaces/{workspace}/auto-publish": {who: "operator", body: `{"auto_publish":""}`},
 
+		"GET /v1/config/zones":                         {who: "operator"},
+		"GET /v1/workspaces/{workspace}/admin-publish": {who: "operator"},
+		"PUT /v1/workspaces/{workspace}/admin-publish": {who: "operator", body: `{}`},
+
 		"POST /v1/config/impact":         {who: "operator"},
 		"GET /v1/rollouts/{id}/evidence": {who: "operator"},
 		"GET /v1/node/evidence/{id}":     {who: "node"},

@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/archive"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/dberr"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
 	"github.com/guardyn-edge/guardyn/internal/idempotency"
@@ -43,6 +44,7 @@ var sentinels = []struct {
 	{control.ErrUnauthenticated, http.StatusUnauthorized, "unauthenticated", "A valid token is needed: Authorization: Bearer gdn_…"},
 	{control.ErrNoRoute, http.StatusNotFound, "not_found", httpapi.NothingHere},
 	{control.ErrNotFound, http.StatusNotFound, "not_found", ""},
+	{model.ErrSafeOnly, http.StatusForbidden, "safe_only", ""},
 	{control.ErrOutOfScope, http.StatusForbidden, "out_of_scope", ""},
 	{control.ErrInUse, http.StatusConflict, "in_use", ""},
 	{control.ErrStoreUnsupported, http.StatusNotImplemented, "store_unsupported", ""},

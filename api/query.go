@@ -55,6 +55,7 @@ func queryParameters() map[string]parameter {
 			"the response gives the latest position.", text},
 		"seen": {"The value of \"seen\" in an earlier response. The request returns immediately if the state " +
 			"has changed since that response.", text},
+		"changed":      {"Include the zones that each version changed.", yes},
 		"open":         {"Only the changes that are queued or on trial.", yes},
 		"member":       {"The node's id.", text},
 		"zone":         {"Only this zone, by name. For a new site, the zone to use or create.", text},

@@ -48,17 +48,34 @@ func (h *Handler) configRoutes() []*route {
 			pattern: "/v1/config/keys", access: forOperators, summary: "Report which nodes trust the configured signing key",
 		}, h.keys),
 		read(route{
-			pattern: "/v1/config/history", access: forOperators, query: []string{"limit", "cursor"},
+			pattern: "/v1/config/history", access: forOperators, query: []string{"changed", "workspace", "limit", "cursor"},
 			summary: "List published snapshots, newest first",
-		}, func(c *call) (Page[HistoryEntry], error) {
-			p, err := c.page()
-			if err != nil {
-				return Page[HistoryEntry]{}, err
-			}
-			l, err := h.plane.Publish().History.List(c.r.Context(), c.principal, p)
-			return pageOf(l, historyEntry), err
-		}),
+		}, h.history),
 	}
+}
+
+func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
+	p, err := c.page()
+	if err != nil {
+		return none, err
+	}
+	changed, err := c.flag("changed")
+	if err != nil {
+		return none, err
+	}
+	if !changed && c.args["workspace"] == "" {
+		l, err := h.plane.Publish().History.List(c.r.Context(), c.principal, p)
+		return pageOf(l, historyEntry), err
+	}
+	l, zones, err := h.plane.Publish().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
+	return pageOf(l, func(r control.SnapshotRow) HistoryEntry {
+		e := historyEntry(r)
+		e.ChangedCount = zones[r.Version].Total
+		for _, z := range zones[r.Version].First {
+			e.Changed = append(e.Changed, client.ChangedZone(z))
+		}
+		return e
+	}), err
 }
 
 // secretRecipient returns the public encryption key. Any viewer may read it, because it cannot
@@ -123,7 +140,7 @@ func (c *call) plan(build func(context.Context, control.Principal, control.PlanR
 		return nil, err
 	}
 	out := planOf(report.Plan, report.Live)
-	out.Ahead, out.Impact = aheadOf(report.Ahead), report.Impact
+	out.Ahead, out.Impact, out.SafeOnly = aheadOf(report.Ahead), report.Impact, model.PublishesAsAdmin(c.principal)
 	return out, nil
 }
 

@@ -146,7 +146,7 @@ func (h *Handler) allRoutes() []*route {
 	for _, group := range [][]*route{
 		h.publicRoutes(), h.doctorRoutes(), h.nodeRoutes(), h.configRoutes(), h.zoneRoutes(), h.objectRoutes(), h.directoryRoutes(),
 		h.accountRoutes(), h.workspaceMemberRoutes(), h.invitationRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
-		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
+		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.platformRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),
 		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
 	} {
@@ -199,7 +199,10 @@ func (h *Handler) serve(c *call) {
 		c.fail(err)
 		return
 	}
-	if c.principal, err = rt.admit(p); err != nil {
+	if p, err = c.viewWorkspace(rt, p); err == nil {
+		p, err = rt.admit(p)
+	}
+	if c.principal = p; err != nil {
 		c.fail(err)
 		return
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
@@ -44,7 +45,8 @@ func (rt *route) admit(p control.Principal) (control.Principal, error) {
 		return p, control.ErrNoRoute
 	}
 	p, err := p.For(rt.scope...)
-	if !rt.access.admits(p) && !p.InScope {
+	publishes := slices.Equal(rt.scope, scopePlan) || slices.Equal(rt.scope, scopePublish)
+	if !rt.access.admits(p) && !p.InScope && !(publishes && model.PublishesAsAdmin(p)) {
 		return p, control.ErrNoRoute
 	}
 	return p, err

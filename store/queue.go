@@ -78,10 +78,10 @@ func (s queue) Add(ctx context.Context, c *change.Change) error {
 		}
 		_, err := q.exec(bulk(ctx), `
 			INSERT INTO edge.change (id, workspace, zone_id, user_id, token_id, operator, urgent, key, digest, created_at,
-			                         request, state, updated_at, content)
-			VALUES (`+places(14, 1)+`)`,
+			                         request, state, updated_at, content, by_admin)
+			VALUES (`+places(15, 1)+`)`,
 			c.ID, c.Workspace, zoneID, c.Author.UserID, c.Author.TokenID, c.Author.Operator, c.Urgent, textArg(c.Key), c.Digest[:],
-			timeArg(c.CreatedAt), jsonColumn{&c.Request}, string(c.State), timeArg(c.UpdatedAt), jsonColumn{c.Content})
+			timeArg(c.CreatedAt), jsonColumn{&c.Request}, string(c.State), timeArg(c.UpdatedAt), jsonColumn{c.Content}, c.Author.Admin)
 		return q.identity(err)
 	}))
 }
@@ -103,12 +103,12 @@ func (q querier) checkQueueLimits(ctx context.Context, c *change.Change) error {
 			"the workspace has %d unfinished changes, which is the limit; wait for them, or cancel some", change.MaxOpenWorkspace)}
 	case all >= change.MaxOpen:
 		return &change.LimitError{Code: "queue_full", RetryAfter: 10 * time.Second, Message: "the queue is full; try again later"}
-	case c.Author.Operator || c.Author.TokenID == "":
+	case c.Author.Operator || c.Author.TokenID == "" && !c.Author.Admin:
 		return nil
 	}
-	var oldest time.Time
-	err = q.row(ctx, `SELECT created_at FROM edge.change WHERE token_id = $1 AND created_at > $2 ORDER BY created_at DESC LIMIT 1 OFFSET $3`,
-		c.Author.TokenID, timeArg(c.CreatedAt.Add(-time.Minute)), change.MaxPerMinute-1).Scan(timeColumn{&oldest})
+	var oldest time.Time // an admin's sessions without a token count as one token
+	err = q.row(ctx, `SELECT created_at FROM edge.change WHERE token_id = $1 AND user_id = $2 AND created_at > $3 ORDER BY created_at DESC LIMIT 1 OFFSET $4`,
+		c.Author.TokenID, c.Author.UserID, timeArg(c.CreatedAt.Add(-time.Minute)), change.MaxPerMinute-1).Scan(timeColumn{&oldest})
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
 	}
@@ -200,12 +200,15 @@ func changeIDs(changes []*change.Change) []any {
 }
 
 // isRevoked is true if the author of change c has lost the right to publish: the token is revoked,
-// the user is no operator any more, or the token has lost its grant or its user's membership.
+// the user is no operator any more, the token has lost its grant or its user's membership, or the
+// user is no longer an admin of a workspace whose admins may publish.
 const isRevoked = `c.user_id <> '' AND (
-	c.token_id <> '' AND NOT EXISTS (SELECT 1 FROM edge.token t WHERE t.id = c.token_id AND t.revoked_at IS NULL AND (c.operator OR
+	c.token_id <> '' AND NOT EXISTS (SELECT 1 FROM edge.token t WHERE t.id = c.token_id AND t.revoked_at IS NULL AND (c.operator OR c.by_admin OR
 		t.granted_by IS NOT NULL AND (EXISTS (SELECT 1 FROM edge.membership m WHERE m.user_id = t.user_id AND m.workspace_id = t.workspace_id)
 			OR EXISTS (SELECT 1 FROM edge.app_user u WHERE u.id = t.user_id AND u.operator))))
-	OR c.operator AND NOT EXISTS (SELECT 1 FROM edge.app_user u WHERE u.id = c.user_id AND u.operator))`
+	OR c.operator AND NOT EXISTS (SELECT 1 FROM edge.app_user u WHERE u.id = c.user_id AND u.operator)
+	OR c.by_admin AND NOT EXISTS (SELECT 1 FROM edge.membership m JOIN edge.workspace w ON w.id = m.workspace_id
+		WHERE m.user_id = c.user_id AND w.id = c.workspace AND m.role = 'admin' AND w.admin_publish))`
 
 func (s queue) Backlog(ctx context.Context) (*change.Backlog, error) {
 	b := &change.Backlog{Workspaces: map[string]change.Standing{}}

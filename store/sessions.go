@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 var _ control.SessionStore = (*DB)(nil)
@@ -32,19 +33,20 @@ func (db *DB) CreateSession(ctx context.Context, s control.Session, a control.Au
 // SessionOwner implements control.SessionStore.
 func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now time.Time) (t control.Token, p control.Principal, err error) {
 	var token []byte
+	var adminPublish sql.NullBool
 	err = db.single().row(ctx, `
-		SELECT t.hash, u.id, u.email, u.operator, w.id, w.name, coalesce(m.role, '')
+		SELECT t.hash, u.id, u.email, u.operator, w.id, w.name, coalesce(m.role, ''), w.admin_publish
 		FROM edge.session s
 		JOIN edge.app_user u ON u.id = s.user_id
 		LEFT JOIN edge.token t ON t.id = s.token_id
 		LEFT JOIN edge.workspace w ON w.id = s.workspace_id
 		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = s.workspace_id
 		WHERE s.hash = $1 AND s.link = $2 AND s.expires_at > $3 AND (s.token_id IS NULL OR t.id IS NOT NULL)`, hash[:], link, timeArg(now)).
-		Scan(&token, &p.UserID, &p.Email, &p.Operator, textColumn{&p.Workspace}, textColumn{&p.WorkspaceName}, &p.Role)
+		Scan(&token, &p.UserID, &p.Email, &p.Operator, textColumn{&p.Workspace}, textColumn{&p.WorkspaceName}, &p.Role, &adminPublish)
 	if err == nil && token != nil {
 		return db.TokenByHash(ctx, [32]byte(token))
 	}
-	return t, p, missing(err)
+	return t, model.WithAdminPublish(p, adminPublish.Bool), missing(err)
 }
 
 // DeleteSession implements control.SessionStore.

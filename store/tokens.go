@@ -191,11 +191,13 @@ func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (control.Token, co
 		sum  []byte
 		role string
 		oper sql.NullBool
+
+		adminPublish sql.NullBool
 	)
 	targets := append(tokenTargets(&t, &sum),
-		textColumn{&p.Email}, &oper, textColumn{&p.WorkspaceName}, textColumn{&role}, textColumn{&p.NodeName})
+		textColumn{&p.Email}, &oper, textColumn{&p.WorkspaceName}, textColumn{&role}, textColumn{&p.NodeName}, &adminPublish)
 	err := db.single().row(ctx, `
-		SELECT `+tokenColumns+`, u.email, u.operator, w.name, m.role, n.name
+		SELECT `+tokenColumns+`, u.email, u.operator, w.name, m.role, n.name, w.admin_publish
 		FROM edge.token t
 		LEFT JOIN edge.app_user u ON u.id = t.user_id
 		LEFT JOIN edge.workspace w ON w.id = t.workspace_id
@@ -208,7 +210,7 @@ func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (control.Token, co
 	copy(t.Hash[:], sum)
 	p.TokenID, p.UserID, p.NodeID, p.Workspace = t.ID, t.UserID, t.NodeID, t.Workspace
 	p.Operator, p.Role = oper.Bool, control.Role(role)
-	return t, p, nil
+	return t, model.WithAdminPublish(p, adminPublish.Bool), nil
 }
 
 // NodeTokens implements control.NodeTokenStore.

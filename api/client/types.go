@@ -99,6 +99,8 @@ type Plan struct {
 	Ahead *AheadNode `json:"ahead,omitempty"`
 	// Impact is set by [Client.PlanImpact], and by the dry run of a change set or revert.
 	Impact *Impact `json:"impact,omitempty"`
+	// SafeOnly is set by [Client.Plan] and [Client.PlanImpact] for a workspace's admin.
+	SafeOnly bool `json:"safe_only,omitzero" doc:"Every apply of the caller takes the safe path."`
 }
 
 // PlanOptions configures [Client.Plan].
@@ -281,4 +283,7 @@ type HistoryEntry struct {
 	ActivatedAt time.Time `json:"activated_at,omitzero"`
 	// PrunedAt is when the version's content was deleted. It is absent for a retained version.
 	PrunedAt time.Time `json:"pruned_at,omitzero"`
+	// These two fields are set by [Client.HistoryWithZones].
+	Changed      []ChangedZone `json:"changed,omitempty" doc:"The first ten zones that the version changed, if the request has changed or workspace."`
+	ChangedCount int           `json:"changed_count,omitzero" doc:"The number of all such zones."`
 }

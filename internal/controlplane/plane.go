@@ -75,6 +75,10 @@ type Tables struct {
 	Index Index
 	// People may be nil. Admins then add any user without an invitation.
 	People access.People
+	// Admins may be nil. Only operators and their tokens can then publish.
+	Admins publish.AdminStore
+	// Versions may be nil. The history then cannot name or select the zones of a workspace.
+	Versions publish.VersionIndex
 	// Problems may be nil. Runtime problems are then only those that acknowledgements show.
 	Problems fleet.ProblemStore
 	// RequestKeys may be nil. Requests that create something then ignore their idempotency key.
@@ -175,6 +179,7 @@ func New(cfg Config) (*Plane, error) {
 	}, p.access, p.live, p.edit.Zones)
 	p.publish = publish.New(publish.Config{
 		Store: cfg.Stores.Publish, Cohort: cfg.Cohort, Consents: p.consents, Archive: p.archive, Queue: cfg.Tables.Queue,
+		Admins: cfg.Tables.Admins, Versions: cfg.Tables.Versions,
 		Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds), Refresh: p.refresh,
 	}, p.access, p.live, p.edit.Zones, p.fleet)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -25,6 +26,7 @@ const (
 type Conn struct {
 	Base        string // URL without a trailing slash
 	token       string
+	header      http.Header // sent with every request
 	http, bulk  *http.Client
 	maxError    int64
 	decodeError func(*http.Response) error
@@ -64,6 +66,15 @@ func NewConn(baseURL, token string, hc *http.Client, maxError int64, decodeError
 	return &Conn{Base: strings.TrimRight(u.String(), "/"), token: token, http: &own, bulk: &bulk, maxError: maxError, decodeError: decodeError}, nil
 }
 
+// WithHeader returns a copy of c that sends a header with every request.
+func (c *Conn) WithHeader(name, value string) *Conn {
+	out := *c
+	out.header = http.Header{}
+	maps.Copy(out.header, c.header)
+	out.header.Set(name, value)
+	return &out
+}
+
 // Request describes an API call. The body is nil, an io.Reader sent as contentType, or a value to
 // encode as JSON.
 type Request struct {
@@ -98,9 +109,8 @@ func (c *Conn) Send(ctx context.Context, r Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	for k, v := range r.Header {
-		req.Header[k] = v
-	}
+	maps.Copy(req.Header, c.header)
+	maps.Copy(req.Header, r.Header)
 	if r.ContentType != "" {
 		req.Header.Set("Content-Type", r.ContentType)
 	}

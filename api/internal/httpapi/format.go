@@ -11,6 +11,9 @@ import (
 // HeaderIdempotencyKey makes a request that creates or publishes safe to repeat.
 const HeaderIdempotencyKey = "Idempotency-Key"
 
+// HeaderViewWorkspace holds the ID of the workspace that an operator reads as a viewer.
+const HeaderViewWorkspace = "X-Guardyn-View-Workspace"
+
 // FormatETag formats a revision as a quoted decimal entity tag (RFC 9110 §8.8.3).
 func FormatETag(revision int64) string { return `"` + strconv.FormatInt(revision, 10) + `"` }
 

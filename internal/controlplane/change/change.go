@@ -118,13 +118,17 @@ type Author struct {
 	Email    string `json:"email,omitempty"`
 	From     string `json:"from,omitempty"`
 	Operator bool   `json:"operator,omitzero"`
+	Admin    bool   `json:"admin,omitzero"` // see model.PublishesAsAdmin
 	// Issuer is set for a token that an admin issued for the user.
 	Issuer model.Issuer `json:"issuer,omitzero"`
 }
 
 // AuthorOf returns p as an author.
 func AuthorOf(p model.Principal) Author {
-	return Author{UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator, Issuer: model.IssuerOf(p)}
+	return Author{
+		UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator,
+		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p),
+	}
 }
 
 // Principal returns the author for use in audit entries. It has no rights.

@@ -1,5 +1,7 @@
 package model
 
+import "fmt"
+
 // RoleRank orders roles by privilege. It returns 0 for an empty or unknown role.
 func RoleRank(r Role) int {
 	switch r {
@@ -45,6 +47,23 @@ func RequireOperator(p Principal) error {
 	}
 	return nil
 }
+
+// WithAdminPublish returns p with the setting that lets the admins of its workspace publish.
+func WithAdminPublish(p Principal, on bool) Principal {
+	if on {
+		p.GrantedBy = p.Workspace
+	}
+	return p
+}
+
+// PublishesAsAdmin reports whether p may publish its workspace's zones because it is an admin there.
+// That right covers only the safe path. Operators and scoped tokens have their own rights instead.
+func PublishesAsAdmin(p Principal) bool {
+	return p.Scope == nil && !p.Operator && p.Role == RoleAdmin && p.GrantedBy != "" && p.GrantedBy == p.Workspace
+}
+
+// ErrSafeOnly means that an admin tried to bypass the safe path. It wraps ErrForbidden.
+var ErrSafeOnly = fmt.Errorf("%w for a workspace's admins, who publish only by the safe path", ErrForbidden)
 
 // RequireNode checks that p is a node.
 func RequireNode(p Principal) error {

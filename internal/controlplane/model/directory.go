@@ -80,6 +80,7 @@ type Principal struct {
 	// From is the remote address for the audit log. The request handler sets it.
 	From string
 	// These fields repeat the restrictions of the Token. A restricted principal is never an Operator.
+	// Without a Scope, GrantedBy equals Workspace if an operator lets the admins there publish.
 	Scope        *TokenScope
 	ScopeExpires time.Time
 	GrantedBy    string

@@ -84,3 +84,12 @@ type ZoneAttempt struct {
 	// Withheld means that automatic publishing left the edits out. Version was live at the time.
 	Withheld bool
 }
+
+// VersionZones describes the zones that a version changed.
+type VersionZones struct {
+	Total int
+	First []OwnedName // by name
+}
+
+// OwnedName is the name of a zone, and that of its workspace unless the workspace was deleted.
+type OwnedName struct{ Name, Workspace string }

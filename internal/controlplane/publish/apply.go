@@ -106,7 +106,7 @@ type Applier struct {
 }
 
 // Apply publishes the saved configuration, directly or by starting a coordinated rollout. The
-// caller must be an operator, or have a token with the publish action.
+// caller must be an operator or an admin who may publish, or have a token with the publish action.
 //
 // It returns a *ProblemsError if the configuration does not build. Other errors include
 // *PlanChangedError, *DisruptiveError, *StaleError (matches ErrConflict), *AheadNodeError (matches
@@ -121,8 +121,8 @@ func (s *Applier) Apply(ctx context.Context, p model.Principal, r ApplyRequest) 
 
 // Submit is like Apply. It also returns the request's change, if it went through the queue.
 func (s *Applier) Submit(ctx context.Context, p model.Principal, r Submission) (ApplyResult, *change.Change, error) {
-	if p.Scope != nil {
-		return s.applyWithToken(ctx, p, r)
+	if isTenant(p) {
+		return s.applyAsTenant(ctx, p, r)
 	}
 	if err := model.RequireOperator(p); err != nil {
 		return ApplyResult{}, nil, err

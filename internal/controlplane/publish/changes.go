@@ -112,7 +112,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		}
 	}
 	if !p.Operator {
-		if p.Scope == nil || c.Author.UserID != p.UserID {
+		if p.Scope == nil && !model.PublishesAsAdmin(p) || c.Author.UserID != p.UserID {
 			v.Rollout = ""
 		}
 		if c.Reason != nil && c.Author.UserID != p.UserID && mayPublish(p, model.TokenPublish) != nil {

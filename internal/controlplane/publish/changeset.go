@@ -44,8 +44,8 @@ type ChangeResult struct {
 // Submit runs operations on both the live and the saved zone, and leaves other drafts pending. It
 // returns once the change is live or has to wait. A refusal is a *change.Reason.
 //
-// The caller must be an editor of the zone. To publish, the caller must also be an operator or have
-// a token with the publish action.
+// The caller must be an editor of the zone. To publish, the caller must also be an operator or an
+// admin who may publish, or have a token with the publish action.
 func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set ChangeSet) (res ChangeResult, err error) {
 	z, err := s.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
 	if err != nil {
@@ -131,12 +131,14 @@ func mayChangeItem(p model.Principal, i change.Item) error {
 // check verifies that p may edit and publish with the options, and that they are valid.
 func (o ChangeOptions) check(p model.Principal) error {
 	switch {
-	case p.Scope == nil && !p.Operator:
-		return fmt.Errorf("%w: only an operator or a token with the action publish can publish; save the edit without publishing, or ask an operator for such a token", model.ErrForbidden)
+	case p.Scope == nil && !p.Operator && !model.PublishesAsAdmin(p):
+		return fmt.Errorf("%w: publishing needs an operator or a token with the action publish; an operator can also let the "+
+			"workspace's admins publish, with gdn workspace admin-publish", model.ErrForbidden)
 	case !model.ScopeAllows(p.Scope, model.TokenEditRecords) || !model.ScopeAllows(p.Scope, model.TokenPublishRecords):
 		return fmt.Errorf("publishing a change is %w; it needs the actions edit and publish", model.ErrOutOfScope)
 	}
-	return cmp.Or(mayConsent(p, nil, o.AcceptRolledBack), model.JoinProblems(checkMessage(o.Message), checkAccepted(o.Accept), checkKey(o.IdempotencyKey)))
+	consent := change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
+	return cmp.Or(mayConsent(p, nil, consent), model.JoinProblems(checkMessage(o.Message), checkAccepted(o.Accept), checkKey(o.IdempotencyKey)))
 }
 
 // send submits c, or only checks it in a dry run.

@@ -24,6 +24,8 @@ type Config struct {
 	Consents       consent.Reader  // may be nil
 	Archive        *archive.Keeper // may be nil
 	Queue          QueueStore      // may be nil
+	Admins         AdminStore      // may be nil
+	Versions       VersionIndex    // may be nil
 	Clock          *model.Clock
 	Log            *slog.Logger
 	Counters       *model.Counters
@@ -40,6 +42,7 @@ type Services struct {
 	Reviewer    *Reviewer
 	Queue       *Queue
 	Changes     *Changes // nil without Config.Queue
+	Admins      *Admins  // nil without Config.Queue or Config.Admins
 	Applier     *Applier
 	Rollbacks   *Rollbacks
 	Recovery    *Recovery
@@ -82,7 +85,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		store: c.Store, resolver: a.Resolver, workspaces: a.Workspaces, builder: builder,
 		queue: c.Queue, presence: f.Presence, problems: f.Problems, stages: stages, auto: &s.auto,
 	}
-	s.History = &History{store: c.Store, clock: c.Clock, audit: a.Audit}
+	s.History = &History{store: c.Store, index: c.Versions, clock: c.Clock, audit: a.Audit, workspaces: a.Workspaces}
 	s.ZoneHistory = &ZoneHistory{
 		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: restorer,
 	}
@@ -105,6 +108,9 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 			store: c.Queue, cohort: c.Cohort, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
 			state: l.State, waiters: l.Waiters, zones: zones, nodes: f.Nodes, presence: f.Presence, queue: s.Queue,
 		}
+	}
+	if c.Queue != nil && c.Admins != nil {
+		s.Admins = &Admins{store: c.Admins, audit: a.Audit, auth: a.Auth, workspaces: a.Workspaces, queue: s.Queue}
 	}
 
 	s.Applier = &Applier{

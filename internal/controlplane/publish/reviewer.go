@@ -49,8 +49,8 @@ type PlanReport struct {
 }
 
 // Plan builds the saved configuration and compares it with the live snapshot. It returns a
-// *ProblemsError if the build fails. The caller must be an operator, or have a token with the plan
-// action.
+// *ProblemsError if the build fails. The caller must be an operator or an admin who may publish,
+// or have a token with the plan action.
 func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest) (PlanReport, error) {
 	scope, err := publishScope(p, model.TokenPlan, req.Scope)
 	if err != nil {
@@ -62,7 +62,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	}
 	defer done()
 	pre, err := r.builder.preview(ctx, &ApplyRequest{Scope: scope, HoldBroken: req.HoldBroken})
-	if err != nil && p.Scope != nil {
+	if err != nil && isTenant(p) {
 		err = concealError(err)
 	}
 	if err == nil && req.Verbose {
@@ -71,7 +71,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	if err != nil {
 		return PlanReport{}, err
 	}
-	if p.Scope != nil {
+	if isTenant(p) {
 		concealPlan(pre.plan)
 		return PlanReport{Plan: pre.plan, Live: concealLive(pre.live), live: pre.baseline(), candidate: pre.snap}, nil
 	}
@@ -233,7 +233,7 @@ func (r *Reviewer) PlanImpact(ctx context.Context, p model.Principal, req PlanRe
 // replayFor replays a plan for someone who may publish it, and marks the harm in the plan. The
 // result also says which zones a safe change would try.
 func (s *Previews) replayFor(ctx context.Context, p model.Principal, change sides, plan *snapshot.Plan) (impact *Impact, err error) {
-	if p.Scope == nil {
+	if !isTenant(p) {
 		impact, err = s.replay(ctx, "", change)
 	} else if impact, err = s.replay(ctx, p.Workspace, change); err == nil {
 		impact = change.concealImpact(impact, plan.Zones)

@@ -90,7 +90,7 @@ func (s *Rollouts) List(ctx context.Context, p model.Principal, page model.Page)
 const CurrentRollout = "current"
 
 // Get returns a rollout with its members, or ErrNotFound. The caller must be an operator.
-// A token with the publish action gets only the progress of its user's rollouts.
+// A tenant who may publish gets only the progress of its user's rollouts.
 func (s *Rollouts) Get(ctx context.Context, p model.Principal, id string) (Rollout, error) {
 	if err := mayPublish(p, model.TokenPublish); err != nil {
 		return Rollout{}, err
@@ -369,11 +369,11 @@ func (s *Rollouts) proposed(ctx context.Context, id barrier.RolloutID, have *Rol
 	return &ro, nil
 }
 
-// rolloutFor returns a rollout as p may see it. A scoped token sees only those that its user
+// rolloutFor returns a rollout as p may see it. A tenant sees only those that its user
 // proposed or has a change in.
 func (s *Rollouts) rolloutFor(ctx context.Context, p model.Principal, id barrier.RolloutID) (Rollout, error) {
 	r, err := s.rollout(ctx, id)
-	if err != nil || p.Scope == nil {
+	if err != nil || !isTenant(p) {
 		return r, err
 	}
 	var changes []*change.Change

@@ -11,26 +11,31 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// mayPublish checks that p is an operator, or has a scoped token that an operator granted action.
+// isTenant reports whether p can publish only the zones of its workspace, if any, and must learn
+// nothing of the others.
+func isTenant(p model.Principal) bool { return p.Scope != nil || !p.Operator }
+
+// mayPublish checks that p is an operator, an admin whom an operator lets publish, or has a scoped
+// token that an operator granted action.
 func mayPublish(p model.Principal, action model.TokenAction) error {
-	if p.Scope != nil && p.InScope && model.ScopeAllows(p.Scope, action) {
+	if p.Scope != nil && p.InScope && model.ScopeAllows(p.Scope, action) || model.PublishesAsAdmin(p) {
 		return nil
 	}
 	return model.RequireOperator(p)
 }
 
-// publishScope authorises a plan or apply, and returns its scope. A scoped token selects all of its
+// publishScope authorises a plan or apply, and returns its scope. A tenant selects all of its
 // zones by default, and never any others.
 func publishScope(p model.Principal, action model.TokenAction, requested *Scope) (*Scope, error) {
-	if err := mayPublish(p, action); err != nil || p.Scope == nil {
+	if err := mayPublish(p, action); err != nil || !isTenant(p) {
 		return requested, err
 	}
-	sc := &Scope{Zones: p.Scope.Zones, Workspace: p.Workspace, optional: true, forTenant: true}
+	sc := &Scope{Zones: model.Given(p.Scope, model.TokenScope{}).Zones, Workspace: p.Workspace, optional: true, forTenant: true}
 	if requested == nil {
 		return sc, nil
 	}
 	if w := requested.Workspace; w != "" && w != p.Workspace && w != p.WorkspaceName {
-		return nil, fmt.Errorf("another workspace is %w", model.ErrOutOfScope)
+		return nil, fmt.Errorf("another workspace is %w", refusal(p))
 	}
 	for _, ref := range requested.Zones {
 		if !model.ScopeCoversRef(p.Scope, ref) {
@@ -45,29 +50,44 @@ func publishScope(p model.Principal, action model.TokenAction, requested *Scope)
 	return sc, nil
 }
 
+// refusal returns the error for something that a tenant may not do.
+func refusal(p model.Principal) error {
+	if p.Scope == nil {
+		return model.ErrForbidden
+	}
+	return model.ErrOutOfScope
+}
+
 // mayConsent checks the options that only operators and some tokens may use.
-func mayConsent(p model.Principal, method *RolloutRequest, acceptRolledBack bool) error {
-	switch {
+func mayConsent(p model.Principal, method *RolloutRequest, consent change.Consent) error {
+	switch admin := model.PublishesAsAdmin(p); {
+	case admin && method != nil:
+		return fmt.Errorf("overriding the rollout settings is %w", model.ErrSafeOnly)
+	case admin && consent.Disruption:
+		return fmt.Errorf("accepting every disruption is %w", model.ErrSafeOnly)
+	case admin && consent.RolledBack:
+		return fmt.Errorf("repeating a rolled-back edit is %w", model.ErrSafeOnly)
 	case p.Scope == nil:
 	case method != nil:
 		return fmt.Errorf("overriding the rollout settings or accepting every predicted effect is %w; accept single effects with --accept=ID, or ask an operator", model.ErrOutOfScope)
-	case acceptRolledBack && !model.ScopeAllows(p.Scope, model.TokenRepublish):
+	case consent.RolledBack && !model.ScopeAllows(p.Scope, model.TokenRepublish):
 		return fmt.Errorf("repeating a rolled-back edit is %w; ask an operator to publish it, or for a token with the action republish", model.ErrOutOfScope)
 	}
 	return nil
 }
 
-// applyWithToken is Submit for a scoped token, which cannot bypass the cluster's rollout settings.
-func (s *Applier) applyWithToken(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
+// applyAsTenant is Submit for a scoped token or an admin, who cannot bypass the cluster's rollout settings.
+func (s *Applier) applyAsTenant(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
 	if r.Scope, err = publishScope(p, model.TokenPublish, r.Scope); err != nil {
 		return res, nil, err
 	}
 	if r.Reseal || r.LiveOnly {
-		return res, nil, fmt.Errorf("resealing is %w", model.ErrOutOfScope)
+		return res, nil, fmt.Errorf("resealing is %w", refusal(p))
 	}
-	if err := mayConsent(p, r.Rollout, r.AcceptRolledBack); err != nil {
+	if err := mayConsent(p, r.Rollout, change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack}); err != nil {
 		return res, nil, err
 	}
+	r.Safe = r.Safe || model.PublishesAsAdmin(p)
 	if res, c, err = s.applyAs(ctx, p, r); err != nil {
 		return ApplyResult{}, nil, concealError(err)
 	}
@@ -79,7 +99,7 @@ func (s *Applier) applyWithToken(ctx context.Context, p model.Principal, r Submi
 	return res, c, nil
 }
 
-// The conceal functions remove what could tell a scoped token about other zones.
+// The conceal functions remove what could tell a tenant about other zones.
 
 // concealRollout keeps the progress of r, but no free text: health reports can name any zone.
 func concealRollout(r Rollout) Rollout {

@@ -3,6 +3,7 @@ package publish
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,43 +29,78 @@ func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearc
 	if err := model.Require(p, model.RoleViewer); err != nil {
 		return found, err
 	}
-	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
-		return found, model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
-	}
 	open, err := r.openChanges(ctx)
 	if err != nil {
 		return found, err
 	}
+	err = r.search(ctx, p, &selection{workspace: p.Workspace}, q, func(saved *savedRows, matches FoundZones, drafts map[zone.ID]draft) (err error) {
+		maps.DeleteFunc(drafts, func(_ zone.ID, d draft) bool { return !d.pending })
+		found = matches
+		found.Progress, err = r.progress(ctx, p, saved, nil, drafts, open)
+		return err
+	})
+	return found, err
+}
+
+// PlatformZone is a zone of any workspace.
+type PlatformZone struct {
+	model.ZoneState
+	Workspace string // its ID
+}
+
+// AllZones lists the zones of every workspace, or of the given one, by name. The caller must be an
+// operator.
+func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace string, q ZoneSearch) (all []PlatformZone, err error) {
+	if err := model.RequireOperator(p); err != nil {
+		return nil, err
+	}
+	var own *selection
+	if workspace != "" {
+		if own, err = r.builder.resolveScope(ctx, &Scope{Workspace: workspace}); err != nil {
+			return nil, err
+		}
+	}
+	err = r.search(ctx, p, own, q, func(_ *savedRows, found FoundZones, drafts map[zone.ID]draft) error {
+		for _, z := range found.Items {
+			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace})
+		}
+		return nil
+	})
+	return all, err
+}
+
+// search finds the zones of own that match q, and passes them to use while it holds a build slot.
+func (r *Status) search(ctx context.Context, p model.Principal, own *selection, q ZoneSearch, use func(*savedRows, FoundZones, map[zone.ID]draft) error) error {
+	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
+		return model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
+	}
 	done, err := r.builder.buildSlot(ctx)
 	if err != nil {
-		return found, err
+		return err
 	}
 	defer done()
 	saved, err := r.builder.readSaved(ctx)
 	if err != nil {
-		return found, err
+		return err
 	}
-	found.Counts = map[string]int{}
+	found := FoundZones{Counts: map[string]int{}}
 	text, drafts := strings.ToLower(q.Text), map[zone.ID]draft{}
 	if name, err := zone.ParseName(q.Text); err == nil {
 		text = name.String() // converts an internationalised name
 	}
-	err = r.eachZoneState(ctx, p, saved, nil, func(z model.ZoneState, d draft) {
+	err = r.eachZoneState(ctx, p, saved, own, nil, func(z model.ZoneState, d draft) {
 		if !strings.Contains(z.Name.String(), text) {
 			return
 		}
 		if found.Counts[z.State]++; q.State == "" || q.State == z.State {
-			if found.Items = append(found.Items, z); d.pending {
-				drafts[z.ID] = d
-			}
+			found.Items, drafts[z.ID] = append(found.Items, z), d
 		}
 	})
 	if err != nil {
-		return found, err
+		return err
 	}
 	slices.SortFunc(found.Items, func(a, b model.ZoneState) int {
 		return cmp.Or(cmp.Compare(a.Name.String(), b.Name.String()), cmp.Compare(a.ID, b.ID))
 	})
-	found.Progress, err = r.progress(ctx, p, saved, nil, drafts, open)
-	return found, err
+	return use(saved, found, drafts)
 }

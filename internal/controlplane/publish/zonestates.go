@@ -30,9 +30,10 @@ type ZoneStates struct {
 
 // draft describes the unpublished edits of a zone.
 type draft struct {
-	pending bool // there are some
-	valid   bool // nothing is known against them
-	onTrial bool // an open rollout contains some of them
+	workspace string
+	pending   bool // there are some
+	valid     bool // nothing is known against them
+	onTrial   bool // an open rollout contains some of them
 }
 
 func urgency(z *model.ZoneState) int {
@@ -53,7 +54,7 @@ func urgency(z *model.ZoneState) int {
 func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *savedRows, only *selection) (*ZoneStates, error) {
 	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]draft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
 	var ranked [4][]model.ZoneState
-	err := s.eachZoneState(ctx, p, saved, only, func(st model.ZoneState, d draft) {
+	err := s.eachZoneState(ctx, p, saved, &selection{workspace: p.Workspace}, only, func(st model.ZoneState, d draft) {
 		if states.Counts[st.State]++; d.pending {
 			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid
 		}
@@ -71,9 +72,8 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *saved
 	return states, nil
 }
 
-// eachZoneState calls visit for each zone that zoneStates describes.
-func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, only *selection, visit func(model.ZoneState, draft)) error {
-	own := &selection{workspace: p.Workspace}
+// eachZoneState calls visit for each zone in both own and only. The other zones count as published.
+func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, own, only *selection, visit func(model.ZoneState, draft)) error {
 	built := s.builder.compose(saved, snapshot.Sources{Saved: own.includes, HoldBroken: true}, p.Operator)
 	attempted, err := s.builder.findUndone(ctx, built, only)
 	if err != nil {
@@ -90,7 +90,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 			if p.Scope != nil {
 				concealProblems(st.Problems)
 			}
-			visit(st, draft{pending: true})
+			visit(st, draft{workspace: e.Workspace, pending: true})
 		}
 	}
 	for z := range built.Selected() {
@@ -119,7 +119,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 		if p.Scope != nil {
 			concealProblems(st.Problems)
 		}
-		visit(st, draft{pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].onTrial})
+		visit(st, draft{workspace: z.Workspace, pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].onTrial})
 	}
 	return nil
 }

@@ -20,6 +20,14 @@ type applyFlags struct {
 	how    publishFlags
 	accept []string
 	dryRun bool
+	// waitGiven means that the command line has --wait, which may be false.
+	waitGiven bool
+}
+
+// takeSafePath makes the apply a safe one, which waits by default.
+func (f *applyFlags) takeSafePath() {
+	f.Safe, f.how.wait = true, f.how.wait || !f.waitGiven
+	f.Queue = f.how.wait
 }
 
 func (a *app) applyCommand() *cobra.Command {
@@ -36,6 +44,9 @@ A plan with lines marked ! can interrupt traffic. Publish it with --safe, which 
 effect that --accept does not name. It publishes directly if replay can judge the change, and
 otherwise with a staged trial and a bake. The cluster's settings are the minimum. --safe implies
 --wait. On a terminal, the command asks about each effect.
+
+For a workspace's admin whom an operator lets publish, every apply is safe and selects only the
+zones of that workspace.
 
 With --zone or --workspace, all other zones stay as they are published. With --expect, the command
 publishes only the plan whose plan_hash an earlier gdn plan --json printed.
@@ -60,10 +71,10 @@ Progress is shown on a terminal.` + rolloutHelp,
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
 			}
-			if f.Safe = f.Safe || len(f.accept) > 0; f.Safe && !cmd.Flags().Changed("wait") {
-				f.how.wait = true
+			f.Queue, f.waitGiven = f.how.wait, cmd.Flags().Changed("wait")
+			if f.Safe || len(f.accept) > 0 {
+				f.takeSafePath()
 			}
-			f.Queue = f.how.wait
 			c, err := a.client()
 			if err != nil {
 				return err
@@ -97,12 +108,16 @@ Progress is shown on a terminal.` + rolloutHelp,
 func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope}
 	plan, skipped, err := replayedPlan(ctx, c, options)
+	safeOnly := err == nil && plan.SafeOnly
+	if safeOnly {
+		f.takeSafePath()
+	}
 	var refusal error // error from the dry run
-	if f.dryRun || f.Rollout != nil && (f.Safe || hasProblems(err)) {
+	if f.dryRun || safeOnly && f.AcceptDisruption || f.Rollout != nil && (f.Safe || hasProblems(err)) {
 		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
 		trial.DryRun = true
-		if _, refusal = sendApply(ctx, c, trial); hasProblems(refusal) {
+		if _, refusal = sendApply(ctx, c, trial); hasProblems(refusal) || refusalOf(refusal).Code == codeSafeOnly {
 			return refusal
 		}
 	}

@@ -80,13 +80,18 @@ func stillWaitingHint(ch *client.Change) string {
 	return fmt.Sprintf("its rollout continues; run gdn change wait %s to follow it", ch.ID)
 }
 
+// codeSafeOnly refuses an option with which an admin would bypass the safe path.
+const codeSafeOnly = "safe_only"
+
 // refusalHint returns the advice for a code that only the queue uses, or for missing consent.
 func refusalHint(code string) string {
 	switch code {
 	case "disruptive":
 		return "review the listed effects, then run the command again with --accept-disruption"
+	case codeSafeOnly:
+		return "omit that flag and accept single effects with --accept=ID, or ask an operator to publish"
 	case "rolled_back":
-		return "to publish it again, pass --accept-rolled-back; a scoped token needs the action republish"
+		return "to publish it again, pass --accept-rolled-back; that needs an operator, or a token with the action republish"
 	case "draft_conflict":
 		return "gdn plan shows the saved edit; publish it with gdn apply, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":
@@ -108,7 +113,7 @@ func explainChange(err error) error {
 	switch e := refusalOf(err); {
 	case e.NothingHere():
 		return hint(err, "this control plane has no queue of changes; upgrade it, or save the edit and run gdn apply")
-	case e.Code == "disruptive":
+	case e.Code == "disruptive", e.Code == codeSafeOnly:
 		return hint(err, "%s", refusalHint(e.Code))
 	case e.Code == "conflict", e.Code == "change_state":
 		return hint(err, "gdn change list shows the recent changes, and gdn status the unpublished zones")

@@ -121,7 +121,8 @@ func explainAPI(err error) (message, next string) {
 		return "", "the token's role in the workspace does not allow this; ask an admin of the workspace"
 	case e.NothingHere():
 		return "this token does not have the required permission", "gdn status shows the token's workspace; publishing and managing " +
-			"nodes, users and workspaces need an operator's token"
+			"nodes, users and workspaces need an operator's token\n" +
+			"      an operator can let a workspace's admins publish with gdn workspace admin-publish WORKSPACE on"
 	case e.Status == http.StatusNotFound:
 		return "", "check the name and the token's workspace (see gdn status); some commands need an operator's token"
 	case e.Status == http.StatusPreconditionFailed:

@@ -75,7 +75,8 @@ func (a *app) workspaceCommand() *cobra.Command {
 		},
 	})
 	return group("workspace", "Manage workspaces and their quotas", list, create, one,
-		a.workspaceSetCommand(), a.workspaceRemoveCommand(), a.workspacePlanCommand(), a.quotaCommand(), a.autoPublishCommand())
+		a.workspaceSetCommand(), a.workspaceRemoveCommand(), a.workspacePlanCommand(), a.quotaCommand(), a.autoPublishCommand(),
+		a.adminPublishCommand())
 }
 
 func (a *app) userCommand() *cobra.Command {

@@ -21,8 +21,9 @@ func (f *recordPublishFlags) add(cmd *cobra.Command) {
 	cmd.Long = cmd.Short + `.
 
 The edit is saved, and gdn apply publishes it. With --publish, it joins the queue of changes instead,
-is checked as by gdn apply --safe, and is saved when it goes live. That needs an operator token or a
-token with the actions edit and publish. With --wait, the exit codes are those of gdn change wait.`
+is checked as by gdn apply --safe, and is saved when it goes live. That needs an operator, an admin
+who may publish, or a token with the actions edit and publish. With --wait, the exit codes are those
+of gdn change wait.`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		for _, name := range []string{"message", "accept", "accept-disruption", "accept-rolled-back", "wait", "timeout"} {
 			if !f.publish && cmd.Flags().Changed(name) {

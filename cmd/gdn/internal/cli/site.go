@@ -236,7 +236,7 @@ func (a *app) printNotLive(dryRun bool) {
 	if dryRun {
 		a.notef("dry run: nothing was changed\n")
 	} else {
-		a.printf("not live yet: an operator publishes it with gdn apply\n")
+		a.printf("not live yet: gdn apply publishes it, if your token may publish\n")
 	}
 }
 

@@ -1,6 +1,7 @@
 package host_test
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
@@ -14,13 +15,13 @@ const (
 	exitReverted = 4
 )
 
-// gdn runs a command as the operator, and stops the test unless it exits with the code want.
+// gdn runs a command, and stops the test unless it exits with the code want.
 func (f fleet) gdn(want int, args ...string) (stdout, stderr string) {
 	f.t.Helper()
 	var out, errs strings.Builder
 	exit := cli.Run(f.t.Context(), args, cli.Env{
 		Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Transport: f.HTTP.Transport,
-		Environ: []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + f.Token},
+		Environ: []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + cmp.Or(f.token, f.Token)},
 	})
 	if exit != want {
 		f.t.Fatalf("gdn %s: exit code %d, want %d:\n%s%s", strings.Join(args, " "), exit, want, &out, &errs)

@@ -45,11 +45,13 @@ func onEachDatabase(t *testing.T, test func(t *testing.T, database rig.Option)) 
 type fleet struct {
 	*rig.Fleet
 	t *testing.T
+	// token replaces the operator's token in commands.
+	token string
 }
 
 func startFleet(t *testing.T, nodes int, options ...rig.Option) fleet {
 	t.Helper()
-	return fleet{rig.NewFleet(t, nodes, options...), t}
+	return fleet{Fleet: rig.NewFleet(t, nodes, options...), t: t}
 }
 
 // edit sets the text of v.example.com and the origin of www.example.com in the draft.
