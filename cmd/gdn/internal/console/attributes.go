@@ -119,4 +119,8 @@ var icons = map[string]string{
 	"search":      "M10 3a7 7 0 1 0 0 14 7 7 0 0 0 0-14m5 12 6 6",
 	"lock":        "M5 11h14v10H5zm3 0V7a4 4 0 0 1 8 0v4",
 	"code":        "m8 7-5 5 5 5m8-10 5 5-5 5",
+	"all-zones":   "M4 4h7v7H4zm9 0h7v7h-7zM4 13h7v7H4zm9 0h7v7h-7z",
+	"workspaces":  "M3 7h18v13H3zm6 0V4h6v3",
+	"plans":       "m12 3 9 5-9 5-9-5zM3 13l9 5 9-5",
+	"users":       "M9 5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7M2 20c1-7 13-7 14 0m0-15c4 1 4 6 0 7m3 3c2 1 3 3 3 5",
 }

@@ -45,7 +45,8 @@ func TestAuthorizationMatrix(t *testing.T) {
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1"}))
 	p.tokens["scoped"] = must(p.client.CreateToken(t.Context(), client.NewToken{Name: "ci", Scope: &client.TokenScope{Actions: []string{"read", "publish"}}})).Secret
 	change := must(p.client.ChangeZone(t.Context(), "example.com", addText("note", "text"))).Change
-	fill := strings.NewReplacer("{change}", change.ID, "{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none",
+	fill := strings.NewReplacer("{change}", change.ID, "{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{workspace}", "Northwind", "{email}", "viewer@example.com",
+		"{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none",
 		"sites/edit", "sites/edit?host=app.example.com")
 	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4}
 	for role := range rank {
@@ -65,6 +66,8 @@ func TestAuthorizationMatrix(t *testing.T) {
 				ok = got.StatusCode == 200 || got.StatusCode == 404 // OIDC is not configured
 			case role == "anonymous":
 				ok = strings.HasPrefix(got.Header.Get("Location"), "/console/sign-in")
+			case offered != "" && role == "admin" && strings.HasPrefix(pattern, "/review"):
+				ok = got.StatusCode == 403 && strings.Contains(got.body, "An operator can turn that on")
 			case offered == "", need == "operator" && role != need:
 				ok = hidden
 			case rank[role] < rank[need], role == "scoped" && (pattern == "/quotas" || pattern == "/tokens"):

@@ -101,7 +101,7 @@ func retryURL(r *request, c *client.Change) string {
 	switch {
 	case c.Kind == "revert":
 		return withQuery(changeURL(c.Reverts)+"/revert", url.Values{}, []any{"stopped", c.ID})
-	case (c.Kind == "apply" || c.Kind == "automatic") && r.can(operator):
+	case (c.Kind == "apply" || c.Kind == "automatic") && r.can(publisher):
 		// A longer selection might not fit in a URL.
 		return withQuery(link("/review"), url.Values{"zone": first(c.Zones, maxChoices)}, []any{"stopped", c.ID})
 	}

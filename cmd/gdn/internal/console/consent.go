@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -33,6 +34,9 @@ var boxLabels = map[string]string{
 var (
 	errUnaccepted = problem(http.StatusConflict, "Nothing was published. Accept each item below if it is intended, or change the configuration.")
 	errEffectGone = problem(http.StatusConflict, "Nothing was published, because you did not accept a harmful effect. The latest replay no longer shows it.")
+
+	errNeedsOperator       = problem(http.StatusForbidden, "Nothing was published. Replay cannot evaluate this disruption, so ask an operator to publish it.")
+	errRepeatNeedsOperator = problem(http.StatusForbidden, "Nothing was published. Only an operator can repeat an edit that was rolled back.")
 )
 
 // consent collects what a user must accept before a plan is published, and what they have accepted.
@@ -141,6 +145,9 @@ func (c *consent) asked(box string) bool { return slices.Contains(c.r.PostForm[f
 
 // needs reports whether a box must be ticked, for the safe method or for the others.
 func (c *consent) needs(box string, safe bool) bool {
+	if model.PublishesAsAdmin(c.r.user) {
+		return false // an admin can accept only single effects
+	}
 	switch box {
 	case fieldDisruption:
 		return c.asked(box) || !safe && c.plan.Disruptive
@@ -216,6 +223,9 @@ func (c *consent) noteRefusal(safe bool, err error) error {
 		box = fieldRolledBack
 	case e.Code == "disruptive" && (safe || len(e.Effects) == 0):
 		box = fieldDisruption
+	}
+	if box != "" && model.PublishesAsAdmin(c.r.user) {
+		return pick(box == fieldRolledBack, errRepeatNeedsOperator, errNeedsOperator)
 	}
 	if box != "" && !c.asked(box) {
 		c.r.PostForm.Add(fieldAsked, box)

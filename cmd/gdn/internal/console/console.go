@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -86,7 +87,7 @@ func New(c Config, next API, sessions *accounts.Sessions, log *slog.Logger) http
 		_ = s.sameOrigin.AddTrustedOrigin(c.origin()) // validated by Check
 	}
 	mux := http.NewServeMux()
-	for _, rt := range append(routes(), route{pattern: "/", get: nobody}) {
+	for _, rt := range slices.Concat(routes(), viewRoutes(), []route{{pattern: "/", get: nobody}}) {
 		mux.HandleFunc(root+rt.pattern, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, rt) })
 	}
 	mux.HandleFunc("GET "+root+"/static/{file}", serveAsset)

@@ -3,6 +3,8 @@ package console
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // version is an entry of a timeline.
@@ -19,6 +22,8 @@ type version struct {
 	message, author         string
 	at                      time.Time
 	live, activated, pruned bool
+	zones                   []client.ChangedZone // some of those that it changed; set only for all zones
+	zoneCount               int
 	rollout                 *client.Rollout // if the version was never activated and the viewer is an operator
 }
 
@@ -53,15 +58,20 @@ func showHistory(r *request, versions []version, next string) error {
 			}
 		}
 	}
-	return r.page("History", historyPage(r, versions, next))
+	return r.page("History", historyPage(r, versions, next, r.filteredZoneOwners()))
 }
 
 func platformHistory(r *request) error {
 	if r.param("zone") != "" {
 		return zoneHistory(r)
 	}
-	page, err := r.api.History(r.ctx, r.pageOptions())
-	if err != nil {
+	if err := r.loadWorkspaceChoices(); err != nil {
+		return err
+	}
+	page, err := r.api.HistoryWithZones(r.ctx, r.param("workspace"), r.pageOptions())
+	if isStatus(err, http.StatusNotFound) {
+		page, r.failed = new(client.Page[client.HistoryEntry]), errNoWorkspace
+	} else if err != nil {
 		return err
 	}
 	var versions []version
@@ -69,16 +79,49 @@ func platformHistory(r *request) error {
 		versions = append(versions, version{
 			number: e.Version, previous: e.ParentVersion, message: cmp.Or(e.Message, "No message"), author: e.CreatedBy, at: e.CreatedAt,
 			live: !e.ActivatedAt.IsZero(), activated: len(e.Generations) > 0, pruned: !e.PrunedAt.IsZero(),
+			zones: e.Changed, zoneCount: e.ChangedCount,
 		})
 	}
 	return showHistory(r, versions, page.Next)
+}
+
+// filteredZoneOwners returns the workspaces that have the zone by which History is filtered. A failure
+// must not keep anyone from a rollback, so it only leaves them out.
+func (r *request) filteredZoneOwners() (owners []string) {
+	name, err := zone.ParseName(r.param("zone"))
+	if r.zone != "" || err != nil {
+		return nil
+	}
+	found, _ := r.api.AllZones(r.ctx, client.AllZonesOptions{Search: name.String(), PageOptions: client.PageOptions{Limit: control.MaxPage}})
+	for _, z := range cmp.Or(found, new(client.Page[client.PlatformZone])).Items {
+		if z.Name == name.String() {
+			owners = append(owners, workspaceText(z.Workspace))
+		}
+	}
+	return slices.Compact(owners)
 }
 
 // historyZone returns the zone in the path or, on an operator's page, in the query.
 func (r *request) historyZone() string { return cmp.Or(r.zone, r.param("zone")) }
 
 func (r *request) compareURL(from, to any) string {
-	return pick(r.zone != "", r.zoneURL("/history/compare", "from", from, "to", to), link("/history/compare", "from", from, "to", to, "zone", r.param("zone")))
+	return pick(r.zone != "", r.zoneURL("/history/compare", "from", from, "to", to), link("/history/compare", "from", from, "to", to, "zone", r.param("zone"), "workspace", r.param("workspace")))
+}
+
+// changedText names the zones that a version changed, grouped by workspace.
+func (v version) changedText() string {
+	byWorkspace := map[string][]string{}
+	for _, z := range v.zones {
+		byWorkspace[z.Workspace] = append(byWorkspace[z.Workspace], z.Name)
+	}
+	var parts []string
+	for _, workspace := range slices.Sorted(maps.Keys(byWorkspace)) {
+		parts = append(parts, workspaceText(workspace)+": "+strings.Join(byWorkspace[workspace], ", "))
+	}
+	if more := v.zoneCount - len(v.zones); more > 0 {
+		parts = append(parts, "and "+count(more, "more zone"))
+	}
+	return strings.Join(parts, " · ")
 }
 
 func zoneHistory(r *request) error {

@@ -22,7 +22,12 @@ func zoneURL(name, path string, pairs ...any) string {
 	return link("/zones/"+url.PathEscape(name)+path, pairs...)
 }
 
-func (r *request) zoneURL(path string, pairs ...any) string { return zoneURL(r.zone, path, pairs...) }
+func (r *request) zoneURL(path string, pairs ...any) string {
+	if r.viewed != nil {
+		return viewURL(r.viewed.ID, r.zone, path, pairs...)
+	}
+	return zoneURL(r.zone, path, pairs...)
+}
 
 // self returns the URL of this page with some parameters replaced. An empty value removes one.
 func (r *request) self(pairs ...any) string {

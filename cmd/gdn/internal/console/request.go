@@ -46,12 +46,15 @@ type request struct {
 	// route and zone are set only once the user is admitted, so that a hidden page leaves no trace.
 	route  route
 	zone   string
-	notice string        // confirms the previous request
-	failed *client.Error // of a button that has no form to show it in
+	viewed *client.Workspace // of the zone, if an operator only reads it; see viewRoutes
+	notice string            // confirms the previous request
+	failed *client.Error     // of a button that has no form to show it in
 
 	status  zoneStatus     // of the zone; page sets it before it renders its content
 	freeze  *client.Freeze // see frozen
 	invited bool           // the user has an invitation to answer
+	// choices holds the workspaces that a filter offers; see loadWorkspaceChoices.
+	choices *client.Page[client.Workspace]
 }
 
 // problem returns an error for the user in the form that the API uses.
@@ -65,6 +68,8 @@ var (
 	errForged    = problem(http.StatusForbidden, "The form came from another site, session or workspace. Reload the page and try again.")
 	errConflict  = problem(http.StatusPreconditionFailed, "Someone else changed this after you opened it. Nothing was overwritten.")
 	errBusy      = problem(http.StatusServiceUnavailable, "Other uploads are in progress. Try again in a moment.")
+
+	errAdminPublishOff = problem(http.StatusForbidden, "The admins of this workspace cannot publish. An operator can turn that on.")
 )
 
 func (s *server) serve(w http.ResponseWriter, in *http.Request, rt route) {
@@ -83,7 +88,7 @@ func (r *request) run(rt route) error {
 		_ = http.NewResponseController(r.w).SetWriteDeadline(time.Now().Add(pageTimeout))
 	}
 	if !r.can(need) {
-		return pick(need == operator || need == nobody, errNoPage, errForbidden)
+		return r.refusal(need)
 	}
 	r.route, r.zone = rt, r.PathValue("zone")
 	if r.Method != http.MethodPost {

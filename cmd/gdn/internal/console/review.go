@@ -27,18 +27,36 @@ const (
 // planOptions selects the zones in the URL, or all of them. Invalid zones are held back and listed.
 func (r *request) planOptions() client.PlanOptions {
 	zones := slices.DeleteFunc(slices.Clone(r.query["zone"]), func(name string) bool { return name == "" })
-	return client.PlanOptions{HoldBroken: true, Scope: pick(len(zones) > 0, &client.Scope{Zones: zones}, nil)}
+	return reviewOptions(r.param("workspace"), zones)
+}
+
+func reviewOptions(workspace string, zones []string) client.PlanOptions {
+	return client.PlanOptions{HoldBroken: true, Scope: pick(len(zones) > 0 || workspace != "", &client.Scope{Zones: zones, Workspace: workspace}, nil)}
+}
+
+// chosenZones returns the zones that the URL selects by name.
+func (r *request) chosenZones() []string {
+	return cmp.Or(r.planOptions().Scope, new(client.Scope)).Zones
+}
+
+// reviewURL returns the review of the page's zone. Other workspaces may have a draft of the same name.
+func (r *request) reviewURL(zoneName string) string {
+	workspace := r.user.WorkspaceName
+	if r.viewed != nil {
+		workspace = r.viewed.Name
+	}
+	return link("/review", "zone", zoneName, "workspace", pick(r.can(operator), workspace, ""))
 }
 
 // reviewedPlan returns the plan of the selected zones, with the content of those on this page.
 func reviewedPlan(r *request, all *client.Plan) (p *client.Plan, err error) {
-	o, size := r.planOptions(), len(all.Zones)
-	if o.Scope != nil {
-		size = len(o.Scope.Zones)
+	o, chosen, size := r.planOptions(), r.chosenZones(), len(all.Zones)
+	if len(chosen) > 0 {
+		size = len(chosen)
 	} else if r.param("choose") != "" {
 		return new(client.Plan), nil // every box was cleared
 	}
-	if p, o.Verbose = all, size <= planZones; size > 0 && (o.Verbose || o.Scope != nil) {
+	if p, o.Verbose = all, size <= planZones; size > 0 && (o.Verbose || len(chosen) > 0) {
 		p, err = r.api.Plan(r.ctx, o)
 	}
 	if err != nil || o.Verbose || len(p.Zones) == 0 {
@@ -46,7 +64,7 @@ func reviewedPlan(r *request, all *client.Plan) (p *client.Plan, err error) {
 	}
 	// The hash was read first, so an edit between the two calls makes the publication fail.
 	shown, _ := paginate(r, "start", p.Zones, planZones)
-	o.Scope, o.Verbose = new(client.Scope), true
+	o.Scope, o.Verbose = &client.Scope{Workspace: r.param("workspace")}, true
 	for _, z := range shown {
 		o.Scope.Zones = append(o.Scope.Zones, z.Name.String())
 	}
@@ -66,11 +84,23 @@ func addContent(zones []plan.ZoneChange, verbose *client.Plan) {
 	}
 }
 
-func review(r *request) error {
-	all, planErr := r.api.Plan(r.ctx, client.PlanOptions{HoldBroken: true})
+// clusterState returns the cluster's settings and its newest rollout. Both are empty for an admin.
+func (r *request) clusterState() (*client.ClusterSettings, *client.Page[client.Rollout], error) {
+	if !r.can(operator) {
+		return new(client.ClusterSettings), new(client.Page[client.Rollout]), nil
+	}
 	cluster, _, clusterErr := r.api.ClusterSettings(r.ctx)
 	latest, err := r.api.Rollouts(r.ctx, client.PageOptions{Limit: 1})
-	if err := cmp.Or(planErr, clusterErr, err); err != nil {
+	return cluster, latest, cmp.Or(clusterErr, err)
+}
+
+func review(r *request) error {
+	all, planErr := r.api.Plan(r.ctx, reviewOptions(r.param("workspace"), nil))
+	if isStatus(planErr, http.StatusNotFound) && r.param("workspace") != "" {
+		return errNoWorkspace
+	}
+	cluster, latest, err := r.clusterState()
+	if err := cmp.Or(planErr, err, r.loadWorkspaceChoices()); err != nil {
 		return err
 	}
 	p, err := reviewedPlan(r, all)
@@ -83,7 +113,10 @@ func review(r *request) error {
 	}
 	in := client.ApplyRequest{HoldBroken: true, Scope: r.planOptions().Scope, ExpectedContentHash: p.PlanHash}
 	f := form.New("publish", "Publish "+count(len(p.Zones), "zone"), form.Bind("message", "Message", &in.Message).Stretch().Example("Why this change is needed"))
-	method := bindMethod(f, cluster)
+	method := func() *client.RolloutOptions { return nil }
+	if r.can(operator) {
+		method = bindMethod(f, cluster)
+	}
 	var result *client.ApplyResult
 	if r.submitPlan(f, p.PlanHash, func() error {
 		in.Rollout = method()
@@ -100,7 +133,7 @@ func review(r *request) error {
 		case (in.Safe || in.Queue) && result.Change != nil:
 			return r.redirect(changeURL(result.Change.ID), "")
 		case !result.Applied && result.Rollout == nil:
-			return r.redirect(link("/history"), "There was nothing to publish.")
+			return r.redirect(link(pick(r.can(operator), "/history", "/changes")), "There was nothing to publish.")
 		}
 		return r.published(result.Rollout, fmt.Sprintf("Version %d is live.", result.Version))
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // access says who is offered a page or a form. The API authorises every operation again.
@@ -18,7 +19,9 @@ const (
 	editor   access = "editor"
 	purger   access = "purger" // an editor whose token may purge
 	admin    access = "admin"
-	operator access = "operator"
+	// publisher is an operator, or an admin whom an operator lets publish.
+	publisher access = "publisher"
+	operator  access = "operator"
 )
 
 // route is a page. Its forms post to the page itself, so that it can show them again with errors.
@@ -80,8 +83,8 @@ func routes() []route {
 		{"/quotas", member, nobody, showQuotas},
 		{"/audit", admin, nobody, listAudit},
 
-		{"/review", operator, operator, review},
-		{"/review/impact", nobody, operator, replay},
+		{"/review", publisher, publisher, review},
+		{"/review/impact", nobody, publisher, replay},
 		{"/rollouts", operator, nobody, listRollouts},
 		{"/rollouts/{id}", operator, operator, showRollout},
 		{"/history", operator, nobody, platformHistory},
@@ -91,6 +94,14 @@ func routes() []route {
 		{"/fleet/new", operator, operator, addNode},
 		{"/fleet/nodes/{node}", operator, operator, showNode},
 		{"/policy", operator, operator, editPolicy},
+
+		{"/all-zones", operator, nobody, listAllZones},
+		{"/workspaces", operator, operator, listWorkspaces},
+		{"/workspaces/{workspace}", operator, operator, editWorkspace},
+		{"/plans", operator, operator, listPlans},
+		{"/plans/edit", operator, operator, editPlan},
+		{"/users", operator, operator, listUsers},
+		{"/users/{email}", operator, operator, editUser},
 	}
 }
 
@@ -108,7 +119,7 @@ func (rt route) access(method string) access {
 func (r *request) can(a access) bool {
 	edits := func(action control.TokenAction) bool {
 		_, err := r.user.For(action)
-		return err == nil && (r.user.Role == control.RoleEditor || r.user.Role == control.RoleAdmin)
+		return err == nil && r.viewed == nil && (r.user.Role == control.RoleEditor || r.user.Role == control.RoleAdmin)
 	}
 	switch a {
 	case public:
@@ -116,7 +127,7 @@ func (r *request) can(a access) bool {
 	case signedIn:
 		return r.user.UserID != ""
 	case viewer:
-		return r.user.Role != ""
+		return r.user.Role != "" || r.viewed != nil
 	case member:
 		return r.user.Role != "" && r.user.Scope == nil
 	case editor:
@@ -125,10 +136,23 @@ func (r *request) can(a access) bool {
 		return edits(control.TokenPurge)
 	case admin:
 		return r.user.Role == control.RoleAdmin && r.user.Scope == nil
+	case publisher:
+		return r.user.Operator || model.PublishesAsAdmin(r.user)
 	case operator:
 		return r.user.Operator
 	}
 	return false
+}
+
+// refusal returns the error for a user who lacks a. Operators' pages seem not to exist.
+func (r *request) refusal(a access) error {
+	switch {
+	case a == publisher && r.can(admin):
+		return errAdminPublishOff
+	case a == publisher, a == operator, a == nobody:
+		return errNoPage
+	}
+	return errForbidden
 }
 
 func home(r *request) error {

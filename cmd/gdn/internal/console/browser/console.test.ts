@@ -459,6 +459,39 @@ step("an invitation is accepted, and signing out ends the provider's session", a
   await singleSignOn();
 });
 
+step("an operator sets up a tenant and reads its zone", async () => {
+  await operator.open("/plans/edit");
+  await operator.fill({ Name: "large", Zones: "50" });
+  await operator.inspect("plan");
+  await operator.click("Save plan");
+  await operator.inspect("plans");
+  await operator.click("Workspaces");
+  await operator.fill({ Name: "Riverside" });
+  await operator.field("Plan").selectOption("large");
+  await operator.inspect("workspaces");
+  await operator.click("Create workspace");
+  await operator.field("Admins can publish").check();
+  await operator.click("Save workspace");
+  await operator.inspect("workspace");
+  await operator.click("Users");
+  await operator.inspect("users");
+  await operator.click("admin@example.com");
+  await operator.field("Workspace").selectOption({ label: "Riverside" });
+  await operator.field("Role").selectOption("admin");
+  await operator.click("Set role");
+  await operator.inspect("user");
+
+  const { secret } = await api<{ secret: string }>("POST", "/tokens", { name: "river", user: "admin@example.com", workspace: "Riverside" });
+  await api("POST", "/zones", { name: "river.example" }, secret);
+  await operator.click("All zones");
+  await operator.inspect("all-zones");
+  await operator.field("Filter by workspace").selectOption("Riverside");
+  await operator.page.locator("tbody tr").nth(1).waitFor({ state: "detached" });
+  await operator.click("river.example");
+  await operator.sees("Read-only");
+  await operator.inspect("read-only-zone");
+});
+
 step("every page is inspected", async () => {
   const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy
     ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
