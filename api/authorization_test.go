@@ -42,6 +42,13 @@ func routeTable() map[string]routeRow {
 		"POST /v1/config/history/verify": {who: "operator"},
 		"PUT /v1/node/served":            {who: "node"},
 
+		"GET /v1/claims":                    {who: "viewer"},
+		"GET /v1/claims/{domain}":           {who: "viewer"},
+		"POST /v1/claims/{domain}/prove":    {who: "editor"},
+		"POST /v1/claims/{domain}/release":  {who: "editor"},
+		"POST /v1/claims/{domain}/approve":  {who: "operator", body: `{}`},
+		"POST /v1/claims/{domain}/transfer": {who: "operator", body: `{"to":""}`},
+
 		"GET /v1/consents":                   {who: "viewer"},
 		"PUT /v1/consents/{child}":           {who: "editor", body: `{"workspace":""}`},
 		"POST /v1/consents/{child}/withdraw": {who: "editor"},

@@ -125,6 +125,9 @@ func TestDelegationIsNotConsent(t *testing.T) {
 	f.want("ok", f.create(f.child, "corp.example.com"))
 	f.want("ok", f.create(f.child, "a.corp.example.com"))
 	_, err = f.operator.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Zones: []string{"a.corp.example.com"}}})
+	f.want("zone_reserved", err)
+	f.approve("corp.example.com")
+	_, err = f.operator.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Zones: []string{"a.corp.example.com"}}})
 	f.want("zone_consent_missing", err)
 	if res, err := f.operator.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Workspace: "Other"}}); err != nil || res.Applied {
 		t.Errorf("applying the child's workspace: %+v, %v", res, err)

@@ -62,6 +62,7 @@ type planeConfig struct {
 	logs   io.Writer
 	rules  api.RuleSimulator
 	ready  func(context.Context) []api.Problem
+	txt    func(context.Context, string) ([]string, error)
 }
 
 func newPlane(t testing.TB, opts ...planeOption) *plane {
@@ -114,7 +115,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	svc = (*control.Service)(assembled)
 	draining, drain := context.WithCancel(context.Background())
 	h, err := api.NewHandler(svc, api.Options{
-		Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, SimulateRules: cfg.rules, Rollouts: rollouts,
+		Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, SimulateRules: cfg.rules, Rollouts: rollouts, LookupTXT: cfg.txt,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -207,6 +208,14 @@ func (p *plane) nodeClient(as string) *api.NodeClient {
 	c, err := api.NewNodeClient(p.url, p.tokens[as], p.httpClient())
 	p.must(err)
 	return c
+}
+
+// approve verifies tenants' zones.
+func (p *plane) approve(zones ...string) {
+	p.t.Helper()
+	for _, name := range zones {
+		p.expect("operator", "POST /v1/claims/"+name+"/approve {}", 200)
+	}
 }
 
 // publish makes the zone (once) with one more TXT record, and applies.

@@ -277,6 +277,7 @@ func pathParameters() map[string]string {
 	return map[string]string{
 		"zone":      "The zone's name or id.",
 		"id":        "The id.",
+		"domain":    "The name of a zone, which may have been deleted.",
 		"child":     "The name of the child zone.",
 		"variable":  "The name of the environment variable.",
 		"phase":     "The phase at which the rules run.",

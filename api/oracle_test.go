@@ -77,6 +77,7 @@ func TestForeignZoneNames(t *testing.T) {
 	for _, name := range []string{"acme.example", "secret.deep.example"} {
 		_, err := owner.CreateZone(ctx, api.NewZone{Name: name})
 		p.must(err)
+		p.approve(name)
 	}
 	for _, row := range []struct{ name, zone, code, says string }{
 		{"of the same name", "acme.example", "zone_taken", "another workspace has a zone of this name"},

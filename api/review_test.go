@@ -80,6 +80,7 @@ func TestVerbosePlanAndDiff(t *testing.T) {
 	// The next owner of the name must not see the previous owner's content.
 	p.expect("admin", "DELETE /v1/zones/example.com", 204)
 	p.expect("stranger", `POST /v1/zones {"name":"example.com"}`, 201)
+	p.approve("example.com")
 	p.expect("operator", plan, 200, "/new")
 	p.expect("operator", `POST /v1/config/apply {"accept_disruption":true}`, 200)
 	p.expect("stranger", "GET /v1/zones/example.com/diff?from=3&to=4", 200, "!/new", `"action":"add"`)

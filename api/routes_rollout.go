@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -137,7 +138,7 @@ func (h *Handler) clusterSettings(c *call) (ClusterSettings, error) {
 		return ClusterSettings{}, err
 	}
 	c.setRevision(s.Revision)
-	return clusterSettingsOf(s), nil
+	return h.withVerification(c, clusterSettingsOf(s), nil)
 }
 
 // settingsAttempts limits the attempts of an unconditional write that conflicts with another write.
@@ -148,6 +149,9 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 	s := control.ClusterSettingsEdit{
 		Rollout: (*control.RolloutMode)(in.Rollout), ConfirmWindow: (*time.Duration)(in.ConfirmWindow), Deadline: (*time.Duration)(in.Deadline),
 		Soak: (*time.Duration)(in.Soak), Margin: hundredths(in.Margin), Revision: c.condition.revision, Policy: in.PolicyEdit,
+	}
+	if v := in.VerifyZones; v != nil && *v != "" && *v != "on" && *v != "off" {
+		return ClusterSettings{}, model.Malformed("", "verify_zones", "verify_zones_invalid", "invalid verify_zones %.140q: want on or off", *v)
 	}
 	for attempt := 1; ; attempt++ {
 		if !c.condition.given() {
@@ -161,7 +165,7 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 		switch {
 		case err == nil:
 			c.setRevision(out.Revision)
-			return clusterSettingsOf(out), nil
+			return h.withVerification(c, clusterSettingsOf(out), in.VerifyZones)
 		case c.condition.given(), !errors.Is(err, control.ErrConflict), attempt == settingsAttempts:
 			return ClusterSettings{}, err
 		}

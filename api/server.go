@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -74,6 +75,9 @@ type Options struct {
 	OnSync func(size int) (done func())
 	// CheckACME looks up the ACME account for GET /v1/installation. It is nil if ACME is disabled.
 	CheckACME func(context.Context) *client.ACMEAccount
+	// LookupTXT returns the TXT records of exactly name in public DNS, without following a CNAME. If it
+	// is nil, only an operator or a parent zone can verify a zone.
+	LookupTXT func(ctx context.Context, name string) ([]string, error)
 }
 
 // Handler serves the API. It is safe for concurrent use. If Options.Rollouts is set, call Close
@@ -99,6 +103,7 @@ type Handler struct {
 	signInURL string
 	onSync    func(size int) (done func())
 	checkACME func(context.Context) *client.ACMEAccount
+	lookupTXT edit.LookupTXT // may be nil
 	// The OpenAPI document without and with operator routes.
 	document, operatorDocument func() ([]byte, error)
 	privateMetrics             bool
@@ -109,7 +114,7 @@ func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 	h := &Handler{
 		plane: (*controlplane.Plane)(svc), log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
 		routes: newRouter(), signInURL: o.SignInURL, recipient: o.SecretRecipient, simulate: o.SimulateRules, privateMetrics: o.PrivateMetrics,
-		onSync: o.OnSync, checkACME: o.CheckACME,
+		onSync: o.OnSync, checkACME: o.CheckACME, lookupTXT: o.LookupTXT,
 	}
 	if h.log == nil {
 		h.log = slog.New(slog.DiscardHandler)
@@ -148,7 +153,7 @@ func (h *Handler) allRoutes() []*route {
 		h.accountRoutes(), h.workspaceMemberRoutes(), h.invitationRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
 		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.platformRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),
-		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
+		h.recordSetRoutes(), h.changeRoutes(), h.consentRoutes(), h.claimRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
 	} {
 		all = append(all, group...)
 	}

@@ -85,6 +85,7 @@ func TestRejectedSiteSavesNothing(t *testing.T) {
 	p.must(err)
 	_, err = p.sync("stranger", syncOf(syncB))
 	p.must(err)
+	p.approve("b.example")
 	token, err := p.client("admin").CreateToken(t.Context(), api.NewToken{
 		Name: "scoped", Scope: &client.TokenScope{Actions: []string{"edit"}, Zones: []string{"c.example"}},
 	})

@@ -147,6 +147,7 @@ func syncTenants(t *testing.T, p *plane) {
 	p.unchanged(func() {
 		_, err := p.sync("stranger", syncOf("zone: z.example"))
 		p.must(err)
+		p.approve("z.example")
 		diff, err := p.client("stranger").SyncDiff(t.Context(), syncOf("zone: a.example", "zone: z.example"))
 		p.must(err)
 		if d := cmp.Diff([]api.SyncZone{{Zone: "a.example", Sign: "+"}}, diff.Zones); d != "" {

@@ -25,8 +25,10 @@ func scopeRow(route string, row routeRow) string {
 		return "plan publish"
 	case path == "/v1/config/apply", path == "/v1/config/impact", path == "/v1/rollouts/{id}":
 		return "publish"
-	case path == "/v1/versions/{version}/zones", path == "/v1/certificates":
+	case path == "/v1/versions/{version}/zones", path == "/v1/certificates", strings.HasPrefix(route, "GET /v1/claims"):
 		return "read edit"
+	case path == "/v1/claims/{domain}/prove":
+		return "edit"
 	case route == "POST /v1/zones/{zone}/purges":
 		return "purge"
 	case strings.HasPrefix(route, "GET /v1/zones/{zone}/purges"):

@@ -236,7 +236,7 @@ func TestAuditOfAWorkspaceIsItsOwn(t *testing.T) {
 	w := newWorld(t)
 	ctx := t.Context()
 	w.zone(t, w.editor, "example.com")
-	w.zone(t, w.stranger, "example.net")
+	got(w.svc.CreateZone(ctx, w.stranger, "example.net"))(t)
 	l, err := w.svc.ListAudit(ctx, w.stranger, false, control.Page{})
 	if err != nil || len(l.Items) == 0 {
 		t.Fatalf("audit: %+v, %v", l, err)

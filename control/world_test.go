@@ -210,9 +210,13 @@ func (w *world) node(t testing.TB, name string) control.Principal {
 	return p
 }
 
+// zone creates a verified zone.
 func (w *world) zone(t testing.TB, p control.Principal, name string) control.ZoneRow {
 	t.Helper()
 	z, err := w.svc.CreateZone(context.Background(), p, name)
+	if names := (*controlplane.Plane)(w.svc).Names(); err == nil && names != nil {
+		_, err = names.Approve(context.Background(), w.operator, name, p.Workspace)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

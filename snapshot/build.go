@@ -36,6 +36,8 @@ type Input struct {
 type ZoneInput struct {
 	Workspace string
 	Zone      *zone.Zone
+	// Unverified means that the workspace has not shown its right to the name. Build ignores it.
+	Unverified bool
 }
 
 // Build validates in and builds a snapshot. Any error is of type Problems. Warnings are returned

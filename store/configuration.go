@@ -164,16 +164,17 @@ func (c *configuration) readZones(ctx context.Context, q querier, where string, 
 	return q.each(ctx, func(rows *sql.Rows) error {
 		var id, workspace, name string
 		var records int
-		err := rows.Scan(&id, &workspace, &name, &records)
+		var verified bool
+		err := rows.Scan(&id, &workspace, &name, &records, &verified)
 		r := c.fresh[id]
 		if err != nil || r == nil {
 			return err
 		}
-		r.Workspace = unique.Make(workspace).Value()
+		r.Workspace, r.Unverified = unique.Make(workspace).Value(), !verified
 		r.Zone.Ceilings, r.Zone.Records = c.ceilings[workspace], make([]zone.Record, 0, records)
 		r.Zone.Name, err = zone.ParseName(name)
 		return during("stored zone "+id, err)
-	}, `SELECT * FROM (SELECT id AS zone_id, workspace_id, name, records FROM edge.zone) z`+where, args...)
+	}, `SELECT * FROM (SELECT id AS zone_id, workspace_id, name, records, verified FROM edge.zone) z`+where, args...)
 }
 
 // readParts loads the changed zones among those selected by where, which may be empty.

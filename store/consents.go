@@ -99,8 +99,11 @@ func (s consents) Grant(ctx context.Context, by consent.Caller, name zone.Name, 
 		}
 		_, err = q.exec(ctx, `
 			DELETE FROM edge.withdrawn_zone WHERE zone_id IN (SELECT z.id FROM edge.zone z WHERE `+atOrBelow+` AND z.workspace_id = $4
-				AND NOT EXISTS (SELECT 1 FROM edge.zone WHERE backwards = z.backwards AND `+notWithdrawn+`))`,
+				AND NOT EXISTS (SELECT 1 FROM edge.zone WHERE backwards = z.backwards AND `+holdsName+`))`,
 			append(subtree(name), c.Workspace)...)
+		if err == nil {
+			err = q.verifyEntitled(ctx, c.Workspace, name, by.At)
+		}
 		if err != nil {
 			return err
 		}
@@ -116,7 +119,7 @@ func (s consents) Withdraw(ctx context.Context, by consent.Caller, name zone.Nam
 		if err != nil {
 			return err
 		}
-		zones, err := q.namedZones(ctx, atOrBelow+` AND workspace_id <> $4`, append(subtree(name), parent.workspace)...)
+		zones, err := q.namedZones(ctx, atOrBelow+` AND workspace_id <> $4 AND `+holdsName, append(subtree(name), parent.workspace)...)
 		if err != nil {
 			return err
 		}
@@ -148,23 +151,4 @@ func (q querier) auditConsent(ctx context.Context, by consent.Caller, ws, action
 		ID: uuid.Must(uuid.NewV7()).String(), At: by.At, Workspace: ws, Actor: by.Actor, From: by.From,
 		Action: action, Target: name.String(), Outcome: "ok", Detail: string(text),
 	})
-}
-
-// checkConsent returns a *control.ZoneClashError unless ws may create z below parent. If z needs no
-// consent, its creation is recorded as one.
-func (q querier) checkConsent(ctx context.Context, ws string, z control.ZoneRow, parent namedZone) error {
-	names := namesBelow(parent.name, z.Name)
-	n, err := q.countRows(ctx, `edge.zone_consent WHERE parent_id = $1 AND workspace_id = $2 AND name IN (`+places(len(names), 3)+`)`,
-		append([]any{string(parent.id), ws}, names...)...)
-	switch {
-	case err != nil || n > 0:
-		return err
-	case z.NeedsConsent:
-		return &control.ZoneClashError{Name: z.Name, Kind: control.ClashConsent, Above: parent.name}
-	}
-	_, err = q.exec(ctx, `
-		INSERT INTO edge.zone_consent (parent_id, name, workspace_id, granted_at) VALUES ($1, $2, $3, $4)
-		ON CONFLICT (parent_id, name) DO UPDATE SET workspace_id = excluded.workspace_id, granted_at = excluded.granted_at`,
-		string(parent.id), z.Name.String(), ws, timeArg(z.CreatedAt))
-	return q.identity(err)
 }

@@ -43,6 +43,23 @@ func (q querier) claimKey(ctx context.Context, ws string, o control.ObjectRow) e
 	}}}
 }
 
+// shareKeys lets ws use the sealed keys that are saved in a zone, which is transferred to it.
+func (q querier) shareKeys(ctx context.Context, id zone.ID, ws string) error {
+	owners := keyOwners{}
+	err := q.each(ctx, owners.scan, selectKeyObjects+` AND z.id = $3`, kinds.TLSHost.ID, kinds.Pool.ID, string(id))
+	for key := range owners {
+		if err == nil {
+			_, err = q.exec(ctx, `
+				INSERT INTO edge.key_owner (fingerprint, holder, workspace_id)
+				SELECT fingerprint, max(holder) + 1, $2 FROM edge.key_owner WHERE fingerprint = $1 GROUP BY fingerprint`, key, ws)
+		}
+	}
+	return err
+}
+
+// selectKeyObjects takes the IDs of the two kinds that have sealed keys.
+const selectKeyObjects = `SELECT z.workspace_id, o.kind, o.body FROM edge.object o JOIN edge.zone z ON z.id = o.zone_id WHERE o.kind IN ($1, $2)`
+
 // keyOwnersSchema is the schema version that adds edge.key_owner. Migrate fills the table before it
 // applies the next version, so that no control plane can start in between.
 const keyOwnersSchema = 15
@@ -56,19 +73,7 @@ func (db *DB) assignStoredKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = db.single().each(bulk(ctx), func(r *sql.Rows) error {
-		var ws, id, body string
-		if err := r.Scan(&ws, &id, &body); err != nil {
-			return err
-		}
-		kind, err := kinds.Lookup(id)
-		if err == nil {
-			owners.add(kind.JSON.KeyFingerprint([]byte(body)), ws)
-		}
-		return err
-	}, `SELECT z.workspace_id, o.kind, o.body FROM edge.object o JOIN edge.zone z ON z.id = o.zone_id WHERE o.kind IN ($1, $2)`,
-		kinds.TLSHost.ID, kinds.Pool.ID)
-	if err != nil {
+	if err := db.single().each(bulk(ctx), owners.scan, selectKeyObjects, kinds.TLSHost.ID, kinds.Pool.ID); err != nil {
 		return err
 	}
 	var rows [][]any
@@ -93,6 +98,19 @@ func (o keyOwners) add(key, workspace string) {
 		o[key] = map[string]bool{}
 	}
 	o[key][workspace] = true
+}
+
+// scan adds a row of selectKeyObjects.
+func (o keyOwners) scan(r *sql.Rows) error {
+	var ws, id, body string
+	if err := r.Scan(&ws, &id, &body); err != nil {
+		return err
+	}
+	kind, err := kinds.Lookup(id)
+	if err == nil {
+		o.add(kind.JSON.KeyFingerprint([]byte(body)), ws)
+	}
+	return err
 }
 
 // publishedKeys returns the owners of the keys in the newest versions. It skips unreadable ones.

@@ -43,6 +43,12 @@ func (db *DB) ChangeZones(ctx context.Context, ws string, changes []control.Zone
 		entries = append(entries, ch.Audit...)
 	}
 	return db.write(ctx, func(q querier) error {
+		// Lock the names before any zone, as other transactions do.
+		if slices.ContainsFunc(changes, func(ch control.ZoneChange) bool { return ch.Create || ch.Delete }) {
+			if err := q.lockNames(ctx); err != nil {
+				return err
+			}
+		}
 		for _, ch := range changes {
 			if err := q.changeZone(ctx, ws, ch); err != nil {
 				return fmt.Errorf("change zone %s: %w", ch.Zone.Name, err)

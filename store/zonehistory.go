@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -23,10 +24,17 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 		return nil
 	}
 	var changed [][]any
+	var added []zone.ID
 	for _, c := range r.Changed {
+		if c.Action == snapshot.ActionAdd {
+			added = append(added, c.Zone)
+		}
 		changed = append(changed, []any{string(c.Zone), int64(version), c.Action, int64(c.RestoredFrom)})
 	}
 	if err := q.insertAll(ctx, `edge.zone_version (zone_id, version, action, restored_from)`, changed); err != nil {
+		return err
+	}
+	if err := q.verifyPublished(ctx, added); err != nil {
 		return err
 	}
 	if err := q.recordAttempts(ctx, rollout, r); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -44,16 +45,32 @@ func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a co
 
 // createZone inserts a zone and returns its first revision.
 func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) (revision int64, err error) {
-	if err := q.freeName(ctx, ws, z); err != nil {
+	if err := q.lockNames(ctx); err != nil {
 		return 0, err
 	}
+	named, byOperator := namedZone{z.ID, ws, z.Name}, !z.NeedsConsent
+	g, err := q.checkName(ctx, named, byOperator)
+	if err != nil {
+		return 0, model.ConcealHolder(err, !byOperator)
+	}
+	verified := byOperator || g.entitled
+	if !verified {
+		required, err := q.verifiesZones(ctx)
+		if verified = !required; err != nil {
+			return 0, err
+		}
+	}
 	_, err = q.exec(ctx, `
-			INSERT INTO edge.zone (id, workspace_id, name, backwards, revision, records, created_at) VALUES ($1, $2, $3, $4, 1, 0, $5)`,
-		string(z.ID), ws, z.Name.String(), backwards(z.Name), timeArg(z.CreatedAt))
+		INSERT INTO edge.zone (id, workspace_id, name, backwards, revision, records, created_at, verified) VALUES ($1, $2, $3, $4, 1, 0, $5, $6)`,
+		string(z.ID), ws, z.Name.String(), backwards(z.Name), timeArg(z.CreatedAt), verified)
 	if err != nil {
 		return 0, q.identity(err)
 	}
-	// This follows the insertion, which may have waited for the deletion of the previous zone.
+	if verified {
+		if err := q.takeName(ctx, named, g, z.CreatedAt); err != nil {
+			return 0, err
+		}
+	}
 	err = q.row(ctx, `SELECT coalesce(max(revision), 0) + 1 FROM edge.deleted_zone WHERE name = $1 AND workspace_id = $2`,
 		z.Name.String(), ws).Scan(&revision)
 	if err == nil && revision > 1 {
@@ -72,6 +89,12 @@ func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.A
 }
 
 func (q querier) deleteZone(ctx context.Context, ws string, id zone.ID) error {
+	if err := q.lockNames(ctx); err != nil {
+		return err
+	}
+	if err := q.reserveName(ctx, id); err != nil {
+		return err
+	}
 	z, err := scanZone(q.row(bulk(ctx), `DELETE FROM edge.zone WHERE id = $1 AND workspace_id = $2 RETURNING `+zoneColumns, string(id), ws).Scan)
 	if err != nil {
 		return missing(err)

@@ -66,6 +66,8 @@ type ClusterSettings struct {
 	Soak          Duration     `json:"soak"`
 	Margin        zone.Percent `json:"margin"`
 	Policy
+	// VerifyZones is "off" if tenants' new zones need no proof of ownership, and otherwise empty.
+	VerifyZones string `json:"verify_zones,omitempty"`
 }
 
 // ClusterSettingsEdit replaces the cluster settings. Nil fields are reset to their defaults. An
@@ -78,14 +80,20 @@ type ClusterSettingsEdit struct {
 	Margin        *zone.Percent `json:"margin,omitzero"`
 	// PolicyEdit is an exception: its nil fields are unchanged.
 	PolicyEdit
+	// VerifyZones is "on", "off" or, for the default, empty. If it is nil, the setting is unchanged.
+	VerifyZones *string `json:"verify_zones,omitzero"`
 }
 
 // Edit returns an edit that sets every field to its value in s.
 func (s ClusterSettings) Edit() ClusterSettingsEdit {
-	return ClusterSettingsEdit{
+	e := ClusterSettingsEdit{
 		Rollout: &s.Rollout, ConfirmWindow: &s.ConfirmWindow, Deadline: &s.Deadline, Soak: &s.Soak, Margin: &s.Margin,
 		PolicyEdit: s.Policy.Edit(),
 	}
+	if s.VerifyZones != "" {
+		e.VerifyZones = &s.VerifyZones
+	}
+	return e
 }
 
 // Rollout is a coordinated rollout. Its timestamps come from the database clock.

@@ -16,7 +16,7 @@ const MaxPerZone = 10_000
 // Errors of a Store.
 var (
 	// ErrNoParent does not reveal whether another workspace has a parent zone.
-	ErrNoParent  = errors.New("only the workspace of the nearest parent zone, or an operator, can change its consent")
+	ErrNoParent  = errors.New("only the workspace of the nearest verified parent zone, or an operator, can change its consent")
 	ErrRecipient = errors.New("the receiving workspace does not exist, or owns the parent zone; check its name")
 	ErrGranted   = errors.New("another workspace has consent for this name; withdraw it first")
 	ErrLimit     = errors.New("the parent zone has too many consents; withdraw some, or give one for a shorter name")

@@ -64,6 +64,8 @@ type Tables struct {
 	Certificates fleet.CertificateStore
 	// Consents may be nil. Builds then do not check that child zones have consent.
 	Consents consent.Store
+	// Names may be nil. All zones then count as verified.
+	Names edit.NameStore
 	// Archive may be nil. Lost and damaged versions then cannot be recovered from nodes.
 	Archive archive.Store
 	// Events may be nil. The nodes' events and request counts are then not accepted.
@@ -128,6 +130,7 @@ type Plane struct {
 	importer *edit.Importer
 	checker  *edit.RecordChecker
 	sites    *edit.Sites
+	names    *edit.Names
 	consents consent.Store
 	archive  *archive.Keeper
 	keys     idempotency.Store
@@ -179,10 +182,14 @@ func New(cfg Config) (*Plane, error) {
 	}, p.access, p.live, p.edit.Zones)
 	p.publish = publish.New(publish.Config{
 		Store: cfg.Stores.Publish, Cohort: cfg.Cohort, Consents: p.consents, Archive: p.archive, Queue: cfg.Tables.Queue,
-		Admins: cfg.Tables.Admins, Versions: cfg.Tables.Versions,
+		Admins: cfg.Tables.Admins, Versions: cfg.Tables.Versions, Names: cfg.Tables.Names,
 		Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds), Refresh: p.refresh,
 	}, p.access, p.live, p.edit.Zones, p.fleet)
+
+	if cfg.Tables.Names != nil {
+		p.names = edit.NewNames(cfg.Tables.Names, p.access)
+	}
 
 	// These edits ask later packages what their effect would be.
 	p.importer = edit.NewImporter(p.edit.Zones, p.access.Workspaces, p.publish.Status)
@@ -218,6 +225,9 @@ func (p *Plane) RecordChecker() *edit.RecordChecker { return p.checker }
 
 // Sites returns the service that sets up sites.
 func (p *Plane) Sites() *edit.Sites { return p.sites }
+
+// Names returns the service that verifies and transfers zones, or nil if the database has none.
+func (p *Plane) Names() *edit.Names { return p.names }
 
 // Consents returns the consents to child zones, or nil if the database stores none.
 func (p *Plane) Consents() consent.Store { return p.consents }

@@ -88,6 +88,9 @@ func (z *ZoneChange) text(b *strings.Builder) {
 	default:
 		fmt.Fprintf(b, "  ~ %s\n", z.Name)
 	}
+	if z.Unverified {
+		fmt.Fprintf(b, "     ! %-10s workspace %s has not shown that it owns this domain\n", "unverified", safetext.Escape(z.Workspace))
+	}
 	for _, l := range z.Lines {
 		mark := ' '
 		if l.Disruptive {

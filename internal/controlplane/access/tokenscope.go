@@ -69,7 +69,7 @@ func limitedBy(p model.Principal, t model.Token) model.Principal {
 		p.Scope = &model.TokenScope{Zones: t.Scope.Zones, Actions: slices.DeleteFunc(slices.Clone(t.Scope.Actions), needsGrant)}
 	}
 	p.Operator = false
-	return p
+	return model.VouchedBy(p, t)
 }
 
 // restrict sets the scope of a token that p creates, and passes on the restrictions of p.

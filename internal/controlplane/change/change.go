@@ -120,14 +120,15 @@ type Author struct {
 	Operator bool   `json:"operator,omitzero"`
 	Admin    bool   `json:"admin,omitzero"` // see model.PublishesAsAdmin
 	// Issuer is set for a token that an admin issued for the user.
-	Issuer model.Issuer `json:"issuer,omitzero"`
+	Issuer  model.Issuer `json:"issuer,omitzero"`
+	Vouches bool         `json:"vouches,omitzero"` // see model.Vouches
 }
 
 // AuthorOf returns p as an author.
 func AuthorOf(p model.Principal) Author {
 	return Author{
 		UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator,
-		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p),
+		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p), Vouches: model.Vouches(p),
 	}
 }
 

@@ -162,6 +162,9 @@ func retrySite[T any](host zone.Name, requestedZone string, edit func() (T, erro
 	for attempt := 1; ; attempt++ {
 		res, err := edit()
 		if clash, ok := errors.AsType[*model.ZoneClashError](err); ok {
+			if _, held := errors.AsType[*model.NameHeldError](err); held {
+				return res, model.ClashToProblem(err)
+			}
 			problem := model.ClashProblem(clash)
 			if clash.Kind == model.ClashTaken && requestedZone == "" && clash.Name != host {
 				problem.Message = fmt.Sprintf("another workspace has this zone: ask its owner to delegate %s with NS records "+

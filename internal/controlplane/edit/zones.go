@@ -62,8 +62,8 @@ func (s *Zones) visibleZones(ctx context.Context, p model.Principal, page model.
 // the editor role, and an operator for a top-level name or another public suffix.
 //
 // CreateZone returns ErrExists if the workspace already has the zone. It returns a *ProblemsError
-// if another workspace has the same zone, a child zone, or a parent zone that does not delegate the
-// name with its consent. Without this check, one tenant could block publishing for all the others.
+// if another workspace has verified the same zone, a child zone, or a parent zone that does not
+// delegate the name with its consent. A tenant's zone may start unverified; see [Names].
 func (s *Zones) CreateZone(ctx context.Context, p model.Principal, name string) (model.ZoneRow, error) {
 	if err := model.Require(p, model.RoleEditor); err != nil {
 		return model.ZoneRow{}, err
@@ -76,9 +76,8 @@ func (s *Zones) CreateZone(ctx context.Context, p model.Principal, name string) 
 	if errors.Is(err, model.ErrExists) {
 		return model.ZoneRow{}, fmt.Errorf("zone %s %w", z.Name, model.ErrExists)
 	}
-	var clash *model.ZoneClashError
-	if errors.As(err, &clash) {
-		return model.ZoneRow{}, &model.ProblemsError{Problems: []model.Problem{model.ClashProblem(clash)}}
+	if _, clash := errors.AsType[*model.ZoneClashError](err); clash {
+		return model.ZoneRow{}, model.ClashToProblem(err)
 	}
 	if err != nil {
 		return model.ZoneRow{}, fmt.Errorf("creating zone %s: %w", z.Name, err)

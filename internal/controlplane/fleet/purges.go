@@ -80,6 +80,9 @@ func (s *Purges) Purge(ctx context.Context, p model.Principal, ref string, purge
 	if err != nil {
 		return PurgeStatus{}, err
 	}
+	if err := s.checkServedFor(ctx, p.Workspace, name); err != nil {
+		return PurgeStatus{}, err
+	}
 	purge, err = zone.Purge{Kind: purge.Kind, Values: purge.Values}.Normalize(name)
 	if err != nil {
 		return PurgeStatus{}, model.MalformedBy(name, "purge", err)
@@ -112,29 +115,45 @@ func (s *Purges) purgeable(ctx context.Context, p model.Principal, role model.Ro
 	if !errors.Is(err, model.ErrNotFound) || errors.Is(err, model.ErrNoRoute) {
 		return z.Name, err
 	}
-	_, row, liveErr := s.state.ReadLive(ctx)
-	if liveErr != nil {
-		return zone.Name{}, liveErr
-	}
-	opened, liveErr := s.versions.OpenLive(ctx, row)
-	if liveErr != nil {
-		return zone.Name{}, liveErr
-	}
-	if opened.Snap == nil {
-		return zone.Name{}, err
-	}
-	live := liveZone(opened.Snap, ref)
-	if live == nil || !model.ScopeCovers(p.Scope, live.Name) {
-		return zone.Name{}, err
-	}
-	owners, ownerErr := s.store.ZoneOwners(ctx, []zone.ID{live.ID})
-	switch {
-	case ownerErr != nil:
-		return zone.Name{}, ownerErr
-	case owners[live.ID] != p.Workspace:
-		return zone.Name{}, err
+	live, owner, liveErr := s.liveOwner(ctx, ref)
+	if liveErr != nil || owner != p.Workspace || !model.ScopeCovers(p.Scope, live.Name) {
+		return zone.Name{}, cmp.Or(liveErr, err)
 	}
 	return live.Name, nil
+}
+
+// checkServedFor returns an error if the live zone of a name is in another workspace, whose cache the
+// purge would empty. A saved zone is no evidence, because anyone can have an unverified one.
+func (s *Purges) checkServedFor(ctx context.Context, workspace string, name zone.Name) error {
+	owners, err := s.resolver.LookUpZone(ctx, name.String(), "")
+	maps.DeleteFunc(owners, func(_ zone.ID, owner string) bool { return owner == workspace })
+	if err != nil || len(owners) == 0 {
+		return err
+	}
+	live, owner, err := s.liveOwner(ctx, name.String())
+	if err == nil && live != nil && owner != workspace {
+		err = model.Malformed(name.String(), "purge", "zone_taken", "the published zone of this name belongs to another workspace, so there is nothing to purge")
+	}
+	return err
+}
+
+// liveOwner returns the live zone whose name or ID is ref, and its workspace. Both are zero if there
+// is none.
+func (s *Purges) liveOwner(ctx context.Context, ref string) (*zone.Zone, string, error) {
+	_, row, err := s.state.ReadLive(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	opened, err := s.versions.OpenLive(ctx, row)
+	if err != nil || opened.Snap == nil {
+		return nil, "", err
+	}
+	live := liveZone(opened.Snap, ref)
+	if live == nil {
+		return nil, "", nil
+	}
+	owners, err := s.store.ZoneOwners(ctx, []zone.ID{live.ID})
+	return live, owners[live.ID], err
 }
 
 // liveZone returns the zone in snap whose name or ID is ref, or nil.

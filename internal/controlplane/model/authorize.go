@@ -65,6 +65,16 @@ func PublishesAsAdmin(p Principal) bool {
 // ErrSafeOnly means that an admin tried to bypass the safe path. It wraps ErrForbidden.
 var ErrSafeOnly = fmt.Errorf("%w for a workspace's admins, who publish only by the safe path", ErrForbidden)
 
+// Vouches reports whether p publishes unverified zones as an operator does.
+func Vouches(p Principal) bool { return p.Operator || p.vouches }
+
+// VouchedBy lets p publish unverified zones if its token t is an operator's own publishing token, or
+// one whose zones an operator has named. The zones of a derived token are its creator's choice.
+func VouchedBy(p Principal, t Token) Principal {
+	p.vouches = t.GrantedBy != "" && (t.GrantedBy == p.UserID || t.Parent == "" && ScopeNamesZones(t.Scope))
+	return p
+}
+
 // RequireNode checks that p is a node.
 func RequireNode(p Principal) error {
 	if p.NodeID == "" {

@@ -87,6 +87,7 @@ type Principal struct {
 	Delegated    bool
 	// InScope is set by For.
 	InScope bool
+	vouches bool // see Vouches
 
 	issuer Issuer
 }

@@ -128,6 +128,31 @@ type ZoneClashError struct {
 
 func (e *ZoneClashError) Error() string { return ClashProblem(e).Message }
 
+// NameHeldError adds the other zone to a clash. It is only for operators.
+type NameHeldError struct {
+	Clash     *ZoneClashError
+	Zone      zone.Name
+	Workspace string // its name
+}
+
+func (e *NameHeldError) Error() string { return e.Problem().Message }
+func (e *NameHeldError) Unwrap() error { return e.Clash }
+
+// Problem describes the clash and an operator's ways to end it.
+func (e *NameHeldError) Problem() Problem {
+	p := ClashProblem(e.Clash)
+	p.Message += fmt.Sprintf("; the zone in the way is %s of workspace %s, which gdn zone transfer can move", e.Zone, e.Workspace)
+	return p
+}
+
+// ConcealHolder replaces a *NameHeldError with its clash if conceal is set.
+func ConcealHolder(err error, conceal bool) error {
+	if held, ok := errors.AsType[*NameHeldError](err); ok && conceal {
+		return held.Clash
+	}
+	return err
+}
+
 // ClashProblem describes a clash and its fix.
 func ClashProblem(e *ZoneClashError) Problem {
 	p := Problem{Zone: e.Name.String(), Code: "zone_not_delegated"}
@@ -213,6 +238,9 @@ func JoinProblems(found ...*Problem) error {
 // ClashToProblem converts a *ZoneClashError to a *ProblemsError, and returns other errors
 // unchanged.
 func ClashToProblem(err error) error {
+	if held, ok := errors.AsType[*NameHeldError](err); ok {
+		return &ProblemsError{Problems: []Problem{held.Problem()}}
+	}
 	if clash, ok := errors.AsType[*ZoneClashError](err); ok {
 		return &ProblemsError{Problems: []Problem{ClashProblem(clash)}}
 	}

@@ -185,7 +185,10 @@ func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, str
 	if a.builder.needsOperator(saved) {
 		return nil, nil
 	}
-	sel := &selection{ids: a.settled(a.builder.compose(saved, snapshot.Sources{Saved: enabled}, true))}
+	verified := func(z *zone.Zone, workspace string) bool {
+		return enabled(z, workspace) && !saved.find(z.ID).Unverified
+	}
+	sel := &selection{ids: a.settled(a.builder.compose(saved, snapshot.Sources{Saved: verified}, true))}
 	maps.DeleteFunc(sel.ids, func(id zone.ID, _ string) bool { return busy[id] })
 	var pre preview
 	// Leaving a zone out can make another one invalid or disruptive, so repeat until none is.
@@ -273,5 +276,6 @@ func (a *AutoPublisher) settled(c *snapshot.Composition) map[zone.ID]string {
 // needsReview reports whether a change in the preview must not be published automatically.
 func (pre *preview) needsReview(z snapshot.ZoneChange) bool {
 	u := pre.undone[z.ID]
-	return z.Disruptive || z.Warning != "" || u.cancelled || u.rejection != ""
+	_, operatorOnly := pre.operatorOnly[z.ID]
+	return operatorOnly || z.Disruptive || z.Warning != "" || u.cancelled || u.rejection != ""
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/ownership"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -22,9 +23,10 @@ import (
 // Builder builds snapshots from the saved zones and compares them with the live one.
 type Builder struct {
 	store          Store
-	cohort         model.Cohort    // may be nil
-	consents       consent.Reader  // may be nil
-	archive        *archive.Keeper // may be nil
+	cohort         model.Cohort     // may be nil
+	consents       consent.Reader   // may be nil
+	names          ownership.Reader // may be nil
+	archive        *archive.Keeper  // may be nil
 	clock          *model.Clock
 	count          *model.Counters
 	resolver       *access.Resolver
@@ -63,6 +65,8 @@ type preview struct {
 	repairs bool // the live version is damaged
 	// takeovers holds the zones that take their name from another workspace.
 	takeovers []zone.ID
+	// operatorOnly says why zones of the plan must not be published unattended.
+	operatorOnly map[zone.ID]model.Problem
 }
 
 func (pre *preview) sides() sides { return sides{pre.baseline(), pre.snap} }
@@ -94,7 +98,7 @@ func (s *Builder) preview(ctx context.Context, r *ApplyRequest) (preview, error)
 	case r.LiveOnly:
 		sel = &selection{ids: map[zone.ID]string{}}
 	case sel != nil:
-		saved.forTenant = r.Scope.forTenant
+		saved.forTenant, saved.vouched = r.Scope.forTenant, r.Scope.vouched
 		for i, zones := range sel.named {
 			if !saved.hasAny(zones) {
 				return preview{}, unknownZone(r.Scope.Zones[i])
@@ -106,13 +110,12 @@ func (s *Builder) preview(ctx context.Context, r *ApplyRequest) (preview, error)
 			}
 		}
 	}
-	src := snapshot.Sources{HoldBroken: r.HoldBroken}
-	if sel != nil {
-		src.Saved = sel.includes
-	}
-	pre, err := s.previewFrom(ctx, saved, src)
+	pre, err := s.previewAllowed(ctx, saved, sel, r)
 	if err == nil && sel == nil {
 		err = s.checkStored(ctx, &pre)
+	}
+	if err == nil {
+		err = s.nameWorkspaces(ctx, &pre)
 	}
 	return pre, err
 }
@@ -141,6 +144,7 @@ func (s *Builder) previewFrom(ctx context.Context, saved *savedRows, src snapsho
 	pre.plan.Held = pre.built.Held()
 	labelUndone(pre.plan, pre.undone)
 	pre.markUnseenChanges()
+	pre.markOperatorOnly()
 	err = s.markTakeovers(ctx, &pre)
 	pre.plan.PlanHash = pre.planHash()
 	return pre, err

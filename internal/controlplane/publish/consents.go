@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// An excludedZone is a saved zone that builds treat as deleted, because it lacks consent. Holding
-// it would instead let one workspace block every apply of the whole platform.
+// An excludedZone is a saved zone that builds treat as deleted, because it has no right to its name.
+// Holding it would instead let one workspace block every apply of the whole platform.
 type excludedZone struct {
 	snapshot.ZoneInput
 	problem model.Problem
@@ -20,17 +20,10 @@ type excludedZone struct {
 // checkConsents moves the zones that must not be published from r.zones to r.excluded. Published
 // child zones that never had consent keep serving. r.unconsented lists them, and the withdrawn
 // zones that are still published.
-func (r *savedRows) checkConsents(ctx context.Context, store consent.Reader) error {
-	if store == nil || len(r.zones) == 0 || !r.hasOtherThan(r.zones[0].Workspace) {
-		return nil
-	}
-	withdrawn, err := store.Withdrawn(ctx)
-	if err != nil {
-		return err
-	}
+func (r *savedRows) checkConsents(ctx context.Context, store consent.Reader, withdrawn map[zone.ID]bool) error {
 	missing, err := consent.Missing(ctx, store, func(yield func(consent.Zone) bool) {
 		for _, in := range r.zones {
-			if z := in.Zone; !withdrawn[z.ID] && !yield(consent.Zone{ID: z.ID, Name: z.Name, Workspace: in.Workspace}) {
+			if z := in.Zone; !withdrawn[z.ID] && !in.Unverified && !yield(consent.Zone{ID: z.ID, Name: z.Name, Workspace: in.Workspace}) {
 				return
 			}
 		}
@@ -54,9 +47,7 @@ func (r *savedRows) checkConsents(ctx context.Context, store consent.Reader) err
 			r.exclude(c.ID, model.CodeConsentMissing, model.ConsentAdvice(c.Name, c.Parent.Name))
 		}
 	}
-	if len(r.excluded) > 0 {
-		r.zones = slices.DeleteFunc(r.zones, func(in snapshot.ZoneInput) bool { return r.excluded[in.Zone.ID] != nil })
-	}
+	r.dropExcluded()
 	for _, e := range r.excludedIn(func(z *zone.Zone, _ string) bool { return model.ZoneIn(r.old, z.ID) != nil }) {
 		c := consent.Child{Zone: consent.Zone{ID: e.Zone.ID, Name: e.Zone.Name, Workspace: e.Workspace}}
 		if parent := r.parentOf(c.Name); parent.Zone != nil {
@@ -78,6 +69,12 @@ func (r *savedRows) exclude(id zone.ID, code, message string) {
 	r.excluded[id] = &excludedZone{in, model.Problem{Zone: in.Zone.Name.String(), Code: code, Message: message}}
 	if model.ZoneIn(r.old, id) != nil {
 		r.deleted[id] = in.Workspace
+	}
+}
+
+func (r *savedRows) dropExcluded() {
+	if len(r.excluded) > 0 {
+		r.zones = slices.DeleteFunc(r.zones, func(in snapshot.ZoneInput) bool { return r.excluded[in.Zone.ID] != nil })
 	}
 }
 

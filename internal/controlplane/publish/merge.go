@@ -85,6 +85,8 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 		switch excluded := mg.excluded[ref.ID]; {
 		case c.Kind == change.KindRollback:
 			err = m.rollBack(ctx, z, ref, content)
+		case !slices.Contains([]string{"", ref.Workspace}, mg.find(ref.ID).Workspace):
+			err = change.Because(change.CodeConflict, "zone %s was transferred to another workspace", ref.Name)
 		case content.Remove && z.draft != nil:
 			err = change.Because(change.CodeConflict, "zone %s was restored while its removal was waiting", ref.Name)
 		case content.Remove:

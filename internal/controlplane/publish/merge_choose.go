@@ -290,6 +290,11 @@ func (mg *merged) objection(c *change.Change, zones []snapshot.ZoneChange, now t
 			return invalid(c, []model.Problem{*mg.expired[0]})
 		}
 	}
+	for _, z := range zones {
+		if problem, barred := mg.bars(z.ID, c.Author.Vouches); barred && !c.Author.Operator && c.Kind != change.KindRollback {
+			return invalid(c, []model.Problem{problem})
+		}
+	}
 	switch {
 	case c.IfContentHash != "" && c.IfContentHash != mg.snap.ContentHash(),
 		c.Kind == change.KindApply && !isSubset(disruptions(zones), c.Content.Reviewed):

@@ -15,17 +15,19 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/ownership"
 )
 
 // Config holds what this package needs.
 type Config struct {
 	Store          Store
-	Cohort         model.Cohort    // may be nil
-	Consents       consent.Reader  // may be nil
-	Archive        *archive.Keeper // may be nil
-	Queue          QueueStore      // may be nil
-	Admins         AdminStore      // may be nil
-	Versions       VersionIndex    // may be nil
+	Cohort         model.Cohort     // may be nil
+	Consents       consent.Reader   // may be nil
+	Names          ownership.Reader // may be nil
+	Archive        *archive.Keeper  // may be nil
+	Queue          QueueStore       // may be nil
+	Admins         AdminStore       // may be nil
+	Versions       VersionIndex     // may be nil
 	Clock          *model.Clock
 	Log            *slog.Logger
 	Counters       *model.Counters
@@ -71,7 +73,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	}
 	s.Previews.open.Store(new([]Observation))
 	builder := &Builder{
-		store: c.Store, cohort: c.Cohort, consents: c.Consents, archive: c.Archive, clock: c.Clock, count: c.Counters,
+		store: c.Store, cohort: c.Cohort, consents: c.Consents, names: c.Names, archive: c.Archive, clock: c.Clock, count: c.Counters,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
 		nodes: f.Nodes, certificates: f.Certificates, evidence: s.Evidence,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: make(chan struct{}, c.MaxBuilds),

@@ -36,6 +36,7 @@ type savedRows struct {
 	unconsented []consent.Child
 	nodes       fleet.Active
 	forTenant   bool // see Scope
+	vouched     bool // see Scope
 }
 
 // readSaved loads the input to a build. The caller must hold a build slot.
@@ -58,7 +59,17 @@ func (s *Builder) readSaved(ctx context.Context) (r *savedRows, err error) {
 	if err := s.findServed(ctx, r); err != nil {
 		return nil, err
 	}
-	return r, r.checkConsents(ctx, s.consents)
+	var withdrawn map[zone.ID]bool
+	shared := s.consents != nil && len(r.zones) > 0 && r.hasOtherThan(r.zones[0].Workspace)
+	if shared {
+		if withdrawn, err = s.consents.Withdrawn(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.checkOwnership(ctx, s.names, withdrawn); err != nil || !shared {
+		return r, err
+	}
+	return r, r.checkConsents(ctx, s.consents, withdrawn)
 }
 
 // addLive adds the content of the live version to r.
@@ -111,10 +122,10 @@ func (s *Builder) needsOperator(r *savedRows) bool {
 	return r.recovering() || r.unreadable || r.live != nil && r.live.KeyID != s.keys.Signing.ID()
 }
 
-// parentOf returns the nearest saved zone above name. Zone is nil if there is none.
+// parentOf returns the nearest verified zone above name. Zone is nil if there is none.
 func (r *savedRows) parentOf(name zone.Name) (parent snapshot.ZoneInput) {
 	for _, in := range r.zones {
-		if n := in.Zone.Name; n != name && name.Under(n) && (parent.Zone == nil || n.Under(parent.Zone.Name)) {
+		if n := in.Zone.Name; !in.Unverified && n != name && name.Under(n) && (parent.Zone == nil || n.Under(parent.Zone.Name)) {
 			parent = in
 		}
 	}

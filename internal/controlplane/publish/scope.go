@@ -22,6 +22,7 @@ type Scope struct {
 	undone    uint64             // a version that is being undone, or just was; for an emergency rollback
 	optional  bool               // ignore the Zones that do not exist
 	forTenant bool               // problems must not name nodes
+	vouched   bool               // the tenant may publish unverified zones; see model.Vouches
 }
 
 // String describes the scope for the audit log. It is empty if sc is nil.

@@ -164,7 +164,7 @@ func (s *Status) locateZone(ctx context.Context, p *model.Principal, saved *save
 	}
 	owner := ""
 	for id := range ids {
-		if in := saved.find(id); in.Zone != nil || owner == "" {
+		if in := saved.find(id); in.Zone != nil || owner == "" { // a verified zone excludes the others
 			owner = in.Workspace
 		}
 	}

@@ -80,7 +80,10 @@ func (s *Status) StateAfter(ctx context.Context, p model.Principal, row model.Zo
 	if err != nil {
 		return state, err
 	}
-	z := zone.Zone{ID: row.ID, Name: row.Name}
+	z, unverified := zone.Zone{ID: row.ID, Name: row.Name}, saved.find(row.ID).Unverified
+	if e := saved.excluded[z.ID]; e != nil { // no edit changes that
+		return model.ZoneState{ID: z.ID, Name: z.Name, State: model.ZoneHeld, Warnings: []model.Problem{e.problem}}, nil
+	}
 	start, exists := saved.index(z.ID)
 	end := start
 	if exists {
@@ -90,7 +93,7 @@ func (s *Status) StateAfter(ctx context.Context, p model.Principal, row model.Zo
 	}
 	edit(&z)
 	after := *saved
-	after.zones = slices.Replace(slices.Clone(saved.zones), start, end, snapshot.ZoneInput{Workspace: p.Workspace, Zone: &z})
+	after.zones = slices.Replace(slices.Clone(saved.zones), start, end, snapshot.ZoneInput{Workspace: p.Workspace, Zone: &z, Unverified: unverified})
 	only := &selection{ids: map[zone.ID]string{z.ID: p.Workspace}}
 	err = s.eachZoneState(ctx, p, &after, &selection{workspace: p.Workspace}, only, func(st model.ZoneState, _ draft) { state = st })
 	return state, err

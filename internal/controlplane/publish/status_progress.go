@@ -156,7 +156,9 @@ func (s *Status) reviewReasons(ctx context.Context, p model.Principal, saved *sa
 			continue
 		}
 		why := change.Because(change.CodeDisruptive, "the edits can interrupt traffic")
-		if i := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive }); i >= 0 {
+		if problem, ok := pre.operatorOnly[z.ID]; ok {
+			why = change.Because(problem.Code, "%s", problem.Message)
+		} else if i := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive }); i >= 0 {
 			why.Message += " (" + z.Lines[i].Kind + ": " + z.Lines[i].Text + ")"
 		} else if pre.undone[z.ID].cancelled {
 			why = change.Because(change.CodeCancelled, "an operator aborted an earlier rollout of these edits")

@@ -30,7 +30,7 @@ func publishScope(p model.Principal, action model.TokenAction, requested *Scope)
 	if err := mayPublish(p, action); err != nil || !isTenant(p) {
 		return requested, err
 	}
-	sc := &Scope{Zones: model.Given(p.Scope, model.TokenScope{}).Zones, Workspace: p.Workspace, optional: true, forTenant: true}
+	sc := &Scope{Zones: model.Given(p.Scope, model.TokenScope{}).Zones, Workspace: p.Workspace, optional: true, forTenant: true, vouched: model.Vouches(p)}
 	if requested == nil {
 		return sc, nil
 	}

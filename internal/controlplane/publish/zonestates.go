@@ -99,6 +99,9 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 		}
 		st := model.ZoneState{ID: z.ID, Name: z.Name(), State: model.ZoneLive, Deleted: z.Saved == nil, Warnings: model.ProblemsOf(z.Warnings)}
 		st.Warnings = append(st.Warnings, s.bakes.warningsOf(z.ID)...)
+		if saved.find(z.ID).Unverified {
+			st.Warnings = append(st.Warnings, unverifiedProblem(z.Saved))
+		}
 		set := func(state, code, message string) {
 			st.State, st.Problems = state, []model.Problem{{Zone: st.Name.String(), Code: code, Message: message}}
 		}
@@ -157,8 +160,10 @@ func (s *Status) unconsentedFor(ctx context.Context, p model.Principal, r *saved
 		}
 		problem := model.Problem{Zone: c.Name.String(), Workspace: names[c.Workspace], Code: model.CodeConsentMissing, Message: fmt.Sprintf(
 			"is served without the consent of parent zone %s; run gdn zone consent add or gdn zone consent rm", c.Parent.Name)}
-		if r.excluded[c.ID] != nil {
+		if e := r.excluded[c.ID]; e != nil && e.problem.Code == model.CodeConsentWithdrawn {
 			problem.Code, problem.Message = model.CodeConsentWithdrawn, "is still served after its consent was withdrawn; an operator must apply its removal"
+		} else if e != nil {
+			problem.Code, problem.Message = e.problem.Code, "is still served although another workspace owns the name; an operator must apply its removal"
 		}
 		problems = append(problems, problem)
 	}

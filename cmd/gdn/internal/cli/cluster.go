@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,8 @@ restores a key's default.
                   must be at least twice the soak, and requires rollout=coordinated
   deadline        time allowed for the cohort to vote (default 5m0s)
   soak            how long each member must stay healthy during a trial (default 10s)
-  margin          allowed increase in the error rate during a trial, in percentage points (default 1.00%)` + policyHelp(),
+  margin          allowed increase in the error rate during a trial, in percentage points (default 1.00%)` + policyHelp() + `
+  verify_zones    off: tenants' new zones need no proof of ownership (default on)`,
 		Example: `  gdn cluster set rollout=coordinated confirm_window=90s
   gdn cluster set confirm_window= margin=2%`,
 		Args: args(1, -1),
@@ -84,6 +86,7 @@ func (a *app) printCluster(s *api.ClusterSettings) error {
 	for _, k := range policy.Keys() {
 		a.printf("%s: %s\n", k.Name, k.Get(s.Policy))
 	}
+	a.printf("verify_zones: %s\n", cmp.Or(s.VerifyZones, "on"))
 	return nil
 }
 
@@ -112,6 +115,12 @@ func clusterSetters() map[string]func(*api.ClusterSettingsEdit, string) error {
 			k.Set(&e.PolicyEdit, v)
 			return k.Check(v)
 		}
+	}
+	all["verify_zones"] = func(e *api.ClusterSettingsEdit, v string) error {
+		if e.VerifyZones = &v; v != "" && v != "on" && v != "off" {
+			return errors.New("want on or off")
+		}
+		return nil
 	}
 	return all
 }

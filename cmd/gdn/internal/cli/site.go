@@ -68,6 +68,9 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err := a.printSavedSite(added, !noTLS, false); err != nil || a.json {
 				return err
 			}
+			if added.ZoneCreated {
+				a.noteUnverified(cmd.Context(), c, added.Zone)
+			}
 			a.printf("once it is live, gdn doctor %s checks it and shows the DNS records to set\n", shellHost(added.Host))
 			return nil
 		},

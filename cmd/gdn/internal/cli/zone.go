@@ -28,7 +28,7 @@ func (a *app) zoneCommand() *cobra.Command {
 				return a.printJSON(z)
 			}
 			a.printf("created zone %s (%s)\n", z.Name, z.ID)
-			if a.StderrIsTerminal {
+			if !a.noteUnverified(cmd.Context(), c, z.Name) && a.StderrIsTerminal {
 				a.notef("next: add records and publish them; gdn doctor %s then shows the name servers to set\n", z.Name)
 			}
 			return nil
@@ -76,8 +76,10 @@ func (a *app) zoneCommand() *cobra.Command {
 			return nil
 		},
 	}
-	return group("zone", "Manage zones and zone files", create, list, show, remove, a.zoneRestoreCommand(), a.importCommand(), a.verifyCommand(), a.exportCommand(),
+	cmd := group("zone", "Manage zones and zone files", create, list, show, remove, a.zoneRestoreCommand(), a.importCommand(), a.verifyCommand(), a.exportCommand(),
 		a.consentCommand())
+	cmd.AddCommand(a.claimCommands()...)
+	return cmd
 }
 
 // zoneSummary is the output of gdn zone show.

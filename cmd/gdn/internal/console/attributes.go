@@ -107,6 +107,7 @@ var icons = map[string]string{
 	"invitations": "M3 6h18v12H3zM3 7l9 6 9-6",
 	"members":     "M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M4 21c1-7 15-7 16 0",
 	"tokens":      "M7 8a4 4 0 1 0 0 8 4 4 0 0 0 0-8m4 4h10v4m-4-4v3",
+	"claims":      "M5 21V4h13l-3 4 3 4H5",
 	"quotas":      "M5 20v-6m7 6V4m7 16V9",
 	"audit":       "M5 3h14v18H5zm4 5h6m-6 4h6m-6 4h3",
 	"review":      "M4 3h16v18H4zm8 4v6m-3-3h6m-6 7h6",

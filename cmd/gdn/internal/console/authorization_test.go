@@ -18,7 +18,7 @@ func expectedAccess(method, pattern string) string {
 		return "admin"
 	case "session", "{$}", "quotas", "sites", "tokens", "invitations":
 		return "viewer"
-	case "changes":
+	case "changes", "claims":
 		if method == "POST" && pattern == "/changes" {
 			return "operator"
 		}

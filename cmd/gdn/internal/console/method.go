@@ -90,11 +90,12 @@ func editPolicy(r *request) error {
 	f.Section("Safeguards and automation", "",
 		form.Bind("require_method", "Weaker methods", &s.RequireMethod).Choose("", "Allowed", "on", "Need an audited reason"),
 		form.Bind("require_replay", "Traffic replay", &s.RequireReplay).Choose("", "Before trials", "on", "Before every apply"),
-		form.Bind("auto_publish", "Automatic publishing", &s.AutoPublish).Choose("", "Off", "safe", "Non-disruptive changes"))
+		form.Bind("auto_publish", "Automatic publishing", &s.AutoPublish).Choose("", "Off", "safe", "Non-disruptive changes"),
+		form.Bind("verify_zones", "Tenants' new zones", &s.VerifyZones).Choose("", "Need a proof of ownership", "off", "Need no proof"))
 	if r.submit(f, func() error {
 		read()
 		edit := s.Edit()
-		edit.PolicyEdit = wholeEdit(s.Policy)
+		edit.PolicyEdit, edit.VerifyZones = wholeEdit(s.Policy), &s.VerifyZones
 		_, _, err := r.api.PutClusterSettings(r.ctx, edit, r.unchanged())
 		return placeError(f, err, map[string]string{"rollout": "method", "confirm_window": "window"})
 	}) {

@@ -59,6 +59,9 @@ func showOverview(r *request) error {
 	if err != nil {
 		return err
 	}
+	if r.act("prove", func() error { return errorOf(r.api.ProveZone(r.ctx, z.Name)) }) {
+		return r.redirect(r.zoneURL("/overview"), "The zone is verified. You can remove the TXT record.")
+	}
 	var result checkResult
 	if r.posted("check") {
 		if result = r.runChecks(z.Name); r.Header.Get("HX-Request") != "" {
@@ -69,7 +72,11 @@ func showOverview(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page("Overview", overviewPage(r, z.Name, endpoints, result))
+	claim, err := r.api.Claim(r.ctx, z.Name)
+	if err != nil {
+		return err
+	}
+	return r.page("Overview", overviewPage(r, claim, endpoints, result))
 }
 
 func (r *request) runChecks(zoneName string) checkResult {

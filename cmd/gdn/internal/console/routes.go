@@ -41,6 +41,7 @@ func routes() []route {
 
 		{"/zones", viewer, nobody, listZones},
 		{"/sites", viewer, nobody, listSites},
+		{"/claims", signedIn, signedIn, listClaims},
 		{"/new/site", editor, editor, addSite},
 		{"/new/zone", editor, editor, addZone},
 		{"/new/import", editor, editor, importZone},

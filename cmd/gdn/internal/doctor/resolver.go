@@ -24,6 +24,8 @@ var errServerFailure = errors.New("the resolver returned SERVFAIL")
 type resolver struct {
 	servers []netip.AddrPort
 	conceal bool // errors must not name the servers
+	// authoritative accepts a server that is not recursive, for the names that it serves itself.
+	authoritative bool
 
 	mu   sync.Mutex
 	down error // set once no server is usable, so that later steps do not wait again
@@ -72,7 +74,7 @@ func (r *resolver) query(ctx context.Context, name string, qtype uint16, validat
 			return nil, fmt.Errorf("%w for %s %s", errServerFailure, name, dns.Type(qtype))
 		case m.Rcode != dns.RcodeSuccess && m.Rcode != dns.RcodeNameError:
 			err = fmt.Errorf("%s returned %s", server, dns.RcodeToString[m.Rcode])
-		case !m.RecursionAvailable:
+		case !m.RecursionAvailable && !(r.authoritative && m.Authoritative):
 			err = fmt.Errorf("%s is not recursive", server)
 		default:
 			r.mu.Lock()

@@ -60,6 +60,10 @@ func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
 			return c.explain(ctx, err)
 		}
 	}
+	if step, failed := z.checkOwnership(ctx); failed {
+		report.add("ownership", step)
+		return report, nil
+	}
 	report.add("published", z.checkPublished(ctx))
 	report.add("delegation", z.public(func() Step { return z.checkDelegation(ctx, len(names) == 0) }))
 	report.add("dnssec", z.public(func() Step { return z.checkDNSSEC(ctx) }))

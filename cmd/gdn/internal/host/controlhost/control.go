@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/metrics"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/issuer"
 	"github.com/guardyn-edge/guardyn/control"
@@ -137,7 +138,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
 		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run,
 		PrivateMetrics: c.cfg.MetricsListen != "", SignInURL: c.cfg.Console.SignInURL(), OnSync: host.CollectEagerly,
-		CheckACME: c.acmeCheck(),
+		CheckACME: c.acmeCheck(), LookupTXT: doctor.LookupTXT(c.cfg.Console.Resolvers, c.cfg.Network),
 	})
 	if err != nil {
 		drain()
