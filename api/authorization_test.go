@@ -74,6 +74,10 @@ func routeTable() map[string]routeRow {
 		"PUT /v1/zones/{zone}/record-sets/{name}/{type}":    {who: "editor", body: `{}`},
 		"DELETE /v1/zones/{zone}/record-sets/{name}/{type}": {who: "editor"},
 
+		"GET /v1/origin-grants":         {who: "operator"},
+		"POST /v1/origin-grants":        {who: "operator", body: `{"range":"","workspaces":[]}`},
+		"POST /v1/origin-grants/revoke": {who: "operator", body: `{"range":"","workspace":""}`},
+
 		"GET /v1/invitations":                     {who: "viewer"},
 		"POST /v1/invitations/{workspace}/accept": {who: "viewer"},
 		"DELETE /v1/invitations/{workspace}":      {who: "viewer"},

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -55,14 +56,15 @@ var migratedSQLite = testsqlite.NewTemplate(store.Migrate)
 type planeOption func(*planeConfig)
 
 type planeConfig struct {
-	host   *memnet.Host // replaces the real socket, for tests in virtual time
-	url    string
-	now    func() time.Time
-	server func(*http.Server)
-	logs   io.Writer
-	rules  api.RuleSimulator
-	ready  func(context.Context) []api.Problem
-	txt    func(context.Context, string) ([]string, error)
+	host    *memnet.Host // replaces the real socket, for tests in virtual time
+	url     string
+	now     func() time.Time
+	server  func(*http.Server)
+	logs    io.Writer
+	rules   api.RuleSimulator
+	ready   func(context.Context) []api.Problem
+	txt     func(context.Context, string) ([]string, error)
+	allowed []netip.Prefix // private origins
 }
 
 func newPlane(t testing.TB, opts ...planeOption) *plane {
@@ -107,7 +109,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return rollouts.In(tx) })
 	assembled, err := controlplane.New(controlplane.Config{
 		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db}, Tables: db.Tables(),
-		Cohort: rollouts, SigningKey: key, Now: cfg.now, Logger: logger,
+		Cohort: rollouts, SigningKey: key, Now: cfg.now, Logger: logger, AllowedOrigins: cfg.allowed,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/balancer"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/internal/recordlint"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
@@ -129,7 +130,7 @@ func (j *judge) checkBesideHiddenCNAME(cname *zone.Record, rs []zone.Record) {
 
 // proxied checks that a proxied record has a usable origin.
 func (j *judge) proxied(r *zone.Record) {
-	if _, ok := balancerFor(j.z, r.Name); ok || redirectsToSite(j.z, r.Name) {
+	if _, ok := balancer.For(j.z, r.Name); ok || redirectsToSite(j.z, r.Name) {
 		return // the load balancer's pools supply the origin
 	}
 	if _, ok := j.z.Pools[zone.DefaultPool]; ok {
@@ -182,7 +183,7 @@ func (j *judge) deadEnd(r *zone.Record) string {
 		if !t.Under(j.z.Name) || j.delegated(t) {
 			return ""
 		}
-		if _, ok := balancerFor(j.z, t); ok {
+		if _, ok := balancer.For(j.z, t); ok {
 			return ""
 		}
 		rs := j.lookup(t)
@@ -266,20 +267,4 @@ func (j *judge) isAlias(n zone.Name) bool {
 		return false
 	}
 	return slices.ContainsFunc(j.lookup(n), j.isServedCNAME)
-}
-
-// balancerFor returns the load balancer for host, preferring an exact match to a wildcard.
-func balancerFor(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
-	if len(z.LoadBalancers) == 0 {
-		return zone.LoadBalancer{}, false
-	}
-	if b, ok := z.LoadBalancers[host]; ok {
-		return b, true
-	}
-	for name, b := range z.LoadBalancers {
-		if name.IsWildcard() && host != name.Parent() && host.Under(name.Parent()) {
-			return b, true
-		}
-	}
-	return zone.LoadBalancer{}, false
 }

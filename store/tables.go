@@ -6,9 +6,9 @@ import "github.com/guardyn-edge/guardyn/internal/controlplane"
 // gets an unexported type and a field there, instead of methods on DB, which are public API.
 func (db *DB) Tables() controlplane.Tables {
 	return controlplane.Tables{
-		Certificates: certificateStore{db}, Consents: consents{db}, Archive: archiveStore{db}, ZoneOwners: ownerRecords{db},
+		Certificates: certificateStore{db}, Consents: consents{db}, Archive: archiveStore{db}, ZoneOwners: ownerRecords{db: db},
 		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Problems: problemStore{db},
-		Events: eventStore{db}, People: people{db},
+		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db},
 		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db},
 	}
 }

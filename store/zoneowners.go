@@ -12,7 +12,11 @@ import (
 )
 
 // ownerRecords implements zoneowners.Store.
-type ownerRecords struct{ db *DB }
+type ownerRecords struct {
+	db *DB
+	// always writes records even if the installation has one workspace and no origin grant.
+	always bool
+}
 
 func (s ownerRecords) LastEdit(ctx context.Context) (position int64, err error) {
 	err = s.db.single().row(ctx, `SELECT coalesce(max(position), 0) FROM edge.audit`).Scan(&position)
@@ -49,9 +53,10 @@ func (s ownerRecords) PublishZoneOwners(ctx context.Context, lifetime time.Durat
 func (s ownerRecords) outdated(ctx context.Context, now time.Time, lifetime time.Duration, limit int) (records []seal.ManagedRecord, err error) {
 	var needed bool
 	err = s.db.single().row(ctx, `
-		SELECT (SELECT count(*) FROM edge.workspace) > 1 OR EXISTS (SELECT 1 FROM edge.managed_record WHERE kind = $1)`,
+		SELECT (SELECT count(*) FROM edge.workspace) > 1 OR EXISTS (SELECT 1 FROM edge.managed_record WHERE kind = $1)
+			OR EXISTS (SELECT 1 FROM edge.origin_grant)`,
 		managed.KindOwner).Scan(&needed)
-	if err != nil || !needed {
+	if err != nil || !needed && !s.always {
 		return nil, err
 	}
 	err = s.db.single().each(ctx, func(rows *sql.Rows) error {

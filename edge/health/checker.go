@@ -14,6 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -95,7 +96,7 @@ func New(c Config) *Checker {
 	}
 	h.check = func(ctx context.Context, s *subject) error {
 		o := s.origin
-		return c.Client.Check(ctx, &s.check, Target{Scheme: o.Scheme, Address: o.Address, Host: s.host, SNI: o.SNI, Transport: o.Transport})
+		return c.Client.Check(origingrant.ForZone(ctx, o.Zone), &s.check, Target{Scheme: o.Scheme, Address: o.Address, Host: s.host, SNI: o.SNI, Transport: o.Transport})
 	}
 	return h
 }

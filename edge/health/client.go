@@ -15,6 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -119,10 +120,11 @@ func checkOf(dial context.Context) (context.Context, *Target) {
 	return dial.Value(checkKey{}).(func() (context.Context, *Target))()
 }
 
-// dial connects to t if the origin guard allows its address.
+// dial connects to t if the origin guard and the grants allow its address.
 func (c *Client) dial(ctx context.Context, t *Target) (net.Conn, error) {
 	return originguard.Dial(ctx, t.Address, c.allowed, func(ctx context.Context, address string) (net.Conn, error) {
-		return network.Dial(ctx, network.FromContext(ctx), &c.dialer, "tcp", address)
+		grants, id := origingrant.FromContext(ctx)
+		return grants.Dial(ctx, id, network.FromContext(ctx), &c.dialer, address)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/health"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -70,5 +71,5 @@ func (c *originClient) ask(ctx context.Context, r *poolRef, o *zone.Origin) erro
 	if t.Host == "" {
 		t.Host, t.SNI = o.Address, cmp.Or(o.SNI, r.serverName)
 	}
-	return c.health.Check(ctx, r.pool.Health, t)
+	return c.health.Check(origingrant.ForZone(ctx, r.zone), r.pool.Health, t)
 }

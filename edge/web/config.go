@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 )
 
@@ -34,6 +35,8 @@ type Config struct {
 	// AllowedOrigins permits origins in ranges that are otherwise blocked, such as private and
 	// loopback addresses.
 	AllowedOrigins []netip.Prefix
+	// OriginGrants limits some of those ranges to workspaces. It may be nil.
+	OriginGrants *origingrant.Gate
 	// ProxyProtocolFrom lists the peers that must begin each connection with a PROXY protocol
 	// header, which supplies the client address. Other peers cannot use the protocol.
 	ProxyProtocolFrom []netip.Prefix
@@ -167,7 +170,7 @@ func (c Config) withDefaults() Config {
 
 func (c *Config) originConfig() originclient.Config {
 	return originclient.Config{
-		AllowedOrigins: c.AllowedOrigins, Resolver: c.Resolver, RootCAs: c.OriginRoots,
+		AllowedOrigins: c.AllowedOrigins, Grants: c.OriginGrants, Resolver: c.Resolver, RootCAs: c.OriginRoots,
 		DialTimeout: c.DialTimeout, WriteTimeout: c.WriteStall, HeaderTimeout: c.OriginHeaderTimeout,
 		StreamIdleTimeout: c.StreamIdleTimeout, HalfCloseTimeout: c.IdleTimeout, IdleConnTimeout: c.OriginIdleTimeout,
 		MaxIdleConns: c.MaxIdleOriginConns, MaxIdleConnsPerOrigin: c.MaxIdleConnsPerOrigin,

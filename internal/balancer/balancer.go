@@ -48,3 +48,19 @@ func DeclaresTLS(z *zone.Zone, host string) bool {
 func ProxyTerminatesTLS(z *zone.Zone) bool {
 	return len(z.TLSHosts) == 0 && len(z.Settings.TrustedProxies) > 0
 }
+
+// For returns the load balancer for host, preferring an exact match to a wildcard.
+func For(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
+	if len(z.LoadBalancers) == 0 {
+		return zone.LoadBalancer{}, false
+	}
+	if b, ok := z.LoadBalancers[host]; ok {
+		return b, true
+	}
+	for name, b := range z.LoadBalancers {
+		if name.IsWildcard() && host != name.Parent() && host.Under(name.Parent()) {
+			return b, true
+		}
+	}
+	return zone.LoadBalancer{}, false
+}

@@ -75,6 +75,8 @@ type Tables struct {
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
 	Queue publish.QueueStore
 	Index Index
+	// OriginGrants may be nil. Every workspace can then use all of AllowedOrigins.
+	OriginGrants fleet.GrantStore
 	// People may be nil. Admins then add any user without an invitation.
 	People access.People
 	// Admins may be nil. Only operators and their tokens can then publish.
@@ -176,8 +178,8 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		Problems: cfg.Tables.Problems,
-		Events:   cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
+		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants,
+		Events: cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
 	p.publish = publish.New(publish.Config{

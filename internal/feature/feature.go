@@ -29,6 +29,9 @@ const Compression = settings.FeatureCompression
 // SiteOptions is the feature of nodes that apply a load balancer's options for its host and paths.
 const SiteOptions = "site_options"
 
+// OriginGrants is the feature of nodes that enforce grants of private ranges. No zone needs it.
+const OriginGrants = "origin_grants"
+
 // All returns the features that this build supports.
 func All() []Feature {
 	return append([]Feature{
@@ -116,7 +119,7 @@ func hasManagedHosts(z *zone.Zone) bool {
 
 // Names returns the names of all features that this build supports.
 func Names() []string {
-	var names []string
+	names := []string{OriginGrants}
 	for _, f := range All() {
 		names = append(names, f.Name)
 	}

@@ -40,7 +40,7 @@ type Sink interface {
 	ServesChallenge(k Key) bool
 }
 
-// FollowerConfig configures a Follower. All fields except Wait are required.
+// FollowerConfig configures a Follower. All fields except Wait and OnCurrent are required.
 type FollowerConfig struct {
 	// Fetch sends a poll to a control plane and returns the unverified response.
 	Fetch func(context.Context, Poll) ([]byte, error)
@@ -51,6 +51,8 @@ type FollowerConfig struct {
 	// duration of a long poll.
 	Interval, Wait time.Duration
 	Logger         *slog.Logger
+	// OnCurrent is called whenever the sink has received all the records of a control plane.
+	OnCurrent func()
 }
 
 // Status describes a Follower.
@@ -189,7 +191,11 @@ func (f *Follower) sync(ctx context.Context) (more bool, err error) {
 	}
 	f.status.Received += uint64(len(b.records))
 	f.status.Settled = f.status.Settled || !b.More
-	return b.More, r.apply(ctx, b)
+	err = r.apply(ctx, b)
+	if !b.More && f.cfg.OnCurrent != nil {
+		f.cfg.OnCurrent()
+	}
+	return b.More, err
 }
 
 // batch is a verified response.

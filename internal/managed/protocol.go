@@ -26,6 +26,10 @@ const (
 	KindOwner      = "owner"
 	OwnerName      = "@" // a zone has one such item
 	FieldWorkspace = "workspace"
+
+	// KindOriginGrants has one item, which belongs to no zone. Package origingrant encodes its value.
+	KindOriginGrants         = "origin_grants"
+	NoZone           zone.ID = "00000000-0000-0000-0000-000000000000"
 )
 
 // Protocol limits.

@@ -5,6 +5,7 @@ package originguard
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 )
 
 // A RefusedError reports that an address is not allowed as an origin.
@@ -97,4 +98,9 @@ func Check(a netip.Addr, allowed []netip.Prefix) error {
 // compares as IPv6.
 func containsMapped(p netip.Prefix, a netip.Addr) bool {
 	return a.Is4In6() && p.Addr().Is4In6() && p.Contains(a)
+}
+
+// Restricted reports whether Check refuses every address of p unless it is allowed.
+func Restricted(p netip.Prefix) bool {
+	return slices.ContainsFunc(refusals[:], func(r refusal) bool { return r.prefix.Bits() <= p.Bits() && r.prefix.Contains(p.Addr()) })
 }

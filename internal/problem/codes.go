@@ -6,6 +6,8 @@ type Code string
 // The problems of origins and authentication services.
 const (
 	NotAllowed        Code = "address_not_allowed"
+	NotGranted        Code = "address_not_granted"
+	GrantsUnknown     Code = "grants_unknown"
 	NameUnresolved    Code = "name_unresolved"
 	ConnectionRefused Code = "connection_refused"
 	Unreachable       Code = "unreachable"
@@ -40,6 +42,8 @@ const (
 
 var fixes = map[Code]string{
 	NotAllowed:        "use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins of gdn standalone)",
+	NotGranted:        "use another address, or have an operator grant it to the workspace with gdn origin-grant add",
+	GrantsUnknown:     "wait a few seconds; if it persists, have an operator check the node's connection to the control plane",
 	NameUnresolved:    "correct the name, or create its DNS record",
 	ConnectionRefused: "start the server, or correct its address and port",
 	Unreachable:       "correct the address, or let the nodes through the server's firewall",

@@ -29,7 +29,7 @@ type Store interface {
 	LastEdit(ctx context.Context) (int64, error)
 	// PublishZoneOwners writes the owner records of up to limit zones that can use a shared resource,
 	// and whose record is missing, wrong or lasts less than half of lifetime. It returns their number.
-	// It writes none in an installation that has always had one workspace.
+	// It writes none in an installation that has always had one workspace and no origin grant.
 	PublishZoneOwners(ctx context.Context, lifetime time.Duration, limit int) (int, error)
 }
 
@@ -54,7 +54,7 @@ func Run(ctx context.Context, store Store, log *slog.Logger) {
 			due = start.Add(recheck)
 		}
 		if err == nil {
-			seen, err = edit, publish(ctx, store)
+			seen, err = edit, Publish(ctx, store)
 		}
 		if pause = min(max(time.Second, rest*time.Since(start)), recheck); err != nil && ctx.Err() == nil {
 			log.Warn("could not publish the owners of zones; nodes treat each new zone as its own owner until it succeeds", "error", err)
@@ -63,7 +63,8 @@ func Run(ctx context.Context, store Store, log *slog.Logger) {
 	}
 }
 
-func publish(ctx context.Context, store Store) error {
+// Publish writes every outdated record once.
+func Publish(ctx context.Context, store Store) error {
 	for {
 		if n, err := store.PublishZoneOwners(ctx, lifetime, batch); err != nil || n < batch {
 			return err

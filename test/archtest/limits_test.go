@@ -251,7 +251,8 @@ var inOrder = []struct {
 	{"Record values in a change set", limit{"internal/controlplane/change MaxContents", "n", "internal/controlplane/change TestParseOps"}},
 	// Accounts and review.
 	{"Zones per workspace", limit{"", "", "api TestPublicSuffixesAndZoneCeiling"}},
-	{"Members per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},
+	{"Members and invitations per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},
+	{"Origin grants, each one range for one workspace", limit{"internal/origingrant MaxGrants", "n", "api TestOriginGrantsAreLimited"}},
 	{"Consents per parent zone", limit{"internal/consent MaxPerZone", "n", "api TestConsentsAreLimited"}},
 	{"Valid tokens up to which a viewer or editor can create more", limit{"internal/controlplane/access maxOwnTokens", "n", "cmd/gdn/internal/console TestMembersManageTheirOwnTokens"}},
 	{"Zones per scoped token", limit{"internal/controlplane/access maxTokenZones", "n", "api TestAccountAndReviewLimits"}},

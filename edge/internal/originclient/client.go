@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 )
 
 // maxHeaderBytes limits the headers of a response and, separately, its trailers.
@@ -21,8 +22,9 @@ const maxHeaderBytes = 64 << 10
 type Config struct {
 	// AllowedOrigins permits address ranges that the origin guard otherwise blocks.
 	AllowedOrigins []netip.Prefix
-	Resolver       *net.Resolver  // nil selects the system resolver
-	RootCAs        *x509.CertPool // nil selects the system roots
+	Grants         *origingrant.Gate // may be nil
+	Resolver       *net.Resolver     // nil selects the system resolver
+	RootCAs        *x509.CertPool    // nil selects the system roots
 
 	DialTimeout       time.Duration // for connecting and, separately, the TLS handshake
 	WriteTimeout      time.Duration // for one blocked write

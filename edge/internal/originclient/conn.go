@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/socket"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -44,6 +45,7 @@ type conn struct {
 	// release closes the connection, unblocking Read and Write. It may be called from any
 	// goroutine.
 	release func()
+	unwatch func() // ends the watch of the origin grants
 	// idle is the idle timeout for the response body, or nil before it starts. readUntil is the
 	// current read deadline.
 	idle      *idleClock
@@ -61,15 +63,24 @@ type conn struct {
 	newer, older *conn // global list links
 }
 
-// newConn wraps stream, which is tcp or a TLS connection over it.
-func newConn(stream, tcp net.Conn, key connKey, stall time.Duration) *conn {
-	c := &conn{Conn: stream, key: key, stall: stall}
-	c.release = func() { tcp.Close() }
+// newConn wraps stream, which is tcp or a TLS connection over it. grants may be nil.
+func newConn(stream, tcp net.Conn, key connKey, stall time.Duration, grants *origingrant.Gate) *conn {
+	c := &conn{Conn: stream, key: key, stall: stall, unwatch: grants.Watch(key.zone, tcp)}
+	c.release = func() {
+		tcp.Close()
+		c.unwatch()
+	}
 	if s, ok := tcp.(syscall.Conn); ok {
 		c.raw, _ = s.SyscallConn()
 	}
 	c.peekFunc = func(fd uintptr) { c.alive = socket.Quiet(fd) }
 	return c
+}
+
+// Close implements net.Conn.
+func (c *conn) Close() error {
+	defer c.unwatch()
+	return c.Conn.Close()
 }
 
 // quiet reports whether an idle connection is open and has nothing to read. Unsolicited data would

@@ -7,6 +7,7 @@ import (
 	"net"
 	"syscall"
 
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 )
@@ -30,6 +31,11 @@ func FailedToConnect(err error) bool {
 func Diagnose(err error) (code problem.Code, cause string) {
 	if refused, ok := errors.AsType[*originguard.RefusedError](err); ok {
 		return problem.NotAllowed, "nodes may not connect to its address, which is " + refused.Reason
+	}
+	if denied, ok := errors.AsType[*origingrant.DeniedError](err); ok && denied.Undecided {
+		return problem.GrantsUnknown, "the node does not know yet whether the workspace may use its private address"
+	} else if ok {
+		return problem.NotGranted, "its private address is reserved for other workspaces"
 	}
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		if lookup.IsNotFound {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
 	"github.com/guardyn-edge/guardyn/internal/socket"
 )
@@ -23,6 +24,8 @@ import (
 type dialer struct {
 	tcp     *net.Dialer
 	allowed []netip.Prefix
+	grants  *origingrant.Gate
+	refused *atomic.Uint64
 	network network.Network // nil outside simulations
 	tls     *tls.Config
 	turn    atomic.Uint32 // rotates the first address tried
@@ -43,7 +46,7 @@ func newDialer(c *Config, refused *atomic.Uint64) *dialer {
 		},
 	}
 	return &dialer{
-		tcp: tcp, allowed: c.AllowedOrigins,
+		tcp: tcp, allowed: c.AllowedOrigins, grants: c.Grants, refused: refused,
 		tls: &tls.Config{RootCAs: c.RootCAs, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(1024)},
 	}
 }
@@ -51,8 +54,12 @@ func newDialer(c *Config, refused *atomic.Uint64) *dialer {
 // UseNetwork makes the client connect over n. Call it before the first request.
 func (c *Client) UseNetwork(n network.Network) { c.dialer.network = n }
 
-func (d *dialer) connect(ctx context.Context, address string) (net.Conn, error) {
-	return network.Dial(ctx, d.network, d.tcp, "tcp", address)
+func (d *dialer) connect(ctx context.Context, t *Target, address string) (net.Conn, error) {
+	conn, err := d.grants.Dial(ctx, t.key.zone, d.network, d.tcp, address)
+	if _, denied := errors.AsType[*origingrant.DeniedError](err); denied {
+		d.refused.Add(1)
+	}
+	return conn, err
 }
 
 // dialTarget opens a TCP connection to t.
@@ -65,7 +72,9 @@ func (d *dialer) dialTarget(ctx context.Context, t *Target, timeout time.Duratio
 		}
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return originguard.Dial(ctx, address, d.allowed, d.connect)
+		return originguard.Dial(ctx, address, d.allowed, func(ctx context.Context, address string) (net.Conn, error) {
+			return d.connect(ctx, t, address)
+		})
 	}
 	var errs []error
 	start := int(d.turn.Add(1))
@@ -73,7 +82,7 @@ func (d *dialer) dialTarget(ctx context.Context, t *Target, timeout time.Duratio
 		a := t.addresses[(start+i)%len(t.addresses)]
 		// Divide the dial timeout among the addresses.
 		one, cancel := context.WithTimeout(ctx, timeout/time.Duration(len(t.addresses)))
-		conn, err := d.connect(one, a.String())
+		conn, err := d.connect(one, t, a.String())
 		cancel()
 		if err == nil {
 			return conn, nil
@@ -106,7 +115,7 @@ func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *co
 	tcp = socket.Direct(tcp)
 	if !t.secure() {
 		c.connects.Observe(time.Since(begun))
-		return newConn(tcp, tcp, t.key, limits.write), "", nil
+		return newConn(tcp, tcp, t.key, limits.write, c.config.Grants), "", nil
 	}
 	config := c.dialer.tls.Clone()
 	config.ServerName, config.NextProtos = strings.Trim(t.sni, "[]"), protocols
@@ -122,7 +131,7 @@ func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *co
 		return nil, "", connectError{fmt.Errorf("TLS handshake with server name %s: %w", strconv.Quote(config.ServerName), err), true}
 	}
 	c.connects.Observe(time.Since(begun))
-	state, conn := secured.ConnectionState(), newConn(secured, tcp, t.key, limits.write)
+	state, conn := secured.ConnectionState(), newConn(secured, tcp, t.key, limits.write, c.config.Grants)
 	// An origin renegotiates to request a client certificate for some of its paths. HTTP/2 forbids
 	// that (RFC 9113 §9.2.1), so the decision has to follow the handshake.
 	if state.Version == tls.VersionTLS12 && state.NegotiatedProtocol != "h2" {

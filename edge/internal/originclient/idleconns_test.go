@@ -11,7 +11,7 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 	pipe := func(key string) *conn {
 		a, b := net.Pipe()
 		t.Cleanup(func() { a.Close(); b.Close() })
-		return newConn(a, a, connKey{host: key}, time.Second)
+		return newConn(a, a, connKey{host: key}, time.Second, nil)
 	}
 	open := func(c *conn) bool {
 		c.Conn.SetReadDeadline(time.Unix(1, 0))

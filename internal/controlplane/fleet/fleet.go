@@ -23,6 +23,7 @@ type Config struct {
 	Certificates    CertificateStore
 	Problems        ProblemStore // may be nil
 	Events          events.Store // may be nil
+	Grants          GrantStore   // may be nil
 	Cohort          model.Cohort // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
@@ -47,6 +48,7 @@ type Services struct {
 	Problems     *Problems
 	Traffic      *Traffic
 	Events       *Events // nil without Config.Events
+	Grants       *Grants // nil without Config.Grants
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -83,6 +85,9 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	s.Traffic = &Traffic{
 		store: c.Store, clock: c.Clock, log: c.Log, resolver: a.Resolver,
 		writer: model.NewID(),
+	}
+	if c.Grants != nil {
+		s.Grants = &Grants{store: c.Grants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}
 	}
 	if c.Events != nil {
 		s.Events = newEvents(c, a.Resolver, zones)

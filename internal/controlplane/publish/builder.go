@@ -35,6 +35,7 @@ type Builder struct {
 	state          *live.State
 	versions       *live.Versions
 	nodes          *fleet.Nodes
+	grants         *fleet.Grants // may be nil
 	certificates   *fleet.Certificates
 	evidence       *Evidence
 	allowedOrigins []netip.Prefix
@@ -138,6 +139,7 @@ func (s *Builder) previewFrom(ctx context.Context, saved *savedRows, src snapsho
 	pre.plan.Warnings = append(pre.plan.Warnings, s.certificateWarnings(saved, pre.built)...)
 	pre.plan.Warnings = append(pre.plan.Warnings, recordWarnings(saved.baseline(), pre.snap)...)
 	pre.plan.Warnings = append(pre.plan.Warnings, saved.keyWarnings()...)
+	pre.plan.Warnings = append(pre.plan.Warnings, saved.grantWarnings(pre.built)...)
 	for _, e := range saved.excludedIn(src.Saved) {
 		pre.plan.Warnings = append(pre.plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.problem.Code, Message: e.problem.Message})
 	}

@@ -75,7 +75,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	builder := &Builder{
 		store: c.Store, cohort: c.Cohort, consents: c.Consents, names: c.Names, archive: c.Archive, clock: c.Clock, count: c.Counters,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
-		nodes: f.Nodes, certificates: f.Certificates, evidence: s.Evidence,
+		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, evidence: s.Evidence,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: make(chan struct{}, c.MaxBuilds),
 	}
 	publisher := &Publisher{

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/recordcheck"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -35,6 +36,7 @@ type savedRows struct {
 	excluded    map[zone.ID]*excludedZone // not in zones
 	unconsented []consent.Child
 	nodes       fleet.Active
+	grants      origingrant.Table
 	forTenant   bool // see Scope
 	vouched     bool // see Scope
 }
@@ -49,6 +51,9 @@ func (s *Builder) readSaved(ctx context.Context) (r *savedRows, err error) {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
 	if r.nodes, err = s.nodes.Active(ctx); err != nil {
+		return nil, err
+	}
+	if r.grants, err = s.grants.Table(ctx); err != nil {
 		return nil, err
 	}
 	if r.live != nil {

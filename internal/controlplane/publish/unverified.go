@@ -91,6 +91,7 @@ func (pre *preview) markOperatorOnly() {
 			z.Unverified, pre.operatorOnly[z.ID] = true, unverifiedProblem(in.Zone)
 		}
 	}
+	pre.markSharedOrigins() // last, because no token may vouch for these
 }
 
 // bars returns why someone who is not an operator cannot publish a zone of the plan.

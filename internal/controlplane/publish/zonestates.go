@@ -102,6 +102,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 		if saved.find(z.ID).Unverified {
 			st.Warnings = append(st.Warnings, unverifiedProblem(z.Saved))
 		}
+		st.Warnings = append(st.Warnings, model.ProblemsOf(saved.ungranted(z.Saved, z.Workspace))...)
 		set := func(state, code, message string) {
 			st.State, st.Problems = state, []model.Problem{{Zone: st.Name.String(), Code: code, Message: message}}
 		}

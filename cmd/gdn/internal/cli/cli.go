@@ -100,7 +100,7 @@ func (a *app) root() *cobra.Command {
 		a.changeCommand(), a.rolloutCommand(), a.rollbackCommand(), a.discardCommand(), a.historyCommand())
 	section("Manage the fleet", a.nodeCommand(), a.clusterCommand(), a.keysCommand())
 	section("Choose a control plane", a.loginCommand(), a.logoutCommand(), a.contextCommand())
-	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.auditCommand())
+	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.originGrantCommand(), a.auditCommand())
 	section("Maintain the database", a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.recoverCommand())
 	root.AddCommand(a.versionCommand())
 	addSynonyms(root)

@@ -94,6 +94,7 @@ func routes() []route {
 		{"/fleet", operator, nobody, listNodes},
 		{"/fleet/new", operator, operator, addNode},
 		{"/fleet/nodes/{node}", operator, operator, showNode},
+		{"/origin-grants", operator, operator, listOriginGrants},
 		{"/policy", operator, operator, editPolicy},
 
 		{"/all-zones", operator, nobody, listAllZones},

@@ -493,7 +493,8 @@ step("an operator sets up a tenant and reads its zone", async () => {
 });
 
 step("every page is inspected", async () => {
-  const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy
+  await api("POST", "/origin-grants", { range: "10.1.0.0/16", workspaces: ["Northwind"] });
+  const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy /origin-grants
     ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
     ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore /no-such-page`;
   for (const path of remaining.split(/\s+/)) {

@@ -65,6 +65,10 @@ func (e *Edge) adminServer() (*http.Server, error) {
 			plain(w, http.StatusServiceUnavailable, "no configuration yet")
 			return
 		}
+		if e.managed.awaitsGrants() {
+			plain(w, http.StatusServiceUnavailable, "downloading origin grants")
+			return
+		}
 		if e.managed.downloading() {
 			plain(w, http.StatusServiceUnavailable, "downloading certificates")
 			return

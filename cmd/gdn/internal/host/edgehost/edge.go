@@ -30,6 +30,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/feature"
 	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -141,6 +142,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	if _, err := e.agent.Boot(ctx); err != nil {
 		return err
 	}
+	e.managed.grants.boot()
 	e.managed.Boot()
 	if err := e.matchCoverage(ctx, e.cfg.Restart.Previous); err != nil {
 		return err
@@ -159,7 +161,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		MaxConnections: e.cfg.Limits.Connections, MaxRequests: e.cfg.Limits.Requests, MaxRequestsPerZone: e.cfg.Limits.RequestsPerZone,
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
 		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
-		Events:    e.events,
+		Events: e.events, OriginGrants: e.managed.grants.Gate,
 		AccessLog: e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
 		Problems: e.problems.board, Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
 	})
@@ -178,7 +180,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 func (e *Edge) run() {
 	// Release cancels the work context and waits for the goroutines in the running group. Those in
 	// the serving group continue until Close.
-	traffic, stop := context.WithCancel(network.NewContext(context.Background(), e.cfg.Network))
+	traffic, stop := context.WithCancel(origingrant.NewContext(network.NewContext(context.Background(), e.cfg.Network), e.managed.grants.Gate))
 	work, stopWork := context.WithCancel(traffic)
 	var running, serving sync.WaitGroup
 	e.stop = stop

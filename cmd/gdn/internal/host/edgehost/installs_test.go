@@ -241,6 +241,11 @@ func (c *playedControlPlane) served(version uint64) {
 func (c *playedControlPlane) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p := c.now.Load()
 	switch {
+	case r.URL.Path == "/v1/node/managed": // as in the first release, which has no origin grants
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		_, _ = io.WriteString(w, `{"status":404,"code":"not_found","detail":"There is nothing at this path."}`)
+		return
 	case r.Method == http.MethodPost:
 		var ack struct {
 			Version uint64 `json:"version"`

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/managed"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -20,9 +21,10 @@ const maxDownloadWait = 5 * time.Minute
 // managedState connects the follower of managed state to the data plane. It implements managed.Sink.
 type managedState struct {
 	*managed.Follower
-	e     *Edge
-	state edge.Managed
-	hosts atomic.Int64 // managed hosts in the live view
+	e      *Edge
+	state  edge.Managed
+	grants originGrants
+	hosts  atomic.Int64 // managed hosts in the live view
 	// sharing counts the zones of the live view for which sharesResources is true.
 	sharing atomic.Int64
 	// neededSince is when the node began waiting for the certificates of its first snapshot.
@@ -33,8 +35,9 @@ type managedState struct {
 
 func (e *Edge) newManagedState() *managedState {
 	m := &managedState{e: e}
+	m.grants = originGrants{Gate: origingrant.NewGate(m.state.Owners()), e: e}
 	m.Follower = managed.NewFollower(managed.FollowerConfig{
-		Fetch: e.source.PollManaged, Sink: m, Keys: e.cfg.PublicKeys, Dir: e.state,
+		Fetch: m.grants.fetch, OnCurrent: m.grants.current, Sink: m, Keys: e.cfg.PublicKeys, Dir: e.state,
 		Interval: e.cfg.Interval, Wait: e.cfg.Wait, Logger: e.cfg.Logger,
 	})
 	return m
@@ -43,8 +46,11 @@ func (e *Edge) newManagedState() *managedState {
 func (m *managedState) Activation() seal.Activation { return m.e.agent.Activation() }
 
 // Wanted is true for every zone that can use a shared resource, because a snapshot does not show
-// whether its zones have different owners.
-func (m *managedState) Wanted() bool { return m.hosts.Load() > 0 || m.sharing.Load() > 0 }
+// whether its zones have different owners. A node that allows private origins must have the grants
+// before its first such zone arrives.
+func (m *managedState) Wanted() bool {
+	return m.hosts.Load() > 0 || m.sharing.Load() > 0 || len(m.e.cfg.AllowedOrigins) > 0
+}
 
 // sharesResources reports whether z, which may be nil, proxies requests, checks origins or has
 // aliases. The control plane publishes the owners of such zones.
@@ -66,6 +72,9 @@ func (m *managedState) Put(k managed.Key, value map[string]string) error {
 	case managed.KindOwner:
 		m.state.Owners().Set(k.Zone, value[managed.FieldWorkspace])
 		m.e.checks.SetWorkspace(k.Zone, value[managed.FieldWorkspace])
+		m.grants.OwnerChanged(k.Zone)
+	case managed.KindOriginGrants:
+		m.grants.put(value)
 	}
 	return nil
 }
@@ -95,7 +104,7 @@ func (m *managedState) swapped(before, after *edge.View) {
 		}
 	})
 	if removed+added == 0 {
-		if !wanted && m.Wanted() {
+		if (!wanted || before == nil) && m.Wanted() {
 			m.Wake()
 		}
 		return
@@ -112,6 +121,9 @@ func (m *managedState) downloading() bool {
 	since := m.neededSince.Load()
 	return since != nil && !m.Status().Settled && m.e.cfg.Now().Sub(*since) < maxDownloadWait
 }
+
+// awaitsGrants reports whether the node proxies, but must still refuse every private origin.
+func (m *managedState) awaitsGrants() bool { return m.sharing.Load() > 0 && m.grants.Awaiting() }
 
 var (
 	descManagedReceived = desc("managed_records_total", "Records of managed state received, such as certificates and challenges.")

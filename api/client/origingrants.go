@@ -1,0 +1,52 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// OriginGrant lets a workspace use origins in a private range. Workspaces without a grant cannot use
+// that range.
+type OriginGrant struct {
+	Range       string    `json:"range" doc:"The range in CIDR notation."`
+	Workspace   string    `json:"workspace,omitempty" doc:"The workspace's name. It is omitted if the workspace was deleted."`
+	WorkspaceID string    `json:"workspace_id" doc:"The workspace's ID."`
+	GrantedAt   time.Time `json:"granted_at" doc:"When the range was granted."`
+	Allowed     bool      `json:"allowed" doc:"Whether the control plane's GUARDYN_ALLOWED_ORIGINS includes any of the range. A grant does not widen it."`
+}
+
+// OriginGrants lists all grants by range.
+type OriginGrants struct {
+	Grants   []OriginGrant `json:"grants" doc:"The grants, by range."`
+	OldNodes []string      `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
+}
+
+// NewOriginGrant is a request to grant a range.
+type NewOriginGrant struct {
+	Range      string   `json:"range" doc:"A private or loopback range in CIDR notation, or one address."`
+	Workspaces []string `json:"workspaces" doc:"The names or IDs of the workspaces to add."`
+}
+
+// OriginRevocation is a request to revoke a grant.
+type OriginRevocation struct {
+	Range     string `json:"range" doc:"The range of the grant."`
+	Workspace string `json:"workspace" doc:"The name or ID of the workspace."`
+}
+
+// OriginGrants lists the grants of private ranges. Operators only.
+func (c *Client) OriginGrants(ctx context.Context) (*OriginGrants, error) {
+	return get[OriginGrants](ctx, c, "/v1/origin-grants", nil)
+}
+
+// GrantOrigins grants a range and returns all grants. It fails if an active node is too old to
+// enforce them. Operators only.
+func (c *Client) GrantOrigins(ctx context.Context, g NewOriginGrant) (*OriginGrants, error) {
+	return exchange[OriginGrants](ctx, c, http.MethodPost, "/v1/origin-grants", g)
+}
+
+// RevokeOrigins revokes a grant and returns the remaining ones. Revoking the last grant of a range
+// opens it to every workspace, unless a wider range is granted. Operators only.
+func (c *Client) RevokeOrigins(ctx context.Context, r OriginRevocation) (*OriginGrants, error) {
+	return exchange[OriginGrants](ctx, c, http.MethodPost, "/v1/origin-grants/revoke", r)
+}

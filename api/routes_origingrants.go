@@ -1,0 +1,42 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+)
+
+func (h *Handler) originGrantRoutes() []*route {
+	grants := h.plane.Fleet().Grants
+	if grants == nil {
+		return nil
+	}
+	respond := func(st fleet.GrantStatus, err error) (client.OriginGrants, error) {
+		out := client.OriginGrants{OldNodes: st.OldNodes}
+		for _, g := range st.Grants {
+			out.Grants = append(out.Grants, client.OriginGrant{
+				Range: g.Range.String(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(), Allowed: grants.Allows(g.Range),
+			})
+		}
+		return out, err
+	}
+	return []*route{
+		read(route{
+			pattern: "/v1/origin-grants", access: forOperators, summary: "List the private ranges that are reserved for workspaces",
+		}, func(c *call) (client.OriginGrants, error) {
+			return respond(grants.Status(c.r.Context(), c.principal))
+		}),
+		write(route{
+			method: http.MethodPost, pattern: "/v1/origin-grants", access: forOperators, slow: true,
+			summary: "Grant a private range to workspaces, and close it to all others",
+		}, func(c *call, in client.NewOriginGrant) (client.OriginGrants, error) {
+			return respond(grants.Add(c.r.Context(), c.principal, in.Range, in.Workspaces))
+		}),
+		write(route{
+			method: http.MethodPost, pattern: "/v1/origin-grants/revoke", access: forOperators, summary: "Revoke a workspace's grant of a range",
+		}, func(c *call, in client.OriginRevocation) (client.OriginGrants, error) {
+			return respond(grants.Remove(c.r.Context(), c.principal, in.Range, in.Workspace))
+		}),
+	}
+}

@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
+)
+
+func (a *app) originGrantCommand() *cobra.Command {
+	list := a.jsonFlag(a.apiCommand("list", "List the granted ranges", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+		all, err := c.OriginGrants(ctx)
+		if err != nil {
+			return err
+		}
+		t := &table{head: []string{"RANGE", "WORKSPACE", "GRANTED"}}
+		for _, g := range all.Grants {
+			t.row(g.Range, cmp.Or(g.Workspace, g.WorkspaceID+" (deleted)"), moment(g.GrantedAt))
+		}
+		a.warnOfGrants(all)
+		return a.printTable(t, all)
+	}))
+	add := a.apiCommand("add RANGE WORKSPACE...", "Grant a private range to workspaces, and close it to all others", 2,
+		func(ctx context.Context, c *api.Client, args []string) error {
+			all, err := c.GrantOrigins(ctx, client.NewOriginGrant{Range: args[0], Workspaces: args[1:]})
+			if err != nil {
+				return err
+			}
+			a.warnOfGrants(all)
+			a.notef("Nodes enforce this as soon as they receive it. gdn plan warns of the zones that lose access.\n")
+			return a.confirm(nil, "granted %s to %s", args[0], strings.Join(args[1:], ", "))
+		})
+	add.Args = args(2, 1+origingrant.MaxGrants)
+	remove := a.apiCommand("rm RANGE WORKSPACE", "Revoke a workspace's grant of a range", 2,
+		func(ctx context.Context, c *api.Client, args []string) error {
+			all, err := c.RevokeOrigins(ctx, client.OriginRevocation{Range: args[0], Workspace: args[1]})
+			if err != nil {
+				return err
+			}
+			a.warnOfGrants(all)
+			revoked, _ := origingrant.ParseRange(args[0]) // the control plane has accepted it
+			if !slices.ContainsFunc(all.Grants, func(g client.OriginGrant) bool {
+				p, _ := origingrant.ParseRange(g.Range)
+				return p.Bits() <= revoked.Bits() && p.Overlaps(revoked)
+			}) {
+				a.notef("warning: that was the last grant of %s, so every workspace can use it again\n", revoked)
+			}
+			return a.confirm(nil, "revoked the grant of %s to %s", args[0], args[1])
+		})
+	return group("origin-grant", "Reserve private origin addresses for workspaces (operators)", list, add, remove)
+}
+
+func (a *app) warnOfGrants(all *client.OriginGrants) {
+	if len(all.OldNodes) > 0 && len(all.Grants) > 0 {
+		a.notef("warning: these nodes do not enforce grants until you upgrade them: %s\n", strings.Join(all.OldNodes, ", "))
+	}
+	for i, g := range all.Grants {
+		if !g.Allowed && (i == 0 || all.Grants[i-1].Range != g.Range) {
+			a.notef("warning: no workspace can use %s, because it is not in %s\n", g.Range, envAllowedOrigins)
+		}
+	}
+}

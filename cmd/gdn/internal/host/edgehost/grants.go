@@ -1,0 +1,71 @@
+package edgehost
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/managed"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
+)
+
+// grantsMarker is an empty file in the state directory. It exists unless the node knows that no
+// range is granted, so losing the journal of managed state does not open a range. A node that is
+// upgraded has no such file, and serves as before even if its control plane is down.
+const grantsMarker = "origin-grants"
+
+// originGrants feeds the gate from managed state. Only the follower's goroutine calls its methods.
+type originGrants struct {
+	*origingrant.Gate
+	e      *Edge
+	marked bool
+}
+
+// boot closes the gate if the node may lack grants. Call it before the journal is loaded.
+func (g *originGrants) boot() {
+	_, err := g.e.state.Read(grantsMarker, 1)
+	g.marked = !errors.Is(err, fs.ErrNotExist)
+	if isNew := g.e.live.Load() == nil; g.marked || isNew && len(g.e.cfg.AllowedOrigins) > 0 {
+		g.mark()
+		g.Await()
+	}
+}
+
+func (g *originGrants) mark() {
+	if g.marked {
+		return
+	}
+	err := g.e.state.Write(grantsMarker)
+	if g.marked = err == nil; err != nil {
+		g.e.cfg.Logger.Error("could not record that the node needs origin grants; it may not enforce them right after a restart", "error", err)
+	}
+}
+
+func (g *originGrants) put(value map[string]string) {
+	g.Set(origingrant.Decode(value))
+	if g.HasGrants() {
+		g.mark()
+	}
+}
+
+// current is called when the node has every record of the control plane.
+func (g *originGrants) current() {
+	if g.Awaiting() {
+		g.Set(nil)
+	}
+	if g.HasGrants() {
+		g.mark()
+	} else if g.marked {
+		g.marked = g.e.state.Remove(grantsMarker) != nil
+	}
+}
+
+// fetch polls for managed state. A control plane of the first release has none, and so no grants.
+func (g *originGrants) fetch(ctx context.Context, q managed.Poll) ([]byte, error) {
+	response, err := g.e.source.PollManaged(ctx, q)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.NothingHere() {
+		g.current()
+	}
+	return response, err
+}

@@ -1,0 +1,87 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"net/netip"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/managed"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/zoneowners"
+	"github.com/guardyn-edge/guardyn/seal"
+)
+
+// originGrants implements fleet.GrantStore.
+type originGrants struct{ db *DB }
+
+// grantsLifetime is the lifetime of the record of all grants, which must never expire.
+const grantsLifetime = 100 * 365 * 24 * time.Hour
+
+func (s originGrants) Grants(ctx context.Context) ([]origingrant.Grant, error) {
+	all, err := s.db.single().originGrants(ctx)
+	return all, during("list origin grants", err)
+}
+
+func (q querier) originGrants(ctx context.Context) (all []origingrant.Grant, err error) {
+	err = q.each(ctx, func(rows *sql.Rows) (err error) {
+		var g origingrant.Grant
+		var prefix string
+		if err = rows.Scan(&prefix, &g.Workspace, textColumn{&g.WorkspaceName}, timeColumn{&g.At}); err == nil {
+			g.Range, err = netip.ParsePrefix(prefix)
+		}
+		all = append(all, g)
+		return err
+	}, `SELECT g.prefix, g.workspace_id, w.name, g.granted_at FROM edge.origin_grant g
+		LEFT JOIN edge.workspace w ON w.id = g.workspace_id ORDER BY g.prefix, g.workspace_id`)
+	return all, err
+}
+
+func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a control.AuditEntry) error {
+	// Nodes must know a zone's workspace before the grant, or they would refuse its rightful user.
+	if err := zoneowners.Publish(ctx, ownerRecords{db: s.db, always: true}); err != nil {
+		return err
+	}
+	return s.change(ctx, a, func(q querier) error {
+		for _, ws := range workspaces {
+			_, err := q.exec(ctx, `INSERT INTO edge.origin_grant (prefix, workspace_id, granted_at) VALUES ($1, $2, $3)
+				ON CONFLICT (prefix, workspace_id) DO NOTHING`, p.String(), ws, timeArg(a.At))
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a control.AuditEntry) error {
+	return s.change(ctx, a, func(q querier) error {
+		return q.execFound(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2`, p.String(), workspace)
+	})
+}
+
+// change edits the grants under the directory's lock, and sends the result to nodes.
+func (s originGrants) change(ctx context.Context, a control.AuditEntry, edit func(querier) error) error {
+	return s.db.writeDirectory(ctx, func(q querier) error {
+		if err := edit(q); err != nil {
+			return err
+		}
+		all, err := q.originGrants(ctx)
+		if err != nil {
+			return err
+		}
+		if len(all) > origingrant.MaxGrants {
+			return origingrant.ErrLimit
+		}
+		now, err := q.now(ctx)
+		if err != nil {
+			return err
+		}
+		_, err = q.putManaged(ctx, []seal.ManagedRecord{{
+			Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName,
+			Expires: now.Add(grantsLifetime), Value: origingrant.NewTable(all).Encode(),
+		}}, now)
+		return err
+	}, a)
+}
