@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -96,6 +97,7 @@ func TestOperatorViewsAnotherWorkspace(t *testing.T) {
 	id := p.addTenant("North", "n.example")
 	p.must(p.client("operator").SetMembership(t.Context(), "viewer@example.com", api.Membership{Workspace: "North", Role: "viewer"}))
 	p.issue("operator", `POST /v1/tokens {"name":"reader","user":"viewer@example.com","workspace":"North"}`)
+	times := regexp.MustCompile(`"\d{4}-[^"]+Z"`)
 	header := httpapi.HeaderViewWorkspace + ": " + id
 	values := strings.NewReplacer("{zone}", "n.example", "{phase}", "custom", "{version}", "1", "{workspace}", "North", "{", "", "}", "")
 	for route, row := range routeTable() {
@@ -114,8 +116,8 @@ func TestOperatorViewsAnotherWorkspace(t *testing.T) {
 				t.Errorf("%s: got %d %s, want a refusal", route, got.status, got.body)
 			}
 		case strings.HasPrefix(pattern, "/v1/zones") && row.who == "viewer":
-			if want := p.request("reader", method, target, row.body); got.status != want.status {
-				t.Errorf("%s: got %d %s, but a viewer gets %d", route, got.status, got.body, want.status)
+			if want := p.request("reader", method, target, row.body); got.status != want.status || times.ReplaceAllString(got.body, "") != times.ReplaceAllString(want.body, "") {
+				t.Errorf("%s: got %d %s, but a viewer gets %d %s", route, got.status, got.body, want.status, want.body)
 			}
 		}
 	}

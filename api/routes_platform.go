@@ -61,7 +61,7 @@ func (h *Handler) allZones(c *call) (none Page[client.PlatformZone], err error) 
 	return pageOf(l, func(z publish.PlatformZone) client.PlatformZone {
 		return client.PlatformZone{
 			Name: z.Name.String(), Workspace: names[z.Workspace], WorkspaceID: z.Workspace,
-			State: z.State, Deleted: z.Deleted, Problems: problemsOf(z.Problems),
+			State: z.State, Deleted: z.Deleted, Unverified: z.Unverified, Problems: problemsOf(z.Problems),
 		}
 	}), nil
 }
@@ -82,5 +82,6 @@ func (c *call) viewWorkspace(rt *route, p control.Principal) (control.Principal,
 		return p, fmt.Errorf("%w: %s only allows reading zones", control.ErrForbidden, httpapi.HeaderViewWorkspace)
 	}
 	p.Workspace, p.WorkspaceName, p.Role = w.ID, w.Name, control.RoleViewer
+	p.Operator = rt.access == forOperators // operators find a zone's name in every workspace
 	return p, nil
 }

@@ -30,6 +30,7 @@ type PlatformZone struct {
 	WorkspaceID string    `json:"workspace_id,omitempty" doc:"The ID of its workspace."`
 	State       string    `json:"state" enum:"live,pending,held,rejected,rolled_back" doc:"Whether the saved zone is published."`
 	Deleted     bool      `json:"deleted,omitzero" doc:"The zone is still live, but no longer saved."`
+	Unverified  bool      `json:"unverified,omitzero" doc:"The workspace has not shown its right to the name."`
 	Problems    []Problem `json:"problems,omitempty" doc:"Why the zone is held, rejected or rolled back."`
 }
 

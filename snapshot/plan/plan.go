@@ -46,7 +46,7 @@ type ZoneChange struct {
 	Warning string `json:"warning,omitempty"`
 	// Undone is rolled_back or reverted if the change repeats an edit that was undone in that way.
 	Undone string `json:"undone,omitempty"`
-	// Workspace is the name of the zone's workspace. It is empty in a comparison of two versions.
+	// Workspace is the name of the zone's current workspace, if that is known.
 	Workspace string `json:"workspace,omitempty"`
 	// Unverified means that the workspace has not shown its right to the name. Publishing the zone
 	// verifies it.

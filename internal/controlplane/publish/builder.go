@@ -116,7 +116,7 @@ func (s *Builder) preview(ctx context.Context, r *ApplyRequest) (preview, error)
 		err = s.checkStored(ctx, &pre)
 	}
 	if err == nil {
-		err = s.nameWorkspaces(ctx, &pre)
+		err = s.nameWorkspaces(ctx, pre.plan, func(id zone.ID) string { return pre.find(id).Workspace })
 	}
 	return pre, err
 }

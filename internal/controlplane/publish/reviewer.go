@@ -111,7 +111,23 @@ func (r *Reviewer) Diff(ctx context.Context, p model.Principal, from, to uint64,
 	} else {
 		plan = snapshot.DiffZones(old.Snap, next.Snap, ids)
 	}
+	if err := r.addWorkspaces(ctx, plan); err != nil {
+		return nil, err
+	}
 	return plan, addObjects(plan, old.Snap, next.Snap, r.sourceIn(ctx, from), r.sourceIn(ctx, to))
+}
+
+// addWorkspaces names the current workspace of each zone in a comparison of two versions.
+func (r *Reviewer) addWorkspaces(ctx context.Context, plan *snapshot.Plan) error {
+	ids := make([]zone.ID, len(plan.Zones))
+	for i, z := range plan.Zones {
+		ids[i] = z.ID
+	}
+	owners, err := r.builder.store.ZoneOwners(ctx, ids)
+	if err != nil {
+		return err
+	}
+	return r.builder.nameWorkspaces(ctx, plan, func(id zone.ID) string { return owners[id] })
 }
 
 // Pending returns the objects of one of the caller's zones that differ from the live version, even

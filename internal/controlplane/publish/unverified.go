@@ -143,12 +143,12 @@ func (s *Builder) previewAllowed(ctx context.Context, saved *savedRows, sel *sel
 
 func compareProblems(a, b model.Problem) int { return strings.Compare(a.Zone, b.Zone) }
 
-// nameWorkspaces adds their workspaces to the zones of the plan.
-func (s *Builder) nameWorkspaces(ctx context.Context, pre *preview) error {
+// nameWorkspaces adds the names of their workspaces to the zones of a plan.
+func (s *Builder) nameWorkspaces(ctx context.Context, plan *snapshot.Plan, workspaceOf func(zone.ID) string) error {
 	names := map[string]string{"": ""}
-	for i := range pre.plan.Zones {
-		z := &pre.plan.Zones[i]
-		id := pre.find(z.ID).Workspace
+	for i := range plan.Zones {
+		z := &plan.Zones[i]
+		id := workspaceOf(z.ID)
 		if _, known := names[id]; !known {
 			w, err := s.store.WorkspaceByID(ctx, id)
 			if err != nil && !errors.Is(err, model.ErrNotFound) {

@@ -45,7 +45,8 @@ func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearc
 // PlatformZone is a zone of any workspace.
 type PlatformZone struct {
 	model.ZoneState
-	Workspace string // its ID
+	Workspace  string // its ID
+	Unverified bool
 }
 
 // AllZones lists the zones of every workspace, or of the given one, by name. The caller must be an
@@ -60,9 +61,10 @@ func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 			return nil, err
 		}
 	}
-	err = r.search(ctx, p, own, q, func(_ *savedRows, found FoundZones, drafts map[zone.ID]draft) error {
+	err = r.search(ctx, p, own, q, func(saved *savedRows, found FoundZones, drafts map[zone.ID]draft) error {
 		for _, z := range found.Items {
-			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace})
+			unverified := saved.find(z.ID).Unverified || saved.excluded[z.ID] != nil && saved.excluded[z.ID].Unverified
+			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace, Unverified: unverified})
 		}
 		return nil
 	})

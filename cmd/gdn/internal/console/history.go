@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -125,7 +126,7 @@ func (v version) changedText() string {
 }
 
 func zoneHistory(r *request) error {
-	page, err := r.api.ZoneHistory(r.ctx, r.historyZone(), r.can(operator), r.pageOptions())
+	page, err := r.api.ZoneHistory(r.ctx, r.historyZone(), r.can(operator) && r.viewed == nil, r.pageOptions())
 	if err != nil && r.zone == "" {
 		page, r.failed = new(client.Page[client.ZoneVersion]), r.explain(err)
 	} else if err != nil {
@@ -151,6 +152,9 @@ func compareVersions(r *request) error {
 	p, err := r.api.Diff(r.ctx, uint64(r.intParam("from")), uint64(r.intParam("to")), r.historyZone())
 	if err != nil {
 		r.failed = r.explain(err)
+	} else if workspace := r.param("workspace"); workspace != "" {
+		p.Zones = slices.DeleteFunc(p.Zones, func(z plan.ZoneChange) bool { return z.Workspace != workspace })
+		p.Changes = len(p.Zones)
 	}
 	return r.page("Compare versions", comparePage(r, p))
 }

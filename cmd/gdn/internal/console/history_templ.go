@@ -416,7 +416,7 @@ func comparePage(r *request, p *client.Plan) templ.Component {
 		ctx = templ.InitializeContext(ctx)
 		ctx = templ.ClearChildren(ctx)
 		if r.zone == "" {
-			templ_7745c5c3_Err = heading(fmt.Sprintf("Changes from version %d to %d", r.intParam("from"), r.intParam("to")), r.param("zone")).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = heading(fmt.Sprintf("Changes from version %d to %d", r.intParam("from"), r.intParam("to")), cmp.Or(r.param("zone"), r.param("workspace"))).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

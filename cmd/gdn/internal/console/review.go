@@ -75,11 +75,11 @@ func reviewedPlan(r *request, all *client.Plan) (p *client.Plan, err error) {
 	return p, err
 }
 
-// addContent copies the objects and editors of a verbose plan to the same zones of another.
+// addContent copies the objects, editors and workspaces of a verbose plan to the same zones of another.
 func addContent(zones []plan.ZoneChange, verbose *client.Plan) {
 	for _, v := range verbose.Zones {
 		if i := slices.IndexFunc(zones, func(z plan.ZoneChange) bool { return z.ID == v.ID }); i >= 0 {
-			zones[i].Objects, zones[i].EditedBy = v.Objects, v.EditedBy
+			zones[i].Objects, zones[i].EditedBy, zones[i].Workspace = v.Objects, v.EditedBy, v.Workspace
 		}
 	}
 }
@@ -167,6 +167,13 @@ func aliasesAcrossWorkspaces(all *client.Plan) []plan.Problem {
 	return slices.DeleteFunc(slices.Clone(all.Warnings), func(p plan.Problem) bool { return p.Code != "alias_other_workspace" })
 }
 
+// omittedZones returns the warnings about pending zones that a plan leaves out.
+func omittedZones(all *client.Plan) []plan.Problem {
+	return slices.DeleteFunc(slices.Clone(all.Warnings), func(p plan.Problem) bool { return !omitsZone(p) })
+}
+
+func omitsZone(p plan.Problem) bool { return p.Code == "zone_unverified" || p.Code == "zone_contested" }
+
 // splitPlanWarnings separates the warnings about unchanged zones from the others.
 func splitPlanWarnings(p *client.Plan) (relevant, unchanged []plan.Problem) {
 	changed := map[zone.Name]bool{}
@@ -176,7 +183,7 @@ func splitPlanWarnings(p *client.Plan) (relevant, unchanged []plan.Problem) {
 	for _, w := range p.Warnings {
 		if w.Zone.IsZero() || changed[w.Zone] {
 			relevant = append(relevant, w)
-		} else {
+		} else if !omitsZone(w) { // the page lists those at its top
 			unchanged = append(unchanged, w)
 		}
 	}

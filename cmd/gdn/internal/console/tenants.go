@@ -22,11 +22,11 @@ var workspaceFields = map[string]string{"name_invalid": "name", "exists": "name"
 // workspaceForm returns a form for a workspace's name and plan.
 func workspaceForm(r *request, submit string, name, plan *string) (*form.Form, error) {
 	plans, err := collect(r, r.api.Plans)
-	choice := form.Bind("plan", "Plan", plan).Stretch()
+	choice := form.Bind("plan", "Plan", plan)
 	for _, p := range plans {
 		choice.Choose(p.Name, p.Name)
 	}
-	return form.New("workspace", submit, form.Bind("name", "Name", name).Require().Stretch(), choice), err
+	return form.New("workspace", submit, form.Bind("name", "Name", name).Require().Stretch(), choice.Stretch()), err
 }
 
 func listWorkspaces(r *request) error {
@@ -87,8 +87,8 @@ func editWorkspace(r *request) error {
 	f.Revision = fingerprint(old)
 	f.Field("plan").Hint("New ceilings take effect when a zone is next published.")
 	f.Section("Publishing", "",
-		form.Bind("auto_publish", "Automatic publishing", &in.auto.Mode).Stretch().
-			Choose("inherit", "As in the cluster policy", "off", "Off", "safe", "Non-disruptive changes"),
+		form.Bind("auto_publish", "Automatic publishing", &in.auto.Mode).
+			Choose("inherit", "As in the cluster policy", "off", "Off", "safe", "Non-disruptive changes").Stretch(),
 		form.Bind("admin_publish", "Admins can publish", &in.admins.Enabled).
 			Hint("Only their own zones, and only by the safe path. Turning this off revokes their waiting changes."))
 	if r.submit(f, func() error { return placeError(f, in.save(r, w.ID, old), workspaceFields) }) {
@@ -159,11 +159,11 @@ func editUser(r *request) error {
 	isOperator, role := u.Operator, client.Membership{Role: "viewer"}
 	rights := form.New("rights", "Save rights", form.Bind("operator", "Operator", &isOperator).Hint(operatorHint))
 	rights.Revision = fingerprint(u.Operator)
-	workspace := form.Bind("workspace", "Workspace", &role.Workspace).Require().Stretch()
+	workspace := form.Bind("workspace", "Workspace", &role.Workspace).Require()
 	for _, w := range pick(r.choices.Next == "", r.choices.Items, nil) {
 		workspace.Choose(w.ID, w.Name)
 	}
-	grant := form.New("role", "Set role", workspace,
+	grant := form.New("role", "Set role", workspace.Stretch(),
 		form.Bind("role", "Role", &role.Role).Choose("viewer", "Viewer", "editor", "Editor", "admin", "Admin").Stretch())
 	self := u.Email == r.user.Email
 	switch {

@@ -121,7 +121,7 @@ func TestReviewAndHistoryByWorkspace(t *testing.T) {
 	p.addTenant("Riverside", "river.example")
 	p.addTenant("Hillside", "hill.example")
 	v := p.signIn("operator")
-	v.get("/review").want(200, "river.example", "hill.example")
+	v.get("/review").want(200, "in Riverside", "in Hillside", ">Unverified<", "Hillside has not proved")
 	v.get("/review?workspace=none").want(404, "No workspace has this name")
 	p.decided(v.get("/review?workspace=Riverside").want(200, "river.example", "!hill.example").submit("publish")).want(200, "Change of river.example")
 	v.get("/review").want(200, "!river.example", "hill.example")
@@ -130,6 +130,29 @@ func TestReviewAndHistoryByWorkspace(t *testing.T) {
 	v.get("/history?workspace=Northwind").want(200, "Roll back all workspaces to this")
 	v.get("/history?workspace=none").want(200, "No workspace has this name")
 	v.get("/history?zone=river.example").want(200, "Workspace: Riverside")
+	v.get("/history/compare?from=1&to=2").want(200, "river.example", "in Riverside", "!Unverified")
+	v.get("/history/compare?from=1&to=2&workspace=Northwind").want(200, "No differences")
+}
+
+func TestZonesWithTheSameNameStayApart(t *testing.T) {
+	p, ctx := newPlane(t), t.Context()
+	rivals := map[string]*client.Client{"Riverside": p.addTenant("Riverside", "river.example"), "Hillside": p.addTenant("Hillside", "hill.example")}
+	for name, c := range rivals {
+		must(c.CreateZone(ctx, client.NewZone{Name: "example.com"}))
+		must(c.AddRecord(ctx, "example.com", client.RecordEdit{Name: "owner", Type: "TXT", Content: "of-" + name}))
+	}
+	v := p.signIn("operator")
+	v.get("/all-zones?q=example.com").want(200, ">Riverside</a>", ">Hillside</a>", ">Unverified<")
+	v.get("/review").want(200, "2 pending zones cannot be published yet")
+	p.decided(v.get("/review?zone=example.com&workspace=Riverside").want(200, "of-Riverside", "!of-Hillside").submit("publish")).want(200, ">Published<")
+	v.get("/all-zones?q=example.com&workspace=Riverside").want(200, "!>Unverified<")
+	v.get("/all-zones?q=example.com&workspace=Hillside").want(200, ">Unverified<", "has verified this zone")
+	v.get("/workspaces/Riverside"+example+"/dns").want(200, "of-Riverside", "!of-Hillside", ">Live<")
+	v.get("/workspaces/Hillside"+example+"/dns").want(200, "!of-Riverside", "of-Hillside", ">Held<")
+	v.get("/workspaces/Hillside"+example+"/history").want(200, "No versions")
+
+	must(p.client.PutAdminPublish(ctx, "Hillside", client.AdminPublish{Enabled: true}))
+	p.signIn("Hillside").get("/review").want(200, "the zone is unverified", "Nothing to publish", "!Riverside")
 }
 
 func TestAdminPublishesFromTheConsole(t *testing.T) {

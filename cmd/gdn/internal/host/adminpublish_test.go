@@ -78,8 +78,15 @@ func TestWhichAdminsPublish(t *testing.T) {
 		admin.gdn(exitGood, append(revert, acceptFlag.FindString(hint))...)
 		f.answers("k."+own.zone, dns.TypeTXT)
 		own.wantPending(true)
-		admin.gdn(exitGood, "apply")
+		admin.gdn(exitGood, "zone", "create", "unverified.example")
+		admin.rejects([]string{"apply", "--zone", "unverified.example"}, "only an operator can publish it")
+		admin.rejects([]string{"record", "add", "unverified.example", "k", "TXT", "text", "--publish"}, "only an operator can publish it")
+		out, _ = admin.gdn(exitGood, "apply")
+		wantText(t, out, "the zone is unverified")
 		f.answers("draft."+own.zone, dns.TypeTXT, "text")
+		if m, err := f.Nodes[0].Lookup("unverified.example", dns.TypeSOA); err != nil || m.Rcode != dns.RcodeRefused {
+			t.Errorf("the unverified zone is served: %v, %v", m, err)
+		}
 
 		f.gdn(exitGood, "workspace", "admin-publish", own.zone, "off")
 		refused(admin, "gdn workspace admin-publish")

@@ -490,6 +490,9 @@ step("an operator sets up a tenant and reads its zone", async () => {
   await operator.click("river.example");
   await operator.sees("Read-only");
   await operator.inspect("read-only-zone");
+  await operator.click("Publish…");
+  await operator.sees("Riverside has not proved");
+  await operator.inspect("review-unverified");
 });
 
 step("every page is inspected", async () => {
@@ -510,7 +513,7 @@ step("every page is inspected", async () => {
 
 // This comes last, because the first reports take up to 15 seconds to be stored.
 step("traffic is reported by the nodes", async () => {
-  await tenant.click("Traffic");
+  await tenant.open(`${zone}/traffic`);
   await tenant.sees(/Requests\s*[1-9].*DNS queries\s*[1-9]/s);
   await tenant.sees("403 Forbidden", "table");
   await tenant.inspect("traffic-splits");
