@@ -172,7 +172,9 @@ func omittedZones(all *client.Plan) []plan.Problem {
 	return slices.DeleteFunc(slices.Clone(all.Warnings), func(p plan.Problem) bool { return !omitsZone(p) })
 }
 
-func omitsZone(p plan.Problem) bool { return p.Code == "zone_unverified" || p.Code == "zone_contested" }
+func omitsZone(p plan.Problem) bool {
+	return p.Code == "zone_unverified" || p.Code == "zone_contested" || p.Code == "origin_shared"
+}
 
 // splitPlanWarnings separates the warnings about unchanged zones from the others.
 func splitPlanWarnings(p *client.Plan) (relevant, unchanged []plan.Problem) {

@@ -725,6 +725,14 @@ func zoneDiff(r *request, z plan.ZoneChange, size int) templ.Component {
 				return templ_7745c5c3_Err
 			}
 		}
+		for _, l := range z.Lines {
+			if l.Kind == "origin" {
+				templ_7745c5c3_Err = alert(warning, capitalize(l.Text)+".").Render(ctx, templ_7745c5c3_Buffer)
+				if templ_7745c5c3_Err != nil {
+					return templ_7745c5c3_Err
+				}
+			}
+		}
 		if z.Disruptive || reasons != nil {
 			templ_7745c5c3_Var28 := templruntime.GeneratedTemplate(func(templ_7745c5c3_Input templruntime.GeneratedComponentInput) (templ_7745c5c3_Err error) {
 				templ_7745c5c3_W, ctx := templ_7745c5c3_Input.Writer, templ_7745c5c3_Input.Context

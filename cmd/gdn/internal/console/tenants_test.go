@@ -186,3 +186,35 @@ func TestAdminPublishesFromTheConsole(t *testing.T) {
 		admin.get("/review").want(403, "An operator can turn that on")
 	})
 }
+
+func TestSharedOriginIsLeftToAnOperator(t *testing.T) {
+	p, ctx := newPlane(t), t.Context()
+	p.addObjects()
+	tenant := p.addTenant("Riverside", "river.example")
+	p.apply()
+	must(p.client.PutAdminPublish(ctx, "Riverside", client.AdminPublish{Enabled: true}))
+	must(tenant.PutSite(ctx, "www.river.example", client.SiteConfig{Origins: []string{"127.0.0.1:1"}, TLS: "none"}, client.SiteWriteOptions{}))
+	p.signIn("Riverside").get("/review").want(200, "only an operator can publish the zone", "Nothing to publish", "!Northwind")
+	p.signIn("operator").get("/review").want(200, "Another workspace uses the private origin 127.0.0.1:1")
+}
+
+// A session from single sign-on has no token.
+func TestAdminPublishesAfterSingleSignOn(t *testing.T) {
+	p, signIn := withProvider(t)
+	ctx := t.Context()
+	p.addZone("example.com", "www 300 A 192.0.2.1")
+	p.apply()
+	v := signIn(claims{"email": "admin@example.com", "groups": []string{}}).visitor
+	v.get("/review").want(403)
+	must(p.client.PutAdminPublish(ctx, "Northwind", client.AdminPublish{Enabled: true}))
+	publish := func(name string) *page {
+		must(p.client.AddRecord(ctx, "example.com", client.RecordEdit{Name: name, Type: "TXT", Content: "text"}))
+		return v.get("/review").submit("publish")
+	}
+	p.decided(publish("first")).want(200, ">Published<")
+	must(p.client.SetFreeze(ctx, client.Freeze{Frozen: true}))
+	waiting := publish("second")
+	waiting.follow().want(200, ">Queued<")
+	must(p.client.PutAdminPublish(ctx, "Northwind", client.AdminPublish{}))
+	p.decided(waiting).want(200, ">Failed<", "may no longer publish")
+}
