@@ -46,11 +46,11 @@ func (e *ConnectError) Unwrap() error { return e.err }
 //
 // Close the reader first, so that the writer can checkpoint the log.
 func SQLite(ctx context.Context, path string, more url.Values) (writer, reader *sql.DB, err error) {
-	if writer, err = sql.Open("sqlite", sqliteName(path, "immediate", more)); err != nil {
+	if writer, err = openSQLite(sqliteName(path, "immediate", more)); err != nil {
 		return nil, nil, err
 	}
 	writer.SetMaxOpenConns(1)
-	if reader, err = sql.Open("sqlite", sqliteName(path, "deferred", more)); err != nil {
+	if reader, err = openSQLite(sqliteName(path, "deferred", more)); err != nil {
 		return nil, nil, errors.Join(err, writer.Close())
 	}
 	readers := max(4, runtime.GOMAXPROCS(0))
