@@ -52,7 +52,7 @@ func TestIntegrationProofAtKnot(t *testing.T) {
 	f.file("org.zone", head+"_guardyn-challenge TXT unrelated\n"+proof)
 	f.file("net.zone", head+"* CNAME hosted\nhosted "+borrowed)
 	provider, knot := startKnotWith(t, f, map[string]string{"example.org.": "org.zone", "example.net.": "net.zone"}, "", nil)
-	f.control.Stop()
+	f.control.Kill()
 	f.acme = []string{"GUARDYN_ALIAS_RESOLVERS=" + provider}
 	f.startControl()
 
@@ -77,7 +77,7 @@ func TestIntegrationProofAtKnot(t *testing.T) {
 		t.Errorf("the unverified zone: got %v, %v; want REFUSED", reply, err)
 	}
 
-	knot.Stop()
+	knot.Kill()
 	f.token = tokens["squatter"]
 	want(f.refused("zone", "prove", "example.net"), "the resolver did not respond")
 	f.token = operator
