@@ -45,7 +45,7 @@ func newWorldWith(t *testing.T, with func(*server.Options), options ...natsgo.Op
 	w.start()
 	t.Cleanup(func() { w.s.Shutdown(); w.s.WaitForShutdown() })
 	nc, err := natsgo.Connect(w.url(), append(options, natsgo.MaxReconnects(-1), natsgo.ReconnectWait(10*time.Millisecond), natsgo.IgnoreAuthErrorAbort(),
-		natsgo.ErrorHandler(func(*natsgo.Conn, *natsgo.Subscription, error) {}))...)
+		natsgo.Timeout(testmosquitto.Patience), natsgo.ErrorHandler(func(*natsgo.Conn, *natsgo.Subscription, error) {}))...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,12 +35,12 @@ func streamWith(t *testing.T, o *server.Options) (s *server.Server, js jetstream
 	if !s.ReadyForConnections(testmosquitto.Patience) {
 		t.Fatal("the server is not ready")
 	}
-	nc, err := natsgo.Connect(s.ClientURL())
+	nc, err := natsgo.Connect(s.ClientURL(), natsgo.Timeout(testmosquitto.Patience))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	if js, err = jetstream.New(nc); err != nil {
+	if js, err = jetstream.New(nc, jetstream.WithDefaultTimeout(testmosquitto.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "IN", Subjects: []string{"in.>"}}); err != nil {
