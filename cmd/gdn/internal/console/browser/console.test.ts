@@ -107,7 +107,7 @@ step("an operator reviews and publishes, and DNS returns the record", async () =
   await operator.open("/review");
   await operator.sees("Edited by editor@example.com (token issued by operator@example.com)");
   await operator.sees(markup);
-  await operator.field("example.org").uncheck();
+  await operator.page.getByRole("checkbox", { name: "example.org Northwind" }).uncheck();
   await operator.sees("Publish 1 zone");
   await operator.click("Select all");
   await operator.fill({ Message: "Move both domains to Guardyn" });
