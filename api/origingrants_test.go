@@ -110,3 +110,31 @@ func TestSharedPrivateOriginNeedsAnOperator(t *testing.T) {
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.0.0.6","workspaces":["Acme","Other"]}`, 200)
 	p.expect("deploy", apply, 200)
 }
+
+// This plane has no background task that publishes owners, and only one workspace.
+func TestOwnersReachNodesBeforeGrantsAndZones(t *testing.T) {
+	p := newPrivatePlane(t)
+	want := func(kinds string) {
+		t.Helper()
+		page, err := p.store.Certificates().RecordsAfter(t.Context(), 0, 10)
+		p.must(err)
+		var got []string
+		for _, r := range page.Records {
+			got = append(got, r.Kind)
+		}
+		if strings.Join(got, " ") != kinds {
+			t.Errorf("the managed records are %v, want %s", got, kinds)
+		}
+	}
+	p.expect("operator", "DELETE /v1/workspaces/Other", 204)
+	p.publish("first")
+	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
+	p.publish("second")
+	want("")
+	p.expect("operator", `POST /v1/origin-grants {"range":"10.0.0.0/24","workspaces":["Acme"]}`, 200)
+	want("owner origin_grants")
+	p.expect("editor", `POST /v1/zones {"name":"example.net"}`, 201)
+	p.expect("editor", putOrigin("example.net", "app.example.org:80"), 200)
+	p.publish("third")
+	want("owner origin_grants owner")
+}

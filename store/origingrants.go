@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/zoneowners"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // originGrants implements fleet.GrantStore.
@@ -59,6 +60,23 @@ func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace
 	return s.change(ctx, a, func(q querier) error {
 		return q.execFound(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2`, p.String(), workspace)
 	})
+}
+
+func (s originGrants) SendOwners(ctx context.Context, zones []zone.ID) error {
+	return during("publish the owners of zones", s.db.write(ctx, func(q querier) error {
+		now, err := q.now(ctx)
+		if err != nil {
+			return err
+		}
+		var records []seal.ManagedRecord
+		err = q.eachIn(ctx, scanOwner(&records, now.Add(zoneowners.Lifetime)), `
+			SELECT z.id, z.workspace_id FROM edge.zone z LEFT JOIN edge.managed_record m ON m.kind = '`+managed.KindOwner+`' AND m.zone = z.id
+			WHERE z.id IN (?) AND (m.zone IS NULL OR `+otherOwner+`)`, textArgs(zones))
+		if err == nil && len(records) > 0 {
+			_, err = q.putManaged(ctx, records, now)
+		}
+		return err
+	}))
 }
 
 // change edits the grants under the directory's lock, and sends the result to nodes.

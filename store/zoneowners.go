@@ -59,19 +59,27 @@ func (s ownerRecords) outdated(ctx context.Context, now time.Time, lifetime time
 	if err != nil || !needed && !s.always {
 		return nil, err
 	}
-	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
-		var workspace string
-		r := seal.ManagedRecord{Kind: managed.KindOwner, Name: managed.OwnerName, Expires: now.Add(lifetime)}
-		err := rows.Scan(&r.Zone, &workspace)
-		r.Value = map[string]string{managed.FieldWorkspace: workspace}
-		records = append(records, r)
-		return err
-	}, `
+	err = s.db.single().each(ctx, scanOwner(&records, now.Add(lifetime)), `
 		SELECT z.id, z.workspace_id FROM edge.zone z
 		LEFT JOIN edge.managed_record m ON m.kind = $1 AND m.zone = z.id
-		WHERE CASE WHEN m.zone IS NOT NULL THEN m.expires <= $2 OR m.value <> '{"workspace":"' || z.workspace_id || '"}'
+		WHERE CASE WHEN m.zone IS NOT NULL THEN m.expires <= $2 OR `+otherOwner+`
 		ELSE EXISTS (SELECT 1 FROM edge.object o WHERE o.zone_id = z.id)
 			OR EXISTS (SELECT 1 FROM edge.record r WHERE r.zone_id = z.id AND (r.proxied OR r.type = $3 OR r.type = $4 AND r.name = z.name))
 		END LIMIT $5`, managed.KindOwner, timeArg(now.Add(lifetime/2)), int(zone.TypeALIAS), int(zone.TypeCNAME), limit)
 	return records, err
+}
+
+// otherOwner is true if the record m does not name the workspace of the zone z.
+const otherOwner = `m.value <> '{"workspace":"' || z.workspace_id || '"}'`
+
+// scanOwner reads a zone's ID and workspace as a record.
+func scanOwner(records *[]seal.ManagedRecord, expires time.Time) func(*sql.Rows) error {
+	return func(rows *sql.Rows) error {
+		var workspace string
+		r := seal.ManagedRecord{Kind: managed.KindOwner, Name: managed.OwnerName, Expires: expires}
+		err := rows.Scan(&r.Zone, &workspace)
+		r.Value = map[string]string{managed.FieldWorkspace: workspace}
+		*records = append(*records, r)
+		return err
+	}
 }

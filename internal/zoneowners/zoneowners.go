@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// lifetime is how long a record lasts. It is renewed halfway, while its zone needs it.
-	lifetime = 90 * 24 * time.Hour
+	// Lifetime is how long a record lasts. It is renewed halfway, while its zone needs it.
+	Lifetime = 90 * 24 * time.Hour
 	// recheck is the time after which a pass is repeated. It retries a failed one, and finds edits
 	// that committed out of order.
 	recheck = 30 * time.Second
@@ -66,7 +66,7 @@ func Run(ctx context.Context, store Store, log *slog.Logger) {
 // Publish writes every outdated record once.
 func Publish(ctx context.Context, store Store) error {
 	for {
-		if n, err := store.PublishZoneOwners(ctx, lifetime, batch); err != nil || n < batch {
+		if n, err := store.PublishZoneOwners(ctx, Lifetime, batch); err != nil || n < batch {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/feature"
 	"github.com/guardyn-edge/guardyn/internal/origingrant"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // GrantStore holds the grants of private ranges. Each write also records its audit entry and the
@@ -22,6 +23,8 @@ type GrantStore interface {
 	AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a model.AuditEntry) error
 	// RemoveGrant returns ErrNotFound if there is no such grant.
 	RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a model.AuditEntry) error
+	// SendOwners writes the missing or wrong owner records of saved zones. It records no audit entry.
+	SendOwners(ctx context.Context, zones []zone.ID) error
 }
 
 // Grants lets operators reserve private ranges for workspaces.
@@ -45,6 +48,12 @@ func (s *Grants) Table(ctx context.Context) (origingrant.Table, error) {
 	}
 	all, err := s.store.Grants(ctx)
 	return origingrant.NewTable(all), err
+}
+
+// SendOwners sends nodes the workspaces of zones that are about to be published. Nodes refuse granted
+// ranges to a zone without one, and the periodic pass can lag behind in a large installation.
+func (s *Grants) SendOwners(ctx context.Context, zones []zone.ID) error {
+	return s.store.SendOwners(ctx, zones)
 }
 
 // Lacking returns the names of the nodes that do not have a feature.

@@ -80,7 +80,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	}
 	publisher := &Publisher{
 		store: c.Store, cohort: c.Cohort, archive: c.Archive, clock: c.Clock, log: c.Log, count: c.Counters,
-		audit: a.Audit, keys: l.Keys, state: l.State, versions: l.Versions, evidence: s.Evidence,
+		audit: a.Audit, keys: l.Keys, state: l.State, versions: l.Versions, evidence: s.Evidence, grants: f.Grants,
 	}
 
 	s.Status = &Status{

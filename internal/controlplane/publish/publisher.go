@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/archive"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -23,6 +24,7 @@ import (
 // Publisher signs content and makes it live, directly or by proposing a rollout. Applies, rollbacks
 // and recoveries all end here.
 type Publisher struct {
+	grants   *fleet.Grants // may be nil
 	store    Store
 	cohort   model.Cohort    // may be nil
 	archive  *archive.Keeper // may be nil
@@ -114,6 +116,7 @@ type receipt func(generation uint64, id barrier.RolloutID) (*model.Replay, error
 
 // publish makes c live, or proposes it and returns the rollout. pre is what c was compared with.
 func (s *Publisher) publish(ctx context.Context, p model.Principal, h *publishing, c candidate, pre *preview, keep receipt) (ro *Rollout, err error) {
+	s.sendOwners(ctx, pre)
 	if h.coordinated() {
 		ro, err = s.propose(ctx, p, h, c, keep)
 	} else {

@@ -174,8 +174,16 @@ func TestOriginGrantsCoverNewNodesAndZones(t *testing.T) {
 		}
 		f.want("on a new node", n, true, false)
 
+		var auth api.Ruleset
+		f.Must(nil, json.Unmarshal([]byte(`{"rules":[{"expression":"true","action":"forward_auth","parameters":{"pool":"auth","path":"/"}}]}`), &auth))
+		service := zone.Pool{Origins: []zone.Origin{{Name: "auth", Address: f.origin, HostHeader: "auth.beta.example"}}}
+		_, _, err := f.beta.PutPool(t.Context(), "beta.example", "auth", service, api.WriteOptions{})
+		f.Must(nil, err)
+		_, _, err = f.beta.PutRuleset(t.Context(), "beta.example", "custom", auth, api.WriteOptions{})
+		f.Must(nil, err)
 		f.addZone(f.API, "fresh.example")
 		f.Publish()
+		f.want("with forward authentication", n, true, false)
 		if resp, _, err := n.Request("http://www.fresh.example/"); err != nil || resp.StatusCode != http.StatusOK {
 			t.Errorf("a zone that was published at once: %v, %v", resp, err)
 		}
