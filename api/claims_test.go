@@ -258,3 +258,13 @@ func TestTransferMovesHistoryAndKeys(t *testing.T) {
 		p.expect(as, "GET /v1/audit", 200, "zone.transfer")
 	}
 }
+
+func TestTransferDoesNotCutOffAnOrigin(t *testing.T) {
+	p := newTenants(t)
+	const transfer = `POST /v1/claims/example.com/transfer {"to":"Other"}`
+	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.0/16","workspaces":["Acme"]}`, 200)
+	p.expect("editor", `PUT /v1/zones/example.com/pools/web {"origins":[{"name":"a","address":"10.1.0.5:80"}]}`, 200)
+	p.expect("operator", transfer, 422, "origin_not_granted", "10.1.0.5:80")
+	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.5","workspaces":["Acme","Other"]}`, 200)
+	p.expect("operator", transfer, 200)
+}

@@ -190,7 +190,7 @@ func New(cfg Config) (*Plane, error) {
 	}, p.access, p.live, p.edit.Zones, p.fleet)
 
 	if cfg.Tables.Names != nil {
-		p.names = edit.NewNames(cfg.Tables.Names, p.access)
+		p.names = edit.NewNames(cfg.Tables.Names, p.access, p.edit.Zones, p.fleet.Grants.Table)
 	}
 
 	// These edits ask later packages what their effect would be.

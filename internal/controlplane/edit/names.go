@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/ownership"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -40,14 +41,16 @@ type LookupTXT func(ctx context.Context, name string) ([]string, error)
 // Names verifies and transfers zones, and releases reserved names.
 type Names struct {
 	store      NameStore
+	zones      *Zones
+	grants     func(context.Context) (origingrant.Table, error)
 	audit      *access.AuditLog
 	workspaces *access.Workspaces
 	proving    sync.Map // a chan struct{} for each workspace, which allows it one DNS query at a time
 }
 
-// NewNames returns the service for a store.
-func NewNames(store NameStore, a access.Services) *Names {
-	return &Names{store: store, audit: a.Audit, workspaces: a.Workspaces}
+// NewNames returns the service for a store. grants reads the origin grants.
+func NewNames(store NameStore, a access.Services, zones *Zones, grants func(context.Context) (origingrant.Table, error)) *Names {
+	return &Names{store: store, zones: zones, grants: grants, audit: a.Audit, workspaces: a.Workspaces}
 }
 
 // Required reports whether tenants' new zones must be verified.
@@ -198,30 +201,6 @@ func (s *Names) Release(ctx context.Context, p model.Principal, name string) (c 
 		return c, err
 	}
 	return c, s.store.Release(ctx, c, s.audit.Entry(p, c.Workspace, "zone.release", c.Name.String()))
-}
-
-// Transfer moves a zone to the workspace to. from may be empty if the zone is verified or only one
-// workspace has it. The caller must be an operator.
-func (s *Names) Transfer(ctx context.Context, p model.Principal, name, from, to string) (ownership.Claim, error) {
-	c, err := s.anyones(ctx, p, name, from, savedZone)
-	if err != nil {
-		return c, err
-	}
-	target, err := s.workspaces.Find(ctx, to)
-	if err != nil || target.ID == c.Workspace {
-		return c, err
-	}
-	out, in := s.audit.Entry(p, c.Workspace, "zone.transfer", c.Name.String()), s.audit.Entry(p, target.ID, "zone.transfer", c.Name.String())
-	out.Detail = model.AuditDetail(map[string]any{model.DetailZoneID: string(c.Zone), "from": c.WorkspaceName, "to": target.Name})
-	in.Detail = out.Detail
-	switch err := s.store.Transfer(ctx, c, target.ID, out, in); {
-	case errors.Is(err, ownership.ErrSameName):
-		return c, model.Malformed(c.Name.String(), "", "zone_taken", "%v", err)
-	case err != nil:
-		return c, refusal(p, c, err)
-	}
-	c.Workspace, c.WorkspaceName, c.State = target.ID, target.Name, ownership.Verified
-	return c, nil
 }
 
 // A claimKind selects claims, and names them in errors.
