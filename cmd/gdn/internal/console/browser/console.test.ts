@@ -281,7 +281,7 @@ step("a tenant protects a site, adds a path and removes the site", async () => {
   await tenant.field("HTTPS only").uncheck();
   await tenant.field("Do not request a certificate").check();
   await tenant.click("Add site");
-  await tenant.sees("wiki.example.net is saved, but not published", "#checks");
+  await tenant.sees("has not shown that it owns example.net", "#checks");
   await tenant.inspect("overview");
   await tenant.open("/zones/example.net/sites");
   await tenant.sees("Not cached", "table");
