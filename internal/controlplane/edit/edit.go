@@ -27,10 +27,11 @@ type Services struct {
 
 // New connects the parts of this package. It does not access the store.
 func New(store Store, index Index, clock *model.Clock, a access.Services) Services {
-	zones := &Zones{store: store, index: index, clock: clock, audit: a.Audit, resolver: a.Resolver}
+	guard := saveGuard{a.Workspaces}
+	zones := &Zones{store: store, guard: guard, index: index, clock: clock, audit: a.Audit, resolver: a.Resolver}
 	return Services{
 		Zones:   zones,
-		Records: &Records{store: store, index: index, audit: a.Audit, resolver: a.Resolver},
+		Records: &Records{store: store, guard: guard, index: index, audit: a.Audit, resolver: a.Resolver},
 		Syncer:  &Syncer{store: store, zones: zones},
 		Secrets: FunctionSecrets{ObjectsOf(zones, kinds.Function)},
 	}

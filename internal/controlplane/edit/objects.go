@@ -173,6 +173,9 @@ func (o Objects[T]) update(ctx context.Context, p model.Principal, z model.ZoneR
 			return 0, err
 		}
 		body, err := edit(stored.Body)
+		if err == nil && len(body) > len(stored.Body) {
+			err = o.zones.checkPut(ctx, p, z, o.kind.Kind, name, body)
+		}
 		if err != nil {
 			return 0, err
 		}

@@ -24,7 +24,7 @@ func (s *Zones) RunOps(ctx context.Context, p model.Principal, z model.ZoneRow, 
 			return err
 		}
 		var ch *model.ZoneChange
-		if ch, err = s.opsChange(p, z, content, ops); ch == nil || dryRun {
+		if ch, err = s.opsChange(ctx, p, z, content, ops); ch == nil || dryRun {
 			return err
 		}
 		if err = s.store.ChangeZones(ctx, p.Workspace, []model.ZoneChange{*ch}); !errors.Is(err, model.ErrConflict) {
@@ -34,7 +34,7 @@ func (s *Zones) RunOps(ctx context.Context, p model.Principal, z model.ZoneRow, 
 }
 
 // opsChange returns the rows that the operations change, or nil if there are none.
-func (s *Zones) opsChange(p model.Principal, row model.ZoneRow, content model.ZoneContent, ops []change.Op) (*model.ZoneChange, error) {
+func (s *Zones) opsChange(ctx context.Context, p model.Principal, row model.ZoneRow, content model.ZoneContent, ops []change.Op) (*model.ZoneChange, error) {
 	have, err := SavedZone(row, content)
 	if err != nil {
 		return nil, err
@@ -59,6 +59,9 @@ func (s *Zones) opsChange(p model.Principal, row model.ZoneRow, content model.Zo
 	diff := gitops.Compare(have, want)
 	if diff == nil {
 		return nil, nil
+	}
+	if err := s.guard.diff(ctx, p, row, have, want, diff); err != nil {
+		return nil, err
 	}
 	ch, err := s.Change(p, row, content.Records, want, diff)
 	if err != nil {

@@ -36,6 +36,7 @@ type RecordQuery struct {
 
 // Records reads and edits DNS records.
 type Records struct {
+	guard    saveGuard
 	store    Store
 	index    Index
 	audit    *access.AuditLog
@@ -199,6 +200,9 @@ func (s *Records) replace(ctx context.Context, p model.Principal, z model.ZoneRo
 
 // changeRecord saves a change to the records of one name and type.
 func (s *Records) changeRecord(ctx context.Context, p model.Principal, z model.ZoneRow, ch model.RecordChange, ifRevision int64, title, action string) error {
+	if err := s.guard.records(ctx, p, z, len(ch.Insert)-len(ch.Delete)); err != nil {
+		return err
+	}
 	a := s.audit.Entry(p, p.Workspace, action, z.Name.String()+" "+title)
 	err := s.store.ChangeRecords(ctx, p.Workspace, z.ID, ch, ifRevision, a)
 	switch {

@@ -60,6 +60,9 @@ func (s *Sites) save(ctx context.Context, p model.Principal, d *siteDraft, dryRu
 				"%d bytes exceeds the limit of %d", len(o.After), o.Kind.MaxBytes)
 		}
 	}
+	if err := s.zones.guard.diff(ctx, p, d.row, d.saved, next, diff); err != nil {
+		return false, nil, err
+	}
 	change, err := s.zones.Change(p, d.row, d.records, next, diff)
 	if err != nil {
 		return false, nil, err

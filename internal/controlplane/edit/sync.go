@@ -142,6 +142,9 @@ func (r *syncRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 	}
 	r.plan.Zones = append(r.plan.Zones, diff)
 	change, err := r.zones.change(r.p, row, content.Records, want, diff, r.dryRun)
+	if err == nil {
+		err = r.zones.guard.diff(ctx, r.p, row, have, want, diff)
+	}
 	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
 		r.problems = append(r.problems, invalid.Problems...)
 		return nil
