@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -15,6 +17,9 @@ func (n *NodeClient) PollManaged(ctx context.Context, q managed.Poll) ([]byte, e
 	ctx, cancel := context.WithTimeout(ctx, managed.MaxWait+answerSlack)
 	defer cancel()
 	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodPost, Path: managedPath, Body: q})
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
+		return nil, fmt.Errorf("%w: %w", managed.ErrUnsupported, err)
+	}
 	if err != nil {
 		return nil, err
 	}

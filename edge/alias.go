@@ -110,6 +110,8 @@ func (v *View) flattenExternal(f Flattened, rrtype uint16) Flattened {
 // AliasState tells where an alias currently leads.
 type AliasState struct {
 	*rrset.Alias
+	// Zone is the zone that has the alias.
+	Zone *Zone
 	// External is the name, in wire format, that the node must resolve. It is empty if there is none.
 	External string
 	// Err is set if none of the types that the alias serves is known.
@@ -126,7 +128,7 @@ func (v *View) AliasesOf(zones ...*Zone) iter.Seq[AliasState] {
 		for _, z := range zones {
 			aliases := z.Records.Aliases()
 			for i := range aliases {
-				s := AliasState{Alias: &aliases[i]}
+				s := AliasState{Alias: &aliases[i], Zone: z}
 				for _, rrtype := range [...]uint16{dns.TypeA, dns.TypeAAAA} {
 					if !s.Serves(rrtype) {
 						continue

@@ -152,11 +152,19 @@ func (d *zoneDiff) pools(old, new *zone.Zone) {
 				what.add("health check " + pair.Change(o.Health, n.Health))
 			}
 			what.value("slow start", durationOrNone(o.SlowStart), durationOrNone(n.SlowStart))
+			what.value("max requests", countOrDefault(o.MaxRequests), countOrDefault(n.MaxRequests))
 			what.value("outlier detection", outlierText(o.OutlierDetection), outlierText(n.OutlierDetection))
 			what.transport(o, n)
 			d.objectChanged(kindPools, name, what)
 		}
 	})
+}
+
+func countOrDefault(n int) string {
+	if n == 0 {
+		return "default"
+	}
+	return fmt.Sprint(n)
 }
 
 // outlierText formats the effective outlier detection settings.

@@ -25,6 +25,9 @@ type Pool struct {
 	// SlowStart is the time a recovered origin takes to reach its full weight, from 1s to 1h. Zero
 	// disables slow start.
 	SlowStart Duration `json:"slow_start,omitzero"`
+	// MaxRequests limits the pool's concurrent requests on each node, from 1 to 1,000,000. With zero,
+	// the pool may have a share of its zone's requests.
+	MaxRequests int `json:"max_requests,omitzero" doc:"The most concurrent requests that each node sends to the pool; further ones get 503. By default, a share of the zone's limit."`
 	// OutlierDetection configures passive health checking. If nil, the defaults apply.
 	OutlierDetection *OutlierDetection `json:"outlier_detection,omitzero"`
 	// Timeouts overrides the node's timeouts for this pool.

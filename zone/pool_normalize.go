@@ -42,7 +42,8 @@ func (p Pool) Normalize() (Pool, error) {
 		out.Health = &h
 	}
 	inRange(&bad, "slow_start", p.SlowStart, second, hour, Duration.String)
-	out.SlowStart = p.SlowStart
+	inRange(&bad, "max_requests", p.MaxRequests, 1, 1_000_000, decimal)
+	out.SlowStart, out.MaxRequests = p.SlowStart, p.MaxRequests
 	if p.OutlierDetection != nil {
 		d, err := p.OutlierDetection.Normalize()
 		bad.in("outlier_detection", err)

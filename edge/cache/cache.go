@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"container/list"
 	"hash/maphash"
 	"net/http"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/maypok86/otter/v2"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 const (
@@ -34,8 +37,9 @@ type Cache struct {
 	objects   *otter.Cache[uint64, *entry]
 	memory    int64
 	maxObject int64
-	maxFills  int64 // byte limit for in-flight responses
-	fills     atomic.Int64
+	fills     fair.Budget // bytes of in-flight responses
+	owners    *fair.Owners
+	shares    shares
 	held      atomic.Int64 // bytes of bodies that only their readers retain
 	ceded     atomic.Int64 // capacity that stored objects have given up for them
 	resizing  sync.Mutex   // held while changing ceded
@@ -56,6 +60,9 @@ type entry struct {
 	pass     time.Time // request collapsing is disabled until this time
 	weight   uint32
 	used     atomic.Bool // served since it was stored
+	visited  atomic.Bool // served since its owner's share last considered it for eviction
+	owner    fair.Owner
+	listed   *list.Element // in the share of a contested owner; guarded by shares.mu
 }
 
 // entryOverhead is the size of an entry in bytes, excluding its key and objects.
@@ -68,13 +75,14 @@ func New(memory int64) *Cache {
 		memory = DefaultMemory
 	}
 	memory = max(memory, MinMemory)
-	c := &Cache{seed: maphash.MakeSeed(), memory: memory, maxObject: min(memory/16, MaxObject), maxFills: memory / 8}
+	c := &Cache{seed: maphash.MakeSeed(), memory: memory, maxObject: min(memory/16, MaxObject)}
+	c.fills.Limit, c.shares.byOwner = memory/8, map[fair.Owner]*share{}
 	for i := range c.flights {
 		c.flights[i].m = make(map[flightKey]*Flight)
 	}
 	c.purges.init()
 	c.objects = otter.Must(&otter.Options[uint64, *entry]{
-		MaximumWeight: uint64(memory - c.maxFills),
+		MaximumWeight: uint64(memory - c.fills.Limit),
 		// The estimated number of keys sizes the access frequency counters.
 		InitialCapacity: int(memory / (8 << 10)),
 		Weigher:         func(_ uint64, e *entry) uint32 { return e.weight },
@@ -82,6 +90,7 @@ func New(memory int64) *Cache {
 		Executor: func(f func()) { f() },
 		OnAtomicDeletion: func(e otter.DeletionEvent[uint64, *entry]) {
 			e.Value.count(-1)
+			c.shares.remove(e.Value)
 			if e.Cause == otter.CauseOverflow {
 				c.counters.evicted(e.Value)
 			}
@@ -142,8 +151,9 @@ func (c *Cache) Lookup(k *Key, p *Policy, a *Asked, now time.Time) Found {
 			}
 			continue
 		}
-		if !e.used.Load() {
+		if !e.visited.Load() {
 			e.used.Store(true)
+			e.visited.Store(true)
 		}
 		f.Object = o
 		if o.TTL(now) > 0 {
@@ -208,7 +218,7 @@ func (c *Cache) put(k Key, o *Object) (why string) {
 		stored = true
 		e := &entry{key: k, variants: []*Object{o}}
 		if !found || old.key != k {
-			return e.write()
+			return c.write(e)
 		}
 		e.used.Store(old.used.Load())
 		e.key = old.key
@@ -244,7 +254,7 @@ func (c *Cache) put(k Key, o *Object) (why string) {
 		for _, other := range overtaken {
 			other.purged.Store(true) // stop requests that hold it from serving it stale
 		}
-		return e.write()
+		return c.write(e)
 	})
 	c.objects.CleanUp()
 	if !stored {
@@ -282,13 +292,14 @@ func sameSelection(a, b *Object) bool {
 
 // pass marks a key as uncacheable until the given time.
 func (c *Cache) pass(k *Key, hash uint64, until time.Time) {
+	defer c.keepWithinShare(c.owners.Of(k.Zone))
 	c.objects.Compute(hash, func(old *entry, found bool) (*entry, otter.ComputeOp) {
 		e := &entry{key: *k, pass: until}
 		if found && old.key == *k {
 			e.key, e.variants = old.key, old.variants
 			e.used.Store(old.used.Load())
 		}
-		return e.write()
+		return c.write(e)
 	})
 	c.objects.CleanUp()
 }
@@ -302,12 +313,12 @@ func (c *Cache) drop(k *Key, hash uint64, f func(*Object) bool) {
 		if f == nil {
 			return nil, otter.InvalidateOp
 		}
-		return old.without(f)
+		return c.without(old, f)
 	})
 }
 
 // without returns a copy of e that omits the objects for which f returns true.
-func (e *entry) without(f func(*Object) bool) (*entry, otter.ComputeOp) {
+func (c *Cache) without(e *entry, f func(*Object) bool) (*entry, otter.ComputeOp) {
 	n := &entry{key: e.key, pass: e.pass}
 	for _, o := range e.variants {
 		if !f(o) {
@@ -321,7 +332,7 @@ func (e *entry) without(f func(*Object) bool) (*entry, otter.ComputeOp) {
 		return nil, otter.InvalidateOp
 	}
 	n.used.Store(e.used.Load())
-	return n.write()
+	return c.write(n)
 }
 
 // Invalidate removes the objects under k and prevents in-flight responses for k from being stored.

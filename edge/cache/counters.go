@@ -81,7 +81,7 @@ func (c *Cache) Stats() Stats {
 		Collapsed: n.Collapsed.Load(), Released: n.Released.Load(), TimedOut: n.TimedOut.Load(),
 		Stored: n.Stored.Load(), NotStored: n.NotStored.Load(), Evicted: n.Evicted.Load(), Rejected: n.Rejected.Load(),
 		Purges: n.Purges.Load(), Purged: n.Purged.Load(), Invalidations: n.Invalidations.Load(),
-		Objects: c.objects.EstimatedSize(), Bytes: int64(c.objects.WeightedSize()) + held, FillBytes: c.fills.Load(),
+		Objects: c.objects.EstimatedSize(), Bytes: int64(c.objects.WeightedSize()) + held, FillBytes: c.fills.Used(),
 		Limit: c.memory, HeldBytes: held,
 	}
 }

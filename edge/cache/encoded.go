@@ -57,10 +57,11 @@ func (c *Cache) Encoded(k *Key, o *Object, coding string, encode func(io.Writer)
 	if stored, ok := c.objects.GetEntryQuietly(hash); !ok || !slices.Contains(stored.Value.variants, o) {
 		return nil
 	}
-	if !c.reserve(size) {
+	owner := c.owners.Of(k.Zone)
+	if !c.reserve(owner, size) {
 		return nil
 	}
-	defer c.fills.Add(-size)
+	defer c.fills.Release(owner, size)
 	var out bytes.Buffer
 	if !encode(&out) {
 		return nil
@@ -76,7 +77,7 @@ func (c *Cache) Encoded(k *Key, o *Object, coding string, encode func(io.Writer)
 	c.objects.ComputeIfPresent(hash, func(old *entry) (*entry, otter.ComputeOp) {
 		grown := &entry{key: old.key, variants: old.variants, pass: old.pass}
 		grown.used.Store(old.used.Load())
-		return grown.write()
+		return c.write(grown)
 	})
 	c.objects.CleanUp()
 	return e

@@ -131,7 +131,7 @@ func (c *Cache) flight(k *Key, p *Policy, found *Found) *Flight {
 	policy := *p
 	return &Flight{
 		cache: c, key: k.clone(), id: flightKey{found.hash, found.variant}, policy: &policy, since: found.since,
-		Base: found.Object, users: 1, account: &account{cache: c},
+		Base: found.Object, users: 1, account: &account{cache: c, owner: c.owners.Of(k.Zone)},
 	}
 }
 
@@ -266,7 +266,7 @@ func (f *Flight) reserve(n int64) string {
 		return ReasonSize
 	case n <= f.reserved:
 		return ""
-	case !f.cache.reserve(n - f.reserved):
+	case !f.cache.reserve(f.account.owner, n-f.reserved):
 		return ReasonMemory
 	}
 	f.reserved = n
@@ -277,7 +277,7 @@ func (f *Flight) reserve(n int64) string {
 // was stored. f.mu must be held.
 func (f *Flight) giveBack() {
 	f.account.settle(int64(cap(f.body)))
-	f.cache.fills.Add(-f.reserved)
+	f.cache.fills.Release(f.account.owner, f.reserved)
 	f.reserved = 0
 }
 

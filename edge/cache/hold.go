@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/maypok86/otter/v2"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // account attributes the memory of one body, which a flight and several objects may share. While
@@ -12,6 +14,7 @@ import (
 // towards Cache.held until its last reader ends.
 type account struct {
 	cache *Cache
+	owner fair.Owner
 	// Whoever changes one of these and may thereby change the charge calls settle afterwards.
 	readers, entries atomic.Int32
 
@@ -29,6 +32,9 @@ func (a *account) settle(size int64) {
 		due = a.size
 	}
 	a.cache.held.Add(due - a.charged)
+	if due != a.charged {
+		a.cache.shares.update(a.owner, due-a.charged, nil)
+	}
 	a.charged = due
 }
 
@@ -87,23 +93,28 @@ func (e *entry) count(n int32) {
 
 // write weighs e and returns it as the result of a computation that stores it. The cache's deletion
 // handler reverses the count.
-func (e *entry) write() (*entry, otter.ComputeOp) {
+func (c *Cache) write(e *entry) (*entry, otter.ComputeOp) {
 	n := int64(entryOverhead + e.key.Len())
 	for _, o := range e.variants {
 		n += o.weight()
 	}
-	e.weight = uint32(n)
+	e.weight, e.owner = uint32(n), c.owners.Of(e.key.Zone)
+	e.visited.Store(e.used.Load())
 	e.count(1)
+	c.shares.add(e)
 	return e, otter.WriteOp
 }
 
-// reserve claims n bytes for a response in flight, and reports whether they were available. Only
-// this raises the cache's total: bytes then move from fills to stored objects to held bodies.
-func (c *Cache) reserve(n int64) bool {
-	if c.fills.Add(n) <= c.maxFills && c.makeRoom() {
+// reserve claims n bytes for a response in flight of o, and reports whether they were available.
+// Only this raises the cache's total: bytes then move from fills to stored objects to held bodies.
+func (c *Cache) reserve(o fair.Owner, n int64) bool {
+	if !c.fills.Take(o, n) {
+		return false
+	}
+	if c.keepWithinShare(o) && c.makeRoom() {
 		return true
 	}
-	c.fills.Add(-n)
+	c.fills.Release(o, n)
 	return false
 }
 
@@ -116,7 +127,7 @@ func (c *Cache) makeRoom() bool {
 	c.resizing.Lock()
 	defer c.resizing.Unlock()
 	// Resizing resets the eviction policy's tuning, so it happens in steps.
-	step, capacity := c.memory/64, c.memory-c.maxFills
+	step, capacity := c.memory/64, c.memory-c.fills.Limit
 	for {
 		ceded := min(c.held.Load()/step*step, capacity)
 		was := c.ceded.Swap(ceded)
@@ -124,7 +135,7 @@ func (c *Cache) makeRoom() bool {
 			c.objects.SetMaximum(uint64(capacity - ceded))
 		}
 		if ceded <= was { // otherwise the evicted objects may have had readers too
-			return c.fills.Load()+int64(c.objects.WeightedSize())+c.held.Load() <= c.memory
+			return c.fills.Used()+int64(c.objects.WeightedSize())+c.held.Load() <= c.memory
 		}
 	}
 }

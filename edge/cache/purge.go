@@ -100,7 +100,7 @@ func (c *Cache) mark(named func(*Key, *Object) bool) {
 	c.sweeping.Go(func() {
 		for _, hash := range hashes {
 			c.objects.ComputeIfPresent(hash, func(e *entry) (*entry, otter.ComputeOp) {
-				return e.without(func(o *Object) bool { return o.purged.Load() })
+				return c.without(e, func(o *Object) bool { return o.purged.Load() })
 			})
 		}
 	})
@@ -222,7 +222,7 @@ func (p *purges) replace(k *Key, o, old *Object, c *Cache) (stored bool) {
 		}
 		stored = true
 		n.used.Store(true)
-		return n.write()
+		return c.write(n)
 	})
 	return stored
 }

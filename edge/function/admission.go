@@ -1,15 +1,18 @@
 package function
 
-import "sync"
+import (
+	"sync"
 
-// admission limits running and queued calls, both in total and per function.
+	"github.com/guardyn-edge/guardyn/internal/fair"
+)
+
+// admission limits running and queued calls in total, per owner and per function.
 type admission struct {
-	most, perFunction           int
-	mostWaiting, waitingPerFunc int
+	perFunction, waitingPerFunc int
+	running, queued             fair.Budget
 
 	mu      sync.Mutex
-	running int
-	waiting fair
+	waiting rotation
 }
 
 // place is one function's admission state. The zero value represents an idle function.
@@ -18,48 +21,49 @@ type place struct {
 	running int
 }
 
-// enter acquires a call slot. It returns false if the queue is full or done's channel closes first.
-func (a *admission) enter(p *place, done func() <-chan struct{}) bool {
+// enter acquires a call slot, and returns the owner that it is charged to. It returns false if the
+// queue is full or done's channel closes first.
+func (a *admission) enter(p *place, owner fair.Owner, done func() <-chan struct{}) (charged fair.Owner, ok bool) {
 	a.mu.Lock()
-	if a.running < a.most && p.running < a.perFunction && len(p.waiters) == 0 {
-		a.running++
-		p.running++
+	if len(p.waiters) > 0 {
+		owner = p.owner // the zone may have been transferred since
+	} else if a.start(p, owner) {
 		a.mu.Unlock()
-		return true
+		return owner, true
 	}
-	if a.waiting.n >= a.mostWaiting || len(p.waiters) >= a.waitingPerFunc {
+	if len(p.waiters) >= a.waitingPerFunc || !a.queued.Take(owner, 1) {
 		a.mu.Unlock()
-		return false
+		return owner, false
 	}
-	p.owner = p
-	w := a.waiting.push(&p.line)
+	defer a.queued.Release(owner, 1)
+	p.place = p
+	w := a.waiting.push(&p.line, owner)
 	a.mu.Unlock()
 	select {
 	case <-w.granted:
-		return true
+		return owner, true
 	case <-done():
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return !a.waiting.remove(w)
+	return owner, !a.waiting.remove(w)
 }
 
-func (a *admission) leave(p *place) {
+func (a *admission) leave(p *place, owner fair.Owner) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.running--
+	a.running.Release(owner, 1)
 	p.running--
-	for a.running < a.most && a.waiting.pop(a.admit) {
+	for a.waiting.n > 0 && a.running.Used() < a.running.Limit && a.waiting.pop(func(l *line) bool { return a.start(l.place, l.owner) }) {
 	}
 }
 
-// admit assigns a slot to the next waiter in l if its function is below its limit.
-func (a *admission) admit(l *line) bool {
-	if l.owner.running >= a.perFunction {
+// start assigns a slot if the function and its owner are below their limits.
+func (a *admission) start(p *place, owner fair.Owner) bool {
+	if p.running >= a.perFunction || !a.running.Take(owner, 1) {
 		return false
 	}
-	a.running++
-	l.owner.running++
+	p.running++
 	return true
 }
 
@@ -67,5 +71,5 @@ func (a *admission) admit(l *line) bool {
 func (a *admission) counts() (running, waiting int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.running, a.waiting.n
+	return int(a.running.Used()), a.waiting.n
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/experimental"
 	"github.com/tetratelabs/wazero/sys"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 const (
@@ -32,6 +34,7 @@ type call struct {
 	cancel          context.CancelFunc
 
 	f        *Function
+	owner    fair.Owner
 	begun    time.Time
 	deadline time.Time
 	turn     turn
@@ -80,10 +83,10 @@ func callOf(ctx context.Context) *call {
 // the response and must close it.
 func (f *Function) Call(ctx context.Context, r *Request) (*Response, error) {
 	begun := time.Now()
-	c := &call{f: f, begun: begun, deadline: begun.Add(f.timeout), body: r.Body, stop: r.Interrupt, stdin: r.Body != nil, attend: r.Attend}
+	c := &call{f: f, owner: r.Owner, begun: begun, deadline: begun.Add(f.timeout), body: r.Body, stop: r.Interrupt, stdin: r.Body != nil, attend: r.Attend}
 	c.Context, c.cancel = context.WithDeadline(ctx, c.deadline)
 	defer c.cancel()
-	c.turn.light, c.turn.long = &f.state.light, &f.state.long
+	c.turn.light, c.turn.long, c.turn.owner = &f.state.light, &f.state.long, c.owner
 	resp, failed := c.answer(r)
 	if c.stopping != nil && !c.stopping.Stop() {
 		<-c.stopped
@@ -113,10 +116,11 @@ func (c *call) answer(r *Request) (*Response, *Error) {
 		return nil, err
 	}
 	c.environ, c.offsets = appendEnvironment(c.environ, c.f.environment, r)
-	if !e.admission.enter(&c.f.state.place, c.waits) {
+	charged, ok := e.admission.enter(&c.f.state.place, c.owner, c.waits)
+	if !ok {
 		return nil, c.over("too many concurrent calls")
 	}
-	defer e.admission.leave(&c.f.state.place)
+	defer e.admission.leave(&c.f.state.place, charged)
 	if !e.processors.take(&c.turn, c.waits) {
 		e.processors.give(&c.turn)
 		return nil, c.over("timed out waiting for a processor to run the function")
@@ -144,7 +148,7 @@ func (c *call) waits() <-chan struct{} {
 
 // hold reserves n more bytes. It returns false if the engine's memory limit is reached.
 func (c *call) hold(n int) bool {
-	if !c.f.engine.memories.reserveBytes(int64(n)) {
+	if !c.f.engine.memories.used.Take(c.owner, int64(n)) {
 		return false
 	}
 	c.held += int64(n)
@@ -153,7 +157,7 @@ func (c *call) hold(n int) bool {
 
 // letGo releases the bytes reserved by hold.
 func (c *call) letGo() {
-	c.f.engine.memories.used.Add(-c.held)
+	c.f.engine.memories.used.Release(c.owner, c.held)
 	c.held = 0
 }
 
@@ -218,13 +222,13 @@ func (c *call) late() bool { return !time.Now().Before(c.deadline) }
 // run instantiates the module and runs it to completion.
 func (c *call) run() *Error {
 	e, p := c.f.engine, c.f.program
-	if !e.memories.reserveBytes(stackShare) {
+	if !e.memories.used.Take(c.owner, stackShare) {
 		return c.fail(Busy, "the node's memory limit for functions was reached")
 	}
-	defer e.memories.used.Add(-stackShare)
+	defer e.memories.used.Release(c.owner, stackShare)
 	var ctx context.Context = c
 	if p.most > 0 {
-		if ok, err := e.memories.instance(&c.memory, p.least, c.f.memory); err != nil {
+		if ok, err := e.memories.instance(&c.memory, c.owner, p.least, c.f.memory); err != nil {
 			return c.fail(Busy, "%v", err)
 		} else if !ok {
 			return c.fail(Busy, "the node's memory limit for functions was reached")

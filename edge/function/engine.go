@@ -82,11 +82,11 @@ func New(c Config) (*Engine, error) {
 	}
 	e := &Engine{
 		config:     c,
-		admission:  admission{most: c.Calls, perFunction: c.CallsPerFunction, mostWaiting: c.Waiting, waitingPerFunc: c.WaitingPerFunction},
+		admission:  admission{perFunction: c.CallsPerFunction, waitingPerFunc: c.WaitingPerFunction},
 		processors: newProcessors(c.Processors),
-		memories:   memories{limit: c.Memory},
 		programs:   make(map[[32]byte]weak.Pointer[program]),
 	}
+	e.admission.running.Limit, e.admission.queued.Limit, e.memories.used.Limit = int64(c.Calls), int64(c.Waiting), c.Memory
 	if c.Dir != "" {
 		var err error
 		if e.disk, err = openDisk(c.Dir); err != nil {

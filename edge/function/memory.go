@@ -2,9 +2,10 @@ package function
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/tetratelabs/wazero/experimental"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // smallMemory is the size up to which used memory is zeroed instead of returned to the OS. Zeroing
@@ -16,8 +17,7 @@ const maxIdleRegions = 256
 
 // memories allocates and accounts for the memory used by calls.
 type memories struct {
-	limit int64 // total limit in bytes
-	used  atomic.Int64
+	used fair.Budget // in bytes
 
 	mu   sync.Mutex
 	idle map[int][]*region // by size
@@ -67,19 +67,11 @@ func (m *memories) give(r *region, used int) {
 	}
 }
 
-// reserveBytes reserves n bytes. It returns false if that would exceed the limit.
-func (m *memories) reserveBytes(n int64) bool {
-	if m.used.Add(n) > m.limit {
-		m.used.Add(-n)
-		return false
-	}
-	return true
-}
-
 // linear is one instance's linear memory. It implements experimental.MemoryAllocator and
 // experimental.LinearMemory.
 type linear struct {
 	m       *memories
+	owner   fair.Owner
 	region  *region
 	size    int64 // current size in bytes
 	refused bool  // growth was denied by the instance or node limit
@@ -87,16 +79,16 @@ type linear struct {
 
 // instance initialises l with size bytes, growable to most. It returns false if the engine's memory
 // limit is reached.
-func (m *memories) instance(l *linear, size, most int64) (bool, error) {
-	if !m.reserveBytes(size) {
+func (m *memories) instance(l *linear, owner fair.Owner, size, most int64) (bool, error) {
+	if !m.used.Take(owner, size) {
 		return false, nil
 	}
 	r, err := m.take(int(most))
 	if err != nil {
-		m.used.Add(-size)
+		m.used.Release(owner, size)
 		return false, err
 	}
-	*l = linear{m: m, region: r, size: size}
+	*l = linear{m: m, owner: owner, region: r, size: size}
 	return true, nil
 }
 
@@ -105,7 +97,7 @@ func (l *linear) Allocate(_, _ uint64) experimental.LinearMemory { return l }
 
 // Reallocate implements experimental.LinearMemory. It returns nil if size exceeds a limit.
 func (l *linear) Reallocate(size uint64) []byte {
-	if size > uint64(len(l.region.bytes)) || !l.m.reserveBytes(int64(size)-l.size) {
+	if size > uint64(len(l.region.bytes)) || !l.m.used.Take(l.owner, int64(size)-l.size) {
 		l.refused = true
 		return nil
 	}
@@ -119,7 +111,7 @@ func (l *linear) Free() {
 		return
 	}
 	l.m.give(l.region, int(l.size))
-	l.m.used.Add(-l.size)
+	l.m.used.Release(l.owner, l.size)
 	l.region = nil
 }
 

@@ -76,7 +76,7 @@ type Metrics struct {
 func (e *Engine) Metrics() Metrics {
 	m := Metrics{
 		Calls: e.counts.calls.snapshot(), Compiled: e.counts.compiled.Load(), Loaded: e.counts.loaded.Load(), Shared: e.counts.shared.Load(),
-		CompileTime: time.Duration(e.counts.compileTime.Load()), Memory: e.memories.used.Load(),
+		CompileTime: time.Duration(e.counts.compileTime.Load()), Memory: e.memories.used.Used(),
 	}
 	m.Running, m.Waiting = e.admission.counts()
 	return m

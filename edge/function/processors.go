@@ -3,6 +3,8 @@ package function
 import (
 	"sync"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 const (
@@ -19,7 +21,11 @@ type processors struct {
 
 	mu             sync.Mutex
 	running, heavy int // heavy is a subset of running
-	light, long    fair
+	light, long    rotation
+	// served is the owner of the last light call that had to wait, and passed is set if that owner's
+	// light calls are giving way to a heavy call of another.
+	served fair.Owner
+	passed bool
 }
 
 func newProcessors(n int) *processors { return &processors{slots: n, heavySlots: max(n-1, 1)} }
@@ -27,6 +33,7 @@ func newProcessors(n int) *processors { return &processors{slots: n, heavySlots:
 // turn is one call's scheduling state.
 type turn struct {
 	light, long *line // the function's queues
+	owner       fair.Owner
 	heavy       bool
 	holds       bool
 	since       time.Time     // when the processor was acquired
@@ -62,9 +69,9 @@ func (p *processors) grant(t *turn) {
 
 func (p *processors) wait(t *turn) *waiter {
 	if t.heavy {
-		return p.long.push(t.long)
+		return p.long.push(t.long, t.owner)
 	}
-	return p.light.push(t.light)
+	return p.light.push(t.light, t.owner)
 }
 
 func (p *processors) await(t *turn, w *waiter, done func() <-chan struct{}) bool {
@@ -103,10 +110,19 @@ func (p *processors) give(t *turn) {
 	p.mu.Unlock()
 }
 
-// next assigns free processors to waiters, serving light calls first.
+// next assigns free processors to waiters, serving light calls first. One owner's light calls
+// alternate with the heavy calls of others, which a flood would otherwise starve.
 func (p *processors) next() {
-	for p.running < p.slots && p.light.pop(nil) {
-		p.running++
+	for p.running < p.slots && p.light.n > 0 {
+		owner := p.light.next()
+		p.passed = !p.passed && owner == p.served && p.heavy < p.heavySlots && p.long.n > 0 && p.long.next() != owner
+		if p.running++; p.passed {
+			p.heavy++
+			p.long.pop(nil)
+		} else {
+			p.served = owner
+			p.light.pop(nil)
+		}
 	}
 	for p.running < p.slots && p.heavy < p.heavySlots && p.long.pop(nil) {
 		p.running++
@@ -120,7 +136,8 @@ func (p *processors) pass(t *turn, now time.Time, done func() <-chan struct{}) b
 	held := now.Sub(t.since)
 	p.mu.Lock()
 	becomes := !t.heavy && t.used+held > lightTime
-	stay := !becomes && (!t.heavy || !(p.light.n > 0 && p.running >= p.slots || p.long.n > 0 && held >= slice))
+	lightDue := p.light.n > 0 && p.running >= p.slots && !(p.passed && p.light.next() == p.served && held < slice)
+	stay := !becomes && (!t.heavy || !(lightDue || p.long.n > 0 && held >= slice))
 	if becomes && p.heavy < p.heavySlots {
 		t.heavy, stay = true, true
 		p.heavy++

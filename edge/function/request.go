@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // Request is the HTTP request passed to a function.
@@ -33,6 +35,8 @@ type Request struct {
 	// context. Call invokes it on the caller's goroutine, either before blocking on anything but
 	// the body or after running for a while.
 	Attend func()
+	// Owner is charged for the call. Owners share the engine's slots, processors and memory.
+	Owner fair.Owner
 }
 
 func sortedVariables(m map[string]string) []variable {

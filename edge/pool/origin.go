@@ -51,6 +51,9 @@ func (o *Origin) End(r Result) {
 // snapshots.
 func (o *Origin) Inflight() int64 { return o.state.inflight.Load() }
 
+// MaxPoolRequests returns the max_requests of o's pool, or 0 if it has none.
+func (o *Origin) MaxPoolRequests() int { return o.pool.config.MaxRequests }
+
 // identity identifies an origin by its pool, address and connection settings. It excludes the name
 // and weight.
 type identity struct {

@@ -5,6 +5,9 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // DefaultEntries is the default Limiter capacity. It needs 12 MiB, committed as entries are used.
@@ -19,8 +22,8 @@ const (
 type entry struct {
 	hash  uint64 // 0 if unused
 	count int64  // theoretical arrival time in nanoseconds
-	// period is the rule's period in seconds. zone is a hash of the zone ID.
-	period, zone uint32
+	// period is the rule's period in seconds. owner is a hash of the zone's owner.
+	period, owner uint32
 }
 
 type set [ways]entry
@@ -28,9 +31,10 @@ type set [ways]entry
 // Limiter tracks request rates by rule and key, across configuration changes. It is safe for
 // concurrent use.
 type Limiter struct {
-	seed maphash.Seed
-	base time.Time
-	n    uint64 // number of sets
+	seed   maphash.Seed
+	base   time.Time
+	n      uint64 // number of sets
+	owners *fair.Owners
 
 	made  sync.Once
 	sets  []set
@@ -46,6 +50,10 @@ func New(entries int, now time.Time) *Limiter {
 	}
 	return &Limiter{seed: maphash.MakeSeed(), base: now, n: uint64(max(entries/ways, 1))}
 }
+
+// ShareBetween makes the zones of one workspace share their part of the capacity. Call it before the
+// Limiter is used.
+func (l *Limiter) ShareBetween(owners *fair.Owners) { l.owners = owners }
 
 // Take admits a request for key and returns 0, or rejects it and returns the time to wait. Rejected
 // requests are not counted.
@@ -89,11 +97,15 @@ func (l *Limiter) take(r *Rule, hash uint64, now time.Time) time.Duration {
 	e := s.find(hash)
 	if e == nil {
 		e = s.room(at)
-		*e = entry{hash: hash, period: uint32(max(r.period/int64(time.Second), 1)), zone: r.zone}
+		*e = entry{hash: hash, period: uint32(max(r.period/int64(time.Second), 1)), owner: l.ownerOf(r)}
 	}
 	next, wait := r.admit(e.count, at)
 	e.count = next
 	return wait
+}
+
+func (l *Limiter) ownerOf(r *Rule) uint32 {
+	return uint32(maphash.Comparable(l.seed, l.owners.Of(zone.ID(r.zone))))
 }
 
 func (s *set) find(hash uint64) *entry {
@@ -106,7 +118,7 @@ func (s *set) find(hash uint64) *entry {
 }
 
 // room returns the entry for a new key. It prefers a free or expired entry, then the least used
-// entry of the zone that has the most.
+// entry of the owner that has the most.
 func (s *set) room(now int64) *entry {
 	var held [ways]int
 	most := 0
@@ -115,7 +127,7 @@ func (s *set) room(now int64) *entry {
 			return &s[i]
 		}
 		for j := range s {
-			if s[j].zone == s[i].zone {
+			if s[j].owner == s[i].owner {
 				held[i]++
 			}
 		}

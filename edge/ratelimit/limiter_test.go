@@ -9,6 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -145,7 +148,7 @@ func TestZoneKeepsItsShareOfASet(t *testing.T) {
 	}
 	var counts int
 	for _, e := range l.sets[0] {
-		if e.zone == mine.zone {
+		if e.owner == l.ownerOf(mine) {
 			counts++
 		}
 	}
@@ -208,5 +211,24 @@ func BenchmarkTakeAddr(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		l.TakeAddr(r, a, start)
+	}
+}
+
+func TestWorkspaceKeepsItsShareOfASet(t *testing.T) {
+	l, owners := New(ways, start), new(fair.Owners) // one set
+	l.ShareBetween(owners)
+	owners.Set("mine", "beta")
+	mine := NewRule("mine", "a", 1, time.Minute)
+	for i := range 3 {
+		l.Take(mine, strconv.Itoa(i), start)
+	}
+	for i := range 100 {
+		owners.Set(zone.ID(strconv.Itoa(i)), "alpha")
+		l.Take(NewRule(strconv.Itoa(i), "a", 1, time.Hour), "key", start)
+	}
+	for i := range 3 {
+		if l.Take(mine, strconv.Itoa(i), start) == 0 {
+			t.Errorf("another workspace's zones evicted count %d", i)
+		}
 	}
 }

@@ -2,7 +2,6 @@ package ratelimit
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"sync/atomic"
 	"time"
 )
@@ -38,16 +37,14 @@ func (r Rate) admit(count, now int64) (next int64, wait time.Duration) {
 type Rule struct {
 	Rate
 	id   [16]byte
-	zone uint32
+	zone string
 }
 
 // NewRule returns a Rule. Rules with the same zone and identity share their counts.
 func NewRule(zone, identity string, limit uint32, period time.Duration) *Rule {
-	r := &Rule{Rate: NewRate(limit, period)}
+	r := &Rule{Rate: NewRate(limit, period), zone: zone}
 	whole := sha256.Sum256([]byte(zone + "\x00" + identity))
 	copy(r.id[:], whole[:])
-	of := sha256.Sum256([]byte(zone))
-	r.zone = binary.BigEndian.Uint32(of[:])
 	return r
 }
 

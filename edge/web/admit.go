@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // busy responds with 503 when the node or zone has reached its request or tunnel limit.
@@ -26,10 +28,17 @@ func (x *exchange) busy() {
 	x.fail(http.StatusServiceUnavailable, x.log.refusal)
 }
 
-// enter counts the request against its zone's concurrency limit. If the limit is exceeded, it
-// responds with 503 and returns false. The caller must call leave in either case.
+// enter counts the request against the concurrency limits of its zone and workspace. If one is
+// exceeded, it responds with 503 and returns false. The caller must call leave in either case.
 func (x *exchange) enter() bool {
-	if x.zone.Handling.Add(1) <= int64(x.server.config.MaxRequestsPerZone) || x.repetition != nil {
+	handling := x.zone.Handling.Add(1)
+	if x.repetition != nil {
+		return true
+	}
+	if x.workspaceRequests = x.zone.Owner().Requests(); x.workspaceRequests != nil {
+		x.workspaceRequests.Add(1)
+	}
+	if handling <= int64(x.server.config.MaxRequestsPerZone) && x.workspaceHeadroom() >= 0 {
 		return true
 	}
 	x.busy()
@@ -37,10 +46,37 @@ func (x *exchange) enter() bool {
 }
 
 func (x *exchange) leave() {
-	if !x.upgraded {
-		x.zone.Handling.Add(-1)
+	if x.upgraded {
+		return
+	}
+	x.zone.Handling.Add(-1)
+	if x.releaseBackend(); x.workspaceRequests != nil {
+		x.workspaceRequests.Add(-1)
 	}
 }
+
+// headroom returns how many more requests the zone can start.
+func (x *exchange) headroom() int64 {
+	return min(int64(x.server.config.MaxRequestsPerZone)-x.zone.Handling.Load(), x.workspaceHeadroom())
+}
+
+// workspaceHeadroom returns how many more requests the zone's workspace can start.
+func (x *exchange) workspaceHeadroom() int64 {
+	c := &x.server.config
+	free := int64(c.MaxRequests - len(x.server.requests))
+	if x.workspaceRequests == nil {
+		return free
+	}
+	held := x.workspaceRequests.Load()
+	if raisedAboveShare(c.MaxRequestsPerZone, c.MaxRequests) {
+		return min(free, int64(c.MaxRequestsPerZone)-held)
+	}
+	return fair.Share(held+free) - held
+}
+
+// raisedAboveShare reports whether the operator lets one zone have more than a workspace's share of
+// a limit. The zone's limit then applies to its whole workspace instead.
+func raisedAboveShare(perZone, limit int) bool { return int64(perZone) > fair.Share(int64(limit)) }
 
 // withinRate enforces the zone's per-node request_rate ceiling. If it is exceeded, withinRate
 // responds with 503 and returns false.

@@ -62,6 +62,11 @@ func (a *authCall) run(identity *http.Header) (admitted bool) {
 		x.fail(http.StatusServiceUnavailable, "The site has no authentication service.")
 		return false
 	}
+	if !x.holdPool(o) {
+		x.backendBusy()
+		return false
+	}
+	defer x.releaseBackend()
 	var result pool.Result
 	a.begin(o)
 	defer func() { a.end(result) }()

@@ -70,7 +70,7 @@ var smallBodyPool = sync.Pool{New: func() any { return new(smallBody) }}
 // readBody reads the request body to its end. A small body of known length takes nothing from the
 // spool, because a streaming site holds as much.
 func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
-	s, length, id := x.server, x.rule.ContentLength, string(x.zone.Config.ID)
+	s, length, owner := x.server, x.rule.ContentLength, x.zone.Owner()
 	if 0 < length && length <= originclient.MaxInlineBody {
 		x.smallBody = smallBodyPool.Get().(*smallBody)
 		data := x.smallBody.data[:length]
@@ -78,12 +78,12 @@ func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
 		_, err = io.ReadFull(x.body, data)
 		return x.smallBody, length, err
 	}
-	if err := s.spool.Admits(id, length); err != nil {
+	if err := s.spool.Admits(owner, length); err != nil {
 		return nil, 0, err
 	}
 	buf := s.copyBuffers.Get()
 	defer s.copyBuffers.Put(buf)
-	x.spooled = s.spool.NewBody(id)
+	x.spooled = s.spool.NewBody(owner)
 	if size, err = io.CopyBuffer(x.spooled, x.body, buf); err != nil {
 		x.spooled.Close() // before the response, which can block
 	}
@@ -148,7 +148,7 @@ type responseBuffer struct{ x *exchange }
 
 func (b responseBuffer) Pipe() *spool.Pipe {
 	x := b.x
-	return x.server.spool.NewPipe(string(x.zone.Config.ID), func(err error) {
+	return x.server.spool.NewPipe(x.zone.Owner(), func(err error) {
 		x.server.counters.bufferThrottled.Add(1)
 		x.warnBuffer("a slow client is holding an origin because the response cannot be buffered", err)
 	})
@@ -157,4 +157,5 @@ func (b responseBuffer) Pipe() *spool.Pipe {
 func (b responseBuffer) Received(call *originclient.Call) {
 	call.Finish(true)
 	b.x.releaseOrigin()
+	b.x.releaseBackend()
 }

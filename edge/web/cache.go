@@ -29,6 +29,12 @@ func (p cacheProxy) Fail(status int, text string) { p.x.fail(status, text) }
 func (p cacheProxy) ClientGone()                  { p.x.clientLeft() }
 func (p cacheProxy) Fetch(f *cache.Flight) bool   { return p.x.fetch(f) }
 
+func (p cacheProxy) MayWait() bool {
+	return p.x.holdBackend(0, func() backend { return backend{host: p.x.rule.Host} })
+}
+
+func (p cacheProxy) Busy() { p.x.backendBusy() }
+
 func (p cacheProxy) Respond(status int, contentType, body string) {
 	p.x.answer(status, contentType, body)
 }
@@ -66,13 +72,11 @@ func (p cacheProxy) WriteStoredHead(o *cache.Object, now time.Time) bool {
 // maxFetches limits concurrent background fetches, which revalidate stale objects.
 const maxFetches = 256
 
-// fetch fills f in the background using a copy of this request. It returns false if maxFetches is
-// reached.
+// fetch fills f in the background using a copy of this request. It returns false if the zone's owner
+// has its share of maxFetches.
 func (x *exchange) fetch(f *cache.Flight) bool {
-	s := x.server
-	select {
-	case s.fetches <- struct{}{}:
-	default:
+	s, owner := x.server, x.zone.Owner()
+	if !s.fetches.Take(owner, 1) {
 		return false
 	}
 	b := s.exchange(&nowhere{make(http.Header)}, nil, nil)
@@ -92,7 +96,7 @@ func (x *exchange) fetch(f *cache.Flight) bool {
 				s.counters.ruleErrors.Add(uint64(n))
 			}
 			s.recycle(b)
-			<-s.fetches
+			s.fetches.Release(owner, 1)
 		}()
 		b.runBackgroundFetch()
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 )
@@ -57,6 +58,9 @@ type Config struct {
 	// Events, if not nil, samples blocked and failed requests and counts all by host, status and
 	// rule. The server's own errors then carry a request ID even without an access log.
 	Events *events.Collector
+	// Owners, if not nil, lets workspaces share the counters of rate limit rules. It must be the
+	// table that the views use.
+	Owners *fair.Owners
 	// Cache stores responses and may outlive the server. If nil, caching is disabled.
 	Cache *cache.Cache
 	// CacheWait is how long a collapsed request waits before contacting the origin itself (default

@@ -25,7 +25,7 @@ import (
 )
 
 func withEvents(c *Config) {
-	c.Events, c.Traffic = events.NewCollector(), traffic.NewRecorder(time.Now)
+	c.Events, c.Traffic = events.NewCollector(nil), traffic.NewRecorder(time.Now)
 }
 
 // report stops the node, so that every request has ended, and returns what it has recorded for z.

@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
@@ -14,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // exchange holds the state of one request. Exchanges are pooled and must not be retained after the
@@ -51,6 +53,11 @@ type exchange struct {
 	spooled   *spool.Body
 	// holdsOrigin is set while the request counts in the load of target.Origin.
 	holdsOrigin bool
+
+	// backend and workspaceRequests are not nil while the request is counted in them.
+	backend           *backend
+	workspaceRequests *atomic.Int64
+	tunnelOwner       fair.Owner
 
 	// tunnelSlot is set if the request counts against the tunnel limits. Once it is upgraded, it no
 	// longer counts against the others.

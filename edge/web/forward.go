@@ -40,6 +40,11 @@ func (x *exchange) fulfil() {
 
 // forward proxies the request to its target.
 func (x *exchange) forward() {
+	if !x.holdTarget() {
+		x.backendBusy()
+		return
+	}
+	defer x.releaseBackend()
 	if o := x.target.Origin; o != nil {
 		x.beginOrigin(o)
 		x.sent, x.holdsOrigin = time.Now(), true

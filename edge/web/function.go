@@ -81,7 +81,7 @@ func functionUsage(resp *function.Response, err error) function.Usage {
 func (x *exchange) functionRequest() *function.Request {
 	r := &function.Request{
 		Method: x.r.Method, Scheme: x.scheme, Host: x.rule.Host, Authority: x.rule.Authority,
-		Client: x.rule.Client, Header: x.r.Header, Length: x.rule.ContentLength,
+		Client: x.rule.Client, Header: x.r.Header, Length: x.rule.ContentLength, Owner: x.zone.Owner(),
 	}
 	r.Path, r.Query = x.rule.ForwardedParts()
 	if x.body != nil {

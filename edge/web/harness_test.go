@@ -27,6 +27,7 @@ type node struct {
 	*Server
 	t       testing.TB
 	live    edge.Live
+	managed edge.Managed
 	version uint64
 	stop    context.CancelFunc
 	ended   chan error
@@ -83,7 +84,7 @@ func (n *node) publish(zones ...*zone.Zone) *edge.View {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	v, err := edge.Compile(n.live.Load(), s, n.version, edge.Options{Secrets: testSecrets{}})
+	v, err := edge.Compile(n.live.Load(), s, n.version, edge.Options{Secrets: testSecrets{}, Managed: &n.managed})
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
 	"github.com/guardyn-edge/guardyn/internal/network"
 )
@@ -40,6 +41,7 @@ type Server struct {
 	limits    *ratelimit.Limiter // persists across configuration changes
 	requests  chan struct{}      // semaphore for in-flight requests
 	tunnels   *tunnelLimiter
+	backends  backendLimiter
 	passwords *password.Checker
 	drained   sync.Once
 	draining  atomic.Bool // Drain has closed the listeners
@@ -52,7 +54,7 @@ type Server struct {
 	life    context.Context
 	endLife context.CancelFunc
 	// fetches limits background fetches, and fetching tracks them.
-	fetches  chan struct{}
+	fetches  fair.Budget
 	fetching sync.WaitGroup
 	counters counters
 }
@@ -69,8 +71,9 @@ func NewServer(c Config) *Server {
 	s.passwords = password.NewChecker()
 	s.conns = newConnSet(s.config.MaxConnections)
 	s.life, s.endLife = context.WithCancel(context.Background())
-	s.fetches = make(chan struct{}, maxFetches)
+	s.fetches.Limit = maxFetches
 	s.limits = ratelimit.New(0, s.config.Now())
+	s.limits.ShareBetween(s.config.Owners)
 	s.origins = originclient.New(s.config.originConfig())
 	s.spool = spool.New(s.config.BufferDir, s.config.BufferDisk)
 	if dir := s.config.BufferDir; dir != "" {

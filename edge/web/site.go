@@ -23,7 +23,9 @@ func (x *exchange) checkPassword(rule *rules.Rule) bool {
 	err := password.ErrWrong
 	if sent := x.r.Header["Authorization"]; sent != nil && x.repetition == nil {
 		hash := cmp.Or(rule.Parameters.Value, rule.Parameters.Body)
-		err = x.server.passwords.Check(password.Attempt{Zone: x.rule.Zone, Client: x.rule.Client, Hash: hash, Authorization: sent[0]})
+		err = x.server.passwords.Check(password.Attempt{
+			Owner: x.zone.Owner(), Zone: x.rule.Zone, Client: x.rule.Client, Hash: hash, Authorization: sent[0],
+		})
 	}
 	if err == nil {
 		return true

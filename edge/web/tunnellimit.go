@@ -3,6 +3,7 @@ package web
 import (
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -13,15 +14,18 @@ const reservedFiles = 1024
 // for days, which must not lock out ordinary requests.
 type tunnelLimiter struct {
 	max, maxPerZone int
+	raised          bool // see raisedAboveShare
 	open            sync.WaitGroup
 
-	mu     sync.Mutex
-	total  int
-	byZone map[zone.ID]int
+	mu      sync.Mutex
+	total   int
+	byZone  map[zone.ID]int
+	byOwner map[fair.Owner]int64 // only contested owners
 }
 
 func newTunnelLimiter(c *Config) *tunnelLimiter {
-	l := &tunnelLimiter{max: c.MaxTunnels, maxPerZone: c.MaxTunnelsPerZone, byZone: map[zone.ID]int{}}
+	l := &tunnelLimiter{max: c.MaxTunnels, maxPerZone: c.MaxTunnelsPerZone, byZone: map[zone.ID]int{}, byOwner: map[fair.Owner]int64{}}
+	l.raised = raisedAboveShare(c.MaxTunnelsPerZone, c.MaxTunnels)
 	// A tunnel needs one descriptor for the client and one for the origin.
 	if fit := (c.MaxOpenFiles - min(reservedFiles, c.MaxOpenFiles/2)) / 2; c.MaxOpenFiles > 0 && fit < l.max {
 		l.max = fit
@@ -32,11 +36,17 @@ func newTunnelLimiter(c *Config) *tunnelLimiter {
 	return l
 }
 
-func (l *tunnelLimiter) acquire(id zone.ID) bool {
+func (l *tunnelLimiter) acquire(id zone.ID, o fair.Owner) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.total >= l.max || l.byZone[id] >= l.maxPerZone {
 		return false
+	}
+	if held := l.byOwner[o]; o.Contested() {
+		if l.raised && held >= int64(l.maxPerZone) || !l.raised && !fair.Fits(held, 1, int64(l.max-l.total)) {
+			return false
+		}
+		l.byOwner[o]++
 	}
 	l.total++
 	l.byZone[id]++
@@ -44,12 +54,15 @@ func (l *tunnelLimiter) acquire(id zone.ID) bool {
 	return true
 }
 
-func (l *tunnelLimiter) release(id zone.ID) {
+func (l *tunnelLimiter) release(id zone.ID, o fair.Owner) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.total--
 	if l.byZone[id]--; l.byZone[id] == 0 {
 		delete(l.byZone, id)
+	}
+	if l.byOwner[o]--; l.byOwner[o] <= 0 {
+		delete(l.byOwner, o)
 	}
 	l.open.Done()
 }
@@ -63,7 +76,8 @@ func (l *tunnelLimiter) len() int {
 // admitTunnel reserves a tunnel before the origin can act on the request. If a limit is reached, it
 // responds with 503 and returns false.
 func (x *exchange) admitTunnel() bool {
-	if x.tunnelSlot = x.server.tunnels.acquire(x.zone.Config.ID); !x.tunnelSlot {
+	x.tunnelOwner = x.zone.Owner()
+	if x.tunnelSlot = x.server.tunnels.acquire(x.zone.Config.ID, x.tunnelOwner); !x.tunnelSlot {
 		x.closeConnection()
 		x.busy()
 	}
@@ -83,7 +97,7 @@ func (x *exchange) becomeTunnel() {
 // releaseSlots returns the node-wide slots that a finished exchange still holds.
 func (x *exchange) releaseSlots(admitted bool) {
 	if x.tunnelSlot {
-		x.server.tunnels.release(x.zone.Config.ID)
+		x.server.tunnels.release(x.zone.Config.ID, x.tunnelOwner)
 	}
 	if admitted && !x.upgraded {
 		<-x.server.requests

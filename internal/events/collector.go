@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -36,10 +37,10 @@ type Collector struct {
 	zoneCount, counts atomic.Int64
 }
 
-// NewCollector returns an empty Collector.
-func NewCollector() *Collector {
+// NewCollector returns an empty Collector. owners may be nil.
+func NewCollector(owners *fair.Owners) *Collector {
 	c := new(Collector)
-	c.queue = NewQueue(MaxReportEvents, func(id zone.ID) {
+	c.queue = NewQueue(MaxReportEvents, owners, func(id zone.ID) {
 		if z := c.Zone(id); z != nil {
 			z.sampledOut.Add(1)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -67,7 +68,7 @@ func TestRuleKeysSurviveMovesAndDisabledRules(t *testing.T) {
 }
 
 func TestFloodsLeaveRoomForOtherZonesAndRules(t *testing.T) {
-	c, rules := NewCollector(), blocks(40)
+	c, rules := NewCollector(nil), blocks(40)
 	block(c.Zone(zoneID(0)), rules, 0, epoch)
 	block(c.Zone(zoneID(1)), rules, 0, epoch)
 	const flooded, each = 10, 100
@@ -119,7 +120,7 @@ func TestSamplerAdmitsABurstAndThenARate(t *testing.T) {
 
 func TestReportsAreBoundedAndLoseNoRequests(t *testing.T) {
 	const zones, hosts = 12, 600
-	c, quotes := NewCollector(), strings.Repeat(`"`, 5000)
+	c, quotes := NewCollector(nil), strings.Repeat(`"`, 5000)
 	for z := range zones {
 		for h := range hosts {
 			c.Zone(zoneID(z)).Count(fmt.Sprintf("%0253d", h), 200+h%300)
@@ -156,7 +157,7 @@ func TestReportsAreBoundedAndLoseNoRequests(t *testing.T) {
 }
 
 func TestCountsSurviveReportsAndIdleness(t *testing.T) {
-	c, cache := NewCollector(), new(atomic.Pointer[Zone])
+	c, cache := NewCollector(nil), new(atomic.Pointer[Zone])
 	for _, at := range []time.Duration{0, countInterval, 2 * time.Hour} {
 		if at > time.Hour {
 			c.Take(epoch.Add(time.Hour)) // drops the zone
@@ -171,7 +172,7 @@ func TestCountsSurviveReportsAndIdleness(t *testing.T) {
 }
 
 func TestZonesAreBounded(t *testing.T) {
-	c := NewCollector()
+	c := NewCollector(nil)
 	c.Zone(zoneID(0))
 	if c.zoneCount.Store(maxZones); c.Zone(zoneID(0)) == nil || c.Zone(zoneID(1)) != nil {
 		t.Error("a full collector must track its zones and no others")
@@ -204,7 +205,7 @@ func TestRunSurvivesOldAndFailingControlPlanes(t *testing.T) {
 		errors.New("unavailable"): {12, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c, start := NewCollector(), time.Now()
+			c, start := NewCollector(nil), time.Now()
 			block(c.Zone(zoneID(1)), blocks(1), 0, start)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			defer cancel()
@@ -221,5 +222,21 @@ func TestRunSurvivesOldAndFailingControlPlanes(t *testing.T) {
 				t.Errorf("%v: %d failed attempts and %d delivered events, want %+v", failure, attempts, delivered, want)
 			}
 		})
+	}
+}
+
+func TestWorkspacesShareAReport(t *testing.T) {
+	var owners fair.Owners
+	c, rules := NewCollector(&owners), blocks(1)
+	owners.Set(zoneID(0), "beta")
+	for range Burst {
+		block(c.Zone(zoneID(0)), rules, 0, epoch)
+	}
+	for i := 1; i < 3*MaxReportEvents; i++ {
+		owners.Set(zoneID(i), "alpha")
+		block(c.Zone(zoneID(i)), rules, 0, epoch)
+	}
+	if got := c.Take(epoch).Events; len(got[zoneID(0)]) != Burst || len(got) != MaxReportEvents-Burst+1 {
+		t.Errorf("the report has %d zones, and %d events of the quiet workspace", len(got), len(got[zoneID(0)]))
 	}
 }

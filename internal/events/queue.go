@@ -1,17 +1,19 @@
 package events
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Queue holds the events that wait to be sent or stored. When it is full, zones share it equally,
-// and the rules and kinds of a zone share its part. It is safe for concurrent use.
+// Queue holds the events that wait to be sent or stored. When it is full, workspaces share it
+// equally. Zones share their workspace's part, and rules and kinds their zone's. It is safe for
+// concurrent use.
 type Queue struct {
 	limit   int
+	owners  *fair.Owners
 	dropped func(zone.ID)
 
 	mu    sync.Mutex
@@ -21,12 +23,13 @@ type Queue struct {
 type queued struct {
 	zone  zone.ID
 	event *Event
-	rank  int
 }
 
 // NewQueue returns a Queue whose Take returns up to limit events. It calls dropped for each other
-// event, with the Queue locked.
-func NewQueue(limit int, dropped func(zone.ID)) *Queue { return &Queue{limit: limit, dropped: dropped} }
+// event, with the Queue locked. owners may be nil.
+func NewQueue(limit int, owners *fair.Owners, dropped func(zone.ID)) *Queue {
+	return &Queue{limit: limit, owners: owners, dropped: dropped}
+}
 
 // Add appends events of a zone.
 func (q *Queue) Add(id zone.ID, events ...Event) {
@@ -52,7 +55,8 @@ func (q *Queue) Take() map[zone.ID][]Event {
 	return taken
 }
 
-// trim selects events in turns: the newest of each rule or kind within a zone, and one of each zone.
+// trim selects events in turns: the newest of each rule or kind within a zone, one of each zone
+// within a workspace, and one of each workspace.
 func (q *Queue) trim() {
 	if len(q.items) <= q.limit {
 		return
@@ -63,22 +67,12 @@ func (q *Queue) trim() {
 		rule string
 	}
 	slices.Reverse(q.items)
-	takeTurns(q.items, func(item queued) stratum { return stratum{item.zone, item.event.Kind, item.event.Rule.Key} })
-	takeTurns(q.items, func(item queued) zone.ID { return item.zone })
+	fair.Interleave(q.items, func(item queued) stratum { return stratum{item.zone, item.event.Kind, item.event.Rule.Key} })
+	fair.Interleave(q.items, func(item queued) zone.ID { return item.zone })
+	fair.Interleave(q.items, func(item queued) fair.Owner { return q.owners.Of(item.zone) })
 	for _, item := range q.items[q.limit:] {
 		q.dropped(item.zone)
 	}
 	q.items = slices.Delete(q.items, q.limit, len(q.items))
 	slices.Reverse(q.items)
-}
-
-// takeTurns orders items so that the first of every group precedes the second of any, and so on.
-func takeTurns[K comparable](items []queued, group func(queued) K) {
-	seen := map[K]int{}
-	for i, item := range items {
-		k := group(item)
-		items[i].rank = seen[k]
-		seen[k]++
-	}
-	slices.SortStableFunc(items, func(a, b queued) int { return cmp.Compare(a.rank, b.rank) })
 }

@@ -1,5 +1,6 @@
 // Package fair shares limited resources between workspaces. [Owners] maps zones to workspaces on a
-// node. A [Budget] limits what one owner holds at a time, and [Turns] orders work that must wait.
+// node. A [Budget] limits what one owner holds at a time. [Turns] and [Interleave] order work that
+// must wait.
 package fair
 
 import (
@@ -14,9 +15,22 @@ import (
 type Owner struct {
 	workspace *workspace
 	zone      zone.ID
+	contested bool
 }
 
-// ZoneOwner returns the owner of a zone whose workspace is unknown.
+// Contested reports whether the node has several workspaces. If not, o may use all of a resource.
+func (o Owner) Contested() bool { return o.contested }
+
+// Requests returns the counter of a contested workspace's in-flight requests, or nil. Unlike a
+// [Budget], it needs no lock.
+func (o Owner) Requests() *atomic.Int64 {
+	if !o.contested || o.workspace == nil {
+		return nil
+	}
+	return &o.workspace.requests
+}
+
+// ZoneOwner returns the owner of a zone on a node that knows no workspaces.
 func ZoneOwner(id zone.ID) Owner { return Owner{zone: id} }
 
 // Workspace returns the workspace's ID, or "" if it is unknown.
@@ -30,6 +44,8 @@ func (o Owner) Workspace() string {
 type workspace struct {
 	id    string
 	zones int // guarded by Owners.mu
+
+	requests atomic.Int64
 }
 
 // Owners holds the workspaces of zones. The zero value knows none, and so does a nil pointer. It is
@@ -74,14 +90,16 @@ func (o *Owners) Set(id zone.ID, workspaceID string) {
 
 // Of returns the owner of a zone.
 func (o *Owners) Of(id zone.ID) Owner {
-	if o != nil && o.version.Load() > 0 {
-		o.mu.RLock()
-		defer o.mu.RUnlock()
-		if w := o.byZone[id]; w != nil {
-			return Owner{workspace: w}
-		}
+	if o == nil || o.version.Load() == 0 {
+		return ZoneOwner(id)
 	}
-	return ZoneOwner(id)
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	owner := Owner{workspace: o.byZone[id], contested: len(o.byID) > 1}
+	if owner.workspace == nil {
+		owner.zone = id
+	}
+	return owner
 }
 
 // Memo remembers the owner of one zone, so that a request needs neither a lock nor a map. The zero

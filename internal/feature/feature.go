@@ -39,6 +39,7 @@ func All() []Feature {
 		{"heuristic_freshness", func(z *zone.Zone) bool { return z.CachePolicy.HeuristicFreshness }},
 		{"pool_timeouts", anyPool(func(p zone.Pool) bool { return p.Timeouts != zone.PoolTimeouts{} })},
 		{"pool_tls", anyPool(func(p zone.Pool) bool { return p.TLS != zone.OriginTLS{} })},
+		{"pool_max_requests", anyPool(func(p zone.Pool) bool { return p.MaxRequests != 0 })},
 		{"alias_records", hasAliases},
 		{"alias_families", anyRecord(func(r zone.Record) bool { return zone.AliasType(r) != 0 })},
 		{"any_octet_names", anyRecord(hasUnusualName)},

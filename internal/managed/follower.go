@@ -25,6 +25,8 @@ const (
 	// challengeWait shortens long polls during a challenge. Each poll reports the challenges that
 	// the node serves, so a report that a delayed older poll overwrote is soon sent again.
 	challengeWait = 3 * time.Second
+	// unsupportedPause separates the polls of a control plane that has no managed state.
+	unsupportedPause = time.Minute
 )
 
 // Sink is the data plane that uses the records. It must be safe for concurrent use.
@@ -144,6 +146,8 @@ func (f *Follower) step(ctx context.Context) time.Duration {
 	switch {
 	case <-woken, stopped, more:
 		return 0
+	case f.unsupported(err):
+		return unsupportedPause
 	case err != nil:
 		f.cfg.Logger.Warn("could not update managed certificates and zone owners; still using the current ones", "error", err)
 		return wait.Jitter(wait.Backoff(minPause, f.status.Failures, f.cfg.Interval))
@@ -159,7 +163,7 @@ func (f *Follower) step(ctx context.Context) time.Duration {
 // while the node serves a snapshot.
 func (f *Follower) Sync(ctx context.Context) (more bool, err error) {
 	more, err = f.sync(ctx)
-	if errors.Is(err, context.Canceled) {
+	if errors.Is(err, context.Canceled) || f.unsupported(err) {
 		return false, err
 	}
 	if f.status.Failures++; err == nil {
@@ -167,6 +171,12 @@ func (f *Follower) Sync(ctx context.Context) (more bool, err error) {
 	}
 	f.publishStatus()
 	return more, err
+}
+
+// unsupported reports whether err comes from an older control plane. That is no failure unless the
+// node has had managed state.
+func (f *Follower) unsupported(err error) bool {
+	return errors.Is(err, ErrUnsupported) && len(f.replica.items) == 0
 }
 
 func (f *Follower) sync(ctx context.Context) (more bool, err error) {

@@ -5,6 +5,7 @@ package managed
 
 import (
 	"encoding/hex"
+	"errors"
 	"time"
 
 	"github.com/zeebo/blake3"
@@ -43,6 +44,9 @@ const (
 	// NonceLength is the length of Poll.Nonce.
 	NonceLength = 32
 )
+
+// ErrUnsupported reports a control plane that is too old to serve managed state.
+var ErrUnsupported = errors.New("the control plane does not serve managed state")
 
 // Key identifies an item of managed state.
 type Key struct {

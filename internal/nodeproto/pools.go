@@ -9,6 +9,9 @@ const MaxOriginsDown = 96
 // MaxOverdue limits Pools.Overdue. Three of its entries take the space of one in Pools.Down.
 const MaxOverdue = 96
 
+// MaxOmittedOwners limits Pools.OmittedOwners.
+const MaxOmittedOwners = 8
+
 // Reasons why an origin is out of service.
 const (
 	OriginUnhealthy = "unhealthy" // failed its health checks
@@ -21,6 +24,8 @@ type Pools struct {
 	Checked int          `json:"checked"` // number of health-checked origins
 	Down    []OriginDown `json:"down"`    // sorted by zone, pool and name; at most MaxOriginsDown
 	Omitted int          `json:"omitted,omitzero"`
+	// OmittedOwners lets the report count as complete for every other workspace.
+	OmittedOwners []string `json:"omitted_owners,omitempty" doc:"The IDs of the workspaces of all omitted origins. It is absent if one is unknown, or if there are more than 8."`
 	// Overdue is sorted by zone and pool. OverdueOmitted counts the pools that did not fit.
 	Overdue        []PoolOverdue `json:"overdue,omitempty" doc:"Up to 96 pools whose health checks have waited for a slot for five seconds or more."`
 	OverdueOmitted int           `json:"overdue_omitted,omitzero" doc:"The number of further pools with overdue checks."`

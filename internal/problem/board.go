@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -50,17 +52,22 @@ type entry struct {
 type Board struct {
 	seed maphash.Seed
 	// hashed counts the entries by the hash of their zone, so that other zones need no lock.
-	hashed  [1024]atomic.Int32
-	changed chan struct{}
+	hashed   [1024]atomic.Int32
+	changed  chan struct{}
+	owners   *fair.Owners
+	attempts fair.Budget
 
 	mu       sync.RWMutex
 	entries  map[key]*entry
 	retrying map[string]bool // by zone
 }
 
-// NewBoard returns an empty Board.
-func NewBoard() *Board {
-	return &Board{seed: maphash.MakeSeed(), changed: make(chan struct{}, 1), entries: map[key]*entry{}, retrying: map[string]bool{}}
+// NewBoard returns an empty Board. owners may be nil.
+func NewBoard(owners *fair.Owners) *Board {
+	return &Board{
+		seed: maphash.MakeSeed(), changed: make(chan struct{}, 1), owners: owners, attempts: fair.Budget{Limit: maxRetries},
+		entries: map[key]*entry{}, retrying: map[string]bool{},
+	}
 }
 
 func (b *Board) bucket(zone string) *atomic.Int32 {
@@ -152,11 +159,16 @@ func (b *Board) Retry(ctx context.Context, group *sync.WaitGroup) {
 	defer b.mu.Unlock()
 	now := time.Now()
 	for k, e := range b.entries {
-		if e.Retry == nil || now.Before(e.retryAt) || b.retrying[k.zone] || len(b.retrying) == maxRetries || !e.Current() {
+		if e.Retry == nil || now.Before(e.retryAt) || b.retrying[k.zone] || !e.Current() {
+			continue
+		}
+		owner := b.owners.Of(zone.ID(k.zone))
+		if !b.attempts.Take(owner, 1) {
 			continue
 		}
 		b.retrying[k.zone] = true
 		group.Go(func() {
+			defer b.attempts.Release(owner, 1)
 			err := e.Retry(ctx)
 			b.mu.Lock()
 			defer b.mu.Unlock()

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func TestOneZoneCannotHideAnother(t *testing.T) {
@@ -19,7 +22,7 @@ func TestOneZoneCannotHideAnother(t *testing.T) {
 		r.Add("noisy"+strconv.Itoa(i%100), Problem{Object: Object{Kind: Alias, Name: strconv.Itoa(i)}})
 	}
 	r.Add("quiet", Problem{Object: Object{Kind: Function, Name: "f"}})
-	r.Limit()
+	r.Limit(nil)
 	listed, omitted := 0, 0
 	for _, s := range r.Zones {
 		listed, omitted = listed+len(s.Problems), omitted+s.Omitted
@@ -38,7 +41,7 @@ func TestLargestReportFits(t *testing.T) {
 			Object: Object{Kind(long), long, long}, Code: Code(long), Cause: long, Detail: text, Host: long, Since: time.Now(),
 		})
 	}
-	r.Limit()
+	r.Limit(nil)
 	if body, err := json.Marshal(r); err != nil || len(body) > MaxBytes || r.OmittedZones != 7 {
 		t.Errorf("%d bytes, %d zones omitted, error %v", len(body), r.OmittedZones, err)
 	}
@@ -46,7 +49,7 @@ func TestLargestReportFits(t *testing.T) {
 
 func TestBoard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, o, current := NewBoard(), Object{Origin, "app", "a"}, true
+		b, o, current := NewBoard(nil), Object{Origin, "app", "a"}, true
 		fail := func(code Code, needs int) {
 			b.Failed("z", Failure{Problem: Problem{Object: o, Code: code}, Needs: needs, Current: func() bool { return current }})
 		}
@@ -83,7 +86,7 @@ func TestBoard(t *testing.T) {
 
 func TestHungRetriesDoNotDelayAnotherZone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := NewBoard()
+		b := NewBoard(nil)
 		fail := func(zone, name string, retry func(context.Context) error) {
 			b.Failed(zone, Failure{Problem: Problem{Object: Object{Kind: Origin, Name: name}}, Current: func() bool { return true }, Retry: retry})
 		}
@@ -99,6 +102,38 @@ func TestHungRetriesDoNotDelayAnotherZone(t *testing.T) {
 		var r Report
 		if b.Collect(&r); len(r.Zones) != 1 || len(r.Zones["hung"].Problems) != 10*maxRetries {
 			t.Errorf("%d zones have problems, and the repaired one has %+v", len(r.Zones), r.Zones["repaired"])
+		}
+		cancel()
+		retries.Wait()
+	})
+}
+
+func TestOneWorkspaceCannotHideOrDelayAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var owners fair.Owners
+		b := NewBoard(&owners)
+		fail := func(id, workspace string, retry func(context.Context) error) {
+			owners.Set(zone.ID(id), workspace)
+			b.Failed(id, Failure{Problem: Problem{Object: Object{Kind: Origin}}, Current: func() bool { return true }, Retry: retry})
+		}
+		listed := func() bool {
+			var r Report
+			b.Collect(&r)
+			r.Limit(&owners)
+			return len(r.Zones["z"].Problems) == 1
+		}
+		for i := range 2 * MaxTotal {
+			fail(strconv.Itoa(i), "alpha", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
+		}
+		if fail("z", "beta", func(context.Context) error { return nil }); !listed() {
+			t.Error("the report omits the problem of the quiet workspace")
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		var retries sync.WaitGroup
+		time.Sleep(firstRetry)
+		b.Retry(ctx, &retries)
+		if synctest.Wait(); listed() {
+			t.Error("the repaired origin was not retried")
 		}
 		cancel()
 		retries.Wait()

@@ -4,6 +4,9 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // The limits of a Report.
@@ -52,17 +55,24 @@ func (r *Report) Add(zoneID string, p Problem) {
 	r.Zones[zoneID] = s
 }
 
-// Limit sorts and cleans the problems, and drops those that exceed the limits. Zones take turns, so
-// that one cannot hide the problems of another.
-func (r *Report) Limit() {
-	ids, kept, room := slices.Sorted(maps.Keys(r.Zones)), map[string]int{}, MaxTotal
+// Limit sorts and cleans the problems, and drops those that exceed the limits. Workspaces take
+// turns, and so do their zones, so that one cannot hide the problems of another. owners may be nil.
+func (r *Report) Limit(owners *fair.Owners) {
+	ids, kept := slices.Sorted(maps.Keys(r.Zones)), map[string]int{}
+	var turns []string // a zone's ID for each of its problems
 	for turn := range MaxPerZone {
 		for _, id := range ids {
-			if room > 0 && turn < len(r.Zones[id].Problems) {
-				kept[id]++
-				room--
+			if turn < len(r.Zones[id].Problems) {
+				turns = append(turns, id)
 			}
 		}
+	}
+	if len(turns) > MaxTotal {
+		fair.Interleave(turns, func(id string) fair.Owner { return owners.Of(zone.ID(id)) })
+		turns = turns[:MaxTotal]
+	}
+	for _, id := range turns {
+		kept[id]++
 	}
 	r.OmittedZones = max(r.OmittedZones, 0)
 	for _, id := range ids {

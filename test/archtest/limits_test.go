@@ -21,6 +21,10 @@ var inOrder = []struct {
 	name string
 	limit
 }{
+	// Shares.
+	{"A workspace's share of requests, tunnels and other resources", limit{"", "", "edge/web TestWorkspacesShareRequests TestWorkspacesShareTunnels"}},
+	{"A workspace's cache space", limit{"", "", "edge/cache TestPopularObjectsDoNotDisplaceAnotherWorkspace"}},
+	{"Concurrent requests per pool", limit{"", "", "edge/web TestHungBackendLeavesRequestsForTheOtherHostsOfItsZone TestPoolMaxRequests"}},
 	// DNS.
 	{"UDP answer rate per name and /24 or /64", limit{"edge/dns .RateLimit", "n", "edge/dns TestRateLimit TestRateLimitDefault"}},
 	{"Rate limiter entries (prefix and name)", limit{"edge/dns rateTableSize", "n", "edge/dns TestLimiterForgetsTheQuiet"}},
@@ -83,7 +87,7 @@ var inOrder = []struct {
 	{"Buffer memory per node", limit{"edge/internal/spool maxMemory", "b", "edge/internal/spool TestMemoryIsLimitedAndShared"}},
 	{"Temporary files per node", limit{"edge/internal/spool DefaultDisk", "b", "edge/web TestFullBufferRefusesOnlyItsZone TestResponseBeyondTheBufferIsWhole"}},
 	{"Free space left on the disk", limit{"edge/internal/spool minFreeDisk", "b", "edge/internal/spool TestFreeSpaceIsLeftOnTheDisk"}},
-	{"A zone's share of buffer memory and disk", limit{"", "", "edge/internal/spool TestMemoryIsLimitedAndShared TestDiskIsLimitedAndShared"}},
+	{"A workspace's share of buffer memory and disk", limit{"", "", "edge/internal/spool TestMemoryIsLimitedAndShared TestDiskIsLimitedAndShared"}},
 	{"Buffered request body", limit{"", "", "edge/internal/spool TestDeclaredLengthReservesNothing"}},
 	{"Temporary file per response", limit{"edge/internal/spool maxReadAhead", "b", "edge/internal/spool TestFullPipeAdvancesWithItsReader"}},
 	{"Log lines about 413s and buffers", limit{"edge/web maxWarnings", "n", "edge/web TestWarningsOfAllZonesAreLimited TestEvery413IsLoggedAtALimitedRate"}},
@@ -145,6 +149,9 @@ var inOrder = []struct {
 	{"Function memory", limit{"zone .FunctionMemory", "b", ceilings}},
 	{"Function timeout", limit{"zone .FunctionTime", "t", ceilings}},
 	{"Function output size", limit{"zone .FunctionOutput", "b", ceilings}},
+	{"Saved records, rules, list items and origins", limit{"internal/controlplane/edit entryMargin", "n", "cmd/gdn/internal/host TestSavesFarBeyondACeilingAreRefused"}},
+	{"Saved lists, pools, load balancers, TLS hosts and functions", limit{"internal/controlplane/edit objectMargin", "n", "cmd/gdn/internal/host TestSavesFarBeyondACeilingAreRefused"}},
+	{"Saved function module size", limit{"internal/controlplane/edit moduleMargin", "b", "cmd/gdn/internal/host TestSavesFarBeyondACeilingAreRefused"}},
 	// Logs, metrics and the admin address.
 	{"Access log queue length", limit{"cmd/gdn/internal/host/edgehost accessLogWaiting", "n", "cmd/gdn/internal/host/edgehost TestAccessLogNobodyReads"}},
 	{"Access log queue size", limit{"cmd/gdn/internal/host/edgehost accessLogWaitingBytes", "b", "cmd/gdn/internal/host/edgehost TestAccessLogBytes"}},

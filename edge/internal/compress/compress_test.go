@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 func TestNegotiate(t *testing.T) {
@@ -29,26 +31,31 @@ func TestNegotiate(t *testing.T) {
 	}
 }
 
+var owner = fair.ZoneOwner("a")
+
 func TestEncodersAreBounded(t *testing.T) {
 	p := NewPool()
 	var last *Stream
-	for range maxStreams {
-		last = p.NewStream(httptest.NewRecorder(), Brotli, -1)
+	for range fair.Share(maxStreams) {
+		last = p.NewStream(owner, httptest.NewRecorder(), Brotli, -1)
 	}
-	if p.NewStream(httptest.NewRecorder(), Gzip, -1) != nil {
+	if p.NewStream(owner, httptest.NewRecorder(), Gzip, -1) != nil {
 		t.Error("got a stream above the limit")
 	}
-	if !p.Encode(io.Discard, nil, Gzip) {
+	if !p.Encode(owner, io.Discard, nil, Gzip) {
 		t.Error("streams prevented the compression of a cached body")
 	}
-	if last.Release(); p.NewStream(httptest.NewRecorder(), Gzip, -1) == nil {
+	if last.Release(); p.NewStream(owner, httptest.NewRecorder(), Gzip, -1) == nil {
 		t.Error("a released slot was not reused")
 	}
-	for range maxBodies {
-		p.acquire(Brotli, p.bodies, io.Discard)
+	for range fair.Share(maxBodies) {
+		p.acquire(owner, Brotli, p.bodies, io.Discard)
 	}
-	if p.Encode(io.Discard, nil, Gzip) {
+	if p.Encode(owner, io.Discard, nil, Gzip) {
 		t.Error("compressed a body above the limit")
+	}
+	if !p.Encode(fair.ZoneOwner("b"), io.Discard, nil, Gzip) {
+		t.Error("one owner took every encoder")
 	}
 }
 
@@ -71,7 +78,7 @@ func TestEncoderMemory(t *testing.T) {
 	body := sample(4 << 20)
 	for c := Gzip; c < codingCount; c++ {
 		p, before := NewPool(), heap()
-		e := p.acquire(c, p.streams, io.Discard)
+		e := p.acquire(owner, c, p.streams, io.Discard)
 		e.write(body)
 		size := heap() - before
 		if t.Logf("%s: %d KiB", c, size>>10); size > 3<<20 {
@@ -90,7 +97,7 @@ func BenchmarkEncode(b *testing.B) {
 				body := sample(size)
 				b.SetBytes(int64(len(body)))
 				for b.Loop() {
-					p.Encode(io.Discard, body, c)
+					p.Encode(owner, io.Discard, body, c)
 				}
 			})
 		}

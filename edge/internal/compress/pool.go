@@ -10,13 +10,16 @@ import (
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 const (
 	// maxStreams limits the encoders that write to clients, and maxBodies those that compress
-	// cached bodies. They are separate because a slow client holds its encoder.
-	maxStreams = 64
-	maxBodies  = 16
+	// cached bodies. They are separate because a slow client holds its encoder. One owner's share
+	// of them is 64 and 16.
+	maxStreams = 85
+	maxBodies  = 21
 	// windowBits sets the history of zstd and Brotli to 128 KiB, which bounds an encoder's memory.
 	windowBits = 17
 	// stepSize is how many bytes an encoder consumes before it lets another one run.
@@ -25,16 +28,17 @@ const (
 
 // Pool provides a node's encoders and limits their memory and CPU use.
 type Pool struct {
-	streams, bodies, running chan struct{} // semaphores
-	idle                     [codingCount]sync.Pool
+	streams, bodies *fair.Budget
+	running         *fair.Turns[fair.Owner]
+	idle            [codingCount]sync.Pool
 }
 
 // NewPool returns a pool whose encoders run on at most half of the processors.
 func NewPool() *Pool {
 	return &Pool{
-		streams: make(chan struct{}, maxStreams),
-		bodies:  make(chan struct{}, maxBodies),
-		running: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		streams: &fair.Budget{Limit: maxStreams, BetweenZones: true},
+		bodies:  &fair.Budget{Limit: maxBodies, BetweenZones: true},
+		running: fair.NewTurns[fair.Owner](max(1, runtime.GOMAXPROCS(0)/2)),
 	}
 }
 
@@ -61,16 +65,15 @@ type encoder struct {
 	coding Coding
 	codec  codec
 	out    bytes.Buffer
-	slots  chan struct{}
+	slots  *fair.Budget
+	owner  fair.Owner
 	dst    io.Writer
 	err    error // the first failure
 }
 
-// acquire returns an encoder that writes to dst, or nil if all slots are taken.
-func (p *Pool) acquire(c Coding, slots chan struct{}, dst io.Writer) *encoder {
-	select {
-	case slots <- struct{}{}:
-	default:
+// acquire returns an encoder that writes to dst, or nil if owner has its share of slots.
+func (p *Pool) acquire(owner fair.Owner, c Coding, slots *fair.Budget, dst io.Writer) *encoder {
+	if !slots.Take(owner, 1) {
 		return nil
 	}
 	e, ok := p.idle[c].Get().(*encoder)
@@ -81,29 +84,29 @@ func (p *Pool) acquire(c Coding, slots chan struct{}, dst io.Writer) *encoder {
 		}
 		e = &encoder{pool: p, coding: c, codec: codec}
 	}
-	e.slots, e.dst, e.err = slots, dst, nil
+	e.slots, e.owner, e.dst, e.err = slots, owner, dst, nil
 	e.out.Reset()
 	e.codec.Reset(&e.out)
 	return e
 }
 
 func (e *encoder) release() {
-	slots := e.slots
+	slots, owner := e.slots, e.owner
 	e.dst = nil
 	e.pool.idle[e.coding].Put(e)
-	<-slots
+	slots.Release(owner, 1)
 }
 
-func (p *Pool) run(operation func() error) error {
-	p.running <- struct{}{}
-	defer func() { <-p.running }()
+func (e *encoder) run(operation func() error) error {
+	e.pool.running.Acquire(e.owner, nil)
+	defer e.pool.running.Release()
 	return operation()
 }
 
 // step runs one operation of the codec and passes on its output.
 func (e *encoder) step(operation func() error) {
 	if e.err == nil {
-		e.err = e.pool.run(operation)
+		e.err = e.run(operation)
 	}
 	if e.err == nil {
 		_, e.err = e.out.WriteTo(e.dst)
@@ -120,8 +123,8 @@ func (e *encoder) write(p []byte) {
 }
 
 // Encode writes body to dst in coding c. It returns false if no encoder is free or dst fails.
-func (p *Pool) Encode(dst io.Writer, body []byte, c Coding) bool {
-	e := p.acquire(c, p.bodies, dst)
+func (p *Pool) Encode(owner fair.Owner, dst io.Writer, body []byte, c Coding) bool {
+	e := p.acquire(owner, c, p.bodies, dst)
 	if e == nil {
 		return false
 	}

@@ -4,6 +4,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // flushAfter is how many bytes a stream accepts before it flushes by itself. Without it, an encoder
@@ -27,8 +29,8 @@ type Stream struct {
 
 // NewStream starts a body of the given uncompressed length, which is -1 if unknown. It returns nil
 // if no encoder is free. Otherwise the caller must call Release.
-func (p *Pool) NewStream(dst Destination, c Coding, length int64) *Stream {
-	e := p.acquire(c, p.streams, dst)
+func (p *Pool) NewStream(owner fair.Owner, dst Destination, c Coding, length int64) *Stream {
+	e := p.acquire(owner, c, p.streams, dst)
 	if e == nil {
 		return nil
 	}

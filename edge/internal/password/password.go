@@ -1,8 +1,9 @@
 // Package password checks passwords against bcrypt hashes. It remembers correct ones, and limits
-// the others to a fraction of one processor, which zones and clients share in turn.
+// the others to a fraction of one processor, which workspaces, zones and clients share in turn.
 package password
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // Errors of [Checker.Check].
@@ -49,7 +52,7 @@ type Checker struct {
 	// A check takes its client's turn, then its zone's, and then the processor.
 	clients   turns[zoneClient]
 	zones     turns[string]
-	processor turns[struct{}]
+	processor *fair.Turns[fair.Owner]
 
 	mu            sync.RWMutex
 	recent, older map[fingerprint]struct{}
@@ -64,13 +67,14 @@ type zoneClient struct {
 
 // NewChecker returns a Checker that remembers nothing yet.
 func NewChecker() *Checker {
-	c := &Checker{compare: bcrypt.CompareHashAndPassword, recent: map[fingerprint]struct{}{}}
+	c := &Checker{compare: bcrypt.CompareHashAndPassword, processor: fair.NewTurns[fair.Owner](1), recent: map[fingerprint]struct{}{}}
 	rand.Read(c.secret[:])
 	return c
 }
 
 // Attempt is a password that a client sent to a zone.
 type Attempt struct {
+	Owner  fair.Owner
 	Zone   string
 	Client netip.Addr
 	Hash   string
@@ -87,16 +91,16 @@ func (c *Checker) Check(a Attempt) error {
 	if c.remembers(own) {
 		return nil
 	}
-	deadline := time.NewTimer(MaxWait)
-	defer deadline.Stop()
-	release, ok := c.clients.take(zoneClient{a.Zone, network}, maxClientChecks, deadline.C)
+	deadline, cancel := context.WithTimeout(context.Background(), MaxWait)
+	defer cancel()
+	release, ok := c.clients.take(zoneClient{a.Zone, network}, maxClientChecks, deadline.Done())
 	if !ok {
 		return ErrBusy
 	}
 	defer release()
 	shared := c.fingerprint(&a, netip.Addr{})
 	if !c.remembers(shared) {
-		if err := c.verify(&a, deadline.C); err != nil {
+		if err := c.verify(&a, deadline.Done()); err != nil {
 			return err
 		}
 		c.remember(shared)
@@ -106,7 +110,7 @@ func (c *Checker) Check(a Attempt) error {
 }
 
 // verify runs bcrypt when it is the zone's turn.
-func (c *Checker) verify(a *Attempt, deadline <-chan time.Time) error {
+func (c *Checker) verify(a *Attempt, deadline <-chan struct{}) error {
 	_, password, ok := (&http.Request{Header: http.Header{"Authorization": {a.Authorization}}}).BasicAuth()
 	if !ok {
 		return ErrWrong
@@ -116,16 +120,15 @@ func (c *Checker) verify(a *Attempt, deadline <-chan time.Time) error {
 		return ErrBusy
 	}
 	defer releaseZone()
-	release, ok := c.processor.take(struct{}{}, unlimited, deadline)
-	if !ok {
+	if !c.processor.Acquire(a.Owner, deadline) {
 		return ErrBusy
 	}
 	start := time.Now()
 	if c.compare([]byte(a.Hash), []byte(password)) != nil {
-		time.AfterFunc(min(restAfterWrong*time.Since(start), maxRest), release)
+		time.AfterFunc(min(restAfterWrong*time.Since(start), maxRest), c.processor.Release)
 		return ErrWrong
 	}
-	time.AfterFunc(min(restAfterCorrect*time.Since(start), maxRest), release)
+	time.AfterFunc(min(restAfterCorrect*time.Since(start), maxRest), c.processor.Release)
 	return nil
 }
 

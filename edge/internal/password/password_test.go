@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // cost is the time of one check with the simulated hash function.
@@ -145,4 +147,24 @@ func TestMemoryIsBounded(t *testing.T) {
 	if n := len(c.recent) + len(c.older); n > 2*maxRemembered {
 		t.Errorf("%d passwords are remembered", n)
 	}
+}
+
+func TestWorkspacesTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := simulated()
+		var all sync.WaitGroup
+		defer all.Wait()
+		for i := range 200 {
+			all.Go(func() {
+				a := attempt(fmt.Sprint("zone", i), i, "wrong")
+				a.Owner = fair.ZoneOwner("alpha")
+				_ = c.Check(a)
+			})
+		}
+		synctest.Wait()
+		start := time.Now()
+		if err := c.Check(attempt("b", 1, "right b")); err != nil || time.Since(start) > time.Second {
+			t.Errorf("beside 200 zones of one owner, another got %v after %s", err, time.Since(start))
+		}
+	})
 }

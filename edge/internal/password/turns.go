@@ -1,12 +1,6 @@
 package password
 
-import (
-	"math"
-	"sync"
-	"time"
-)
-
-const unlimited = math.MaxInt
+import "sync"
 
 // turns is a set of locks, each granted in order of arrival. The zero value is ready to use.
 type turns[K comparable] struct {
@@ -20,7 +14,7 @@ type queue struct {
 }
 
 // take waits for the lock of key. It fails if limit callers already want it, or at the deadline.
-func (t *turns[K]) take(key K, limit int, deadline <-chan time.Time) (release func(), ok bool) {
+func (t *turns[K]) take(key K, limit int, deadline <-chan struct{}) (release func(), ok bool) {
 	q := t.join(key, limit)
 	if q == nil {
 		return nil, false

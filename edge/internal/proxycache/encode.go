@@ -60,7 +60,7 @@ func (tx *Transaction) selectEncoding(status int, o *cache.Object) []byte {
 		return nil
 	}
 	if o != nil {
-		encode := func(w io.Writer) bool { return tx.Config.Encoders.Encode(w, o.Body, coding) }
+		encode := func(w io.Writer) bool { return tx.Config.Encoders.Encode(tx.Zone.Owner(), w, o.Body, coding) }
 		if e := tx.Config.Store.Encoded(&tx.Decision.Cache.Key, o, coding.String(), encode); e != nil {
 			if e.Body != nil {
 				tx.offer.Label(h)
@@ -70,7 +70,7 @@ func (tx *Transaction) selectEncoding(status int, o *cache.Object) []byte {
 		}
 	}
 	if tx.Request.Method != http.MethodHead {
-		if tx.encoder = tx.Config.Encoders.NewStream(tx.Writer, coding, length); tx.encoder == nil {
+		if tx.encoder = tx.Config.Encoders.NewStream(tx.Zone.Owner(), tx.Writer, coding, length); tx.encoder == nil {
 			return nil
 		}
 	}

@@ -87,6 +87,12 @@ func (tx *Transaction) lookup(now time.Time) (answered bool) {
 		if flight == nil {
 			return false
 		}
+		if !tx.Proxy.MayWait() {
+			flight.Leave()
+			tx.setStatus("miss", cacheStatus{forwarded: tx.forwarded})
+			tx.Proxy.Busy()
+			return true
+		}
 		if answered, mismatch = tx.await(flight); answered {
 			return true
 		}

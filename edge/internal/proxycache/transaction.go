@@ -52,6 +52,10 @@ type Proxy interface {
 	Fail(status int, text string)
 	// ClientGone aborts the handler after the client disconnected. It does not return.
 	ClientGone()
+	// MayWait reports whether there is capacity to wait for another request's response. Busy sends the
+	// response if there is none.
+	MayWait() bool
+	Busy()
 	// Fetch fills f in the background. It returns false if there is no capacity.
 	Fetch(f *cache.Flight) bool
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"sync"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // ErrUnreadable is wrapped by errors from reading a temporary file.
@@ -17,9 +19,9 @@ type Body struct {
 	closed bool
 }
 
-// NewBody returns an empty body that counts against the share of zone. The caller must close it.
-func (s *Store) NewBody(zone string) *Body {
-	return &Body{queue: queue{store: s, zone: zone, share: requestShare, fileLimit: s.MaxBody()}}
+// NewBody returns an empty body that counts against the share of owner. The caller must close it.
+func (s *Store) NewBody(owner fair.Owner) *Body {
+	return &Body{queue: queue{store: s, owner: owner, share: fair.Share, fileLimit: s.MaxBody()}}
 }
 
 // Write implements io.Writer. It fails instead of waiting for space.

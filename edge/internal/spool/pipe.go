@@ -3,6 +3,8 @@ package spool
 import (
 	"io"
 	"sync"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // Pipe lets one writer run ahead of one reader. When it cannot grow, the writer proceeds at the
@@ -19,10 +21,10 @@ type Pipe struct {
 	closed  bool
 }
 
-// NewPipe returns a pipe that counts against the share of zone. It calls full at most once, when
+// NewPipe returns a pipe that counts against the share of owner. It calls full at most once, when
 // the store or its disk cannot take more. The reader must close the pipe.
-func (s *Store) NewPipe(zone string, full func(error)) *Pipe {
-	p := &Pipe{full: full, queue: queue{store: s, zone: zone, share: responseShare, fileLimit: maxReadAhead}}
+func (s *Store) NewPipe(owner fair.Owner, full func(error)) *Pipe {
+	p := &Pipe{full: full, queue: queue{store: s, owner: owner, share: responseShare, fileLimit: maxReadAhead}}
 	p.changed.L = &p.mu
 	return p
 }

@@ -1,6 +1,10 @@
 package spool
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+)
 
 // block is a page of memory, or else the BlockSize bytes at an offset in the queue's file.
 type block struct {
@@ -11,7 +15,7 @@ type block struct {
 // queue is a sequence of bytes in blocks. It is not safe for concurrent use.
 type queue struct {
 	store *Store
-	zone  string
+	owner fair.Owner
 	share share
 	// fileLimit is the size at which the file stops growing with ErrTooLarge.
 	fileLimit int64
@@ -55,7 +59,7 @@ func (q *queue) nextBlock() (b block, err error) {
 		return b, nil
 	}
 	if len(q.pages) < maxBodyMemory/BlockSize {
-		if p := q.store.takePage(q.zone, q.share); p != nil {
+		if p := q.store.takePage(q.owner, q.share); p != nil {
 			q.pages = append(q.pages, p)
 			return block{page: p}, nil
 		}
@@ -63,12 +67,12 @@ func (q *queue) nextBlock() (b block, err error) {
 	if q.fileSize+BlockSize > q.fileLimit {
 		return b, ErrTooLarge
 	}
-	if err := q.store.takeDisk(q.zone, q.share); err != nil {
+	if err := q.store.takeDisk(q.owner, q.share); err != nil {
 		return b, err
 	}
 	if q.file == nil {
 		if q.file, err = q.store.createFile(); err != nil {
-			q.store.release(q.zone, nil, BlockSize)
+			q.store.release(q.owner, nil, BlockSize)
 			return b, err
 		}
 	}
@@ -106,7 +110,7 @@ func (q *queue) release() {
 		q.file.discard()
 	}
 	if len(q.pages) > 0 || q.fileSize > 0 {
-		q.store.release(q.zone, q.pages, q.fileSize)
+		q.store.release(q.owner, q.pages, q.fileSize)
 	}
-	*q = queue{store: q.store, zone: q.zone, share: q.share, fileLimit: q.fileLimit}
+	*q = queue{store: q.store, owner: q.owner, share: q.share, fileLimit: q.fileLimit}
 }

@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const mib = 1 << 20
@@ -18,7 +21,7 @@ func newStore(t *testing.T, disk int64) *Store {
 	s := New(t.TempDir(), disk)
 	s.freeSpace = func(string) (int64, bool) { return 0, false }
 	t.Cleanup(func() {
-		if memory, disk := s.Usage(); memory != 0 || disk != 0 || len(s.memory.byZone)+len(s.disk.byZone) > 0 {
+		if memory, disk := s.Usage(); memory != 0 || disk != 0 {
 			t.Errorf("%d bytes of memory and %d of disk were not released", memory, disk)
 		}
 	})
@@ -32,8 +35,8 @@ func randomBytes(n int) []byte {
 }
 
 // fill writes to a new body until it fails.
-func fill(t *testing.T, s *Store, zone string) (size int, err error) {
-	b := s.NewBody(zone)
+func fill(t *testing.T, s *Store, id zone.ID) (size int, err error) {
+	b := s.NewBody(fair.ZoneOwner(id))
 	t.Cleanup(b.Close)
 	for data := make([]byte, BlockSize); err == nil; {
 		var n int
@@ -46,7 +49,7 @@ func fill(t *testing.T, s *Store, zone string) (size int, err error) {
 func TestBodyUsesMemoryAndThenAnUnnamedFile(t *testing.T) {
 	for size, wantDisk := range map[int]int64{0: 0, 1: 0, maxBodyMemory: 0, maxBodyMemory + 1: BlockSize, mib: mib - maxBodyMemory} {
 		s, data := newStore(t, 0), randomBytes(size)
-		b := s.NewBody("a")
+		b := s.NewBody(fair.ZoneOwner("a"))
 		if _, err := io.CopyBuffer(b, struct{ io.Reader }{bytes.NewReader(data)}, make([]byte, 10_007)); err != nil {
 			t.Fatal(err)
 		}
@@ -70,10 +73,10 @@ func TestBodyUsesMemoryAndThenAnUnnamedFile(t *testing.T) {
 
 func TestMemoryIsLimitedAndShared(t *testing.T) {
 	s := newStore(t, 0)
-	s.memory.limit = 16 * BlockSize
-	write := func(zone string, bodies int) {
+	s.memory.Limit = 16 * BlockSize
+	write := func(id zone.ID, bodies int) {
 		for range bodies {
-			b := s.NewBody(zone)
+			b := s.NewBody(fair.ZoneOwner(id))
 			t.Cleanup(b.Close)
 			if _, err := b.Write([]byte("x")); err != nil {
 				t.Fatal(err)
@@ -82,8 +85,8 @@ func TestMemoryIsLimitedAndShared(t *testing.T) {
 	}
 	write("a", 20)
 	write("b", 2)
-	if a, b := s.memory.byZone["a"], s.memory.byZone["b"]; a != 12*BlockSize || b != 2*BlockSize || s.disk.used != 8*BlockSize {
-		t.Errorf("the zones hold %d and %d bytes of memory, and %d of disk", a, b, s.disk.used)
+	if a, b := s.memory.Held(fair.ZoneOwner("a")), s.memory.Held(fair.ZoneOwner("b")); a != 12*BlockSize || b != 2*BlockSize || s.disk.Used() != 8*BlockSize {
+		t.Errorf("the zones hold %d and %d bytes of memory, and %d of disk", a, b, s.disk.Used())
 	}
 }
 
@@ -103,11 +106,11 @@ func TestDiskIsLimitedAndShared(t *testing.T) {
 func TestDeclaredLengthReservesNothing(t *testing.T) {
 	s := newStore(t, 0)
 	for range 3 {
-		if err := s.Admits("a", 12<<30); err != nil {
+		if err := s.Admits(fair.ZoneOwner("a"), 12<<30); err != nil {
 			t.Error(err)
 		}
 	}
-	if err := s.Admits("a", 12<<30+1); !errors.Is(err, ErrTooLarge) {
+	if err := s.Admits(fair.ZoneOwner("a"), 12<<30+1); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -117,8 +120,8 @@ func TestFreeSpaceIsLeftOnTheDisk(t *testing.T) {
 	if free, ok := freeSpace(s.dir); !ok || free <= 0 {
 		t.Errorf("the real disk has %d bytes free: %t", free, ok)
 	}
-	s.freeSpace = func(string) (int64, bool) { return minFreeDisk + mib - s.disk.used, true }
-	if err := s.Admits("a", mib); !errors.Is(err, ErrDiskFull) {
+	s.freeSpace = func(string) (int64, bool) { return minFreeDisk + mib - s.disk.Used(), true }
+	if err := s.Admits(fair.ZoneOwner("a"), mib); !errors.Is(err, ErrDiskFull) {
 		t.Errorf("got %v", err)
 	}
 	if size, err := fill(t, s, "a"); size != 3*mib/4+maxBodyMemory || !errors.Is(err, ErrDiskFull) {
@@ -131,7 +134,7 @@ func TestFileFailures(t *testing.T) {
 	if err := os.Remove(s.dir); err != nil {
 		t.Fatal(err)
 	}
-	b := s.NewBody("a")
+	b := s.NewBody(fair.ZoneOwner("a"))
 	defer b.Close()
 	if _, err := b.Write(make([]byte, maxBodyMemory+10)); err != nil {
 		t.Fatalf("the missing directory was not created: %v", err)
@@ -170,12 +173,12 @@ func TestFullPipeAdvancesWithItsReader(t *testing.T) {
 		"share":        {func(*Store, *Pipe) {}, mib/2 + maxBodyMemory, true},
 		"own limit":    {func(_ *Store, p *Pipe) { p.queue.fileLimit = BlockSize }, BlockSize + maxBodyMemory, false},
 		"no directory": {func(s *Store, _ *Pipe) { s.dir = filepath.Join(os.DevNull, "x") }, maxBodyMemory, true},
-		"no space":     {func(s *Store, _ *Pipe) { s.memory.limit, s.disk.limit = 0, 0 }, 0, true},
+		"no space":     {func(s *Store, _ *Pipe) { s.memory.Limit, s.disk.Limit = 0, 0 }, 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, data, reports := newStore(t, mib), randomBytes(2*mib), 0
-				p := s.NewPipe("a", func(error) { reports++ })
+				p := s.NewPipe(fair.ZoneOwner("a"), func(error) { reports++ })
 				defer p.Close()
 				c.change(s, p)
 				var written atomic.Int64
@@ -207,7 +210,7 @@ func TestFullPipeAdvancesWithItsReader(t *testing.T) {
 
 func TestClosingAPipeEndsItsWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newStore(t, mib).NewPipe("a", nil)
+		p := newStore(t, mib).NewPipe(fair.ZoneOwner("a"), nil)
 		go func() {
 			synctest.Wait()
 			p.Close()

@@ -1,5 +1,5 @@
 // Package spool holds request and response bodies for slow clients, first in memory and then in
-// temporary files. Both are limited per node, and shared fairly between zones.
+// temporary files. Both are limited per node, and shared fairly between owners.
 package spool
 
 import (
@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 const (
@@ -33,41 +35,24 @@ const (
 // Reasons why a body cannot grow. Any other error comes from the file system.
 var (
 	// ErrTooLarge reports a body that would not fit even if the store were empty.
-	ErrTooLarge = errors.New("the body is larger than a zone's share of the buffer")
-	// ErrFull reports that other bodies have taken the zone's share.
-	ErrFull = errors.New("the zone's share of the buffer is in use")
+	ErrTooLarge = errors.New("the body is larger than a workspace's share of the buffer")
+	// ErrFull reports that other bodies have taken the owner's share.
+	ErrFull = errors.New("the workspace's share of the buffer is in use")
 	// ErrDiskFull reports that the file system, rather than the configured limit, lacks space.
 	ErrDiskFull = errors.New("the disk has too little free space")
 )
 
-// share is how much a zone may hold, in quarters of the space that other zones leave.
-type share int64
+// share returns how much an owner may hold of the space that other owners leave.
+type share func(space int64) int64
 
-// Responses get less, because they can wait in the origin while uploads would have to be refused.
-const (
-	requestShare  share = 3
-	responseShare share = 2
-)
+// responseShare is less than the usual share, which requests get. Responses can wait in the origin,
+// while uploads would have to be refused.
+func responseShare(space int64) int64 { return space / 2 }
 
-func (s share) of(space int64) int64 { return space / 4 * int64(s) }
-
-// budget counts the bytes that each zone holds of one resource.
-type budget struct {
-	limit, used int64
-	byZone      map[string]int64
-}
-
-// admits reports whether zone may take n more bytes while free bytes are unused.
-func (b *budget) admits(zone string, s share, n, free int64) bool {
-	held := b.byZone[zone]
-	return n <= free && held+n <= s.of(held+free)
-}
-
-func (b *budget) add(zone string, n int64) {
-	b.used += n
-	if b.byZone[zone] += n; b.byZone[zone] == 0 {
-		delete(b.byZone, zone)
-	}
+// admits reports whether o may take n more bytes of b, if at most available bytes can be had.
+func (s share) admits(b *fair.Budget, o fair.Owner, n, available int64) bool {
+	held, free := b.Held(o), min(b.Limit-b.Used(), available)
+	return n <= free && held+n <= s(held+free)
 }
 
 // Store is the space for the bodies of one node. It is safe for concurrent use.
@@ -76,8 +61,8 @@ type Store struct {
 	freeSpace func(dir string) (bytes int64, ok bool)
 	pages     sync.Pool // of *page
 
-	mu           sync.Mutex
-	memory, disk budget
+	mu           sync.Mutex // held from a check of a budget until the bytes are taken
+	memory, disk *fair.Budget
 }
 
 type page = [BlockSize]byte
@@ -90,8 +75,8 @@ func New(dir string, disk int64) *Store {
 	}
 	return &Store{
 		dir: cmp.Or(dir, os.TempDir()), freeSpace: freeSpace,
-		memory: budget{limit: maxMemory, byZone: map[string]int64{}},
-		disk:   budget{limit: disk, byZone: map[string]int64{}},
+		memory: &fair.Budget{Limit: maxMemory, BetweenZones: true},
+		disk:   &fair.Budget{Limit: disk, BetweenZones: true},
 	}
 }
 
@@ -112,17 +97,15 @@ func Prepare(dir string) error {
 
 // Usage returns the bytes that bodies hold.
 func (s *Store) Usage() (memory, disk int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.memory.used, s.disk.used
+	return s.memory.Used(), s.disk.Used()
 }
 
 // MaxBody returns the size of the largest request body that fits in an empty store.
-func (s *Store) MaxBody() int64 { return requestShare.of(s.disk.limit) }
+func (s *Store) MaxBody() int64 { return fair.Share(s.disk.Limit) }
 
 // Admits returns an error if a request body of the given length would not fit now. It reserves
 // nothing, because a client can declare a length that it never sends.
-func (s *Store) Admits(zone string, length int64) error {
+func (s *Store) Admits(owner fair.Owner, length int64) error {
 	switch {
 	case length <= maxBodyMemory:
 		return nil
@@ -132,7 +115,7 @@ func (s *Store) Admits(zone string, length int64) error {
 	available := s.available()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.checkDisk(zone, requestShare, length-maxBodyMemory, available)
+	return s.checkDisk(owner, fair.Share, length-maxBodyMemory, available)
 }
 
 // available returns the bytes that the file system can spare.
@@ -143,35 +126,32 @@ func (s *Store) available() int64 {
 	return math.MaxInt64
 }
 
-func (s *Store) checkDisk(zone string, sh share, n, available int64) error {
-	switch free := s.disk.limit - s.disk.used; {
-	case !s.disk.admits(zone, sh, n, free):
+func (s *Store) checkDisk(owner fair.Owner, sh share, n, available int64) error {
+	switch {
+	case !sh.admits(s.disk, owner, n, math.MaxInt64):
 		return ErrFull
-	case !s.disk.admits(zone, sh, n, min(free, available)):
+	case !sh.admits(s.disk, owner, n, available):
 		return ErrDiskFull
 	}
 	return nil
 }
 
 // takeDisk counts one more block of a file.
-func (s *Store) takeDisk(zone string, sh share) error {
+func (s *Store) takeDisk(owner fair.Owner, sh share) error {
 	available := s.available()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := s.checkDisk(zone, sh, BlockSize, available)
-	if err == nil {
-		s.disk.add(zone, BlockSize)
+	err := s.checkDisk(owner, sh, BlockSize, available)
+	if err == nil && !s.disk.Take(owner, BlockSize) {
+		return ErrFull
 	}
 	return err
 }
 
-// takePage returns a block of memory, or nil if the zone has its share.
-func (s *Store) takePage(zone string, sh share) *page {
+// takePage returns a block of memory, or nil if the owner has its share.
+func (s *Store) takePage(owner fair.Owner, sh share) *page {
 	s.mu.Lock()
-	ok := s.memory.admits(zone, sh, BlockSize, s.memory.limit-s.memory.used)
-	if ok {
-		s.memory.add(zone, BlockSize)
-	}
+	ok := sh.admits(s.memory, owner, BlockSize, math.MaxInt64) && s.memory.Take(owner, BlockSize)
 	s.mu.Unlock()
 	if !ok {
 		return nil
@@ -182,14 +162,12 @@ func (s *Store) takePage(zone string, sh share) *page {
 	return new(page)
 }
 
-func (s *Store) release(zone string, pages []*page, disk int64) {
+func (s *Store) release(owner fair.Owner, pages []*page, disk int64) {
 	for _, p := range pages {
 		s.pages.Put(p)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.memory.add(zone, -int64(len(pages))*BlockSize)
-	s.disk.add(zone, -disk)
+	s.memory.Release(owner, int64(len(pages))*BlockSize)
+	s.disk.Release(owner, disk)
 }
 
 // tempFile is a file that has no name, so that the system frees it however the process ends.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -33,7 +34,7 @@ type Recorder struct {
 	scanner scanner
 
 	taken       atomic.Int64 // samples since the last sweep
-	sampleBytes atomic.Int64
+	sampleBytes fair.Budget
 	reservoirs  atomic.Int64 // number of non-empty reservoirs
 	hosts       atomic.Int64
 
@@ -62,7 +63,7 @@ type zoneState struct {
 
 // NewRecorder returns an empty Recorder that reads the time from now.
 func NewRecorder(now func() time.Time) *Recorder {
-	return &Recorder{now: now, token: rand.Text(), zones: map[zone.ID]*zoneState{}}
+	return &Recorder{now: now, token: rand.Text(), zones: map[zone.ID]*zoneState{}, sampleBytes: fair.Budget{Limit: maxSampleMemory}}
 }
 
 // ProbeHeader carries the probe token in the node's requests to itself.
@@ -160,7 +161,7 @@ func (r *Recorder) sweep(decay bool) {
 	}
 	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
 	r.mu.Unlock()
-	hosts := 0
+	hosts, reservoirs := 0, countReservoirs(states)
 	for _, s := range states {
 		s.mu.Lock()
 		if decay {
@@ -169,6 +170,7 @@ func (r *Recorder) sweep(decay bool) {
 			hosts += len(s.history.all())
 		}
 		for _, res := range [...]*reservoir{&s.requests, &s.queries} {
+			res.parts = int64(len(reservoirs)) * reservoirs[res.owner]
 			r.trim(res)
 			res.relax(decay)
 		}

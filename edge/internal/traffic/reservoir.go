@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // Limits on samples.
@@ -41,6 +43,9 @@ type reservoir struct {
 	shifts atomic.Uint64
 	items  []item // oldest first
 	bytes  int64
+	owner  fair.Owner // is charged for bytes
+	// parts is the number of contested owners times the reservoirs of this one, at the last sweep.
+	parts int64
 }
 
 type item struct {
@@ -77,7 +82,7 @@ func (res *reservoir) draw(stratum, admitted uint8) (shift uint8, take bool) {
 func oneIn(shift uint8) bool { return shift == 0 || rand.Uint32()&(1<<shift-1) == 0 }
 
 // insert adds a sample that draw selected.
-func (r *Recorder) insert(s *zoneState, res *reservoir, it item) {
+func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it item) {
 	it.weight = float32(uint32(1) << it.shift)
 	pressure := min(r.taken.Add(1)/pressureStep, maxPressure)
 	s.mu.Lock()
@@ -90,22 +95,55 @@ func (r *Recorder) insert(s *zoneState, res *reservoir, it item) {
 	if busy && shifts>>(4*it.stratum)&maxShift < maxShift && rand.IntN(samplesPerShift) < 1<<pressure {
 		res.shifts.Store(shifts + 1<<(4*it.stratum))
 	}
+	for len(res.items) > 0 && res.owner != owner && !r.recharge(res, owner) {
+		r.evict(res)
+	}
+	for res.owner = owner; !r.sampleBytes.Take(owner, it.size()); r.evict(res) {
+		if len(res.items) == 0 {
+			return
+		}
+	}
 	if len(res.items) == 0 {
 		r.reservoirs.Add(1)
 	}
 	res.items = append(res.items, it)
 	res.bytes += it.size()
-	r.sampleBytes.Add(it.size())
 	r.trim(res)
-	for len(res.items) > 0 && r.sampleBytes.Load() > maxSampleMemory {
-		r.evict(res)
-	}
 }
 
-// trim evicts items until res fits its equal share of the memory. The shares add up to three
-// quarters of maxSampleMemory, which leaves space for new zones.
+// recharge moves the memory of res to a new owner, if that has room for it.
+func (r *Recorder) recharge(res *reservoir, owner fair.Owner) bool {
+	ok := r.sampleBytes.Take(owner, res.bytes)
+	if ok {
+		r.sampleBytes.Release(res.owner, res.bytes)
+	}
+	return ok
+}
+
+// countReservoirs returns the number of non-empty reservoirs of each contested owner.
+func countReservoirs(states []*zoneState) map[fair.Owner]int64 {
+	counts := map[fair.Owner]int64{}
+	for _, s := range states {
+		s.mu.Lock()
+		for _, res := range [...]*reservoir{&s.requests, &s.queries} {
+			if len(res.items) > 0 && res.owner.Contested() {
+				counts[res.owner]++
+			}
+		}
+		s.mu.Unlock()
+	}
+	return counts
+}
+
+// trim evicts items until res fits its share of the memory. The shares add up to three quarters of
+// maxSampleMemory, which leaves space for new zones. With several workspaces, half of that is divided
+// equally between them, and half between all reservoirs.
 func (r *Recorder) trim(res *reservoir) {
-	share := maxSampleMemory * 3 / 4 / max(r.reservoirs.Load(), 1)
+	const shared = maxSampleMemory * 3 / 4
+	share := shared / max(r.reservoirs.Load(), 1)
+	if res.parts > 0 {
+		share = (share + shared/res.parts) / 2
+	}
 	for len(res.items) > maxZoneSamples || len(res.items) > 1 && res.bytes > share {
 		r.evict(res)
 	}
@@ -132,7 +170,7 @@ func (r *Recorder) evict(res *reservoir) {
 
 func (r *Recorder) remove(res *reservoir, i int) {
 	res.bytes -= res.items[i].size()
-	r.sampleBytes.Add(-res.items[i].size())
+	r.sampleBytes.Release(res.owner, res.items[i].size())
 	switch res.items = slices.Delete(res.items, i, i+1); {
 	case len(res.items) == 0:
 		res.items = nil

@@ -176,7 +176,7 @@ func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []
 	if shift, take := s.queries.draw(stratum, shift); take && !z.Config.Settings.NoReplay {
 		b := appendField(make([]byte, 0, 128), string(resolver.AsSlice()))
 		data := string(append(binary.BigEndian.AppendUint16(b, qtype), name...))
-		r.insert(s, &s.queries, item{data: data, at: r.now().UnixNano(), stratum: stratum, shift: shift})
+		r.insert(z.Owner(), s, &s.queries, item{data: data, at: r.now().UnixNano(), stratum: stratum, shift: shift})
 	}
 }
 

@@ -112,7 +112,7 @@ func TestSamplesAreFair(t *testing.T) {
 func TestSamplesAreBounded(t *testing.T) {
 	now := time.Now()
 	r, view := NewRecorder(func() time.Time { return now }), viewOf(t, nil, 1, 20, nil)
-	if r.get(view, "www.z0.example", "/"+strings.Repeat("a", maxSampleSize), 200); r.sampleBytes.Load() != 0 {
+	if r.get(view, "www.z0.example", "/"+strings.Repeat("a", maxSampleSize), 200); r.sampleBytes.Used() != 0 {
 		t.Error("an oversized request was sampled")
 	}
 	for i := range 20 {
@@ -120,14 +120,14 @@ func TestSamplesAreBounded(t *testing.T) {
 		for range 200 {
 			r.get(view, host, "/"+strings.Repeat("a", maxSampleSize/2), 200)
 		}
-		if got, _ := r.Samples(view.Host(host)); len(got) < 50 || r.sampleBytes.Load() > maxSampleMemory {
-			t.Errorf("%s has %d samples, and all zones use %d bytes", host, len(got), r.sampleBytes.Load())
+		if got, _ := r.Samples(view.Host(host)); len(got) < 50 || r.sampleBytes.Used() > maxSampleMemory {
+			t.Errorf("%s has %d samples, and all zones use %d bytes", host, len(got), r.sampleBytes.Used())
 		}
 		r.sweep(false)
 	}
 	now = now.Add(maxSampleAge + 1)
-	if r.sweep(true); r.sampleBytes.Load() != 0 || r.reservoirs.Load() != 0 {
-		t.Errorf("%d bytes remain after all samples have expired", r.sampleBytes.Load())
+	if r.sweep(true); r.sampleBytes.Used() != 0 || r.reservoirs.Load() != 0 {
+		t.Errorf("%d bytes remain after all samples have expired", r.sampleBytes.Used())
 	}
 }
 
@@ -139,7 +139,7 @@ func TestOptOutDropsSamples(t *testing.T) {
 	r.get(before, "www.z0.example", "/in-flight", 200)
 	r.get(after, "www.z0.example", "/", 200)
 	r.Query(after.Host("z0.example"), 0, []byte{0}, dns.TypeA)
-	if n := r.sampleBytes.Load(); n != 0 {
+	if n := r.sampleBytes.Used(); n != 0 {
 		t.Errorf("%d bytes of samples", n)
 	}
 }
@@ -322,4 +322,29 @@ func heapSize() float64 {
 	runtime.GC()
 	runtime.ReadMemStats(&stats)
 	return float64(stats.HeapAlloc)
+}
+
+func TestWorkspacesShareSampleMemory(t *testing.T) {
+	const zones = 1500
+	managed := new(edge.Managed)
+	view, err := edge.Compile(nil, viewOf(t, nil, 1, zones+1, nil).Snapshot(), 1, edge.Options{Managed: managed})
+	if err != nil {
+		t.Fatal(err)
+	}
+	host := func(i int) string { return fmt.Sprintf("www.z%d.example", i) }
+	for i := range zones + 1 {
+		managed.Owners().Set(view.Host(host(i)).Config.ID, strconv.Itoa(i/zones))
+	}
+	r := NewRecorder(time.Now)
+	for i := range zones {
+		r.get(view, host(i), "/"+strings.Repeat("a", maxSampleSize-1000), 200)
+	}
+	r.get(view, host(zones), "/", 200)
+	r.sweep(false)
+	for i := range 100 {
+		r.get(view, host(zones), "/"+strconv.Itoa(i)+strings.Repeat("b", 1000), 200)
+	}
+	if got, _ := r.Samples(view.Host(host(zones))); len(got) != 101 || r.sampleBytes.Used() < maxSampleMemory/2 {
+		t.Errorf("beside %d bytes of another workspace, a zone has %d of 101 samples", r.sampleBytes.Used(), len(got))
+	}
 }

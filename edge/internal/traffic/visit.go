@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/events"
 	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 )
 
 // StatusAbandoned is the status of a request whose client left before the response.
@@ -36,6 +37,7 @@ type Visit struct {
 	state    *zoneState
 	history  *hostCounts
 	sample   item
+	owner    fair.Owner // of the sample
 	start    time.Time
 	waited   time.Duration     // until the origin's response headers
 	watched  []*watchedRequest // newest change first
@@ -97,7 +99,7 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	if !ok {
 		return false
 	}
-	v.sample.stratum = requestStratum(host, path)
+	v.sample.stratum, v.owner = requestStratum(host, path), z.Owner()
 	v.sample.shift, sample = v.state.requests.draw(v.sample.stratum, shift)
 	return sample && !z.Config.Settings.NoReplay
 }
@@ -354,7 +356,7 @@ func (v *Visit) End(status int, at time.Time) {
 	if slices.ContainsFunc(v.watched, (*watchedRequest).outlived) && !v.sample.forgetFailure() {
 		return
 	}
-	v.recorder.insert(v.state, &v.state.requests, v.sample)
+	v.recorder.insert(v.owner, v.state, &v.state.requests, v.sample)
 }
 
 // outlived reports whether the change that served the request is no longer live.

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -35,16 +39,24 @@ type Events struct {
 	settings edit.Objects[zone.Settings]
 	writer   string
 
+	// The queue needs the owners of zones only when it overflows, so they are read only then.
+	zones   Store
+	owners  fair.Owners
+	crowded atomic.Bool // the queue has dropped events since the last flush
+
 	queue   *events.Queue
 	minutes minuteSums[zone.ID, events.Counts]
 }
 
 func newEvents(c Config, resolver *access.Resolver, zones *edit.Zones) *Events {
 	s := &Events{
-		store: c.Events, clock: c.Clock, log: c.Log, resolver: resolver, writer: model.NewID(),
+		store: c.Events, zones: c.Store, clock: c.Clock, log: c.Log, resolver: resolver, writer: model.NewID(),
 		rulesets: edit.ObjectsOf(zones, kinds.Ruleset), settings: edit.ObjectsOf(zones, kinds.Settings),
 	}
-	s.queue = events.NewQueue(maxFlushedEvents, func(id zone.ID) { s.count(map[zone.ID]events.Counts{id: {SampledOut: 1}}) })
+	s.queue = events.NewQueue(maxFlushedEvents, &s.owners, func(id zone.ID) {
+		s.crowded.Store(true)
+		s.count(map[zone.ID]events.Counts{id: {SampledOut: 1}})
+	})
 	return s
 }
 
@@ -108,6 +120,15 @@ func (s *Events) storeEvents(ctx context.Context) error {
 		for id, list := range batch {
 			s.queue.Add(id, list...)
 		}
+		return err
+	}
+	if !s.crowded.Swap(false) {
+		return nil
+	}
+	// A zone of unknown ownership has a turn of its own, so it soon appears in a batch.
+	owners, err := s.zones.ZoneOwners(ctx, slices.Collect(maps.Keys(batch)))
+	for id, workspace := range owners {
+		s.owners.Set(id, workspace)
 	}
 	return err
 }

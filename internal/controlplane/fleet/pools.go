@@ -174,7 +174,7 @@ func (s *Pools) addHealth(ctx context.Context, p model.Principal, z model.ZoneRo
 	var told, unknown int
 	now := s.clock.DatabaseNow()
 	for _, n := range nodes {
-		if n.Acked == nil || n.Acked.Pools == nil || n.Acked.Pools.Omitted > 0 || now.Sub(n.LastSeen) > silentAfter {
+		if n.Acked == nil || n.Acked.Pools == nil || mayOmit(n.Acked.Pools, z.Workspace) || now.Sub(n.LastSeen) > silentAfter {
 			unknown++
 			continue
 		}
@@ -209,6 +209,11 @@ func (s *Pools) addHealth(ctx context.Context, p model.Principal, z model.ZoneRo
 		o.Serving = max(0, told-o.Unhealthy-o.Ejected)
 	}
 	return all, nil
+}
+
+// mayOmit reports whether a node's report may lack origins of a workspace that are down.
+func mayOmit(report *nodeproto.Pools, workspace string) bool {
+	return report.Omitted > 0 && (len(report.OmittedOwners) == 0 || slices.Contains(report.OmittedOwners, workspace))
 }
 
 // addOverdue adds one node's overdue checks to the pools of a zone.
@@ -261,6 +266,8 @@ func cleanPools(p *nodeproto.Pools) *nodeproto.Pools {
 	out.Down = slices.CompactFunc(out.Down, func(a, b nodeproto.OriginDown) bool { return by(a, b) == 0 })
 	if more := len(out.Down) - nodeproto.MaxOriginsDown; more > 0 {
 		out.Down, out.Omitted = out.Down[:nodeproto.MaxOriginsDown], out.Omitted+more
+	} else if len(p.OmittedOwners) <= nodeproto.MaxOmittedOwners {
+		out.OmittedOwners = p.OmittedOwners
 	}
 	out.OverdueOmitted = max(p.OverdueOmitted, 0)
 	for _, o := range p.Overdue {

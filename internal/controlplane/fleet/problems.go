@@ -55,7 +55,7 @@ func (s *Problems) Report(ctx context.Context, p model.Principal, r *problem.Rep
 			return model.Malformed("", "zones", "problems_malformed", "a report must have at most %d zones, named by ID", problem.MaxTotal)
 		}
 	}
-	r.Limit()
+	r.Limit(nil)
 	return s.reports.Put(ctx, p.NodeID, s.clock.DatabaseNow(), r)
 }
 

@@ -174,6 +174,6 @@ func acknowledgedProblems(n *model.Node) (r problem.Report) {
 			add(h.Zone, problem.NotLoaded(h))
 		}
 	}
-	r.Limit()
+	r.Limit(nil)
 	return r
 }

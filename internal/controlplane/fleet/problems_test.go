@@ -60,7 +60,7 @@ func TestNodeCountsOnceForEachProblem(t *testing.T) {
 	for _, cause := range []string{"A fails", "AAAA fails"} {
 		r.Add("id", problem.Problem{Object: problem.Object{Kind: problem.Alias, Name: "example.com"}, Code: problem.AliasUnresolved, Cause: cause})
 	}
-	r.Limit()
+	r.Limit(nil)
 	m := merger{operator: true}
 	m.addNode(&NodeReport{Node: model.Node{Name: "edge-1"}, Report: r})
 	if found := m.zones["id"].found; len(found) != 1 {

@@ -183,7 +183,7 @@ func disruptiveBy(plan *snapshot.Plan, why *change.Reason) error {
 // apply carries out a valid request: it builds, decides, signs and publishes. If the request goes
 // through the queue, it returns a change to submit instead of signing.
 func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (res ApplyResult, _ *change.Change, err error) {
-	done, err := s.queue.begin(ctx, r.Scope == nil && !r.DryRun, false)
+	done, err := s.queue.begin(ctx, p, r.Scope == nil && !r.DryRun, false)
 	if err != nil {
 		return res, nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/ownership"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -41,18 +42,22 @@ type Builder struct {
 	allowedOrigins []netip.Prefix
 	started        time.Time
 
-	slots    chan struct{} // semaphore for builds
+	slots    *fair.Turns[string] // for builds, by workspace
 	composer snapshot.Builder
 }
 
-// buildSlot waits for a free build slot. The caller must call done to release it.
+// buildSlot waits for a free build slot for the platform's own work, such as publishing. The caller
+// must call done to release it.
 func (s *Builder) buildSlot(ctx context.Context) (done func(), err error) {
-	select {
-	case s.slots <- struct{}{}:
-		return func() { <-s.slots }, nil
-	case <-ctx.Done():
+	return s.buildSlotFor(ctx, model.Principal{})
+}
+
+// buildSlotFor is like buildSlot for a request of p. Workspaces and the platform take turns.
+func (s *Builder) buildSlotFor(ctx context.Context, p model.Principal) (done func(), err error) {
+	if !s.slots.Acquire(p.Workspace, ctx.Done()) {
 		return nil, fmt.Errorf("waiting for a build: %w", ctx.Err())
 	}
+	return s.slots.Release, nil
 }
 
 // preview is a build of the saved configuration and the state it was compared with. It still

@@ -225,7 +225,7 @@ func (s *Changes) refuseEarly(ctx context.Context, c *change.Change, content *ch
 
 // preview merges c alone, or returns the *change.Reason for which it would be refused before replay.
 func (m *merger) preview(ctx context.Context, c *change.Change) (*merged, error) {
-	done, err := m.builder.buildSlot(ctx)
+	done, err := m.builder.buildSlotFor(ctx, model.Principal{Workspace: c.Workspace})
 	if err != nil {
 		return nil, err
 	}

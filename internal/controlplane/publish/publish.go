@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/ownership"
 )
 
@@ -76,7 +77,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		store: c.Store, cohort: c.Cohort, consents: c.Consents, names: c.Names, archive: c.Archive, clock: c.Clock, count: c.Counters,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
 		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, evidence: s.Evidence,
-		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: make(chan struct{}, c.MaxBuilds),
+		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),
 	}
 	publisher := &Publisher{
 		store: c.Store, cohort: c.Cohort, archive: c.Archive, clock: c.Clock, log: c.Log, count: c.Counters,

@@ -197,7 +197,7 @@ func (q *Queue) busyZones(ctx context.Context) (map[zone.ID]bool, error) {
 
 // begin takes a build slot, and before it the turn if the request publishes the whole platform. An
 // emergency needs no slot, so that other requests cannot delay it.
-func (q *Queue) begin(ctx context.Context, wholePlatform, emergency bool) (done func(), err error) {
+func (q *Queue) begin(ctx context.Context, p model.Principal, wholePlatform, emergency bool) (done func(), err error) {
 	t, release := &turn{end: func() {}}, func() {}
 	if wholePlatform && q.store != nil {
 		if t, err = q.turns.await(ctx, emergency); err != nil {
@@ -205,7 +205,7 @@ func (q *Queue) begin(ctx context.Context, wholePlatform, emergency bool) (done 
 		}
 	}
 	if !emergency {
-		if release, err = q.builder.buildSlot(ctx); err != nil {
+		if release, err = q.builder.buildSlotFor(ctx, p); err != nil {
 			t.end()
 			return nil, err
 		}

@@ -56,7 +56,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	if err != nil {
 		return PlanReport{}, err
 	}
-	done, err := r.builder.buildSlot(ctx)
+	done, err := r.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return PlanReport{}, err
 	}
@@ -92,7 +92,7 @@ func (r *Reviewer) Diff(ctx context.Context, p model.Principal, from, to uint64,
 	if err != nil {
 		return nil, err
 	}
-	done, err := r.builder.buildSlot(ctx)
+	done, err := r.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (r *Reviewer) Pending(ctx context.Context, p model.Principal, ref string) (
 	if err != nil {
 		return c, err
 	}
-	done, err := r.builder.buildSlot(ctx)
+	done, err := r.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return c, err
 	}

@@ -220,7 +220,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 // rollback validates the request, signs the target again if necessary, and proposes or publishes
 // it. For a rollback of single zones, it returns a change to submit instead.
 func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackRequest, keep keeper[RollbackResult]) (res RollbackResult, _ *change.Change, err error) {
-	done, err := s.queue.begin(ctx, r.Scope == nil && !r.DryRun, r.Emergency)
+	done, err := s.queue.begin(ctx, p, r.Scope == nil && !r.DryRun, r.Emergency)
 	if err != nil {
 		return res, nil, err
 	}

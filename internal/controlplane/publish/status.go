@@ -78,7 +78,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 		return StatusReport{}, err
 	}
 	saved, err := s.rows.Do(ctx, func(ctx context.Context) (*savedRows, error) {
-		done, err := s.builder.buildSlot(ctx)
+		done, err := s.builder.buildSlotFor(ctx, p)
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +94,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 			return StatusReport{}, err
 		}
 	}
-	done, err := s.builder.buildSlot(ctx)
+	done, err := s.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return StatusReport{}, err
 	}

@@ -22,7 +22,7 @@ func (s *Status) StatesAfterSync(ctx context.Context, p model.Principal, wanted 
 	if err != nil {
 		return nil, err
 	}
-	done, err := s.builder.buildSlot(ctx)
+	done, err := s.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (s *Status) StatesAfterSync(ctx context.Context, p model.Principal, wanted 
 // StateAfter returns the state that a zone, which need not exist yet, would have after an edit.
 // edit receives a shallow copy.
 func (s *Status) StateAfter(ctx context.Context, p model.Principal, row model.ZoneRow, edit func(*zone.Zone)) (state model.ZoneState, err error) {
-	done, err := s.builder.buildSlot(ctx)
+	done, err := s.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return state, err
 	}

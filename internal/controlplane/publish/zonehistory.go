@@ -89,8 +89,8 @@ func (h *ZoneHistory) Versions(ctx context.Context, p model.Principal, ref strin
 }
 
 // open returns a version, or the live one if version is 0.
-func (h *ZoneHistory) open(ctx context.Context, version uint64) (*snapshot.Snapshot, error) {
-	done, err := h.builder.buildSlot(ctx)
+func (h *ZoneHistory) open(ctx context.Context, p model.Principal, version uint64) (*snapshot.Snapshot, error) {
+	done, err := h.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (h *ZoneHistory) Zones(ctx context.Context, p model.Principal, version uint
 	if err := model.Require(p, model.RoleViewer); err != nil {
 		return nil, err
 	}
-	snap, err := h.open(ctx, version)
+	snap, err := h.open(ctx, p, version)
 	if err != nil || snap == nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func (h *ZoneHistory) published(ctx context.Context, p model.Principal, role mod
 	if err != nil {
 		return nil, 0, err
 	}
-	snap, err := h.open(ctx, version)
+	snap, err := h.open(ctx, p, version)
 	if err != nil {
 		return nil, 0, err
 	}

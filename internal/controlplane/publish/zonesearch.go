@@ -76,7 +76,7 @@ func (r *Status) search(ctx context.Context, p model.Principal, own *selection, 
 	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
 		return model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
 	}
-	done, err := r.builder.buildSlot(ctx)
+	done, err := r.builder.buildSlotFor(ctx, p)
 	if err != nil {
 		return err
 	}

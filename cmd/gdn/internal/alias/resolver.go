@@ -17,6 +17,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -43,6 +45,14 @@ type Config struct {
 	Allowed []netip.Prefix
 	Dir     *durable.Dir
 	Logger  *slog.Logger
+	// Owners, if not nil, lets workspaces share the targets and lookups.
+	Owners *fair.Owners
+}
+
+// Name is an external target, in lower-case wire format, and a zone that uses it.
+type Name struct {
+	Wire string
+	Zone zone.ID
 }
 
 // Resolver implements edge.ExternalTargets. Its methods take names in lower-case wire format, and
@@ -94,10 +104,11 @@ func (r *Resolver) Addresses(name []byte, rrtype uint16) (set rrset.Set, ttl uin
 
 // Prepare resolves the new targets of a view that may go live. It waits for at most maxPrepareTime,
 // or half of the time that ctx has left.
-func (r *Resolver) Prepare(ctx context.Context, names []string) {
+func (r *Resolver) Prepare(ctx context.Context, names []Name) {
 	r.mu.Lock()
 	targets, _ := r.admit(names)
 	targets = slices.DeleteFunc(targets, func(t *target) bool { return t.live || t.answered() })
+	r.inTurns(targets)
 	r.mu.Unlock()
 	wait := maxPrepareTime
 	if deadline, ok := ctx.Deadline(); ok {
@@ -106,12 +117,12 @@ func (r *Resolver) Prepare(ctx context.Context, names []string) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	var lookups sync.WaitGroup
-	r.startLookups(ctx, targets, r.newSlots, &lookups)
+	r.startLookups(ctx, targets, r.newSlots, &lookups, nil)
 	lookups.Wait()
 }
 
 // Use sets the targets of the live view. Run refreshes only these.
-func (r *Resolver) Use(names []string) {
+func (r *Resolver) Use(names []Name) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	targets, refused := r.admit(names)
@@ -123,7 +134,7 @@ func (r *Resolver) Use(names []string) {
 		targets, refused = r.admit(names)
 	}
 	if refused > 0 {
-		r.config.Logger.Error("too many external alias targets; aliases of the newest ones get SERVFAIL", "limit", r.capacity, "excess", refused)
+		r.config.Logger.Error("too many external alias targets; the newest ones of the workspaces with the most get SERVFAIL", "limit", r.capacity, "excess", refused)
 	}
 	for _, t := range targets {
 		t.live = true
@@ -133,20 +144,61 @@ func (r *Resolver) Use(names []string) {
 	r.used = make(chan struct{})
 }
 
+// withinCapacity returns the distinct names that fit, and the number of others. Workspaces take turns,
+// and each starts with the targets that it already has. The caller holds r.mu.
+func (r *Resolver) withinCapacity(names []Name) (fitting []Name, excess int) {
+	if len(names) > r.capacity {
+		all := *r.targets.Load()
+		var known, others []Name
+		for _, name := range names {
+			if all[name.Wire] != nil {
+				known = append(known, name)
+			} else {
+				others = append(others, name)
+			}
+		}
+		names = append(known, others...)
+		fair.Interleave(names, func(n Name) fair.Owner { return r.owner(n.Zone) })
+	}
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		if !seen[name.Wire] {
+			seen[name.Wire], fitting = true, append(fitting, name)
+		}
+	}
+	n := min(len(fitting), r.capacity)
+	return fitting[:n], len(fitting) - n
+}
+
+// owner returns one value for all zones unless the node has several workspaces.
+func (r *Resolver) owner(id zone.ID) fair.Owner {
+	if o := r.config.Owners.Of(id); o.Contested() {
+		return o
+	}
+	return fair.Owner{}
+}
+
+// inTurns orders targets so that workspaces take turns, each with its most overdue target. The
+// caller holds r.mu.
+func (r *Resolver) inTurns(targets []*target) {
+	slices.SortStableFunc(targets, func(a, b *target) int { return a.due.Compare(b.due) })
+	fair.Interleave(targets, func(t *target) fair.Owner { return r.owner(t.zone) })
+}
+
 // admit returns the targets of names, adding those that are new. It evicts unused targets that are
 // old or in the way, and counts the names for which there is no room. The caller holds r.mu.
-func (r *Resolver) admit(names []string) (targets []*target, refused int) {
+func (r *Resolver) admit(names []Name) (targets []*target, refused int) {
 	all, now := *r.targets.Load(), time.Now()
+	names, refused = r.withinCapacity(names)
 	wanted := make(map[string]bool, len(names))
-	var added, unused []string
+	var added []Name
+	var unused []string
 	for _, name := range names {
-		if wanted[name] {
-			continue
-		}
-		if wanted[name] = true; all[name] == nil {
+		wanted[name.Wire] = true
+		if t := all[name.Wire]; t == nil {
 			added = append(added, name)
 		} else {
-			all[name].lastUsed, targets = now, append(targets, all[name])
+			t.lastUsed, t.zone, targets = now, name.Zone, append(targets, t)
 		}
 	}
 	for name, t := range all {
@@ -160,7 +212,7 @@ func (r *Resolver) admit(names []string) (targets []*target, refused int) {
 		evict++
 	}
 	if evict+len(added) == 0 {
-		return targets, 0
+		return targets, refused
 	}
 	next := maps.Clone(all)
 	for _, name := range unused[:evict] {
@@ -168,13 +220,13 @@ func (r *Resolver) admit(names []string) (targets []*target, refused int) {
 		r.markUnsaved()
 	}
 	for _, name := range added {
-		text, _, err := dns.UnpackDomainName([]byte(name), 0)
+		text, _, err := dns.UnpackDomainName([]byte(name.Wire), 0)
 		if err != nil || len(next) >= r.capacity {
 			refused++
 			continue
 		}
-		next[name] = &target{name: text, lastUsed: now}
-		targets = append(targets, next[name])
+		next[name.Wire] = &target{name: text, zone: name.Zone, lastUsed: now}
+		targets = append(targets, next[name.Wire])
 	}
 	r.targets.Store(&next)
 	return targets, refused
@@ -204,14 +256,16 @@ func (r *Resolver) refresh(ctx context.Context, failing bool) {
 		now, used := time.Now(), r.used
 		for _, t := range r.live {
 			if !t.busy && (t.retry > 0) == failing && !t.due.After(now) {
-				t.busy, due = true, append(due, t)
+				due = append(due, t)
 			}
 		}
-		if len(r.live) > 0 {
+		if r.inTurns(due); len(r.live) > 0 {
 			scan = time.After(scanInterval)
 		}
 		r.mu.Unlock()
-		r.startLookups(ctx, due, slots, &lookups)
+		if !r.startLookups(ctx, due, slots, &lookups, scan) && ctx.Err() == nil {
+			continue // a backlog must not delay the targets that have become due since
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -221,29 +275,36 @@ func (r *Resolver) refresh(ctx context.Context, failing bool) {
 	}
 }
 
-// startLookups resolves each target in a goroutine of group as soon as a slot is free.
-func (r *Resolver) startLookups(ctx context.Context, targets []*target, slots chan struct{}, group *sync.WaitGroup) {
+// startLookups resolves each target in a goroutine of group as soon as a slot is free. It returns
+// false if it stops early, because ctx is done or until fires.
+func (r *Resolver) startLookups(ctx context.Context, targets []*target, slots chan struct{}, group *sync.WaitGroup, until <-chan time.Time) bool {
 	for _, t := range targets {
 		select {
 		case <-ctx.Done():
-			return
+			return false
+		case <-until:
+			return false
 		case slots <- struct{}{}:
 		}
+		r.mu.Lock()
+		t.busy = true
+		r.mu.Unlock()
 		group.Go(func() {
 			defer func() { <-slots }()
 			r.resolve(ctx, t)
 		})
 	}
+	return true
 }
 
 func (r *Resolver) resolve(ctx context.Context, t *target) {
 	answers, err := r.lookUp(ctx, t.name)
-	if ctx.Err() != nil && answers == [2]*answer{} {
-		return // interrupted, which is not the target's fault
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t.busy = false; t.update(answers, err) {
+	if t.busy = false; ctx.Err() != nil && answers == [2]*answer{} {
+		return // interrupted, which is not the target's fault
+	}
+	if t.update(answers, err) {
 		r.markUnsaved()
 	}
 	if err != nil {

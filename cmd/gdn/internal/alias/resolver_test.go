@@ -16,6 +16,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // rig runs a Resolver on a fake clock against a table of names. A name that is not listed times out.
@@ -24,6 +26,7 @@ type rig struct {
 	t       *testing.T
 	dir     *durable.Dir
 	allowed []netip.Prefix
+	owners  *fair.Owners
 	log     strings.Builder
 	stop    func()
 
@@ -46,7 +49,7 @@ func inRig(t *testing.T, f func(*testing.T, *rig)) {
 
 func (r *rig) restart() {
 	r.stop()
-	r.Resolver = New(Config{Allowed: r.allowed, Dir: r.dir, Logger: slog.New(slog.NewTextHandler(&r.log, nil))})
+	r.Resolver = New(Config{Owners: r.owners, Allowed: r.allowed, Dir: r.dir, Logger: slog.New(slog.NewTextHandler(&r.log, nil))})
 	r.query = r.respond
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup
@@ -99,9 +102,16 @@ func wire(names ...string) (out []string) {
 	return out
 }
 
+func usedBy(id zone.ID, names ...string) (out []Name) {
+	for _, name := range wire(names...) {
+		out = append(out, Name{name, id})
+	}
+	return out
+}
+
 func (r *rig) publish(names ...string) {
-	r.Prepare(r.t.Context(), wire(names...))
-	r.Use(wire(names...))
+	r.Prepare(r.t.Context(), usedBy("z", names...))
+	r.Use(usedBy("z", names...))
 }
 
 func (r *rig) pass(d time.Duration) {
@@ -134,9 +144,9 @@ func (r *rig) expect(name, want string) {
 func TestTargetIsRefreshedWhenItsTTLEnds(t *testing.T) {
 	inRig(t, func(t *testing.T, r *rig) {
 		r.set("cdn", "192.0.2.2", "192.0.2.1")
-		r.Prepare(t.Context(), wire("cdn"))
+		r.Prepare(t.Context(), usedBy("z", "cdn"))
 		r.expect("cdn", "[192.0.2.1 192.0.2.2] 60, [] 60")
-		r.Use(wire("cdn", "cdn"))
+		r.Use(usedBy("z", "cdn", "cdn"))
 		r.set("cdn", "2001:db8::1")
 		r.pass(59 * time.Second)
 		r.expect("cdn", "[192.0.2.1 192.0.2.2] 1, [] 1")
@@ -350,6 +360,35 @@ func TestDamagedFileIsReplaced(t *testing.T) {
 		r.restart()
 		if r.expect("cdn", "[192.0.2.1] 1, [] 1"); strings.Count(r.log.String(), "cannot load") != 1 {
 			t.Errorf("log: %s", &r.log)
+		}
+	})
+}
+
+func TestWorkspacesShareTargetsAndLookups(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		r.owners = new(fair.Owners)
+		r.owners.Set("a", "alpha")
+		r.owners.Set("b", "beta")
+		r.restart()
+		r.capacity = 2000
+		var slow []string
+		for i := range r.capacity {
+			slow = append(slow, fmt.Sprint("slow", i))
+		}
+		names := usedBy("a", slow...)
+		r.Use(names)
+		r.pass(time.Second)
+
+		r.set("cdn", "192.0.2.1")
+		names = append(names, usedBy("b", "cdn")...)
+		r.Prepare(t.Context(), names)
+		r.Use(names)
+		r.pass(4 * queryTimeout)
+		if _, _, ok := r.Addresses([]byte(wire("cdn")[0]), dns.TypeA); !ok || r.Stats().Targets != r.capacity {
+			t.Errorf("beside a workspace that fills the table, a new target has no answer: %+v", r.Stats())
+		}
+		if r.pass(2 * time.Minute); r.queries["cdn"] < 2 {
+			t.Errorf("%d lookups in two TTLs", r.queries["cdn"])
 		}
 	})
 }

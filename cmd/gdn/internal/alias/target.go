@@ -15,6 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/originguard"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -42,8 +43,9 @@ type target struct {
 
 	// Resolver.mu guards the rest.
 	live     bool      // the live view uses it
+	zone     zone.ID   // one that uses it
 	lastUsed time.Time // by any view
-	busy     bool      // a refresh is in flight
+	busy     bool      // a lookup is in flight
 	due      time.Time
 	retry    time.Duration // zero unless the last lookup failed
 	failure  Failure       // of that lookup

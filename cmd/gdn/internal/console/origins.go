@@ -54,7 +54,8 @@ func editPool(r *request) error {
 	return editObject(r, kinds.Pool, "/origins", help, func(f *form.Form, p *zone.Pool) func() error {
 		f.Add(form.Bind("policy", "Balancing", &p.Policy).Choose("", "Round robin", "least_connections", "Least connections",
 			"random_two_choices", "Best of two random", "client_ip_hash", "Client address hash"),
-			form.Bind("slow_start", "Slow start", &p.SlowStart).Example("off"))
+			form.Bind("slow_start", "Slow start", &p.SlowStart).Example("off"),
+			form.Bind("max_requests", "Concurrent requests per node", &p.MaxRequests).Example("automatic"))
 		origins, health, outliers := bindOrigins(f, p.Origins), bindHealthCheck(f, p.Health), bindOutliers(f, p.OutlierDetection)
 		bindTimeouts(f, &p.Timeouts)
 		bindOriginTLS(f, &p.TLS, fleet.Recipient)

@@ -3,7 +3,6 @@ package edgehost
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,13 +15,13 @@ import (
 
 // prepareAliases resolves the new external targets of v, so that it can answer as soon as it is live.
 // It returns all of its external targets.
-func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (external []string) {
+func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (external []alias.Name) {
 	if e.cfg.DNSAddr == Off {
 		return nil
 	}
 	for a := range v.Aliases() {
 		if a.External != "" {
-			external = append(external, a.External)
+			external = append(external, alias.Name{Wire: a.External, Zone: a.Zone.Config.ID})
 		}
 	}
 	e.aliases.Prepare(ctx, external)
@@ -34,13 +33,10 @@ func addAliasProblems(r *problem.Report, v *edge.View, failing map[string]alias.
 	affected := map[*edge.Zone]bool{}
 	for a := range v.Aliases() {
 		if _, fails := failing[a.External]; fails || a.Err != nil {
-			affected[v.ZoneFor(strings.TrimPrefix(a.Record.Name.String(), "*."))] = true
+			affected[a.Zone] = true
 		}
 	}
 	for z := range affected {
-		if z == nil {
-			continue
-		}
 		for a := range v.AliasesOf(z) {
 			p := problem.Problem{Object: problem.Object{Kind: problem.Alias, Name: a.Record.Name.String()}, Code: problem.AliasUnresolved}
 			f, fails := failing[a.External]

@@ -27,6 +27,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/durable"
 	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/feature"
 	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
@@ -51,6 +52,7 @@ type Edge struct {
 	voter   *tracedVoter // wraps remote
 	agent   *node.Agent
 	managed *managedState
+	owners  *fair.Owners // part of the managed state
 	aliases *alias.Resolver
 	access  *accessLog // nil if disabled
 	traffic *probe.Traffic
@@ -112,16 +114,19 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	if err := e.connect(); err != nil {
 		return err
 	}
+	e.managed = e.newManagedState()
+	e.owners = e.managed.state.Owners()
 	e.watchPools()
 	e.problems = newProblemReporter(e)
-	e.aliases = alias.New(alias.Config{Servers: e.cfg.AliasResolvers, Allowed: e.cfg.AllowedOrigins, Dir: e.state, Logger: e.cfg.Logger})
-	e.traffic, e.events = probe.NewTraffic(e.cfg.Now), events.NewCollector()
+	e.aliases = alias.New(alias.Config{Servers: e.cfg.AliasResolvers, Allowed: e.cfg.AllowedOrigins, Dir: e.state, Logger: e.cfg.Logger, Owners: e.owners})
+	e.traffic, e.events = probe.NewTraffic(e.cfg.Now), events.NewCollector(e.owners)
 	if err := e.openFunctions(); err != nil {
 		return err
 	}
 	e.dnsZones, e.webZones = perzone.New[dns.ZoneCounts](e.cfg.MetricsZones), perzone.New[web.ZoneCounts](e.cfg.MetricsZones)
 	if e.cfg.CacheMemory >= 0 {
 		e.cache = cache.New(int64(e.cfg.CacheMemory))
+		e.cache.ShareBetween(e.owners)
 	}
 	agent := node.Config{
 		Source: reportingSource{e.source, e.problems}, Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
@@ -132,7 +137,6 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		},
 	}
 	e.followPurges(&agent)
-	e.managed = e.newManagedState()
 	e.agent, err = node.New(agent)
 	if err != nil {
 		return err
@@ -161,7 +165,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		MaxConnections: e.cfg.Limits.Connections, MaxRequests: e.cfg.Limits.Requests, MaxRequestsPerZone: e.cfg.Limits.RequestsPerZone,
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
 		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
-		Events: e.events, OriginGrants: e.managed.grants.Gate,
+		Events: e.events, Owners: e.owners, OriginGrants: e.managed.grants.Gate,
 		AccessLog: e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
 		Problems: e.problems.board, Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
 	})
@@ -253,7 +257,7 @@ type compiled struct {
 	e          *Edge
 	view       *edge.View
 	generation uint64
-	aliases    []string // the external targets
+	aliases    []alias.Name // the external targets
 }
 
 func (c compiled) Swap() {

@@ -1,7 +1,9 @@
 package edgehost
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -9,9 +11,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // watchPools creates the origin monitor and health checker.
@@ -57,12 +61,9 @@ func (e *Edge) poolReport() *nodeproto.Pools {
 		default:
 			continue // in slow start, not down
 		}
-		if len(r.Down) == nodeproto.MaxOriginsDown {
-			r.Omitted++
-			continue
-		}
 		r.Down = append(r.Down, d)
 	}
+	limitDown(r, e.owners)
 	overdue := e.checks.Overdue()
 	e.reportedOverdue.Store(&overdue)
 	fit := min(len(overdue), nodeproto.MaxOverdue, 3*(nodeproto.MaxOriginsDown-len(r.Down)))
@@ -71,6 +72,26 @@ func (e *Edge) poolReport() *nodeproto.Pools {
 	}
 	r.OverdueOmitted = len(overdue) - fit
 	return r
+}
+
+// limitDown drops the origins that do not fit in r. Workspaces take turns.
+func limitDown(r *nodeproto.Pools, owners *fair.Owners) {
+	if len(r.Down) <= nodeproto.MaxOriginsDown {
+		return
+	}
+	workspace := func(d nodeproto.OriginDown) string { return owners.Of(zone.ID(d.Zone)).Workspace() }
+	fair.Interleave(r.Down, workspace)
+	omitted := map[string]bool{}
+	for _, d := range r.Down[nodeproto.MaxOriginsDown:] {
+		omitted[workspace(d)] = true
+	}
+	if !omitted[""] && len(omitted) <= nodeproto.MaxOmittedOwners {
+		r.OmittedOwners = slices.Sorted(maps.Keys(omitted))
+	}
+	r.Down, r.Omitted = r.Down[:nodeproto.MaxOriginsDown], len(r.Down)-nodeproto.MaxOriginsDown
+	slices.SortFunc(r.Down, func(a, b nodeproto.OriginDown) int {
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Pool, b.Pool), cmp.Compare(a.Origin, b.Origin))
+	})
 }
 
 // addPoolProblems adds the origins that are out of service and the overdue checks. It skips an

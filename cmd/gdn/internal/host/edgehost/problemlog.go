@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -20,9 +21,10 @@ const (
 type problemLog struct {
 	logger *slog.Logger
 	view   func() *edge.View
+	owners *fair.Owners
 	since  time.Time
 	lines  map[string]int // by zone ID, since that time
-	total  int
+	total  *fair.Budget
 }
 
 // compare logs the differences between two reports. before may be nil. Problems in now that have no
@@ -62,12 +64,11 @@ func (l *problemLog) compare(now, before *problem.Report) {
 
 func (l *problemLog) write(level slog.Level, message, zoneID string, o problem.Object, code problem.Code, attrs ...any) {
 	if time.Since(l.since) >= time.Minute {
-		l.since, l.lines, l.total = time.Now(), map[string]int{}, 0
+		l.since, l.lines, l.total = time.Now(), map[string]int{}, &fair.Budget{Limit: maxProblemLines}
 	}
-	if l.total == maxProblemLines || l.lines[zoneID] == maxZoneLines {
+	if l.lines[zoneID] == maxZoneLines || !l.total.Take(l.owners.Of(zone.ID(zoneID)), 1) {
 		return
 	}
-	l.total++
 	l.lines[zoneID]++
 	name := zoneID
 	if v := l.view(); v != nil {

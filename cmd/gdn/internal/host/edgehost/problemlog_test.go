@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func TestProblemLogIsLimited(t *testing.T) {
@@ -42,5 +44,12 @@ func TestProblemLogIsLimited(t *testing.T) {
 		}
 		log.compare(report(400, 1), nil)
 		want("many zones", maxProblemLines)
+
+		log.owners = new(fair.Owners)
+		for i := range 401 {
+			log.owners.Set(zone.ID(strconv.Itoa(i)), strconv.Itoa(i/400))
+		}
+		log.compare(report(401, 1), nil)
+		want("a workspace with many zones, and another", maxProblemLines*3/4+1)
 	})
 }

@@ -42,8 +42,8 @@ type problemReporter struct {
 
 func newProblemReporter(e *Edge) *problemReporter {
 	return &problemReporter{
-		board: problem.NewBoard(), collect: e.collectProblems, send: e.source.ReportProblems, turn: make(chan struct{}, 1),
-		log: problemLog{logger: e.cfg.Logger, view: e.live.Load},
+		board: problem.NewBoard(e.owners), collect: e.collectProblems, send: e.source.ReportProblems, turn: make(chan struct{}, 1),
+		log: problemLog{logger: e.cfg.Logger, view: e.live.Load, owners: e.owners},
 	}
 }
 
@@ -120,7 +120,7 @@ func (e *Edge) collectProblems() *problem.Report {
 			addAliasProblems(r, v, e.aliases.Failures())
 		}
 	}
-	r.Limit()
+	r.Limit(e.owners)
 	return r
 }
 

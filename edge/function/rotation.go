@@ -1,6 +1,10 @@
 package function
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/fair"
+)
 
 // waiter is a queued call. granted is closed when it may proceed.
 type waiter struct {
@@ -11,19 +15,21 @@ type waiter struct {
 // line is a FIFO queue of one function's waiters.
 type line struct {
 	waiters []*waiter
-	owner   *place // set only for admission queues
+	owner   fair.Owner // of the waiters
+	place   *place     // set only for admission queues
 }
 
-// fair serves per-function queues in round-robin order.
-type fair struct {
-	lines []*line // non-empty queues in service order
-	n     int     // total waiters
+// rotation serves owners in round-robin order, and each owner's functions in turn.
+type rotation struct {
+	lines   []*line // non-empty queues in service order
+	n       int     // total waiters
+	scratch []*line
 }
 
-func (f *fair) push(l *line) *waiter {
+func (f *rotation) push(l *line, owner fair.Owner) *waiter {
 	w := &waiter{line: l, granted: make(chan struct{})}
 	if len(l.waiters) == 0 {
-		f.lines = append(f.lines, l)
+		l.owner, f.lines = owner, append(f.lines, l)
 	}
 	l.waiters = append(l.waiters, w)
 	f.n++
@@ -32,7 +38,7 @@ func (f *fair) push(l *line) *waiter {
 
 // pop wakes the first waiter of the next eligible queue and reports whether it found one. The
 // optional may callback decides eligibility.
-func (f *fair) pop(may func(*line) bool) bool {
+func (f *rotation) pop(may func(*line) bool) bool {
 	for i, l := range f.lines {
 		if may != nil && !may(l) {
 			continue
@@ -40,7 +46,7 @@ func (f *fair) pop(may func(*line) bool) bool {
 		w := l.waiters[0]
 		l.waiters = slices.Delete(l.waiters, 0, 1)
 		f.lines = slices.Delete(f.lines, i, i+1)
-		if len(l.waiters) > 0 {
+		if f.moveToEnd(l.owner); len(l.waiters) > 0 {
 			f.lines = append(f.lines, l)
 		}
 		f.n--
@@ -50,8 +56,25 @@ func (f *fair) pop(may func(*line) bool) bool {
 	return false
 }
 
+// moveToEnd puts the queues of owner behind all others.
+func (f *rotation) moveToEnd(owner fair.Owner) {
+	others, own := f.lines[:0], f.scratch
+	for _, l := range f.lines {
+		if l.owner == owner {
+			own = append(own, l)
+		} else {
+			others = append(others, l)
+		}
+	}
+	f.lines, f.scratch = append(others, own...), own[:0]
+	clear(own)
+}
+
+// next returns the owner whose turn it is. There must be a waiter.
+func (f *rotation) next() fair.Owner { return f.lines[0].owner }
+
 // remove dequeues w. It returns false if w has already been granted.
-func (f *fair) remove(w *waiter) bool {
+func (f *rotation) remove(w *waiter) bool {
 	i := slices.Index(w.line.waiters, w)
 	if i < 0 {
 		return false
