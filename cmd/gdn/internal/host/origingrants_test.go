@@ -232,20 +232,21 @@ func TestSharedPrivateOriginIsNotPublishedAutomatically(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f, ctx := newGrantFleet(t), t.Context()
-		second := zone.Pool{Origins: []zone.Origin{{Name: "app", Address: f.origin}, {Name: "second", Address: f.Origin("second")}}}
-		f.putPool(f.API, "acme.example", second)
+		f.origin = f.Origin("only for Acme")
+		f.addZone(f.API, "private.example")
 		f.Publish()
 		f.Must(f.API.PutAutoPublish(ctx, "Beta", client.AutoPublish{Mode: "safe"}))
 		f.Must(f.API.PutAutoPublish(ctx, "Acme", client.AutoPublish{Mode: "safe"}))
-		f.putPool(f.beta, "beta.example", second)
-		f.Must(f.API.AddRecord(ctx, "acme.example", api.RecordEdit{Name: "note", Type: "TXT", Content: "text"}))
+		f.addZone(f.beta, "copy.example")
+		f.origin = f.Origin("only for Beta")
+		f.addZone(f.beta, "own.example")
 		time.Sleep(30 * time.Second)
 		plan, err := f.API.Plan(ctx, api.PlanOptions{})
 		f.Must(nil, err)
-		if len(plan.Zones) != 1 || plan.Zones[0].Name.String() != "beta.example" {
-			t.Errorf("only beta.example should be unpublished: %+v", plan.Zones)
+		if len(plan.Zones) != 1 || plan.Zones[0].Name.String() != "copy.example" {
+			t.Errorf("only copy.example should be unpublished: %+v", plan.Zones)
 		}
-		status, err := f.beta.ZoneStatus(ctx, "beta.example")
+		status, err := f.beta.ZoneStatus(ctx, "copy.example")
 		f.Must(nil, err)
 		if text, _ := json.Marshal(status); !strings.Contains(string(text), "origin_shared") {
 			t.Errorf("the zone's status does not give the reason: %s", text)
