@@ -17,7 +17,7 @@ func (n *NodeClient) PollManaged(ctx context.Context, q managed.Poll) ([]byte, e
 	ctx, cancel := context.WithTimeout(ctx, managed.MaxWait+answerSlack)
 	defer cancel()
 	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodPost, Path: managedPath, Body: q})
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
+	if e, ok := errors.AsType[*Error](err); ok && e.NothingHere() {
 		return nil, fmt.Errorf("%w: %w", managed.ErrUnsupported, err)
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ const (
 	// the node serves, so a report that a delayed older poll overwrote is soon sent again.
 	challengeWait = 3 * time.Second
 	// unsupportedPause separates the polls of a control plane that has no managed state.
-	unsupportedPause = time.Minute
+	unsupportedPause = 15 * time.Second
 )
 
 // Sink is the data plane that uses the records. It must be safe for concurrent use.
