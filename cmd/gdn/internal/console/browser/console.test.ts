@@ -358,6 +358,8 @@ step("an operator manages tokens, members and nodes", async () => {
   await operator.sees("support@example.com", "table");
   await operator.inspect("members");
 
+  // The next node reports no features, and would prevent the grant.
+  await api("POST", "/origin-grants", { range: "10.1.0.0/16", workspaces: ["Northwind"] });
   await operator.open("/fleet/new");
   await operator.fill({ Name: "syd-1" });
   await operator.field("Add it to the cohort now").check();
@@ -496,7 +498,6 @@ step("an operator sets up a tenant and reads its zone", async () => {
 });
 
 step("every page is inspected", async () => {
-  await api("POST", "/origin-grants", { range: "10.1.0.0/16", workspaces: ["Northwind"] });
   const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy /origin-grants
     ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
     ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore /claims /no-such-page`;
