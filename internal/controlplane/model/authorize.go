@@ -50,16 +50,14 @@ func RequireOperator(p Principal) error {
 
 // WithAdminPublish returns p with the setting that lets the admins of its workspace publish.
 func WithAdminPublish(p Principal, on bool) Principal {
-	if on {
-		p.GrantedBy = p.Workspace
-	}
+	p.adminsPublish = on
 	return p
 }
 
 // PublishesAsAdmin reports whether p may publish its workspace's zones because it is an admin there.
 // That right covers only the safe path. Operators and scoped tokens have their own rights instead.
 func PublishesAsAdmin(p Principal) bool {
-	return p.Scope == nil && !p.Operator && p.Role == RoleAdmin && p.GrantedBy != "" && p.GrantedBy == p.Workspace
+	return p.Scope == nil && !p.Operator && p.Role == RoleAdmin && p.adminsPublish
 }
 
 // ErrSafeOnly means that an admin tried to bypass the safe path. It wraps ErrForbidden.

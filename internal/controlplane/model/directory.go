@@ -80,16 +80,17 @@ type Principal struct {
 	// From is the remote address for the audit log. The request handler sets it.
 	From string
 	// These fields repeat the restrictions of the Token. A restricted principal is never an Operator.
-	// Without a Scope, GrantedBy equals Workspace if an operator lets the admins there publish.
 	Scope        *TokenScope
 	ScopeExpires time.Time
 	GrantedBy    string
 	Delegated    bool
 	// InScope is set by For.
 	InScope bool
-	vouches bool // see Vouches
 
-	issuer Issuer
+	// These fields are unexported because package control, which gains no names, aliases this type.
+	issuer        Issuer
+	vouches       bool // see Vouches
+	adminsPublish bool // see PublishesAsAdmin
 }
 
 // Node is a registered edge node and its last reported state.
