@@ -181,9 +181,7 @@ func (f *Follower) unsupported(err error) bool {
 
 func (f *Follower) sync(ctx context.Context) (more bool, err error) {
 	r := f.replica
-	nonce := make([]byte, NonceLength/2)
-	_, _ = rand.Read(nonce) // never fails
-	q := Poll{After: r.position, Nonce: hex.EncodeToString(nonce), Challenges: r.servedChallenges()}
+	q := Poll{After: r.position, Nonce: newNonce(), Challenges: r.servedChallenges()}
 	wait := min(f.cfg.Wait, MaxWait)
 	if len(q.Challenges) > 0 {
 		wait = min(wait, challengeWait)
@@ -195,7 +193,7 @@ func (f *Follower) sync(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	b, err := f.verify(q, response)
+	b, err := f.verify(q, response, new(f.cfg.Sink.Activation()))
 	if err != nil {
 		return false, err
 	}
@@ -208,6 +206,24 @@ func (f *Follower) sync(ctx context.Context) (more bool, err error) {
 	return b.More, err
 }
 
+func newNonce() string {
+	nonce := make([]byte, NonceLength/2)
+	_, _ = rand.Read(nonce) // never fails
+	return hex.EncodeToString(nonce)
+}
+
+// Absent reports whether one response shows that the control plane has no record of a kind. It stores
+// nothing, so a node can call it before it has a snapshot.
+func (f *Follower) Absent(ctx context.Context, kind string) bool {
+	q := Poll{Nonce: newNonce()}
+	response, err := f.cfg.Fetch(ctx, q)
+	if err != nil {
+		return false
+	}
+	b, err := f.verify(q, response, nil)
+	return err == nil && !b.More && !slices.ContainsFunc(b.records, func(r record) bool { return r.Kind == kind })
+}
+
 // batch is a verified response.
 type batch struct {
 	seal.ManagedBatch
@@ -218,16 +234,17 @@ type batch struct {
 
 func (b *batch) end() Position { return Position{b.Platform, b.Epoch, b.keyID, b.To} }
 
-func (f *Follower) verify(q Poll, response []byte) (b batch, err error) {
+// verify checks a response. served is nil if the node has no snapshot.
+func (f *Follower) verify(q Poll, response []byte, served *seal.Activation) (b batch, err error) {
 	header, records, _ := bytes.Cut(response, []byte("\n"))
 	b.signed = string(header)
 	if b.ManagedBatch, b.keyID, err = seal.VerifyManagedBatch(b.signed, f.cfg.Keys); err != nil {
 		return b, err
 	}
-	switch served := f.cfg.Sink.Activation(); {
+	switch {
 	case b.Nonce != q.Nonce:
 		return b, refuse("the response belongs to another request")
-	case b.Platform != served.Platform || b.Epoch < served.Epoch:
+	case served != nil && (b.Platform != served.Platform || b.Epoch < served.Epoch):
 		return b, refuse("it is signed for epoch %d of platform %s, but this node serves epoch %d of %s",
 			b.Epoch, b.Platform, served.Epoch, served.Platform)
 	case b.After != 0 && q.After != Position{b.Platform, b.Epoch, b.keyID, b.After}:

@@ -53,7 +53,7 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 		check(f.API.SetMembership(t.Context(), "other@example.net", client.Membership{Workspace: workspace.ID, Role: "editor"}))
 		other := signIn(must(f.API.CreateToken(t.Context(), client.NewToken{Name: "other", User: "other@example.net", Workspace: workspace.ID})).Secret)
 		other.get("/new/zone").submit("zone", "name", "example.net").want(303)
-		other.get("/zones/example.net/overview").submit("check").want(200, "not published", "!example.com")
+		other.get("/zones/example.net/overview").submit("check").want(200, "has not shown that it owns example.net", "!example.com")
 		other.get(example + "/overview").want(404)
 
 		release()

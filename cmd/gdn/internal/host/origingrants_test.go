@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -252,4 +254,29 @@ func TestSharedPrivateOriginIsNotPublishedAutomatically(t *testing.T) {
 			t.Errorf("the zone's status does not give the reason: %s", text)
 		}
 	})
+}
+
+// Without grants, a node needs nothing more from the control plane once it serves its first snapshot.
+func TestNewNodeKnowsThatNothingIsGranted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var f fleet
+		f = startFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) {
+			c.Logger = slog.New(slog.NewTextHandler(onLog(func(line string) {
+				if strings.Contains(line, "serving configuration") {
+					f.Disconnect("edge-1")
+				}
+			}), nil))
+		}))
+		f.edit("one", f.Origin("page"))
+		f.Publish()
+		f.visit("http://www.example.com/", http.StatusOK, f.Nodes...)
+	})
+}
+
+type onLog func(line string)
+
+func (f onLog) Write(line []byte) (int, error) {
+	f(string(line))
+	return len(line), nil
 }

@@ -243,6 +243,7 @@ func (e *Edge) Prepare(ctx context.Context, c *seal.Candidate, epoch, generation
 	}
 	e.cfg.Logger.Debug("snapshot compiled",
 		"version", view.Version(), "zones", view.Len(), "took", e.cfg.Now().Sub(begun).Round(time.Microsecond))
+	e.managed.grants.prepare(ctx)
 	return compiled{e, view, generation, e.prepareAliases(ctx, view)}, nil
 }
 

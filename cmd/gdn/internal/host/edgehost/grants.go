@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/managed"
@@ -15,7 +16,8 @@ import (
 // upgraded has no such file, and serves as before even if its control plane is down.
 const grantsMarker = "origin-grants"
 
-// originGrants feeds the gate from managed state. Only the follower's goroutine calls its methods.
+// originGrants feeds the gate from managed state. The agent calls its methods until there is a
+// snapshot, and the follower after that.
 type originGrants struct {
 	*origingrant.Gate
 	e      *Edge
@@ -58,6 +60,22 @@ func (g *originGrants) current() {
 		g.mark()
 	} else if g.marked {
 		g.marked = g.e.state.Remove(grantsMarker) != nil
+	}
+}
+
+// firstCheckTimeout limits how long the check for grants delays a node's first snapshot.
+const firstCheckTimeout = 3 * time.Second
+
+// prepare opens the gate before the first snapshot is served, if there are no grants. Otherwise a new
+// node that lost its control plane right after that snapshot would refuse every private origin.
+func (g *originGrants) prepare(ctx context.Context) {
+	if g.e.live.Load() != nil || !g.Awaiting() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstCheckTimeout)
+	defer cancel()
+	if g.e.managed.Absent(ctx, managed.KindOriginGrants) {
+		g.current()
 	}
 }
 
