@@ -9,8 +9,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/miekg/dns"
-
-	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // Knot is the domains' current provider. Only the zone whose own record it serves is published.
@@ -23,11 +21,13 @@ func TestIntegrationProofAtKnot(t *testing.T) {
 		f.gdn("workspace", "create", w)
 		f.gdn("user", "create", w+"@example.com")
 		f.gdn("user", "grant", w+"@example.com", w, "editor")
-		var made client.CreatedToken
+		var made struct {
+			Token string `json:"token"`
+		}
 		if err := json.Unmarshal([]byte(f.gdn("token", "create", w, "--user", w+"@example.com", "--workspace", w, "--json")), &made); err != nil {
 			t.Fatal(err)
 		}
-		tokens[w] = made.Secret
+		tokens[w] = made.Token
 	}
 	want := func(output, text string) {
 		t.Helper()

@@ -77,7 +77,7 @@ func (a *app) noteUnverified(ctx context.Context, c *api.Client, zone string) bo
 	if err != nil || claim.Proof == nil {
 		return false
 	}
-	a.notef("the zone is unverified, so only an operator can publish it. Add this record at the domain's current DNS provider,\n"+
-		"then run gdn zone prove %s:\n  %s\n", claim.Name, proofRecord(claim.Proof))
+	a.notef("the zone is unverified; add this record at the domain's current DNS provider, then run gdn zone prove %s\n  %s\n",
+		claim.Name, proofRecord(claim.Proof))
 	return true
 }

@@ -24,12 +24,12 @@ type originGrants struct {
 	marked bool
 }
 
-// boot closes the gate if the node may lack grants. Call it before the journal is loaded.
+// boot closes the gate if the node may lack grants. Call it before the journal is loaded. It writes
+// nothing, because this may be a restart that fails while the previous process keeps the directory.
 func (g *originGrants) boot() {
 	_, err := g.e.state.Read(grantsMarker, 1)
 	g.marked = !errors.Is(err, fs.ErrNotExist)
 	if isNew := g.e.live.Load() == nil; g.marked || isNew && len(g.e.cfg.AllowedOrigins) > 0 {
-		g.mark()
 		g.Await()
 	}
 }
@@ -76,6 +76,8 @@ func (g *originGrants) prepare(ctx context.Context) {
 	defer cancel()
 	if g.e.managed.Absent(ctx, managed.KindOriginGrants) {
 		g.current()
+	} else {
+		g.mark()
 	}
 }
 
