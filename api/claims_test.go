@@ -72,6 +72,9 @@ func TestUnverifiedZoneReservesNothing(t *testing.T) {
 	p.expect("operator", "GET /v1/config/plan", 200, "zone_contested", "!+ example.org",
 		`"workspace":"Other","unverified":true`, "workspace Other has not shown that it owns this domain")
 
+	p.expect("operator", "GET /v1/config/plan?workspace=Acme", 200, "+ example.org", "another workspace also claims this name")
+	p.expect("operator", "GET /v1/config/zones", 200, "zone_contested", "!already served")
+
 	// An operator's apply publishes and verifies the uncontested zone.
 	p.expect("operator", applyAll, 200)
 	p.wantState("stranger", "example.net", "verified")
@@ -80,6 +83,7 @@ func TestUnverifiedZoneReservesNothing(t *testing.T) {
 	p.prove("editor", "example.org")
 	p.expect("stranger", "POST /v1/consents/a.example.org/withdraw", 404)
 	p.expect("stranger", proveExample, 422, "zone_taken", "!Acme")
+	p.expect("stranger", "GET /v1/claims/example.org", 200, `"obstacle":"another workspace has a zone`, "!Acme")
 	p.expect("operator", `POST /v1/claims/example.org/approve {"workspace":"Other"}`, 422, "zone_taken", "of workspace Acme")
 	p.expect("operator", applyAll, 200, "+ example.org", "!unverified\":true")
 	p.expect("stranger", "GET /v1/versions/3/zones", 200, "example.net", "!example.org")
@@ -114,6 +118,10 @@ func TestProofNeedsTheZonesOwnRecord(t *testing.T) {
 	p.expect("stranger", proveExample, 200)
 	p.wantState("stranger", "a.example.org", "verified")
 	p.expect("stranger", "GET /v1/audit", 200, "zone.verify", `"method":"txt"`)
+
+	p.expect("stranger", `POST /v1/zones {"name":"example.net"}`, 201)
+	p.approve("example.net")
+	p.expect("operator", "GET /v1/config/plan?verbose=true&zones=example.net", 200, `"edited_by":["stranger@example.com"]`)
 }
 
 func TestOnlyOneOfTwoConcurrentProofsWins(t *testing.T) {

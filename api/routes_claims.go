@@ -90,7 +90,7 @@ func (h *Handler) withVerification(c *call, s ClusterSettings, value *string) (C
 }
 
 func claimOf(c ownership.Claim) client.Claim {
-	out := client.Claim{Name: c.Name.String(), Workspace: c.WorkspaceName, State: string(c.State), Since: c.Since.UTC()}
+	out := client.Claim{Name: c.Name.String(), Workspace: c.WorkspaceName, State: string(c.State), Since: c.Since.UTC(), Obstacle: c.Obstacle}
 	if c.State == ownership.Unverified {
 		out.Proof = new(client.Proof)
 		out.Proof.Name, out.Proof.Text = ownership.Proof(c.Name, c.Zone)

@@ -106,7 +106,7 @@ func (db *DB) ZoneEditors(ctx context.Context, ws string, name zone.Name, since 
 	}, `WITH recent AS MATERIALIZED (
 			SELECT position, workspace, actor, action FROM edge.audit WHERE `+db.dialect.auditZone()+` = $1 AND at >= $2 AND `+aboutZone+`)
 		SELECT DISTINCT actor FROM recent
-		WHERE workspace = $3 AND action NOT IN ('cache.purge', 'zone.discard') AND position >= (
+		WHERE workspace = $3 AND action NOT IN ('cache.purge', 'zone.discard', 'zone.verify', 'zone.release', 'zone.transfer') AND position >= (
 			SELECT coalesce(max(position), 0) FROM recent WHERE workspace = $3 AND action IN ('zone.create', 'zone.discard'))
 		ORDER BY actor LIMIT 100`, name.String(), timeArg(cmp.Or(since, time.Unix(0, 0))), ws)
 	return actors, err

@@ -13,6 +13,7 @@ type Claim struct {
 	State     string    `json:"state" enum:"verified,unverified,withdrawn,reserved" doc:"Whether the workspace has the right to the name. It is reserved if the zone was deleted, and withdrawn if the parent zone's consent was."`
 	Since     time.Time `json:"since" doc:"When the zone was created or the name was reserved."`
 	Proof     *Proof    `json:"proof,omitzero" doc:"The record that verifies the zone, if it is unverified."`
+	Obstacle  string    `json:"obstacle,omitempty" doc:"Why the proof would not be enough now, and what to do. Absent in a list."`
 }
 
 // Proof is a TXT record to add at a domain's current DNS provider.

@@ -62,7 +62,7 @@ func (a *authCall) run(identity *http.Header) (admitted bool) {
 		x.fail(http.StatusServiceUnavailable, "The site has no authentication service.")
 		return false
 	}
-	if !x.holdPool(o) {
+	if !x.holdPool(problem.AuthService, o) {
 		x.backendBusy()
 		return false
 	}

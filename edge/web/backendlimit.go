@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -77,15 +78,26 @@ func (x *exchange) releaseBackend() {
 	}
 }
 
-// holdPool is holdBackend for the pool of o.
-func (x *exchange) holdPool(o *pool.Origin) bool {
-	return x.holdBackend(o.MaxPoolRequests(), func() backend { return backend{pool: o.Pool} })
+// holdPool is holdBackend for the pool of o. A pool that keeps refusing requests while o completes
+// none is a problem of o.
+func (x *exchange) holdPool(kind problem.Kind, o *pool.Origin) bool {
+	if x.holdBackend(o.MaxPoolRequests(), func() backend { return backend{pool: o.Pool} }) {
+		return true
+	}
+	x.board().Failed(string(x.zone.Config.ID), problem.Failure{
+		Problem: problem.Problem{
+			Object: problem.Object{Kind: kind, Pool: o.Pool, Name: o.Name}, Host: x.rule.Host,
+			Code: problem.PoolFull, Cause: "its pool has reached its limit of concurrent requests",
+		},
+		Needs: serverErrorsNeeded, Current: x.whileSame(func(z *zone.Zone) any { return z.Pools[o.Pool] }),
+	})
+	return false
 }
 
 // holdTarget is holdBackend for the selected origin.
 func (x *exchange) holdTarget() bool {
 	if o := x.target.Origin; o != nil {
-		return x.holdPool(o)
+		return x.holdPool(problem.Origin, o)
 	}
 	return x.holdBackend(0, func() backend {
 		record, _ := x.zone.ProxiedOrigin(x.rule.Host)

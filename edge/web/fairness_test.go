@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/internal/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -243,17 +244,30 @@ func TestHungBackendLeavesRequestsForTheOtherHostsOfItsZone(t *testing.T) {
 func TestPoolMaxRequests(t *testing.T) {
 	for _, limit := range []int{3, 47} { // below and above the default share
 		synctest.Test(t, func(t *testing.T) {
-			n := startTenants(t, false, func(c *Config) { c.MaxRequests = 64 }, func(z *zone.Zone) {
+			board := problem.NewBoard(nil)
+			wantProblems := func(want string) {
+				t.Helper()
+				var report problem.Report
+				board.Collect(&report)
+				if got := fmt.Sprintf("%+v", report); strings.Contains(got, "Code:") != (want != "") || !strings.Contains(got, want) {
+					t.Errorf("problems are %s, want %q", got, want)
+				}
+			}
+			n := startTenants(t, false, func(c *Config) { c.MaxRequests, c.Problems = 64, board }, func(z *zone.Zone) {
 				z.Pools["www"] = zone.Pool{Origins: z.Pools["www"].Origins, MaxRequests: limit}
 			})
 			n.flood(50, func(string, int) string { return request("www.a0.example", "/hang") })
 			if got := n.hung.Load(); got != int64(limit) {
 				t.Errorf("the pool has %d requests, want %d", got, limit)
 			}
-			n.wantStatus(503, request("www.a0.example", "/"))
+			for range 2 {
+				n.wantStatus(503, request("www.a0.example", "/"))
+			}
 			n.wantStatus(200, request("shop.a0.example", "/"))
+			wantProblems("pool_full")
 			time.Sleep(2 * time.Minute)
 			n.wantStatus(200, request("www.a0.example", "/"))
+			wantProblems("")
 		})
 	}
 }

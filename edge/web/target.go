@@ -106,7 +106,7 @@ func (x *exchange) Failover(err error) *originclient.Target {
 	}
 	x.tried = append(x.tried, failed)
 	o := x.zone.Pools.Next(x.balanced, x.client(), x.tried)
-	if o == nil || o.Pool != failed.Pool && !x.holdPool(o) {
+	if o == nil || o.Pool != failed.Pool && !x.holdPool(problem.Origin, o) {
 		return nil
 	}
 	if x.decision.Pool == "" {

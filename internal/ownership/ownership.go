@@ -33,6 +33,8 @@ type Claim struct {
 	WorkspaceName string
 	State         State
 	Since         time.Time // when the zone was created or the name reserved
+	// Obstacle says why no proof would verify the zone now. Only a look-up of one claim sets it.
+	Obstacle string
 }
 
 // Proof returns the name and the text of the TXT record that proves a claim. The text contains the

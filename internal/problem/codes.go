@@ -20,6 +20,7 @@ const (
 	NoResponse        Code = "no_response"
 	InvalidResponse   Code = "invalid_response"
 	ServerError       Code = "server_error"
+	PoolFull          Code = "pool_full"
 	Ejected           Code = "ejected"
 )
 
@@ -44,6 +45,7 @@ var fixes = map[Code]string{
 	NotAllowed:        "use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins of gdn standalone)",
 	NotGranted:        "use another address, or have an operator grant it to the workspace with gdn origin-grant add",
 	GrantsUnknown:     "wait a few seconds; if it persists, have an operator check the node's connection to the control plane",
+	PoolFull:          "find out why the server responds slowly, or raise the pool's max_requests",
 	NameUnresolved:    "correct the name, or create its DNS record",
 	ConnectionRefused: "start the server, or correct its address and port",
 	Unreachable:       "correct the address, or let the nodes through the server's firewall",

@@ -86,11 +86,20 @@ func (s *Names) List(ctx context.Context, p model.Principal) ([]ownership.Claim,
 // Get returns a zone or reserved name of the caller's workspace. It requires the viewer role.
 func (s *Names) Get(ctx context.Context, p model.Principal, name string) (ownership.Claim, error) {
 	c, err := s.own(ctx, p, model.RoleViewer, name, anyClaim)
-	if err == nil && c.State == ownership.Unverified {
-		var required bool
-		if required, err = s.store.Required(ctx); !required {
-			c.State = ownership.Verified
+	if err != nil || c.State != ownership.Unverified {
+		return c, err
+	}
+	if _, err := s.store.Entitled(ctx, c); err != nil {
+		refused, ok := errors.AsType[*model.ProblemsError](refusal(p, c, err))
+		if !ok {
+			return c, err
 		}
+		c.Obstacle = refused.Problems[0].Message
+		return c, nil
+	}
+	required, err := s.store.Required(ctx)
+	if !required {
+		c.State = ownership.Verified
 	}
 	return c, err
 }

@@ -141,6 +141,11 @@ func (e *NameHeldError) Unwrap() error { return e.Clash }
 // Problem describes the clash and an operator's ways to end it.
 func (e *NameHeldError) Problem() Problem {
 	p := ClashProblem(e.Clash)
+	if e.Clash.Kind == ClashTaken {
+		p.Message = fmt.Sprintf("the name belongs to the zone of workspace %s; gdn zone transfer can move that zone to a workspace "+
+			"that has none of this name", e.Workspace)
+		return p
+	}
 	p.Message += fmt.Sprintf("; the zone in the way is %s of workspace %s, which gdn zone transfer can move", e.Zone, e.Workspace)
 	return p
 }

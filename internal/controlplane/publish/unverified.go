@@ -35,6 +35,19 @@ func (r *savedRows) unverifiedIn(sel *selection) (claims []ownership.Claim) {
 	return claims
 }
 
+// contested returns a problem for each unverified zone of sel that overlaps one of another workspace
+// in others.
+func (r *savedRows) contested(sel, others *selection, message string) map[zone.ID]model.Problem {
+	problems := map[zone.ID]model.Problem{}
+	for id := range ownership.Overlaps(r.unverifiedIn(sel), slices.Values(r.unverifiedIn(others))) {
+		problems[id] = model.Problem{
+			Zone: r.find(id).Zone.Name.String(), Code: codeContested,
+			Message: message + "; see gdn zone claims, and choose one with gdn zone approve NAME --workspace WORKSPACE",
+		}
+	}
+	return problems
+}
+
 // checkOwnership excludes the unverified zones whose names another workspace holds or has reserved.
 // The others stay marked as unverified, unless they are live or the cluster does not verify zones.
 func (r *savedRows) checkOwnership(ctx context.Context, store ownership.Reader, withdrawn map[zone.ID]bool) error {
@@ -103,12 +116,7 @@ func (pre *preview) bars(id zone.ID, vouches bool) (_ model.Problem, barred bool
 // previewAllowed builds the selection without the zones that the request cannot publish, so that
 // they do not hold up the others. They become warnings, or errors if the request names its zones.
 func (s *Builder) previewAllowed(ctx context.Context, saved *savedRows, sel *selection, r *ApplyRequest) (preview, error) {
-	claims, omitted := saved.unverifiedIn(sel), map[zone.ID]model.Problem{}
-	for id := range ownership.Overlaps(claims, slices.Values(claims)) {
-		name := saved.find(id).Zone.Name.String()
-		omitted[id] = model.Problem{Zone: name, Code: codeContested, Message: "is left out, because unverified zones of several " +
-			"workspaces claim the name; see gdn zone claims, and choose one with gdn zone approve NAME --workspace WORKSPACE"}
-	}
+	omitted := saved.contested(sel, sel, "is left out, because unverified zones of several workspaces claim the name")
 	for {
 		if len(omitted) > 0 && sel != nil && len(sel.named) > 0 {
 			return preview{}, &model.ProblemsError{Problems: slices.SortedFunc(maps.Values(omitted), compareProblems)}
@@ -133,8 +141,13 @@ func (s *Builder) previewAllowed(ctx context.Context, saved *savedRows, sel *sel
 		if len(omitted) > before {
 			continue
 		}
-		for _, id := range slices.Sorted(maps.Keys(omitted)) {
-			p := omitted[id]
+		warnings := map[zone.ID]model.Problem{}
+		if !saved.forTenant {
+			warnings = saved.contested(sel, nil, "another workspace also claims this name, and loses it if this zone is published")
+		}
+		maps.Copy(warnings, omitted)
+		for _, id := range slices.Sorted(maps.Keys(warnings)) {
+			p := warnings[id]
 			pre.plan.Warnings = append(pre.plan.Warnings, snapshot.Problem{Zone: saved.find(id).Zone.Name, ID: id, Code: p.Code, Message: p.Message})
 		}
 		return pre, nil

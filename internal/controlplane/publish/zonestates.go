@@ -74,7 +74,12 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *saved
 
 // eachZoneState calls visit for each zone in both own and only. The other zones count as published.
 func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, own, only *selection, visit func(model.ZoneState, draft)) error {
-	built := s.builder.compose(saved, snapshot.Sources{Saved: own.includes, HoldBroken: true}, p.Operator)
+	contested := saved.contested(own, own, "unverified zones of several workspaces claim the name") // only if own is nil
+	uncontested := func(z *zone.Zone, workspace string) bool {
+		_, out := contested[z.ID]
+		return !out && own.includes(z, workspace)
+	}
+	built := s.builder.compose(saved, snapshot.Sources{Saved: uncontested, HoldBroken: true}, p.Operator)
 	attempted, err := s.builder.findUndone(ctx, built, only)
 	if err != nil {
 		return err
@@ -91,6 +96,11 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 				concealProblems(st.Problems)
 			}
 			visit(st, draft{workspace: e.Workspace, pending: true})
+		}
+	}
+	for id, problem := range contested {
+		if in := saved.find(id); only.includes(in.Zone, in.Workspace) {
+			visit(model.ZoneState{ID: id, Name: in.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{problem}}, draft{workspace: in.Workspace, pending: true})
 		}
 	}
 	for z := range built.Selected() {

@@ -93,6 +93,10 @@ func addSite(r *request) error {
 		rejectProblems(f, "host", err)
 		return err
 	}) {
+		if claim, err := r.api.Claim(r.ctx, result.Zone); err == nil && claim.Proof != nil && result.ZoneCreated && len(result.Warnings) > 0 {
+			// Without warnings, the next page is the Overview itself.
+			result.Warnings = append(result.Warnings, client.Problem{Message: "the zone is unverified; its Overview page shows how to prove that you own the domain"})
+		}
 		return r.siteSaved("Site added", result)
 	}
 	const help = "Creates the zone, the DNS record, the origin pool and a managed certificate. The site's page then has more options."

@@ -33,6 +33,9 @@ func (z *zoneRun) checkOwnership(ctx context.Context) (_ Step, failed bool) {
 	if err != nil || claim.Proof == nil {
 		return Step{}, false // the next step reports a failing control plane
 	}
+	if claim.Obstacle != "" {
+		return Failed.saying("another workspace's zone keeps %s from being verified", z.zone).fix("%s", claim.Obstacle), true
+	}
 	return Failed.saying("the workspace has not shown that it owns %s, so only an operator can publish the zone", z.zone).
 		fix("add the record %s TXT %q at the domain's current DNS provider, or ask an operator to approve the zone", claim.Proof.Name, claim.Proof.Text).
 		run("gdn zone prove %s", z.zone), true
