@@ -276,3 +276,16 @@ func TestTransferDoesNotCutOffAnOrigin(t *testing.T) {
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.5","workspaces":["Acme","Other"]}`, 200)
 	p.expect("operator", transfer, 200)
 }
+
+func TestWithdrawnZoneIsVerifiedOnceItsWorkspaceHasTheParent(t *testing.T) {
+	p := newTenants(t)
+	const prove = "POST /v1/claims/corp.example.com/prove"
+	p.expect("editor", `POST /v1/zones/example.com/records {"name":"corp","type":"NS","content":"ns1.provider.example."}`, 201)
+	p.expect("editor", `PUT /v1/consents/corp.example.com {"workspace":"Other"}`, 200)
+	p.expect("stranger", `POST /v1/zones {"name":"corp.example.com"}`, 201)
+	p.expect("editor", "POST /v1/consents/corp.example.com/withdraw", 200)
+	p.expect("stranger", prove, 422, "zone_consent_missing")
+	p.expect("operator", `POST /v1/claims/example.com/transfer {"to":"Other"}`, 200)
+	p.expect("stranger", prove, 200)
+	p.expect("operator", applyAll, 200, "+ corp.example.com")
+}

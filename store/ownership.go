@@ -83,7 +83,19 @@ func (s nameStore) Entitled(ctx context.Context, c ownership.Claim) (entitled bo
 }
 
 func (s nameStore) Verify(ctx context.Context, c ownership.Claim, byOperator bool, a control.AuditEntry) error {
-	return s.change(ctx, c, func(q querier) error { return q.verifyZone(ctx, c.Zone, byOperator, a.At) }, a)
+	return s.change(ctx, c, func(q querier) error { return q.retakeName(ctx, c.Zone, byOperator, a.At) }, a)
+}
+
+// retakeName verifies a zone again, whether it holds its name or its consent was withdrawn.
+func (q querier) retakeName(ctx context.Context, id zone.ID, byOperator bool, at time.Time) error {
+	_, err := q.exec(ctx, `UPDATE edge.zone SET verified = FALSE WHERE id = $1`, string(id))
+	if err == nil {
+		_, err = q.exec(ctx, `DELETE FROM edge.withdrawn_zone WHERE zone_id = $1`, string(id))
+	}
+	if err != nil {
+		return err
+	}
+	return q.verifyZone(ctx, id, byOperator, at)
 }
 
 func (s nameStore) Release(ctx context.Context, c ownership.Claim, a control.AuditEntry) error {
@@ -101,13 +113,9 @@ func (s nameStore) Transfer(ctx context.Context, c ownership.Claim, to string, e
 
 func (q querier) transferZone(ctx context.Context, c ownership.Claim, to string, at time.Time) error {
 	id := string(c.Zone)
-	// The zone gives up its name, and takes it again for the new workspace.
-	_, err := q.exec(ctx, `UPDATE edge.zone SET workspace_id = $2, verified = FALSE, revision = revision + 1 WHERE id = $1`, id, to)
+	_, err := q.exec(ctx, `UPDATE edge.zone SET workspace_id = $2, revision = revision + 1 WHERE id = $1`, id, to)
 	if err = q.identity(err); errors.Is(err, control.ErrExists) {
 		return ownership.ErrSameName
-	}
-	if err == nil {
-		_, err = q.exec(ctx, `DELETE FROM edge.withdrawn_zone WHERE zone_id = $1`, id)
 	}
 	if err == nil {
 		_, err = q.exec(ctx, `DELETE FROM edge.zone_consent WHERE parent_id = $1 AND workspace_id = $2`, id, to)
@@ -116,7 +124,7 @@ func (q querier) transferZone(ctx context.Context, c ownership.Claim, to string,
 		_, err = q.exec(ctx, `UPDATE edge.deleted_zone SET workspace_id = $3 WHERE name = $1 AND workspace_id = $2`, c.Name.String(), c.Workspace, to)
 	}
 	if err == nil {
-		err = q.verifyZone(ctx, c.Zone, true, at)
+		err = q.retakeName(ctx, c.Zone, true, at)
 	}
 	if err == nil {
 		err = q.shareKeys(ctx, c.Zone, to)

@@ -27,7 +27,7 @@ type NameStore interface {
 	Open(ctx context.Context, workspace string) ([]ownership.Claim, error)
 	// Entitled reports whether a parent zone or a reservation gives an unverified zone its name.
 	Entitled(ctx context.Context, c ownership.Claim) (bool, error)
-	// Verify gives a zone its name. An operator's decision also counts as a parent's consent.
+	// Verify gives an unverified or withdrawn zone its name. An operator's decision also counts as a parent's consent.
 	Verify(ctx context.Context, c ownership.Claim, byOperator bool, a model.AuditEntry) error
 	Release(ctx context.Context, c ownership.Claim, a model.AuditEntry) error
 	// Transfer moves a zone and its history to the workspace with the ID to, and verifies it.
@@ -112,7 +112,7 @@ func (s *Names) Prove(ctx context.Context, p model.Principal, name string, looku
 		return c, err
 	}
 	entitled, err := s.store.Entitled(ctx, c)
-	if err != nil || c.State == ownership.Withdrawn {
+	if err != nil {
 		return c, refusal(p, c, err)
 	}
 	required, err := s.store.Required(ctx)
@@ -163,11 +163,8 @@ func (s *Names) checkProof(ctx context.Context, c ownership.Claim, lookup Lookup
 // must be an operator.
 func (s *Names) Approve(ctx context.Context, p model.Principal, name, workspace string) (ownership.Claim, error) {
 	c, err := s.anyones(ctx, p, name, workspace, savedZone)
-	switch {
-	case err != nil || c.State == ownership.Verified:
+	if err != nil || c.State == ownership.Verified {
 		return c, err
-	case c.State == ownership.Withdrawn:
-		return c, refusal(p, c, nil)
 	}
 	return s.verify(ctx, p, c, "operator")
 }
@@ -182,13 +179,10 @@ func (s *Names) verify(ctx context.Context, p model.Principal, c ownership.Claim
 	return c, nil
 }
 
-// refusal explains why a zone cannot have its name. err is nil if its consent was withdrawn.
+// refusal explains why a zone cannot have its name.
 func refusal(p model.Principal, c ownership.Claim, err error) error {
 	held, _ := errors.AsType[*model.NameHeldError](err)
 	switch {
-	case err == nil:
-		return model.Malformed(c.Name.String(), "", model.CodeConsentWithdrawn,
-			"consent for this zone was withdrawn; ask the owner of the parent zone to run gdn zone consent add, or delete the zone")
 	case held != nil && held.Clash.Kind == model.ClashAbove && p.Operator:
 		return model.Malformed(c.Name.String(), "", "zone_not_delegated", "the child zone %s would be in another workspace, %s; "+
 			"add NS records for it to this zone first", held.Zone, held.Workspace)

@@ -38,7 +38,7 @@ func (r *savedRows) checkConsents(ctx context.Context, store consent.Reader, wit
 	}
 	for id := range withdrawn {
 		r.exclude(id, model.CodeConsentWithdrawn, "consent for this zone was withdrawn, so it cannot be published; "+
-			"ask the owner of the parent zone to run gdn zone consent add, or delete the zone")
+			"ask the owner of the parent zone to run gdn zone consent add, or run gdn zone prove if the parent has changed hands")
 	}
 	for _, c := range missing {
 		if model.ZoneIn(r.old, c.ID) != nil {

@@ -196,7 +196,7 @@ func (m *nameModel) act() {
 		}
 	case 16:
 		if workspace != z.workspace && m.did("transfer", what+" to "+workspace, errorOf(m.API.TransferZone(ctx, z.name, client.Transfer{From: z.workspace, To: workspace}))) {
-			z.workspace, z.withdrawn = workspace, false
+			z.workspace = workspace
 			m.approve(z)
 		}
 	case 17:
@@ -257,7 +257,7 @@ func (m *nameModel) holderAbove(name string) (nearest *modelZone) {
 }
 
 func (m *nameModel) grant(z *modelZone) {
-	z.right, m.servable[z.id] = true, true
+	z.right, z.withdrawn, m.servable[z.id] = true, false, true
 	maps.DeleteFunc(m.reserved, func(name, _ string) bool { return under(name, z.name) })
 	for _, o := range m.zones {
 		if o.right && o != z && o.name == z.name {
@@ -289,7 +289,6 @@ func (m *nameModel) consent(by, name, to string) {
 	m.parentOf(by, name).consents[name] = to
 	for _, z := range m.zones {
 		if z.withdrawn && z.workspace == to && under(z.name, name) && m.stateOf(z) == "verified" {
-			z.withdrawn = false
 			m.grant(z)
 		}
 	}
@@ -330,7 +329,7 @@ func (m *nameModel) stateOf(z *modelZone) string {
 func (m *nameModel) inherit() {
 	for _, name := range modelNames {
 		for _, z := range m.zones {
-			if z.name == name && !z.right && !z.withdrawn && m.entitled(z) && m.stateOf(z) == "verified" {
+			if z.name == name && !z.right && m.entitled(z) && m.stateOf(z) == "verified" {
 				m.seen["inherited"]++
 				m.grant(z)
 			}
