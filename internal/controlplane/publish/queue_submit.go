@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -105,6 +107,11 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 		driving, cancel = context.WithTimeout(ctx, submitWait)
 		defer cancel()
 	}
+	if c.Urgent {
+		var stop func()
+		driving, stop = q.whileQueued(driving, c.ID)
+		defer stop()
+	}
 	q.Wake() // Run then shares the step, so that it outlives this request
 	r, failure := q.rounds.Do(driving, q.step)
 	for failure == nil && r.moving && r.queued[c.ID] && r.failures[c.ID] == nil {
@@ -139,6 +146,28 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 		failure = &change.LimitError{Code: "zone_busy", RetryAfter: holdTime, Message: "an earlier change of the zone is still waiting; try again later"}
 	}
 	return nil, failure
+}
+
+// urgentPoll is how often the request of an urgent change checks whether it has left the queue.
+const urgentPoll = 100 * time.Millisecond
+
+// whileQueued returns a context that ends when a change leaves the queue. If another control plane
+// publishes the change, this one's step may already be busy with a slow, unrelated one.
+func (q *Queue) whileQueued(ctx context.Context, id string) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for wait.Sleep(ctx, urgentPoll) {
+			if c, err := q.store.Get(ctx, id); err == nil && c.State != change.Queued {
+				wait.Sleep(ctx, urgentPoll) // if this control plane published it, the step is about to end
+				cancel()
+			}
+		}
+	})
+	return ctx, func() {
+		cancel()
+		watching.Wait()
+	}
 }
 
 // publishUnqueued publishes a change of the control plane itself if the store has no queue. The
