@@ -50,9 +50,9 @@ in_provider  = $(if $(filter ./...,$(PKG)),cd $(PROVIDER) && $(1))
 SOAK ?= 10m
 SIM  ?= 1000000
 
-# Many tests wait for a server, so run more of them at once than a small machine has cores. A higher
-# GOGC speeds up the compiler and linker. The lint target runs vet.
-GOTEST := go test -toolexec 'env GOGC=400' -p 4 -parallel 8 -vet=off -timeout 15m
+# Many tests wait for a server, so run more of them at once than a small machine has cores. The lint
+# target runs vet.
+GOTEST := go test -toolexec '"$(CURDIR)/hack/toolexec.sh"' -p 4 -parallel 8 -vet=off -timeout 15m
 
 # These functions divide a list of package directories. The builds target tests test/builds.
 dirs     = $(patsubst $(shell go list -m)/%,./%,$(or $(shell go list $(1) $(PKG)),$(error no packages)))
@@ -112,12 +112,15 @@ test: ## run the tests that need only Go (PKG=./store: one package)
 # Without COUNT, Go reuses the results of unchanged packages.
 REPEAT = $(if $(COUNT),-count=$(COUNT) -timeout $$((15 * $(COUNT)))m)
 
-UNIT = $(FAST_TMP) $(GOTEST) -short $(REPEAT)
+# A suspended package leaves the CPU to others, so more of them run at once.
+STALLED = $(if $(STALL),-p 12 -exec '"$(CURDIR)/hack/stall.sh" $(STALL)')
+
+UNIT = $(FAST_TMP) $(GOTEST) -short $(REPEAT) $(STALLED)
 
 # RACED=1 means that "make race" runs too. Of the raced packages, only the tests that it skips remain.
 raced = $(if $(RACED),$(call among,$(RACE_ONCE) $(FLEETS),$(call dirs)))
 
-test-unit: ## run the unit and simulated tests (COUNT=20: twenty times)
+test-unit: ## run the unit and simulated tests (COUNT=20: twenty times; STALL=1: with pauses of 1 s)
 	@$(call each,$(UNIT),$(filter-out $(raced),$(call parallel,$(call dirs))))
 	@$(call each,$(UNIT) -run '$(NO_RACE)',$(raced))
 	@$(call in_provider,$(UNIT) ./...)

@@ -59,6 +59,7 @@ func prose(t *testing.T, path string) string {
 // TestDocumentsLinksLeadSomewhere follows every link between documents, to its heading when it names one, and finds every page of the
 // guide, of operations and of the reference from the README.
 func TestDocumentsLinksLeadSomewhere(t *testing.T) {
+	t.Parallel()
 	links := map[string][]string{} // by page
 	for _, page := range documents(t) {
 		for _, m := range markdownLink.FindAllStringSubmatch(prose(t, page), -1) {

@@ -14,6 +14,7 @@ import (
 
 // TestPoolStatusOfAZone: all pools of a zone at once, as real nodes say that they do.
 func TestPoolStatusOfAZone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	environ := append(os.Environ(), startDev(t, filepath.Join(dir, "fleet"))...)
 	run := func(command string) string {

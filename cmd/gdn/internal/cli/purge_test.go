@@ -14,6 +14,7 @@ import (
 )
 
 func TestWaitForPurge(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name   string
 		states []api.Purge // as the control plane tells them, the last one for ever

@@ -204,6 +204,7 @@ node2  NO: bad\x1b[2J  -       -
 
 // Who follows a rollout is not stopped by a control plane that restarts, and ends when the time is over.
 func TestFollow(t *testing.T) {
+	t.Parallel()
 	var asked atomic.Int64
 	answers := []any{
 		played(0, "proposed"), http.StatusServiceUnavailable, http.StatusInternalServerError, played(2, "confirmed"),

@@ -78,6 +78,7 @@ func writePair(dir, name string, end time.Time, names ...string) (cert, key stri
 // TestTLSAdd seals a key on this machine: what is sent holds no part of it, and the fleet's identity opens it. What is wrong is told before
 // anything is sent.
 func TestTLSAdd(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	env := startDev(t, filepath.Join(dir, "dev"))
 	var rec recorder
