@@ -2,18 +2,16 @@ package control_test
 
 import (
 	"context"
-	"crypto/ed25519"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"os"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -219,11 +217,10 @@ func TestStatusListsProblemsFirst(t *testing.T) {
 func TestRollbackToExpiredCertificate(t *testing.T) {
 	w := newWorld(t)
 	w.published(t)
-	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	key := testcert.SelfSigned("www.example.com").Key
 	sealedKey := string(got(os.ReadFile("../snapshot/testdata/fixture/key.age"))(t))
 	for _, validity := range []time.Duration{time.Hour, 1000 * time.Hour} {
-		c := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"www.example.com"}, NotAfter: w.clock.now().Add(validity)}
-		chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: got(x509.CreateCertificate(nil, c, c, key.Public(), key))(t)})
+		chain := testcert.WithKey(key, &x509.Certificate{DNSNames: []string{"www.example.com"}, NotAfter: w.clock.now().Add(validity)}, nil).CertPEM
 		got(w.svc.TLSHosts().Put(t.Context(), w.editor, "example.com", "www", zone.TLSHost{Certificate: string(chain), SealedKey: sealedKey}, control.Any))(t)
 		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
 	}
