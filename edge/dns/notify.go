@@ -14,6 +14,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/internal/watch"
 	"github.com/guardyn-edge/guardyn/internal/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -65,7 +66,7 @@ func (n *notifier) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if !sleep(ctx, minPollDelay/5) { // a scan covers a burst of changes
+		if !wait.Sleep(ctx, minPollDelay/5) { // a scan covers a burst of changes
 			return
 		}
 	}
@@ -240,14 +241,4 @@ func withoutAddresses(err error) error {
 		return op.Err
 	}
 	return err
-}
-
-// sleep returns false if ctx is done before d has passed.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
 const (
@@ -63,7 +65,7 @@ func (s *Server) serveTCP() error {
 		}
 		if err != nil {
 			s.config.Logger.Warn("dns: accept failed", "error", err)
-			sleep(s.ctx, errorPause)
+			wait.Sleep(s.ctx, errorPause)
 			continue
 		}
 		source := sourceOf(conn)
@@ -158,8 +160,8 @@ func (s *Server) runTask(conn net.Conn, b *tcpBuffers, client netip.Addr) (last 
 			return b.writer.Flush()
 		})
 	}
-	if wait := s.startUpdate(r, client); wait != nil {
-		wait(s.ctx, r)
+	if finish := s.startUpdate(r, client); finish != nil {
+		finish(s.ctx, r)
 		r.now = s.config.Now()
 	}
 	return r.finish()

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
 // readSize is the UDP read buffer size. A query that fills the buffer is ignored.
@@ -31,7 +32,7 @@ func (s *Server) serveUDP(u *udpSocket) error {
 			return fmt.Errorf("dns: udp %s: %w", s.addr, err)
 		default:
 			s.config.Logger.Warn("dns: udp read failed", "error", err)
-			sleep(s.ctx, errorPause)
+			wait.Sleep(s.ctx, errorPause)
 		}
 	}
 }
@@ -70,8 +71,8 @@ func (s *Server) answerUDP(r *responder, c *counters, b *batch, i int) (answer [
 	message, client := b.message(i)
 	buf := r.respond(&s.config, client, overUDP, message, b.room(i))
 	if r.task == updateTask {
-		if wait := s.startUpdate(r, client); wait != nil {
-			s.replyLater(r, c, wait, b.sender(i))
+		if finish := s.startUpdate(r, client); finish != nil {
+			s.replyLater(r, c, finish, b.sender(i))
 			return nil
 		}
 		buf = r.finish()

@@ -1,14 +1,14 @@
 // Package controlplane assembles the control plane and keeps it in step with the database. The
 // logic is in the packages below it, each of which imports only earlier ones:
 //
-//	model    rows, errors and principals
-//	access   tokens, users, workspaces, sessions and the audit log
-//	live     the live version, the trial and the signing keys
-//	change   the content, order and blame of queued changes
+//	model      rows, errors and principals
+//	access     tokens, users, workspaces, sessions and the audit log
+//	live       the live version, the trial and the signing keys
+//	change     the content, order and blame of queued changes
 //	dnsupdate  the translation of dynamic updates into changes
-//	edit     zones, records, objects, imports and syncs
-//	fleet    polls, acknowledgements, purges, certificates and traffic
-//	publish  plans, the queue, applies, rollbacks, rollouts and evidence
+//	edit       zones, records, objects, imports and syncs
+//	fleet      polls, acknowledgements, purges, certificates and traffic
+//	publish    plans, the queue, applies, rollbacks, rollouts and evidence
 //	authority  serials, DNSSEC and TSIG keys
 //
 // None of them contains SQL or HTTP code, and all their services are safe for concurrent use.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
 // The newest MaxPerUser keys of each user are retained for up to MaxAge.
@@ -155,10 +157,8 @@ func replay(ctx context.Context, store Store, want Row, box cipher.AEAD) (Result
 		case waited >= patience:
 			return Result{}, ErrInUse
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pollInterval) {
 			return Result{}, ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
 const (
@@ -38,12 +40,7 @@ type Store interface {
 func Run(ctx context.Context, store Store, log *slog.Logger) {
 	var seen int64
 	var due time.Time
-	for pause := time.Second; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for pause := time.Second; wait.Sleep(ctx, pause); {
 		pause = time.Second
 		start := time.Now()
 		edit, err := store.LastEdit(ctx)

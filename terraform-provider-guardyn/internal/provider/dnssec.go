@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
 )
 
@@ -74,11 +75,9 @@ func (r *dnssecResource) awaitNodes(ctx context.Context, d *client.DNSSEC, diags
 	ctx, cancel := context.WithTimeout(ctx, min(session.ServeTime, r.session.Timeout))
 	defer cancel()
 	for d.LaggingNodes > 0 {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 250*time.Millisecond) {
 			warnLagging(diags, d.LaggingNodes)
 			return d
-		case <-time.After(250 * time.Millisecond):
 		}
 		if next, err := r.session.API.DNSSEC(ctx, d.Zone); err == nil {
 			d = next

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
 const (
@@ -95,7 +96,7 @@ func (s *Session) follow(ctx context.Context, c *client.Change, done func(*clien
 		switch status := statusOf(err); {
 		case err == nil:
 			c = next
-		case status/100 == 4 && status != http.StatusTooManyRequests, !pause(ctx, time.Second):
+		case status/100 == 4 && status != http.StatusTooManyRequests, !wait.Sleep(ctx, time.Second):
 			return c, err
 		}
 	}

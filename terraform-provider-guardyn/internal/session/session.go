@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/gitops"
+	"github.com/guardyn-edge/guardyn/internal/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -166,18 +167,8 @@ func whenAdmitted[T any](ctx context.Context, request func() (T, error)) (T, err
 	for {
 		v, err := request()
 		e, ok := errors.AsType[*client.Error](err)
-		if !ok || e.Status != http.StatusTooManyRequests || !pause(ctx, max(e.RetryAfter, time.Second)) {
+		if !ok || e.Status != http.StatusTooManyRequests || !wait.Sleep(ctx, max(e.RetryAfter, time.Second)) {
 			return v, err
 		}
-	}
-}
-
-// pause returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
