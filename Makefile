@@ -16,7 +16,7 @@ export GOFLAGS
 PKG ?= ./...
 
 # Packages whose tests run real processes or servers against real deadlines, longest first.
-# They run after all other packages.
+# They run after all other packages, two at a time.
 PROCESS := test/e2e cmd/gdn/internal/cli test/failpoint examples
 
 # Tests in test/e2e that mostly wait for real leases and confirm windows. A busy CPU can make them
@@ -25,6 +25,9 @@ TIMED := ^TestIntegration(Coordinated|CoordinatorsDie|BridgeAway|BridgeDeaths|DN
 
 # Process packages that run only in the integration suite, with all their tests.
 WHOLE := test/compat test/delivery
+
+# Process packages that need the most CPU. They never run at the same time.
+BUSY := ./test/e2e ./test/compat
 
 # Packages that take longest. They start first, so that their waits overlap with other work.
 FIRST := barrier/dynamo cmd/gdn/internal/console bridge/run edge/web barrier/sqlstore barrier/remote \
@@ -72,7 +75,7 @@ WITH_DYNAMO   := go run -tags integration ./internal/testing/testdynamo/with-dyn
 
 .DEFAULT_GOAL := help
 .PHONY: help build dist test-dist demo demo-bridge test test-unit test-process test-integration \
-	compat api compat-fixtures interop \
+	busy-processes waiting-processes compat api compat-fixtures interop \
 	check analyse fmt lint builds covered race race-build vuln bench bench-peers drills soak sim docs clean \
 	generate generated screenshots bench-console provider test-provider bench-provider
 
@@ -126,7 +129,7 @@ test-unit: ## run the unit and simulated tests (COUNT=20: twenty times; STALL=1:
 	@$(call in_provider,$(UNIT) ./...)
 
 test-process: ## run the tests with real processes that need only Go
-	@$(call each,$(FAST_TMP) $(GOTEST) -short -count=1 -p 1,$(call serial,$(call dirs)))
+	@$(call each,$(FAST_TMP) $(GOTEST) -short -count=1 -p 2,$(call serial,$(call dirs)))
 
 # Each package starts its own DynamoDB Local, so that one's load cannot time out another's requests.
 INTEGRATION = $(FAST_TMP) $(WITH_POSTGRES) $(GOTEST) -tags integration -exec '"$(CURDIR)/bin/testselect" exec'
@@ -137,8 +140,19 @@ test-integration: bin/testselect ## run the tests that need other programs, and 
 		ldnsutils lego minio mosquitto nginx npm nsd openssl pgbouncer php-fpm postgresql skopeo unbound
 	@$(call each,$(INTEGRATION),$(call parallel,$(selected)))
 	@$(call each,$(INTEGRATION) -run '$(TIMED)',$(filter ./test/e2e,$(selected)))
-	@$(call each,$(INTEGRATION) -p 2 -skip '$(TIMED)',$(call serial,$(selected)))
-	@$(call each,$(FAST_TMP) $(WITH_POSTGRES) $(GOTEST) -count=1 -p 2 -tags integration,$(filter $(WHOLE:%=./%),$(selected)))
+	@$(MAKE) --no-print-directory -j 2 busy-processes waiting-processes
+
+# The other process packages run two at a time: one that needs much CPU, and one that mostly waits.
+processes = $(call each,$(INTEGRATION) -p 1 -skip '$(TIMED)',$(call serial,$(1)))
+whole     = $(call each,$(FAST_TMP) $(WITH_POSTGRES) $(GOTEST) -count=1 -p 1 -tags integration,$(call among,$(WHOLE),$(1)))
+
+busy-processes:
+	@$(call processes,$(filter $(BUSY),$(selected)))
+	@$(call whole,$(filter $(BUSY),$(selected)))
+
+waiting-processes:
+	@$(call processes,$(filter-out $(BUSY),$(selected)))
+	@$(call whole,$(filter-out $(BUSY),$(selected)))
 	@$(call in_provider,../hack/need.sh tofu && $(FAST_TMP) $(GOTEST) -short -count=1 -tags integration -run 'Lifecycle|Harm' ./acceptance)
 
 compat: ## check interfaces, stored data and mixed fleets against every release
@@ -187,9 +201,9 @@ NO_RACE := ImportIsBounded Scan RememberedPurgesAreBounded MemoryIsAccounted Pur
 	OnlySelectedZonesChange
 NO_RACE := ^Test($(subst $() ,|,$(NO_RACE)))$$
 
-# SQLite's translated C code is slow to instrument and works on memory that the race detector does
-# not track, so leave it out. The Go driver around it is still instrumented.
-RACE_FLAGS := -race -gcflags=modernc.org/libc=-d=checkptr=0 -gcflags=modernc.org/sqlite/lib=-race=false
+# SQLite's translated C code, with its C library and allocator, is slow to instrument and works on
+# memory that the race detector does not track. The Go driver around it is still instrumented.
+RACE_FLAGS := -race $(patsubst %,-gcflags=modernc.org/%=-race=false,sqlite/lib libc/... memory)
 RACETEST   := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(FAST_TMP) $(GOTEST) $(RACE_FLAGS) -short -skip '$(NO_RACE)'
 
 # The simulated fleets keep every core busy, so they run after the rest.
