@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,6 +47,9 @@ type world struct {
 	now      time.Time
 	nodes    []*simulatedNode
 	criteria evidence.Criteria
+	// reporting holds back the repetitions that a report starts, so that their results always go
+	// into the next report.
+	reporting sync.RWMutex
 
 	visitors float64       // requests per second
 	also     func() []call // further requests in each step
@@ -86,6 +90,14 @@ func newWorld(t *testing.T, seed uint64, nodes int, next *zone.Zone) *world {
 		traffic.SetProxy(m.c.Traffic, w)
 		n.session, n.next = newSession(m, Rollout{Members: nodes, Margin: 100}), views[1]
 		w.nodes = append(w.nodes, n)
+	}
+	return w.withSampling(seed)
+}
+
+// withSampling seeds the nodes' choice of samples, independently of the traffic.
+func (w *world) withSampling(seed uint64) *world {
+	for i, n := range w.nodes {
+		traffic.SetRandom(n.m.c.Traffic, rand.NewPCG(seed, uint64(2+i)))
 	}
 	return w
 }
@@ -131,6 +143,8 @@ func (w *world) respond(c call, changed bool) response {
 }
 
 func (w *world) Send(_ context.Context, v *edge.View, r *traffic.Request, _ *pool.Origin) (traffic.Reply, error) {
+	w.reporting.RLock()
+	defer w.reporting.RUnlock()
 	got := w.respond(call{r.Peer, r.Method, r.Path}, v.Generation() > 1)
 	return traffic.Reply{Status: got.status, Wait: got.wait}, nil
 }
@@ -233,7 +247,9 @@ func (w *world) watch(d time.Duration) (harm *evidence.HealthFinding, after time
 		}
 		var members []evidence.Member
 		for i, n := range w.nodes {
+			w.reporting.Lock()
 			members = append(members, evidence.Member{Name: strconv.Itoa(i), Report: n.evidence(w.t.Context()), ReportedAt: w.now})
+			w.reporting.Unlock()
 			n.repeater.work.Wait()
 		}
 		if a := evidence.Assess(w.criteria, members); a.Verdict == verdict.Harmful {

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -24,6 +25,7 @@ func replayLimit(t *testing.T, perTenSeconds uint32, heavyFor time.Duration) (im
 func replayLimitInVirtualTime(t *testing.T, perTenSeconds uint32, heavyFor time.Duration) *evidence.Impact {
 	before := compile(nil, 1, site())
 	recorder, z := traffic.NewRecorder(time.Now), before.Host(www)
+	traffic.SetRandom(recorder, rand.NewPCG(1, 1))
 	go recorder.Run(t.Context())
 	send := func(client int, path string) {
 		var v traffic.Visit

@@ -4,8 +4,9 @@ package traffic
 
 import (
 	"context"
-	"crypto/rand"
+	cryptorand "crypto/rand"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,7 @@ const (
 // with only one Recorder.
 type Recorder struct {
 	now     func() time.Time
+	random  *rand.Rand // selects the samples
 	token   string
 	watches atomic.Pointer[watchIndex] // nil if there are none
 	proxy   atomic.Pointer[Proxy]
@@ -63,8 +65,20 @@ type zoneState struct {
 
 // NewRecorder returns an empty Recorder that reads the time from now.
 func NewRecorder(now func() time.Time) *Recorder {
-	return &Recorder{now: now, token: rand.Text(), zones: map[zone.ID]*zoneState{}, sampleBytes: fair.Budget{Limit: maxSampleMemory}}
+	return &Recorder{
+		now: now, random: rand.New(runtimeSource{}), token: cryptorand.Text(),
+		zones: map[zone.ID]*zoneState{}, sampleBytes: fair.Budget{Limit: maxSampleMemory},
+	}
 }
+
+// runtimeSource is unpredictable, and safe for concurrent use without a lock.
+type runtimeSource struct{}
+
+func (runtimeSource) Uint64() uint64 { return rand.Uint64() }
+
+// SetRandom makes source select the samples of r, so that a simulation is reproducible. Call it
+// before r records anything. If r records concurrently, source must be safe for concurrent use.
+func SetRandom(r *Recorder, source rand.Source) { r.random = rand.New(source) }
 
 // ProbeHeader carries the probe token in the node's requests to itself.
 const ProbeHeader = "X-Guardyn-Probe"

@@ -1,7 +1,6 @@
 package traffic
 
 import (
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -68,18 +67,18 @@ func (it *item) size() int64 { return int64(len(it.data)+len(it.data)/8) + itemO
 // busy zones.
 func (r *Recorder) admit() (shift uint8, ok bool) {
 	shift = uint8(min(max((r.taken.Load()-freeSamples)/admitStep, 0), maxShift))
-	return shift, oneIn(shift)
+	return shift, r.oneIn(shift)
 }
 
 // draw decides at the stratum's rate whether to take a sample. admitted is the shift that admit
 // returned. The overall chance of passing both steps is one in 2^shift.
-func (res *reservoir) draw(stratum, admitted uint8) (shift uint8, take bool) {
+func (r *Recorder) draw(res *reservoir, stratum, admitted uint8) (shift uint8, take bool) {
 	shift = uint8(res.shifts.Load() >> (4 * stratum) & maxShift)
-	return admitted + shift, oneIn(shift)
+	return admitted + shift, r.oneIn(shift)
 }
 
 // oneIn returns true with a probability of 2^-shift.
-func oneIn(shift uint8) bool { return shift == 0 || rand.Uint32()&(1<<shift-1) == 0 }
+func (r *Recorder) oneIn(shift uint8) bool { return shift == 0 || r.random.Uint32()&(1<<shift-1) == 0 }
 
 // insert adds a sample that draw selected.
 func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it item) {
@@ -92,7 +91,7 @@ func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it ite
 	}
 	shifts := res.shifts.Load()
 	busy := pressure > 0 || len(res.items) >= maxZoneSamples/2
-	if busy && shifts>>(4*it.stratum)&maxShift < maxShift && rand.IntN(samplesPerShift) < 1<<pressure {
+	if busy && shifts>>(4*it.stratum)&maxShift < maxShift && r.random.IntN(samplesPerShift) < 1<<pressure {
 		res.shifts.Store(shifts + 1<<(4*it.stratum))
 	}
 	for len(res.items) > 0 && res.owner != owner && !r.recharge(res, owner) {

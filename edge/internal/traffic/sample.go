@@ -173,7 +173,7 @@ func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []
 		stratum = 1 + uint8((uint(node)*4+uint(qtype))%(strata-1))
 	}
 	s := r.state(z)
-	if shift, take := s.queries.draw(stratum, shift); take && !z.Config.Settings.NoReplay {
+	if shift, take := r.draw(&s.queries, stratum, shift); take && !z.Config.Settings.NoReplay {
 		b := appendField(make([]byte, 0, 128), string(resolver.AsSlice()))
 		data := string(append(binary.BigEndian.AppendUint16(b, qtype), name...))
 		r.insert(z.Owner(), s, &s.queries, item{data: data, at: r.now().UnixNano(), stratum: stratum, shift: shift})

@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"reflect"
@@ -80,6 +81,7 @@ func (r *Recorder) get(view *edge.View, host, path string, status int) {
 
 func TestSamplesAreFair(t *testing.T) {
 	r, view := NewRecorder(time.Now), viewOf(t, nil, 1, 2, nil)
+	SetRandom(r, rand.NewPCG(1, 1))
 	big := view.Host("z0.example")
 	for i := range 100_000 {
 		if i == 50_000 {

@@ -100,7 +100,7 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 		return false
 	}
 	v.sample.stratum, v.owner = requestStratum(host, path), z.Owner()
-	v.sample.shift, sample = v.state.requests.draw(v.sample.stratum, shift)
+	v.sample.shift, sample = r.draw(&v.state.requests, v.sample.stratum, shift)
 	return sample && !z.Config.Settings.NoReplay
 }
 
