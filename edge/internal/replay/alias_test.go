@@ -20,7 +20,7 @@ func TestChangeOfRecordToAlias(t *testing.T) {
 	} {
 		before := compile(nil, 1, site())
 		after := compile(before, 2, site(record("db", "ALIAS", target), record("same", "A", "192.0.2.2")))
-		if got := firstEffect((&Comparison{Before: before, After: after}).Run(t.Context(), visited(before))); got != want {
+		if got := firstEffect((&Comparison{Before: before, After: after}).runUntimed(t, visited(before))); got != want {
 			t.Errorf("%s: got %q, want %q", target, got, want)
 		}
 	}
@@ -41,7 +41,7 @@ func TestRemovingAnAliasTargetInAnotherZoneIsHarmful(t *testing.T) {
 	must(0, <-served)
 
 	after := compile(live.Load(), 2, site(record("db", "", "")), other)
-	impact := (&Comparison{Before: live.Load(), After: after}).Run(t.Context(), recorder)
+	impact := (&Comparison{Before: live.Load(), After: after}).runUntimed(t, recorder)
 	if got, want := firstEffect(impact), "! 1 A query: answered → SERVFAIL"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -180,6 +181,13 @@ func visited(v *edge.View) *traffic.Recorder {
 	return recorder
 }
 
+// runUntimed calls Run with a stopped clock, so that a busy machine neither skips samples nor makes
+// rules look costly.
+func (c *Comparison) runUntimed(t *testing.T, recorder *traffic.Recorder) (impact *evidence.Impact) {
+	synctest.Test(t, func(t *testing.T) { impact = c.Run(t.Context(), recorder) })
+	return impact
+}
+
 func TestEffects(t *testing.T) {
 	public, private := issue("public", nil), issue("private", nil)
 	middle := issue("intermediate", private)
@@ -251,7 +259,7 @@ func TestEffects(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := compile(nil, 1, site(c.before...))
-			impact := (&Comparison{Before: before, After: compile(before, 2, site(c.after...)), Now: time.Now(), Roots: roots}).Run(t.Context(), visited(before))
+			impact := (&Comparison{Before: before, After: compile(before, 2, site(c.after...)), Now: time.Now(), Roots: roots}).runUntimed(t, visited(before))
 			if got := firstEffect(impact); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -299,7 +307,7 @@ func TestFailuresOfARevertedTrialHideNoHarm(t *testing.T) {
 	recorder.Swapping(bad, good)
 	for path, harmful := range map[string]bool{"/cart": true, "/wp-login": false} {
 		after := compile(good, 3, site(block(fmt.Sprintf("http.path == %q", path))))
-		if impact := (&Comparison{Before: good, After: after}).Run(t.Context(), recorder); impact.Harmful != harmful {
+		if impact := (&Comparison{Before: good, After: after}).runUntimed(t, recorder); impact.Harmful != harmful {
 			t.Errorf("blocking %s: %q, want harmful %t", path, firstEffect(impact), harmful)
 		}
 	}
@@ -340,7 +348,7 @@ func TestRedirectTargets(t *testing.T) {
 			c.also(next)
 		}
 		comparison, got := &Comparison{Before: before, After: compile(before, 2, next, other)}, ""
-		if impact := comparison.Run(t.Context(), recorder); strings.Contains(impact.Harm(), "redirect to a missing page") {
+		if impact := comparison.runUntimed(t, recorder); strings.Contains(impact.Harm(), "redirect to a missing page") {
 			got = missing
 		} else if a := Arrive(comparison.After, &traffic.Request{Method: "GET", Host: www, Path: c.from, ProtoMajor: 1, Header: http.Header{}}); a != nil {
 			got = "http://" + a.Last.Host + a.Last.Target()
@@ -375,7 +383,7 @@ func TestTargetsAreFollowed(t *testing.T) {
 		before := compile(nil, 1, site(c.before...))
 		recorder, z := traffic.NewRecorder(time.Now), before.Host(www)
 		recorder.Query(z, 0, []byte(z.Apex()), c.qtype)
-		impact := (&Comparison{Before: before, After: compile(before, 2, site(c.after...))}).Run(t.Context(), recorder)
+		impact := (&Comparison{Before: before, After: compile(before, 2, site(c.after...))}).runUntimed(t, recorder)
 		if got := firstEffect(impact); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -389,7 +397,7 @@ func TestAddedAndRemovedZones(t *testing.T) {
 		"db.example.com: 1 A query: answered → REFUSED":      nil,
 	} {
 		before := compile(nil, 1, site())
-		impact := (&Comparison{Before: before, After: compile(before, 2, zones...)}).Run(t.Context(), visited(before))
+		impact := (&Comparison{Before: before, After: compile(before, 2, zones...)}).runUntimed(t, visited(before))
 		if !strings.Contains(impact.Harm(), want) || impact.Queries != 2 {
 			t.Errorf("%d queries, harm %q; want %q", impact.Queries, impact.Harm(), want)
 		}
@@ -407,10 +415,10 @@ func TestSamplesBelongToTheZoneID(t *testing.T) {
 	first := compile(nil, 1, site())
 	recorder := visited(first)
 	replace := &Comparison{Before: first, After: compile(first, 2, successor(moved, block(`http.path == "/shop"`)))}
-	if impact := replace.Run(t.Context(), recorder); len(impact.Effects) > 0 {
+	if impact := replace.runUntimed(t, recorder); len(impact.Effects) > 0 {
 		t.Errorf("the successor's rules saw the requests: %+v", impact.Effects)
 	}
-	impact := (&Comparison{Before: first, After: compile(first, 2, successor(record("www", "", "")))}).Run(t.Context(), recorder)
+	impact := (&Comparison{Before: first, After: compile(first, 2, successor(record("www", "", "")))}).runUntimed(t, recorder)
 	if impact.Harm() == "" || slices.ContainsFunc(impact.Effects, func(e evidence.ImpactEffect) bool { return e.Example != "" }) {
 		t.Errorf("losing a host must be harmful and show no path: %+v", impact.Effects)
 	}
@@ -419,7 +427,7 @@ func TestSamplesBelongToTheZoneID(t *testing.T) {
 	second := compile(empty, 3, successor())
 	recorder.Swapping(first, empty)
 	recorder.Swapping(empty, second)
-	if impact := (&Comparison{Before: second, After: compile(second, 4, successor(moved))}).Run(t.Context(), recorder); impact.Requests+impact.Queries > 0 {
+	if impact := (&Comparison{Before: second, After: compile(second, 4, successor(moved))}).runUntimed(t, recorder); impact.Requests+impact.Queries > 0 {
 		t.Errorf("the successor inherited samples: %+v", impact)
 	}
 	recorder.Swapping(second, first)
@@ -489,7 +497,7 @@ func TestNormalizeURLs(t *testing.T) {
 			visit.Capture(&r)
 		}
 		visit.End(http.StatusOK, time.Now())
-		if got := firstEffect((&Comparison{Before: before, After: after}).Run(t.Context(), recorder)); got != want {
+		if got := firstEffect((&Comparison{Before: before, After: after}).runUntimed(t, recorder)); got != want {
 			t.Errorf("%s: got %q, want %q", target, got, want)
 		}
 	}
