@@ -256,6 +256,7 @@ func TestOneClientDilutesTheBaseline(t *testing.T) {
 	attacker := address(1 << 22)
 	for _, after := range []time.Duration{0, time.Minute} {
 		inTrialAndBake(t, after.String(), 2, movedOrigin, func(t *testing.T, w *world) {
+			w.withSampling(320) // the samples include 18 of the visitors' writes, and none that failed
 			var stop time.Time
 			w.also = func() []call {
 				calls := []call{{w.visit().client, "POST", "/checkout"}}

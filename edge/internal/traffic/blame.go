@@ -90,7 +90,7 @@ func (z *ZoneWatch) learn() {
 			hostVolumes[key[0]] = new(volumes)
 		}
 		hostVolumes[key[0]].add(bucketOf(s.client), c, sample.Volume)
-		groups[key].before.add(bucketOf(s.client), c)
+		groups[key].before.add(bucketOf(s.client), c, sample.Volume)
 	}
 	for bucket, v := range byBucket {
 		if 3*v > volume {
@@ -135,7 +135,7 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 			z.addGroup(l, o.group, new(groupLedger), evidence.MaxGroups)
 		}
 		if g := l.groups[o.group]; g != nil {
-			g.after.add(o.bucket, c)
+			g.after.add(o.bucket, c, 1)
 			g.add(o.withStatusOnly())
 		}
 	}

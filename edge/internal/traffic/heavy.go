@@ -80,9 +80,12 @@ func (w *witnesses) crowdedOut(rule *rules.Rule, key string, bucket uint8, at ti
 type groupCounts struct {
 	hostCounts
 	successes evidence.ClientCounts
+	volume    float64 // the number of requests that the counted ones represent
 }
 
-func (g *groupCounts) add(bucket uint8, c class) {
+// add counts a request, or a sample that represents volume requests.
+func (g *groupCounts) add(bucket uint8, c class, volume float64) {
+	g.volume += max(volume, 1)
 	if g.count(c, 0); c == succeeded {
 		g.successes.Count(bucket)
 	}
@@ -90,12 +93,16 @@ func (g *groupCounts) add(bucket uint8, c class) {
 
 // weighed returns the counts with the heaviest client's successes limited to those of the next one.
 func (g *groupCounts) weighed() evidence.TrafficCounts {
-	first, second := uint32(0), uint32(fewSuccesses)
+	var first, second uint32
 	for _, n := range g.successes {
 		first, second = max(first, n), max(second, min(first, n))
 	}
-	c := g.read()
-	c.Requests -= uint64(first - min(first, second))
+	c, allowed := g.read(), uint32(fewSuccesses)
+	if second > 0 {
+		// The allowance is in requests. As many samples could outweigh all those of the other clients.
+		allowed = max(second, uint32(fewSuccesses*float64(c.Requests)/g.volume))
+	}
+	c.Requests -= uint64(first - min(first, allowed))
 	return c
 }
 
