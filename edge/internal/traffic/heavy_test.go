@@ -58,9 +58,9 @@ func TestGroupWithFewClientsKeepsItsBaseline(t *testing.T) {
 		own, others int
 		want        uint64
 	}{
-		"quiet group":              {8, 1, 9},
+		"quiet group":                {8, 1, 9},
 		"quiet, with a heavy client": {50, 1, fewSuccesses + 1},
-		"busy, with one client":    {10_000, 0, fewSuccesses},
+		"busy, with one client":      {10_000, 0, fewSuccesses},
 	} {
 		got, _ := groupBaseline(t, func(send func(client, status int)) {
 			for range c.own {
