@@ -2,7 +2,6 @@ package remote_test
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"regexp"
 	"strconv"
@@ -64,46 +63,48 @@ func TestDocumentation(t *testing.T) {
 func TestHosts(t *testing.T) {
 	for _, protocol := range []string{"HTTP/1.1", "HTTP/2.0"} {
 		t.Run(protocol, func(t *testing.T) {
-			t.Parallel()
-			s := newSpy()
-			h := remote.NewHandler(s.backend(), authorize, remote.Options{Wait: 1300 * time.Millisecond})
-			server := httptest.NewUnstartedServer(http.StripPrefix(prefix, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.Proto != protocol {
-					t.Errorf("asked by %s", r.Proto)
+			inMemory(t, func(t testing.TB) {
+				s := newSpy()
+				h := remote.NewHandler(s.backend(), authorize, remote.Options{Wait: 1300 * time.Millisecond})
+				server := newServer(t, http.StripPrefix(prefix, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if r.Proto != protocol {
+						t.Errorf("asked by %s", r.Proto)
+					}
+					h.ServeHTTP(w, r)
+				})))
+				server.Config.ReadTimeout, server.Config.WriteTimeout = time.Second, time.Second
+				server.EnableHTTP2 = protocol == "HTTP/2.0"
+				server.StartTLS()
+				server.Client().Transport.(*http.Transport).DialContext = t.(memoryTest).host.DialContext
+				defer server.Close()
+				defer h.Close()
+				for _, m := range methods {
+					c := client(t, server.URL, m.who, remote.ClientOptions{HTTP: server.Client()})
+					if err := m.call(t.Context(), c); err != nil {
+						t.Errorf("%s: %v", m.name, err)
+					}
 				}
-				h.ServeHTTP(w, r)
-			})))
-			server.Config.ReadTimeout, server.Config.WriteTimeout = time.Second, time.Second
-			server.EnableHTTP2 = protocol == "HTTP/2.0"
-			server.StartTLS()
-			defer server.Close()
-			defer h.Close()
-			for _, m := range methods {
-				c := client(t, server.URL, m.who, remote.ClientOptions{HTTP: server.Client()})
-				if err := m.call(t.Context(), c); err != nil {
-					t.Errorf("%s: %v", m.name, err)
+				poll := func(seen string) (int, string) {
+					req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+prefix+"/watch?topic=head&seen="+seen, nil)
+					if err != nil {
+						t.Fatal(err)
+					}
+					req.Header.Set("Authorization", "Bearer "+credential(coordinator))
+					resp, err := server.Client().Do(req)
+					if err != nil {
+						t.Fatal(err)
+					}
+					defer resp.Body.Close()
+					body := make([]byte, resp.ContentLength)
+					_, _ = resp.Body.Read(body)
+					return resp.StatusCode, strings.TrimSuffix(strings.TrimPrefix(string(body), `{"seen":"`), `"}`)
 				}
-			}
-			poll := func(seen string) (int, string) {
-				req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+prefix+"/watch?topic=head&seen="+seen, nil)
-				if err != nil {
-					t.Fatal(err)
+				_, seen := poll("")
+				began := time.Now()
+				if status, _ := poll(seen); status != 204 || time.Since(began) < 1300*time.Millisecond {
+					t.Errorf("%d after %s", status, time.Since(began))
 				}
-				req.Header.Set("Authorization", "Bearer "+credential(coordinator))
-				resp, err := server.Client().Do(req)
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer resp.Body.Close()
-				body := make([]byte, resp.ContentLength)
-				_, _ = resp.Body.Read(body)
-				return resp.StatusCode, strings.TrimSuffix(strings.TrimPrefix(string(body), `{"seen":"`), `"}`)
-			}
-			_, seen := poll("")
-			began := time.Now()
-			if status, _ := poll(seen); status != 204 || time.Since(began) < 1300*time.Millisecond {
-				t.Errorf("%d after %s", status, time.Since(began))
-			}
+			})
 		})
 	}
 }

@@ -1,6 +1,11 @@
 package remote
 
-import "time"
+import (
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/network"
+)
 
 // Bounds that tests stay under or go over.
 const (
@@ -41,3 +46,8 @@ func Codes() int { return len(statuses) }
 
 // SetBodyTimeout makes h wait less for bodies. Call it before h is used.
 func (h *Handler) SetBodyTimeout(d time.Duration) { h.body = d }
+
+// SetNetwork makes c's default transport dial over n, with the same limits. Call it before c is used.
+func (c *Client) SetNetwork(n network.Network) {
+	c.http.Transport.(*http.Transport).DialContext = n.DialContext
+}

@@ -3,16 +3,19 @@ package remote_test
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
+	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 )
 
 const prefix = "/v1/barrier/edge"
@@ -44,10 +47,43 @@ func authorize(r *http.Request) (remote.Principal, error) {
 	}, nil
 }
 
+// memoryTest is a test whose servers and clients use an in-memory network instead of sockets.
+type memoryTest struct {
+	testing.TB
+	host *memnet.Host
+}
+
+// inMemory runs f in virtual time, on an in-memory network.
+func inMemory(t *testing.T, f func(testing.TB)) {
+	synctest.Test(t, func(t *testing.T) { f(memoryTest{t, memnet.New(64 << 10).Host("127.0.0.1")}) })
+}
+
+// listen binds a free loopback port on the test's network.
+func listen(t testing.TB) net.Listener {
+	t.Helper()
+	var l net.Listener
+	var err error
+	if m, ok := t.(memoryTest); ok {
+		l, err = m.host.Listen("127.0.0.1:0")
+	} else {
+		l, err = net.Listen("tcp", "127.0.0.1:0")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// newServer returns an unstarted server on the test's network.
+func newServer(t testing.TB, h http.Handler) *httptest.Server {
+	return &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: h}}
+}
+
 // serve runs a handler of b behind a real server, until t ends.
 func serve(t testing.TB, b remote.Backend, o remote.Options) (*httptest.Server, *remote.Handler) {
 	h := remote.NewHandler(b, authorize, o)
-	s := httptest.NewServer(http.StripPrefix(prefix, h))
+	s := newServer(t, http.StripPrefix(prefix, h))
+	s.Start()
 	t.Cleanup(func() {
 		h.Close() // first, so that watches do not keep the server
 		s.Close()
@@ -58,10 +94,15 @@ func serve(t testing.TB, b remote.Backend, o remote.Options) (*httptest.Server, 
 // client speaks to the server at address as p.
 func client(t testing.TB, address string, p remote.Principal, o remote.ClientOptions) *remote.Client {
 	t.Helper()
-	o.Authorize = remote.Bearer(credential(p))
+	if o.Authorize == nil {
+		o.Authorize = remote.Bearer(credential(p))
+	}
 	c, err := remote.NewClient(address+prefix, o)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if m, ok := t.(memoryTest); ok && o.HTTP == nil {
+		c.SetNetwork(m.host)
 	}
 	t.Cleanup(c.Close)
 	return c

@@ -20,7 +20,7 @@ import (
 )
 
 // unknown asserts that err tells nothing about the call's outcome.
-func unknown(t *testing.T, what string, err error) {
+func unknown(t testing.TB, what string, err error) {
 	t.Helper()
 	if err == nil || barrier.Code(err) != "" || errors.Is(err, remote.ErrForbidden) || errors.Is(err, remote.ErrUnavailable) {
 		t.Errorf("%s: %v", what, err)
@@ -173,12 +173,9 @@ func TestRedirects(t *testing.T) {
 }
 
 // raw accepts connections and lets answer say what is sent on each, after the first bytes of a request came.
-func raw(t *testing.T, answer func(net.Conn)) (address string, accepted *atomic.Int64) {
+func raw(t testing.TB, answer func(net.Conn)) (address string, accepted *atomic.Int64) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := listen(t)
 	accepted = new(atomic.Int64)
 	done := make(chan struct{})
 	go func() {
@@ -238,29 +235,33 @@ func TestServersThatNeverEnd(t *testing.T) {
 	}
 	for name, answer := range tests {
 		t.Run(name, func(t *testing.T) {
-			address, _ := raw(t, answer)
-			c := client(t, address, coordinator, remote.ClientOptions{Timeout: 40 * time.Millisecond, TransferTimeout: 40 * time.Millisecond})
-			for _, m := range methods {
-				sent.Store(0)
-				var before, after runtime.MemStats
-				runtime.ReadMemStats(&before)
-				began := time.Now()
-				unknown(t, m.name, m.call(t.Context(), c))
-				if d := time.Since(began); d > 5*time.Second {
-					t.Errorf("%s took %s", m.name, d)
+			inMemory(t, func(t testing.TB) {
+				address, _ := raw(t, answer)
+				c := client(t, address, coordinator, remote.ClientOptions{Timeout: 40 * time.Millisecond, TransferTimeout: 40 * time.Millisecond})
+				for _, m := range methods {
+					sent.Store(0)
+					var before, after runtime.MemStats
+					runtime.ReadMemStats(&before)
+					began := time.Now()
+					unknown(t, m.name, m.call(t.Context(), c))
+					if d := time.Since(began); d > 5*time.Second {
+						t.Errorf("%s took %s", m.name, d)
+					}
+					runtime.ReadMemStats(&after)
+					if n := after.TotalAlloc - before.TotalAlloc; n > 4<<20 {
+						t.Errorf("%s allocated %d bytes, of %d that were sent", m.name, n, sent.Load())
+					}
 				}
-				runtime.ReadMemStats(&after)
-				if n := after.TotalAlloc - before.TotalAlloc; n > 4<<20 {
-					t.Errorf("%s allocated %d bytes, of %d that were sent", m.name, n, sent.Load())
-				}
-			}
+			})
 		})
 	}
 }
 
 // A body in the right manner that comes drop by drop is given up in time, and one that is too long before it is read.
-func TestSlowAndLongBodies(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func TestSlowAndLongBodies(t *testing.T) { inMemory(t, testSlowAndLongBodies) }
+
+func testSlowAndLongBodies(t testing.TB) {
+	server := newServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Barrier-Answer", r.Header.Get("Barrier-Request"))
 		kind := "application/json"
 		if strings.HasSuffix(r.URL.Path, "/artefact") && r.Method == http.MethodGet {
@@ -290,16 +291,13 @@ func TestSlowAndLongBodies(t *testing.T) {
 			}
 		}
 	}))
+	server.Start()
 	defer server.Close()
 	for _, how := range []string{"drops", "long"} {
-		c, err := remote.NewClient(server.URL+prefix, remote.ClientOptions{
+		c := client(t, server.URL, coordinator, remote.ClientOptions{
 			Timeout: 40 * time.Millisecond, TransferTimeout: 40 * time.Millisecond,
 			Authorize: func(r *http.Request) error { r.Header.Set("Test", how); return nil },
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
 		for _, m := range methods {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)

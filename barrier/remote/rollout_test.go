@@ -44,7 +44,9 @@ func (p prepared) Discard()                   {}
 
 // A whole cohort of real drivers, each with its own credentials and no others, rolls out over HTTP. Members poll so seldom
 // that hints alone move them.
-func TestRolloutOverHTTP(t *testing.T) {
+func TestRolloutOverHTTP(t *testing.T) { inMemory(t, testRolloutOverHTTP) }
+
+func testRolloutOverHTTP(t testing.TB) {
 	const n = 5
 	s := memory.New(memory.Options{})
 	server, _ := serve(t, remote.Backend{Store: s, Leases: s, Artefacts: s}, remote.Options{})
@@ -85,7 +87,6 @@ func TestRolloutOverHTTP(t *testing.T) {
 		barrier.NewCoordinator(barrier.CoordinatorOptions{Store: cc, Leases: cc, Lease: 2 * time.Second, Logger: quiet}).Run(ctx)
 	})
 	for _, text := range []string{"one", "two"} {
-		began := time.Now()
 		ro, err := barrier.Proposer{Store: op, Artefacts: op, Host: echo{}}.Propose(ctx, []byte(text), barrier.Proposal{Proposer: "alice"})
 		if err != nil {
 			t.Fatal(err)
@@ -104,6 +105,5 @@ func TestRolloutOverHTTP(t *testing.T) {
 		if err != nil || row.Committed != ro.Pointer() {
 			t.Errorf("committed is %v, %v", row.Committed, err)
 		}
-		t.Logf("%s: from the proposal to the last of %d members %s", text, n, time.Since(began).Round(time.Millisecond))
 	}
 }

@@ -13,13 +13,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
-	"github.com/guardyn-edge/guardyn/internal/network"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 )
 
 // post makes a POST as the coordinator with a body of the test's.
@@ -258,21 +255,11 @@ func TestLongReasonsAreCutAlike(t *testing.T) {
 }
 
 // Clients that do not go on with it are cut off, and nothing is left of them.
-func TestSlowClients(t *testing.T) { synctest.Test(t, testSlowClients) }
+func TestSlowClients(t *testing.T) { inMemory(t, testSlowClients) }
 
-func testSlowClients(t *testing.T) {
+func testSlowClients(t testing.TB) {
 	s := newSpy()
-	const address = "127.0.0.1:80"
-	host := memnet.New(64 << 10).Host("127.0.0.1")
-	l, err := host.Listen(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := remote.NewHandler(s.backend(), authorize, remote.Options{})
-	server := &http.Server{Handler: http.StripPrefix(prefix, h)}
-	go func() { _ = server.Serve(l) }()
-	defer server.Close()
-	defer h.Close()
+	server, h := serve(t, s.backend(), remote.Options{})
 	h.SetBodyTimeout(100 * time.Millisecond)
 	before := runtime.NumGoroutine()
 	head := "POST " + prefix + "/claim HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nAuthorization: Bearer " + credential(coordinator) + "\r\n"
@@ -283,7 +270,7 @@ func testSlowClients(t *testing.T) {
 		"no body":      head + "Content-Length: 11\r\n\r\n",
 	} {
 		wg.Go(func() {
-			conn, err := host.DialContext(t.Context(), "tcp", address)
+			conn, err := t.(memoryTest).host.DialContext(t.Context(), "tcp", server.Listener.Addr().String())
 			if err != nil {
 				t.Error(err)
 				return
@@ -306,14 +293,13 @@ func testSlowClients(t *testing.T) {
 	s.hold = make(chan struct{})
 	release := time.AfterFunc(1500*time.Millisecond, func() { close(s.hold) })
 	defer release.Stop()
-	overHost := remote.ClientOptions{HTTP: &http.Client{Transport: network.Transport(host)}}
-	if err := client(t, "http://"+address, coordinator, overHost).Claim(t.Context(), 1); err != nil {
+	if err := client(t, server.URL, coordinator, remote.ClientOptions{}).Claim(t.Context(), 1); err != nil {
 		t.Error(err)
 	}
 }
 
 // settled waits until no more goroutines run than before.
-func settled(t *testing.T, before int) {
+func settled(t testing.TB, before int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -330,7 +316,9 @@ func settled(t *testing.T, before int) {
 }
 
 // A store that does not answer is given up by the handler, also when its client does not give up.
-func TestSlowStore(t *testing.T) {
+func TestSlowStore(t *testing.T) { inMemory(t, testSlowStore) }
+
+func testSlowStore(t testing.TB) {
 	s := newSpy()
 	s.hold = make(chan struct{})
 	defer close(s.hold)
