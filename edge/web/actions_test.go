@@ -92,7 +92,9 @@ func TestEveryActionInEveryPhase(t *testing.T) {
 				continue
 			}
 			delete(rows, acting{phase, action})
-			t.Run(string(phase)+" "+string(action), func(t *testing.T) { row.run(t, phase) })
+			t.Run(string(phase)+" "+string(action), func(t *testing.T) {
+				inMemory(t, func(t testing.TB) { row.run(t, phase) })
+			})
 		}
 	}
 	for a := range rows {
@@ -100,7 +102,7 @@ func TestEveryActionInEveryPhase(t *testing.T) {
 	}
 }
 
-func (row actionRow) run(t *testing.T, phase zone.Phase) {
+func (row actionRow) run(t testing.TB, phase zone.Phase) {
 	named := func(name string) *origin {
 		return startOrigin(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Own", "1") })
 	}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -92,22 +91,19 @@ func TestForwardAuthPrecedesCache(t *testing.T) {
 	}
 }
 
-func TestForwardAuthFailsClosed(t *testing.T) {
-	closed, release, err := testport.Reserve()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer release()
+func TestForwardAuthFailsClosed(t *testing.T) { inMemory(t, testForwardAuthFailsClosed) }
+
+func testForwardAuthFailsClosed(t testing.TB) {
 	o, n, good := startOrigin(t), startNode(t), startOrigin(t).address()
 	responds := func(text string) string { return rawOrigin(t, "HTTP/1.1 "+text) }
 	admit := protect(zone.Parameters{}, good)
 	for address, want := range map[string]int{
-		closed:                            502,
-		responds("200 OK\r\nCut"):         502,
-		responds("101 Switching\r\n\r\n"): 502,
-		responds("304 Same\r\n\r\n"):      304,
-		responds("401 Who\r\n\r\n"):       401,
-		responds("500 Oops\r\n\r\n"):      500,
+		refusingOrigin:                                                  502,
+		responds("200 OK\r\nCut"):                                       502,
+		responds("101 Switching\r\n\r\n"):                               502,
+		responds("304 Same\r\n\r\n"):                                    304,
+		responds("401 Who\r\n\r\n"):                                     401,
+		responds("500 Oops\r\n\r\n"):                                    500,
 		responds("403 No\r\n\r\n" + strings.Repeat("x", maxAuthBody+1)): 502,
 	} {
 		n.publish(site(o.address(), admit, protect(zone.Parameters{}, address)))
@@ -128,7 +124,7 @@ func TestForwardAuthFailsClosed(t *testing.T) {
 	if got := n.get("/private/").status; got != 400 {
 		t.Errorf("five rules: status %d, want 400", got)
 	}
-	n.publish(site(o.address(), protect(zone.Parameters{}, closed, good)))
+	n.publish(site(o.address(), protect(zone.Parameters{}, refusingOrigin, good)))
 	for range 2 {
 		if got := n.get("/private/").status; got != 200 {
 			t.Errorf("one of two origins down: status %d", got)

@@ -22,7 +22,6 @@ import (
 
 // A client of HTTP/2 that gives no window takes nothing of an answer; it loses the stream, and the slot is free.
 func TestStreamThatTakesNothingIsReset(t *testing.T) {
-	a := newAuthority(t)
 	for _, tc := range []struct {
 		name   string
 		answer http.HandlerFunc
@@ -37,24 +36,27 @@ func TestStreamThatTakesNothingIsReset(t *testing.T) {
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			answers := []http.HandlerFunc{}
-			path := ":path: /own"
-			if tc.answer != nil {
-				answers, path = append(answers, tc.answer), ":path: /"
-			}
-			o := startOrigin(t, answers...)
-			n := startNode(t, withTLS, func(c *Config) { c.MaxRequests, c.WriteStall = 2, 50*time.Millisecond })
-			n.publish(site(o.address(), tlsHost("www.example.com", a.issue(false, "www.example.com")),
-				rule(zone.PhaseCustom, `http.path == "/own"`, zone.ActionBlock, zone.Parameters{})))
-			c := n.http2(a, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
-			for range 2 {
-				c.request(true, ":method: GET", ":scheme: https", ":authority: www.example.com", path)
-			}
-			c.resets(2)
-			testwait.Until(t, "the slots are free", func() bool { return n.Metrics().InFlight == 0 })
-			if got := n.get("/own"); got.status != 403 {
-				t.Errorf("after it: %+v", got)
-			}
+			inMemory(t, func(t testing.TB) {
+				a := newAuthority(t)
+				answers := []http.HandlerFunc{}
+				path := ":path: /own"
+				if tc.answer != nil {
+					answers, path = append(answers, tc.answer), ":path: /"
+				}
+				o := startOrigin(t, answers...)
+				n := startNode(t, withTLS, func(c *Config) { c.MaxRequests, c.WriteStall = 2, 50*time.Millisecond })
+				n.publish(site(o.address(), tlsHost("www.example.com", a.issue(false, "www.example.com")),
+					rule(zone.PhaseCustom, `http.path == "/own"`, zone.ActionBlock, zone.Parameters{})))
+				c := n.http2(a, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
+				for range 2 {
+					c.request(true, ":method: GET", ":scheme: https", ":authority: www.example.com", path)
+				}
+				c.resets(2)
+				testwait.Until(t, "the slots are free", func() bool { return n.Metrics().InFlight == 0 })
+				if got := n.get("/own"); got.status != 403 {
+					t.Errorf("after it: %+v", got)
+				}
+			})
 		})
 	}
 }
@@ -79,7 +81,9 @@ func (c *http2Client) resets(n int) {
 }
 
 // A slow reader that takes something keeps its stream.
-func TestStreamThatTakesALittleGoesOn(t *testing.T) {
+func TestStreamThatTakesALittleGoesOn(t *testing.T) { inMemory(t, testStreamThatTakesALittleGoesOn) }
+
+func testStreamThatTakesALittleGoesOn(t testing.TB) {
 	a := newAuthority(t)
 	const size = 20_000
 	o := startOrigin(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, strings.Repeat("a", size)) })
@@ -181,7 +185,9 @@ func TestRequestsOfOneZoneAreBounded(t *testing.T) {
 }
 
 // A WebSocket over which nothing passes ends; one over which anything does, either way, goes on.
-func TestTunnelIdle(t *testing.T) {
+func TestTunnelIdle(t *testing.T) { inMemory(t, testTunnelIdle) }
+
+func testTunnelIdle(t testing.TB) {
 	o := startOrigin(t, echoUpgrade)
 	n := startNode(t, func(c *Config) { c.StreamIdleTimeout = 300 * time.Millisecond })
 	n.publish(site(o.address()))
@@ -206,7 +212,9 @@ func TestTunnelIdle(t *testing.T) {
 }
 
 // Only one side of a tunnel speaks: the other one's silence does not end it.
-func TestTunnelOfOneSide(t *testing.T) {
+func TestTunnelOfOneSide(t *testing.T) { inMemory(t, testTunnelOfOneSide) }
+
+func testTunnelOfOneSide(t testing.TB) {
 	n := startNode(t, func(c *Config) { c.StreamIdleTimeout = 300 * time.Millisecond })
 	n.publish(site(scriptedOrigin(t, func(_ int, c net.Conn, b *bufio.Reader) {
 		if _, err := http.ReadRequest(b); err != nil {
@@ -230,52 +238,56 @@ func TestTunnelOfOneSide(t *testing.T) {
 func TestAnswerThatFallsSilent(t *testing.T) {
 	for _, h2 := range []bool{false, true} {
 		t.Run(fmt.Sprintf("HTTP/2 %v", h2), func(t *testing.T) {
-			silent := make(chan struct{})
-			answer := func(w http.ResponseWriter, r *http.Request) {
-				tick := time.NewTicker(100 * time.Millisecond)
-				defer tick.Stop()
-				for i := range 8 {
-					fmt.Fprint(w, i)
-					w.(http.Flusher).Flush()
-					<-tick.C
+			inMemory(t, func(t testing.TB) {
+				silent := make(chan struct{})
+				answer := func(w http.ResponseWriter, r *http.Request) {
+					tick := time.NewTicker(100 * time.Millisecond)
+					defer tick.Stop()
+					for i := range 8 {
+						fmt.Fprint(w, i)
+						w.(http.Flusher).Flush()
+						<-tick.C
+					}
+					if r.URL.Path == "/silent" {
+						<-silent
+					}
 				}
-				if r.URL.Path == "/silent" {
-					<-silent
+				var address string
+				change := scheme(zone.SchemeHTTP)
+				if h2 {
+					o, _ := http2Origin(t, false, answer)
+					address, change = o.Listener.Addr().String(), scheme(zone.SchemeH2C)
+				} else {
+					address = startOrigin(t, answer).address()
 				}
-			}
-			var address string
-			change := scheme(zone.SchemeHTTP)
-			if h2 {
-				o, _ := http2Origin(t, false, answer)
-				address, change = o.Listener.Addr().String(), scheme(zone.SchemeH2C)
-			} else {
-				address = startOrigin(t, answer).address()
-			}
-			t.Cleanup(func() { close(silent) })
-			var log logBuffer
-			n := startNode(t, func(c *Config) {
-				c.StreamIdleTimeout, c.AccessLog = 300*time.Millisecond, slog.New(slog.NewTextHandler(&log, nil))
+				t.Cleanup(func() { close(silent) })
+				var log logBuffer
+				n := startNode(t, func(c *Config) {
+					c.StreamIdleTimeout, c.AccessLog = 300*time.Millisecond, slog.New(slog.NewTextHandler(&log, nil))
+				})
+				n.publish(site(address, change))
+				if got := n.get("/whole"); got.body != "01234567" {
+					t.Errorf("got %+v", got)
+				}
+				c := n.dial()
+				io.WriteString(c, "GET /silent HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
+				raw, err := io.ReadAll(c)
+				if err != nil || strings.HasSuffix(string(raw), "0\r\n\r\n") || !strings.Contains(string(raw), "\r\n7\r\n") {
+					t.Errorf("got %q, %v", raw, err)
+				}
+				n.end()
+				if m := n.Metrics(); m.OriginErrors != 1 || !strings.Contains(log.b.String(), originclient.ErrIdle.Error()) {
+					t.Errorf("%d errors of origins; logged %s", m.OriginErrors, log.b.String())
+				}
 			})
-			n.publish(site(address, change))
-			if got := n.get("/whole"); got.body != "01234567" {
-				t.Errorf("got %+v", got)
-			}
-			c := n.dial()
-			io.WriteString(c, "GET /silent HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
-			raw, err := io.ReadAll(c)
-			if err != nil || strings.HasSuffix(string(raw), "0\r\n\r\n") || !strings.Contains(string(raw), "\r\n7\r\n") {
-				t.Errorf("got %q, %v", raw, err)
-			}
-			n.end()
-			if m := n.Metrics(); m.OriginErrors != 1 || !strings.Contains(log.b.String(), originclient.ErrIdle.Error()) {
-				t.Errorf("%d errors of origins; logged %s", m.OriginErrors, log.b.String())
-			}
 		})
 	}
 }
 
 // Once an answer has begun, a stream of both directions may be silent in one of them for as long as anything passes in the other.
-func TestStreamsOfBothDirections(t *testing.T) {
+func TestStreamsOfBothDirections(t *testing.T) { inMemory(t, testStreamsOfBothDirections) }
+
+func testStreamsOfBothDirections(t testing.TB) {
 	var heard atomic.Int64
 	o, _ := http2Origin(t, false, func(w http.ResponseWriter, r *http.Request) {
 		w.(http.Flusher).Flush()

@@ -199,7 +199,9 @@ func TestServedWhileValidated(t *testing.T) {
 }
 
 // TestEndWhileAnswersAreOnTheirWay: a node that ends waits for nothing that no client waits for.
-func TestEndWhileAnswersAreOnTheirWay(t *testing.T) {
+func TestEndWhileAnswersAreOnTheirWay(t *testing.T) { inMemory(t, testEndWhileAnswersAreOnTheirWay) }
+
+func testEndWhileAnswersAreOnTheirWay(t testing.TB) {
 	var c clock
 	entered := make(chan struct{}, 1)
 	o, _ := gatedOrigin(t, func(n int64, w http.ResponseWriter, r *http.Request) {

@@ -265,7 +265,9 @@ func TestReleasedTogether(t *testing.T) {
 }
 
 // TestSlowAnswer: a request that has waited for as long as it should asks by itself.
-func TestSlowAnswer(t *testing.T) {
+func TestSlowAnswer(t *testing.T) { inMemory(t, testSlowAnswer) }
+
+func testSlowAnswer(t testing.TB) {
 	release := make(chan struct{})
 	o, asked := gatedOrigin(t, func(n int64, w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
@@ -282,7 +284,7 @@ func TestSlowAnswer(t *testing.T) {
 	if got := n.serve(t.Context(), "/"); got.Body.String() != "2" || n.config.Cache.Stats().TimedOut != 1 {
 		t.Errorf("got %q", got.Body)
 	}
-	if got := n.serve(t.Context(), "/"); got.Body.String() != "2" || got.Header().Get("Cache-Status") != "guardyn; hit; ttl=60" && got.Header().Get("Cache-Status") != "guardyn; hit; ttl=59" {
+	if got := n.serve(t.Context(), "/"); got.Body.String() != "2" || got.Header().Get("Cache-Status") != "guardyn; hit; ttl=60" {
 		t.Errorf("what it got was not stored: %q %v", got.Body, got.Header())
 	}
 	close(release)

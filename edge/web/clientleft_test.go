@@ -51,6 +51,9 @@ func TestClientThatLeavesIsNotTheOriginsFault(t *testing.T) {
 				if err := c.WriteRSTStream(stream, http2.ErrCodeCancel); err != nil {
 					t.Error(err)
 				}
+				// The reset alone must end the request. An open connection would then delay shutdown.
+				testwait.Until(n.t, "the reset", func() bool { return n.Metrics().Requests[0] == 1 })
+				c.conn.Close()
 			}
 		}
 	}

@@ -229,10 +229,7 @@ func TestOriginErrors(t *testing.T) {
 // listen answers each connection by f, and closes it.
 func listen(t testing.TB, f func(net.Conn)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newTestListener(t)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

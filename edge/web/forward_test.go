@@ -21,10 +21,7 @@ import (
 // scriptedOrigin serves each connection, numbered from 1, by f on a goroutine of its own, and closes it.
 func scriptedOrigin(t testing.TB, f func(i int, c net.Conn, b *bufio.Reader)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newTestListener(t)
 	var conns sync.WaitGroup
 	conns.Go(func() {
 		for i := 1; ; i++ {
@@ -264,12 +261,13 @@ func TestBodiesReachTheOrigin(t *testing.T) {
 	}
 }
 
-func TestOriginThatTakesNothing(t *testing.T) {
+func TestOriginThatTakesNothing(t *testing.T) { inMemory(t, testOriginThatTakesNothing) }
+
+func testOriginThatTakesNothing(t testing.TB) {
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
 	n := startNode(t, func(c *Config) { c.WriteStall = 100 * time.Millisecond })
-	n.publish(site(scriptedOrigin(t, func(_ int, c net.Conn, _ *bufio.Reader) {
-		c.(*net.TCPConn).SetReadBuffer(4 << 10)
+	n.publish(site(scriptedOrigin(t, func(_ int, _ net.Conn, _ *bufio.Reader) {
 		<-release
 	}), func(z *zone.Zone) { z.Ceilings.RequestBody = 1 << 30 }))
 	c := n.dial()
@@ -343,6 +341,10 @@ func TestTunnelEndsSideBySide(t *testing.T) {
 }
 
 func TestTunnelOfWhichOneSideIsSilentEnds(t *testing.T) {
+	inMemory(t, testTunnelOfWhichOneSideIsSilentEnds)
+}
+
+func testTunnelOfWhichOneSideIsSilentEnds(t testing.TB) {
 	n := startNode(t, func(c *Config) { c.IdleTimeout = 50 * time.Millisecond })
 	ended := make(chan struct{})
 	n.publish(site(scriptedOrigin(t, func(_ int, c net.Conn, b *bufio.Reader) {
@@ -353,7 +355,7 @@ func TestTunnelOfWhichOneSideIsSilentEnds(t *testing.T) {
 		<-ended
 	})))
 	c, b := n.upgrade("/")
-	c.(*net.TCPConn).CloseWrite()
+	c.(interface{ CloseWrite() error }).CloseWrite()
 	if got, err := io.ReadAll(b); len(got) > 0 || err != nil {
 		t.Errorf("got %q, %v", got, err)
 	}

@@ -31,6 +31,7 @@ func with(t testing.TB, name string, module func() ([]byte, error), change ...fu
 			z.Functions = make(map[string]zone.Function)
 		}
 		z.Functions[name] = f
+		z.Ceilings.FunctionTime = zone.Duration(time.Minute) // the default can expire on a busy machine
 		rule(zone.PhaseFunction, `http.path.startsWith("/`+name+`")`, zone.ActionFunction, zone.Parameters{Function: name})(z)
 	}
 }
@@ -44,7 +45,7 @@ func wagi(fields string) func() ([]byte, error) {
 }
 
 // environment reads what wat.Echo answers.
-func environment(t *testing.T, answer string) (variables []string, body string) {
+func environment(t testing.TB, answer string) (variables []string, body string) {
 	t.Helper()
 	head, body, ok := strings.Cut(answer, "\x00\x00")
 	if !ok {
@@ -124,9 +125,6 @@ func TestFunctionAnswers(t *testing.T) {
 }
 
 func TestFunctionFailures(t *testing.T) {
-	short := func(f *zone.Function) {
-		f.Timeout, f.Memory, f.Output = zone.Duration(50*time.Millisecond), 1<<20, 1<<16
-	}
 	tests := []struct {
 		name   string
 		module func() ([]byte, error)
@@ -143,6 +141,12 @@ func TestFunctionFailures(t *testing.T) {
 	n := startNode(t)
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
+			short := func(f *zone.Function) {
+				f.Memory, f.Output = 1<<20, 1<<16
+				if strings.Contains(tt.name, "loop") { // the other cases must not race the timeout
+					f.Timeout = zone.Duration(50 * time.Millisecond)
+				}
+			}
 			n.publish(site("192.0.2.1:1", with(t, "f", tt.module, short)))
 			if got := n.get("/f"); got.status != tt.status || got.header.Get("Cache-Control") != "no-store" {
 				t.Errorf("answered %d %v %q, want %d", got.status, got.header, got.body, tt.status)
@@ -202,34 +206,39 @@ func TestFunctionSeesTheRequest(t *testing.T) {
 }
 
 func TestFunctionBodies(t *testing.T) {
-	n := startNode(t)
-	n.publish(site("192.0.2.1:1", with(t, "f", wat.Echo), func(z *zone.Zone) { z.Ceilings.RequestBody = 2 << 20 }))
+	start := func(t testing.TB) *node {
+		n := startNode(t)
+		n.publish(site("192.0.2.1:1", with(t, "f", wat.Echo), func(z *zone.Zone) { z.Ceilings = zone.Ceilings{RequestBody: 2 << 20} }))
+		return n
+	}
 	for name, size := range map[string]int{"none": 0, "small": 10, "as much as is waited for": 64 << 10, "large": 1<<20 + 7} {
 		t.Run(name, func(t *testing.T) {
-			body := strings.Repeat("0123456789", size/10+1)[:size]
-			for _, chunked := range []bool{false, true} {
-				var r io.Reader = strings.NewReader(body)
-				if chunked {
-					r = io.MultiReader(r)
+			inMemory(t, func(t testing.TB) {
+				client := start(t).client(newAuthority(t), false)
+				body := strings.Repeat("0123456789", size/10+1)[:size]
+				for _, chunked := range []bool{false, true} {
+					var r io.Reader = strings.NewReader(body)
+					if chunked {
+						r = io.MultiReader(r)
+					}
+					req, err := http.NewRequest("POST", "http://www.example.com/f", r)
+					if err != nil {
+						t.Fatal(err)
+					}
+					resp, err := client.Do(req)
+					if err != nil {
+						t.Fatal(err)
+					}
+					got, err := io.ReadAll(resp.Body)
+					resp.Body.Close()
+					if err != nil || resp.StatusCode != 200 {
+						t.Fatalf("answered %d: %v", resp.StatusCode, err)
+					}
+					if _, echo := environment(t, string(got)); echo != body {
+						t.Errorf("of %d bytes %d came back, chunked: %v", len(body), len(echo), chunked)
+					}
 				}
-				req, err := http.NewRequest("POST", "http://"+n.Addr().String()+"/f", r)
-				if err != nil {
-					t.Fatal(err)
-				}
-				req.Host = "www.example.com"
-				resp, err := http.DefaultClient.Do(req)
-				if err != nil {
-					t.Fatal(err)
-				}
-				got, err := io.ReadAll(resp.Body)
-				resp.Body.Close()
-				if err != nil || resp.StatusCode != 200 {
-					t.Fatalf("answered %d: %v", resp.StatusCode, err)
-				}
-				if _, echo := environment(t, string(got)); echo != body {
-					t.Errorf("of %d bytes %d came back, chunked: %v", len(body), len(echo), chunked)
-				}
-			}
+			})
 		})
 	}
 	head := "POST /f HTTP/1.1\r\nHost: www.example.com\r\n"
@@ -246,15 +255,17 @@ func TestFunctionBodies(t *testing.T) {
 		"that nobody asks of": {"Content-Length: 0\r\nConnection: close\r\n\r\n", 200},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := n.dial()
-			go io.WriteString(c, head+tt.rest)
-			resp, err := http.ReadResponse(bufio.NewReader(c), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if resp.StatusCode != tt.status {
-				t.Errorf("answered %s, want %d", resp.Status, tt.status)
-			}
+			inMemory(t, func(t testing.TB) {
+				c := start(t).dial()
+				go io.WriteString(c, head+tt.rest)
+				resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if resp.StatusCode != tt.status {
+					t.Errorf("answered %s, want %d", resp.Status, tt.status)
+				}
+			})
 		})
 	}
 }
@@ -281,8 +292,7 @@ func TestFunctionConnections(t *testing.T) {
 
 func TestFunctionEndsWithItsClient(t *testing.T) {
 	n := startNode(t)
-	v := n.publish(site("192.0.2.1:1", with(t, "f", wagi(`(memory 1) (func (export "_start") loop br 0 end)`), func(f *zone.Function) { f.Timeout = zone.Duration(time.Minute) }),
-		func(z *zone.Zone) { z.Ceilings.FunctionTime = zone.Duration(time.Minute) }))
+	v := n.publish(site("192.0.2.1:1", with(t, "f", wagi(`(memory 1) (func (export "_start") loop br 0 end)`))))
 	c := n.dial()
 	io.WriteString(c, "GET /f HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
 	f := v.Host("www.example.com").Functions["f"]

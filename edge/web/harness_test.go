@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -44,10 +45,12 @@ func startNode(t testing.TB, configure ...func(*Config)) *node {
 		f(&c)
 	}
 	n.Server = NewServer(c)
-	if err := n.Listen(); err != nil {
+	if network.FromContext(t.Context()) != nil {
+		n.Adopt(newTestListener(t), newTestListener(t))
+	} else if err := n.Listen(); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	n.stop = cancel
 	go func() { n.ended <- n.Serve(ctx) }()
 	t.Cleanup(func() {
@@ -129,6 +132,27 @@ func rule(phase zone.Phase, expression string, action zone.Action, p zone.Parame
 	}
 }
 
+// newTestListener listens on a free loopback port of the test's network.
+func newTestListener(t testing.TB) net.Listener {
+	t.Helper()
+	var l net.Listener
+	var err error
+	if n := network.FromContext(t.Context()); n != nil {
+		l, err = n.Listen("127.0.0.1:0")
+	} else {
+		l, err = net.Listen("tcp", "127.0.0.1:0")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// newTestServer returns an unstarted server on the test's network.
+func newTestServer(t testing.TB, h http.HandlerFunc) *httptest.Server {
+	return &httptest.Server{Listener: newTestListener(t), Config: &http.Server{Handler: h}}
+}
+
 // recorded is a request as an origin got it.
 type recorded struct {
 	method, uri, host string
@@ -146,7 +170,7 @@ type origin struct {
 
 func startOrigin(t testing.TB, answer ...http.HandlerFunc) *origin {
 	o := new(origin)
-	o.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	o.Server = newTestServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		o.mu.Lock()
 		o.got = append(o.got, recorded{r.Method, r.RequestURI, r.Host, r.Header.Clone(), string(body), err == nil})
@@ -156,7 +180,8 @@ func startOrigin(t testing.TB, answer ...http.HandlerFunc) *origin {
 			return
 		}
 		io.WriteString(w, "origin")
-	}))
+	})
+	o.Start()
 	t.Cleanup(o.Close)
 	return o
 }
@@ -165,10 +190,7 @@ func startOrigin(t testing.TB, answer ...http.HandlerFunc) *origin {
 // address.
 func rawOrigin(t testing.TB, answer string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newTestListener(t)
 	var conns sync.WaitGroup
 	conns.Go(func() {
 		for {
@@ -202,9 +224,14 @@ func (o *origin) take() []recorded {
 	return got
 }
 
+// connect dials an address on the test's network.
+func (n *node) connect(ctx context.Context, address string) (net.Conn, error) {
+	return network.Dial(ctx, network.FromContext(n.t.Context()), new(net.Dialer), "tcp", address)
+}
+
 func (n *node) dial() net.Conn {
 	n.t.Helper()
-	c, err := net.Dial("tcp", n.Addr().String())
+	c, err := n.connect(context.Background(), n.Addr().String())
 	if err != nil {
 		n.t.Fatal(err)
 	}

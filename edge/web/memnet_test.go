@@ -1,15 +1,30 @@
 package web
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
-	"net/netip"
 	"testing"
+	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 )
+
+// memoryTest is a test whose context carries an in-memory network. The helpers that start nodes and
+// origins use that network instead of sockets.
+type memoryTest struct {
+	testing.TB
+	host *memnet.Host
+}
+
+func (t memoryTest) Context() context.Context { return network.NewContext(t.TB.Context(), t.host) }
+
+// inMemory runs f in virtual time, on an in-memory network.
+func inMemory(t *testing.T, f func(testing.TB)) {
+	synctest.Test(t, func(t *testing.T) { f(memoryTest{t, memnet.New(64 << 10).Host("127.0.0.1")}) })
+}
 
 // memoryNode is a node with in-memory connections. It works in virtual time and needs no file
 // descriptors.
@@ -22,34 +37,22 @@ type memoryNode struct {
 const (
 	// memoryOrigin is never dialled on the real network.
 	memoryOrigin = "127.0.0.1:443"
+	// Nothing listens at refusingOrigin on an in-memory network.
+	refusingOrigin = "127.0.0.1:1"
 	// Connections to unreachableOrigin time out.
 	unreachableOrigin = "127.0.0.2:1"
 )
 
 func startMemoryNode(t *testing.T, bufferSize int, configure ...func(*Config)) *memoryNode {
-	n := &memoryNode{node: &node{t: t}, host: memnet.New(bufferSize).Host("127.0.0.1")}
-	listen := func(address string) net.Listener {
-		l, err := n.host.Listen(address)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return l
+	host := memnet.New(bufferSize).Host("127.0.0.1")
+	origin, err := host.Listen(memoryOrigin)
+	if err != nil {
+		t.Fatal(err)
 	}
-	n.origin = listen(memoryOrigin)
-	c := Config{View: n.live.Load, AllowedOrigins: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}
-	for _, f := range configure {
-		f(&c)
-	}
-	n.Server = NewServer(c)
-	n.Adopt(listen(":0"), listen(":0"))
-	ended := make(chan error)
-	go func() { ended <- n.Serve(network.NewContext(t.Context(), n.host)) }()
-	t.Cleanup(func() {
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	})
-	return n
+	defaultGrace := func(c *Config) { c.Grace = 0 }
+	n := startNode(memoryTest{t, host}, append([]func(*Config){defaultGrace}, configure...)...)
+	context.AfterFunc(t.Context(), n.stop)
+	return &memoryNode{node: n, host: host, origin: origin}
 }
 
 // serveOrigin serves HTTP/1.1 and h2c, or HTTPS if config is not nil.

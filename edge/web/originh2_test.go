@@ -21,7 +21,7 @@ import (
 // http2Origin answers by f over HTTP/2, with TLS or without.
 func http2Origin(t testing.TB, secure bool, f http.HandlerFunc) (*httptest.Server, *x509.CertPool) {
 	t.Helper()
-	o := httptest.NewUnstartedServer(f)
+	o := newTestServer(t, f)
 	o.Config.ErrorLog = silent
 	roots := x509.NewCertPool()
 	if secure {

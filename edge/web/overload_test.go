@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -19,7 +18,9 @@ import (
 )
 
 // A client of HTTP/1.1 that takes nothing of its answer loses its connection, and the slot is free.
-func TestClientThatTakesNothing(t *testing.T) {
+func TestClientThatTakesNothing(t *testing.T) { inMemory(t, testClientThatTakesNothing) }
+
+func testClientThatTakesNothing(t testing.TB) {
 	o := startOrigin(t, func(w http.ResponseWriter, _ *http.Request) {
 		piece := make([]byte, 1<<20)
 		for range 64 {
@@ -31,9 +32,6 @@ func TestClientThatTakesNothing(t *testing.T) {
 	n := startNode(t, func(c *Config) { c.WriteStall = 100 * time.Millisecond })
 	n.publish(site(o.address()))
 	c := n.dial()
-	if err := c.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
-		t.Fatal(err)
-	}
 	io.WriteString(c, "GET / HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
 	testwait.Until(t, "the request is here", func() bool { return n.Metrics().InFlight == 1 })
 	testwait.Until(t, "its slot is free", func() bool { return n.Metrics().InFlight == 0 && n.Metrics().Connections == 0 })

@@ -44,7 +44,9 @@ func TestProxyProtocolTrust(t *testing.T) {
 	}
 }
 
-func TestProxyHeaderTimesOut(t *testing.T) {
+func TestProxyHeaderTimesOut(t *testing.T) { inMemory(t, testProxyHeaderTimesOut) }
+
+func testProxyHeaderTimesOut(t testing.TB) {
 	n := startNode(t, func(c *Config) { c.ProxyProtocolFrom, c.HeaderTimeout = loopback, 20*time.Millisecond })
 	if got, err := io.ReadAll(n.dial()); err != nil || len(got) > 0 {
 		t.Errorf("got %q, %v, want a closed connection", got, err)

@@ -334,13 +334,15 @@ func (c oneSession) Get(string) (*tls.ClientSessionState, bool) {
 }
 func (c oneSession) Put(_ string, s *tls.ClientSessionState) { c.ClientSessionCache.Put("any", s) }
 
-func TestHandshakesAreBounded(t *testing.T) {
+func TestHandshakesAreBounded(t *testing.T) { inMemory(t, testHandshakesAreBounded) }
+
+func testHandshakesAreBounded(t testing.TB) {
 	a := newAuthority(t)
 	o := startOrigin(t)
 	n := startNode(t, withTLS, func(c *Config) { c.MaxHandshakes, c.HandshakeTimeout = 1, 2*time.Second })
 	n.publish(site(o.address(), tlsHost("www.example.com", a.issue(false, "www.example.com"))))
 	for range 2 {
-		c, err := tls.Dial("tcp", n.TLSAddr().String(), &tls.Config{ServerName: "www.example.com", RootCAs: a.roots})
+		c, err := n.shake(a, "www.example.com")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -369,7 +371,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 }
 
 // clientHello is the first record that a client sends.
-func clientHello(t *testing.T) []byte {
+func clientHello(t testing.TB) []byte {
 	t.Helper()
 	a, b := net.Pipe()
 	go tls.Client(a, &tls.Config{ServerName: "www.example.com"}).Handshake() //nolint:errcheck // it ends with the pipe
@@ -493,7 +495,9 @@ func TestSwapsWithOpenStreams(t *testing.T) {
 	}
 }
 
-func TestStopWithTLSConnections(t *testing.T) {
+func TestStopWithTLSConnections(t *testing.T) { inMemory(t, testStopWithTLSConnections) }
+
+func testStopWithTLSConnections(t testing.TB) {
 	a := newAuthority(t)
 	o := startOrigin(t)
 	n := startNode(t, withTLS, func(c *Config) { c.Grace = 200 * time.Millisecond })

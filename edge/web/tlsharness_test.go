@@ -94,7 +94,7 @@ func withTLS(c *Config) { c.TLSAddr = "127.0.0.1:0" }
 // shake shakes hands for a name, after change.
 func (n *node) shake(a *authority, name string, change ...func(*tls.Config)) (*tls.Conn, error) {
 	n.t.Helper()
-	raw, err := net.Dial("tcp", n.TLSAddr().String())
+	raw, err := n.connect(context.Background(), n.TLSAddr().String())
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func (n *node) client(a *authority, h2 bool, change ...func(*tls.Config)) *http.
 			if strings.HasSuffix(address, ":443") {
 				to = n.TLSAddr().String()
 			}
-			return new(net.Dialer).DialContext(ctx, "tcp", to)
+			return n.connect(ctx, to)
 		},
 	}
 	n.t.Cleanup(t.CloseIdleConnections)
@@ -154,7 +154,7 @@ func (n *node) fetch(c *http.Client, url, host string) (*http.Response, string) 
 // dialTLS connects to the TLS address and says nothing.
 func (n *node) dialTLS() net.Conn {
 	n.t.Helper()
-	c, err := net.Dial("tcp", n.TLSAddr().String())
+	c, err := n.connect(context.Background(), n.TLSAddr().String())
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -88,11 +88,6 @@ func TestBodyCeiling(t *testing.T) {
 }
 
 func TestClientsThatStall(t *testing.T) {
-	o := startOrigin(t)
-	n := startNode(t, func(c *Config) {
-		c.HeaderTimeout, c.IdleTimeout, c.BodyStall = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
-	})
-	n.publish(site(o.address()))
 	for _, tc := range []struct {
 		name, bytes string
 		want        int // 0: no answer
@@ -103,10 +98,17 @@ func TestClientsThatStall(t *testing.T) {
 		{"half a chunk", "POST / HTTP/1.1\r\nHost: www.example.com\r\nTransfer-Encoding: chunked\r\n\r\n10\r\nhalf", 408},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			got := n.exchangeRaw(tc.bytes)
-			if len(got) > 1 || len(got) == 1 && got[0].status != tc.want || len(got) == 0 && tc.want != 0 {
-				t.Errorf("got %+v, want %d and the end", got, tc.want)
-			}
+			inMemory(t, func(t testing.TB) {
+				o := startOrigin(t)
+				n := startNode(t, func(c *Config) {
+					c.HeaderTimeout, c.IdleTimeout, c.BodyStall = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
+				})
+				n.publish(site(o.address()))
+				got := n.exchangeRaw(tc.bytes)
+				if len(got) > 1 || len(got) == 1 && got[0].status != tc.want || len(got) == 0 && tc.want != 0 {
+					t.Errorf("got %+v, want %d and the end", got, tc.want)
+				}
+			})
 		})
 	}
 }
