@@ -67,6 +67,9 @@ type planeConfig struct {
 	allowed []netip.Prefix // private origins
 }
 
+// inMemory replaces the real socket, so that the plane works in virtual time.
+func inMemory(c *planeConfig) { c.host = memnet.New(1 << 20).Host("127.0.0.1") }
+
 func newPlane(t testing.TB, opts ...planeOption) *plane {
 	t.Helper()
 	cfg := planeConfig{rules: simulator.Run}

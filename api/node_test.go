@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -102,8 +103,10 @@ func TestPoll(t *testing.T) {
 }
 
 // A poll that waits is answered the moment something is activated, and at its end.
-func TestLongPoll(t *testing.T) {
-	p := newPlane(t)
+func TestLongPoll(t *testing.T) { synctest.Test(t, testLongPoll) }
+
+func testLongPoll(t *testing.T) {
+	p := newPlane(t, inMemory)
 	first := p.publish("one")
 	c := p.nodeClient("node")
 	q := nodeproto.Poll{Have: first.Version, Generation: first.Generation, Epoch: 1, Wait: 55 * time.Second}

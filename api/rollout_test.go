@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -39,7 +40,7 @@ func (p *plane) voter(name string) *voter {
 	if !n.Cohort {
 		p.t.Fatalf("%s is not in the cohort: %+v", name, n)
 	}
-	c, err := remote.NewClient(p.url+"/v1/node/rollout", remote.ClientOptions{Authorize: remote.Bearer(p.tokens[name])})
+	c, err := remote.NewClient(p.url+"/v1/node/rollout", remote.ClientOptions{HTTP: p.httpClient(), Authorize: remote.Bearer(p.tokens[name])})
 	p.must(err)
 	p.t.Cleanup(c.Close)
 	v := &voter{Client: c, p: p, node: p.nodeClient(name), id: barrier.MemberID(p.nodes[name]), boot: barrier.BootID("boot-of-" + name)}
@@ -122,8 +123,10 @@ func member(r *api.Rollout, name string) api.RolloutMember {
 	return api.RolloutMember{}
 }
 
-func TestCoordinatedApply(t *testing.T) {
-	p := newPlane(t)
+func TestCoordinatedApply(t *testing.T) { synctest.Test(t, testCoordinatedApply) }
+
+func testCoordinatedApply(t *testing.T) {
+	p := newPlane(t, inMemory)
 	ctx, op := t.Context(), p.client("operator")
 	_, err := op.Rollout(ctx, api.CurrentRollout)
 	wantProblem(t, err, http.StatusNotFound, "no_rollout")
@@ -282,8 +285,10 @@ func TestCoordinatedIdempotency(t *testing.T) {
 	}
 }
 
-func TestTrial(t *testing.T) {
-	p := newPlane(t)
+func TestTrial(t *testing.T) { synctest.Test(t, testTrial) }
+
+func testTrial(t *testing.T) {
+	p := newPlane(t, inMemory)
 	ctx, op := t.Context(), p.client("operator")
 	first := p.publish("one")
 	one := p.voter("node")
@@ -347,6 +352,7 @@ func TestTrial(t *testing.T) {
 		t.Errorf("evidence %+v", m)
 	}
 	for v := one.look(); !v.Ballot.Soaked(v.Rollout.Soak); v = one.look() {
+		time.Sleep(v.Rollout.Soak)
 		p.must(one.Converge(ctx, v.Rollout.Ref, one.id, one.boot, "soa 1/1"))
 	}
 	p.await(ro.ID, "the confirmation", in("confirmed"))

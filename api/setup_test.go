@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -52,8 +53,10 @@ func TestAddSite(t *testing.T) {
 	p.must(err)
 }
 
-func TestAddSiteEnablesCompression(t *testing.T) {
-	p := newPlane(t)
+func TestAddSiteEnablesCompression(t *testing.T) { synctest.Test(t, testAddSiteEnablesCompression) }
+
+func testAddSiteEnablesCompression(t *testing.T) {
+	p := newPlane(t, inMemory)
 	ctx, editor := t.Context(), p.client("editor")
 	current := &nodeproto.Build{Version: "v", Features: feature.Names()}
 	for _, tt := range []struct {

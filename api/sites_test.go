@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -30,7 +31,11 @@ func (p *plane) putSite(as, host string, c client.SiteConfig) *client.Site {
 }
 
 func TestSiteDefaultsNeedUpgradedNodes(t *testing.T) {
-	p := newPlane(t)
+	synctest.Test(t, testSiteDefaultsNeedUpgradedNodes)
+}
+
+func testSiteDefaultsNeedUpgradedNodes(t *testing.T) {
+	p := newPlane(t, inMemory)
 	ctx, editor := t.Context(), p.client("editor")
 	for _, tt := range []struct {
 		host     string

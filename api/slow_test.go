@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
@@ -22,8 +21,7 @@ func TestSlowClients(t *testing.T) { synctest.Test(t, testSlowClients) }
 
 func testSlowClients(t *testing.T) {
 	var open atomic.Int64
-	p := newPlane(t, func(c *planeConfig) {
-		c.host = memnet.New(1 << 20).Host("127.0.0.1")
+	p := newPlane(t, inMemory, func(c *planeConfig) {
 		c.server = func(s *http.Server) {
 			for name, d := range map[string]time.Duration{
 				"ReadHeaderTimeout": s.ReadHeaderTimeout, "ReadTimeout": s.ReadTimeout, "WriteTimeout": s.WriteTimeout, "IdleTimeout": s.IdleTimeout,

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 )
 
 const exampleZone = "/v1/zones/example.com"
@@ -268,7 +267,7 @@ func TestIdempotentTokenCreation(t *testing.T) {
 
 func TestCreateIsNotRepeatedIfItsResponseWasLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlane(t, func(c *planeConfig) { c.host = memnet.New(1 << 20).Host("127.0.0.1") })
+		p := newPlane(t, inMemory)
 		c := p.client("admin").WithIdempotencyKey("key")
 		first, err := c.CreateToken(t.Context(), client.NewToken{Name: "new"})
 		p.must(err)
