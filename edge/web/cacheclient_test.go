@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -213,6 +214,7 @@ func testEndWhileAnswersAreOnTheirWay(t testing.TB) {
 		}
 	})
 	n := startNode(t, withCache(0, func(cfg *Config) { cfg.Now, cfg.Grace = c.now, 10*time.Millisecond })...)
+	synctest.Wait() // n.serve bypasses the listener, so Serve must install the network first
 	n.publish(site(o.address()))
 	n.serve(t.Context(), "/")
 	c.Add(int64(time.Minute))

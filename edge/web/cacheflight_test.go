@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
@@ -277,6 +278,7 @@ func testSlowAnswer(t testing.TB) {
 		io.WriteString(w, strconv.FormatInt(n, 10))
 	})
 	n := startNode(t, withCache(0, func(c *Config) { c.CacheWait = 20 * time.Millisecond })...)
+	synctest.Wait() // n.serve bypasses the listener, so Serve must install the network first
 	n.publish(site(o.address()))
 	var lead sync.WaitGroup
 	lead.Go(func() { n.serve(t.Context(), "/") })
