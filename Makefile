@@ -30,12 +30,13 @@ WHOLE := test/compat test/delivery
 BUSY := ./test/e2e ./test/compat
 
 # Packages that take longest. They start first, so that their waits overlap with other work.
-FIRST := barrier/dynamo cmd/gdn/internal/console bridge/run edge/web barrier/sqlstore barrier/remote \
-	bridge/nats control
+FIRST := barrier/dynamo cmd/gdn/internal/console cmd/gdn/internal/host control api barrier/sqlstore bridge/run \
+	edge/web bridge/nats
 
 # Slow packages that share state between goroutines and have the same code in a race build. CI runs
 # each of their tests once, with the race detector if possible.
-RACE_ONCE := node control api barrier/remote bridge/host bridge/mqtt bridge/nats bridge/run
+RACE_ONCE := node control api barrier/remote bridge/host bridge/mqtt bridge/nats bridge/run edge/probe \
+	edge/function edge/simulator
 FLEETS    := cmd/gdn/internal/host
 
 # Packages that are tested with the race detector, in addition to the simulated fleets.
@@ -198,7 +199,7 @@ covered:
 # or kill the process that does the work.
 NO_RACE := ImportIsBounded Scan RememberedPurgesAreBounded MemoryIsAccounted PurgeOfMany TheLargestFit \
 	LongReasonsAreCutAlike KilledInARollout KilledAtEveryEvent FlippedBitInStateIsDamage \
-	OnlySelectedZonesChange
+	OnlySelectedZonesChange HarmlessBakes OneClientCausesNoHarm OneClientDilutesTheBaseline
 NO_RACE := ^Test($(subst $() ,|,$(NO_RACE)))$$
 
 # SQLite's translated C code, with its C library and allocator, is slow to instrument and works on
