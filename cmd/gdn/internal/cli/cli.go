@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -152,6 +153,15 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 	err := usagef(cmd, "unknown command %q for %s", name, cmd.CommandPath())
 	if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		err.hint = "did you mean " + cmd.CommandPath() + " " + near[0] + "?"
+	} else if cmd.HasParent() && cmd.HasAvailableSubCommands() {
+		var names []string
+		for _, c := range cmd.Commands() {
+			if c.IsAvailableCommand() {
+				names = append(names, c.Name())
+			}
+		}
+		slices.Sort(names)
+		err.hint = cmd.CommandPath() + " has these commands: " + join(names)
 	}
 	return err
 }

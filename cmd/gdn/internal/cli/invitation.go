@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,9 @@ func (a *app) invitationCommand() *cobra.Command {
 			all, err := collect(ctx, 0, page)
 			if err != nil {
 				return err
+			}
+			if len(all) == 0 && !sent && !a.json {
+				fmt.Fprintln(a.Stderr, "you have no invitations; use --sent to list those that the workspace has sent")
 			}
 			t := &table{head: []string{"WORKSPACE", "EMAIL", "ROLE", "INVITED", "BY"}}
 			for _, v := range all {

@@ -3,6 +3,8 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,7 +57,11 @@ func (a *app) tokenCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := c.RevokeToken(cmd.Context(), args[0]); err != nil {
+			err = c.RevokeToken(cmd.Context(), args[0])
+			if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound {
+				return hint(err, "pass the token's ID, which gdn token list shows")
+			}
+			if err != nil {
 				return err
 			}
 			a.printf("revoked token %s\n", args[0])
