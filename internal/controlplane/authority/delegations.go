@@ -1,30 +1,43 @@
 package authority
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/zonedns"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// DelegationCheck returns the check for one build, or nil if no zone is signed.
-func (k *Keeper) DelegationCheck() func(*zone.Zone) []snapshot.Problem {
+// DelegationCheck returns the check for one build, or nil if no zone has a state. It reads the states
+// that the keeper has not seen yet, because the user may already have seen them.
+func (k *Keeper) DelegationCheck(ctx context.Context) (fleet.ZoneCheck, error) {
 	k.mu.RLock()
-	defer k.mu.RUnlock()
-	if len(k.rows) == 0 {
-		return nil
+	known, sequence := len(k.rows), k.sequence
+	k.mu.RUnlock()
+	if known == 0 {
+		return nil, nil
 	}
-	return k.checkDelegations
+	rows, err := k.states.store.After(ctx, sequence)
+	if err != nil {
+		return nil, fmt.Errorf("reading the DNSSEC state of zones: %w", err)
+	}
+	newer := map[zone.Name]*zonedns.State{}
+	for _, r := range rows {
+		newer[r.Name] = &r.State
+	}
+	return func(z *zone.Zone) []snapshot.Problem { return k.checkDelegations(z, newer) }, nil
 }
 
 // checkDelegations refuses new DS records in z that would make a hosted child zone bogus. A rollback
 // of the parent could otherwise restore the DS of a retired key.
-func (k *Keeper) checkDelegations(z *zone.Zone) (problems []snapshot.Problem) {
+func (k *Keeper) checkDelegations(z *zone.Zone, newer map[zone.Name]*zonedns.State) (problems []snapshot.Problem) {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
 	if k.zones[z.Name] == z {
@@ -32,7 +45,7 @@ func (k *Keeper) checkDelegations(z *zone.Zone) (problems []snapshot.Problem) {
 	}
 	sets, before := dsSets(z), dsSets(k.zones[z.Name])
 	for _, child := range slices.SortedFunc(maps.Keys(sets), zone.Name.Compare) {
-		s := k.rows[child]
+		s := cmp.Or(newer[child], k.rows[child])
 		if s == nil || s.DNSSEC.Since == 0 || k.zones[child] == nil || slices.Equal(sets[child], before[child]) || s.AllowsDS(sets[child]) {
 			continue
 		}

@@ -24,14 +24,14 @@ type Keeper struct {
 	managed  atomic.Uint64 // the newest sequence number of managed state
 	health   health
 
-	mu     sync.RWMutex // only follow writes these maps
-	rows   map[zone.Name]*zonedns.State
-	zones  map[zone.Name]*zone.Zone // the live zones; nil until there is a row
-	signed atomic.Int64             // signed states in rows
+	mu       sync.RWMutex // only follow writes these fields
+	rows     map[zone.Name]*zonedns.State
+	sequence uint64                   // the highest among rows
+	zones    map[zone.Name]*zone.Zone // the live zones; nil until there is a row
+	signed   atomic.Int64             // signed states in rows
 
 	// Only follow uses the remaining fields.
 	read      uint64 // the value of managed when rows were last read
-	sequence  uint64 // the highest among rows
 	live      published
 	stale     map[zone.Name]bool // heads that may be behind
 	addresses []netip.Addr
@@ -116,10 +116,11 @@ func (k *Keeper) readRows(ctx context.Context) error {
 	if managed == k.read {
 		return nil
 	}
+	after := k.sequence
 	if managed < k.read {
-		k.sequence = 0
+		after = 0
 	}
-	rows, err := k.states.store.After(ctx, k.sequence)
+	rows, err := k.states.store.After(ctx, after)
 	if err != nil {
 		return err
 	}
@@ -128,6 +129,7 @@ func (k *Keeper) readRows(ctx context.Context) error {
 	if k.rows == nil {
 		k.rows, k.stale = map[zone.Name]*zonedns.State{}, map[zone.Name]bool{}
 	}
+	k.sequence = after
 	for _, r := range rows {
 		if was := k.rows[r.Name]; was != nil && was.DNSSEC.Signed() {
 			k.signed.Add(-1)

@@ -59,12 +59,29 @@ func NameNodes(names []string) string {
 // ZoneCheck is the type of snapshot.Input.Check.
 type ZoneCheck = func(*zone.Zone) []snapshot.Problem
 
-// AddZoneCheck adds to the checks of ZoneCheck. check returns nil if it has nothing to check. Call
-// AddZoneCheck before any other method.
-func (s *Nodes) AddZoneCheck(check func() ZoneCheck) { s.checks = append(s.checks, check) }
+// CheckSource returns a check for one build, or nil if it has nothing to check.
+type CheckSource func(context.Context) (ZoneCheck, error)
 
-// ZoneCheck returns a check for zones that would make an active node reject the whole snapshot.
-func (s *Nodes) ZoneCheck(nodes Active, withNames bool) ZoneCheck {
+// AddZoneCheck adds a source to ReadChecks. Call it before any other method.
+func (s *Nodes) AddZoneCheck(source CheckSource) { s.checks = append(s.checks, source) }
+
+// ReadChecks returns the checks that other packages add to one build.
+func (s *Nodes) ReadChecks(ctx context.Context) (checks []ZoneCheck, err error) {
+	for _, source := range s.checks {
+		check, err := source(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if check != nil {
+			checks = append(checks, check)
+		}
+	}
+	return checks, nil
+}
+
+// ZoneCheck returns a check for zones that would make an active node reject the whole snapshot, or
+// that fail one of the checks from ReadChecks.
+func (s *Nodes) ZoneCheck(nodes Active, checks []ZoneCheck, withNames bool) ZoneCheck {
 	describe := NameNodes
 	if !withNames {
 		describe = func(names []string) string { return fmt.Sprintf("%d of %d nodes", len(names), len(nodes)) }
@@ -85,12 +102,6 @@ func (s *Nodes) ZoneCheck(nodes Active, withNames bool) ZoneCheck {
 	for i := range features {
 		if lacking[i] != nil {
 			unsupported = append(unsupported, i)
-		}
-	}
-	var checks []ZoneCheck
-	for _, current := range s.checks {
-		if check := current(); check != nil {
-			checks = append(checks, check)
 		}
 	}
 	return func(z *zone.Zone) []snapshot.Problem {

@@ -69,7 +69,7 @@ type Nodes struct {
 	presence        *Presence
 	allowedOrigins  []netip.Prefix
 	secretRecipient string
-	checks          []func() ZoneCheck
+	checks          []CheckSource
 
 	rosters model.SharedCall[barrier.Roster]
 }

@@ -271,7 +271,11 @@ func (s *Rollbacks) checkFleetSupports(ctx context.Context, snap *snapshot.Snaps
 	if err != nil {
 		return err
 	}
-	check := s.nodes.ZoneCheck(nodes, true)
+	checks, err := s.nodes.ReadChecks(ctx)
+	if err != nil {
+		return err
+	}
+	check := s.nodes.ZoneCheck(nodes, checks, true)
 	var problems []*model.Problem
 	for z := range snap.Zones() {
 		for _, p := range check(z) {

@@ -37,6 +37,7 @@ type savedRows struct {
 	excluded    map[zone.ID]*excludedZone // not in zones
 	unconsented []consent.Child
 	nodes       fleet.Active
+	checks      []fleet.ZoneCheck
 	grants      origingrant.Table
 	forTenant   bool // see Scope
 	vouched     bool // see Scope
@@ -75,7 +76,10 @@ func (s *Builder) readSaved(ctx context.Context) (r *savedRows, err error) {
 }
 
 func (s *Builder) readFleet(ctx context.Context, r *savedRows) (err error) {
-	if r.nodes, err = s.nodes.Active(ctx); err == nil {
+	if r.nodes, err = s.nodes.Active(ctx); err != nil {
+		return err
+	}
+	if r.checks, err = s.nodes.ReadChecks(ctx); err == nil {
 		r.grants, err = s.grants.Table(ctx)
 	}
 	return err
@@ -167,7 +171,7 @@ func (s *Builder) compose(r *savedRows, src snapshot.Sources, forOperator bool) 
 	src.Only = r.only
 	c := s.composer.Compose(snapshot.Input{
 		IsTopLevel: recordcheck.IsTopLevel,
-		Zones:      r.zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.old, Check: s.nodes.ZoneCheck(r.nodes, forOperator),
+		Zones:      r.zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.old, Check: s.nodes.ZoneCheck(r.nodes, r.checks, forOperator),
 	}, src)
 	s.count.Builds.Add(1)
 	s.count.BuildNanos.Add(uint64(time.Since(began)))
