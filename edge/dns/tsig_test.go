@@ -142,6 +142,7 @@ func (h *hosted) simulate(secondaries ...*secondary) *memnet.Host {
 // write sends a message on a new connection.
 func (h *hosted) write(from *memnet.Host, wire []byte) *mdns.Conn {
 	h.Helper()
+	synctest.Wait() // a closed connection counts towards the source's limit until the server notices
 	c, err := from.DialContext(context.Background(), "tcp", "10.0.0.1:53")
 	if err != nil {
 		h.Fatal(err)

@@ -177,7 +177,7 @@ func TestTimeouts(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				refused.Store(0)
-				c := connectInMemory(t, echo, configure)
+				_, c := connectInMemory(t, echo, configure)
 				io.WriteString(c, tc.sent)
 				if got := told(answers(t, c)); got != tc.want {
 					t.Errorf("got %q, want %q", got, tc.want)
@@ -190,7 +190,7 @@ func TestTimeouts(t *testing.T) {
 	}
 	t.Run("a head of many pieces", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			c := connectInMemory(t, echo, configure)
+			_, c := connectInMemory(t, echo, configure)
 			tick := time.NewTicker(20 * time.Millisecond)
 			defer tick.Stop()
 			closed := make(chan string)
@@ -264,26 +264,33 @@ func TestShutdown(t *testing.T) {
 
 // A request that is on its way when the server shuts down is served.
 func TestShutdownServesWhatIsOnItsWay(t *testing.T) {
-	s, address := start(t, echo)
-	c := dial(t, address)
-	io.WriteString(c, get+"\r\n")
-	b := bufio.NewReader(c)
-	if res, err := http.ReadResponse(b, nil); err != nil {
-		t.Fatal(err)
-	} else if _, err := io.Copy(io.Discard, res.Body); err != nil {
-		t.Fatal(err)
-	}
-	s.mu.Lock() // Shutdown waits for it, and is ahead of what the client sends by a moment
-	ended := make(chan error)
-	go func() { ended <- s.Shutdown(context.Background()) }()
-	s.mu.Unlock()
-	io.WriteString(c, post+"Content-Length: 3\r\n\r\n")
-	io.WriteString(c, "abc")
-	if got := told(answers(t, reader(c, b))); got != "200 POST a.example /p abc." && got != "" { // by chance it came after the farewell
-		t.Errorf("got %q", got)
-	}
-	if err := <-ended; err != nil {
-		t.Error(err)
+	for delay, want := range map[time.Duration]string{
+		0: "200 POST a.example /p abc.", farewell - 1: "200 POST a.example /p abc.", farewell + 1: "",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, c := connectInMemory(t, echo)
+			io.WriteString(c, get+"\r\n")
+			b := bufio.NewReader(c)
+			if res, err := http.ReadResponse(b, nil); err != nil {
+				t.Fatal(err)
+			} else if _, err := io.Copy(io.Discard, res.Body); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait() // until the connection is idle
+			ended := make(chan error)
+			go func() { ended <- s.Shutdown(context.Background()) }()
+			synctest.Wait()
+			time.Sleep(delay)
+			io.WriteString(c, post+"Content-Length: 3\r\n\r\n")
+			time.Sleep(2 * farewell) // the limit does not apply to a request that has begun
+			io.WriteString(c, "abc")
+			if got := told(answers(t, reader(c, b))); got != want {
+				t.Errorf("after %s: got %q, want %q", delay, got, want)
+			}
+			if err := <-ended; err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 

@@ -54,21 +54,21 @@ func serveOn(t testing.TB, l net.Listener, h func(w *Response, r *http.Request),
 	return s
 }
 
-// connectInMemory returns a connection to a new server. It is for tests in virtual time.
-func connectInMemory(t testing.TB, h func(w *Response, r *http.Request), configure ...func(*Config)) net.Conn {
+// connectInMemory returns a new server and a connection to it. It is for tests in virtual time.
+func connectInMemory(t testing.TB, h func(w *Response, r *http.Request), configure ...func(*Config)) (*Server, net.Conn) {
 	t.Helper()
 	host := memnet.New(64 << 10).Host("127.0.0.1")
 	l, err := host.Listen("127.0.0.1:80")
 	if err != nil {
 		t.Fatal(err)
 	}
-	serveOn(t, l, h, configure...)
+	s := serveOn(t, l, h, configure...)
 	c, err := host.DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	return c
+	return s, c
 }
 
 func dial(t testing.TB, address string) *net.TCPConn {
