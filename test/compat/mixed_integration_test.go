@@ -31,7 +31,7 @@ func mixedFleet(t *testing.T, r release, control, cli string) (g gdn, nodes []no
 		fmt.Fprint(w, page.Load())
 	}))
 	t.Cleanup(origin.Close)
-	g = newGDN(t, control).with(allowOrigins, "GUARDYN_ALIAS_RESOLVERS=127.0.0.1:1").at(freeAddr(t))
+	g = newGDN(t, control).with(allowOrigins).at(freeAddr(t))
 	g = g.with(g.bootstrap(sqliteURL)...)
 	g.serve(sqliteURL)
 	nodes = []node{
