@@ -40,6 +40,7 @@ const reviewPoll = 250 * time.Millisecond
 type Coordinator struct {
 	o       CoordinatorOptions
 	lease   *Lease
+	unsure  bool          // the last Acquire failed, but the store may have granted the lease
 	claimed time.Duration // when this term's claim was first read from the store
 	claim   Token         // the token of that claim
 }
@@ -195,9 +196,10 @@ func (c *Coordinator) hold(ctx context.Context) (bool, error) {
 	}
 	l, err := c.o.Leases.Acquire(call, c.o.Holder, c.o.Lease)
 	if errors.Is(err, ErrHeld) {
+		c.unsure = false
 		return false, nil
 	}
-	if err != nil {
+	if c.unsure = err != nil; c.unsure {
 		return false, fmt.Errorf("acquire the lease: %w", err)
 	}
 	// A restored store may reissue a token, so forget the previous term's claim.
@@ -244,11 +246,17 @@ func (c *Coordinator) do(ctx context.Context, d Decision, row Row) error {
 
 // release frees the lease so that a successor need not wait for it to expire.
 func (c *Coordinator) release(ctx context.Context) {
+	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.o.CallTimeout)
+	defer cancel()
+	if c.unsure {
+		// Releasing needs the token, which only another Acquire can return.
+		if l, err := c.o.Leases.Acquire(call, c.o.Holder, c.o.Lease); err == nil {
+			c.lease, c.unsure = &l, false
+		}
+	}
 	if c.lease == nil {
 		return
 	}
-	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.o.CallTimeout)
-	defer cancel()
 	if err := c.o.Leases.Release(call, *c.lease); err != nil {
 		c.o.Logger.WarnContext(ctx, "could not release the coordinator lease; it will expire", "error", err)
 	}

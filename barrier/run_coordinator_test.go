@@ -128,6 +128,26 @@ func TestGracefulStopGivesTheLeaseBack(t *testing.T) {
 	})
 }
 
+// TestStopWhileAcquiringGivesTheLeaseBack stops a coordinator after the store has granted the lease
+// and before the response arrives.
+func TestStopWhileAcquiringGivesTheLeaseBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 1)
+		ctx, stop := context.WithCancel(t.Context())
+		c := &caller{Store: g.store, step: func(call string) error {
+			if call == "acquire done" && ctx.Err() == nil {
+				stop()
+				return context.Canceled
+			}
+			return nil
+		}}
+		g.coordinator(c).Run(ctx)
+		if _, err := g.store.Acquire(t.Context(), "successor", time.Minute); err != nil {
+			t.Errorf("the successor must wait for the lease: %v", err)
+		}
+	})
+}
+
 // TestManyCoordinatorsDecideOnce: any number may run, and they may come and go.
 func TestManyCoordinatorsDecideOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -3,6 +3,7 @@
 package e2e_test
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -115,6 +116,15 @@ func (c *cohortFleet) diesWithin(with syscall.Signal) func([]fleetsample.Sample)
 		c.signal(p.control, syscall.SIGTERM)
 		<-p.control.Ended
 	}
+	// A lease that a control plane could not release in time must expire before the first one starts.
+	c.f.await("a free lease", func() error {
+		var held bool
+		err := c.db.QueryRow(c.t.Context(), `SELECT holder <> '' AND until > clock_timestamp() FROM barrier.lease`).Scan(&held)
+		if err == nil && held {
+			return errors.New("it is held")
+		}
+		return err
+	})
 	points := []string{"store.decide.provisional", "store.decide.published"}
 	for i, p := range c.planes {
 		p.arm(c, points[i]+"="+action)
