@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/network"
 )
 
 // settleTime is how long Drain lets a new or idle connection send one more request.
@@ -12,6 +14,10 @@ const settleTime = 5 * time.Second
 
 // Adopt is an alternative to Listen that takes ownership of existing listeners. secure may be nil.
 func (s *Server) Adopt(plain, secure net.Listener) {
+	// Repeated requests can reach an origin before Serve runs.
+	if l, simulated := plain.(network.Listener); simulated {
+		s.origins.UseNetwork(l.Network())
+	}
 	s.plain = newListener(plain, s.conns)
 	if secure != nil {
 		s.secure = newTLSListener(secure, s)

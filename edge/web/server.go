@@ -22,7 +22,6 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/internal/fair"
 	"github.com/guardyn-edge/guardyn/internal/localhost"
-	"github.com/guardyn-edge/guardyn/internal/network"
 	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
@@ -144,9 +143,6 @@ func (s *Server) TLSAddr() net.Addr {
 func (s *Server) Serve(ctx context.Context) error {
 	if s.plain == nil {
 		return errors.New("serve HTTP: Serve was called before Listen")
-	}
-	if n := network.FromContext(ctx); n != nil {
-		s.origins.UseNetwork(n)
 	}
 	var serving sync.WaitGroup
 	failed := make(chan error, 3)

@@ -1,7 +1,7 @@
 // Package network lets a simulation replace the operating system's network.
 //
 // A process receives a Network in its configuration. It passes the Network to exported packages in
-// the context of their Run or Serve method, which keeps it out of their API.
+// a Listener or in the context of their Run or Serve method, which keeps it out of their API.
 package network
 
 import (
@@ -22,8 +22,8 @@ type Network interface {
 // to another process.
 type Listener interface {
 	net.Listener
-	// Simulated distinguishes the listener from a socket.
-	Simulated()
+	// Network returns the Network that made the listener.
+	Network() Network
 }
 
 type contextKey struct{}

@@ -158,8 +158,8 @@ type listener struct {
 	changed sync.Cond
 }
 
-func (l *listener) Simulated()     {}
-func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.addr) }
+func (l *listener) Network() network.Network { return l.host }
+func (l *listener) Addr() net.Addr           { return net.TCPAddrFromAddrPort(l.addr) }
 
 func (l *listener) Accept() (net.Conn, error) {
 	l.changed.L.Lock()
