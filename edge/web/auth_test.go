@@ -96,15 +96,16 @@ func TestForwardAuthFailsClosed(t *testing.T) { inMemory(t, testForwardAuthFails
 func testForwardAuthFailsClosed(t testing.TB) {
 	o, n, good := startOrigin(t), startNode(t), startOrigin(t).address()
 	responds := func(text string) string { return rawOrigin(t, "HTTP/1.1 "+text) }
+	oversized := responds("403 No\r\n\r\n" + strings.Repeat("x", maxAuthBody+1))
 	admit := protect(zone.Parameters{}, good)
 	for address, want := range map[string]int{
-		refusingOrigin:                                                  502,
-		responds("200 OK\r\nCut"):                                       502,
-		responds("101 Switching\r\n\r\n"):                               502,
-		responds("304 Same\r\n\r\n"):                                    304,
-		responds("401 Who\r\n\r\n"):                                     401,
-		responds("500 Oops\r\n\r\n"):                                    500,
-		responds("403 No\r\n\r\n" + strings.Repeat("x", maxAuthBody+1)): 502,
+		refusingOrigin:                    502,
+		responds("200 OK\r\nCut"):         502,
+		responds("101 Switching\r\n\r\n"): 502,
+		responds("304 Same\r\n\r\n"):      304,
+		responds("401 Who\r\n\r\n"):       401,
+		responds("500 Oops\r\n\r\n"):      500,
+		oversized:                         502,
 	} {
 		n.publish(site(o.address(), admit, protect(zone.Parameters{}, address)))
 		if got := n.get("/private/").status; got != want || len(o.take()) > 0 {
