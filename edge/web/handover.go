@@ -14,7 +14,7 @@ const settleTime = 5 * time.Second
 
 // Adopt is an alternative to Listen that takes ownership of existing listeners. secure may be nil.
 func (s *Server) Adopt(plain, secure net.Listener) {
-	// Repeated requests can reach an origin before Serve runs.
+	// Set the network now, because package traffic can send requests to origins before Serve runs.
 	if l, simulated := plain.(network.Listener); simulated {
 		s.origins.UseNetwork(l.Network())
 	}

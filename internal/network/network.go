@@ -1,7 +1,8 @@
 // Package network lets a simulation replace the operating system's network.
 //
-// A process receives a Network in its configuration. It passes the Network to exported packages in
-// a Listener or in the context of their Run or Serve method, which keeps it out of their API.
+// A process receives a Network in its configuration. Exported packages have no field for it, so that
+// it stays out of their API. They get it from a Listener that they adopt, or from the context of
+// their Run or Serve method.
 package network
 
 import (
