@@ -38,10 +38,12 @@ FIRST := barrier/dynamo cmd/gdn/internal/console cmd/gdn/internal/host control a
 RACE_ONCE := node control api barrier/remote bridge/host bridge/mqtt bridge/nats bridge/run edge/probe \
 	edge/function edge/simulator
 FLEETS    := cmd/gdn/internal/host
+HOSTS     := $(addprefix ./cmd/gdn/internal/host/,bridgehost controlhost edgehost)
 
 # Packages that are tested with the race detector, in addition to the simulated fleets.
-RACE ?= ./edge/web $(RACE_ONCE:%=./%) ./edge/... ./api/... ./internal/controlplane/... ./internal/watch \
-	./internal/durable ./internal/socket ./barrier ./barrier/slotfile ./barrier/memory \
+RACE ?= ./edge/web $(RACE_ONCE:%=./%) ./edge/... ./api/... ./internal/sys/watch \
+	$(addprefix ./internal/controlplane/,access authority change dnsupdate edit fleet live model publish) \
+	./internal/sys/durable ./internal/sys/socket ./barrier ./barrier/slotfile ./barrier/memory \
 	./bridge/lease ./bridge/route ./bridge/session ./bridge/webhook
 
 CONSOLE := ./cmd/gdn/internal/console
@@ -183,7 +185,7 @@ fmt: bin/gofumpt
 lint: bin/staticcheck
 	$(FAST_TOOLS) go vet -unusedresult.stringmethods=Error,String -tags integration,fixtures,dist ./...
 	go vet -tags integration,allreleases ./test/compat
-	go vet -tags failpoint ./internal/failpoint ./internal/testing/suite
+	go vet -tags failpoint ./internal/sys/failpoint ./internal/testing/suite
 	$(FAST_TOOLS) bin/staticcheck -tags integration,fixtures,dist ./...
 	cd $(PROVIDER) && $(FAST_TOOLS) go vet -unusedresult.stringmethods=Error,String -tags integration,fixtures,dist ./...
 	cd $(PROVIDER) && $(FAST_TOOLS) ../bin/staticcheck -tags integration,fixtures,dist ./...
@@ -211,11 +213,11 @@ RACETEST   := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(FAST_TMP) $(GOTEST) $(RAC
 race:
 	@hack/need.sh gcc
 	$(RACETEST) $(RACE)
-	$(RACETEST) ./$(FLEETS)/...
+	$(RACETEST) ./$(FLEETS) $(HOSTS)
 
 # Compiles what the race target needs, without linking or running it.
 race-build:
-	CGO_ENABLED=1 $(FAST_TOOLS) go list -export -test -deps $(RACE_FLAGS) $(RACE) ./$(FLEETS)/... >/dev/null
+	CGO_ENABLED=1 $(FAST_TOOLS) go list -export -test -deps $(RACE_FLAGS) $(RACE) ./$(FLEETS) $(HOSTS) >/dev/null
 
 # Prints a notice and passes if the vulnerability database is unreachable.
 vuln:
@@ -228,7 +230,7 @@ bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,.
 	@hack/bench-peers.sh
 
 drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
-	$(FAST_TMP) go test -C cmd/gdn/internal/drill -vet=off -timeout 0 -run 'Drills/($(ONLY))' -drills $(DRILLS)
+	$(FAST_TMP) go test -C cmd/gdn/internal/fleettest/drill -vet=off -timeout 0 -run 'Drills/($(ONLY))' -drills $(DRILLS)
 	@hack/need.sh postgresql
 	cd test/e2e && go run -tags integration ../../internal/testing/testpg/with-postgres \
 		go test -tags integration -vet=off -parallel 4 -timeout 30m -run 'Drills/($(ONLY))' -drills

@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 )
 
 // storedResponse is what a retry needs to repeat a successful response.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 )
 
 // PollManaged returns the unverified response to a poll for managed state. It truncates an oversized

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
 )
 
 func (h *Handler) claimRoutes() []*route {

@@ -9,8 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/plural"
-	"github.com/guardyn-edge/guardyn/internal/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 func (h *Handler) dnssecRoutes() []*route {

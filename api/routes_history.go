@@ -8,9 +8,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
-	"github.com/guardyn-edge/guardyn/internal/gitops"
 )
 
 // historyRoutes returns the routes that read, restore and prune published versions.

@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
 func (h *Handler) poolRoutes() []*route {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/archive"
-	"github.com/guardyn-edge/guardyn/internal/dberr"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 )
 
 // readyTimeout is the timeout for /readyz checks.

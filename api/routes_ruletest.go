@@ -9,9 +9,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
-	"github.com/guardyn-edge/guardyn/internal/ruletest"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/memory"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
 
 // The memory that a sync reserves in addition to that of its records.

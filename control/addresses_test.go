@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
 func TestNodesWithoutAddressesAreReported(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
 // Control planes whose clocks are wrong take down what nodes say like any other, and what they wrote stands in the way of nothing

@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
-	"github.com/guardyn-edge/guardyn/internal/gitops"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

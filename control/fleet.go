@@ -3,10 +3,10 @@ package control
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/internal/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/managed"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
 // RolloutConfig configures a node's participation in coordinated rollouts. Store and Source are

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 const activationPrefix = "guardyn-activation-v1\n"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/internal/wiretypes"
+	"github.com/guardyn-edge/guardyn/internal/syntax/wiretypes"
 )
 
 // KeyID is a string: the first 16 hex characters of BLAKE3-256 of the 32-byte public key.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/plural"
-	"github.com/guardyn-edge/guardyn/internal/recordlint"
+	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/svcb"
+	"github.com/guardyn-edge/guardyn/internal/syntax/svcb"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/guardyn-edge/guardyn/internal/metering"
+	"github.com/guardyn-edge/guardyn/internal/syntax/metering"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

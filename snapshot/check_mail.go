@@ -3,7 +3,7 @@ package snapshot
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/mailpolicy"
+	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
-	"github.com/guardyn-edge/guardyn/internal/rulecheck"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/recordlint"
+	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

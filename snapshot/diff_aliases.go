@@ -1,7 +1,7 @@
 package snapshot
 
 import (
-	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/balancer"
-	"github.com/guardyn-edge/guardyn/internal/pair"
-	"github.com/guardyn-edge/guardyn/internal/plural"
-	"github.com/guardyn-edge/guardyn/internal/sitediff"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/pair"
+	"github.com/guardyn-edge/guardyn/internal/config/sitediff"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/mailpolicy"
-	"github.com/guardyn-edge/guardyn/internal/pair"
-	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
+	"github.com/guardyn-edge/guardyn/internal/config/pair"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/sitediff"
+	"github.com/guardyn-edge/guardyn/internal/config/sitediff"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -1,7 +1,7 @@
 package snapshot
 
 import (
-	"github.com/guardyn-edge/guardyn/internal/settings"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // Problems is the error type returned by Build. It lists every problem, sorted by zone and then

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/plural"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/failpoint"
+	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
 
 // restoreConverted loads a SQLite backup into PostgreSQL. It migrates a copy of the backup and the

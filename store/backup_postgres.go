@@ -14,8 +14,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/guardyn-edge/guardyn/internal/failpoint"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 // dumpPostgres runs pg_dump, which makes a consistent copy of the database.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/internal/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 )
 
 // A payload is stored as a tree. Its root lists the hashes of indexes, and each index lists the

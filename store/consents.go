@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -13,7 +13,7 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 // fault classifies a database error.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/certstate"
-	"github.com/guardyn-edge/guardyn/internal/managed"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 )
 
 // NodeLabels implements control.StageStore.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/failpoint"
+	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
 
 var _ control.RetentionStore = (*DB)(nil)

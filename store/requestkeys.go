@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 )
 
 // requestKeys implements idempotency.Store.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 )
 
 func TestRequestKeysAreLimitedPerUser(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/idempotency"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 // maxAttempts limits the attempts of a transaction that fails with a transient conflict.

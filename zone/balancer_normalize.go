@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
 // maxBalancerPools is how many pools one load balancer may try.

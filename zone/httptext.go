@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // isToken reports whether s is a token (RFC 9110 §5.6.2).

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
 var errHost = errors.New("the host is malformed")

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 )
 
 // Limits and defaults for rules.

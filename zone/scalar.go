@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/internal/duration"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 // Duration is a non-negative whole number of milliseconds. It is encoded in text and JSON as a

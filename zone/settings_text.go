@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/duration"
-	"github.com/guardyn-edge/guardyn/internal/settings"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 // byDefault is displayed for an unset setting that has no fixed default value.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/settings"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
 func TestEveryFieldOfSettingsHasOneRow(t *testing.T) {
@@ -17,7 +17,7 @@ func TestEveryFieldOfSettingsHasOneRow(t *testing.T) {
 		for f := range of.Fields() {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if key := prefix + name; key != "soa" && rows[key] != 1 {
-				t.Errorf("internal/settings/table.go has %d rows for %s", rows[key], key)
+				t.Errorf("internal/syntax/settings/table.go has %d rows for %s", rows[key], key)
 			}
 		}
 	}

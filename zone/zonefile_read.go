@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // ReadZoneFile parses a zone file (RFC 1035 §5). It supports $ORIGIN, $TTL and a size-limited

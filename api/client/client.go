@@ -18,7 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/gateway"
+	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 )
 
 // maxProblem is the largest error response that a Client reads, in bytes.

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 )
 
 type (

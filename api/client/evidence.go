@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
-	"github.com/guardyn-edge/guardyn/internal/verdict"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
 type (

@@ -6,7 +6,7 @@ import (
 	"net/url"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/site"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 )
 
 type (

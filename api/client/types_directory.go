@@ -5,7 +5,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/internal/wiretypes"
+	"github.com/guardyn-edge/guardyn/internal/syntax/wiretypes"
 )
 
 // Workspace is a tenant.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/duration"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

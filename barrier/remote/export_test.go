@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // Bounds that tests stay under or go over.

@@ -1,6 +1,6 @@
 package slotfile
 
-import "github.com/guardyn-edge/guardyn/internal/durable"
+import "github.com/guardyn-edge/guardyn/internal/sys/durable"
 
 // AfterStep has f run behind each completed durable step.
 func (s *Slots) AfterStep(f func(name string, step durable.Step) error) { s.dir.AfterStep(f) }

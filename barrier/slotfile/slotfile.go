@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 )
 
 // Slots implements barrier.Slots on a directory. It is safe for concurrent use. Only one process

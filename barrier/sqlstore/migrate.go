@@ -6,7 +6,7 @@ import (
 	"embed"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 //go:embed migrations

@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 // DefaultMaxConns is the size of the PostgreSQL pool that Open creates, excluding the LISTEN

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
-	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // Settings for the PostgreSQL LISTEN connection: the range of the exponential reconnect backoff,

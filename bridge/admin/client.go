@@ -14,7 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
-	"github.com/guardyn-edge/guardyn/internal/gateway"
+	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 )
 
 // maxAnswer is the maximum size of a response body in bytes.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/internal/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 )
 
 // Problem is one validation error. Its message starts with the field's path, which names sessions

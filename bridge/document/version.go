@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/guardyn-edge/guardyn/internal/strictyaml"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // VersionOf returns the document's version field, or 0 if it has none. It fails if data is not a

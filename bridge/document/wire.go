@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	durations "github.com/guardyn-edge/guardyn/internal/duration"
+	durations "github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 // wireDocument is the serialized form of a document. Omitted fields are nil.

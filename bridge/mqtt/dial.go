@@ -13,7 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
-	"github.com/guardyn-edge/guardyn/internal/socket"
+	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 )
 
 // dialer opens connections to one broker.

@@ -15,7 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/internal/writable"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
-	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 )
 
 // Properties added to a dead letter to record its cause and origin.

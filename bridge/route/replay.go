@@ -6,7 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/verdict"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
 // Limits of one route's sample.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/writable"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 )
 
 // checkNeeds tries the files and ports that next would use only after its swap, and that old does

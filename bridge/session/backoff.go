@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // Logger is the subset of slog.Logger that sessions use.

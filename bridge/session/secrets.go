@@ -10,9 +10,9 @@ import (
 	"regexp"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/internal/certfile"
-	"github.com/guardyn-edge/guardyn/internal/strictyaml"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // MaxSecretBytes is the maximum size of a credentials or certificate file.

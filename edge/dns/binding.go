@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/svcb"
+	"github.com/guardyn-edge/guardyn/internal/syntax/svcb"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // settleTime is how long Drain continues to answer on open TCP connections.

@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/guardyn-edge/guardyn/internal/localhost"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 )
 
 // listenTries limits the attempts to find an ephemeral port that is free for both UDP and TCP.

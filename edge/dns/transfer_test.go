@@ -12,8 +12,8 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
-	"github.com/guardyn-edge/guardyn/internal/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,7 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // readSize is the UDP read buffer size. A query that fills the buffer is ignored.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/internal/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 )
 
 // disk manages the on-disk compilation cache. wazero names its cache files by its own hash and

@@ -15,7 +15,7 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/internal/metering"
+	"github.com/guardyn-edge/guardyn/internal/syntax/metering"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/guardyn-edge/guardyn/internal/metering"
+	"github.com/guardyn-edge/guardyn/internal/syntax/metering"
 )
 
 // instantiateHost registers the yield function that metered modules import.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // Request is the HTTP request passed to a function.

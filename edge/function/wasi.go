@@ -9,7 +9,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/sys"
 
-	"github.com/guardyn-edge/guardyn/internal/metering"
+	"github.com/guardyn-edge/guardyn/internal/syntax/metering"
 )
 
 // errno is a WASI error number.

@@ -3,7 +3,7 @@ package probe
 import (
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 func TestZoneProbeExpectsTheSerialOfTheState(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/compare"
-	"github.com/guardyn-edge/guardyn/edge/internal/replay"
-	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
-	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/compare"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 type (

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
-	"github.com/guardyn-edge/guardyn/internal/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // Limits for one evaluation.

@@ -12,8 +12,8 @@ import (
 	"cel.dev/cel-go/common/types"
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 )
 
 // index skips the rules of a phase that cannot match a request's host, method and path. Each table

@@ -8,7 +8,7 @@ import (
 	"cel.dev/cel-go/common/types"
 
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
-	"github.com/guardyn-edge/guardyn/internal/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
-	"github.com/guardyn-edge/guardyn/internal/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

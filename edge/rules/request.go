@@ -9,7 +9,7 @@ import (
 	"cel.dev/cel-go/cel"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
-	"github.com/guardyn-edge/guardyn/internal/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 )
 
 // Request holds the request data visible to expressions. Set its exported fields before the first

@@ -10,8 +10,8 @@ import (
 	"cel.dev/cel-go/cel"
 
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
-	"github.com/guardyn-edge/guardyn/internal/expr"
-	"github.com/guardyn-edge/guardyn/internal/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -3,7 +3,7 @@ package rules
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -1,6 +1,6 @@
 package rules
 
-import "github.com/guardyn-edge/guardyn/internal/expr"
+import "github.com/guardyn-edge/guardyn/internal/syntax/expr"
 
 // Why evaluates expression against r using the set's lists, and reports which parts made it false.
 // It returns an error if compilation or evaluation fails, in which case a rule would not match.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // busy responds with 503 when the node or zone has reached its request or tunnel limit.

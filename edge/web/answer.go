@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 )
 
 // statusClientGone is the status logged when a client disconnects before the response.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/internal/socket"
+	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 )
 
 // connSet limits client connections across all listeners. It tracks them so that shutdown can also

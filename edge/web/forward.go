@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
 // produce gets a response from the function or origin. If a 304 does not match the cached object,

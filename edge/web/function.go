@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/internal/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // callFunction runs the selected function and sends its response.

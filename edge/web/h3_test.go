@@ -22,7 +22,7 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/traffic"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

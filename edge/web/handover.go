@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // settleTime is how long Drain lets a new or idle connection send one more request.

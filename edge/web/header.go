@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/internal/fieldname"
-	"github.com/guardyn-edge/guardyn/internal/gateway"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/spool"
-	"github.com/guardyn-edge/guardyn/internal/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // errBrokenOff is wrapped by errors for truncated origin responses.

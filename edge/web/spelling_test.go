@@ -15,9 +15,9 @@ import (
 	"github.com/go-json-experiment/json"
 	"golang.org/x/net/idna"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
-	"github.com/guardyn-edge/guardyn/internal/rulecheck"
-	"github.com/guardyn-edge/guardyn/internal/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -3,7 +3,7 @@ package web
 import (
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

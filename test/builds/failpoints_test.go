@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/failpoint"
+	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 )
 
@@ -66,7 +66,7 @@ func failpointFunctions(t *testing.T, binary []byte) (names []string) {
 		t.Fatal(err)
 	}
 	for _, f := range table.Funcs {
-		if strings.Contains(f.Name, "internal/failpoint.") {
+		if strings.Contains(f.Name, "internal/sys/failpoint.") {
 			names = append(names, f.Name)
 		}
 	}

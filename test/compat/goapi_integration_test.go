@@ -63,7 +63,7 @@ var (
 	changedType = regexp.MustCompile(`: changed from (.*) to (.*)`)
 	// movedTypePackage matches the old and new packages of the types that moved behind aliases.
 	movedTypePackage = regexp.MustCompile(regexp.QuoteMeta(module) +
-		`/(api|api/client|snapshot|snapshot/plan|seal|node|internal/nodeproto|internal/wiretypes|control|internal/controlplane(/\w+)?)\.`)
+		`/(api|api/client|snapshot|snapshot/plan|seal|node|control|internal(/\w+)+)\.`)
 )
 
 // onlyMoved reports whether a line of apidiff's output describes a type that kept its name but

@@ -77,7 +77,7 @@ func (c *cohortFleet) diesBeforeItsVote() func([]fleetsample.Sample) {
 
 // older is gdn as it would have been before expressions had the function glob, built once.
 var older = sync.OnceValues(func() (string, error) {
-	const source = "../../internal/expr/env.go"
+	const source = "../../internal/syntax/expr/env.go"
 	now, err := os.ReadFile(source)
 	if err != nil {
 		return "", err

@@ -27,7 +27,7 @@ import (
 var allDrills = flag.Bool("drills", false, "run every drill instead of the short subset, and print a table")
 
 // drillCase is a change that a coordinated rollout publishes to three real nodes under traffic. The
-// drills of the safe path are simulated, in cmd/gdn/internal/drill.
+// drills of the safe path are simulated, in cmd/gdn/internal/fleettest/drill.
 type drillCase struct {
 	name string
 	// stoppedBy is the layer that must stop the change: build, replay, trial or bake. It is empty for

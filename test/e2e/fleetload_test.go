@@ -20,7 +20,7 @@ import (
 	_ "modernc.org/sqlite" // the driver, to write a platform's rows in bulk
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/wait"
 )
 
 // TestIntegrationFromStandaloneToFleet follows "Add nodes" and "Move to PostgreSQL" in standalone.md.

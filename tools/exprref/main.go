@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/guardyn-edge/guardyn/internal/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 )
 
 func main() {

@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 )
 

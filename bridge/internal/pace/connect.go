@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // Attempts spaces out a session's connection attempts. It is not safe for concurrent use.

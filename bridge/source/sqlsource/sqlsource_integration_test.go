@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 	"github.com/guardyn-edge/guardyn/bridge/source/sourcetest"
 	"github.com/guardyn-edge/guardyn/bridge/source/sqlsource"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 

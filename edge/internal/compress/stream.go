@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // flushAfter is how many bytes a stream accepts before it flushes by itself. Without it, an encoder

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
-	"github.com/guardyn-edge/guardyn/internal/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

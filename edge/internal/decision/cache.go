@@ -6,9 +6,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/internal/credential"
-	"github.com/guardyn-edge/guardyn/internal/fieldname"
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
 // Values of Cache.Bypass. [Uncacheable] returns further reasons.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 )
 
 // maxHeaderBytes limits the headers of a response and, separately, its trailers.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/socket"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

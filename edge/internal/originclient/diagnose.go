@@ -7,9 +7,9 @@ import (
 	"net"
 	"syscall"
 
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/originguard"
-	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 )
 
 // connectError is a failure to connect or, if handshake is set, to complete the TLS handshake.

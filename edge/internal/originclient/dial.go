@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/network"
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/originguard"
-	"github.com/guardyn-edge/guardyn/internal/socket"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
+	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 )
 
 // dialer connects to origins. The origin guard checks each resolved address immediately before

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/credential"
+	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 
 // MaxPins limits the pins of one client connection. The client of an evicted pin logs in again.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/balancer"
-	"github.com/guardyn-edge/guardyn/internal/feature"
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

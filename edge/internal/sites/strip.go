@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
 // PrefixHeader tells the origin which prefix was removed, so that it can write correct links.

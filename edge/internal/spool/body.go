@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // ErrUnreadable is wrapped by errors from reading a temporary file.

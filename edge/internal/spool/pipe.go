@@ -4,7 +4,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // Pipe lets one writer run ahead of one reader. When it cannot grow, the writer proceeds at the

@@ -3,7 +3,7 @@ package spool
 import (
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // block is a page of memory, or else the BlockSize bytes at an offset in the queue's file.

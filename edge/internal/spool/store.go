@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 const (

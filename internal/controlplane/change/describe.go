@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // Limits of Describe.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/gitops"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
-	"github.com/guardyn-edge/guardyn/internal/pair"
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/memory"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
 
 // savedCost returns the memory that comparing with saved records takes. They need no parsing.

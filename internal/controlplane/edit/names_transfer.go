@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 )
 
 // Transfer moves a zone to the workspace to. from may be empty if the zone is verified or only one

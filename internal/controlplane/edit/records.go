@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/idn"
+	"github.com/guardyn-edge/guardyn/internal/text/idn"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/gitops"
-	"github.com/guardyn-edge/guardyn/internal/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

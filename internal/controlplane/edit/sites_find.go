@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
-	"github.com/guardyn-edge/guardyn/internal/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/gitops"
-	"github.com/guardyn-edge/guardyn/internal/memory"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
 
 // Syncer makes a workspace's zones match a set of files, in one transaction.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/certstate"
-	"github.com/guardyn-edge/guardyn/internal/problem"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
 // problems returns the managed hosts of a workspace, or of all if it is empty, that will not get or

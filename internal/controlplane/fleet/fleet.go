@@ -6,14 +6,14 @@ import (
 	"log/slog"
 	"net/netip"
 
-	"github.com/guardyn-edge/guardyn/internal/certstate"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/events"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
-	"github.com/guardyn-edge/guardyn/internal/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 )
 
 // Config holds what this package needs.

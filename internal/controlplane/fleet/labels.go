@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 )
 
 // LabelNode sets labels on a node, identified by ID or name. An empty value removes the label, and

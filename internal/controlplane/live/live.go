@@ -5,9 +5,9 @@ package live
 import (
 	"log/slog"
 
-	"github.com/guardyn-edge/guardyn/internal/archive"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 )
 
 // Config holds what this package needs.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 )
 
 // OutcomeOf returns the audit log outcome code for err.

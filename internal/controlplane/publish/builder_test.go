@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 func TestWorkspacesAndThePlatformTakeTurnsToBuild(t *testing.T) {

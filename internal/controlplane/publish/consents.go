@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
 // acceptances reads what the authors of a version's changes have accepted. It caches the result while

@@ -2,7 +2,7 @@ package publish
 
 import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 )
 
 // policyProblems validates each setting in p.

@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/wait"
-	"github.com/guardyn-edge/guardyn/internal/watch"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/watch"
 )
 
 // Queue builds the waiting changes into versions. Every control plane runs one, and they take turns.

@@ -1,7 +1,7 @@
 package publish
 
 import (
-	"github.com/guardyn-edge/guardyn/internal/recordcheck"
+	"github.com/guardyn-edge/guardyn/internal/config/recordcheck"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

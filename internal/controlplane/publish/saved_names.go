@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )

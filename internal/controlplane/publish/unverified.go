@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )

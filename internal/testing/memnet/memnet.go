@@ -10,7 +10,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // firstPort is the first port that a Net picks. It never picks a port twice.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/duration"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 func (a *app) auditCommand() *cobra.Command {

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/standalone"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
 
 var errDataAndURL = hint(fmt.Errorf("both --data and %s select a database", envDatabaseURL), "unset the variable to use a standalone server's directory")

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 )
 
 // defaultBridgeURL is the default address of a bridge's admin API.

@@ -15,8 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/bridgehost"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 // bridgeCloseTimeout is longer than any shutdown_timeout that a document can set.

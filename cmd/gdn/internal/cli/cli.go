@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 )
 
 // Env holds a command's standard streams, environment variables and terminal properties.

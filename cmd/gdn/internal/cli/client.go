@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/gateway"
+	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 )
 
 // maxToken is the maximum size of a token file in bytes.

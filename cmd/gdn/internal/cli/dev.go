@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/devfleet"
-	"github.com/guardyn-edge/guardyn/internal/durable"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/devfleet"
+	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // devFlags are the flags of gdn dev.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/datadir"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/standalone"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
 
 // envFileFlag adds --env-file to a server command.

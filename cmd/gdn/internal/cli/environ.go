@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/devfleet"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/devfleet"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 )
 
 const defaultAPIURL = "http://127.0.0.1:8080"

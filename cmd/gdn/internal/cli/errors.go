@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/internal/safetext"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // usageError reports an invalid command line.

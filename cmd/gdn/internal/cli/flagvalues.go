@@ -3,7 +3,7 @@ package cli
 import (
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/duration"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 // durationValue is a flag that accepts the same durations as files do.

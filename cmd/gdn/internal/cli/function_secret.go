@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // maxSecretFile limits what is read. The control plane enforces the smaller limit on a value.

@@ -8,10 +8,10 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/gitops"
-	"github.com/guardyn-edge/guardyn/internal/memory"
-	"github.com/guardyn-edge/guardyn/internal/strictyaml"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

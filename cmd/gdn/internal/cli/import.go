@@ -13,8 +13,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
-	"github.com/guardyn-edge/guardyn/internal/zoneimport"
+	"github.com/guardyn-edge/guardyn/internal/config/zoneimport"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/nameserver"
-	"github.com/guardyn-edge/guardyn/internal/zoneimport"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/nameserver"
+	"github.com/guardyn-edge/guardyn/internal/config/zoneimport"
 )
 
 // maxKeyFile is the size limit for a TSIG key file, in bytes.

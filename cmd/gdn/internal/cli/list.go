@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/internal/listfile"
+	"github.com/guardyn-edge/guardyn/internal/config/listfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

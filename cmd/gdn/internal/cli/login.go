@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/internal/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 )
 
 // maxCAFile is the maximum size of a context's CA certificates in bytes.

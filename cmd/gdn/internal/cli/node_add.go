@@ -12,8 +12,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/nodeenv"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // nodeEnvFlags are the flags that shape a node's environment file.
@@ -61,7 +61,7 @@ Start the node with gdn edge --env-file FILE.`,
 			case err != nil:
 				return err
 			case env:
-				token, err := nodeenv.Line(envNodeToken, n.Secret)
+				token, err := describe.EnvironmentLine(envNodeToken, n.Secret)
 				if err == nil {
 					_, err = fmt.Fprintf(a.Stdout, "# Guardyn node %s. This file contains secrets.\n%s%s", safetext.Terminal(n.Name), token, file)
 				}
@@ -116,7 +116,7 @@ func (a *app) nodeEnviron(ctx context.Context, c *api.Client, target apiTarget, 
 		a.notef("warning: without --addresses, the node answers DNS queries for proxied names with SERVFAIL; "+
 			"fill in %s, or set %s=off\n", envEdgeAddresses, envDNSListen)
 	}
-	return nodeenv.Settings(apiURL, settings, identities.Export(), addresses)
+	return describe.NodeEnvironment(apiURL, settings, identities.Export(), addresses)
 }
 
 func (a *app) nodeAPIURL(target apiTarget, flag string) (string, error) {

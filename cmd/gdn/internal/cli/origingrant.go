@@ -10,7 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 )
 
 func (a *app) originGrantCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // problemsAfterChange limits the problems that follow the result of a change.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // progressEvery is how often progress is printed, at most.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/duration"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rolloutreason"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 func (a *app) rolloutCommand() *cobra.Command {
@@ -199,7 +199,7 @@ func (a *app) rolloutHistoryCommand() *cobra.Command {
 					trial = r.ConfirmWindow.String()
 				}
 				t.row(strconv.FormatUint(r.Generation, 10), stateWord(&r), fmt.Sprintf("v%d", r.Version), r.ID, r.Kind, moment(r.ProposedAt), took,
-					strconv.Itoa(r.EpochSize), trial, r.ProposedBy, r.Message, rolloutreason.Text(&r))
+					strconv.Itoa(r.EpochSize), trial, r.ProposedBy, r.Message, describe.RolloutReason(&r))
 			}
 			return a.printTable(t, all)
 		},

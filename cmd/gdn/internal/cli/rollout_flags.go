@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

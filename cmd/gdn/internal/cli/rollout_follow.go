@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rolloutreason"
-	"github.com/guardyn-edge/guardyn/internal/wait"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // Timing for following a rollout.
@@ -148,9 +148,9 @@ func (e *endedError) Error() string {
 	what := fmt.Sprintf("rollout %s of version %d", r.ID, r.Version)
 	switch e.exit {
 	case exitAborted:
-		return fmt.Sprintf("%s was aborted: %s", what, rolloutreason.Text(r))
+		return fmt.Sprintf("%s was aborted: %s", what, describe.RolloutReason(r))
 	case exitReverted:
-		return fmt.Sprintf("%s was reverted: %s", what, rolloutreason.Text(r))
+		return fmt.Sprintf("%s was reverted: %s", what, describe.RolloutReason(r))
 	}
 	return fmt.Sprintf("%s is still %s after %s", what, stateWord(r), e.after)
 }

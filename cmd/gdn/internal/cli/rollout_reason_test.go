@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rolloutreason"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func TestSharedCauseIsPrintedOnce(t *testing.T) {
@@ -14,7 +14,7 @@ func TestSharedCauseIsPrintedOnce(t *testing.T) {
 		State: "reverted", ReasonCode: "failed", Reason: "failed on b: " + cause + "; c: disk full; a: " + cause,
 		Members: []api.RolloutMember{{ID: "1", Name: "a", Withdrawn: cause}, {ID: "2", Name: "b", Withdrawn: cause}, {ID: "3", Name: "c", Withdrawn: "disk full"}},
 	}
-	if got, want := rolloutreason.Text(r), "failed on a, b: "+cause+"; c: disk full"; got != want {
+	if got, want := describe.RolloutReason(r), "failed on a, b: "+cause+"; c: disk full"; got != want {
 		t.Errorf("reason %q, want %q", got, want)
 	}
 	var progress strings.Builder

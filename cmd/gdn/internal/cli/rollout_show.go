@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rolloutreason"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // stateWord returns the state for display, showing an unconfirmed commit as "on trial".
@@ -84,7 +84,7 @@ func rolloutHead(r *api.Rollout) []string {
 	}
 	lines = append(lines, evidenceLines(r)...)
 	if r.Reason != "" {
-		lines = append(lines, "reason     "+rolloutreason.Text(r))
+		lines = append(lines, "reason     "+describe.RolloutReason(r))
 	}
 	if len(r.WaitingFor) > 0 {
 		lines = append(lines, "waits for  "+strings.Join(r.WaitingFor, ", "))
@@ -245,7 +245,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 		case "confirmed":
 			say(now.DecidedAt, "confirmed: the new version is healthy on every node")
 		case "aborted", "reverted":
-			fail(now.DecidedAt, "", now.State+" by "+now.DecidedBy, rolloutreason.Text(now))
+			fail(now.DecidedAt, "", now.State+" by "+now.DecidedBy, describe.RolloutReason(now))
 		}
 	}
 	return inOrder(lines)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/siteproblems"
-	"github.com/guardyn-edge/guardyn/internal/site"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -40,7 +40,7 @@ func (a *app) siteListCommand() *cobra.Command {
 			t := &table{head: []string{"HOST", "ZONE", "TLS", "CACHE", "ORIGINS", "PROBLEMS"}}
 			listed := make([]listedSite, len(all))
 			for i, s := range all {
-				listed[i] = listedSite{s, siteproblems.Of(problems, s)}
+				listed[i] = listedSite{s, describe.SiteProblems(problems, s)}
 				var codes []string
 				for _, p := range listed[i].Problems {
 					codes = append(codes, p.Code)

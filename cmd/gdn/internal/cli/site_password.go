@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/internal/password"
+	"github.com/guardyn-edge/guardyn/internal/config/password"
 )
 
 func (a *app) hashPasswordCommand() *cobra.Command {

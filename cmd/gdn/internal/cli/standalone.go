@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/standalone"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/zoneprogress"
-	"github.com/guardyn-edge/guardyn/internal/problem"
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -99,7 +99,7 @@ func printZoneState(printf func(string, ...any), z api.ZoneState) {
 	}
 	printf("%-12s %s\n", strings.ReplaceAll(z.State, "_", " "), z.Name)
 	if p := z.Progress; p != nil {
-		printf("  %s\n", safetext.Visible(zoneprogress.Text(z)))
+		printf("  %s\n", safetext.Visible(describe.ZoneProgress(z)))
 		if p.Change != "" {
 			printf("  follow it with gdn change wait %s\n", p.Change)
 		}

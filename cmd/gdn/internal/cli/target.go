@@ -9,11 +9,11 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/datadir"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/standalone"
-	"github.com/guardyn-edge/guardyn/internal/certfile"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 )
 
 // apiTarget is the control plane that a command calls.

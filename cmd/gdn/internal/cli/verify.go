@@ -14,8 +14,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/nameserver"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/zoneverify"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/nameserver"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/zoneverify"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

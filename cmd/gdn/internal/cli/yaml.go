@@ -6,8 +6,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/guardyn-edge/guardyn/internal/strictyaml"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // maxYAML is the maximum size in bytes of a file of rules, lists or other objects.

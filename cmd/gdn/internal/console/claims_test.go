@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
 
 func TestZoneOwnershipPages(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"sync"
 
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // root is the path under which the console is served.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/idn"
+	"github.com/guardyn-edge/guardyn/internal/text/idn"
 )
 
 // apexCursor starts a cursor that continues the records of the apex. API cursors never contain it.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/nodeenv"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func nodeURL(name string) string { return link("/fleet/nodes/" + url.PathEscape(name)) }
@@ -81,7 +81,7 @@ func addNode(r *request) error {
 		return err
 	}
 	address := cmp.Or(r.server.config.origin(), pick(r.newCookie("").Secure, "https://", "http://")+r.Host)
-	settings, err := nodeenv.Settings(address, fleet, "", nil)
+	settings, err := describe.NodeEnvironment(address, fleet, "", nil)
 	if err != nil {
 		return err
 	}
@@ -94,10 +94,10 @@ func addNode(r *request) error {
 		created, err = r.api.CreateNode(r.ctx, in)
 		return placeError(f, err, map[string]string{"name_invalid": "name", "exists": "name"})
 	}) {
-		const missing = "Set " + nodeenv.Identities + " so that the node can decrypt TLS keys. If it serves DNS, set " +
-			nodeenv.EdgeAddresses + " to the public addresses for proxied names."
+		const missing = "Set " + describe.EnvIdentities + " so that the node can decrypt TLS keys. If it serves DNS, set " +
+			describe.EnvEdgeAddresses + " to the public addresses for proxied names."
 		return r.page("Add a node", heading("Added "+created.Name, missing),
-			secretOnce("Run gdn edge with these variables", settings+nodeenv.NodeToken+"="+created.Secret))
+			secretOnce("Run gdn edge with these variables", settings+describe.EnvNodeToken+"="+created.Secret))
 	}
 	return r.page("Add a node", heading("Add a node", ""), formCard(r, "New node", "The next page shows the node's token and settings.", f))
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/guardyn-edge/guardyn/internal/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // pick is a conditional expression. Both values are evaluated.

@@ -15,7 +15,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 )
 
 // hidden holds what every submission needs, followed by alternating names and values.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/internal/policy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 )
 
 // defaultWindow is the confirm window that a form proposes if the cluster has none.

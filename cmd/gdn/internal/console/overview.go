@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

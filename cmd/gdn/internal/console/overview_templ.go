@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/doctor"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
 )
 
 func overviewPage(r *request, claim *client.Claim, e *client.ZoneEndpoints, result checkResult) templ.Component {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rolloutreason"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -113,7 +113,7 @@ func rolloutReason(ro *client.Rollout) string {
 	if i := ro.Evidence.Impact; ro.State == "aborted" && i != nil && i.Harmful && !ro.Evidence.ImpactAccepted {
 		return "Replay predicted harm, so no node served the change. " + i.Harm()
 	}
-	return rolloutreason.Text(ro)
+	return describe.RolloutReason(ro)
 }
 
 // stillChanging reports whether to refresh the page. Nodes report for a while after the decision.

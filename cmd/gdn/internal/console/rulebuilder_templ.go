@@ -9,7 +9,7 @@ package console
 import "github.com/a-h/templ"
 import templruntime "github.com/a-h/templ/runtime"
 
-import "github.com/guardyn-edge/guardyn/internal/expr"
+import "github.com/guardyn-edge/guardyn/internal/syntax/expr"
 
 // ruleEditor shows the fields that expressions can read beside the form.
 func ruleEditor(editor templ.Component) templ.Component {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/internal/expr"
-	"github.com/guardyn-edge/guardyn/internal/kinds"
-	"github.com/guardyn-edge/guardyn/internal/listfile"
-	"github.com/guardyn-edge/guardyn/internal/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/listfile"
+	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/siteproblems"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func sitesPage(r *request, found *client.Page[client.SavedSite], problems *client.RuntimeProblems) templ.Component {
@@ -164,7 +164,7 @@ func siteTable(r *request, found *client.Page[client.SavedSite], problems *clien
 					if templ_7745c5c3_Err != nil {
 						return templ_7745c5c3_Err
 					}
-					if failing := siteproblems.Of(problems, s); len(failing) > 0 {
+					if failing := describe.SiteProblems(problems, s); len(failing) > 0 {
 						templ_7745c5c3_Err = badge(bad, count(len(failing), "problem")).Render(ctx, templ_7745c5c3_Buffer)
 						if templ_7745c5c3_Err != nil {
 							return templ_7745c5c3_Err

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 )
 
 // timeChart is a chart of stacked bars, one for each minute.

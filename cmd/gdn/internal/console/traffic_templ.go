@@ -13,7 +13,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 )
 
 func trafficPage(r *request, t *client.ZoneTraffic, total client.TrafficSummary, counts *client.RequestCounts, published []marker) templ.Component {

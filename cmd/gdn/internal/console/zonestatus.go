@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/zoneprogress"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/control"
 )
 
@@ -91,7 +91,7 @@ func (z zoneStatus) tone() tone {
 	return pick(t == good && z.undelivered(), active, t)
 }
 
-func (z zoneStatus) progress() string { return excerpt(zoneprogress.Text(z.ZoneState)) }
+func (z zoneStatus) progress() string { return excerpt(describe.ZoneProgress(z.ZoneState)) }
 
 // reason explains the badge.
 func (z zoneStatus) reason() string {

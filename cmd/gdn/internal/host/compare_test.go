@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
 
 func TestBackendsAreComparedBeforeAnyVisit(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/memory"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
 
 // LimitHeap makes the garbage collector respect the memory limit of the process, which the runtime

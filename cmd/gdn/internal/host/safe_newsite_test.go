@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
 
 // closedOrigin is an address at which nothing listens.

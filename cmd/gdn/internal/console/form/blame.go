@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 )
 
 // maxBlamed limits how often Blame validates.

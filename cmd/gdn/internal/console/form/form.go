@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/duration"
+	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 // ErrRequired is the error of a required field that is empty.

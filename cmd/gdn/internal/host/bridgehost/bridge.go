@@ -20,8 +20,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	member "github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // BridgeConfig holds a bridge member's process settings, which are not part of the shared document.

@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/dynamo"
 	"github.com/guardyn-edge/guardyn/barrier/slotfile"
 	"github.com/guardyn-edge/guardyn/bridge/source"
-	"github.com/guardyn-edge/guardyn/internal/sqlconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
 // startupWait is how long a member that has a confirmed document waits for each database.

@@ -19,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source/dynamosource"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
 	"github.com/guardyn-edge/guardyn/bridge/source/sqlsource"
-	"github.com/guardyn-edge/guardyn/internal/dynamoconn"
+	"github.com/guardyn-edge/guardyn/internal/sys/dynamoconn"
 )
 
 // scheme returns a URL's scheme. Errors must not include the full URL, which may contain a

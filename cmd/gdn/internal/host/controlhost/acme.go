@@ -17,11 +17,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/issuer"
-	"github.com/guardyn-edge/guardyn/internal/caa"
-	"github.com/guardyn-edge/guardyn/internal/certfile"
-	"github.com/guardyn-edge/guardyn/internal/certstate"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/issuer"
+	"github.com/guardyn-edge/guardyn/internal/syntax/caa"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // DefaultACMEDirectory is the production directory of Let's Encrypt.

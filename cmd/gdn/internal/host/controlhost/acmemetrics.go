@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 )
 
 // maxCertificateSeries limits the certificates that have their own series.

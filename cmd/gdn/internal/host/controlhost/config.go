@@ -12,9 +12,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
-	"github.com/guardyn-edge/guardyn/internal/network"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

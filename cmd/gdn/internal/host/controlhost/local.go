@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
-	"github.com/guardyn-edge/guardyn/internal/localhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 )
 
 // ServeLocal returns a plain HTTP URL of the API on loopback, for clients on this machine. If the

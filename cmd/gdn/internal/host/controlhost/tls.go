@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/guardyn-edge/guardyn/internal/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

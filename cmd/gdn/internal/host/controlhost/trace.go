@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/telemetry"
+	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 )
 
 // rolloutTrace exports the root span of each rollout finished by this process, after the final

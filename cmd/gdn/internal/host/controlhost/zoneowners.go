@@ -3,7 +3,7 @@ package controlhost
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/internal/zoneowners"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/zoneowners"
 )
 
 // publishZoneOwners keeps nodes informed of each zone's workspace until ctx is done.

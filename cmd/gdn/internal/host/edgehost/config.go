@@ -10,11 +10,11 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
-	"github.com/guardyn-edge/guardyn/internal/network"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )

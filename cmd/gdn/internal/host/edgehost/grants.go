@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/guardyn-edge/guardyn/internal/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 )
 
 // grantsMarker is an empty file in the state directory. It exists unless the node knows that no

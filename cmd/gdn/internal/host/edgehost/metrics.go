@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/dns"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/web"
-	"github.com/guardyn-edge/guardyn/internal/nodeproto"
-	"github.com/guardyn-edge/guardyn/internal/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 // edgeCollector reads the node's counters at scrape time, so the serving code does not depend on

@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
-	"github.com/guardyn-edge/guardyn/internal/network"
-	"github.com/guardyn-edge/guardyn/internal/telemetry"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
 )
 

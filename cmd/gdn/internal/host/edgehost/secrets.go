@@ -13,7 +13,7 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/textfile"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // Limits on age identities and decrypted files.

@@ -2,7 +2,7 @@ package edgehost
 
 import (
 	"github.com/guardyn-edge/guardyn/edge/web"
-	"github.com/guardyn-edge/guardyn/internal/telemetry"
+	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 )
 
 // requestTraces returns a function that exports request traces, or nil if tracing is disabled.

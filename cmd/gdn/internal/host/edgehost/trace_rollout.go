@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/telemetry"
+	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 )
 
 // tracedVoter wraps a barrier.Voter and exports a span for each of the node's rollout stages:

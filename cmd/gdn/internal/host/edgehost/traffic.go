@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/managed"
-	"github.com/guardyn-edge/guardyn/internal/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -1,0 +1,219 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+)
+
+// fleet describes the nodes of a drill. The zero value is a cohort of two.
+type fleet struct {
+	nodes    int
+	idle     int // the first nodes, which get no traffic
+	noCohort bool
+}
+
+var (
+	oneNode    = fleet{nodes: 1}
+	threeNodes = fleet{nodes: 3}
+	noCohort   = fleet{noCohort: true}
+)
+
+// drill is a fleet with default settings, its origins and its visitors.
+type drill struct {
+	*rig.Fleet
+	t      *testing.T
+	ctx    context.Context // ends the traffic
+	random *rand.Rand
+
+	authority *testcert.Pair
+	rules     map[string][]string // by phase
+	origins   map[string]string   // by pool
+	neighbour *api.Client
+	others    sync.WaitGroup // publications by the neighbour
+
+	entrances      []*rig.Node
+	audiences      []audience // in addition to the usual ones
+	visitors       sync.WaitGroup
+	sessions       map[*rig.Node]tls.ClientSessionCache
+	modernTLS      bool // browsers use TLS 1.3
+	verified       sync.Map
+	tally          tally
+	sent, received requestCounts // by visitors and by origins
+}
+
+func newDrill(t *testing.T, shape fleet) *drill {
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	identities, err := edgehost.ParseIdentities(identity.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := rig.NewFleet(t, 0,
+		rig.WithControl(func(c *controlhost.ControlConfig) { c.SecretRecipient = identity.Recipient().String() }),
+		rig.WithNodes(func(c *edgehost.EdgeConfig) {
+			c.HTTPSAddr, c.SecretIdentities = ":443", identities
+			c.ServiceAddresses = []netip.Addr{netip.MustParseAddr("192.0.2.100")}
+		}))
+	for i := range cmp.Or(shape.nodes, 2) {
+		f.AddNode(api.NewNode{Name: fmt.Sprintf("edge-%02d", i+1), Cohort: !shape.noCohort})
+	}
+	name := fnv.New64a()
+	_, _ = name.Write([]byte(t.Name()))
+	d := &drill{
+		Fleet: f, t: t, ctx: t.Context(), random: rand.New(rand.NewPCG(*seed, name.Sum64())), entrances: f.Nodes[shape.idle:],
+		authority: testcert.New(testcert.Authority("Drill CA"), nil), rules: map[string][]string{}, origins: map[string]string{},
+	}
+	d.sessions = map[*rig.Node]tls.ClientSessionCache{}
+	for _, n := range f.Nodes {
+		d.sessions[n] = tls.NewLRUClientSessionCache(0)
+	}
+	t.Cleanup(d.visitors.Wait)
+	t.Cleanup(d.others.Wait)
+	d.createZone()
+	return d
+}
+
+// newRandom returns an independent source. Only the test's own goroutine may call it.
+func (d *drill) newRandom() *rand.Rand { return split(d.random) }
+
+func (d *drill) file(content []byte) string {
+	path := filepath.Join(d.t.TempDir(), "file")
+	d.Must(nil, os.WriteFile(path, content, 0o600))
+	return path
+}
+
+// The states of an outcome.
+const (
+	published  = "published"
+	warned     = "published with a warning"
+	refused    = "refused"
+	reverted   = "reverted"
+	rolledBack = "rolled back"
+	broken     = "failed" // an error that is no verdict on the change
+)
+
+// outcome is the fate of one apply.
+type outcome struct {
+	state, reason string
+	effects       []client.ImpactEffect
+	change        *client.Change
+}
+
+func (o outcome) stopped() bool {
+	return o.state == refused || o.state == reverted || o.state == rolledBack
+}
+
+func (o outcome) String() string {
+	text := o.state + ": " + o.reason
+	for _, e := range o.effects {
+		text += fmt.Sprintf("\n  --accept=%s %s", e.Accept, describe(e))
+	}
+	return text
+}
+
+func describe(e client.ImpactEffect) string {
+	return fmt.Sprintf("%s %s %s: %s → %s (%d clients, %s)", e.Kind, e.Name, e.Type, e.Before, e.After, e.Clients, e.Example)
+}
+
+// acceptances returns the values that accept the effects, except those that mention a text.
+func (o outcome) acceptances(except string) (values []string) {
+	for _, e := range o.effects {
+		if except == "" || !strings.Contains(describe(e), except) {
+			values = append(values, e.Accept)
+		}
+	}
+	return values
+}
+
+// publish applies a zone on the safe path, and waits until it is served or stopped.
+func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
+	ctx, cancel := context.WithTimeout(d.ctx, 15*time.Minute)
+	defer cancel()
+	res, err := as.Apply(ctx, api.ApplyRequest{Safe: true, Accept: &accept, Scope: &client.Scope{Zones: []string{zone}}})
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == "consent_required" {
+		return outcome{state: refused, reason: e.Error(), effects: e.Effects}
+	}
+	if err != nil || res.Change == nil {
+		return outcome{state: broken, reason: fmt.Sprintf("%+v, %v", res, err)}
+	}
+	c := res.Change
+	for !c.Done() {
+		if c, err = as.AwaitChange(ctx, c.ID, c.Seen, 30*time.Second); err != nil {
+			return outcome{state: broken, reason: err.Error()}
+		}
+	}
+	o := outcome{state: broken, change: c}
+	if c.Reason != nil {
+		o.reason, o.effects = c.Reason.Code+": "+c.Reason.Message, c.Reason.Effects
+	}
+	switch {
+	case c.Undone:
+		o.state = rolledBack
+	case c.State == client.ChangeServed:
+		o.state = published
+	case c.State == client.ChangeReverted:
+		o.state = reverted
+	case len(o.effects) > 0:
+		o.state = refused
+	}
+	return o
+}
+
+// watch lets the traffic run after a publication, until the period ends or the change is undone.
+func (d *drill) watch(as *api.Client, o outcome, period time.Duration) outcome {
+	for end := time.Now().Add(period); o.state == published && time.Now().Before(end) && pause(d.ctx, 5*time.Second); {
+		switch c, err := as.Change(d.ctx, o.change.ID); {
+		case err != nil:
+			o.state, o.reason = broken, err.Error()
+		case c.Undone:
+			o.state, o.reason = rolledBack, d.bakeReason(c)
+		}
+	}
+	return o
+}
+
+func (d *drill) bakeReason(c *client.Change) string {
+	if c.Reason != nil {
+		return c.Reason.Message
+	}
+	history, err := d.API.History(d.ctx, api.PageOptions{})
+	if err != nil {
+		return err.Error()
+	}
+	return history.Items[0].Message
+}
+
+// warns reports whether the plan has a warning that mentions a text.
+func (d *drill) warns(text string) bool {
+	plan, err := d.API.Plan(d.ctx, api.PlanOptions{})
+	d.Must(plan, err)
+	for _, w := range plan.Warnings {
+		if strings.Contains(w.Message, text) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,257 @@
+package drill
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"text/tabwriter"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+)
+
+var (
+	allDrills = flag.Bool("drills", false, "run every drill instead of a few, and print a table")
+	wholeBake = flag.Bool("drills.bake", false, "watch the whole bake instead of its first minutes")
+	seed      = flag.Uint64("drills.seed", 1, "the seed of the traffic")
+	unguarded = flag.Bool("drills.unguarded", false, "check the model: publish without safeguards, and expect only harmful changes to fail visits")
+)
+
+// drillCase is a change and what is expected of it.
+type drillCase struct {
+	name     string
+	short    bool // it runs without -drills
+	fleet    fleet
+	quiet    bool // the zone has one visitor a minute
+	pipeline bool // a scoped token publishes
+
+	// before edits the first version, and change makes the second. meanwhile runs just before the
+	// apply, and then runs once the change is live.
+	before, change, meanwhile, then step
+
+	// These fields are for ordinary changes.
+	deliberate bool     // it turns away or slows down successful visitors, so it may need consent
+	failing    []string // the audiences whose visits may fail
+	only       string   // every effect that needs consent must mention this
+	fewProbes  bool     // probes must not outnumber the visitors' requests
+
+	// These fields are for harmful changes.
+	intended   step   // an earlier edit, whose effects the operator accepts
+	overlooked string // the operator accepts every effect that does not mention this
+	shows      string // if the change is refused, an effect must mention this
+	warning    string // a warning that mentions this is enough, because no node can observe the harm
+	unnoticed  bool   // no visit may fail
+}
+
+// result is a row of the table.
+type result struct {
+	outcome
+	name           string
+	accepted       int
+	took           time.Duration
+	visits, failed int
+	passed         bool
+}
+
+func TestDrills(t *testing.T) {
+	for _, table := range []struct {
+		name  string
+		cases []drillCase
+		run   func(*drill, drillCase) result
+	}{{"ordinary", ordinary, (*drill).runOrdinary}, {"harmful", harmful, (*drill).runHarmful}} {
+		results := make([]result, len(table.cases))
+		if *allDrills {
+			t.Cleanup(func() { printResults(table.name, results) })
+		}
+		for i, c := range table.cases {
+			if !c.short && !*allDrills {
+				continue
+			}
+			t.Run(table.name+" "+c.name, func(t *testing.T) {
+				if *allDrills {
+					fmt.Printf("%s: %s\n", table.name, c.name)
+				}
+				t.Parallel()
+				defer func() { results[i].name, results[i].passed = c.name, !t.Failed() }()
+				synctest.Test(t, func(t *testing.T) {
+					d := newDrill(t, c.fleet)
+					if d.baseline(c); *unguarded {
+						results[i] = d.runUnguarded(c, table.name == "harmful")
+					} else {
+						results[i] = table.run(d, c)
+					}
+					if sent, received := d.sent.private.Load(), d.received.private.Load(); received > sent {
+						t.Errorf("origins received %d requests with a body or credentials, but visitors sent %d", received, sent)
+					}
+				})
+			})
+		}
+	}
+}
+
+// baseline publishes the first version and gives the nodes some traffic to learn from.
+func (d *drill) baseline(c drillCase) {
+	all(c.before)(d)
+	d.Publish()
+	d.startTraffic(c.quiet)
+	for _, a := range d.audiences {
+		d.invite(a)
+	}
+	if time.Sleep(time.Minute); c.quiet {
+		time.Sleep(9 * time.Minute)
+	}
+	if _, failures := d.tally.take(); d.report("before the change", failures, c.failing) {
+		d.t.FailNow()
+	}
+}
+
+// report fails the test if a visit failed that does not belong to one of the excused audiences.
+func (d *drill) report(when string, failures []failure, excused []string) bool {
+	failures = slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return slices.Contains(excused, f.audience) })
+	if len(failures) > 0 {
+		d.t.Errorf("%d visits failed %s, first by %s: %v", len(failures), when, failures[0].audience, failures[0].err)
+	}
+	return len(failures) > 0
+}
+
+// finish runs the case's later events and watches a published change. bake is the time to watch one
+// that has a bake.
+func (d *drill) finish(c drillCase, r *result, bake time.Duration) []failure {
+	if r.state == published {
+		all(c.then)(d)
+		switch {
+		case r.change.Method == client.MethodDirect:
+			bake = 45 * time.Second
+		case *wholeBake:
+			bake = 31 * time.Minute
+		}
+		r.outcome = d.watch(d.API, r.outcome, bake)
+	}
+	d.others.Wait()
+	if r.state == reverted || r.state == rolledBack {
+		time.Sleep(patience) // for the visits in flight
+	}
+	var failures []failure
+	r.visits, failures = d.tally.take()
+	r.failed = len(failures)
+	d.t.Log(r.outcome)
+	return failures
+}
+
+func (d *drill) runOrdinary(c drillCase) (r result) {
+	author := d.API
+	if c.pipeline {
+		author = d.pipeline("Acme", rig.Zone)
+	}
+	all(c.change, c.meanwhile)(d)
+	began, sent, received := time.Now(), d.sent.all.Load(), d.received.all.Load()
+	r.outcome = d.publish(author, rig.Zone, nil)
+	if accept := r.acceptances(""); len(accept) > 0 && c.deliberate {
+		if d.t.Log(r.outcome); slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool { return !strings.Contains(describe(e), c.only) }) {
+			d.t.Errorf("an effect other than %q needs consent", c.only)
+		}
+		r.outcome, r.accepted = d.publish(author, rig.Zone, accept), len(accept)
+	}
+	r.took = time.Since(began)
+	if sent, received = d.sent.all.Load()-sent, d.received.all.Load()-received; c.fewProbes && received > 2*sent {
+		d.t.Errorf("origins received %d requests in %s, but visitors sent %d", received, r.took, sent)
+	}
+	d.report("after the change", d.finish(c, &r, 90*time.Second), c.failing)
+	status, err := d.API.ZoneStatus(d.ctx, rig.Zone)
+	if d.Must(status, err); r.state != published || status.HasUnpublishedChanges {
+		d.t.Errorf("the change was %s, want it to be live", r.state)
+	}
+	return r
+}
+
+func (d *drill) runHarmful(c drillCase) (r result) {
+	var accept []string
+	if c.intended != nil {
+		c.intended(d)
+		accept = d.publish(d.API, rig.Zone, nil).acceptances("")
+		d.tally.take()
+	}
+	all(c.change, c.meanwhile)(d)
+	if c.overlooked != "" {
+		accept = d.publish(d.API, rig.Zone, nil).acceptances(c.overlooked)
+	}
+	warning, began := c.warning != "" && d.warns(c.warning), time.Now()
+	r.outcome, r.accepted = d.publish(d.API, rig.Zone, accept), len(accept)
+	r.took = time.Since(began)
+	failures := d.finish(c, &r, 5*time.Minute)
+	switch {
+	case r.state == published && warning:
+		r.state = warned
+	case !r.stopped():
+		d.t.Errorf("the change was %s, want it to be stopped", r.state)
+		d.report("as a result", failures, nil)
+	case r.state == refused || c.unnoticed:
+		d.report("although none should", failures, nil)
+	default:
+		stopped := time.Now()
+		time.Sleep(15 * time.Second)
+		_, failures = d.tally.take()
+		d.report("after the change was "+r.state, slices.DeleteFunc(failures, func(f failure) bool { return f.began.Before(stopped) }), nil)
+	}
+	if r.state == refused && !slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool {
+		return e.Accept != "" && strings.Contains(describe(e), c.shows)
+	}) {
+		d.t.Errorf("no effect that can be accepted mentions %q", c.shows)
+	}
+	return r
+}
+
+// runUnguarded checks that a case is in the right table.
+func (d *drill) runUnguarded(c drillCase, harmful bool) (r result) {
+	all(c.intended, c.change)(d)
+	d.Must(d.API.Apply(d.ctx, api.ApplyRequest{AcceptDisruption: true}))
+	if time.Sleep(time.Minute); harmful {
+		time.Sleep(time.Minute)
+	}
+	visits, failures := d.tally.take()
+	if !harmful {
+		d.report("after the change", failures, c.failing)
+	} else if len(failures) == 0 {
+		d.t.Error("no visit failed")
+	}
+	return result{outcome: outcome{state: published}, visits: visits, failed: len(failures)}
+}
+
+func printResults(table string, results []result) {
+	if results = slices.DeleteFunc(results, func(r result) bool { return r.name == "" }); len(results) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	defer w.Flush()
+	fmt.Fprintf(w, "\n%s CHANGE\tOUTCOME\tBY\tACCEPTED\tAPPLY TOOK\tFAILED VISITS\tAS EXPECTED\n", strings.ToUpper(table))
+	var passed, accepting int
+	states := map[string]int{}
+	for _, r := range results {
+		states[cmp.Or(r.state, broken)]++
+		accepting += min(r.accepted, 1)
+		expected := "NO"
+		if r.passed {
+			passed, expected = passed+1, "yes"
+		}
+		by := map[string]string{refused: "replay", reverted: "trial", rolledBack: "bake"}[r.state]
+		if by == "" && r.change != nil {
+			by = r.change.Method
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%.0f s\t%d of %d\t%s\n",
+			r.name, cmp.Or(r.state, broken), cmp.Or(by, "-"), r.accepted, r.took.Seconds(), r.failed, r.visits, expected)
+	}
+	fmt.Fprintf(w, "\n%d of %d %s changes as expected; %d with --accept", passed, len(results), table, accepting)
+	for _, state := range []string{published, warned, refused, reverted, rolledBack, broken} {
+		if states[state] > 0 {
+			fmt.Fprintf(w, "; %d %s", states[state], state)
+		}
+	}
+	fmt.Fprintln(w)
+}

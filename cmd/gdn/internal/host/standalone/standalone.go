@@ -1,0 +1,220 @@
+// Package standalone runs a control plane and a node in one process, from one data directory.
+package standalone
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// SystemDir is the data directory of the packaged service.
+const SystemDir = "/var/lib/guardyn"
+
+const (
+	nodeName     = "local"
+	workspace    = "default"
+	endpointFile = "endpoint.json"
+)
+
+// ownerPlan is the plan of a new server's first workspace. Each ceiling has its largest valid value,
+// except for the limits of one function, which protect the process from a faulty module.
+var ownerPlan = zone.Plan{Name: "unlimited", Ceilings: zone.Ceilings{
+	Records: 1_000_000, Rules: 100_000, Lists: 100_000, ListItems: 10_000_000, Pools: 100_000, Origins: 100_000,
+	LoadBalancers: 100_000, TLSHosts: 100_000, Functions: 10_000, RequestBody: 1 << 40, RequestRate: 100_000_000,
+}}
+
+// Prepare returns the secrets in the data directory. On the first start it creates them, along with
+// the database and an operator with the given email address.
+func Prepare(ctx context.Context, path, operator string) (datadir.Secrets, error) {
+	// Read without the lock, which the previous process still holds during a restart.
+	secrets, err := datadir.ReadSecrets(path)
+	if err == nil {
+		return secrets, datadir.CheckPrivate(path)
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return secrets, err
+	}
+	dir, err := durable.Open(path)
+	if err != nil {
+		return secrets, err
+	}
+	defer dir.Close()
+	return datadir.Init(ctx, dir, datadir.Owner{Email: operator, Workspace: workspace, Plan: &ownerPlan})
+}
+
+// Config configures a Server. Start sets the database, the node's state directory and the
+// connection between the two parts.
+type Config struct {
+	Dir     string
+	Control controlhost.ControlConfig
+	Edge    edgehost.EdgeConfig
+	// ControlURL, if set, replaces the built-in control plane with one that has a copy of its database.
+	ControlURL string
+}
+
+// Server is a running standalone server.
+type Server struct {
+	*edgehost.Edge
+	Control *controlhost.Control // nil with Config.ControlURL
+	unlock  func() error
+}
+
+// Start starts the server in a directory that Prepare has set up.
+func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err error) {
+	dir, err := durable.Open(cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{unlock: sync.OnceValue(dir.Close)}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, s.closeControl(ctx))
+			controlhost.CloseControlSockets(o.Sockets)
+		}
+	}()
+	// Fail before the migration if possible, because the previous build cannot resume after it.
+	cfg.Edge.Restart = o
+	if err := edgehost.CheckEdge(cfg.Edge); err != nil {
+		return nil, err
+	}
+	var secrets datadir.Secrets
+	endpoint := Endpoint{URL: cfg.ControlURL}
+	if cfg.ControlURL == "" {
+		secrets, endpoint, err = s.startControl(ctx, dir, cfg.Control, o)
+	} else {
+		secrets, err = datadir.ReadSecrets(cfg.Dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.Control != nil && cfg.Control.APIHost != "" {
+		cfg.Edge.HTTPChallenge = s.Control.HTTPChallenge
+	}
+	if err := endpoint.save(dir); err != nil {
+		return nil, err
+	}
+	cfg.Edge.APIURL, cfg.Edge.Token = endpoint.URL, secrets.Nodes[nodeName]
+	cfg.Edge.StateDir, cfg.Edge.Interval = filepath.Join(cfg.Dir, "node"), time.Second
+	if s.Edge, err = edgehost.StartEdge(ctx, cfg.Edge); err != nil {
+		return nil, err
+	}
+	if s.Control != nil {
+		s.Control.ChallengesServed()
+	}
+	return s, nil
+}
+
+// startControl starts the built-in control plane, and registers the node if necessary.
+func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg controlhost.ControlConfig, o restart.Options) (secrets datadir.Secrets, endpoint Endpoint, err error) {
+	if secrets, err = datadir.Open(ctx, dir); err != nil {
+		return secrets, endpoint, err
+	}
+	cfg.ChallengeListen = "" // the node has port 80
+	cfg.DatabaseURL, cfg.Sockets = datadir.DatabaseURL(dir.Path()), o.Sockets
+	if s.Control, err = controlhost.StartControl(ctx, cfg); err != nil {
+		return secrets, endpoint, err
+	}
+	if endpoint.URL, endpoint.Temporary, err = s.Control.ServeLocal(); err != nil {
+		return secrets, endpoint, err
+	}
+	if endpoint.Temporary {
+		endpoint.ListenerURL, endpoint.Public = s.Control.URL(), cfg.APIHost != ""
+	}
+	if _, err := s.Control.Service().Authenticate(ctx, secrets.OperatorToken); errors.Is(err, control.ErrUnauthenticated) {
+		cmp.Or(cfg.Logger, slog.Default()).Warn("the operator_token in secrets.json is no longer valid, so local commands fail; "+
+			"replace it with another operator's token, or run gdn user recover with GUARDYN_DATABASE_URL set to this database",
+			"database", cfg.DatabaseURL)
+	}
+	// The token is invalid on the first start, and after the node was removed.
+	_, err = s.Control.Service().Authenticate(ctx, secrets.Nodes[nodeName])
+	if errors.Is(err, control.ErrUnauthenticated) {
+		err = secrets.RegisterNode(ctx, dir, endpoint.URL, nodeName)
+	}
+	return secrets, endpoint, err
+}
+
+// Wait implements restart.Server.
+func (s *Server) Wait() error {
+	if s.Control == nil {
+		return s.Edge.Wait()
+	}
+	ended := make(chan error, 2)
+	go func() { ended <- s.Control.Wait() }()
+	go func() { ended <- s.Edge.Wait() }()
+	if err := <-ended; err != nil {
+		return err
+	}
+	return <-ended
+}
+
+// Release implements restart.Server. It stops the control plane, because the next process may
+// migrate the database. New API connections wait in the socket's queue.
+func (s *Server) Release(ctx context.Context) error {
+	return errors.Join(s.Edge.Release(ctx), s.closeControl(ctx))
+}
+
+// Close implements restart.Server.
+func (s *Server) Close(ctx context.Context) error {
+	return errors.Join(s.Edge.Close(ctx), s.closeControl(ctx))
+}
+
+func (s *Server) closeControl(ctx context.Context) (err error) {
+	if s.Control != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), host.StopTimeout)
+		defer cancel()
+		err = s.Control.Close(ctx)
+	}
+	return errors.Join(err, s.unlock())
+}
+
+// Endpoint is the API address for clients on the server's machine.
+type Endpoint struct {
+	URL string `json:"url"`
+	// Temporary means that the URL changes with every start.
+	Temporary bool `json:"temporary,omitzero"`
+	// ListenerURL is the URL of the configured listener, if URL is temporary.
+	ListenerURL string `json:"listener_url,omitempty"`
+	// Public means that other machines can use ListenerURL.
+	Public bool `json:"public,omitzero"`
+}
+
+func (e Endpoint) save(dir *durable.Dir) error {
+	if saved, err := ReadEndpoint(dir.Path()); err == nil && saved == e {
+		return nil // also lets the server start on a full disk
+	}
+	text, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	return dir.Write(endpointFile, text, []byte("\n"))
+}
+
+// ReadEndpoint returns the address of the server that last ran in dir.
+func ReadEndpoint(dir string) (e Endpoint, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, endpointFile))
+	if err == nil {
+		err = json.Unmarshal(text, &e)
+	}
+	if err != nil {
+		return e, fmt.Errorf("find the standalone server in %s: %w", dir, err)
+	}
+	return e, nil
+}

@@ -1,0 +1,163 @@
+// Package doctor finds out why a zone, a site or an installation does not work. It sees only what
+// the caller's API client, a DNS resolver and requests to the nodes show.
+//
+// It connects only to the resolver and to the addresses that the control plane lists for its nodes,
+// never to one that a record or a redirect names. The console can therefore run it for any tenant.
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
+)
+
+const (
+	// Timeout limits a whole run.
+	Timeout = 45 * time.Second
+	// MaxSites limits the sites that are checked for a zone.
+	MaxSites = 10
+	// maxListed limits the items that one step names.
+	maxListed = 8
+)
+
+// Status is the outcome of a step.
+type Status string
+
+// A step is OK only if the expected result was observed. One that could not be checked is Skipped.
+const (
+	OK      Status = "ok"
+	Warning Status = "warning"
+	Failed  Status = "failed"
+	Skipped Status = "skipped"
+)
+
+// Step is the result of one check.
+type Step struct {
+	// Name is stable. Host is empty if the step concerns the whole zone or installation.
+	Name   string `json:"name"`
+	Host   string `json:"host,omitempty"`
+	Status Status `json:"status"`
+	// Observed is what was found, or why the step was skipped.
+	Observed string `json:"observed"`
+	// Fix says what to do. Commands, if any, do it when run in order.
+	Fix      string   `json:"fix,omitempty"`
+	Commands []string `json:"commands,omitempty"`
+}
+
+// Report lists steps in the order of a visitor's path.
+type Report struct {
+	Zone  string `json:"zone,omitempty"`
+	Steps []Step `json:"steps"`
+}
+
+// Count returns the number of steps with a status.
+func (r *Report) Count(status Status) (n int) {
+	for _, s := range r.Steps {
+		if s.Status == status {
+			n++
+		}
+	}
+	return n
+}
+
+// Summary counts the steps by status.
+func (r *Report) Summary() string {
+	var parts []string
+	for _, status := range []Status{Failed, Warning, OK, Skipped} {
+		if n := r.Count(status); n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", strings.Replace(string(status), string(Warning), "with a warning", 1)))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (r *Report) add(name string, s Step) {
+	s.Name = name
+	r.Steps = append(r.Steps, s)
+}
+
+func (s Status) saying(format string, args ...any) Step {
+	return Step{Status: s, Observed: fmt.Sprintf(format, args...)}
+}
+
+func unchecked(err error) Step { return Skipped.saying("could not check: %v", err) }
+
+func (s Step) fix(format string, args ...any) Step {
+	s.Fix = fmt.Sprintf(format, args...)
+	return s
+}
+
+func (s Step) run(format string, args ...any) Step {
+	s.Commands = append(slices.Clip(s.Commands), fmt.Sprintf(format, args...))
+	return s
+}
+
+// Checker runs checks with the permissions of API's token.
+type Checker struct {
+	API *client.Client
+	// Resolvers are recursive resolvers. If there are none, the system's are used.
+	Resolvers []netip.AddrPort
+	// Network carries queries and requests. It may be nil.
+	Network network.Network
+	// Local is set on the control plane's machine, where nodes on loopback are within reach.
+	Local bool
+	// Remote is set if the caller is not a user of this machine. A tenant is then not shown the
+	// resolver's address, or the private addresses that it returns.
+	Remote bool
+}
+
+// ErrNotOperator is the error of Installation for other callers.
+var ErrNotOperator = errors.New("only an operator can check the installation")
+
+func isStatus(err error, status int) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Status == status
+}
+
+// found converts the result of reading an object that may not exist.
+func found(err error) (bool, error) {
+	if isStatus(err, http.StatusNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// list joins up to maxListed items.
+func list[T any](items []T, separator string) string {
+	var texts []string
+	for _, item := range items[:min(len(items), maxListed)] {
+		texts = append(texts, fmt.Sprint(item))
+	}
+	if more := len(items) - maxListed; more > 0 {
+		texts = append(texts, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(texts, separator)
+}
+
+func messages(problems []client.Problem) string {
+	var texts []string
+	for _, p := range problems {
+		text := strings.TrimSuffix(p.Message, ".")
+		if p.Object != "" {
+			text = p.Object + ": " + text
+		}
+		texts = append(texts, text)
+	}
+	return list(texts, "; ")
+}
+
+// quote protects a word of a command from the shell.
+func quote(word any) string {
+	text := fmt.Sprint(word)
+	if strings.Trim(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@_-.:/") == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

@@ -1,0 +1,164 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// wildcardLabel replaces the asterisk of a wildcard in queries and requests.
+const wildcardLabel = "gdn-doctor"
+
+// host is what is saved for one name.
+type host struct {
+	*zoneRun
+	// name is queried and requested. owner has the records, and may be a wildcard that covers name.
+	name, owner zone.Name
+	records     []client.Record
+	site        *client.SavedSite // nil without a load balancer
+	tls         *zone.TLSHost     // nil without a certificate
+	tlsName     zone.Name
+}
+
+func (z *zoneRun) checkHost(ctx context.Context, name zone.Name) (r Report) {
+	h, err := z.readHost(ctx, name)
+	if err != nil {
+		r.add("site", unchecked(err))
+		return r
+	}
+	saved := h.checkSaved()
+	if r.add("site", saved); saved.Status == Failed {
+		return r
+	}
+	if !h.proxied() {
+		r.add("address", z.public(func() Step { return h.checkRecords(ctx) }))
+		return r
+	}
+	v4, v6 := Skipped.saying("%s", z.private), Skipped.saying("%s", z.private)
+	if z.private == "" {
+		v4, v6 = h.checkAddresses(ctx)
+	}
+	r.add("address", v4)
+	r.add("ipv6", v6)
+	order, err := h.order(ctx)
+	if err != nil {
+		r.add("caa", unchecked(err))
+	} else if order != nil && order.State != certstate.Disabled {
+		r.add("caa", z.public(func() Step { return h.checkCAA(ctx, order) }))
+	}
+	certificate, secure := h.checkCertificate(ctx, order)
+	if r.add("certificate", certificate); certificate.Fix != "" {
+		z.explained.Store(problem.Object{Kind: problem.Certificate, Name: h.tlsName.String()}.String(), true)
+	}
+	v := h.visit(ctx, secure)
+	r.add("rules", h.checkRules(ctx, v))
+	r.add("origin", h.checkOrigin(ctx, v))
+	return r
+}
+
+func (z *zoneRun) readHost(ctx context.Context, name zone.Name) (h *host, err error) {
+	h = &host{zoneRun: z, name: name}
+	if name.IsWildcard() {
+		if h.name, err = zone.ParseName(wildcardLabel + "." + name.Parent().String()); err != nil {
+			return nil, err
+		}
+	}
+	// A wildcard covers the names below its parent, unless a closer name has records.
+	for encloser := name; ; encloser = encloser.Parent() {
+		if encloser != name {
+			if err := h.readOwner(ctx, wildcardOf(encloser)); err != nil {
+				return nil, err
+			}
+			if h.exists() {
+				return h, h.readTLS(ctx)
+			}
+		}
+		if err := h.readOwner(ctx, encloser); err != nil {
+			return nil, err
+		}
+		if encloser == name && h.exists() {
+			return h, h.readTLS(ctx)
+		}
+		if h.exists() || encloser == z.zone {
+			return &host{zoneRun: z, name: h.name, owner: name}, nil
+		}
+	}
+}
+
+func wildcardOf(parent zone.Name) zone.Name {
+	name, _ := zone.ParseName("*." + parent.String()) // no longer than a name below parent
+	return name
+}
+
+func (h *host) readOwner(ctx context.Context, owner zone.Name) error {
+	page, err := h.API.Records(ctx, h.zone.String(), client.RecordFilter{Name: owner.String() + "."}, client.PageOptions{})
+	if err != nil {
+		return err
+	}
+	h.owner, h.records = owner, page.Items
+	h.site, err = h.API.Site(ctx, owner.String())
+	_, err = found(err)
+	return err
+}
+
+func (h *host) readTLS(ctx context.Context) (err error) {
+	for _, h.tlsName = range []zone.Name{h.name, wildcardOf(h.name.Parent())} {
+		if !h.proxied() || !h.tlsName.Under(h.zone) {
+			break
+		}
+		h.tls, _, err = h.API.TLSHost(ctx, h.zone.String(), h.tlsName.String())
+		if ok, err := found(err); ok || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *host) exists() bool { return len(h.records) > 0 || h.site != nil }
+
+func (h *host) hasProxiedRecord() bool {
+	return slices.ContainsFunc(h.records, func(r client.Record) bool { return r.Proxied })
+}
+
+func (h *host) proxied() bool { return h.site != nil || h.hasProxiedRecord() }
+
+// isNew reports whether an object is saved but has never been published.
+func (z *zoneRun) isNew(kind, name string) bool {
+	return slices.ContainsFunc(z.pending, func(c plan.ObjectChange) bool { return c.Kind == kind && c.Name == name && len(c.Before) == 0 })
+}
+
+// unpublished reports whether the nodes know nothing of the host yet.
+func (h *host) unpublished() bool {
+	owner := h.owner.String()
+	return (h.site == nil || h.isNew("load_balancer", owner)) &&
+		!slices.ContainsFunc(h.records, func(r client.Record) bool { return !h.isNew("records", owner+" "+r.Type) }) &&
+		!slices.ContainsFunc(h.pending, func(c plan.ObjectChange) bool { return strings.HasPrefix(c.Name, owner+" ") && len(c.Before) > 0 })
+}
+
+func (h *host) checkSaved() Step {
+	switch {
+	case !h.exists():
+		return h.addSite(Failed.saying("the zone %s has no record or site for this name", h.zone))
+	case h.unpublished():
+		return h.publish(Failed.saying("%s is saved, but not published", h.owner).fix("publish the zone"))
+	case h.site != nil:
+		return OK.saying("proxied to %s", list(h.site.Config.Origins, ", "))
+	case h.proxied():
+		return OK.saying("%s has a proxied record", h.owner)
+	}
+	return OK.saying("%s has only DNS records, so requests do not pass through the nodes", h.owner)
+}
+
+func (h *host) addSite(s Step) Step {
+	replace := ""
+	if len(h.records) > 0 {
+		replace = " --replace"
+	}
+	return h.publish(s.fix("check the name, or add the site with its origin's URL").run("gdn site add %s --origin URL%s", quote(h.owner), replace))
+}

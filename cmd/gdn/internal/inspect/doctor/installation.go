@@ -1,0 +1,219 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// A clock that is off by clockWarning confuses logs. At clockFailure, new certificates and tokens
+// may be judged wrongly.
+const (
+	clockWarning = 5 * time.Second
+	clockFailure = time.Minute
+)
+
+// Installation checks the control plane and the nodes.
+func (c *Checker) Installation(ctx context.Context) (*Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	r := new(Report)
+	me, err := c.API.Whoami(ctx)
+	refusal, responded := errors.AsType[*client.Error](err)
+	switch {
+	case err != nil && (!responded || refusal.Code == "unexpected_answer"):
+		r.add("control_plane", Failed.saying("%v", err).
+			fix("start it with gdn standalone, gdn serve or gdn dev, or correct GUARDYN_API_URL or the context"))
+		return r, nil
+	case err != nil:
+		return c.explain(ctx, err)
+	case !me.Operator:
+		return nil, ErrNotOperator
+	}
+	began := time.Now()
+	state, err := c.API.Installation(ctx)
+	if err != nil {
+		return c.explain(ctx, err)
+	}
+	clocks := checkClocks(state, began, time.Now())
+	r.add("control_plane", OK.saying("the API responds, and accepts the token of %s", me.Email))
+	r.add("database", checkReadiness(state.Problems))
+	r.add("signing_key", c.checkSigningKey(ctx))
+	r.add("secret_key", c.checkSecretKey(ctx))
+	r.add("clocks", clocks)
+	r.add("nodes", c.checkNodes(ctx, state))
+	r.add("acme", checkAccount(state.ACME))
+	r.add("problems", c.countProblems(ctx))
+	return r, nil
+}
+
+// explain handles an API error that ends a run. If the control plane failed because it is not
+// ready, explain returns a report with the reason. Otherwise it returns err.
+func (c *Checker) explain(ctx context.Context, err error) (*Report, error) {
+	if failure, ok := errors.AsType[*client.Error](err); !ok || failure.Status < http.StatusInternalServerError {
+		return nil, err
+	}
+	notReady, ok := errors.AsType[*client.Error](c.API.Ready(ctx))
+	if !ok || len(notReady.Errors) == 0 {
+		return nil, err
+	}
+	r := new(Report)
+	r.add("control_plane", OK.saying("the API responds"))
+	r.add("database", checkReadiness(notReady.Errors))
+	return r, nil
+}
+
+func checkReadiness(problems []client.Problem) Step {
+	if len(problems) == 0 {
+		return OK.saying("the database responds, and its schema and live version are usable")
+	}
+	step := Failed.saying("%s", messages(problems))
+	if problems[0].Code == "database_unavailable" {
+		return step.fix("check that the database runs and that GUARDYN_DATABASE_URL is correct; the control plane's log has the error")
+	}
+	return step.fix("do as the message says; the control plane's log has details")
+}
+
+func (c *Checker) checkSigningKey(ctx context.Context) Step {
+	keys, err := c.API.Keys(ctx)
+	if err != nil {
+		return unchecked(err)
+	}
+	var distrust []string
+	trust := 0
+	for _, n := range keys.Nodes {
+		if n.Trusts {
+			trust++
+		} else if !n.ReportedAt.IsZero() {
+			distrust = append(distrust, n.Name)
+		}
+	}
+	switch {
+	case distrust != nil:
+		return Failed.saying("key %s is not trusted by %s", keys.KeyID, list(distrust, ", ")).
+			fix("add %s to GUARDYN_CONFIG_PUBLIC_KEYS on those nodes, and restart them", keys.Public)
+	case keys.LiveKeyID != "" && keys.LiveKeyID != keys.KeyID:
+		return Warning.saying("the live version is signed with the earlier key %s", keys.LiveKeyID).fix("sign it with the current key").run("gdn keys reseal")
+	case trust == 0:
+		return Skipped.saying("no node has reported its keys")
+	}
+	return OK.saying("key %s is trusted by %d of %s", keys.KeyID, trust, plural.Count(len(keys.Nodes), "node"))
+}
+
+func (c *Checker) checkSecretKey(ctx context.Context) Step {
+	secret, err := c.API.SecretRecipient(ctx)
+	switch {
+	case err != nil:
+		return unchecked(err)
+	case secret.Recipient == "":
+		return Skipped.saying("GUARDYN_SECRET_RECIPIENT is not set; certificates and function secrets need it")
+	case secret.Fleet == nil:
+		return Skipped.saying("not every node has reported its identities")
+	case !slices.Contains(secret.Fleet.Recipients, secret.Recipient):
+		return Failed.saying("not every node can decrypt private keys for %s", secret.Recipient).
+			fix("add that recipient's identity to GUARDYN_SECRET_IDENTITIES on every node, and restart them")
+	}
+	return OK.saying("every active node can decrypt private keys")
+}
+
+// checkClocks compares each clock with the control plane's, which was read between began and ended.
+func checkClocks(state *client.Installation, began, ended time.Time) Step {
+	var wrong []string
+	status, compared := OK, 0
+	compare := func(name string, offset time.Duration) {
+		if offset.Abs() < clockWarning {
+			return
+		}
+		direction := "ahead of"
+		if offset < 0 {
+			direction = "behind"
+		}
+		wrong = append(wrong, fmt.Sprintf("%s is %s %s the control plane", name, offset.Abs().Round(time.Second), direction))
+		if offset.Abs() >= clockFailure {
+			status = Failed
+		} else if status == OK {
+			status = Warning
+		}
+	}
+	compare("this machine", max(began.Sub(state.Time), 0)+min(ended.Sub(state.Time), 0))
+	database := state.DatabaseTime.Sub(state.Time)
+	compare("the database", database)
+	for _, n := range state.Nodes {
+		if n.ClockOffset != nil {
+			compared++
+			compare("node "+n.Name, database+time.Duration(*n.ClockOffset*float64(time.Second)))
+		}
+	}
+	if wrong != nil {
+		return status.saying("%s", list(wrong, "; ")).fix("synchronise the clocks with NTP, for example with timedatectl set-ntp true")
+	}
+	return OK.saying("this machine, the database and %d of %s are within %s of the control plane", compared, plural.Count(len(state.Nodes), "node"), clockWarning)
+}
+
+func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) Step {
+	var faults, behind []string
+	var first string
+	total := 0
+	for n, err := range client.All(ctx, c.API.Nodes) {
+		if err != nil {
+			return unchecked(err)
+		}
+		total++
+		lacksAddresses := slices.ContainsFunc(state.Nodes, func(i client.InstallationNode) bool { return i.Name == n.Name && i.LacksAddresses })
+		if fault := faultOf(n); fault != "" {
+			if faults = append(faults, n.Name+" "+fault); first == "" {
+				first = n.Name
+			}
+		} else if lacksAddresses {
+			behind = append(behind, n.Name+" has no addresses for proxied names")
+		} else if n.GenerationsBehind != nil && *n.GenerationsBehind > 0 {
+			behind = append(behind, n.Name+" does not serve the live version yet")
+		}
+	}
+	switch {
+	case total == 0:
+		return Failed.saying("no node is registered").fix("register one, and start gdn edge with the settings that this prints").run("gdn node add edge-1 --env")
+	case faults != nil:
+		return Failed.saying("%s", list(append(faults, behind...), "; ")).
+			fix("start or repair each of them, or remove it with gdn node rm").run("gdn node show %s", quote(first))
+	case behind != nil:
+		return Warning.saying("%s", list(behind, "; ")).
+			fix("set GUARDYN_EDGE_ADDRESSES (--addresses for gdn standalone) where it is missing, and wait for nodes that are behind").run("gdn node list")
+	}
+	return OK.saying("%s connected and current", plural.Count(total, "node"))
+}
+
+func faultOf(n client.Node) string {
+	switch {
+	case n.LastSeen.IsZero():
+		return "has never connected"
+	case n.Unreachable:
+		return "was last seen at " + n.LastSeen.UTC().Format(time.RFC3339)
+	case n.Duplicated:
+		return "runs more than once with the same token"
+	case n.Ahead != nil:
+		return "is ahead of the database"
+	case n.LastError != nil:
+		return "reports " + n.LastError.Code + ": " + n.LastError.Message
+	}
+	return ""
+}
+
+func checkAccount(a *client.ACMEAccount) Step {
+	switch {
+	case a == nil:
+		return Skipped.saying("ACME is not enabled; set GUARDYN_ACME_EMAIL for automatic certificates")
+	case a.Error != "":
+		return Failed.saying("cannot look up the account at %s: %s", a.Directory, a.Error).
+			fix("check the GUARDYN_ACME_ variables, and that the control plane can reach the CA")
+	case a.URL == "":
+		return OK.saying("%s responds; the first order will register an account", a.Directory)
+	}
+	return OK.saying("the CA knows the account %s", a.URL)
+}

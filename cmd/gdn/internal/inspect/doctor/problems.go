@@ -1,0 +1,129 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// A node reports a failed request within about a second. These set how long to wait for that.
+const (
+	reportPolls    = 6
+	reportInterval = 500 * time.Millisecond
+)
+
+func describe(p client.RuntimeProblem) string {
+	text := p.Object + ": " + p.Cause
+	if p.Detail != "" {
+		text += " (" + p.Detail + ")"
+	}
+	return text
+}
+
+// explainFailure adds the cause of a failed request, as the nodes report it.
+func (h *host) explainFailure(ctx context.Context, s Step, requested string) Step {
+	for poll := 0; poll == 0 || poll <= reportPolls && wait.Sleep(ctx, reportInterval); poll++ {
+		all, err := h.API.Problems(ctx, h.zone.String())
+		if err != nil {
+			break
+		}
+		for _, p := range all.Items {
+			backend := p.Kind != string(problem.Certificate) && p.Kind != string(problem.Alias)
+			if backend && (slices.Contains(p.Hosts, requested) || slices.Contains(p.Hosts, h.owner.String())) {
+				h.explained.Store(describe(p), true)
+				s.Observed += "; " + describe(p)
+				return s.fix("%s", p.Fix)
+			}
+		}
+	}
+	return s.fix("the nodes report no cause; read the origin's log, and check its pool").run("gdn pool status %s", h.zone)
+}
+
+// currentProblems reads the zone's problems. A request that succeeded in this run may have ended one,
+// so it gives the node time to report that.
+func (z *zoneRun) currentProblems(ctx context.Context) (all *client.RuntimeProblems, err error) {
+	mayHaveEnded := func(p client.RuntimeProblem) bool {
+		kind := problem.Kind(p.Kind)
+		return (kind == problem.Origin || kind == problem.AuthService || kind == problem.Function) &&
+			slices.ContainsFunc(p.Hosts, func(host string) bool { _, ok := z.responded.Load(host); return ok })
+	}
+	for poll := 0; ; poll++ {
+		all, err = z.API.Problems(ctx, z.zone.String())
+		if err != nil || !slices.ContainsFunc(all.Items, mayHaveEnded) || poll == reportPolls || !wait.Sleep(ctx, reportInterval) {
+			return all, err
+		}
+	}
+}
+
+// addProblems adds the runtime problems of name that no earlier step has explained.
+func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
+	all, err := z.currentProblems(ctx)
+	if err != nil {
+		r.add("problems", unchecked(err))
+		return
+	}
+	listed, explained, more := 0, 0, all.Omitted
+	for _, p := range all.Items {
+		if name != z.zone && len(p.Hosts) > 0 && !slices.Contains(p.Hosts, name.String()) && !slices.Contains(p.Hosts, wildcardOf(name.Parent()).String()) {
+			continue
+		}
+		_, inOrigin := z.explained.Load(describe(p))
+		_, inCertificate := z.explained.Load(p.Object)
+		switch {
+		case inOrigin || inCertificate:
+			explained++
+		case listed == maxListed:
+			more++
+		default:
+			listed++
+			r.add("problems", Failed.saying("%s", describe(p)).fix("%s", p.Fix))
+		}
+	}
+	switch {
+	case more > 0:
+		r.add("problems", Warning.saying("the zone has %s", plural.Count(more, "more runtime problem")).fix("list them").run("gdn status"))
+	case listed > 0:
+	case explained > 0:
+		r.add("problems", OK.saying("the nodes report no other runtime problem"))
+	default:
+		r.add("problems", withoutProblems(all))
+	}
+}
+
+// withoutProblems returns the step to show when no problem was found. It is OK only if every
+// connected node has sent a complete report.
+func withoutProblems(all *client.RuntimeProblems) Step {
+	switch {
+	case all.Nodes == 0:
+		return Skipped.saying("no node is connected")
+	case all.Unreported > 0:
+		return Skipped.saying("%d of %s did not report all runtime problems", all.Unreported, plural.Count(all.Nodes, "node"))
+	}
+	return OK.saying("the nodes report no runtime problem")
+}
+
+// countProblems counts the runtime problems of every workspace. They are their owners' to fix, so
+// they do not fail the installation.
+func (c *Checker) countProblems(ctx context.Context) Step {
+	all, err := c.API.AllProblems(ctx)
+	if err != nil {
+		return unchecked(err)
+	}
+	if len(all.Items) == 0 {
+		return withoutProblems(all)
+	}
+	var zones []string
+	for _, p := range all.Items {
+		zones = append(zones, p.Zone)
+	}
+	slices.Sort(zones)
+	observed := fmt.Sprint(plural.Count(len(all.Items)+all.Omitted, "runtime problem"), " in ", list(slices.Compact(zones), ", "))
+	return Warning.saying("%s", observed).fix("check each zone, with a token of its workspace").run("gdn doctor %s", zones[0])
+}

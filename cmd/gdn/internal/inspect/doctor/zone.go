@@ -1,0 +1,228 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// maxScannedRecords limits the records that are searched for proxied names without a load balancer.
+const maxScannedRecords = 5000
+
+// zoneRun is the state of one run for a zone or for a host in it.
+type zoneRun struct {
+	*Checker
+	zone     zone.Name
+	operator bool
+	nodes    *client.ZoneEndpoints
+	settings *zone.Settings
+	pending  []plan.ObjectChange
+	resolver *resolver
+	// private is why public DNS is not consulted, if it is not.
+	private string
+	// delegated is set if resolvers query the nodes for the zone, and elsewhere if they do not.
+	// Neither is set if that is unknown.
+	delegated, elsewhere bool
+	// simulating serialises rule tests, which the API limits for each user.
+	simulating sync.Mutex
+	// explained has the runtime problems, or their objects, that a host's step already covers.
+	explained sync.Map
+	// responded holds the hosts whose request did not fail.
+	responded sync.Map
+}
+
+// Name checks a zone with up to MaxSites of its sites, or one host.
+func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
+	ctx, cancel := context.WithTimeout(network.NewContext(ctx, c.Network), Timeout)
+	defer cancel()
+	z, err := c.locate(ctx, name)
+	if err != nil {
+		return c.explain(ctx, err)
+	}
+	report := new(Report)
+	if z == nil {
+		report.add("published", Failed.saying("%s is in no zone that this token can read", name).
+			fix("check the name and the token's workspace, or add the site with its origin's URL").run("gdn site add %s --origin URL", quote(name)))
+		return report, nil
+	}
+	report.Zone = z.zone.String()
+	names, more := []zone.Name{name}, false
+	if name == z.zone {
+		if names, more, err = z.sites(ctx); err != nil {
+			return c.explain(ctx, err)
+		}
+	}
+	if step, failed := z.checkOwnership(ctx); failed {
+		report.add("ownership", step)
+		return report, nil
+	}
+	report.add("published", z.checkPublished(ctx))
+	report.add("delegation", z.public(func() Step { return z.checkDelegation(ctx, len(names) == 0) }))
+	report.add("dnssec", z.public(func() Step { return z.checkDNSSEC(ctx) }))
+
+	hosts := make([]Report, len(names))
+	var running sync.WaitGroup
+	for i, name := range names {
+		running.Go(func() { hosts[i] = z.checkHost(ctx, name) })
+	}
+	running.Wait()
+	for i, h := range hosts {
+		for _, s := range h.Steps {
+			s.Host = names[i].String()
+			report.Steps = append(report.Steps, s)
+		}
+	}
+	if more {
+		report.add("sites", Skipped.saying("only the first %d sites were checked; run gdn doctor HOST for another", MaxSites))
+	}
+	if z.addProblems(ctx, report, name); ctx.Err() != nil {
+		report.add("time", Failed.saying("the checks did not finish within %s", Timeout).fix("check one host at a time, or use another resolver"))
+	}
+	return report, nil
+}
+
+// locate reads the closest zone that contains name. It returns nil if there is none.
+func (c *Checker) locate(ctx context.Context, name zone.Name) (*zoneRun, error) {
+	me, err := c.API.Whoami(ctx)
+	if err != nil {
+		return nil, err
+	}
+	z := &zoneRun{Checker: c, operator: me.Operator}
+	for z.zone = name; ; z.zone = z.zone.Parent() {
+		if z.zone.IsZero() {
+			return nil, nil
+		}
+		_, err := c.API.Zone(ctx, z.zone.String())
+		if ok, err := found(err); err != nil {
+			return nil, err
+		} else if ok {
+			break
+		}
+	}
+	ref := z.zone.String()
+	if z.nodes, err = c.API.ZoneEndpoints(ctx, ref); err != nil {
+		return nil, err
+	}
+	if z.settings, _, err = c.API.Settings(ctx, ref); err != nil {
+		return nil, err
+	}
+	pending, err := c.API.PendingChanges(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	z.pending, z.resolver = pending.Objects, newResolver(c.Resolvers, z.conceals())
+	if len(c.Resolvers) == 0 {
+		z.private = whyPrivate(z.zone, z.nodes)
+	}
+	return z, nil
+}
+
+func (z *zoneRun) conceals() bool { return z.Remote && !z.operator }
+
+// whyPrivate returns the reason to skip the checks of public DNS, such as nodes that listen only on
+// loopback. It returns "" if the checks should run.
+func whyPrivate(name zone.Name, nodes *client.ZoneEndpoints) string {
+	switch {
+	case nodes.Nodes == 0:
+		return "no node is connected"
+	case strings.HasSuffix("."+name.String(), ".localhost"):
+		return "names below localhost are not in DNS"
+	case nodes.LoopbackOnly:
+		return "the nodes have no public address, so public DNS was not queried"
+	}
+	return ""
+}
+
+// public runs a check that queries the resolver, unless the fleet is only for local use.
+func (z *zoneRun) public(check func() Step) Step {
+	if z.private != "" {
+		return Skipped.saying("%s", z.private)
+	}
+	return check()
+}
+
+// sites returns the first hosts that have a load balancer or a proxied record.
+func (z *zoneRun) sites(ctx context.Context) (names []zone.Name, more bool, err error) {
+	add := func(host string) {
+		if name, err := zone.ParseName(host); err == nil && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	balancers, err := z.API.LoadBalancers(ctx, z.zone.String(), client.PageOptions{Limit: MaxSites + 1})
+	if err != nil {
+		return nil, false, err
+	}
+	for _, b := range balancers.Items {
+		if !b.Value.DNSOnly {
+			add(b.Name)
+		}
+	}
+	scanned := 0
+	for r, err := range client.All(ctx, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Record], error) {
+		return z.API.Records(ctx, z.zone.String(), client.RecordFilter{}, o)
+	}) {
+		if err != nil {
+			return nil, false, err
+		}
+		if r.Proxied {
+			add(r.Name)
+		}
+		if scanned++; len(names) > MaxSites || scanned > maxScannedRecords {
+			return names[:min(len(names), MaxSites)], true, nil
+		}
+	}
+	return names[:min(len(names), MaxSites)], len(names) > MaxSites, nil
+}
+
+// publish completes a fix that consists of saved edits.
+func (z *zoneRun) publish(s Step) Step {
+	if z.operator {
+		return s.run("gdn apply --zone %s --safe", z.zone)
+	}
+	return s.fix("%s; an operator publishes with gdn apply --zone %s --safe", s.Fix, z.zone)
+}
+
+func (z *zoneRun) checkPublished(ctx context.Context) Step {
+	status, err := z.API.ZoneStatus(ctx, z.zone.String())
+	if err != nil {
+		return unchecked(err)
+	}
+	i := slices.IndexFunc(status.Zones.Items, func(s client.ZoneState) bool { return !s.Deleted })
+	if i < 0 || status.Delivery == nil {
+		return Skipped.saying("the control plane does not report the zone's state")
+	}
+	state, d := status.Zones.Items[i], status.Delivery
+	served := fmt.Sprintf("%d of %s", d.Serving, plural.Count(d.Nodes, "node"))
+	switch {
+	case state.State != "live" && state.State != "pending":
+		return Failed.saying("the zone is %s: %s", strings.ReplaceAll(state.State, "_", " "), messages(state.Problems)).
+			fix("correct the saved edits, or discard all of them").run("gdn discard %s", z.zone)
+	case d.Nodes == 0:
+		return z.askOperator(Failed.saying("no node is connected"), "start a node")
+	case state.Progress != nil && state.Progress.State != "review":
+		return Warning.saying("saved edits are being published").fix("wait, and follow their progress").run("gdn status")
+	case state.State == "pending":
+		return z.publish(Warning.saying("the zone has saved edits that are not published").fix("publish them"))
+	case status.NotServed != nil:
+		return z.askOperator(Warning.saying("%s", messages(status.NotServed.Problems)), "check the nodes")
+	case d.Serving < d.Nodes:
+		return z.askOperator(Warning.saying("the zone is published, but only %s serve it", served), "check the nodes")
+	}
+	return OK.saying("everything saved is published on %s", served)
+}
+
+// askOperator sets the fix for a fault of the installation.
+func (z *zoneRun) askOperator(s Step, task string) Step {
+	if z.operator {
+		return s.fix("%s", task).run("gdn doctor")
+	}
+	return s.fix("ask an operator to %s", task)
+}

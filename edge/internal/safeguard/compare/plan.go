@@ -1,0 +1,284 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// plan holds what one node compares for one zone.
+type plan struct {
+	*replay.Comparison
+	change   traffic.Change
+	pages    *replay.Pages
+	recorder *traffic.Recorder
+	groups   map[groupKey]*group
+	cases    []*urlCase // most informative first
+	connects []*connectCase
+	// urls and origins are the numbers of cases and connects that may run.
+	urls, origins int
+	unfinished    bool // time ran out while planning
+	key           [32]byte
+	ruleTexts     map[*rules.Rule]string
+}
+
+// groupKey identifies requests whose forwarding changes in the same way. One comparison speaks for
+// all of them.
+type groupKey struct {
+	host string
+	path string // the path group, if the backend or the target changes
+	// cause identifies the new backend and the responsible rules.
+	cause string
+	// moved means that the client ends up at another page. The other flags tell what changes for the
+	// same page. overrides means that a header that was forwarded is replaced or removed.
+	moved, backend, target, query, overrides bool
+}
+
+func (k groupKey) String() string {
+	return fmt.Sprint(k.host, k.path, k.cause, k.moved, k.backend, k.target, k.query, k.overrides)
+}
+
+type group struct {
+	groupKey
+	pools   []string // that serve the requests after the change
+	samples []*visit // the successful ones
+	volume  float64
+}
+
+// visit is a sampled request.
+type visit struct {
+	traffic.Request
+	client netip.Addr
+	volume float64
+}
+
+// route describes the change to one request, after the node's own redirects.
+type route struct {
+	groupKey
+	before, after *replay.Arrival
+	fresh         []*pool.Origin // the origins that did not serve the request before
+}
+
+// build chooses the requests and connections.
+func (p *plan) build(ctx context.Context) {
+	p.groups, p.ruleTexts = map[groupKey]*group{}, map[*rules.Rule]string{}
+	samples, _ := p.recorder.Samples(p.change.Before)
+	for _, s := range samples {
+		if p.unfinished = ctx.Err() != nil; p.unfinished {
+			return
+		}
+		if s.Status >= http.StatusBadRequest {
+			continue
+		}
+		r := s.Request()
+		if route := p.routeOf(&r); route != nil {
+			g := p.group(route)
+			g.samples = append(g.samples, &visit{r, traffic.ClientOf(route.before.Request.Client), s.Volume})
+			g.volume += s.Volume
+		}
+	}
+	for _, g := range slices.Collect(maps.Values(p.groups)) {
+		p.addSampled(g)
+	}
+	hosts, planned := p.existingHosts(), map[string]bool{}
+	for _, c := range p.cases {
+		planned[c.url] = true
+	}
+	for _, host := range hosts {
+		if p.unfinished = ctx.Err() != nil; p.unfinished {
+			break
+		}
+		if !strings.HasPrefix(host, "*.") && !planned["GET "+host+"/"] {
+			p.addFrontPage(host)
+		}
+	}
+	p.orderCases()
+	p.addConnects(hosts)
+}
+
+func (p *plan) group(r *route) *group {
+	g := p.groups[r.groupKey]
+	if g == nil {
+		g = &group{groupKey: r.groupKey}
+		if r.after.Decision.ReachesOrigin() {
+			g.pools, _ = r.after.Decision.Pools(p.change.After, r.after.Last.Host)
+		}
+		p.groups[r.groupKey] = g
+	}
+	return g
+}
+
+// existingHosts returns the names that both versions configure a backend for.
+func (p *plan) existingHosts() (hosts []string) {
+	z := p.change.After
+	names := slices.Collect(maps.Keys(balancer.Sites(z.Config)))
+	for _, r := range z.Config.Records {
+		if r.Proxied {
+			names = append(names, r.Name)
+		}
+	}
+	for _, name := range names {
+		if host := name.String(); p.After.Host(host) == z && new(decision.Decision).HasBackend(p.change.Before, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// routeOf returns nil if r needs no comparison, because nothing changes or replay knows the result.
+func (p *plan) routeOf(r *traffic.Request) *route {
+	if p.Before.Host(r.Host) != p.change.Before || p.After.Host(r.Host) != p.change.After {
+		return nil
+	}
+	before, after := replay.Arrive(p.Before, r), replay.Arrive(p.After, r)
+	if before == nil || after == nil || after.Decision.AddedAuth(before.Decision) != nil {
+		return nil
+	}
+	out := &route{before: before, after: after}
+	out.host = p.change.Label(p.Before, r.Host)
+	if out.moved = pageOf(before.Last) != pageOf(after.Last); out.moved {
+		if p.pages.Missing(after.Last) && p.pages.Found(r) {
+			return nil
+		}
+		out.cause = evidence.EffectID(p.editedRules(before, after)...)
+		return out
+	}
+	was, now := before.Forwarding, after.Forwarding
+	if !decision.SameBackend(was, now) {
+		out.fresh, out.backend = freshOrigins(was, now)
+	}
+	if !out.backend && decision.SameRequest(was, now) {
+		return nil
+	}
+	out.cause = evidence.EffectID(append(p.editedRules(before, after), backendText(now))...)
+	out.target, out.query = was.Request.Target != now.Request.Target, was.Request.Query != now.Request.Query
+	for name, values := range was.Request.Header {
+		out.overrides = out.overrides || !slices.Equal(values, now.Request.Header[name])
+	}
+	if out.backend || out.target {
+		out.path = traffic.PathGroup(r.Path)
+	}
+	return out
+}
+
+// editedRules returns the parameters of the rules that redirect or edit only one of the requests.
+func (p *plan) editedRules(before, after *replay.Arrival) (texts []string) {
+	balance := map[string]int{}
+	for sign, o := range map[int]*replay.Arrival{-1: before, 1: after} {
+		for _, rule := range o.Rules {
+			if rule.Phase != zone.PhaseTransformRequest && rule.Phase != zone.PhaseRedirect {
+				continue
+			}
+			if p.ruleTexts[rule] == "" {
+				parameters, _ := json.Marshal(rule.Parameters, json.Deterministic(true)) // as in a snapshot
+				p.ruleTexts[rule] = string(rule.Action) + string(parameters)
+			}
+			balance[p.ruleTexts[rule]] += sign
+		}
+	}
+	for text, n := range balance {
+		if n != 0 {
+			texts = append(texts, fmt.Sprint(n, text))
+		}
+	}
+	slices.Sort(texts)
+	return texts
+}
+
+// primaryOrigins returns the origins that serve f while they are healthy. The other pools of a load
+// balancer often serve something else on purpose, such as an apology.
+func primaryOrigins(f decision.Forwarding) []*pool.Origin {
+	pools, _ := f.Decision.Pools(f.Zone, f.Request.Host)
+	for _, name := range pools {
+		if origins := f.Zone.Pools.Pool(name); len(origins) > 0 && f.Decision.ReachesOrigin() {
+			return origins
+		}
+	}
+	return nil
+}
+
+// freshOrigins returns the primary origins of now that was lacks, for backends that are not the
+// same. changed is false if the request can only reach origins that it reached before.
+func freshOrigins(was, now decision.Forwarding) (fresh []*pool.Origin, changed bool) {
+	known, origins := map[string]bool{}, primaryOrigins(now)
+	for _, o := range primaryOrigins(was) {
+		known[originText(was.Zone, o)] = true
+	}
+	for _, o := range origins {
+		if !known[originText(now.Zone, o)] {
+			fresh = append(fresh, o)
+		}
+	}
+	return fresh, len(fresh) > 0 || len(origins) == 0
+}
+
+// originText identifies an origin of z by where and how the node connects to it.
+func originText(z *edge.Zone, o *pool.Origin) string {
+	tls := z.Config.Pools[o.Pool].TLS
+	return strings.Join([]string{string(o.Scheme), o.Address, o.HostHeader, o.SNI, tls.CA, tls.Certificate}, " ")
+}
+
+// backendText identifies the configuration of the backend of f.
+func backendText(f decision.Forwarding) string {
+	if function := f.Zone.Functions[f.Decision.Function]; function != nil {
+		return function.Identity()
+	}
+	var texts []string
+	for _, o := range primaryOrigins(f) {
+		texts = append(texts, originText(f.Zone, o))
+	}
+	if texts != nil {
+		return strings.Join(texts, "\n")
+	}
+	_, record := f.Decision.Pools(f.Zone, f.Request.Host)
+	return fmt.Sprint(record, f.Zone.Config.Settings.OriginHTTPS)
+}
+
+// orderCases spreads the first cases over the hosts and groups, and assigns them to the new origins.
+func (p *plan) orderCases() {
+	slices.SortFunc(p.cases, func(a, b *urlCase) int {
+		return cmp.Or(cmp.Compare(a.turn, b.turn), trueFirst(a.request.Path == "/", b.request.Path == "/"),
+			cmp.Compare(b.group.volume, a.group.volume), cmp.Compare(a.url, b.url))
+	})
+	var all []*urlCase
+	places, assigned := map[string]int{}, map[string]int{}
+	for _, c := range p.cases {
+		c.place = places[c.group.host]
+		places[c.group.host]++
+		n := assigned[c.group.cause]
+		switch {
+		case len(c.fresh) == 0:
+		case n == 0: // every new origin gets the first URL
+			for i, o := range c.fresh[1:] {
+				twin := *c
+				twin.origin, twin.place = o, c.place+(i+1)/2
+				all = append(all, &twin)
+			}
+			fallthrough
+		default:
+			c.origin = c.fresh[n%len(c.fresh)]
+			assigned[c.group.cause]++
+		}
+		all = append(all, c)
+	}
+	slices.SortStableFunc(all, func(a, b *urlCase) int { return cmp.Or(cmp.Compare(a.turn, b.turn), cmp.Compare(a.place, b.place)) })
+	p.cases = all
+}

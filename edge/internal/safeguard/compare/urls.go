@@ -1,0 +1,218 @@
+package compare
+
+import (
+	"cmp"
+	"crypto/tls"
+	"maps"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+)
+
+// severalClients is the number of clients from which a URL, or a header's value, is not private. A
+// personal link is often opened by two: its recipient and a mail scanner.
+const severalClients = 3
+
+// placeholders replace the values of a query that differs between clients. They are not numbers,
+// which could identify someone's record.
+var placeholders = [...]string{"guardyn", "placeholder"}
+
+// anonymousClient is the client address of a comparison, unless rules depend on the visitor's. It is
+// reserved for documentation (RFC 5737), so an origin grants it nothing and blames no visitor.
+var anonymousClient = netip.MustParseAddr("192.0.2.0")
+
+var (
+	// trackingParameter matches the query parameters that only a page's scripts read.
+	trackingParameter = regexp.MustCompile(`^(utm_\w+|\w+clid|mc_[ce]id|_ga|_gl)(=|$)`)
+	// versionedAsset matches files that a new release replaces with others, such as app.3f9a2c.js.
+	versionedAsset = regexp.MustCompile(`[0-9A-Z].*\.(m?js|css|map|wasm|woff2?|ttf|svg|png|jpe?g|webp|avif|gif)$|[0-9a-f]{8}.*\.\w+$|^/_next/`)
+)
+
+type page struct{ method, host, path, query string }
+
+func pageOf(r *traffic.Request) page { return page{r.Method, r.Host, r.Path, r.Query} }
+
+// urlCase is one request for the old and the new backend.
+type urlCase struct {
+	group   *group
+	request traffic.Request
+	url     string
+	// public is set if the URL works without credentials, and visited if it works for several clients.
+	public, visited bool
+	// target, if not nil, is the configured target of a redirect from a page that is known to work.
+	// It is requested instead, and only from the new backend.
+	target      *traffic.Request
+	fresh       []*pool.Origin
+	origin      *pool.Origin // the new origin that gets the request; nil leaves the choice to the proxy
+	turn, place int          // the position in the group and in the host
+
+	old, now  []*fetched
+	oldFailed bool
+	judged    bool // the responses show what visitors would get
+	harm      *harm
+}
+
+func countClients(visits []*visit) int {
+	clients := map[netip.Addr]bool{}
+	for _, v := range visits {
+		clients[v.client] = true
+	}
+	return len(clients)
+}
+
+func (v *visit) anonymous() bool { return !credential.InRequest(v.Header, "", nil) }
+
+// repeatable reports whether the URL of v could be requested again, if it is not private.
+func (v *visit) repeatable() bool {
+	return (v.Method == http.MethodGet || v.Method == http.MethodHead) && v.ContentLength <= 0 && v.Header["Upgrade"] == nil &&
+		!credential.InRequest(nil, strings.ReplaceAll(v.Query, ";", "&"), nil)
+}
+
+func (v *visit) parameters() []string {
+	return slices.DeleteFunc(strings.Split(v.Query, "&"), func(p string) bool { return p == "" || trackingParameter.MatchString(p) })
+}
+
+// queryForm returns the query of v with value in place of each parameter's value.
+func (v *visit) queryForm(value string) string {
+	parameters := v.parameters()
+	for i, p := range parameters {
+		if name, _, ok := strings.Cut(p, "="); ok {
+			parameters[i] = name + "=" + value
+		}
+	}
+	return strings.Join(parameters, "&")
+}
+
+// addSampled adds the URLs of g that several clients requested. If they requested a path with the
+// same parameters and different values, as in a search, it adds that path with each placeholder.
+func (p *plan) addSampled(g *group) {
+	urls, forms := map[page][]*visit{}, map[page][]*visit{}
+	for _, v := range g.samples {
+		if v.repeatable() {
+			url, form := page{v.Method, v.Host, v.Path, strings.Join(v.parameters(), "&")}, page{v.Method, v.Host, v.Path, v.queryForm("")}
+			urls[url], forms[form] = append(urls[url], v), append(forms[form], v)
+		}
+	}
+	turn := 0
+	for _, form := range popular(forms) {
+		visits := forms[form]
+		if !slices.ContainsFunc(visits, func(v *visit) bool { return !slices.Equal(v.parameters(), visits[0].parameters()) }) {
+			continue
+		}
+		// Only a pair of queries can show that the query is lost. Otherwise real URLs are better.
+		for _, value := range placeholders {
+			if c := p.addURL(g, visits, visits[0].queryForm(value)); c != nil && !g.query {
+				c.turn = 1
+			}
+		}
+	}
+	for _, url := range popular(urls) {
+		if c := p.addURL(g, urls[url], url.query); c != nil {
+			c.visited, c.turn, turn = true, turn, turn+1
+		}
+	}
+	if g.moved {
+		p.addTarget(g, turn)
+	}
+}
+
+// popular returns the pages that several clients requested, starting with the most informative.
+func popular(visits map[page][]*visit) []page {
+	pages := slices.DeleteFunc(slices.Collect(maps.Keys(visits)), func(p page) bool { return countClients(visits[p]) < severalClients })
+	slices.SortFunc(pages, func(a, b page) int {
+		return cmp.Or(trueFirst(versionedAsset.MatchString(b.path), versionedAsset.MatchString(a.path)),
+			cmp.Compare(len(visits[b]), len(visits[a])), cmp.Compare(a.path+a.query+a.host+a.method, b.path+b.query+b.host+b.method))
+	})
+	return pages
+}
+
+// addURL adds a request for the path of the visits. It returns nil if the change does not affect it.
+func (p *plan) addURL(g *group, visits []*visit, query string) *urlCase {
+	public := slices.IndexFunc(visits, (*visit).anonymous)
+	r, route := p.commonRequest(g, visits, visits[max(public, 0)], query)
+	if route == nil {
+		return nil
+	}
+	c := p.addCase(r, route)
+	c.public = public >= 0
+	return c
+}
+
+func (p *plan) addCase(r traffic.Request, route *route) *urlCase {
+	c := &urlCase{group: p.group(route), request: r, url: r.Method + " " + r.Host + r.Target(), fresh: route.fresh}
+	p.cases = append(p.cases, c)
+	return c
+}
+
+// commonRequest returns a request like model without what could identify its client: credentials,
+// headers that several clients did not send alike and, unless rules depend on it, the address.
+func (p *plan) commonRequest(g *group, visits []*visit, model *visit, query string) (traffic.Request, *route) {
+	r := model.Request
+	r.Query, r.RawTarget, r.Header = query, "", http.Header{}
+	if path, _, _ := strings.Cut(model.RawTarget, "?"); path != "" {
+		r.RawTarget = strings.TrimSuffix(path+"?"+query, "?")
+	}
+	for name, values := range model.Header {
+		alike := slices.DeleteFunc(slices.Clone(visits), func(v *visit) bool { return !slices.Equal(v.Header[name], values) })
+		describesClient := name == "Accept" || name == "Accept-Language" || name == "User-Agent" || name == "X-Forwarded-Proto"
+		if describesClient || !credential.Header(name) && name != "X-Forwarded-For" && countClients(alike) >= severalClients {
+			r.Header[name] = values
+		}
+	}
+	identified := r
+	if chain := model.Header["X-Forwarded-For"]; chain != nil {
+		identified.Header = r.Header.Clone()
+		identified.Header["X-Forwarded-For"] = chain
+	}
+	if trusted := p.change.Before.TrustedProxies; trusted != nil && trusted.Contains(r.Peer) {
+		r.Header.Set("X-Forwarded-For", anonymousClient.String())
+	} else {
+		r.Peer = anonymousClient
+	}
+	route := p.routeOf(&r)
+	if route == nil || route.groupKey != g.groupKey {
+		if exact := p.routeOf(&identified); exact != nil && exact.groupKey == g.groupKey {
+			return identified, exact
+		}
+	}
+	return r, route
+}
+
+// addTarget adds the target of a new redirect, if it is written in the configuration. It is then not
+// a visitor's URL, so one client is enough.
+func (p *plan) addTarget(g *group, turn int) {
+	if turn > 0 {
+		return
+	}
+	for _, v := range g.samples {
+		if !v.repeatable() || !v.anonymous() || !p.pages.Found(&v.Request) {
+			continue
+		}
+		r, route := p.commonRequest(g, nil, v, "")
+		if route != nil && route.moved && strings.HasSuffix(route.after.Location, route.after.Last.Target()) {
+			c := p.addCase(r, route)
+			c.public, c.target = true, route.after.Last
+		}
+		return
+	}
+}
+
+// addFrontPage adds GET / for a host, which needs no samples.
+func (p *plan) addFrontPage(host string) {
+	r := traffic.Request{
+		Method: http.MethodGet, Host: host, Path: "/", ProtoMajor: 1, ProtoMinor: 1, Peer: anonymousClient,
+		Header: http.Header{"User-Agent": {"guardyn-probe"}, "Accept": {"text/html,*/*"}},
+	}
+	if certificate, _ := p.Before.Certificate(host); certificate != nil {
+		r.SNI, r.TLSVersion = host, tls.VersionTLS13
+	}
+	if route := p.routeOf(&r); route != nil {
+		p.addCase(r, route).public = true
+	}
+}

@@ -1,0 +1,174 @@
+package replay
+
+import (
+	"crypto/tls"
+	"maps"
+	"net/http"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// guard returns the block or authentication that keeps the request from the backend, or nil.
+func (o *outcome) guard() *rules.Rule {
+	switch {
+	case o.Outcome == decision.Block:
+		return o.Rule
+	case o.served && len(o.Auth) > 0:
+		return o.Auth[0]
+	}
+	return nil
+}
+
+func (o *outcome) open() bool { return o.served && len(o.Auth) == 0 }
+
+// mayExpose reports whether a change can lift a block or authentication.
+func mayExpose(c traffic.Change) bool {
+	if c.Before == nil || c.After == nil {
+		return false
+	}
+	was, now := c.Before.Config, c.After.Config
+	if c.Before.Sites != nil && !reflect.DeepEqual([]any{was.LoadBalancers, was.Records, was.Pools}, []any{now.LoadBalancers, now.Records, now.Pools}) {
+		return true
+	}
+	return slices.ContainsFunc(was.Rulesets[zone.PhaseCustom], func(r zone.Rule) bool {
+		return r.Action == zone.ActionBlock || r.Action == zone.ActionForwardAuth
+	}) && !reflect.DeepEqual([]any{was.Rulesets, was.Lists, was.Settings}, []any{now.Rulesets, now.Lists, now.Settings})
+}
+
+// exposure is a request that a rule guarded, and that would now reach the backend.
+type exposure struct {
+	sampleEffect
+	public bool // strangers would reach it too
+	exempt bool // the rule admitted this request, so it is an allow list
+}
+
+// blocked describes the requests that a rule of the live configuration blocks on one host.
+type blocked struct {
+	volume float64
+	groups map[string]bool
+}
+
+func (z *zoneRun) countBlocked(f *sampleEffect, before *outcome) {
+	if before.Outcome != decision.Block {
+		return
+	}
+	b := memo(&z.blocked, hostRule{f.Name, before.Rule}, func() *blocked { return &blocked{groups: map[string]bool{}} })
+	if b.volume += f.Volume; !probePath(f.visit.request.Path) {
+		b.groups[traffic.PathGroup(f.visit.request.Path)] = true
+	}
+}
+
+// checkExposure reports whether the request's URL loses its protection, and records it if so. The
+// sample itself may come from a client that the rule admitted.
+func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
+	if !z.mayExpose || !after.open() {
+		return false
+	}
+	r, public := &f.visit.request, false
+	was, now := before, after
+	for _, client := range strangers {
+		old := asStranger(z.Before, *r, client)
+		if old.guard() == nil {
+			if before.guard() == nil || before.Outcome == decision.Block && old.open() {
+				return false // at most, the ban of some clients is lifted
+			}
+			continue
+		}
+		if next := asStranger(z.After, *r, client); next.open() {
+			if public = true; was.guard() == nil {
+				was, now = old, next
+			}
+		}
+	}
+	rule := was.guard()
+	if rule == nil || Missing(z.lowestStatus(r)) {
+		return false
+	}
+	f.Before, f.rule = was.describe(r), rule
+	f = f.harm(evidence.KindExposure, "served to anyone", z.guardContent(was, rule), z.changedRules(was, now, exempts))
+	if !public {
+		f.After = "served"
+	}
+	z.exposures = append(z.exposures, exposure{f, public || len(was.Auth) > 0 && rule == was.Auth[0], before.open()})
+	return true
+}
+
+// reportUnprotected reports the sites and prefixes that lose their authentication, although no sample
+// shows that. A protected page is often one that is rarely visited.
+func (z *zoneRun) reportUnprotected() {
+	was := z.change.Before
+	if !z.mayExpose || was.Sites == nil || z.inherited {
+		return
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(was.Config.LoadBalancers), zone.Name.Compare) {
+		host, paths := strings.Replace(name.String(), "*", "any", 1), map[string]bool{"/": true}
+		for _, b := range [...]zone.LoadBalancer{was.Config.LoadBalancers[name], z.change.After.Config.LoadBalancers[name]} {
+			for prefix := range b.Paths {
+				paths[prefix] = true
+			}
+		}
+		for _, path := range slices.Sorted(maps.Keys(paths)) {
+			r := traffic.Request{Method: http.MethodGet, Host: host, Path: path, ProtoMajor: 2, SNI: host, TLSVersion: tls.VersionTLS13}
+			before, after := asStranger(z.Before, r, strangers[0]), asStranger(z.After, r, strangers[0])
+			if !before.served || before.open() || !after.open() {
+				continue
+			}
+			rule, label := before.Auth[0], z.change.Label(z.Before, host)
+			if _, option := sites.OptionName(rule); !option || slices.ContainsFunc(z.exposures, func(e exposure) bool {
+				return e.Name == label && e.rule.Phase == rule.Phase
+			}) {
+				continue
+			}
+			f := sampleEffect{ImpactEffect: evidence.ImpactEffect{Zone: z.change.Name(), Name: label, Before: before.describe(&r), Example: Example(&r)}}
+			z.add(f.harm(evidence.KindExposure, "served to anyone", z.guardContent(before, rule), z.changedRules(before, after, exempts)))
+		}
+	}
+}
+
+// guardContent identifies a lifted rule. A site's authentication is one guard, whoever the user is.
+func (z *zoneRun) guardContent(o *outcome, rule *rules.Rule) string {
+	if rule.Action == sites.ActionBasicAuth {
+		return digest(rule.Phase)
+	}
+	return z.content(o.zone, rule)
+}
+
+// reportExposures reports the lifted rules. Reopening a host and admitting a few more clients are harmless.
+func (z *zoneRun) reportExposures() {
+	admitted, allowList := map[hostRule]map[netip.Addr]bool{}, map[hostRule]bool{}
+	for _, e := range z.exposures {
+		key := hostRule{e.Name, e.rule}
+		addTo(admitted, key, e.client)
+		allowList[key] = allowList[key] || e.exempt
+	}
+	closed := map[hostRule]bool{}
+	for _, e := range z.exposures {
+		key := hostRule{e.Name, e.rule}
+		if !e.public && len(admitted[key]) <= evidence.FewClients || memo(&closed, key, func() bool { return z.wasClosed(&e.sampleEffect, allowList[key]) }) {
+			e.Kind, e.After, e.Harmful = evidence.KindRequest, "forwarded", false
+		}
+		e.rule = nil // it belongs to the old configuration
+		z.add(e.sampleEffect)
+	}
+}
+
+// wasClosed reports whether the old rule of f closed most of the host, as opposed to one part that
+// scanners request often. An allow list protects a host, unless it is that of a maintenance page.
+func (z *zoneRun) wasClosed(f *sampleEffect, allowList bool) bool {
+	if f.rule.Action != zone.ActionBlock {
+		return false
+	}
+	front := asStranger(z.Before, withTarget(f.visit.request, http.MethodGet, "/"), strangers[0]).Rule == f.rule
+	b := z.blocked[hostRule{f.Name, f.rule}]
+	return front && f.rule.Parameters.Status == http.StatusServiceUnavailable ||
+		!allowList && b != nil && b.volume > z.hosts[f.Name].volume/2 && (front || len(b.groups) > 2)
+}

@@ -1,0 +1,239 @@
+package replay
+
+import (
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/cookie"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// headerChange holds the response headers that a client receives before and after a change.
+type headerChange struct {
+	*exchange
+	zone     *zoneRun
+	scheme   string
+	was, now http.Header
+}
+
+// headerSemantics describes how clients depend on response headers.
+type headerSemantics struct {
+	names []string
+	// breaks returns how a change of the header harms the client, or "".
+	breaks func(c *headerChange, name string) string
+	// onFailure is set if the header matters although the request failed.
+	onFailure bool
+}
+
+// headerTable lists the headers that clients act on. Changing any other is harmless, except as
+// blockedContent reports.
+var headerTable = []headerSemantics{
+	{names: []string{"Set-Cookie"}, breaks: breaksCookies},
+	{names: []string{"Location"}, breaks: breaksLocation},
+	{names: []string{"Content-Type"}, breaks: breaksType},
+	{names: []string{"Content-Encoding"}, breaks: breaksEncoding},
+	{names: []string{"Content-Disposition"}, breaks: breaksDisposition},
+	{names: []string{"Www-Authenticate"}, breaks: isLost, onFailure: true},
+	{names: []string{"Content-Range"}, breaks: isReplaced},
+	{names: []string{"Grpc-Status"}, breaks: isReplaced},
+	{names: []string{"Grpc-Encoding"}, breaks: isReplaced},
+	{names: []string{"Sec-Websocket-Accept", "Sec-Websocket-Protocol", "Sec-Websocket-Extensions"}, breaks: isReplaced},
+	{names: []string{"Clear-Site-Data"}, breaks: isSet},
+	{names: []string{"Refresh"}, breaks: func(c *headerChange, name string) string { return when(isHTML(c.now), isSet(c, name)) }},
+	{names: []string{"Cache-Control", "Cdn-Cache-Control", "Surrogate-Control"}, breaks: breaksPrivacy},
+	{names: []string{"Vary"}, breaks: breaksVary},
+	{names: corsHeaders, breaks: breaksCORS},
+	{names: []string{"X-Frame-Options", contentPolicy}, breaks: breaksFraming},
+	{names: []string{resourcePolicy}, breaks: breaksResource},
+	{names: []string{embedderPolicy}, breaks: breaksEmbedding},
+}
+
+// checkHeaders compares the response headers after the rules. It returns a description of a
+// harmless difference, or "".
+func (z *zoneRun) checkHeaders(f sampleEffect, before, after *outcome) string {
+	c := &headerChange{f.visit, z, after.request.Scheme, before.response, after.response}
+	if maps.EqualFunc(c.was, c.now, slices.Equal) {
+		return ""
+	}
+	differs := func(name string) bool { return !slices.Equal(c.was[name], c.now[name]) }
+	for _, s := range headerTable {
+		if !f.Harmful && !s.onFailure {
+			continue
+		}
+		for _, name := range s.names {
+			if !differs(name) {
+				continue
+			}
+			if problem := s.breaks(c, name); problem != "" {
+				z.add(f.harm(evidence.KindHeader, problem, s.names[0], z.changedRules(before, after, editsResponse(s.names))))
+				break
+			}
+		}
+	}
+	if f.Harmful && differs(contentPolicy) {
+		for _, problem := range blockedContent(c) {
+			source := z.changedRules(before, after, editsResponse([]string{contentPolicy}))
+			z.add(f.harm(evidence.KindHeader, contentPolicy+" "+problem, contentPolicy, source, problem))
+		}
+	}
+	for _, rule := range slices.Concat(after.matched, before.matched) {
+		if name := http.CanonicalHeaderKey(rule.Parameters.Name); rule.Phase == zone.PhaseTransformResponse && differs(name) {
+			if slices.Contains(after.matched, rule) {
+				return "response header " + name + " changed by " + decision.RuleName(rule)
+			}
+			return "response header " + name + " no longer changed by " + decision.RuleName(rule)
+		}
+	}
+	return when(differs(strictTransport), "response header "+strictTransport+" changed")
+}
+
+func editsResponse(names []string) func(*rules.Rule) bool {
+	return func(r *rules.Rule) bool {
+		return r.Phase == zone.PhaseTransformResponse && slices.Contains(names, http.CanonicalHeaderKey(r.Parameters.Name))
+	}
+}
+
+func when(condition bool, text string) string {
+	if condition {
+		return text
+	}
+	return ""
+}
+
+func isLost(c *headerChange, name string) string {
+	return when(c.now[name] == nil, "response loses its "+name+" header")
+}
+
+func isSet(c *headerChange, name string) string {
+	return when(c.now[name] != nil, "response gets a new "+name+" header")
+}
+
+// isReplaced applies to a header whose value only the backend knows.
+func isReplaced(c *headerChange, name string) string {
+	if c.was[name] == nil || c.now[name] == nil {
+		return when(c.was[name] != nil, isLost(c, name))
+	}
+	return when(slices.Equal(c.was[name], c.response.Header[name]), "response has its "+name+" header replaced")
+}
+
+func breaksCookies(c *headerChange, name string) string {
+	if set, _, _ := strings.Cut(c.now.Get(name), "="); credential.Header(set) {
+		if _, sent := cookie.Get(c.request.Header["Cookie"], set); sent {
+			return "response overwrites the client's " + set + " cookie"
+		}
+	}
+	return when(!c.reads() || !c.static(), isReplaced(c, name))
+}
+
+func breaksLocation(c *headerChange, name string) string {
+	return when(c.Status/100 == 3 || c.Status == http.StatusCreated, isReplaced(c, name))
+}
+
+func (c *headerChange) hasBody() bool {
+	return c.response.Status/100 == 2 && c.response.Status != http.StatusNoContent && (c.response.Size > 0 || c.response.Hash == 0)
+}
+
+// typeFamily returns the same value for media types that clients handle alike, and "" for those that
+// servers send if they do not know the type.
+func typeFamily(h http.Header) string {
+	media := mediaType(h)
+	if media == "text/plain" || media == "application/octet-stream" {
+		return ""
+	}
+	for _, family := range [...]string{"javascript", "json", "svg+xml", "xml", "font", "icon"} {
+		if strings.Contains(media, family) {
+			return family
+		}
+	}
+	return media
+}
+
+func breaksType(c *headerChange, name string) string {
+	if was := typeFamily(c.was); !c.hasBody() || was == "" || was == typeFamily(c.now) {
+		return ""
+	}
+	return "response loses its " + name
+}
+
+func breaksEncoding(c *headerChange, name string) string {
+	// Declaring an encoding corrects the response for a file that is stored compressed.
+	stored := c.was[name] == nil && (strings.HasSuffix(c.request.Path, ".gz") || strings.HasSuffix(c.request.Path, ".br"))
+	return when(c.hasBody() && !stored && c.now.Get(name) != "identity", "response no longer matches its "+name)
+}
+
+func breaksDisposition(c *headerChange, name string) string {
+	attached := func(h http.Header) bool { return strings.HasPrefix(strings.ToLower(h.Get(name)), "attachment") }
+	if attached(c.was) {
+		return isLost(c, name)
+	}
+	return when(attached(c.now) && isHTML(c.now), "page is downloaded instead of shown")
+}
+
+func breaksPrivacy(c *headerChange, name string) string {
+	was, now := reuseOf(c.was, name), reuseOf(c.now, name)
+	if now <= was || now < reuseFresh || !c.reads() {
+		return ""
+	}
+	setsCookie := c.now["Set-Cookie"] != nil && !c.looksPublic()
+	return when(setsCookie || c.zone.history().personal(c.exchange), name+" lets other caches share a personal response")
+}
+
+func breaksVary(c *headerChange, name string) string {
+	kept := append(tokens(c.now, name), "accept-encoding", "user-agent")
+	if !c.zone.history().personal(c.exchange) {
+		kept = append(kept, "cookie", "authorization")
+	}
+	if origin := c.now.Get(allowOrigin); origin == "" || origin == "*" {
+		kept = append(kept, "origin")
+	}
+	lost := slices.ContainsFunc(tokens(c.was, name), func(token string) bool { return !slices.Contains(kept, token) })
+	return when(lost && !c.static() && reuseOf(c.now, "Cache-Control") >= reuseFresh, "cacheable response loses part of its Vary header")
+}
+
+const (
+	resourcePolicy = "Cross-Origin-Resource-Policy"
+	embedderPolicy = "Cross-Origin-Embedder-Policy"
+)
+
+// embedded reports whether a page of another origin loads v without CORS, such as in an img element.
+func (v *exchange) embedded() bool {
+	site := v.request.Header.Get("Sec-Fetch-Site")
+	return v.request.Header.Get("Sec-Fetch-Mode") == "no-cors" && (site == "same-site" || site == "cross-site")
+}
+
+func (v *exchange) referrer() *url.URL {
+	u, err := url.Parse(v.request.Header.Get("Referer"))
+	if err != nil {
+		return new(url.URL)
+	}
+	return u
+}
+
+func breaksResource(c *headerChange, name string) string {
+	blocks := func(h http.Header) bool {
+		return h.Get(name) == "same-origin" || h.Get(name) == "same-site" && c.request.Header.Get("Sec-Fetch-Site") == "cross-site"
+	}
+	return when(c.embedded() && blocks(c.now) && !blocks(c.was), name+" blocks a page that embeds the response")
+}
+
+// breaksEmbedding looks for samples that the page embeds from the zone's other hosts.
+func breaksEmbedding(c *headerChange, name string) string {
+	requires := func(h http.Header) bool { return strings.HasPrefix(h.Get(name), "require-corp") }
+	if !isHTML(c.now) || !requires(c.now) || requires(c.was) {
+		return ""
+	}
+	z := c.zone
+	return when(memo(&z.embedders, c.request.Host, func() bool {
+		return slices.ContainsFunc(z.history().visits, func(v *exchange) bool {
+			return v.embedded() && v.referrer().Hostname() == c.request.Host && v.response.Status/100 == 2 &&
+				respond(z.After, &v.request, v.response.Header).response[resourcePolicy] == nil
+		})
+	}), name+" blocks resources that the page embeds")
+}

@@ -1,0 +1,287 @@
+package traffic
+
+import (
+	"cmp"
+	"crypto/tls"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+)
+
+// This file attributes the failures of a watched zone to its change. The methods of ZoneWatch need
+// its lock.
+
+const (
+	// maxWatchGroups limits the path groups of all hosts of one rollout.
+	maxWatchGroups = 4096
+	// sampledGroups is the number of a host's groups that samples can take. The rest are for groups
+	// that appear later.
+	sampledGroups = evidence.MaxGroups * 3 / 4
+)
+
+// hostLedger is the ledger of a host, with those of its path groups.
+type hostLedger struct {
+	ledger
+	dominant dominance
+	groups   map[string]*groupLedger
+	servedAt time.Time // the last success that did not come from the cache
+}
+
+type groupLedger struct {
+	ledger
+	before, after groupCounts
+}
+
+// ledgerOf returns the ledger for the name of a hostCounts.
+func (z *ZoneWatch) ledgerOf(host string) *hostLedger {
+	if z.ledgers[host] == nil {
+		z.ledgers[host] = &hostLedger{groups: map[string]*groupLedger{}}
+	}
+	return z.ledgers[host]
+}
+
+// addGroup keeps g unless the host has limit groups, or the rollout has too many.
+func (z *ZoneWatch) addGroup(l *hostLedger, name string, g *groupLedger, limit int) {
+	if len(l.groups) < limit && z.watch.groups.Add(1) <= maxWatchGroups {
+		l.groups[name] = g
+	}
+}
+
+// learn reads the samples from before the change, once the zone has traffic. They show who and what
+// succeeded, and are the baseline of the path groups. Zones that are not watched thus pay nothing.
+func (z *ZoneWatch) learn() {
+	if z.ledgers != nil {
+		return
+	}
+	if z.ledgers = map[string]*hostLedger{}; z.Before == nil || z.replacesZone() || !z.http {
+		return
+	}
+	samples, _ := z.watch.recorder.Samples(z.Before)
+	groups, w := map[[2]string]*groupLedger{}, &z.witnesses
+	hostVolumes := map[string]*volumes{}
+	var byBucket [evidence.ClientBuckets]float64
+	var volume float64
+	for _, sample := range samples {
+		r, c := sample.Request(), classOf(sample.Status, sample.Local)
+		s := subject{ClientOf(r.Peer), r.Host, r.Method, r.Path}
+		volume, byBucket[bucketOf(s.client)] = volume+sample.Volume, byBucket[bucketOf(s.client)]+sample.Volume
+		if sample.Status == 0 || sample.Local {
+			continue
+		}
+		if c == succeeded || c == redirected {
+			w.sampled++
+			w.succeeded(&s, false)
+		}
+		key := [2]string{"", s.group()}
+		if configures(z.Before, r.Host) || configures(z.After, r.Host) {
+			key[0] = r.Host
+		}
+		if groups[key] == nil {
+			groups[key] = new(groupLedger)
+		}
+		if hostVolumes[key[0]] == nil {
+			hostVolumes[key[0]] = new(volumes)
+		}
+		hostVolumes[key[0]].add(bucketOf(s.client), c, sample.Volume)
+		groups[key].before.add(bucketOf(s.client), c, sample.Volume)
+	}
+	for bucket, v := range byBucket {
+		if 3*v > volume {
+			w.busy |= 1 << bucket
+		}
+	}
+	w.census.advance(z.watch.recorder.now(), censusPeriod)
+	w.census.last.seen = len(w.clients.young)
+	// Scanners ask for many groups, so prefer those with the most successes.
+	successes := func(key [2]string) uint64 {
+		return groups[key].before.n[succeeded].Load() + groups[key].before.n[redirected].Load()
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(groups), func(a, b [2]string) int {
+		return cmp.Or(cmp.Compare(successes(b), successes(a)), slices.Compare(a[:], b[:]))
+	}) {
+		if successes(key) > 0 && len(z.ledgers) < maxZoneHosts {
+			z.addGroup(z.ledgerOf(key[0]), strings.Clone(key[1]), groups[key], sampledGroups)
+		}
+	}
+	for host, l := range z.ledgers {
+		l.dominant = hostVolumes[host].dominance()
+	}
+}
+
+// finish counts a request that has ended.
+func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.Duration, at time.Time) {
+	r.counts.count(c, waited)
+	z.learn()
+	w, s := &z.witnesses, &r.subject
+	success := c == succeeded || c == redirected && !s.reads() && !r.local
+	if w.count(s.client, success && r.active && !r.cached, at); success {
+		w.succeeded(s, r.active)
+	}
+	var o *outcome
+	if r.active {
+		o = z.examine(r, status, c, waited, at)
+		l := z.ledgerOf(r.counts.name)
+		if l.dominant.count(o.bucket, c); success && !r.cached {
+			l.servedAt = at
+		}
+		if l.add(o); l.groups[o.group] == nil && success {
+			z.addGroup(l, o.group, new(groupLedger), evidence.MaxGroups)
+		}
+		if g := l.groups[o.group]; g != nil {
+			g.after.add(o.bucket, c, 1)
+			g.add(o.withStatusOnly())
+		}
+	}
+	switch blamed := o != nil && o.blamed(); {
+	case c == refused && blamed:
+		if !w.of(s).regular {
+			w.lower(s.client, 1)
+		}
+	case c == refused, (c == clientError || c == notFound) && (!blamed || denies(status) && !s.reads()):
+		w.lower(s.client, standingStep)
+	}
+}
+
+// withStatusOnly returns o with the failures by which path groups are evaluated.
+func (o outcome) withStatusOnly() *outcome {
+	o.failures = slices.DeleteFunc(slices.Clone(o.failures), func(f failure) bool {
+		return f.key != string(evidence.ServerErrors) && f.key != string(evidence.ClientErrors) && f.key != evidence.RejectedKey &&
+			f.key != string(evidence.OriginRedirects)
+	})
+	return &o
+}
+
+func denies(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusTooManyRequests
+}
+
+// examine determines how a request failed, and whether the change is to blame.
+func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.Duration, at time.Time) *outcome {
+	w, s := &z.witnesses, &r.subject
+	o := &outcome{began: r.start, bucket: bucketOf(s.client), group: s.group()}
+	if c == succeeded && stepsReached(waited) < 2 {
+		return o
+	}
+	t, flooded := w.of(s), w.flooded(at)
+	add := func(key string, witnessed bool) {
+		o.failures = append(o.failures, failure{key, r.changed && witnessed, t.standing > 0})
+	}
+	switch d := r.decision; {
+	case d.signal != "":
+		if z.countChanged(d) {
+			add(evidence.DecisionKey(d.signal, d.cause), t.expectsForwarding() && (d.signal != evidence.RateLimited || !r.crowdedOut && w.limits(s, t)))
+		}
+	case c == serverError:
+		add(string(evidence.ServerErrors), t.expectsResponse() && (status != http.StatusServiceUnavailable || !flooded))
+	case c == abandoned:
+		add(string(evidence.Abandoned), t.expectsResponse() && !flooded)
+	case c == redirected:
+		add(string(evidence.OriginRedirects), !r.local && s.reads() && t.expectsPage())
+	case c == clientError, c == notFound:
+		witnessed := t.expectsPage()
+		if !s.reads() || denies(status) && !anonymous(r.original) {
+			witnessed = t.expectsAcceptance(denies(status))
+		}
+		witnessed = witnessed && (status != http.StatusTooManyRequests || !flooded)
+		if add(string(evidence.ClientErrors), witnessed); c == clientError {
+			add(evidence.RejectedKey, witnessed)
+		}
+	}
+	for step := 1; step < stepsReached(waited); step++ {
+		add(evidence.LatencyKey(step), t.expectsResponse() && !flooded)
+	}
+	// Many pages have always redirected anonymous clients, which says nothing about signed-in ones.
+	if o.blamed() && !r.local && c != redirected && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
+		o.packed = repeatable(r.original).pack()
+	}
+	return o
+}
+
+// anonymous reports whether r, which may be nil, has neither credentials nor a body.
+func anonymous(r *decision.Request) bool {
+	return r != nil && r.ContentLength == 0 && r.Header["Upgrade"] == nil &&
+		!credential.InRequest(r.Header, strings.ReplaceAll(r.Query, ";", "&"), nil)
+}
+
+func repeatable(r *decision.Request) *Request {
+	again := &Request{
+		Method: r.Method, Host: r.Host, Path: r.Path, Query: r.Query, Header: r.Header, Peer: r.Client, RawHost: r.Authority, RawTarget: r.Target,
+	}
+	if r.Scheme == "https" {
+		again.SNI, again.TLSVersion = r.Host, tls.VersionTLS13
+	}
+	return again
+}
+
+// countHandshake takes the lock. active means that the change served the handshake.
+func (z *ZoneWatch) countHandshake(counts *hostCounts, c class, client netip.Addr, active bool) {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if counts.count(c, 0); !active {
+		return
+	}
+	z.learn()
+	o := &outcome{began: z.watch.recorder.now(), handshake: true, bucket: bucketOf(client)}
+	if c == handshakeFailed {
+		record, _ := z.witnesses.clients.get(client)
+		o.failures = []failure{{key: string(evidence.HandshakeFailures), blamed: z.tls && record.standing > mostlyFails}}
+	}
+	z.ledgerOf(counts.name).add(o)
+}
+
+// hanging returns the outcomes so far of the slow requests in flight, by the name of their counters.
+func (z *ZoneWatch) hanging(now time.Time) map[string][]*outcome {
+	all := map[string][]*outcome{}
+	for r := range z.inFlight {
+		if waited := r.waitedUntil(now); r.active && !r.ignored && stepsReached(waited) > 1 {
+			z.learn()
+			// A decision of the node counts when the request ends.
+			pending := watchedRequest{subject: r.subject, start: r.start, original: r.original, changed: r.changed}
+			all[r.counts.name] = append(all[r.counts.name], z.examine(&pending, 0, succeeded, waited, now))
+		}
+	}
+	return all
+}
+
+// Failed returns up to MaxRepeated anonymous requests of different clients that recently failed in
+// the way that rise describes. The caller owns them.
+func (w *Watch) Failed(s *evidence.TrafficSubject, rise evidence.Rise, now time.Time) (requests []Request) {
+	z := w.named[s.Zone]
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	z.learn()
+	name := s.Host
+	if name == "*."+s.Zone {
+		name = ""
+	}
+	l := z.ledgerOf(name).with(z.hanging(now)[name])
+	if g := z.ledgerOf(name).groups[rise.Group]; g != nil {
+		l = &g.ledger
+	}
+	if e := l.entries[rise.Key]; e != nil {
+		for _, r := range e.failed {
+			requests = append(requests, (&Sample{data: r.packed}).Request())
+		}
+	}
+	return requests
+}
+
+// Serving reports whether the origin of a changed host has just served a visitor, and whether one
+// client has begun to send most of the zone's requests.
+func (w *Watch) Serving(zone, host string, now time.Time) (serving, flooded bool) {
+	z := w.named[zone]
+	if z == nil {
+		return false, false
+	}
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	l := z.ledgers[host]
+	return l != nil && now.Sub(l.servedAt) < floodPeriod, z.witnesses.flooded(now)
+}

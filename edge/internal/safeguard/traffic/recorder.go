@@ -1,0 +1,197 @@
+// Package traffic records what a node serves: a bounded sample of requests and queries for replay,
+// and counts by host for trials. Everything stays in memory.
+package traffic
+
+import (
+	"context"
+	cryptorand "crypto/rand"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	sweepInterval = 5 * time.Second
+	// sweepsPerDecay sets the half-life of the counts and sample weights: two and a half minutes.
+	sweepsPerDecay = 30
+)
+
+// Recorder holds a node's samples and counts. It is safe for concurrent use. A view must be used
+// with only one Recorder.
+type Recorder struct {
+	now     func() time.Time
+	random  *rand.Rand // selects the samples
+	token   string
+	watches atomic.Pointer[watchIndex] // nil if there are none
+	proxy   atomic.Pointer[Proxy]
+
+	scanner scanner
+
+	taken       atomic.Int64 // samples since the last sweep
+	sampleBytes fair.Budget
+	reservoirs  atomic.Int64 // number of non-empty reservoirs
+	hosts       atomic.Int64
+
+	unreportedHTTP atomic.Int64 // zones that have request counters for a summary
+
+	mu sync.Mutex
+	// zones is keyed by ID, because the next zone of the same name may belong to another workspace.
+	// A zone is added on its first traffic.
+	zones map[zone.ID]*zoneState
+}
+
+// zoneState holds a zone's samples and counts. It persists across configuration changes, so that
+// the samples survive a reverted trial.
+type zoneState struct {
+	unreported unreported
+	events     atomic.Pointer[events.Zone] // see EventCache
+
+	// history counts the requests since the zone's HTTP configuration last changed.
+	history           hostTable
+	mu                sync.Mutex
+	requests, queries reservoir
+	open              *Fingerprint // the sampled requests in flight, newest first
+	removed           bool         // the live view lacks the zone
+	optedOut          bool
+}
+
+// NewRecorder returns an empty Recorder that reads the time from now.
+func NewRecorder(now func() time.Time) *Recorder {
+	return &Recorder{
+		now: now, random: rand.New(runtimeSource{}), token: cryptorand.Text(),
+		zones: map[zone.ID]*zoneState{}, sampleBytes: fair.Budget{Limit: maxSampleMemory},
+	}
+}
+
+// runtimeSource is unpredictable, and safe for concurrent use without a lock.
+type runtimeSource struct{}
+
+func (runtimeSource) Uint64() uint64 { return rand.Uint64() }
+
+// SetRandom makes source select the samples of r, so that a simulation is reproducible. Call it
+// before r records anything. If r records concurrently, source must be safe for concurrent use.
+func SetRandom(r *Recorder, source rand.Source) { r.random = rand.New(source) }
+
+// ProbeHeader carries the probe token in the node's requests to itself.
+const ProbeHeader = "X-Guardyn-Probe"
+
+// ProbeToken returns the secret that identifies the node's own probes. A request carries it in
+// ProbeHeader, and a TLS handshake offers it as an ALPN protocol. Probes are not sampled, counted
+// or rate limited.
+func (r *Recorder) ProbeToken() string { return r.token }
+
+func (r *Recorder) state(z *edge.Zone) *zoneState {
+	if s, ok := z.TrafficState().Load().(*zoneState); ok {
+		return s
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.zones[z.Config.ID]
+	if s == nil {
+		s = new(zoneState)
+		r.zones[z.Config.ID] = s
+	}
+	z.TrafficState().Store(s)
+	return s
+}
+
+// existing returns the state of a zone that has had traffic, or nil.
+func (r *Recorder) existing(z *edge.Zone) *zoneState {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.zones[z.Config.ID]
+}
+
+// Swapping prepares the Recorder for a change of the live view. Call it immediately before the node
+// switches from one view to the other.
+func (r *Recorder) Swapping(before, after *edge.View) {
+	if before == nil {
+		return
+	}
+	watches := r.Watches()
+	for _, w := range watches {
+		w.swapping(after, r.now())
+	}
+	after.Changed(before, func(was, now *edge.Zone) {
+		c := Change{was, now}
+		if c.replacesZone() {
+			r.changeState(Change{Before: was})
+		}
+		s := r.changeState(c)
+		for _, w := range watches {
+			if z := w.zones[c.Zone().Apex()]; z != nil && z.replaced(now, s) && s != nil {
+				r.forgetFailures(s, w.switchedAt)
+			}
+		}
+	})
+}
+
+// changeState updates and returns the state of c.Zone, or returns nil if it has had no traffic.
+func (r *Recorder) changeState(c Change) *zoneState {
+	s := r.existing(c.Zone())
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	s.removed, s.optedOut = c.After == nil, c.After != nil && c.After.Config.Settings.NoReplay
+	r.expire(s)
+	s.mu.Unlock()
+	if c.changesObjects() {
+		r.hosts.Add(-int64(len(sliceAt(s.history.hosts.Swap(nil)))))
+	}
+	return s
+}
+
+// Run expires old samples and counts until ctx is done.
+func (r *Recorder) Run(ctx context.Context) {
+	tick := time.NewTicker(sweepInterval)
+	defer tick.Stop()
+	for n := 1; ; n++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			r.sweep(n%sweepsPerDecay == 0)
+		}
+	}
+}
+
+func (r *Recorder) sweep(decay bool) {
+	r.mu.Lock()
+	if decay {
+		maps.DeleteFunc(r.zones, func(_ zone.ID, s *zoneState) bool {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.removed && len(s.requests.items)+len(s.queries.items) == 0
+		})
+	}
+	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
+	r.mu.Unlock()
+	hosts, reservoirs := 0, countReservoirs(states)
+	for _, s := range states {
+		s.mu.Lock()
+		if decay {
+			r.expire(s)
+			s.history.decay()
+			hosts += len(s.history.all())
+		}
+		for _, res := range [...]*reservoir{&s.requests, &s.queries} {
+			res.parts = int64(len(reservoirs)) * reservoirs[res.owner]
+			r.trim(res)
+			res.relax(decay)
+		}
+		s.mu.Unlock()
+	}
+	if decay {
+		r.hosts.Store(int64(hosts))
+	}
+	r.taken.Store(0)
+}

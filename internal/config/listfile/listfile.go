@@ -1,0 +1,55 @@
+// Package listfile reads IP lists in the plain format in which block lists are published: one
+// address or prefix on each line, with comments that start with ";" or "#".
+package listfile
+
+import (
+	"fmt"
+	"iter"
+	"regexp"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// entries yields the number and content of each line that has more than a comment.
+func entries(text string) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		number := 0
+		for line := range strings.Lines(text) {
+			number++
+			if comment := strings.IndexAny(line, ";#"); comment >= 0 {
+				line = line[:comment]
+			}
+			if line = strings.TrimSpace(line); line != "" && !yield(number, line) {
+				return
+			}
+		}
+	}
+}
+
+// yamlStart matches the first line of a YAML or JSON collection, but not an address ending in "::".
+var yamlStart = regexp.MustCompile(`^[-{\[%?]|[^:]:(\s|$)|^(kind|items)\b`)
+
+// IsPlain reports whether decoded text is meant as a plain list rather than as YAML or JSON.
+func IsPlain(text string) bool {
+	for _, first := range entries(text) {
+		return !yamlStart.MatchString(first)
+	}
+	return true
+}
+
+// Parse returns the addresses and prefixes in decoded text, and a problem for each invalid line.
+func Parse(text string) (items []string, problems []strictyaml.Problem) {
+	for line, item := range entries(text) {
+		if _, err := zone.ParsePrefix(item); err != nil {
+			message := fmt.Sprintf("%v; write one on each line, and start comments with ; or #", err)
+			if problems = append(problems, strictyaml.Problem{Line: line, Message: message}); len(problems) == strictyaml.MaxProblems {
+				break
+			}
+			continue
+		}
+		items = append(items, item)
+	}
+	return items, problems
+}

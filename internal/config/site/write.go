@@ -1,0 +1,204 @@
+package site
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Whole is the object of a problem whose message names the field.
+const Whole = "site"
+
+// Options controls a write.
+type Options struct {
+	// Replace also gives an existing site a proxied record, if it has none or has other addresses.
+	Replace bool
+	// OldNodes means that a node lacks site options. A new site then gets no default that needs them,
+	// and localhost becomes 127.0.0.1.
+	OldNodes bool
+}
+
+// Result describes a write.
+type Result struct {
+	// Overwritten describes the configuration that was lost although it was not part of the site.
+	Overwritten []string
+	// DefaultsSkipped reports whether Options.OldNodes left a new site cached or unbuffered.
+	DefaultsSkipped bool
+}
+
+// Write creates or changes a site in z, so that [Read] returns c in normal form. It preserves what c
+// cannot express, such as health checks, weights and further pools.
+//
+// The error joins a *zone.ObjectError for each problem, whose object is a field of c or [Whole].
+// z must then be discarded.
+func Write(z *zone.Zone, host zone.Name, c Config, o Options) (Result, error) {
+	w := &writer{z: z, host: host, Options: o}
+	w.write(c)
+	return w.Result, errors.Join(w.problems...)
+}
+
+type writer struct {
+	Options
+	Result
+
+	z        *zone.Zone
+	host     zone.Name
+	problems []error
+}
+
+func (w *writer) reject(field string, errs ...error) {
+	for _, err := range errs {
+		for _, one := range kinds.Unjoin(err) {
+			w.problems = append(w.problems, &zone.ObjectError{Object: field, Err: one})
+		}
+	}
+}
+
+func (w *writer) overwrote(what string) {
+	if !slices.Contains(w.Overwritten, what) {
+		w.Overwritten = append(w.Overwritten, what)
+	}
+}
+
+func (w *writer) write(c Config) {
+	saved, exists := w.z.LoadBalancers[w.host]
+	if saved.DNSOnly {
+		w.reject(Whole, errors.New("the host has a DNS-only load balancer; delete that first"))
+		return
+	}
+	before, _ := Read(w.z, w.host)
+	b := zone.LoadBalancer{
+		Pools: slices.Clone(saved.Pools), Fallback: saved.Fallback, Sticky: saved.Sticky, NoCache: saved.NoCache, Buffer: saved.Buffer,
+		HTTPSOnly: c.HTTPSOnly, BodyLimit: c.BodyLimit, Timeouts: c.Timeouts, ErrorPages: c.ErrorPages, Responses: c.Responses,
+	}
+	if !exists {
+		b.Pools = []string{""}
+		w.setDefaults(&b, c)
+	}
+	if c.Cache != nil {
+		b.NoCache = !*c.Cache
+	}
+	if c.Buffer != nil {
+		b.Buffer = *c.Buffer
+	}
+	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
+	b.Auth = w.auth("", saved.Auth, before.Auth, c.Auth)
+	b.Paths = w.paths(saved.Paths, before.Paths, c.Paths)
+	b.RedirectFrom = w.redirectNames(c.RedirectFrom)
+	w.checkTimeouts(c.Timeouts)
+	w.checkErrorPages(c.ErrorPages)
+	if w.problems != nil {
+		return
+	}
+	b, err := kinds.LoadBalancer.Normalize(w.host.String(), b)
+	if w.reject(Whole, err); err != nil {
+		return
+	}
+	put(&w.z.LoadBalancers, w.host, b)
+	w.removeUnusedPools(saved)
+	w.writeHostRecord(exists, before.Origins)
+	w.writeTLS(c.TLS, exists)
+	w.writeRedirects(saved.RedirectFrom, b.RedirectFrom, cmp.Or(before.TLS, TLSNone))
+}
+
+// setDefaults sets the options of a new site. A host that is already proxied keeps its behaviour.
+func (w *writer) setDefaults(b *zone.LoadBalancer, c Config) {
+	switch {
+	case slices.ContainsFunc(addressRecords(w.z, w.host), isProxied):
+	case w.OldNodes:
+		w.DefaultsSkipped = c.Cache == nil || c.Buffer == nil
+	default:
+		b.NoCache, b.Buffer = true, true
+	}
+}
+
+func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[string]Path) (out map[string]zone.PathOptions) {
+	for _, key := range slices.Sorted(maps.Keys(wanted)) {
+		prefix, err := ParsePrefix(key)
+		if _, twice := out[prefix]; twice {
+			err = fmt.Errorf("paths: %s is listed in two spellings; remove one", prefix)
+		}
+		if w.reject(Whole, err); err != nil {
+			continue
+		}
+		p, old, field := wanted[key], before[prefix], "paths: "+prefix
+		o := zone.PathOptions{Strip: p.Strip, Public: p.Public, Buffer: p.Buffer, BodyLimit: p.BodyLimit}
+		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
+		if len(p.Origins) > 0 || saved[prefix].Pool != "" && len(old.Origins) == 0 {
+			own := partPoolName(w.z.Name, w.host, prefix, rolePath)
+			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{old.Origins, old.OriginCA}, servers{p.Origins, p.OriginCA})
+		} else if p.OriginCA != "" {
+			w.reject(field, errors.New("origin_ca requires the prefix to have its own origins"))
+		}
+		o.Auth = w.auth(prefix, saved[prefix].Auth, old.Auth, p.Auth)
+		put(&out, prefix, o)
+	}
+	return out
+}
+
+// auth converts the authentication of a prefix, or of the site if prefix is empty. before describes
+// saved.
+func (w *writer) auth(prefix string, saved *zone.Auth, before, wanted *Auth) *zone.Auth {
+	if wanted == nil {
+		return nil
+	}
+	if saved == nil {
+		saved, before = new(zone.Auth), new(Auth)
+	}
+	field := "auth"
+	if prefix != "" {
+		field = "paths: " + prefix + ": auth"
+	}
+	a := &zone.Auth{CopyHeaders: wanted.CopyHeaders, Location: wanted.SignIn}
+	for name, hash := range wanted.Users {
+		put(&a.Users, name, cmp.Or(hash, saved.Users[name]))
+	}
+	if wanted.Forward == "" {
+		if wanted.ForwardCA != "" || wanted.SignIn != "" || len(wanted.CopyHeaders) > 0 {
+			w.reject(field, errors.New("copy_headers, sign_in and forward_ca need the URL of an authentication service; set forward"))
+		}
+		return a
+	}
+	oldOrigin, _ := splitURL(before.Forward)
+	origin, target := splitURL(wanted.Forward)
+	old, next := servers{[]string{oldOrigin}, before.ForwardCA}, servers{[]string{origin}, wanted.ForwardCA}
+	a.Pool = w.pool(field, field+": forward_ca", saved.Pool, partPoolName(w.z.Name, w.host, prefix, roleAuth), old, next)
+	a.Path = cmp.Or(target, "/")
+	return a
+}
+
+func (w *writer) redirectNames(texts []string) (names []zone.Name) {
+	targets := map[zone.Name]zone.Name{}
+	for host, b := range w.z.LoadBalancers {
+		for _, name := range b.RedirectFrom {
+			if host != w.host {
+				targets[name] = host
+			}
+		}
+	}
+	if target, ok := targets[w.host]; ok {
+		w.reject("host", fmt.Errorf("%s redirects to %s; remove it from that site's redirect_from first", w.host, target))
+	}
+	for _, text := range texts {
+		name, err := ParseHostIn(w.z.Name, text)
+		switch _, isSite := w.z.LoadBalancers[name]; {
+		case err != nil:
+		case w.host.IsWildcard():
+			err = errors.New("a wildcard cannot be the destination of a redirect")
+		case name == w.host:
+			err = fmt.Errorf("%s cannot redirect to itself", name)
+		case isSite:
+			err = fmt.Errorf("%s is itself a site; remove that site first", name)
+		case !targets[name].IsZero():
+			err = fmt.Errorf("%s already redirects to %s", name, targets[name])
+		}
+		w.reject("redirect_from", err)
+		names = append(names, name)
+	}
+	return names
+}

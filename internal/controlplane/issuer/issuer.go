@@ -1,0 +1,134 @@
+// Package issuer obtains and renews the certificates of managed hosts from an ACME CA (RFC 8555).
+//
+// Every control plane runs an Issuer, and a lease in the database selects the active one. Its only
+// output is managed state. It cannot read pending edits or publish configuration.
+package issuer
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Fleet describes what is published and who serves it. control.Certificates implements it.
+type Fleet interface {
+	Declared(context.Context) ([]certstate.Declaration, error)
+	Nodes(context.Context) ([]certstate.Node, error)
+}
+
+// Secondaries passes DNS-01 values to the other name servers of a zone. authority.Challenges
+// implements it.
+type Secondaries interface {
+	Share(ctx context.Context, id zone.ID, c zonedns.Challenge, timeout time.Duration) (lagging []netip.AddrPort, err error)
+	Withdraw(ctx context.Context, id zone.ID, c zonedns.Challenge) error
+}
+
+// Config configures an Issuer. Email, Profile, APIHost, Secondaries and the EAB fields are optional.
+type Config struct {
+	certstate.Target
+	Email, Profile   string
+	EABKeyID, EABKey string
+	// APIHost is the name for which control planes get a certificate. See [Issuer.API].
+	APIHost string
+	// AccountSecret and Directory determine the account key, which is therefore never stored.
+	AccountSecret string
+	Transport     http.RoundTripper
+	// Resolver and CheckTransport serve the checks of whether failing names reach a node.
+	Resolver       Resolver
+	CheckTransport http.RoundTripper
+
+	Store       certstate.Store
+	Fleet       Fleet
+	Secondaries Secondaries
+	// Lease is how long a successor waits after the issuer dies.
+	Lease  time.Duration
+	Logger *slog.Logger
+	Now    func() time.Time
+}
+
+// Issuer orders certificates while it holds the lease.
+type Issuer struct {
+	cfg       Config
+	ca        *authority
+	recipient age.Recipient
+	api       *APICertificate // nil without APIHost
+	placing   chan struct{}   // see newOrder
+
+	active         atomic.Bool
+	issued, failed atomic.Uint64
+	// outage counts the failures that affected all hosts since the last order was resumed or placed.
+	outage atomic.Int32
+}
+
+// New returns an issuer. It does not contact the CA.
+func New(cfg Config) (*Issuer, error) {
+	recipient, err := age.ParseX25519Recipient(cfg.Recipient)
+	if err != nil {
+		return nil, err
+	}
+	i := &Issuer{cfg: cfg, recipient: recipient, placing: make(chan struct{}, 1)}
+	if cfg.APIHost != "" {
+		if i.api, err = newAPICertificate(&i.cfg); err != nil {
+			return nil, err
+		}
+	}
+	i.ca, err = newAuthority(&i.cfg)
+	return i, err
+}
+
+// Stats reports whether this process is the issuer, and how many of its attempts succeeded and failed.
+func (i *Issuer) Stats() (active bool, issued, failed uint64) {
+	return i.active.Load(), i.issued.Load(), i.failed.Load()
+}
+
+// Run competes for the lease and issues certificates until ctx is done.
+func (i *Issuer) Run(ctx context.Context) {
+	for {
+		err := i.lead(ctx)
+		if ctx.Err() == nil && !errors.Is(err, certstate.ErrNotIssuer) {
+			i.cfg.Logger.Warn("certificate issuance is interrupted; retrying", "error", err)
+		}
+		if !wait.Sleep(ctx, i.cfg.Lease/10) {
+			return
+		}
+	}
+}
+
+// lead runs one term as the issuer. Any database error ends the term, because the stored state is
+// then uncertain. The next term reads it again.
+func (i *Issuer) lead(ctx context.Context) error {
+	store, holder := i.cfg.Store, rand.Text()
+	if err := store.AcquireLease(ctx, holder, i.cfg.Lease); err != nil {
+		return err
+	}
+	i.active.Store(true)
+	ctx, stop := context.WithCancelCause(ctx)
+	t := newTerm(i, holder, stop)
+	var wg sync.WaitGroup
+	wg.Go(func() { stop(t.run(ctx)) })
+	for wait.Sleep(ctx, i.cfg.Lease/3) {
+		if err := store.ExtendLease(ctx, holder, i.cfg.Lease); err != nil {
+			stop(err)
+		}
+	}
+	wg.Wait()
+	t.workers.Wait()
+	i.active.Store(false)
+	release, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = store.ExtendLease(release, holder, 0) // otherwise the lease expires
+	return context.Cause(ctx)
+}

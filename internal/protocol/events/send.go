@@ -1,0 +1,47 @@
+package events
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+)
+
+const (
+	reportInterval = time.Second
+	// After a failed report, a node sends nothing for retryPause. It waits for unsupportedPause if the
+	// control plane does not collect events.
+	retryPause       = 5 * time.Second
+	unsupportedPause = 10 * time.Minute
+)
+
+// Run sends reports until ctx is done. send returns evidence.ErrUnsupported if the control plane is
+// too old.
+func (c *Collector) Run(ctx context.Context, send func(context.Context, Report) error, log *slog.Logger) {
+	tick := time.NewTicker(reportInterval)
+	defer tick.Stop()
+	for retry, resume := time.Now(), time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		now := time.Now()
+		if now.Before(retry) {
+			continue
+		}
+		report := c.Take(now)
+		if len(report.Events)+len(report.Counts) == 0 || now.Before(resume) {
+			continue
+		}
+		if err := send(ctx, report); errors.Is(err, evidence.ErrUnsupported) {
+			resume = now.Add(unsupportedPause)
+		} else if err != nil {
+			log.Debug("could not report events", "error", err)
+			c.Retry(report)
+			retry = time.Now().Add(retryPause)
+		}
+	}
+}

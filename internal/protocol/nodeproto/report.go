@@ -1,0 +1,77 @@
+package nodeproto
+
+import (
+	"net/netip"
+
+	"github.com/guardyn-edge/guardyn/internal/syntax/wiretypes"
+)
+
+type (
+	// AckError is an error that a node reports, with a Code, a Message and the rejected Version.
+	AckError = wiretypes.AckError
+	// FailedHosts lists the TLS Hosts that a node could not load.
+	FailedHosts = wiretypes.FailedHosts
+	// FailedHost has the Zone ID, Host name and error Message of one of them.
+	FailedHost = wiretypes.FailedHost
+)
+
+// Acknowledgement formats. A control plane drops the fields of an Ack that it does not know, so a
+// node sends its Ack again when the control plane starts to announce a newer format.
+const (
+	AckFormatBasic = 1 // without Build and FailedHosts
+	AckFormat      = 3 // format 2 lacks Build.ServesDNS and Build.Addresses
+)
+
+// Build describes a node's software and the configuration that it can serve.
+type Build struct {
+	// Version is the version that gdn version prints.
+	Version string `json:"version"`
+	// Features names the supported snapshot features that were added after the first release.
+	Features []string `json:"features"`
+	// Recipients are the age recipients of the node's identities for TLS private keys.
+	Recipients []string `json:"recipients"`
+	// ServesDNS is set if the node answers DNS queries. Addresses are those that it returns for
+	// proxied names. Older nodes report neither.
+	ServesDNS bool         `json:"serves_dns,omitzero" doc:"Whether the node answers DNS queries. Older nodes omit it."`
+	Addresses []netip.Addr `json:"addresses,omitempty" doc:"The addresses that the node returns for proxied names."`
+}
+
+// CodeHostFailed is the AckError code of a node that serves the snapshot except for FailedHosts.
+const CodeHostFailed = "tls_host_failed"
+
+// MaxFailedHostsBytes limits the JSON size of FailedHosts.Hosts, so that an Ack fits in 64 KiB.
+const MaxFailedHostsBytes = 6 << 10
+
+// LimitFailedHosts returns as many hosts as fit in an Ack, or nil if there are none. It takes one
+// host of each zone first, so that one zone cannot hide the failures of another.
+func LimitFailedHosts(hosts []FailedHost) *FailedHosts {
+	if len(hosts) == 0 {
+		return nil
+	}
+	out, size := &FailedHosts{}, 0
+	add := func(h FailedHost) bool {
+		size += len(`{"zone":"","host":"","message":""},`) + len(h.Zone) + len(h.Host) + len(h.Message)
+		if h.Pool != "" {
+			size += len(`,"pool":""`) + len(h.Pool)
+		}
+		if size > MaxFailedHostsBytes {
+			return false
+		}
+		out.Hosts = append(out.Hosts, h)
+		return true
+	}
+	seen := make(map[string]bool)
+	var rest []FailedHost
+	for _, h := range hosts {
+		if seen[h.Zone] {
+			rest = append(rest, h)
+		} else if !add(h) {
+			out.OmittedZones++
+		}
+		seen[h.Zone] = true
+	}
+	for _, h := range rest {
+		add(h)
+	}
+	return out
+}

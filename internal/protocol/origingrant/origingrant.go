@@ -1,0 +1,104 @@
+// Package origingrant reserves private address ranges for workspaces. A [Table] decides who may use
+// an address, and a node's [Gate] enforces it. Grants only narrow what package originguard allows.
+package origingrant
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
+)
+
+// MaxGrants is the number of grants that fit in one record of managed state.
+const MaxGrants = 500
+
+// ErrLimit means that there would be more than MaxGrants grants.
+var ErrLimit = fmt.Errorf("there can be at most %d origin grants; merge ranges, or remove unused grants", MaxGrants)
+
+// Grant lets a workspace use a range.
+type Grant struct {
+	Range     netip.Prefix
+	Workspace string // ID
+	// WorkspaceName is empty if the workspace was deleted. Its grant still closes the range.
+	WorkspaceName string
+	At            time.Time
+}
+
+// ParseRange parses a private range in CIDR notation, or a single address.
+func ParseRange(text string) (netip.Prefix, error) {
+	p, err := netip.ParsePrefix(text)
+	if a, single := netip.ParseAddr(text); single == nil && a.Zone() == "" {
+		p, err = netip.PrefixFrom(a, a.BitLen()), nil
+	}
+	switch {
+	case err != nil:
+		return p, errors.New("expected a range such as 10.1.0.0/16, or one address")
+	case p.Addr().Is4In6():
+		return p, errors.New("write an IPv4 range in IPv4 notation; it covers the mapped form too")
+	case p != p.Masked():
+		return p, fmt.Errorf("the range has host bits set; write %s, or %s for one address", p.Masked(), p.Addr())
+	case !originguard.Restricted(p):
+		return p, errors.New("the range includes public addresses, which every workspace can use; grant a private or loopback range")
+	}
+	return p, nil
+}
+
+// Table holds the workspaces of each granted range. It may be nil.
+type Table map[netip.Prefix][]string
+
+// NewTable returns the table of grants.
+func NewTable(grants []Grant) Table {
+	t := Table{}
+	for _, g := range grants {
+		t[g.Range] = append(t[g.Range], g.Workspace)
+	}
+	return t
+}
+
+// Holders returns the workspaces of the narrowest granted range that contains a, or nil if there is
+// no such range.
+func (t Table) Holders(a netip.Addr) (workspaces []string) {
+	switch a = a.Unmap().WithZone(""); a { // a connection to an unspecified address reaches loopback
+	case netip.IPv4Unspecified():
+		a = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	case netip.IPv6Unspecified():
+		a = netip.IPv6Loopback()
+	}
+	bits := -1
+	for p, holders := range t {
+		if p.Bits() > bits && p.Contains(a) {
+			bits, workspaces = p.Bits(), holders
+		}
+	}
+	return workspaces
+}
+
+// Denies reports whether a is granted, but not to workspace.
+func (t Table) Denies(a netip.Addr, workspace string) bool {
+	holders := t.Holders(a)
+	return holders != nil && !slices.Contains(holders, workspace)
+}
+
+// Encode returns t as the value of a managed record.
+func (t Table) Encode() map[string]string {
+	value := map[string]string{}
+	for p, holders := range t {
+		value[p.String()] = strings.Join(holders, " ")
+	}
+	return value
+}
+
+// Decode reverses Encode. It ignores keys that are not ranges, which later releases may add.
+func Decode(value map[string]string) Table {
+	t := Table{}
+	for key, holders := range value {
+		if p, err := netip.ParsePrefix(key); err == nil {
+			t[p] = strings.Split(holders, " ")
+		}
+	}
+	return t
+}

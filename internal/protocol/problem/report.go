@@ -1,0 +1,99 @@
+package problem
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// The limits of a Report.
+const (
+	MaxPerZone = 20
+	MaxTotal   = 500
+	// MaxBytes is more than MaxTotal problems need in JSON, in which a text can double in size.
+	MaxBytes = MaxTotal * (7*2*MaxText + 300)
+)
+
+// Heartbeat is the time after which a node sends an unchanged report again. A report expires after
+// two missed heartbeats, as when the node is replaced by a release that sends none.
+const (
+	Heartbeat = 5 * time.Minute
+	Lifetime  = 2*Heartbeat + time.Minute
+)
+
+// Report holds all current problems of a node. It replaces the node's previous report.
+type Report struct {
+	At           time.Time        `json:"at" doc:"The node's clock."`
+	Listen       Listen           `json:"listen,omitzero" doc:"The addresses on which the node listens."`
+	Zones        map[string]Share `json:"zones,omitempty" doc:"The problems, by zone ID. A report has at most 500."`
+	OmittedZones int              `json:"omitted_zones,omitzero" doc:"The number of zones whose problems did not fit."`
+}
+
+// Listen holds the listen addresses of a node. One that is turned off is empty.
+type Listen struct {
+	DNS   string `json:"dns,omitempty" doc:"The address and port for DNS."`
+	HTTP  string `json:"http,omitempty" doc:"The address and port for HTTP."`
+	HTTPS string `json:"https,omitempty" doc:"The address and port for HTTPS."`
+}
+
+// Share is one zone's part of a Report.
+type Share struct {
+	Problems []Problem `json:"problems" doc:"Up to 20 problems."`
+	Omitted  int       `json:"omitted,omitzero" doc:"The number of further problems."`
+}
+
+// Add adds a problem of a zone.
+func (r *Report) Add(zoneID string, p Problem) {
+	if r.Zones == nil {
+		r.Zones = map[string]Share{}
+	}
+	s := r.Zones[zoneID]
+	s.Problems = append(s.Problems, p)
+	r.Zones[zoneID] = s
+}
+
+// Limit sorts and cleans the problems, and drops those that exceed the limits. Workspaces take
+// turns, and so do their zones, so that one cannot hide the problems of another. owners may be nil.
+func (r *Report) Limit(owners *fair.Owners) {
+	ids, kept := slices.Sorted(maps.Keys(r.Zones)), map[string]int{}
+	var turns []string // a zone's ID for each of its problems
+	for turn := range MaxPerZone {
+		for _, id := range ids {
+			if turn < len(r.Zones[id].Problems) {
+				turns = append(turns, id)
+			}
+		}
+	}
+	if len(turns) > MaxTotal {
+		fair.Interleave(turns, func(id string) fair.Owner { return owners.Of(zone.ID(id)) })
+		turns = turns[:MaxTotal]
+	}
+	for _, id := range turns {
+		kept[id]++
+	}
+	r.OmittedZones = max(r.OmittedZones, 0)
+	for _, id := range ids {
+		s, n := r.Zones[id], kept[id]
+		if n == 0 {
+			r.OmittedZones += min(len(s.Problems), 1)
+			delete(r.Zones, id)
+			continue
+		}
+		slices.SortStableFunc(s.Problems, func(a, b Problem) int { return a.Object.Compare(b.Object) })
+		s = Share{Problems: slices.Clone(s.Problems[:n]), Omitted: max(s.Omitted, 0) + len(s.Problems) - n}
+		for i := range s.Problems {
+			s.Problems[i].clean()
+		}
+		r.Zones[id] = s
+	}
+}
+
+// SameProblems reports whether two limited reports have the same problems.
+func (r *Report) SameProblems(o *Report) bool {
+	return r.OmittedZones == o.OmittedZones && maps.EqualFunc(r.Zones, o.Zones, func(a, b Share) bool {
+		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems)
+	})
+}

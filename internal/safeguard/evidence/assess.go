@@ -1,0 +1,286 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+)
+
+// Member is a node of a rollout with its latest report.
+type Member struct {
+	Name   string
+	Report *NodeEvidence // nil if it sent none
+	// ReportedAt is when the report arrived.
+	ReportedAt time.Time
+	// Missing, if set, is the reason why the report is absent or out of date. Late means that a
+	// report is still expected.
+	Missing string
+	Late    bool
+}
+
+// Criteria holds the parameters of an assessment.
+type Criteria struct {
+	Margin       float64 // from 0 to 1
+	Soak         time.Duration
+	AcceptImpact bool
+	// Consents holds the specific consent to the changes of each zone, by name.
+	Consents map[string]Consent
+	// AcceptDecisions accepts all changed decisions, whether or not replay predicted them.
+	AcceptDecisions bool
+	// Rollback means that the change restores earlier behaviour, so only outright failures count.
+	Rollback bool
+	// Assessors is the number of nodes that assess their own counts separately. They share the
+	// false alarm rate. It is zero if the counts are pooled.
+	Assessors int
+	// Bake means that the change is confirmed, so only harm that persists counts.
+	Bake bool
+	// Final means that no time is left to wait for more evidence.
+	Final bool
+	// Watched, if not nil, restricts the assessment to some zones and hosts. The host is empty for
+	// a zone's DNS.
+	Watched func(zone, host string) bool
+}
+
+const (
+	// minTraffic is the number of requests and queries that a healthy verdict needs.
+	minTraffic = 10
+	// Patience limits, in multiples of the soak, how long a stage waits for more evidence. It waits
+	// to see whether a rise in failures persists, and for a zone's first request.
+	Patience = 3
+	// quietSoaks limits the wait for more requests to a quiet host.
+	quietSoaks = 2
+	// thinBaseline is the number of requests below which a baseline also includes the counts of
+	// other nodes.
+	thinBaseline = 30
+)
+
+// assessor holds the state of one call to Assess.
+type assessor struct {
+	Criteria
+	out      HealthAssessment
+	test     verdict.Test
+	subjects []*pooled
+	index    map[[2]string]*pooled
+	expected map[[2]string]bool // by zone and cause; an empty cause matches every decision
+	// followed holds the zone and cause of each effect that replay found harmless. The trial
+	// ignores redirects with these causes, but not blocks: a rule that blocked only failing
+	// requests in the sample may still block successful ones.
+	followed map[[2]string]bool
+	// gaps describes missing evidence that rules out a healthy verdict.
+	gaps        []string
+	changesHTTP bool
+	// newest and oldest are the shortest and longest times for which a node has served the change.
+	newest, oldest time.Duration
+	nodes          int
+	staged         bool // some nodes have not switched
+}
+
+// pooled is a subject with the counts of all nodes.
+type pooled struct {
+	TrafficSubject
+	own     TrafficCounts // baseline: the switched nodes' counts before they switched
+	nodes   []nodeSubject // the switched nodes
+	courses courses
+	groups  map[string]*pooledGroup
+}
+
+type nodeSubject struct {
+	*TrafficSubject
+	member *Member
+}
+
+// Assess pools the members' reports and returns the verdict.
+func Assess(c Criteria, members []Member) *HealthAssessment {
+	a := &assessor{Criteria: c, index: map[[2]string]*pooled{}, expected: map[[2]string]bool{}, newest: -1, nodes: len(members)}
+	a.test.Margin, a.followed = c.Margin, map[[2]string]bool{}
+	a.AcceptDecisions = c.AcceptDecisions || c.Rollback
+	for i := range members {
+		a.add(&members[i])
+	}
+	for _, s := range a.subjects {
+		a.changesHTTP = a.changesHTTP || s.HTTPChanged
+		if s.HTTPChanged && s.Host != "" || s.TLSChanged || len(s.After.Changed) > 0 {
+			a.test.Subjects++
+		}
+	}
+	// Half of the false alarm rate goes to the pooled totals. See compareMeasure for the rest.
+	a.test.Comparisons = 2 * (len(measures) + len(decisionPhrases)) * max(c.Assessors, 1)
+	for _, s := range a.subjects {
+		a.evaluate(s)
+	}
+	a.noteUntestedZones()
+	a.addNodeFindings(members)
+	a.conclude()
+	return &a.out
+}
+
+func (a *assessor) watches(zone, host string) bool {
+	return a.Watched == nil || zone == "" || a.Watched(zone, host)
+}
+
+func (a *assessor) add(m *Member) {
+	if m.Missing != "" {
+		a.out.Missing = append(a.out.Missing, MissingNode{m.Name, m.Missing})
+	}
+	if m.Late {
+		a.out.Waiting, a.gaps = true, append(a.gaps, m.Name+" "+m.Missing)
+	}
+	r := m.Report
+	if r == nil {
+		return
+	}
+	a.expect(r)
+	a.test.Subjects = max(a.test.Subjects, r.Omitted)
+	if !r.Switched {
+		a.staged = true
+	} else if a.oldest = max(a.oldest, r.elapsed()); a.newest < 0 || r.elapsed() < a.newest {
+		a.newest = r.elapsed()
+	}
+	for i := range r.Subjects {
+		s := &r.Subjects[i]
+		if !a.watches(s.Zone, s.Host) {
+			continue
+		}
+		p := a.index[[2]string{s.Zone, s.Host}]
+		if p == nil {
+			p = &pooled{TrafficSubject: TrafficSubject{Zone: s.Zone, Host: s.Host}, courses: courses{}, groups: map[string]*pooledGroup{}}
+			a.index[[2]string{s.Zone, s.Host}], a.subjects = p, append(a.subjects, p)
+		}
+		p.HTTPChanged, p.TLSChanged = p.HTTPChanged || s.HTTPChanged, p.TLSChanged || s.TLSChanged
+		p.Before.Add(&s.Before)
+		p.Waiting.Add(&s.Waiting)
+		p.addGroups(s.Groups, m)
+		if r.Switched {
+			p.courses.add(s.Trends, m.ReportedAt)
+			p.own.Add(&s.Before)
+			p.own.Add(&s.Waiting)
+			p.After.Add(&s.After)
+			p.Recent.Add(&s.Recent)
+			p.nodes = append(p.nodes, nodeSubject{s, m})
+		}
+	}
+}
+
+func (r *NodeEvidence) elapsed() time.Duration { return time.Duration(r.ElapsedMS) * time.Millisecond }
+
+// expect records the effects that replay found harmless or that the operator accepted.
+func (a *assessor) expect(r *NodeEvidence) {
+	if r.Impact == nil {
+		return
+	}
+	for _, effects := range [][]ImpactEffect{r.Impact.Effects, r.FrontPages} {
+		for _, e := range effects {
+			if e.Cause != "" && a.AcceptImpact {
+				a.expected[[2]string{e.Zone, e.Cause}] = true
+			} else if !e.Harmful {
+				a.followed[[2]string{e.Zone, e.Cause}] = true
+			}
+		}
+	}
+	if !a.AcceptImpact {
+		return
+	}
+	// If harmful effects may have been omitted from the report, they cannot be accepted one by one.
+	// Accept all changed decisions instead.
+	if n := len(r.Impact.Effects); r.Impact.OmittedEffects > 0 && n > 0 && r.Impact.Effects[n-1].Harmful {
+		a.AcceptDecisions = true
+	}
+	for _, z := range r.Impact.Zones {
+		if z.OptedOut {
+			a.expected[[2]string{z.Zone, ""}] = true
+		}
+	}
+}
+
+// noteUntestedZones makes a stage wait if a zone's requests all go to the nodes of later stages.
+func (a *assessor) noteUntestedZones() {
+	tested := map[string]bool{}
+	for _, s := range a.subjects {
+		tested[s.Zone] = tested[s.Zone] || s.Host != "" && s.After.Requests > 0
+	}
+	for _, s := range a.subjects {
+		if a.staged && s.HTTPChanged && s.Waiting.Requests > 0 && !tested[s.Zone] {
+			a.gaps, tested[s.Zone] = append(a.gaps, s.Zone+" has had requests only on nodes without the change"), true
+			a.out.Waiting = a.out.Waiting || a.newest < Patience*a.Soak
+		}
+	}
+}
+
+// addNodeFindings adds the findings that do not come from counts.
+func (a *assessor) addNodeFindings(members []Member) {
+	seen, excused := map[string]bool{}, a.out.Excused()
+	add := func(f HealthFinding) {
+		if a.watches(f.Zone, f.Host) && !seen[string(f.Verdict)+f.Message] {
+			seen[string(f.Verdict)+f.Message] = true
+			a.out.Findings = append(a.out.Findings, f)
+		}
+	}
+	for _, m := range members {
+		if m.Report == nil || !m.Report.Switched {
+			continue
+		}
+		for _, f := range m.Report.Findings {
+			switch f.Node = m.Name; {
+			case f.Effect != nil && a.acceptsProbe(&f):
+				a.out.accepted = append(a.out.accepted, f.Host)
+			case !slices.Contains(excused, f.Host):
+				add(f)
+			}
+		}
+		for _, e := range m.Report.FrontPages {
+			// A rule may reject only the probe, based on its address or headers. Count the
+			// rejection only if the host had no successful requests from real clients.
+			s := a.index[[2]string{e.Zone, e.Name}]
+			visited := s != nil && s.Before.Requests > s.Before.failures()
+			e.ID = cmp.Or(e.ID, EffectID(e.Zone, e.Name, string(ProbeFailed), FrontPage, e.Cause))
+			e.Example, e.Samples, e.Share, e.Accept = FrontPage, 0, 0, e.ID
+			if !visited && !a.AcceptImpact && !a.AcceptDecisions && !a.accepts(&e) && !a.predicted(e.Zone, e.Name, e.Cause).accepted {
+				add(HealthFinding{
+					Verdict: verdict.Harmful, Signal: ProbeFailed, Zone: e.Zone, Host: e.Name, Effect: &e,
+					Message: fmt.Sprintf("%s: GET /: %s (if this is intended, use --accept=%s with --safe, or --accept-impact)", e.Name, e.Text(), e.Accept),
+				})
+			}
+		}
+	}
+}
+
+// conclude derives the verdict from the findings and the amount of traffic.
+func (a *assessor) conclude() {
+	out := &a.out
+	slices.SortStableFunc(out.Findings, func(x, y HealthFinding) int {
+		return cmp.Or(trueFirst(x.Verdict == verdict.Harmful, y.Verdict == verdict.Harmful), cmp.Compare(y.Trial.Failed, x.Trial.Failed))
+	})
+	slices.SortFunc(out.Subjects, func(x, y TrafficSubject) int {
+		return cmp.Or(cmp.Compare(y.After.Requests, x.After.Requests), cmp.Compare(x.Zone, y.Zone), cmp.Compare(x.Host, y.Host))
+	})
+	var messages []string
+	for _, f := range out.Findings {
+		out.Waiting = out.Waiting || !f.Shared
+		if f.Node != "" {
+			f.Message = f.Node + ": " + f.Message
+		}
+		if f.Verdict == out.Findings[0].Verdict {
+			messages = append(messages, f.Message)
+		}
+	}
+	out.Findings, out.Subjects = limit(out.Findings, MaxFindings), limit(out.Subjects, MaxSubjects)
+	out.Verdict = verdict.Inconclusive
+	switch traffic := TrafficText(out.Requests, out.Queries); {
+	case len(messages) > 0:
+		if out.Summary = firstFew(messages); out.Findings[0].Verdict == verdict.Harmful {
+			out.Verdict = verdict.Harmful
+		}
+	case out.Requests+out.Queries == 0:
+		out.Summary = "no traffic evidence"
+	case len(a.gaps) > 0:
+		out.Summary = firstFew(a.gaps)
+	case out.Requests+out.Queries < minTraffic, a.changesHTTP && out.Requests < minTraffic:
+		out.Summary = "too little traffic evidence (" + traffic + ")"
+	default:
+		out.Verdict, out.Summary = verdict.Healthy, "no harm found in "+traffic
+	}
+	out.Waiting = out.Waiting && !a.Final && out.Verdict != verdict.Harmful
+}

@@ -1,0 +1,289 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// Impact is the result of replaying recent traffic against a change.
+type Impact struct {
+	// Nodes counts the nodes that replayed their samples. Missing lists the nodes that were
+	// expected to but did not.
+	Nodes   int           `json:"nodes"`
+	Missing []MissingNode `json:"missing,omitempty"`
+	// Requests and Queries count the replayed samples. Skipped counts those for which time ran out.
+	Requests uint64 `json:"requests"`
+	Queries  uint64 `json:"queries"`
+	Skipped  uint64 `json:"skipped,omitzero"`
+	// Unreplayed lists the changed zones that replay did not reach in time. For each, some node had
+	// request samples and replayed none, or had query samples and replayed none.
+	Unreplayed []string `json:"unreplayed,omitempty"`
+	// Harmful reports whether any effect is harmful.
+	Harmful bool `json:"harmful"`
+	// Effects lists harmful effects first. OmittedEffects counts those beyond MaxEffects.
+	Effects        []ImpactEffect `json:"effects,omitempty"`
+	OmittedEffects int            `json:"omitted_effects,omitzero"`
+	// Zones holds the coverage of the changed zones, and Hosts the volume of the busiest hosts.
+	Zones []ZoneCoverage     `json:"zones,omitempty"`
+	Hosts map[string]float64 `json:"hosts,omitempty"`
+}
+
+// ZoneCoverage counts the samples that were replayed for a changed zone.
+type ZoneCoverage struct {
+	Zone     string `json:"zone"`
+	Samples  uint64 `json:"samples"`
+	OptedOut bool   `json:"opted_out,omitzero"`
+	// NeedsTrial means that some sampled requests would reach their backend differently, and replay
+	// cannot tell how it would respond.
+	NeedsTrial bool `json:"needs_trial,omitzero"`
+	// Compared counts the URLs that were requested from both the old and the new backend.
+	Compared uint64 `json:"compared,omitzero"`
+}
+
+// Values of ImpactEffect.Kind.
+const (
+	KindRequest      = "request"
+	KindQuery        = "query"
+	KindRedirectLoop = "redirect_loop"
+	KindCertificate  = "certificate"
+	KindRateLimit    = "rate_limit"
+	KindCost         = "cost"
+	KindLatency      = "latency"
+	KindExposure     = "exposure" // a refused request would be served
+	KindCache        = "cache"
+	KindHeader       = "header" // of the response
+	KindTimeout      = "timeout"
+)
+
+// Causes that are neither a rule nor a name.
+const (
+	CauseTLS  = "TLS configuration"
+	CauseCost = "evaluation cost"
+	// CauseMailPolicy marks an effect whose Before names a mail policy, and whose After says what
+	// happens to it. Its Kind is KindQuery, which released clients expect.
+	CauseMailPolicy = "mail policy"
+)
+
+// PredictsHarm introduces the result of Impact.Harm in the reason for a refusal.
+const PredictsHarm = "replay of recent traffic predicts harm"
+
+// ImpactEffect is one way in which a change alters the handling of a host or DNS name.
+type ImpactEffect struct {
+	// ID identifies the effect. It stays the same for as long as the responsible configuration does.
+	ID string `json:"id,omitempty"`
+	// Accept is the value that accepts a harmful effect at its present size. See gdn apply --accept.
+	Accept string `json:"accept,omitempty"`
+
+	Kind string `json:"kind"`
+	Zone string `json:"zone"`
+	Name string `json:"name"`
+	Type string `json:"type,omitempty"` // query type
+	// Before and After describe the outcome, such as "200" and "blocked by custom rule 5".
+	Before string `json:"before"`
+	After  string `json:"after"`
+	// Cause identifies the responsible rule or name within the zone. If the effect is accepted, the
+	// trial ignores changed decisions with this cause.
+	Cause string `json:"cause,omitempty"`
+	// Harmful means that requests or queries that succeed now would fail after the change.
+	Harmful bool `json:"harmful"`
+	// Samples counts the affected samples, and Volume estimates the traffic that they stand for.
+	// Share is Volume relative to all requests of the host.
+	Samples uint64  `json:"samples"`
+	Volume  float64 `json:"volume"`
+	Share   float64 `json:"share,omitzero"`
+	// Clients is the number of distinct clients among the affected samples. For several nodes, it is
+	// the highest number that one of them saw.
+	Clients uint64 `json:"clients,omitzero"`
+	// LatencyMS is the new response time, if the effect is that responses are slower.
+	LatencyMS int64 `json:"latency_ms,omitzero"`
+	// Example is a method and a path without its query string.
+	Example string `json:"example,omitempty"`
+}
+
+// Change describes the effect without its name, counts and example.
+func (e *ImpactEffect) Change() string {
+	switch {
+	case e.Kind == KindCost:
+		return "rule evaluation per request: " + e.Before + " → " + e.After
+	case e.isMailPolicy():
+		return e.Before + " " + e.After
+	}
+	return e.Before + " → " + e.After
+}
+
+// unmarkedMailPolicies lists the values of Before in the mail policy effects of older builds, which
+// have no Cause. They are stored data, and must not change when messages are reworded.
+var unmarkedMailPolicies = []string{"SPF policy", "DMARC policy", "DKIM key"}
+
+func (e *ImpactEffect) isMailPolicy() bool {
+	return e.Cause == CauseMailPolicy || e.Cause == "" && e.Kind == KindQuery && slices.Contains(unmarkedMailPolicies, e.Before)
+}
+
+// Text describes the effect without its name and example.
+func (e *ImpactEffect) Text() string {
+	change := e.Change()
+	switch {
+	case e.Kind == KindCost, e.Samples == 0:
+		return change
+	case e.Kind == KindQuery && e.Samples == 1:
+		return fmt.Sprintf("1 %s query: %s", e.Type, change)
+	case e.Kind == KindQuery:
+		return fmt.Sprintf("all %d %s queries: %s", e.Samples, e.Type, change)
+	case e.Share < 0.01:
+		return "under 1% of requests: " + change
+	}
+	return fmt.Sprintf("%.0f%% of requests: %s", e.Share*100, change)
+}
+
+// Harm describes the first harmful effects in one line.
+func (i *Impact) Harm() string {
+	var lines []string
+	for _, e := range i.Effects {
+		if e.Harmful {
+			line := e.Name + ": " + e.Text()
+			if e.Example != "" {
+				line += " (such as " + e.Example + ")"
+			}
+			lines = append(lines, line)
+		}
+	}
+	return firstFew(lines)
+}
+
+// Gap describes the zones in Unreplayed in one line.
+func (i *Impact) Gap() string {
+	return "replay ran out of time before it reached " + firstFew(i.Unreplayed)
+}
+
+func firstFew(lines []string) string {
+	const shown = 3
+	if len(lines) > shown {
+		lines = append(lines[:shown:shown], fmt.Sprintf("and %d more", len(lines)-shown))
+	}
+	return strings.Join(lines, "; ")
+}
+
+// TrafficText formats a number of requests and queries.
+func TrafficText(requests, queries uint64) string {
+	text := plural.Count(int(requests), "request")
+	if queries == 1 {
+		return text + ", 1 query"
+	}
+	return fmt.Sprintf("%s, %d queries", text, queries)
+}
+
+// MergeImpact combines several replay results into one. An effect that occurs in several parts is
+// listed once, with its counts summed and its share of the host's traffic recomputed. Lists that
+// exceed the size limits of a report are truncated.
+func MergeImpact(parts ...*Impact) *Impact {
+	out := &Impact{Hosts: map[string]float64{}}
+	effects, zones := map[[2]string]int{}, map[string]int{}
+	for _, p := range parts {
+		out.Nodes += p.Nodes
+		out.Requests += p.Requests
+		out.Queries += p.Queries
+		out.Skipped += p.Skipped
+		out.Unreplayed = append(out.Unreplayed, p.Unreplayed...)
+		out.OmittedEffects = max(out.OmittedEffects, p.OmittedEffects)
+		for host, volume := range p.Hosts {
+			out.Hosts[host] += boundVolume(volume)
+		}
+		for _, z := range p.Zones {
+			if i, ok := zones[z.Zone]; ok {
+				sum := &out.Zones[i]
+				sum.Samples, sum.Compared, sum.NeedsTrial = sum.Samples+z.Samples, sum.Compared+z.Compared, sum.NeedsTrial || z.NeedsTrial
+			} else {
+				zones[z.Zone], out.Zones = len(out.Zones), append(out.Zones, z)
+			}
+		}
+		for _, e := range p.Effects {
+			out.addEffect(effects, e)
+		}
+	}
+	out.finish()
+	return out
+}
+
+// boundVolume keeps sums of reported volumes finite, which JSON requires.
+func boundVolume(v float64) float64 { return min(max(v, 0), 1e15) }
+
+func (i *Impact) addEffect(index map[[2]string]int, e ImpactEffect) {
+	e.Volume = boundVolume(e.Volume)
+	if e.isMailPolicy() {
+		e.Cause = CauseMailPolicy // an older node omits it
+	}
+	i.Harmful = i.Harmful || e.Harmful
+	switch { // older nodes report no ID
+	case e.ID != "":
+	case e.Kind == KindCost: // every node measures a slightly different cost
+		e.ID = EffectID(e.Kind, e.Zone, e.Name)
+	default:
+		e.ID = EffectID(e.Kind, e.Zone, e.Name, e.Type, e.Cause, e.Before, e.After)
+	}
+	key := [2]string{e.Zone, e.ID}
+	at, ok := index[key]
+	if !ok {
+		index[key], i.Effects = len(i.Effects), append(i.Effects, e)
+		return
+	}
+	sum := &i.Effects[at]
+	sum.Clients, sum.LatencyMS = max(sum.Clients, e.Clients), max(sum.LatencyMS, e.LatencyMS)
+	sum.Samples += e.Samples
+	sum.Volume += e.Volume
+	sum.Harmful = sum.Harmful || e.Harmful
+}
+
+func (i *Impact) finish() {
+	slices.SortFunc(i.Effects, func(a, b ImpactEffect) int {
+		return cmp.Or(trueFirst(a.Harmful, b.Harmful), cmp.Compare(b.Volume, a.Volume), cmp.Compare(a.Name, b.Name),
+			cmp.Compare(a.Type, b.Type), cmp.Compare(a.Before, b.Before), cmp.Compare(a.After, b.After))
+	})
+	i.OmittedEffects += max(len(i.Effects)-MaxEffects, 0)
+	i.Effects = limit(i.Effects, MaxEffects)
+	affected := map[string]bool{}
+	for n := range i.Effects {
+		e := &i.Effects[n]
+		if total := i.Hosts[e.Name]; e.Kind != KindQuery && total > 0 {
+			e.Share, affected[e.Name] = min(e.Volume/total, 1), true
+		}
+		if e.Accept = ""; e.Harmful {
+			e.Accept = AcceptanceOf(e)
+		}
+	}
+	slices.Sort(i.Unreplayed)
+	i.Zones = slices.DeleteFunc(i.Zones, func(z ZoneCoverage) bool { // do not report these as idle
+		_, unreplayed := slices.BinarySearch(i.Unreplayed, z.Zone)
+		return unreplayed && z.Samples == 0
+	})
+	i.Unreplayed = limit(slices.Compact(i.Unreplayed), MaxEffects)
+	slices.SortFunc(i.Zones, func(a, b ZoneCoverage) int {
+		return cmp.Or(trueFirst(a.OptedOut, b.OptedOut), trueFirst(a.NeedsTrial, b.NeedsTrial), cmp.Compare(a.Zone, b.Zone))
+	})
+	i.Zones = limit(i.Zones, MaxEffects)
+	var others []string
+	for host := range i.Hosts {
+		if !affected[host] {
+			others = append(others, host)
+		}
+	}
+	slices.SortFunc(others, func(a, b string) int { return cmp.Or(cmp.Compare(i.Hosts[b], i.Hosts[a]), cmp.Compare(a, b)) })
+	for _, host := range others[min(len(others), MaxEffects-len(affected)):] {
+		delete(i.Hosts, host)
+	}
+}
+
+func limit[T any](s []T, n int) []T { return s[:min(len(s), n)] }
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}

@@ -1,0 +1,150 @@
+package evidence
+
+import (
+	"cmp"
+	"maps"
+	"math/bits"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+)
+
+const (
+	// SlotTime is the resolution of a Trend, and MaxSlots limits its length.
+	SlotTime = 2 * time.Second
+	MaxSlots = 32
+	// Persistence is how long failures must continue before a bake rolls back. It is longer than a
+	// restart of an origin.
+	Persistence = 20 * time.Second
+	// recoveryEvidence is the number of expected failures whose absence shows that an outage ended.
+	recoveryEvidence = 5
+)
+
+// Trend holds the recent course of one kind of failure.
+type Trend struct {
+	// Slots holds the last periods that had traffic, oldest first.
+	Slots []TrendSlot `json:"slots,omitempty"`
+	// Repeated counts the requests that the node sent again with the previous configuration, and
+	// those that failed there too. Repeating means that the result is not known yet.
+	Repeated  verdict.Proportion `json:"repeated,omitzero"`
+	Repeating bool               `json:"repeating,omitzero"`
+	// Example is the method and path group of a failed request.
+	Example string `json:"example,omitempty"`
+}
+
+// TrendSlot counts the requests that began in one SlotTime.
+type TrendSlot struct {
+	AgeMS  int64  `json:"age_ms"` // at the time of the report
+	Total  uint64 `json:"total"`
+	Blamed uint64 `json:"blamed,omitzero"`
+	// Clients is a bitmap of the buckets of the blamed requests, in base 10.
+	Clients uint64 `json:"clients,omitzero,string"`
+}
+
+// failing reports whether most requests failed in each of the last three slots.
+func (t *Trend) failing() bool {
+	n := len(t.Slots) - 3
+	return n >= 0 && !slices.ContainsFunc(t.Slots[n:], func(s TrendSlot) bool { return 2*s.Blamed <= s.Total })
+}
+
+// course is a Trend of all nodes.
+type course struct {
+	slots     map[int64]TrendSlot // by the number of SlotTimes since 1970
+	repeated  verdict.Proportion
+	repeating bool
+	example   string
+}
+
+// courses holds a course for each key.
+type courses map[string]course
+
+func (all courses) add(trends map[string]Trend, reported time.Time) {
+	for key, t := range trends {
+		c := all[key]
+		if c.slots == nil {
+			c.slots = map[int64]TrendSlot{}
+		}
+		for _, s := range limit(t.Slots, MaxSlots) {
+			at := reported.Add(-time.Duration(s.AgeMS)*time.Millisecond).Round(SlotTime).UnixMilli() / SlotTime.Milliseconds()
+			sum := c.slots[at]
+			c.slots[at] = TrendSlot{Total: sum.Total + s.Total, Blamed: sum.Blamed + s.Blamed, Clients: sum.Clients | s.Clients}
+		}
+		c.repeated.Failed += t.Repeated.Failed
+		c.repeated.Total += t.Repeated.Total
+		c.repeating, c.example = c.repeating || t.Repeating, cmp.Or(c.example, t.Example)
+		all[key] = c
+	}
+}
+
+// shared reports whether most of the repeated requests failed with the previous configuration too.
+func (c course) shared() bool { return 2*c.repeated.Failed > c.repeated.Total }
+
+// apartFrom returns the course of a path group without the slots in which much of the rest of its
+// host failed too. The host has more requests, so it shows better when such an outage ends.
+func (c course) apartFrom(host course) course {
+	c.slots = maps.Clone(c.slots)
+	maps.DeleteFunc(c.slots, func(at int64, own TrendSlot) bool {
+		whole := host.slots[at]
+		return 4*minus(whole.Blamed, own.Blamed) > minus(whole.Total, own.Total)
+	})
+	return c
+}
+
+// lasting returns the outcomes since the start of the present run of failures. They are empty unless
+// the run has lasted for Persistence, and has hit two clients besides the most frequent one.
+// clients counts the failures blamed on the change, by client. It determines what share of the
+// failures counts as evidence.
+func (c course) lasting(clients *ClientCounts) verdict.Proportion {
+	if len(c.slots) == 0 {
+		return verdict.Proportion{}
+	}
+	var seen ClientCounts
+	times := make([]int64, 0, len(c.slots))
+	for at, s := range c.slots {
+		times = append(times, at)
+		for rest := s.Clients; rest != 0; rest &= rest - 1 {
+			seen[bits.TrailingZeros64(rest)]++
+		}
+	}
+	slices.Sort(times)
+	frequent := uint64(1) << slices.Index(seen[:], slices.Max(seen[:]))
+	all, kept := clients.Weigh()
+	weigh := func(s TrendSlot) (failed, total float64) {
+		switch others := uint64(bits.OnesCount64(s.Clients &^ frequent)); {
+		case s.Clients&frequent == 0:
+			failed = float64(s.Blamed)
+		case others < 2:
+			failed = float64(others)
+		default:
+			failed = max(float64(s.Blamed)*float64(kept)/float64(max(all, 1)), float64(others))
+		}
+		return failed, float64(minus(s.Total, s.Blamed)) + failed
+	}
+	// Weighting each slot by its failures gives the rate during the failures, not the average.
+	var rate, weights float64
+	for _, at := range times {
+		if failed, total := weigh(c.slots[at]); failed > 0 {
+			rate, weights = rate+failed*failed/total, weights+failed
+		}
+	}
+	rate /= max(weights, 1)
+	var failures, requests, missed float64
+	var run verdict.Proportion
+	var failing []int64
+	var hit uint64
+	for _, at := range slices.Backward(times) {
+		failed, total := weigh(c.slots[at])
+		failures, requests = failures+failed, requests+total
+		if failed > 0 && failed >= rate*total/4 {
+			run = verdict.Proportion{Failed: uint64(failures), Total: uint64(requests)}
+			failing, hit, missed = append(failing, at), hit|c.slots[at].Clients, 0
+		} else if missed += rate * total; missed >= recoveryEvidence {
+			break
+		}
+	}
+	if bits.OnesCount64(hit&^frequent) < 2 || time.Duration(failing[0]-failing[len(failing)-1])*SlotTime < Persistence {
+		return verdict.Proportion{}
+	}
+	return run
+}
