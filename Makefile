@@ -30,15 +30,15 @@ WHOLE := test/compat test/delivery
 BUSY := ./test/e2e ./test/compat
 
 # Packages that take longest. They start first, so that their waits overlap with other work.
-FIRST := barrier/dynamo cmd/gdn/internal/console cmd/gdn/internal/host control api barrier/sqlstore bridge/run \
+FIRST := barrier/dynamo cmd/gdn/internal/console cmd/gdn/internal/fleettest internal/controlplane api barrier/sqlstore bridge/run \
 	edge/web bridge/nats
 
 # Slow packages that share state between goroutines and have the same code in a race build. CI runs
 # each of their tests once, with the race detector if possible.
-RACE_ONCE := node control api barrier/remote bridge/host bridge/mqtt bridge/nats bridge/run edge/probe \
+RACE_ONCE := node internal/controlplane api barrier/remote bridge/host bridge/mqtt bridge/nats bridge/run edge/probe \
 	edge/function edge/simulator
-FLEETS    := cmd/gdn/internal/host
-HOSTS     := $(addprefix ./cmd/gdn/internal/host/,bridgehost controlhost edgehost)
+FLEETS    := cmd/gdn/internal/fleettest
+HOSTS     := ./cmd/gdn/internal/host $(addprefix ./cmd/gdn/internal/host/,bridgehost controlhost edgehost)
 
 # Packages that are tested with the race detector, in addition to the simulated fleets.
 RACE ?= ./edge/web $(RACE_ONCE:%=./%) ./edge/... ./api/... ./internal/sys/watch \

@@ -1,0 +1,75 @@
+package controlplane_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/store"
+)
+
+// forgetfulStore loses the first write that follows a bake's rollback, as a crash would.
+type forgetfulStore struct {
+	*store.DB
+	crashed atomic.Bool
+}
+
+func (s *forgetfulStore) UpdateObservation(ctx context.Context, id string, change func(*control.Observation, *control.RolloutEvidence)) error {
+	if live, err := s.Live(ctx); err == nil && live.CreatedBy == "system" && s.crashed.CompareAndSwap(false, true) {
+		return errors.New("crashed")
+	}
+	return s.DB.UpdateObservation(ctx, id, change)
+}
+
+func TestEventsAreDelivered(t *testing.T) {
+	t.Parallel()
+	fleets(t, 1, func(f *fleet) {
+		t, events := f.t, make(chan control.RolloutEvent, 16)
+		f.svc, f.store, f.cohort = f.process(t, func(c *controlplane.Config) {
+			c.Now, c.Refresh, c.Stores = nil, 50*time.Millisecond, storesOf(&forgetfulStore{DB: c.Stores.Live.(*store.DB)})
+		})
+		notifier := control.NewNotifier(f.svc, f.store, func(_ context.Context, e control.RolloutEvent) error {
+			events <- e
+			return nil
+		})
+		var running sync.WaitGroup
+		running.Go(func() { notifier.Run(t.Context()) })
+		t.Cleanup(running.Wait)
+		run(t, f.svc)
+		await := func(outcome string, ro *control.Rollout) {
+			t.Helper()
+			select {
+			case e := <-events:
+				if e.Type != "rollout."+outcome || e.Data.Rollout != ro.ID || e.Data.Version != ro.Version {
+					t.Fatalf("got %+v, want %s for version %d", e, outcome, ro.Version)
+				}
+			case <-time.After(20 * time.Second):
+				t.Fatalf("no %s event", outcome)
+			}
+		}
+
+		ro := f.propose(0)
+		got(f.svc.AbortRollout(t.Context(), f.operator, string(ro.ID), ""))(t)
+		await("aborted", ro)
+		ro = f.propose(0)
+		f.commit(ro.Ref)
+		await("committed", ro)
+
+		f.changePolicy(control.PolicyEdit{TrialEdit: control.TrialEdit{Bake: new("1h")}})
+		ro = f.propose(time.Minute)
+		f.commit(ro.Ref)
+		f.confirm(ro.Ref)
+		await("confirmed", ro)
+		f.reportErrors(f.svc, f.members[0], ro.ID, 50, 50)
+		await("rolled_back", ro)
+		if b := f.evidenceOf(ro.ID).Bake; b.State != evidence.BakeRolledBack || b.Rollbacks[0].Version != f.liveRow(t).Version {
+			t.Errorf("bake: %+v", b)
+		}
+	})
+}

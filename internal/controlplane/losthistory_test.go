@@ -1,0 +1,52 @@
+package controlplane_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/store"
+)
+
+// switchable is a store that a test can replace under a service, as a failover does.
+type switchable struct{ *store.DB }
+
+// The check does not depend on Run: the first request after the failover must notice the loss.
+func TestServiceDetectsLostHistory(t *testing.T) {
+	for name, applies := range map[string]int{"replica is behind": 0, "same generation": 1, "replica has overtaken": 2} {
+		t.Run(name, func(t *testing.T) {
+			ctx, w := t.Context(), newWorld(t)
+			st := &switchable{w.store}
+			w.svc = w.service(t, st, nil)
+			w.published(t)
+			path := filepath.Join(t.TempDir(), "replica.db")
+			if err := store.Backup(ctx, w.url, path); err != nil {
+				t.Fatal(err)
+			}
+			w.record(t, w.editor, "example.com", "lost", "TXT", "lost")
+			w.apply(t, control.ApplyRequest{})
+
+			replica := *w
+			replica.url = "sqlite:" + path
+			st.DB = replica.open(t)
+			replica.svc = w.service(t, st.DB, nil)
+			for range applies {
+				replica.apply(t, control.ApplyRequest{Reseal: true})
+			}
+
+			_, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})
+			wantError(t, "apply", err, control.ErrNodeAhead)
+			wantError(t, "readiness", w.svc.Ready(ctx), control.ErrHistoryLost)
+			_, err = replica.svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})
+			wantError(t, "apply through another control plane", err, control.ErrNodeAhead)
+
+			if _, err := replica.svc.Recover(ctx, w.operator, control.RecoverRequest{BumpEpoch: true}); err != nil {
+				t.Fatal(err)
+			}
+			if res := w.apply(t, control.ApplyRequest{AcceptDisruption: true}); !res.Applied || res.Version < 3 {
+				t.Errorf("apply after the recovery: %+v", res)
+			}
+			wantError(t, "readiness after the recovery", w.svc.Ready(ctx), nil)
+		})
+	}
+}

@@ -1,0 +1,136 @@
+package controlplane_test
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+)
+
+// hookedQueue calls hook before it reads the content of a batch, while the turn is held.
+type hookedQueue struct {
+	publish.QueueStore
+	hook func(context.Context, []*change.Change) error
+}
+
+func (q hookedQueue) LoadContent(ctx context.Context, batch []*change.Change) error {
+	if err := q.hook(ctx, batch); err != nil {
+		return err
+	}
+	return q.QueueStore.LoadContent(ctx, batch)
+}
+
+// hooked starts a control plane in virtual time, with a hook in its queue.
+func (w *world) hooked(t *testing.T, hook func(context.Context, []*change.Change) error) *publish.Services {
+	svc := w.service(t, w.open(t), func(c *controlplane.Config) {
+		c.Tables.Queue, c.Now, c.Refresh = hookedQueue{c.Tables.Queue, hook}, time.Now, time.Second
+	})
+	run(t, svc)
+	return (*controlplane.Plane)(svc).Publish()
+}
+
+func (w *world) addText(t *testing.T, s *publish.Services, zone, text string) *publish.ChangeView {
+	res, err := s.Changes.Submit(t.Context(), w.operator, zone, publish.ChangeSet{
+		ChangeOptions: publish.ChangeOptions{Message: text},
+		Ops:           []change.OpText{{Action: change.Add, Name: "k", Type: "TXT", Contents: []string{text}}},
+	})
+	if err != nil {
+		t.Error(err)
+	}
+	return res.Change
+}
+
+func (w *world) awaitChange(t *testing.T, id string, want change.State) {
+	t.Helper()
+	testwait.Until(t, "the change is "+string(want), func() bool { return got(w.store.Tables().Queue.Get(t.Context(), id))(t).State == want })
+}
+
+func TestUnpublishableChangeDoesNotBlockTheQueue(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		w.zone(t, w.editor, "a.example")
+		w.published(t)
+		s := w.hooked(t, func(_ context.Context, batch []*change.Change) error {
+			if slices.ContainsFunc(batch, func(c *change.Change) bool { return c.Message == "poison" }) {
+				return errInjected
+			}
+			return nil
+		})
+		got(s.Changes.SetFreeze(t.Context(), w.operator, true, ""))(t)
+		poison, sound := w.addText(t, s, "a.example", "poison"), w.addText(t, s, "example.com", "sound")
+		got(s.Changes.SetFreeze(t.Context(), w.operator, false, ""))(t)
+		w.awaitChange(t, sound.ID, change.Published)
+		w.awaitChange(t, poison.ID, change.Queued)
+
+		wait.Sleep(t.Context(), time.Minute)
+		w.record(t, w.editor, "example.com", "other", "TXT", "text")
+		_, err := s.Applier.Apply(t.Context(), w.operator, control.ApplyRequest{Message: "poison", Scope: only("example.com")})
+		wantError(t, "an apply that cannot be published", err, errInjected)
+		w.wantState(t, w.viewer, "example.com", control.ZonePending)
+	})
+}
+
+func TestEmergencyTakesTheTurnFromASlowPublisher(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		w.zone(t, w.editor, "a.example")
+		w.published(t)
+		w.record(t, w.editor, "example.com", "bad", "TXT", "text")
+		w.apply(t, control.ApplyRequest{})
+		// The rollback is slow too, and the other control plane must let it finish.
+		slow := func(ctx context.Context, batch []*change.Change) error {
+			wait.Sleep(ctx, map[bool]time.Duration{true: time.Second, false: 8 * time.Second}[batch[0].Urgent])
+			return nil
+		}
+		one, two := w.hooked(t, slow), w.hooked(t, slow)
+		w.hooked(t, slow)
+		var wg sync.WaitGroup
+		var interrupted *publish.ChangeView
+		wg.Go(func() { interrupted = w.addText(t, one, "a.example", "text") })
+		wait.Sleep(t.Context(), 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		res := got(two.Rollbacks.Rollback(ctx, w.operator, control.RollbackRequest{Emergency: true, Scope: only("example.com")}))(t)
+		wg.Wait()
+		w.awaitChange(t, interrupted.ID, change.Published)
+		if live := w.liveRow(t).Version; res.Version != 3 || live != 4 {
+			t.Errorf("the rollback is version %d, and the other change %d", res.Version, live)
+		}
+	})
+}
+
+func TestAutoPublishSkipsAnEditDiscardedInTheQueue(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		w.published(t)
+		w.enableAutoPublish(t, control.ClusterSettingsEdit{})
+		changes, auto := (*controlplane.Plane)(w.svc).Publish().Changes, control.NewAutoPublisher(w.svc)
+		got(changes.SetFreeze(t.Context(), w.operator, true, ""))(t)
+		w.record(t, w.editor, "example.com", "oops", "TXT", "text")
+		w.settle(t, auto)
+		got(control.NewZoneHistory(w.svc).Restore(t.Context(), w.editor, "example.com", 0, false))(t)
+		got(changes.SetFreeze(t.Context(), w.operator, false, ""))(t)
+		w.settle(t, auto)
+		if list := got(changes.List(t.Context(), w.viewer, publish.ChangeQuery{}, control.Page{}))(t).Items; len(list) != 1 || list[0].State != change.Failed {
+			t.Errorf("changes: %+v", list)
+		}
+	})
+}
+
+func TestChangeExpires(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		w.published(t)
+		s := (*controlplane.Plane)(w.svc).Publish()
+		got(s.Changes.SetFreeze(t.Context(), w.operator, true, ""))(t)
+		old := w.addText(t, s, "example.com", "old")
+		w.clock.advance(change.MaxWait + time.Second)
+		got(s.Changes.SetFreeze(t.Context(), w.operator, false, ""))(t)
+		w.awaitChange(t, w.addText(t, s, "example.com", "new").ID, change.Published)
+		w.awaitChange(t, old.ID, change.Failed)
+	})
+}

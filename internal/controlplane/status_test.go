@@ -1,0 +1,171 @@
+package controlplane_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/store"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// countedReads counts the reads of all zones.
+type countedReads struct {
+	*store.DB
+	n atomic.Int64
+}
+
+func (c *countedReads) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, error) {
+	c.n.Add(1)
+	return c.DB.ReadConfiguration(ctx)
+}
+
+func statusOf(t *testing.T, svc *control.Service, p control.Principal, ref string) (publish.StatusReport, error) {
+	return (*controlplane.Plane)(svc).Publish().Status.ZoneStatus(t.Context(), p, ref)
+}
+
+// publishMany makes the platform too large for every status to read all zones.
+func (w *world) publishMany(t *testing.T, owner control.Principal) {
+	for i := range 60 {
+		w.zone(t, owner, fmt.Sprintf("zone%d.example", i))
+	}
+	w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+}
+
+func TestStatusReadsOnlyTheCallersZones(t *testing.T) {
+	databases(t, func(t *testing.T, w *world) {
+		w.zone(t, w.stranger, "tenant.example")
+		w.publishMany(t, w.operator)
+		w.record(t, w.stranger, "tenant.example", "www", "A", "192.0.2.1")
+		w.record(t, w.editor, "zone1.example", "www", "A", "192.0.2.1")
+		db := &countedReads{DB: w.open(t)}
+		svc := w.service(t, db, nil)
+		for _, c := range []struct {
+			p            control.Principal
+			ref          string
+			zones, reads int
+		}{{w.stranger, "", 1, 0}, {w.editor, "zone1.example", 1, 0}, {w.operator, "tenant.example", 1, 0}, {w.editor, "", 60, 1}} {
+			st := got(statusOf(t, svc, c.p, c.ref))(t)
+			if reads := int(db.n.Swap(0)); reads != c.reads || len(st.Zones.Items) != c.zones || st.Zones.Counts["pending"] != 1 {
+				t.Errorf("%s, zone %q: %d full reads for %v", st.Workspace, c.ref, reads, st.Zones.Counts)
+			}
+		}
+	})
+}
+
+type failingFinder struct{ publish.ZoneFinder }
+
+var errFinder = errors.New("connection lost")
+
+func (failingFinder) FindZones(context.Context, publish.ZoneQuery) (publish.QueriedZones, error) {
+	return publish.QueriedZones{}, errFinder
+}
+
+func TestStatusFailsIfItsZonesCannotBeRead(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		w.publishMany(t, w.operator)
+		svc := w.service(t, w.store, func(c *controlplane.Config) { c.Tables.Finder = failingFinder{} })
+		_, err := statusOf(t, svc, w.editor, "")
+		wantError(t, "status", err, errFinder)
+	})
+}
+
+// Two workspaces edit nested zones that refer to each other. A status that reads only related zones,
+// with warm caches, must equal one that reads all zones in a new process.
+func TestStatusOfRelatedZonesEqualsThatOfAll(t *testing.T) {
+	seeds := uint64(3)
+	if os.Getenv("GUARDYN_TEST_SOAK") != "" {
+		seeds = 60
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			databases(t, func(t *testing.T, w *world) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				w.zone(t, w.operator, "first.example")
+				w.zone(t, w.stranger, "second.example")
+				got(w.svc.CreateWorkspace(t.Context(), w.operator, "Third", "standard"))(t)
+				w.publishMany(t, w.member(t, "third@example.org", "Third", control.RoleAdmin))
+				for step := range 8 {
+					for range 12 {
+						w.randomEdit(t, random)
+					}
+					w.compareStatuses(t, step)
+				}
+			})
+		})
+	}
+}
+
+var relatedNames = []string{"a.example", "x.a.example", "y.x.a.example", "z.a.example", "b.example", "x.b.example", "c.example", "d.example"}
+
+// randomEdit ignores errors, because many of its edits are not allowed.
+func (w *world) randomEdit(t *testing.T, random *rand.Rand) {
+	ctx, pick := t.Context(), func() string { return relatedNames[random.IntN(len(relatedNames))] }
+	p, recipient := w.operator, "Other"
+	if random.IntN(2) == 0 {
+		p, recipient = w.stranger, "Amthal Group"
+	}
+	name, caller := pick(), consent.Caller{Workspace: p.Workspace, Operator: true, At: w.clock.now()}
+	add := func(in control.RecordInput) {
+		for _, p := range []control.Principal{w.operator, w.stranger} {
+			_, _ = w.svc.AddRecord(ctx, p, name, in)
+		}
+	}
+	switch random.IntN(12) {
+	case 0, 1, 2:
+		_, _ = w.svc.CreateZone(ctx, p, name)
+	case 3:
+		_ = w.svc.DeleteZone(ctx, p, name)
+	case 4:
+		add(control.RecordInput{Name: []string{"x", "y", "z"}[random.IntN(3)], Type: "NS", Content: "ns.example.net."})
+	case 5:
+		add(control.RecordInput{Name: "link", Type: []string{"ALIAS", "CNAME"}[random.IntN(2)], Content: "link." + pick() + "."})
+	case 6:
+		add(control.RecordInput{Name: []string{"web", "x", "web.x"}[random.IntN(3)], Type: "A", Content: "93.184.216.34", Proxied: true})
+	case 7:
+		add(control.RecordInput{Name: "web", Type: "HTTPS", Content: "1 web." + pick() + ". ipv4hint=192.0.2.1"})
+	case 8:
+		_, _ = w.store.Tables().Consents.Grant(ctx, caller, zone.MustName(name), recipient)
+	case 9:
+		_, _ = w.store.Tables().Consents.Withdraw(ctx, caller, zone.MustName(name))
+	case 10:
+		_, _ = w.svc.Apply(ctx, w.operator, control.ApplyRequest{AcceptDisruption: true, HoldBroken: true})
+	case 11:
+		for _, r := range got(w.store.ReadConfiguration(ctx))(t) {
+			if rows, _, _ := w.store.ReadRecords(ctx, r.Workspace, r.Zone.ID); r.Zone.Name.String() == name && len(rows) > 0 {
+				_ = w.svc.DeleteRecord(ctx, p, name, rows[random.IntN(len(rows))].ID)
+			}
+		}
+	}
+}
+
+func (w *world) compareStatuses(t *testing.T, step int) {
+	t.Helper()
+	db := got(store.Open(t.Context(), w.url))(t)
+	defer db.Close()
+	all := w.service(t, db, func(c *controlplane.Config) { c.Tables.Finder = nil })
+	for _, p := range []control.Principal{w.operator, w.editor, w.stranger} {
+		for _, ref := range slices.Concat([]string{""}, relatedNames) {
+			if ref != "" && !p.Operator {
+				continue
+			}
+			have, haveErr := statusOf(t, w.svc, p, ref)
+			want, wantErr := statusOf(t, all, p, ref)
+			if fmt.Sprint(haveErr) != fmt.Sprint(wantErr) || !reflect.DeepEqual(have, want) {
+				t.Fatalf("step %d, %s, zone %q:\n got %+v %+v %+v %v\nwant %+v %+v %+v %v", step, p.WorkspaceName, ref,
+					have, have.Live, have.Zones, haveErr, want, want.Live, want.Zones, wantErr)
+			}
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package controlplane_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/store"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// replayingStore answers every preview on behalf of its nodes.
+type replayingStore struct {
+	*store.DB
+	report   control.NodeEvidence
+	previews int
+}
+
+func (s *replayingStore) AddPreview(ctx context.Context, o control.Observation, signed string) error {
+	s.previews++
+	if err := s.DB.AddPreview(ctx, o, signed); err != nil {
+		return err
+	}
+	return s.PutEvidenceReport(ctx, o.ID, o.Nodes[0], control.EvidenceReport{At: o.CreatedAt, Evidence: s.report})
+}
+
+func TestAutoPublishReportsAWithheldZone(t *testing.T) {
+	databases(t, func(t *testing.T, w *world) {
+		w.published(t)
+		nodes := &replayingStore{DB: w.open(t), report: predictedHarm()}
+		svc := w.service(t, nodes, nil)
+		auto := control.NewAutoPublisher(svc)
+		build := &nodeproto.Build{Version: "v", Features: feature.Names()}
+		node := w.node(t, "edge")
+		settle := func() {
+			succeeds(t, svc.Ack(t.Context(), node, nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: build}))
+			w.settle(t, auto)
+		}
+		w.enableAutoPublish(t, control.ClusterSettingsEdit{Policy: control.PolicyEdit{RequireReplay: new("on")}})
+		for edits, name := range []string{"first", "second"} {
+			w.record(t, w.editor, "example.com", name, "TXT", "text")
+			w.wantState(t, w.viewer, "example.com", control.ZonePending)
+			settle()
+			settle()
+			w.wantReason(t, control.ZoneRejected, "www.example.com A: answered → NXDOMAIN")
+			if nodes.previews != edits+1 {
+				t.Errorf("%d replays for %d edits", nodes.previews, edits+1)
+			}
+		}
+		nodes.report.Impact = new(control.Impact)
+		w.record(t, w.editor, "example.com", "third", "TXT", "text")
+		settle()
+		z := w.wantState(t, w.viewer, "example.com", control.ZoneLive)
+		if left := got(w.store.ZoneAttempts(t.Context(), []zone.ID{z.ID}))(t); len(left) > 0 {
+			t.Errorf("the publication left %+v", left)
+		}
+	})
+}
