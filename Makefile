@@ -42,7 +42,7 @@ HOSTS     := ./cmd/gdn/internal/host $(addprefix ./cmd/gdn/internal/host/,bridge
 
 # Packages that are tested with the race detector, in addition to the simulated fleets.
 RACE ?= ./edge/web $(RACE_ONCE:%=./%) ./edge/... ./api/... ./internal/sys/watch \
-	$(addprefix ./internal/controlplane/,access authority change dnsupdate edit fleet live model publish) \
+	$(addprefix ./internal/controlplane/,access authority change dnsupdate edit fleet internal/edits live model publish) \
 	./internal/sys/durable ./internal/sys/socket ./barrier ./barrier/slotfile ./barrier/memory \
 	./bridge/lease ./bridge/route ./bridge/session ./bridge/webhook
 

@@ -10,14 +10,14 @@ import (
 	"testing"
 )
 
-// maxMethods limits the methods of one type in the control plane and the hosts.
+// maxMethods limits the methods of one type under "internal" or in the hosts.
 const maxMethods = 50
 
 func TestServicesAreSmallAndAssertNoStore(t *testing.T) {
 	methods := map[string]int{}
 	files(t, func(rel string, body []byte) {
 		if !strings.HasSuffix(rel, ".go") || strings.HasSuffix(rel, "_test.go") ||
-			!within(rel, "internal/controlplane") && !within(rel, "cmd/gdn/internal/host") {
+			!within(rel, "internal") && !within(rel, "cmd/gdn/internal/host") {
 			return
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), rel, body, parser.SkipObjectResolution)
@@ -36,7 +36,8 @@ func TestServicesAreSmallAndAssertNoStore(t *testing.T) {
 					methods[prefix+n.Name.Name] = i.Methods.NumFields()
 				}
 			case *ast.TypeAssertExpr:
-				if text := types.ExprString(n); strings.Contains(strings.ToLower(text), "store") {
+				text := types.ExprString(n)
+				if strings.Contains(strings.ToLower(text), "store") {
 					t.Errorf("%s: %s: declare the method in a store interface instead", rel, text)
 				}
 			}
