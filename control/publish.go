@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -99,10 +98,7 @@ func (x *AutoPublisher) SetMode(ctx context.Context, p Principal, workspace, mod
 
 // Step calls [publish.AutoPublisher.Step].
 func (x *AutoPublisher) Step(ctx context.Context) error {
-	if err := x.impl.Step(ctx); !errors.Is(err, ErrHistoryUnsupported) {
-		return err
-	}
-	return nil // the store has no automatic publishing
+	return x.impl.Step(ctx)
 }
 
 // Decided calls [publish.Decider.Decided].

@@ -142,6 +142,9 @@ func (a *AutoPublisher) enabledZones(ctx context.Context) (func(*zone.Zone, stri
 	}
 	cluster := settings.Policy.AutoPublish
 	modes, err := a.store.AutoPublishOverrides(ctx)
+	if errors.Is(err, model.ErrHistoryUnsupported) {
+		return nil, nil // a custom store without automatic publishing enables no zone
+	}
 	if err != nil || cluster != autoSafe && !slices.Contains(slices.Collect(maps.Values(modes)), autoSafe) {
 		return nil, err
 	}

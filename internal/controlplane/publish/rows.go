@@ -20,6 +20,8 @@ type NewRollout struct {
 	// called more than once.
 	Complete func(barrier.Rollout) (model.AuditEntry, *model.Replay, error)
 	Zones    *model.ZoneRecord // may be nil
+
+	queue Committer // see CommitThrough
 }
 
 // StoredSeal holds the fields of a stored snapshot that are needed to sign an activation.
