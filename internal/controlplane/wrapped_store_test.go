@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -81,7 +82,8 @@ func TestWrappedStoreSeesEveryPublication(t *testing.T) {
 }
 
 func TestWrappedStoreCanRefuseThePublicationOfOneZone(t *testing.T) {
-	simulated(t, func(t *testing.T, w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		wrapped := &wrappedStore{DB: w.store}
 		w.svc = w.released(t, wrapped, nil)
 		run(t, w.svc)

@@ -140,8 +140,8 @@ func WithQueuedPublish(p Publication, publish PublishFunc) Publication {
 	return p
 }
 
-// QueuedPublish returns the function that WithQueuedPublish set, or nil. It is not a method, because
-// package control exports the type.
+// QueuedPublish returns the function that WithQueuedPublish set, or nil. It is not a method,
+// because package control exports the type.
 func QueuedPublish(p Publication) PublishFunc { return p.queued }
 
 // NewSnapshot is a snapshot to insert, with its signed payload.

@@ -41,5 +41,6 @@ func (r relay) ProposeRollout(ctx context.Context, n NewRollout) (barrier.Rollou
 }
 
 // QueuedProposal returns the Committer that stores n together with its queued changes, or nil if n
-// did not come through [CommitThrough]. It is not a method, because package control exports the type.
+// did not come through [CommitThrough]. It is not a method, because package control exports
+// the type.
 func QueuedProposal(n NewRollout) Committer { return n.queue }
