@@ -1,0 +1,84 @@
+//go:build integration
+
+package compat
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+// A program uses the Go API as a release offered it. Its source is in testdata/programs, and must
+// not be edited to follow a change of the API.
+type program struct {
+	name  string
+	since release // the first release that it builds with
+	// prepare starts what the program needs, and returns g with its variables. It may be nil.
+	prepare func(g gdn) gdn
+	output  string
+}
+
+var programs = []program{
+	{
+		name: "barrier", since: firstRelease,
+		output: "a member serves hello\na member serves hello\na member serves hello\n",
+	},
+	{
+		name: "plainstore", since: firstRelease,
+		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nunpublished: false\n",
+	},
+	{
+		name: "wrappedstore", since: lastRelease,
+		output: "publishing generation 1\npublishing generation 2\npublishing generation 3\n" +
+			"publishing generation 4\npublishing generation 5\nvetoed: true\nlive: 1\n",
+	},
+	{
+		name: "client", since: lastRelease, prepare: withControlPlane,
+		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nlive: 1\n" +
+			"missing zone: 404 not_found\n",
+	},
+	{
+		name: "node", since: lastRelease, prepare: withPublishedZone,
+		output: "started from state: false\nserving example.org in version 1\n" +
+			"serving example.org in version 1\nstarted from state: true\n",
+	},
+}
+
+func withControlPlane(g gdn) gdn {
+	g = g.at(freeAddr(g.t))
+	g = g.with(g.bootstrap(sqliteURL)...)
+	g.serve(sqliteURL)
+	return g
+}
+
+func withPublishedZone(g gdn) gdn {
+	g = withControlPlane(g)
+	g.run("zone add example.org")
+	g.run("apply --accept-disruption")
+	added := decode[object](g.t, g.run("node add --json program"))
+	return g.with("GUARDYN_NODE_TOKEN=" + added["token"].(string))
+}
+
+// run builds the program with the packages of the module at root, runs it and checks its output.
+func (p program) run(t *testing.T, root string) {
+	// A file name, unlike a package path, can be outside the module that provides its imports.
+	source, err := filepath.Abs(filepath.Join("testdata", "programs", p.name, "main.go"))
+	check(t, err)
+	binary := filepath.Join(t.TempDir(), p.name)
+	_, err = tool(root, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, source)
+	check(t, err)
+
+	g := newGDN(t, current(t))
+	if p.prepare != nil {
+		g = p.prepare(g)
+	}
+	if got := g.using(binary).run(""); got != p.output {
+		t.Errorf("got:\n%swant:\n%s", got, p.output)
+	}
+}
+
+func TestIntegrationReleasedPrograms(t *testing.T) {
+	t.Parallel()
+	for _, p := range programs {
+		t.Run(p.name, func(t *testing.T) { p.run(t, moduleRoot) })
+	}
+}
