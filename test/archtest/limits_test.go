@@ -422,7 +422,7 @@ var elsewhere = map[string]string{
 	"edge/probe": "maxDetail maxCheckedBody maxRedirects maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxTold maxWrite",
 
-	"edge/internal/safeguard/compare": "maxConnects maxHops", // docs/guide/safeguards.md
+	"edge/internal/safeguard/compare": "maxConnects maxHops", // docs/reference/safeguards.md
 	"edge/internal/h2server":          "maxBudget maxHeaderList maxIdleWorkers",
 	"edge/internal/safeguard/needs":   "maxList",
 	"edge/internal/password":          "maxRest",
@@ -431,7 +431,7 @@ var elsewhere = map[string]string{
 	"edge/internal/decision":          "maxAliases",
 	"edge/internal/safeguard/replay":  "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
 	"edge/internal/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
-		"maxPressure maxRemembered maxScanned maxScans maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/guide/safeguards.md
+		"maxPressure maxRemembered maxScanned maxScans maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/reference/safeguards.md
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }

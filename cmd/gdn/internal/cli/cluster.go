@@ -170,7 +170,7 @@ func notZero[T comparable](parse func(string) (T, error)) func(string) (T, error
 	}
 }
 
-// clusterRanges describes the valid values of each setting, matching docs/guide/publishing.md.
+// clusterRanges describes the valid values of each setting, matching docs/reference/publishing.md.
 var clusterRanges = map[string]string{
 	"rollout": "direct or coordinated", "confirm_window": "0s, or at least twice the soak, up to 24h", "deadline": "100ms to 24h",
 	"soak": "1ms to 24h", "margin": marginRange,

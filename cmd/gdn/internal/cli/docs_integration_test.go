@@ -35,7 +35,7 @@ func (b block) steps() []step {
 }
 
 // TestIntegrationDocumentsTellTheTruth runs the commands of every document against a fleet of its own and compares what
-// they print with what the document shows.
+// they print with what the document shows. A page that links to the example zone starts with the commands that create it.
 func TestIntegrationDocumentsTellTheTruth(t *testing.T) {
 	var pages []string
 	for _, pattern := range []string{
@@ -56,6 +56,9 @@ func TestIntegrationDocumentsTellTheTruth(t *testing.T) {
 	}
 	for _, page := range pages {
 		blocks := readBlocks(t, page)
+		if strings.Contains(prose(t, page), "](../README.md#the-example-zone)") {
+			blocks = append(readBlocks(t, "../../../../docs/README.md"), blocks...)
+		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			for _, b := range blocks {
@@ -79,7 +82,7 @@ func TestIntegrationDocumentsTellTheTruth(t *testing.T) {
 					continue
 				}
 				for _, s := range b.steps() {
-					runStep(t, fmt.Sprintf("%s:%d", page, b.line), dir, environ, s)
+					runStep(t, fmt.Sprintf("%s:%d", b.page, b.line), dir, environ, s)
 				}
 			}
 		})

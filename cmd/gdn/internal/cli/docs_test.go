@@ -12,6 +12,7 @@ import (
 
 // block is one fenced block of a document.
 type block struct {
+	page     string
 	line     int // of the fence
 	language string
 	text     string
@@ -33,7 +34,7 @@ func readBlocks(t *testing.T, path string) []block {
 			open = false
 		case fence:
 			open = true
-			blocks = append(blocks, block{line: number, language: strings.TrimSpace(language)})
+			blocks = append(blocks, block{page: path, line: number, language: strings.TrimSpace(language)})
 		case open:
 			blocks[len(blocks)-1].text += line
 		}

@@ -19,8 +19,8 @@ func TestTheGuideHasEveryWord(t *testing.T) {
 	if err != nil || len(pages) < 10 {
 		t.Fatalf("%d pages, %v", len(pages), err)
 	}
-	// These reference pages complete the guide to rules.
-	for _, name := range []string{"actions.md", "expressions.md", "urls.md"} {
+	// These reference pages complete the guides.
+	for _, name := range []string{"actions.md", "expressions.md", "safeguards.md", "urls.md"} {
 		pages = append(pages, "../../../../docs/reference/"+name)
 	}
 	said := make(map[string]bool)

@@ -116,7 +116,7 @@ const rolloutHelp = `
 
 With --coordinated, every cohort member builds the change first. Then all of them apply it, or none
 do. Add --confirm-window to revert everywhere unless all members prove healthy in time. Without these
-flags, the settings in gdn cluster show apply. See docs/guide/publishing.md to choose a mode.
+flags, the settings in gdn cluster show apply. See docs/operations/rollouts.md to choose a mode.
 
 With --wait, the exit code is 0 if the rollout was committed (and confirmed, for a trial), 3 if it was
 aborted, 4 if it was reverted and 5 if it is still in progress at --timeout.`
