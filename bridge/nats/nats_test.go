@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -63,19 +64,11 @@ func newWorldWith(t *testing.T, with func(*server.Options), options ...natsgo.Op
 
 func (w *world) start() {
 	w.t.Helper()
-	o := &server.Options{Host: "127.0.0.1", Port: w.port, JetStream: true, StoreDir: w.dir, NoLog: true, NoSigs: true}
+	o := &server.Options{Host: "127.0.0.1", Port: w.port, JetStream: true, StoreDir: w.dir}
 	if w.with != nil {
 		w.with(o)
 	}
-	s, err := server.NewServer(o)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	s.Start()
-	if !s.ReadyForConnections(testmosquitto.Patience) {
-		w.t.Fatal("the server is not ready")
-	}
-	w.s = s
+	w.s = testnats.Start(w.t, o)
 }
 
 // restart ends the server and starts it again on its files.

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/memory"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
@@ -25,16 +26,9 @@ func stream(t *testing.T) (url string, js jetstream.JetStream) {
 // streamWith is stream with additional server options.
 func streamWith(t *testing.T, o *server.Options) (s *server.Server, js jetstream.JetStream) {
 	t.Helper()
-	o.Host, o.Port, o.JetStream, o.StoreDir, o.NoLog, o.NoSigs = "127.0.0.1", -1, true, t.TempDir(), true, true
-	s, err := server.NewServer(o.Clone())
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
+	o.Host, o.Port, o.JetStream, o.StoreDir = "127.0.0.1", -1, true, t.TempDir()
+	s = testnats.Start(t, o.Clone())
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(testmosquitto.Patience) {
-		t.Fatal("the server is not ready")
-	}
 	nc, err := natsgo.Connect(s.ClientURL(), natsgo.Timeout(testmosquitto.Patience))
 	if err != nil {
 		t.Fatal(err)

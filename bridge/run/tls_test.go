@@ -17,7 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
@@ -59,17 +59,10 @@ func natsTLS(t *testing.T, dir, name string, mutual bool) string {
 		config.ClientCAs, config.ClientAuth = x509.NewCertPool(), tls.RequireAndVerifyClientCert
 		config.ClientCAs.AppendCertsFromPEM(ca)
 	}
-	s, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoLog: true, NoSigs: true, TLS: true, TLSConfig: config, TLSTimeout: 10,
+	s := testnats.Start(t, &server.Options{
+		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), TLS: true, TLSConfig: config, TLSTimeout: 10,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(testmosquitto.Patience) {
-		t.Fatal("the server is not ready")
-	}
 	_, port, _ := net.SplitHostPort(s.Addr().String())
 	return port
 }

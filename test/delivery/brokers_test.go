@@ -18,6 +18,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
+	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
 
 // Session fields for the two MQTT versions, with a durable session.
@@ -151,14 +153,13 @@ func startNATS(t *testing.T, config string) *natsServer {
 func (s *natsServer) start(t *testing.T) {
 	o, err := server.ProcessConfigFile(filepath.Join(s.dir, "nats.conf"))
 	check(t, err)
-	o.StoreDir, o.NoLog, o.NoSigs = s.dir, true, true
+	o.StoreDir = s.dir
 	o.LameDuckGracePeriod, o.LameDuckDuration = 500*time.Millisecond, 600*time.Millisecond
-	s.Server, err = server.NewServer(o)
-	check(t, err)
-	s.Start()
-	if !s.ReadyForConnections(testmosquitto.Patience) {
-		t.Fatal("the NATS server is not ready")
+	testport.AwaitFree(t, s.addr)
+	if o.Cluster.Port != 0 {
+		testport.AwaitFree(t, fmt.Sprintf("%s:%d", o.Cluster.Host, o.Cluster.Port))
 	}
+	s.Server = testnats.Start(t, o)
 }
 
 func (s *natsServer) stop() {

@@ -8,8 +8,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"runtime"
+	"sync"
+	"syscall"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // The port range is below Linux's ephemeral range. An ephemeral port could be reassigned before the
@@ -30,7 +35,7 @@ func Reserve() (addr string, release func(), err error) {
 			continue
 		}
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		if free(addr) {
+		if probe(addr) == nil {
 			return addr, release, nil
 		}
 		release()
@@ -48,6 +53,13 @@ func Addr(t testing.TB) string {
 	}
 	t.Cleanup(release)
 	return addr
+}
+
+// AwaitFree waits until a reserved address can be bound again. Call it before restarting a server
+// in the test process: a child process that is just starting may have a copy of the closed listener.
+func AwaitFree(t testing.TB, addr string) {
+	t.Helper()
+	testwait.Eventually(t, addr+" is free", func() error { return probe(addr) })
 }
 
 // NewServer is httptest.NewServer for a server whose clients outlive it. Its address stays reserved
@@ -77,15 +89,32 @@ func hold(port int) (release func(), err error) {
 	return func() { _ = l.Close() }, nil
 }
 
-func free(addr string) bool {
+// probe binds addr for TCP and UDP, and releases it again.
+func probe(addr string) error {
+	// A child process has a copy of every socket of its parent until it executes its program. A copy
+	// of these sockets would keep the port bound after they are closed, so no child may start now.
+	// On other systems, package net takes this lock itself.
+	if runtime.GOOS == "linux" {
+		detectProcessFeatures()
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return false
+		return err
 	}
 	defer l.Close()
 	u, err := net.ListenPacket("udp", addr)
 	if err != nil {
-		return false
+		return err
 	}
-	return u.Close() == nil
+	return u.Close()
 }
+
+// detectProcessFeatures makes package os run its one-time check of the kernel, which starts a child
+// without taking syscall.ForkLock.
+var detectProcessFeatures = sync.OnceFunc(func() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release()
+	}
+})

@@ -2,6 +2,8 @@ package testport_test
 
 import (
 	"net"
+	"os/exec"
+	"sync"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
@@ -34,5 +36,30 @@ func TestReserve(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = u.Close()
+	}
+}
+
+// A child process has a copy of every socket of its parent until it executes its program.
+func TestReservedPortIsFreeWhileProcessesStart(t *testing.T) {
+	var starters sync.WaitGroup
+	t.Cleanup(starters.Wait)
+	for range 4 {
+		starters.Go(func() {
+			for t.Context().Err() == nil {
+				_ = exec.Command("sh", "-c", ":").Run() // only the start matters
+			}
+		})
+	}
+	for range 500 {
+		addr, release, err := testport.Reserve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(release)
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = l.Close() })
 	}
 }
