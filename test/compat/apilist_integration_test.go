@@ -29,17 +29,8 @@ func TestIntegrationAPIList(t *testing.T) {
 			if _, ok := o.(*types.TypeName); !ok {
 				continue
 			}
-			for _, member := range membersOf(types.Unalias(o.Type())) {
-				if words := strings.Fields(member); words[0] == "field" || words[0] == "method" {
-					have[path+"."+name+"."+words[1]] = true
-				}
-			}
-			if i, ok := o.Type().Underlying().(*types.Interface); ok {
-				for m := range i.Methods() {
-					if m.Exported() {
-						have[path+"."+name+"."+m.Name()] = true
-					}
-				}
+			for member := range membersOf(o.Type()) {
+				have[path+"."+name+"."+member] = true
 			}
 		}
 	}
