@@ -218,7 +218,7 @@ func TestRollbackToExpiredCertificate(t *testing.T) {
 	w := newWorld(t)
 	w.published(t)
 	key := testcert.SelfSigned("www.example.com").Key
-	sealedKey := string(got(os.ReadFile("../snapshot/testdata/fixture/key.age"))(t))
+	sealedKey := string(got(os.ReadFile("../../snapshot/testdata/fixture/key.age"))(t))
 	for _, validity := range []time.Duration{time.Hour, 1000 * time.Hour} {
 		chain := testcert.WithKey(key, &x509.Certificate{DNSNames: []string{"www.example.com"}, NotAfter: w.clock.now().Add(validity)}, nil).CertPEM
 		got(w.svc.TLSHosts().Put(t.Context(), w.editor, "example.com", "www", zone.TLSHost{Certificate: string(chain), SealedKey: sealedKey}, control.Any))(t)
