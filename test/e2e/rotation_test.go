@@ -34,7 +34,7 @@ func (f *fleet) trustedBy(key seal.SigningKey, want string) {
 	})
 }
 
-// The signing key is rotated as docs/operations/key-rotation.md says: both keys are trusted, the control plane
+// The signing key is rotated as docs/operations/security.md says: both keys are trusted, the control plane
 // switches, what is live is sealed anew, the old key is dropped. At no moment does a node refuse anything.
 func TestKeyRotation(t *testing.T) {
 	t.Parallel()

@@ -57,7 +57,7 @@ func shownMetrics(text string) map[string]metric {
 // documentedMetrics reads the rows of the page.
 func documentedMetrics(t *testing.T) map[string]metric {
 	t.Helper()
-	page, err := os.ReadFile("../../../../docs/operations/observability.md")
+	page, err := os.ReadFile("../../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
