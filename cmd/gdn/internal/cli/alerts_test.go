@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -23,14 +24,14 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// alertRules are those of the document, as Prometheus reads them.
+const alertsPage = "../../../../docs/operations/alerts.md"
+
+// alertRules parses the packaged rule file.
 func alertRules(t *testing.T) []alertRule {
 	t.Helper()
-	var text strings.Builder
-	for _, b := range readBlocks(t, "../../../../docs/operations/alerts.md") {
-		if b.language == "yaml" {
-			text.WriteString(b.text)
-		}
+	text, err := os.ReadFile(monitoringDir + "alerts.yml")
+	if err != nil {
+		t.Fatal(err)
 	}
 	var file struct {
 		Groups []struct {
@@ -38,10 +39,10 @@ func alertRules(t *testing.T) []alertRule {
 			Rules []alertRule `yaml:"rules"`
 		} `yaml:"groups"`
 	}
-	d := yaml.NewDecoder(strings.NewReader(text.String()))
+	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)
 	if err := d.Decode(&file); err != nil {
-		t.Fatalf("the yaml blocks are no rules file: %v", err)
+		t.Fatalf("parse alerts.yml: %v", err)
 	}
 	if len(file.Groups) != 1 || len(file.Groups[0].Rules) < 20 {
 		t.Fatalf("%d groups", len(file.Groups))
@@ -57,6 +58,23 @@ type alertRule struct {
 	Annotations map[string]string `yaml:"annotations"`
 }
 
+// TestEveryAlertHasAdvice checks that the alerts page and the rule file name the same alerts.
+func TestEveryAlertHasAdvice(t *testing.T) {
+	page := prose(t, alertsPage)
+	defined := map[string]bool{}
+	for _, r := range alertRules(t) {
+		defined[r.Alert] = true
+		if !strings.Contains(page, "`"+r.Alert+"`") {
+			t.Errorf("alerts.md has no advice for %s: name it under a heading", r.Alert)
+		}
+	}
+	for _, name := range regexp.MustCompile(`\bGuardyn[A-Z]\w+`).FindAllString(page, -1) {
+		if !defined[name] {
+			t.Errorf("alerts.md names %s, which is not in alerts.yml", name)
+		}
+	}
+}
+
 // TestAlertsTellTheTruth holds the alerts against what a fleet shows that has published both ways and of which one node refuses
 // what it is offered: every metric is there, with every label that is asked for.
 func TestAlertsTellTheTruth(t *testing.T) {
@@ -64,7 +82,7 @@ func TestAlertsTellTheTruth(t *testing.T) {
 	rules := alertRules(t)
 	shown := shownByAFleet(t)
 	checkDashboard(t, shown)
-	page, err := os.ReadFile("../../../../docs/operations/alerts.md")
+	page, err := os.ReadFile(alertsPage)
 	if err != nil {
 		t.Fatal(err)
 	}
