@@ -149,6 +149,14 @@ step("replay shows a bad change, which needs its own consent", async () => {
   const mail = { name: "@", type: "MX", contents: ["10 mail.example.com"] };
   await api("POST", "/zones/example.org/record-sets", mail, fleet.tokens.admin);
   await operator.open("/review");
+  await operator.sees("200 → blocked by custom rule 1", "#effects");
+  await operator.sees(markup);
+  await operator.inspect("review-markup");
+
+  // The README shows the next screenshot, so the rule gets an ordinary description.
+  const rule = { description: "Block the admin area", expression: 'http.path != "/admin"', action: "block" };
+  await api("PUT", `${zone}/rulesets/custom`, { rules: [rule] });
+  await operator.open("/review");
   await operator.fill({ Message: "Block the admin area" });
   await operator.sees("200 → blocked by custom rule 1", "#effects");
   assert.equal(await operator.field("Rollout method").inputValue(), "safe");
