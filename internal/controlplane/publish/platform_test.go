@@ -1,0 +1,252 @@
+package publish_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
+	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/store"
+)
+
+// The zones of a platform. Requests publish ownZone, and otherZone belongs to another workspace.
+const (
+	ownZone   = "example.com"
+	otherZone = "example.net"
+)
+
+// A platform is a control plane with two workspaces and one node, which is a member of the cohort.
+// It must be used in virtual time.
+type platform struct {
+	t      *testing.T
+	url    string
+	db     *database
+	config controlplane.Config
+	*controlplane.Plane
+
+	operator control.Principal // an admin of ownZone's workspace
+	pipeline control.Principal // a token that may edit and publish ownZone
+	stranger control.Principal // an admin of otherZone's workspace
+	node     control.Principal
+
+	recipient *age.X25519Recipient // of the fleet's secrets
+	features  []string             // those that the node reports
+	paused    atomic.Bool          // the queue looks empty to its publishers
+}
+
+// database adds faults and the node's replay to a real database.
+type database struct {
+	*store.DB
+	damaged uint64          // the version that cannot be read
+	impact  *control.Impact // what the node reports for a preview; nil if it reports nothing
+}
+
+func (db *database) Sealed(ctx context.Context, version uint64) (seal.Sealed, error) {
+	if version == db.damaged {
+		return seal.Sealed{}, &archive.DamageError{Version: version, Live: true, Cause: "a chunk is missing"}
+	}
+	return db.DB.Sealed(ctx, version)
+}
+
+func (db *database) AddPreview(ctx context.Context, o control.Observation, signed string) error {
+	if err := db.DB.AddPreview(ctx, o, signed); err != nil {
+		return err
+	}
+	if db.impact == nil || len(o.Nodes) == 0 {
+		return nil
+	}
+	report := control.EvidenceReport{At: o.CreatedAt, Evidence: control.NodeEvidence{Impact: db.impact}}
+	return db.PutEvidenceReport(ctx, o.ID, o.Nodes[0], report)
+}
+
+type pausableQueue struct {
+	publish.QueueStore
+	paused *atomic.Bool
+}
+
+func (q pausableQueue) Summary(ctx context.Context) (change.Summary, error) {
+	sum, err := q.QueueStore.Summary(ctx)
+	if q.paused.Load() {
+		sum.Open = 0
+	}
+	return sum, err
+}
+
+var migrated = testsqlite.NewTemplate(func(ctx context.Context, url string) error {
+	return errors.Join(store.Migrate(ctx, url), sqlstore.MigrateURL(ctx, url))
+})
+
+// must returns a function that fails the test if err is set, and otherwise returns v.
+func must[T any](v T, err error) func(*platform) T {
+	return func(p *platform) T {
+		p.t.Helper()
+		p.check(err)
+		return v
+	}
+}
+
+func (p *platform) check(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func newPlatform(t *testing.T) *platform {
+	ctx := t.Context()
+	p := &platform{t: t, features: feature.Names()}
+	p.config.SigningKey = must(seal.GenerateSigningKey())(p)
+	p.config.AllowedOrigins = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	p.recipient = must(age.GenerateX25519Identity())(p).Recipient()
+	p.config.SecretRecipient = p.recipient.String()
+	p.open(migrated.URL(t))
+
+	boot := must(control.Bootstrap(ctx, p.db.DB, time.Now(), "operator@example.com", "Own"))(p)
+	p.operator = p.authenticate(boot.Token.Secret)
+	must(p.service().CreateWorkspace(ctx, p.operator, "Other", "standard"))(p)
+	p.stranger = p.member("stranger@example.net", "Other", nil)
+	p.createZone(p.operator, ownZone)
+	p.createZone(p.stranger, otherZone)
+	p.pipeline = p.member("pipeline@example.com", "Own", &model.TokenScope{
+		Actions: []model.TokenAction{model.TokenEdit, model.TokenPublish}, Zones: []string{ownZone},
+	})
+	p.pipeline.InScope = true // the API sets it for the routes that such a token may use
+	p.force(p.operator, ownZone, set("www", "A", "192.0.2.1"), set("old", "A", "192.0.2.2"))
+
+	p.node = p.authenticate(must(p.service().CreateMember(ctx, p.operator, "edge"))(p).Secret)
+	p.acknowledge()
+	return p
+}
+
+// backup writes the database to a new file, and returns its content.
+func (p *platform) backup() []byte {
+	path := filepath.Join(p.t.TempDir(), "backup.db")
+	p.check(store.Backup(p.t.Context(), p.url, path))
+	return must(os.ReadFile(path))(p)
+}
+
+// restored returns a platform with the keys and users of p, on a copy of a backup.
+func (p *platform) restored(t *testing.T, backup []byte) *platform {
+	clone := &platform{
+		t: t, config: p.config, recipient: p.recipient, features: p.features,
+		operator: p.operator, pipeline: p.pipeline, stranger: p.stranger, node: p.node,
+	}
+	path := filepath.Join(t.TempDir(), "restored.db")
+	clone.check(os.WriteFile(path, backup, 0o600))
+	clone.open("sqlite:" + path)
+	return clone
+}
+
+// open connects to a database and starts a control plane on it.
+func (p *platform) open(url string) {
+	ctx := p.t.Context()
+	db := must(store.Open(ctx, url))(p)
+	p.t.Cleanup(func() { p.check(db.Close()) })
+	decide := func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
+		return db.DecideIn(ctx, tx, before, after, p.service().Decided)
+	}
+	writer, reader := db.Pools()
+	cohort := must(sqlstore.New(ctx, writer, sqlstore.Dialect(db.Kind()), "nodes", sqlstore.ReadFrom(reader), sqlstore.OnChange(decide)))(p)
+	p.t.Cleanup(func() { p.check(cohort.Close()) })
+	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
+
+	p.url = url
+	p.db = &database{DB: db, impact: new(control.Impact)}
+	p.config.Cohort = cohort
+	p.config.Stores = controlplane.Stores{Access: p.db, Live: p.db, Edit: p.db, Fleet: p.db, Publish: p.db, Changes: p.db}
+	p.config.Tables = db.Tables()
+	p.config.Tables.Queue = pausableQueue{p.config.Tables.Queue, &p.paused}
+	p.restart()
+}
+
+// restart replaces the control plane with one that has p.config and nothing in memory.
+func (p *platform) restart() { p.Plane = must(controlplane.New(p.config))(p) }
+
+func (p *platform) service() *control.Service { return (*control.Service)(p.Plane) }
+
+// runQueue publishes the waiting changes for a while.
+func (p *platform) runQueue(d time.Duration) {
+	ctx, cancel := context.WithTimeout(p.t.Context(), d)
+	defer cancel()
+	p.Publish().Queue.Wake()
+	p.Publish().Queue.Run(ctx)
+}
+
+func (p *platform) authenticate(secret string) control.Principal {
+	return must(p.service().Authenticate(p.t.Context(), secret))(p)
+}
+
+func (p *platform) member(email, workspace string, scope *model.TokenScope) control.Principal {
+	ctx := p.t.Context()
+	must(p.service().CreateUser(ctx, p.operator, email, false))(p)
+	must(p.service().SetMembership(ctx, p.operator, email, workspace, control.RoleAdmin))(p)
+	request := control.TokenRequest{Name: "test", User: email, Workspace: workspace, Scope: scope}
+	return p.authenticate(must(p.service().CreateToken(ctx, p.operator, request))(p).Secret)
+}
+
+func (p *platform) createZone(owner control.Principal, name string) {
+	must(p.service().CreateZone(p.t.Context(), owner, name))(p)
+	must(p.Names().Approve(p.t.Context(), p.operator, name, owner.Workspace))(p)
+}
+
+// acknowledge makes the node report that it is alive, and which features it has.
+func (p *platform) acknowledge() {
+	ack := nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Version: "test", Features: p.features}}
+	p.check(p.service().Ack(p.t.Context(), p.node, ack))
+	p.check(p.Fleet().Reports.Flush(p.t.Context()))
+}
+
+func set(name, recordType, content string) change.OpText {
+	return change.OpText{Action: change.Set, Name: name, Type: recordType, Contents: []string{content}}
+}
+
+func remove(name, recordType string) change.OpText {
+	return change.OpText{Action: change.Delete, Name: name, Type: recordType}
+}
+
+func (p *platform) save(by control.Principal, zone string, ops ...change.OpText) {
+	p.t.Helper()
+	must(p.Publish().Changes.Submit(p.t.Context(), by, zone, publish.ChangeSet{Ops: ops, SaveOnly: true}))(p)
+}
+
+// force saves operations, and publishes all zones with every consent. It returns the version.
+func (p *platform) force(by control.Principal, zone string, ops ...change.OpText) uint64 {
+	p.t.Helper()
+	if len(ops) > 0 {
+		p.save(by, zone, ops...)
+	}
+	request := control.ApplyRequest{AcceptDisruption: true, Reseal: true}
+	return must(p.service().Apply(p.t.Context(), p.operator, request))(p).Version
+}
+
+func (p *platform) live() model.SnapshotRow { return must(p.db.Live(p.t.Context()))(p) }
+
+// configure changes the cluster's settings.
+func (p *platform) configure(edit control.ClusterSettingsEdit) {
+	now := must(p.service().ClusterSettings(p.t.Context(), p.operator))(p)
+	edit.Revision = now.Revision
+	if edit.Rollout == nil {
+		edit.Rollout = &now.Rollout
+	}
+	must(p.service().PutClusterSettings(p.t.Context(), p.operator, edit))(p)
+}
