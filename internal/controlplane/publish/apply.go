@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -70,9 +69,6 @@ type ApplyResult struct {
 	RolloutID barrier.RolloutID `json:",omitzero"`
 }
 
-// actionApply is the audit log action for an apply.
-const actionApply = "config.apply"
-
 // Submission is an ApplyRequest with the options of the queue.
 type Submission struct {
 	ApplyRequest
@@ -85,7 +81,7 @@ type Submission struct {
 	Safe   bool     `json:",omitzero"`
 	Accept []string `json:",omitempty"`
 
-	recorded map[zone.ID]*zone.Zone // set by changeOf; see sourcesOf
+	recorded map[zone.ID]*zone.Zone // set by changeOf; see recordedSources
 }
 
 // ReasonQueued is the ApplyResult.Reason of a Submission whose change has no outcome yet.
@@ -93,14 +89,15 @@ const ReasonQueued = "queued"
 
 // Applier publishes the saved configuration.
 type Applier struct {
+	store     Store
+	clock     *model.Clock
 	count     *model.Counters
 	audit     *access.AuditLog
 	settings  *Settings
 	builder   *Builder
-	previews  *Previews
-	publisher *Publisher
+	pipeline  *pipeline
 	rollouts  *Rollouts
-	queue     *Queue
+	scheduler Scheduler
 
 	sources recordedSources
 }
@@ -135,26 +132,19 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 	if err := cmp.Or(r.Rollout.mayOverride(p), r.check()); err != nil {
 		return res, nil, err
 	}
-	if r.Safe = r.Safe || len(r.Accept) > 0; r.Safe {
-		if err := s.checkSafe(ctx, &r); err != nil {
+	r.Safe = r.Safe || len(r.Accept) > 0
+	way := s.scheduler.route(route{merge: r.Scope != nil, wait: r.Queue || r.Safe, safe: r.Safe})
+	if r.Safe {
+		if err := s.checkSafe(ctx, &r, way); err != nil {
 			return res, nil, err
 		}
 	}
-	r.Queue = (r.Queue || r.Safe) && s.queue.store != nil
+	r.Queue = way.wait
 	if r.DryRun {
-		return s.apply(ctx, p, &r, keeper[ApplyResult]{})
+		return s.apply(ctx, p, &r, way, keeper[ApplyResult]{})
 	}
-	res, err = once(ctx, s.publisher, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
-		var out queueResult
-		res, out, err = throughQueue(ctx, s.queue, keep, func() (ApplyResult, *change.Change, error) { return s.apply(ctx, p, &r, keep) })
-		if why, ok := errors.AsType[*change.Reason](err); ok && res.Plan != nil && why.Code == change.CodeDisruptive && why.Effects != nil {
-			err = disruptiveBy(res.Plan, why)
-		}
-		if c = out.change; c != nil {
-			if res.complete(out); res.Applied {
-				s.sources.add(r.recorded, res.Version)
-			}
-		}
+	res, err = once(ctx, s.store, s.clock, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
+		res, c, err = s.applyAndFollow(ctx, p, &r, way, keep)
 		return res, err
 	})
 	if err == nil {
@@ -167,90 +157,117 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 	return res, c, err
 }
 
-func (s *Applier) checkSafe(ctx context.Context, r *Submission) error {
-	if s.queue.store == nil {
+// applyAndFollow is like apply, and also submits the request's change and adds what became of it.
+func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Submission, way route, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
+	res, out, err := throughQueue(ctx, s.scheduler, s.store, keep, func() (ApplyResult, *change.Change, error) {
+		return s.apply(ctx, p, r, way, keep)
+	})
+	// Harm that replay finds at the change's turn is reported as if the request had found it.
+	why, refused := errors.AsType[*change.Reason](err)
+	if refused && res.Plan != nil && why.Code == change.CodeDisruptive && why.Effects != nil {
+		err = disruptiveBy(res.Plan, why)
+	}
+	if out.change == nil {
+		return res, nil, err
+	}
+	res.complete(out)
+	if res.Applied {
+		s.sources.add(r.recorded, res.Version)
+	}
+	return res, out.change, err
+}
+
+func (s *Applier) checkSafe(ctx context.Context, r *Submission, way route) error {
+	if !way.safe {
 		return fmt.Errorf("a safe apply needs the queue of changes: %w", model.ErrStoreUnsupported)
 	}
 	return cmp.Or(model.JoinProblems(checkAccepted(r.Accept), r.Rollout.checkSafe()), s.settings.checkTrial(ctx, r.Rollout))
 }
 
-// disruptiveBy returns the error for a plan that replay has shown to be disruptive.
-func disruptiveBy(plan *snapshot.Plan, why *change.Reason) error {
-	markHarm(plan, why.Effects)
-	return fmt.Errorf("%w: %w", &model.DisruptiveError{Plan: plan}, why)
-}
-
-// apply carries out a valid request: it builds, decides, signs and publishes. If the request goes
-// through the queue, it returns a change to submit instead of signing.
-func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (res ApplyResult, _ *change.Change, err error) {
-	done, err := s.queue.begin(ctx, p, r.Scope == nil && !r.DryRun, false)
+// apply carries out a valid request. If the request goes through the queue, it returns a change to
+// submit instead of publishing.
+func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, way route, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
+	publishesAll := r.Scope == nil && !r.DryRun
+	done, err := s.scheduler.begin(ctx, p, publishesAll, false)
 	if err != nil {
-		return res, nil, err
+		return ApplyResult{}, nil, err
 	}
 	defer done()
-	method, pre, blocked, err := s.build(ctx, r)
+	d, blocked, err := s.draftOf(ctx, p, r)
 	if err != nil {
-		return res, nil, err
+		return ApplyResult{}, nil, err
 	}
-	res = ApplyResult{ContentHash: pre.snap.ContentHash(), Zones: pre.snap.Len(), Plan: pre.plan}
-	if pre.changesNothing() && !r.Reseal {
-		res.Reason, res.Version, res.Generation = ReasonNoChanges, pre.live.Version, pre.platform.Generation
+	res := ApplyResult{ContentHash: d.snap.ContentHash(), Zones: d.snap.Len(), Plan: d.plan}
+	if d.changesNothing() && !r.Reseal {
+		res.Reason, res.Version, res.Generation = ReasonNoChanges, d.live.Version, d.platform.Generation
 		return res, nil, keep.saveUnchanged(ctx, res)
 	}
 
 	// The queue builds on the live version, so it can neither publish the first one nor repair one.
-	queued := s.queue.store != nil && (r.Scope != nil || blocked || r.Safe && pre.live != nil && !pre.repairs)
-	if err := s.decide(ctx, method, &pre, r, queued); err != nil {
+	canBeSafe := d.live != nil && !d.repairs
+	queued := way.merge || blocked || (way.safe && canBeSafe)
+	if err := s.pipeline.check(ctx, d, r.terms(d, queued)); err != nil {
 		return ApplyResult{}, nil, err
 	}
-	if r.DryRun {
+	switch {
+	case r.DryRun:
 		res.Reason = ReasonDryRun
 		return res, nil, nil
-	}
-	if queued {
-		c, err := s.changeOf(p, &pre, r)
+	case queued:
+		c, err := s.changeOf(p, &d.preview, r)
 		return res, c, err
 	}
+	res, err = s.publish(ctx, d, r, res, keep)
+	return res, nil, err
+}
 
-	c, err := s.publisher.sign(ctx, p, pre, r.ApplyRequest)
-	if err != nil {
-		return ApplyResult{}, nil, err
+// terms returns the terms on which r asks to publish d, or to queue it.
+func (r *Submission) terms(d *draft, queued bool) terms {
+	t := terms{
+		rules: applyRules, kind: change.KindApply, zones: d.plan.Zones,
+		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash,
 	}
-	var recorded map[zone.ID]*zone.Zone
-	if c.zones.Sources, recorded, err = s.sourcesOf(&pre); err == nil {
-		err = recordAttempts(&c, &pre, method.coordinated())
+	if queued {
+		t.stage = onSubmission
 	}
-	if err != nil {
-		return ApplyResult{}, nil, err
+	// An operator's consent to any disruption covers an edit that was rolled back.
+	operatorAccepts := !d.forTenant && r.AcceptDisruption
+	t.consent = change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack || operatorAccepts}
+	if r.DryRun {
+		t.consent = everyConsent
 	}
+	return t
+}
 
-	res.Version, res.Applied = c.sealed.Version, !method.coordinated()
-	if method.coordinated() {
+// publish publishes an admitted draft as the request's own version, and completes res.
+func (s *Applier) publish(ctx context.Context, d *draft, r *Submission, res ApplyResult, keep keeper[ApplyResult]) (ApplyResult, error) {
+	sources, recorded, err := s.sources.of(&d.preview)
+	if err != nil {
+		return ApplyResult{}, err
+	}
+	d.record.Sources = sources
+	if d.method.coordinated() {
 		res.Reason = ReasonRollout
+	} else {
+		res.Applied = true
 	}
-	res.Rollout, err = s.publisher.publish(ctx, p, method, c, &pre, func(generation uint64, id barrier.RolloutID) (*model.Replay, error) {
-		res.Generation, res.RolloutID = generation, id
+	ro, err := s.pipeline.publish(ctx, d, func(pub publication) (*model.Replay, error) {
+		res.Version, res.Generation, res.RolloutID = pub.version, pub.generation, pub.rollout
 		return keep.with(res)
 	})
 	if err != nil {
-		return ApplyResult{}, nil, staleIfConflict(err, func() (*snapshot.Plan, error) {
-			again, err := s.builder.preview(ctx, &r.ApplyRequest)
+		return ApplyResult{}, staleIfConflict(err, func() (*snapshot.Plan, error) {
+			again, err := s.builder.preview(ctx, r.options())
 			return again.plan, err
 		})
 	}
 	s.sources.add(recorded, res.Version)
-	return res, nil, nil
+	res.Rollout = ro
+	return res, nil
 }
 
-// recordAttempts notes which edits a candidate tries, so that they are recognised if it is undone.
-func recordAttempts(c *candidate, pre *preview, coordinated bool) (err error) {
-	for _, u := range pre.undone {
-		c.zones.Retried = append(c.zones.Retried, u.attempts...)
-	}
-	if coordinated {
-		c.zones.Proposed, err = attemptsOf(pre.old, c.snap)
-	}
-	return err
+func (r ApplyRequest) options() buildOptions {
+	return buildOptions{Scope: r.Scope, LiveOnly: r.LiveOnly, HoldBroken: r.HoldBroken}
 }
 
 func (r ApplyRequest) check() error {
@@ -267,80 +284,57 @@ func (r Submission) identity() any {
 	}{r, how}
 }
 
-// build resolves the rollout settings and builds the preview for an apply. It combines the problems
-// from both steps in one *ProblemsError. blocked means that the request must wait in the queue. The
-// caller must hold a build slot.
-func (s *Applier) build(ctx context.Context, r *Submission) (_ *publishing, _ preview, blocked bool, err error) {
-	options := r.Rollout
-	if r.Safe {
-		options = options.floor()
+// draftOf builds the saved zones of a request. It combines the problems of the rollout options and of
+// the zones in one *ProblemsError. blocked means that the request must wait in the queue. The caller
+// must hold a build slot.
+func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission) (_ *draft, blocked bool, err error) {
+	method, obstacle, err := s.methodFor(ctx, r)
+	badOptions, hasBadOptions := errors.AsType[*model.ProblemsError](err)
+	if err != nil && !hasBadOptions {
+		return nil, false, err
 	}
-	method, err := s.settings.resolve(ctx, options)
-	if err == nil {
-		err = s.queue.checkFreeze(ctx, method)
+	if obstacle != nil && !r.Queue {
+		return nil, false, obstacle
 	}
-	var obstacle error
-	if _, frozen := errors.AsType[*change.Reason](err); r.Queue && (frozen || errors.Is(err, model.ErrRolloutOpen)) {
-		obstacle, err = err, nil
-	}
-	badSettings, _ := errors.AsType[*model.ProblemsError](err)
-	if err != nil && badSettings == nil {
-		return nil, preview{}, false, err
-	}
-	pre, err := s.builder.preview(ctx, &r.ApplyRequest)
-	if badZones, ok := errors.AsType[*model.ProblemsError](err); ok && badSettings != nil {
-		err = &model.ProblemsError{Problems: slices.Concat(badSettings.Problems, badZones.Problems)}
-	} else if err == nil && badSettings != nil {
-		err = badSettings
-	}
-	if err == nil && pre.repairs {
-		err = obstacle // the queue builds on the live version, so it cannot repair it
-	}
-	if err != nil {
-		return nil, preview{}, false, err
+	pre, err := s.builder.preview(ctx, r.options())
+	badZones, hasBadZones := errors.AsType[*model.ProblemsError](err)
+	switch {
+	case hasBadZones && hasBadOptions:
+		return nil, false, &model.ProblemsError{Problems: slices.Concat(badOptions.Problems, badZones.Problems)}
+	case err != nil:
+		return nil, false, err
+	case hasBadOptions:
+		return nil, false, badOptions
+	case obstacle != nil && pre.repairs: // the queue builds on the live version, so it cannot repair it
+		return nil, false, obstacle
 	}
 	if pre.live == nil {
 		method.unmet = nil // the first version can only be published directly
 	}
-	return method, pre, obstacle != nil, nil
+	d := &draft{preview: pre, method: method, author: p, message: r.Message, scope: r.Scope.String()}
+	return d, obstacle != nil, nil
 }
 
-// changesNothing reports whether the live version already is what the preview would publish.
-func (pre *preview) changesNothing() bool {
-	return pre.live != nil && pre.live.ContentHash == pre.snap.ContentHash() &&
-		pre.plan.SigningKey == nil && !pre.outdated() && pre.lost == nil && !pre.repairs
-}
-
-// decide returns an error if the preview must not be published. It runs before a version number is
-// allocated, so a refusal uses none. If the request is queued, replay follows at its turn.
-func (s *Applier) decide(ctx context.Context, method *publishing, pre *preview, r *Submission, queued bool) error {
-	safe := r.Safe && queued
-	switch {
-	case pre.forTenant && (pre.outdated() || pre.plan.SigningKey != nil):
-		return model.Malformed("", "", "operator_required", "the platform is recovering or changing its signing key; retry after an operator has published")
-	case pre.platform.Ahead != nil && pre.plan.Disruptive:
-		return s.publisher.maySign(pre.platform)
-	case pre.unverified != nil && pre.repairs && method.coordinated():
-		return model.Malformed("", "", archive.CodeDamaged, "nodes cannot take part in a rollout while the live version is damaged; repeat the apply with --direct")
-	case !pre.matches(r.ExpectedContentHash):
-		return &model.PlanChangedError{Plan: pre.plan}
-	case pre.plan.Disruptive && !r.AcceptDisruption && !r.DryRun && (!safe || pre.beyondReplay(pre.plan.Zones)):
-		return &model.DisruptiveError{Plan: pre.plan}
-	case (pre.forTenant || safe && !r.AcceptDisruption) && !r.AcceptRolledBack && !r.DryRun && slices.ContainsFunc(pre.plan.Zones, pre.wasVetoed):
-		return errRolledBack()
+// methodFor resolves the rollout options of a request. obstacle is an open rollout or a freeze, for
+// which the request could wait in the queue.
+func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *publishing, obstacle, err error) {
+	options := r.Rollout
+	if r.Safe {
+		options = options.floor()
 	}
-	if err := cmp.Or(method.checkMethod(), s.publisher.maySign(pre.platform)); err != nil {
-		return err
+	method, err = s.settings.resolve(ctx, options)
+	if errors.Is(err, model.ErrRolloutOpen) {
+		return method, err, nil
 	}
-	switch {
-	case !safe && method.needsReplay():
-		return s.previews.requireReplay(ctx, pre)
-	case queued, r.DryRun, r.AcceptDisruption, method.acceptImpact:
-		return nil
+	if err != nil {
+		return nil, nil, err
 	}
-	impact, err := s.previews.replayIfPossible(ctx, pre.sides())
-	if err == nil && impact.Harmful {
-		err = disruptiveBy(pre.plan, refusalFor(change.CodeDisruptive, unaccepted(impact.Effects, nil)))
+	freeze, err := s.scheduler.freeze(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
-	return err
+	if heldByFreeze(freeze, change.KindApply, method.override) {
+		return method, errFrozen(), nil
+	}
+	return method, nil, nil
 }

@@ -8,7 +8,7 @@ import (
 
 // changeOf returns the change that publishes the pending edits of a preview as they are now.
 func (s *Applier) changeOf(p model.Principal, pre *preview, r *Submission) (c *change.Change, err error) {
-	c = s.queue.newChange(p, change.KindApply, r.Message, r.Rollout)
+	c = newChange(s.clock, p, change.KindApply, r.Message, r.Rollout)
 	c.Immediate, c.Reseal, c.Scope = !r.Queue, r.Reseal, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack || p.Operator && r.AcceptDisruption}
 	c.Safe, c.Accept = r.Safe, r.Accept
@@ -21,7 +21,7 @@ func (s *Applier) changeOf(p model.Principal, pre *preview, r *Submission) (c *c
 		}
 	}
 	c.Content.Reviewed = disruptions(pre.plan.Zones)
-	c.Content.Sources, r.recorded, err = s.sourcesOf(pre)
+	c.Content.Sources, r.recorded, err = s.sources.of(pre)
 	return c, err
 }
 

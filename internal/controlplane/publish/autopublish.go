@@ -46,8 +46,8 @@ type AutoPublisher struct {
 	workspaces *access.Workspaces
 	settings   *Settings
 	builder    *Builder
-	previews   *Previews
-	queue      *Queue
+	pipeline   *pipeline
+	scheduler  Scheduler
 
 	pending map[zone.ID]pendingZone
 	// Step is idle until recheckAt, unless the newest audit entry is no longer lastAudit.
@@ -124,14 +124,14 @@ func (a *AutoPublisher) Step(ctx context.Context) error {
 	changes := map[string]*change.Change{}
 	for z := range pre.built.Selected() {
 		if changes[z.Workspace] == nil {
-			changes[z.Workspace] = a.queue.newChange(model.Principal{}, change.KindAutomatic, "automatic publishing", nil)
-			changes[z.Workspace].Safe = a.queue.store != nil // the queue stores what the trial needs to know
+			changes[z.Workspace] = newChange(a.clock, model.Principal{}, change.KindAutomatic, "automatic publishing", nil)
+			changes[z.Workspace].Safe = a.scheduler.route(route{safe: true}).safe
 		}
 		if err := addPending(changes[z.Workspace], z); err != nil {
 			return err
 		}
 	}
-	return a.queue.submitAll(ctx, slices.Collect(maps.Values(changes)))
+	return a.scheduler.submitAll(ctx, slices.Collect(maps.Values(changes)))
 }
 
 // enabledZones returns a filter for the zones that may be published, or nil if there are none.
@@ -172,7 +172,7 @@ func (a *AutoPublisher) due(ctx context.Context) (bool, error) {
 
 // choose returns a preview of the zones to publish, or nil if there are none.
 func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *preview, err error) {
-	busy, err := a.queue.busyZones(ctx)
+	busy, err := a.scheduler.busyZones(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -205,7 +205,7 @@ func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, str
 			delete(sel.ids, held.ID)
 		}
 		for _, z := range pre.plan.Zones {
-			if pre.needsReview(z) || pre.undone[z.ID].onTrial {
+			if ReviewReason(&pre, z) != nil || pre.undone[z.ID].onTrial {
 				delete(sel.ids, z.ID)
 			}
 		}
@@ -227,10 +227,12 @@ func (a *AutoPublisher) withholdHarmful(ctx context.Context, pre *preview, sel *
 	if pre.plan.Disruptive {
 		return nil
 	}
-	impact, err := a.previews.replayIfPossible(ctx, sides{pre.old, pre.snap})
+	d := &draft{preview: *pre}
+	err := a.pipeline.replay(ctx, d, false)
 	if err != nil {
 		return err
 	}
+	impact := d.impact
 	var withheld []model.ZoneAttempt
 	for _, z := range pre.plan.Zones {
 		live, next := model.ZoneIn(pre.old, z.ID), pre.snap.Zone(z.ID)
@@ -274,11 +276,4 @@ func (a *AutoPublisher) settled(c *snapshot.Composition) map[zone.ID]string {
 	}
 	a.pending = pending
 	return ids
-}
-
-// needsReview reports whether a change in the preview must not be published automatically.
-func (pre *preview) needsReview(z snapshot.ZoneChange) bool {
-	u := pre.undone[z.ID]
-	_, operatorOnly := pre.operatorOnly[z.ID]
-	return operatorOnly || z.Disruptive || z.Warning != "" || u.cancelled || u.rejection != ""
 }

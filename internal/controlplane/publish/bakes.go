@@ -33,18 +33,18 @@ const (
 // bake. Every control plane runs one. A zone is still rolled back only once, because the change
 // that rolls it back has an idempotency key.
 type Bakes struct {
-	store    Store
-	cohort   model.Cohort // may be nil
-	clock    *model.Clock
-	log      *slog.Logger
-	state    *live.State
-	versions *live.Versions
-	presence *fleet.Presence
-	builder  *Builder
-	evidence *Evidence
-	previews *Previews
-	queue    *Queue
-	events   *events
+	store     Store
+	cohort    model.Cohort // may be nil
+	clock     *model.Clock
+	log       *slog.Logger
+	state     *live.State
+	versions  *live.Versions
+	presence  *fleet.Presence
+	builder   *Builder
+	evidence  *Evidence
+	previews  *Previews
+	scheduler Scheduler
+	events    *events
 
 	wake     chan struct{}
 	warnings atomic.Pointer[map[zone.ID]model.Problem]

@@ -68,7 +68,7 @@ func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
 func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i int) (*change.Change, error) {
 	r := o.stored.Bake.Rollbacks[i]
 	message := fmt.Sprintf("bake of v%d: %s", o.rollout.Version, strings.Join(strings.Fields(r.Reason), " "))
-	c := b.queue.newChange(model.Principal{}, change.KindRollback, safetext.Clip(message, model.MaxMessage), &RolloutRequest{Mode: RolloutDirect})
+	c := newChange(b.clock, model.Principal{}, change.KindRollback, safetext.Clip(message, model.MaxMessage), &RolloutRequest{Mode: RolloutDirect})
 	c.Urgent, c.Consent, c.Scope = true, change.Consent{Disruption: true, RolledBack: true}, strings.Join(r.Zones, " ")
 	for _, text := range r.Zones {
 		name, err := zone.ParseName(text)
@@ -88,8 +88,5 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings)})
 		}
 	}
-	if b.queue.store == nil {
-		return c, b.queue.publishUnqueued(ctx, []*change.Change{c})
-	}
-	return b.queue.submit(ctx, c, model.Replay{Key: fmt.Sprintf("bake/%s/%d", o.ID, i)})
+	return b.scheduler.submit(ctx, c, model.Replay{Key: fmt.Sprintf("bake/%s/%d", o.ID, i)})
 }

@@ -87,9 +87,16 @@ func (pre *preview) beyondReplay(zones []snapshot.ZoneChange) bool {
 		slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return slices.Contains(pre.takeovers, z.ID) })
 }
 
-// preview builds and diffs the content that r publishes, without allocating a version. The caller
+// buildOptions selects the content of a build. The zero value selects all saved zones.
+type buildOptions struct {
+	Scope      *Scope
+	LiveOnly   bool // build the live content, without pending edits
+	HoldBroken bool // leave invalid zones at their live content
+}
+
+// preview builds and diffs the content that r selects, without allocating a version. The caller
 // must hold a build slot.
-func (s *Builder) preview(ctx context.Context, r *ApplyRequest) (preview, error) {
+func (s *Builder) preview(ctx context.Context, r buildOptions) (preview, error) {
 	sel, err := s.resolveScope(ctx, r.Scope)
 	if err != nil {
 		return preview{}, err
@@ -203,4 +210,29 @@ func (s *Builder) editors(ctx context.Context, saved *savedRows, id zone.ID, nam
 		}
 	}
 	return s.store.ZoneEditors(ctx, saved.find(id).Workspace, name, last.CreatedAt)
+}
+
+// changesNothing reports whether the live version already is what the preview would publish.
+func (pre *preview) changesNothing() bool {
+	return pre.live != nil && pre.live.ContentHash == pre.snap.ContentHash() &&
+		pre.plan.SigningKey == nil && !pre.outdated() && pre.lost == nil && !pre.repairs
+}
+
+// disruptions returns a sorted hash for each way in which a plan's zones can interrupt traffic.
+func disruptions(zones []snapshot.ZoneChange) (hashes []string) {
+	note := func(parts ...any) {
+		hashes = append(hashes, fmt.Sprintf("%.8x", blake3.Sum256(fmt.Appendln(nil, parts...))))
+	}
+	for _, z := range zones {
+		if z.Disruptive {
+			note(z.ID, z.Action)
+		}
+		for _, l := range z.Lines {
+			if l.Disruptive {
+				note(z.ID, l.Kind, l.Text)
+			}
+		}
+	}
+	slices.Sort(hashes)
+	return hashes
 }

@@ -64,7 +64,7 @@ func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set
 	if err := set.check(p); err != nil {
 		return res, err
 	}
-	c := s.queue.newChange(p, change.KindOps, set.Message, nil)
+	c := newChange(s.clock, p, change.KindOps, set.Message, nil)
 	c.Scope = z.Name.String()
 	addZone(c, change.ZoneRef{ID: z.ID, Name: z.Name, Workspace: z.Workspace}, change.ZoneContent{Ops: ops})
 	res, err = s.send(ctx, p, c, set.ChangeOptions)
@@ -91,7 +91,7 @@ func (s *Changes) Revert(ctx context.Context, p model.Principal, id string, o Ch
 		return res, err
 	}
 	o.Message = cmp.Or(o.Message, "revert change "+old.ID)
-	c := s.queue.newChange(p, change.KindRevert, o.Message, nil)
+	c := newChange(s.clock, p, change.KindRevert, o.Message, nil)
 	c.Reverts, c.Scope = old.ID, zoneNames(old)
 	for i, content := range old.Content.Zones {
 		if content.Add || content.Remove || old.Kind == change.KindRollback {
@@ -177,7 +177,7 @@ func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change,
 
 // dryRun returns the plan of c and its impact, which show what needs consent.
 func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Change) (res ChangeResult, err error) {
-	c.Consent = change.Consent{Disruption: true, RolledBack: true}
+	c.Consent = everyConsent
 	mg, err := s.queue.merger.preview(ctx, c)
 	if err != nil {
 		return res, err
@@ -185,7 +185,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	if res.Plan = mg.plan; !p.Operator {
 		concealPlan(res.Plan)
 	}
-	if res.Impact, err = s.queue.merger.previews.replayFor(ctx, p, mg.sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
+	if res.Impact, err = s.queue.merger.pipeline.previews.replayFor(ctx, p, mg.sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
 		err = nil
 	}
 	return res, err

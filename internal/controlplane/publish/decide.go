@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Audit log actions for rollout state changes. See also actionPropose.
+// Audit log actions for rollout state changes.
 const (
 	actionStage         = "rollout.stage"
 	actionRolloutCommit = "rollout.commit"
@@ -96,11 +96,16 @@ func (s *Decider) settle(f DecisionFacts, kind seal.ActivationKind, audit model.
 	}
 	pub := &model.Publication{SeenGeneration: f.Platform.Generation, Activation: act, Signed: signed, By: f.Row.By, At: at, Audit: audit}
 	if l := f.Live; l != nil && l.KeyID != f.Candidate.KeyID {
-		a := s.audit.Entry(model.Principal{}, "", actionKeySwitch, string(f.Candidate.KeyID))
-		a.Detail = model.AuditDetail(map[string]any{"before": string(l.KeyID)})
-		pub.Also = []model.AuditEntry{a}
+		pub.Also = []model.AuditEntry{keySwitchEntry(s.audit, model.Principal{}, l.KeyID, f.Candidate.KeyID)}
 	}
 	return pub, nil
+}
+
+// keySwitchEntry returns the audit entry for the first publication with a new signing key.
+func keySwitchEntry(audit *access.AuditLog, p model.Principal, before, after seal.KeyID) model.AuditEntry {
+	a := audit.Entry(p, "", "config.key_switch", string(after))
+	a.Detail = model.AuditDetail(map[string]any{"before": string(before)})
+	return a
 }
 
 // takeBack reactivates the live snapshot under the next generation, so that all nodes converge

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
@@ -25,12 +24,6 @@ func effectsOf(effects []evidence.ImpactEffect, zones []snapshot.ZoneChange) []e
 // unaccepted returns the harmful effects that accepted does not cover.
 func unaccepted(effects []evidence.ImpactEffect, accepted []string) []evidence.ImpactEffect {
 	return slices.DeleteFunc(slices.Clone(effects), func(e evidence.ImpactEffect) bool { return !e.Harmful || evidence.Accepts(accepted, &e) })
-}
-
-// omitsHarm reports whether harmful effects may be missing from the list.
-func omitsHarm(impact *Impact) bool {
-	n := len(impact.Effects)
-	return impact.OmittedEffects > 0 && n > 0 && impact.Effects[n-1].Harmful
 }
 
 // dependentName replaces the name of an effect on another zone.
@@ -70,18 +63,6 @@ func markHarm(plan *snapshot.Plan, effects []evidence.ImpactEffect) {
 			z.Lines = append(slices.Clip(z.Lines), snapshot.Line{Kind: "traffic", Text: "replay predicts " + plural.Count(len(own), "harmful effect"), Disruptive: true})
 		}
 	}
-}
-
-// refusalFor returns the reason for refusing a change with the given effects, which must be concealed.
-// Its message has no counts or examples, because every member of the workspace can read it.
-func refusalFor(code string, effects []evidence.ImpactEffect) *change.Reason {
-	e, more := effects[0], ""
-	if len(effects) > 1 {
-		more = fmt.Sprintf(", and %d more", len(effects)-1)
-	}
-	why := change.Because(code, "%s: %s: %s%s", evidence.PredictsHarm, e.Name, e.Change(), more)
-	why.Effects = effects
-	return why
 }
 
 // scrutinyOf returns what must follow the replay of a zone's safe change.

@@ -36,29 +36,30 @@ func (r RollbackRequest) withDefaults(p model.Principal) (RollbackRequest, error
 	return r, rollout.mayOverride(p)
 }
 
-// aimPastRollout is like aim, but ends an open rollout once an emergency rollback has passed all
-// other checks.
-func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r RollbackRequest) (*publishing, *target, error) {
-	h, t, err := s.aim(ctx, p, r)
-	if err != nil || h.head.Rollout == nil || !h.head.Rollout.Open() {
-		return h, t, err
+// aimPastRollout ends an open rollout for an emergency rollback to t, which has passed all other
+// checks. It then finds the target again.
+func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r RollbackRequest, t *target) (*target, error) {
+	open := t.method.openRollout()
+	if open == nil {
+		return t, nil
 	}
-	open := h.head.Rollout
-	if t.row.Version != t.live.Version { // otherwise the rollout itself is being undone
+	if t.storedVersion() != t.live.Version { // otherwise the rollout itself is being undone
 		undone := changedIDs(t.old, t.snap)
-		if err := s.queue.spare(ctx, open, func(z change.ZoneRef) bool { return undone[z.ID] }); err != nil {
-			return nil, nil, err
+		if err := s.scheduler.spare(ctx, open, func(z change.ZoneRef) bool { return undone[z.ID] }); err != nil {
+			return nil, err
 		}
 	}
 	reverted, err := s.rollouts.supersede(ctx, p, open, emergencyReason)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	// A revert raises the generation, so the caller's expected generation may no longer match. Use
 	// the content hash instead to detect a change of the rollback's target.
 	r.ExpectedGeneration, r.ExpectedContentHash = 0, t.snap.ContentHash()
-	if h, t, err = s.aim(ctx, p, r); err == nil {
-		t.revertedTrial = reverted
+	t, err = s.aim(ctx, p, r)
+	if err != nil {
+		return nil, err
 	}
-	return h, t, err
+	t.revertedTrial = reverted
+	return t, nil
 }

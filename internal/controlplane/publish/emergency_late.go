@@ -46,16 +46,11 @@ func (r RollbackRequest) afterUndo(live, undone uint64, what string) RollbackReq
 	if r.Scope == nil {
 		r.Version = live
 	} else {
-		r.Scope = r.Scope.withUndone(undone)
+		r.undone = undone
 	}
 	if r.ExpectedContentHash != "" { // the undo may have raised the generation since the dry run
 		r.ExpectedGeneration = 0
 	}
 	r.alreadyUndone = what + " automatically just before this command. To go further back, repeat the command or name a version."
 	return r
-}
-
-func (sc Scope) withUndone(version uint64) *Scope {
-	sc.undone = version
-	return &sc
 }

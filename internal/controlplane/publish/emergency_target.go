@@ -26,7 +26,7 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 	switch onTrial := open != nil && open.OnTrial() && !isRollback; {
 	case err != nil:
 	case r.Scope != nil && onTrial:
-		r.Scope = r.Scope.withUndone(open.Version)
+		r.undone = open.Version
 	case undone != 0 && !onTrial && !isRollback:
 		r = r.afterUndo(live.Version, undone, what)
 	case r.Scope != nil:
@@ -74,7 +74,7 @@ func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow
 				for id := range ids {
 					ids[id] = owners[id]
 				}
-				return parent, &Scope{ids: ids}, cmp.Or(err, s.requireTarget(ctx, version))
+				return parent, scopeOfIDs(ids), cmp.Or(err, s.requireTarget(ctx, version))
 			}
 		}
 		v, version, parent = before, parent, before.Row.ParentVersion

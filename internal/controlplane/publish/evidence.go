@@ -10,7 +10,9 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -68,6 +70,25 @@ type Evidence struct {
 	harm, silence lasting
 	arrivals      arrivals
 	acceptances   acceptances
+}
+
+// newRollout returns the proposal of a version with the given method. generation is the live one.
+func (e *Evidence) newRollout(h *publishing, row model.RolloutRow, generation uint64) NewRollout {
+	row.Margin = h.Margin
+	row.Trial = h.Policy.Trial
+	n := NewRollout{
+		Row: row, SeenGeneration: generation, Stages: h.stages, Observation: e.observe(h, &row),
+		Proposal: barrier.Proposal{
+			ID: row.ID, Proposer: safetext.Clip(row.By, barrier.MaxNameBytes),
+			Digest: barrier.Digest(nodeproto.CandidateDigest(row.ContentHash)), Version: row.Version,
+			RosterRevision: h.roster.Revision, Seen: h.head.Generation, After: generation,
+			Deadline: h.Deadline, Window: h.ConfirmWindow,
+		},
+	}
+	if h.ConfirmWindow > 0 {
+		n.Proposal.Soak = h.Soak
+	}
+	return n
 }
 
 // observe returns the observation to store with a proposal, or nil if it needs none. A rollback may

@@ -21,14 +21,15 @@ type answered interface{ ApplyResult | RollbackResult }
 
 // keeper stores a request's result under its idempotency key. The zero value stores nothing.
 type keeper[T answered] struct {
-	*Publisher
+	store Store
+	clock *model.Clock
 	first model.Replay // Answer is unset; an empty Key disables storing
 }
 
 // once calls do, unless a result is already stored under key, in which case it returns that result.
 // The result is stored in the same transaction as the change, so the change happens at most once.
 // Errors are not stored: a failed request changes nothing and is evaluated again on retry.
-func once[T answered](ctx context.Context, s *Publisher, p model.Principal, action, key string, request any, do func(keeper[T]) (T, error)) (T, error) {
+func once[T answered](ctx context.Context, store Store, clock *model.Clock, p model.Principal, action, key string, request any, do func(keeper[T]) (T, error)) (T, error) {
 	var none T
 	if key == "" {
 		return do(keeper[T]{})
@@ -37,8 +38,8 @@ func once[T answered](ctx context.Context, s *Publisher, p model.Principal, acti
 	if err != nil {
 		return none, err
 	}
-	first.At = s.clock.Now().UTC()
-	keep := keeper[T]{s, first}
+	first.At = clock.Now().UTC()
+	keep := keeper[T]{store, clock, first}
 	if first, found, err := keep.find(ctx); found || err != nil {
 		return first, err
 	}

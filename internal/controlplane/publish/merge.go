@@ -19,11 +19,9 @@ import (
 // merged is the live version with some changes applied.
 type merged struct {
 	target
-	changes []*change.Change
 	zones   map[zone.ID]*mergedZone
 	sources []model.ZoneSource
-	impact  *Impact // nil unless it was replayed
-	served  bool    // if it was replayed: some node has connected
+	served  bool // if it was replayed: some node has connected
 }
 
 // mergedZone is one zone of merged.
@@ -40,7 +38,8 @@ type mergedZone struct {
 // merge applies changes in order to the live version, and sets their resolved content. It leaves out
 // those that conflict. If the result is invalid, it returns both it and a *ProblemsError.
 func (m *merger) merge(ctx context.Context, saved *savedRows, changes []*change.Change) (*merged, verdicts, error) {
-	mg := &merged{target: target{preview: preview{savedRows: saved}}, zones: map[zone.ID]*mergedZone{}}
+	mg := &merged{zones: map[zone.ID]*mergedZone{}}
+	mg.savedRows = saved
 	left, waiting := verdicts{}, map[zone.ID]bool{}
 	for _, c := range changes {
 		waits := slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return waiting[z.ID] })
@@ -322,9 +321,9 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 		return err
 	}
 	pre.savedRows = mg.savedRows
-	mg.preview, mg.from = pre, map[zone.ID]uint64{}
+	mg.preview, mg.restoredFrom = pre, map[zone.ID]uint64{}
 	for id, z := range mg.zones {
-		mg.from[id] = z.from
+		mg.restoredFrom[id] = z.from
 		if served := mg.snap.Zone(id); z.newSource && served != nil {
 			source, err := sourceOf(withCurrentSources(served, z.draft), served)
 			if err != nil {

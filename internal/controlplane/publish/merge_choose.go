@@ -3,30 +3,27 @@ package publish
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/zeebo/blake3"
-
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // merger turns a batch of changes into one version. It stores no state of changes itself.
 type merger struct {
-	store     Store
-	clock     *model.Clock
-	audit     *access.AuditLog
-	settings  *Settings
-	builder   *Builder
-	previews  *Previews
-	publisher *Publisher
-	restorer  *Restorer
+	store    Store
+	clock    *model.Clock
+	audit    *access.AuditLog
+	settings *Settings
+	builder  *Builder
+	nodes    *fleet.Nodes
+	pipeline *pipeline
+	restorer *Restorer
 }
 
 // verdicts holds the changes to leave out of a version. A change with a nil reason stays queued.
@@ -151,17 +148,15 @@ func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (sav
 	}
 	// Completing a recovery or a key rotation affects all zones, so an operator's change does it alone.
 	saved.forTenant = !m.builder.needsOperator(saved)
-	if m.publisher.maySign(saved.platform) != nil || saved.unverified != nil || !saved.forTenant && c.Priority() < change.PriorityOperator {
-		return nil, change.Because(change.CodeOperator, "the platform is recovering or changing its signing key; an operator must publish first")
-	}
 	if saved.live == nil {
 		a.method.unmet = nil // the first version can only be published directly
 	}
 	if c.Kind == change.KindRollback && a.method.override == "" {
 		a.method.override = rollbackOverride(c.Message)
 	}
-	if e, ok := errors.AsType[*model.ProblemsError](a.method.checkMethod()); ok {
-		return nil, change.Because(e.Problems[0].Code, "%s", e.Problems[0].Message)
+	d := &draft{preview: preview{savedRows: saved}, method: a.method}
+	if why := m.pipeline.admit(d, termsOf(c, batchRules, nil)); why != nil {
+		return nil, why.asReason(d, c)
 	}
 	return saved, nil
 }
@@ -190,7 +185,7 @@ func (m *merger) check(ctx context.Context, saved *savedRows, changes []*change.
 	case isInvalid:
 		more, err = m.isolate(ctx, mg, problems.Problems)
 	case err == nil && len(mg.changes) > 0:
-		more = mg.judge(m.clock.Now())
+		more = m.admitEach(mg)
 	}
 	maps.Copy(left, more)
 	return mg, left, err
@@ -252,106 +247,17 @@ func (mg *merged) halve(left verdicts) {
 	}
 }
 
-// maxReasonProblems limits the problems that are stored with a change.
-const maxReasonProblems = 20
-
-// invalid returns the reason for refusing c, without details of other zones.
-func invalid(c *change.Change, problems []model.Problem) *change.Reason {
-	own := slices.DeleteFunc(slices.Clone(problems), func(p model.Problem) bool {
-		return p.Zone != "" && !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return z.Name.String() == p.Zone })
-	})
-	if len(own) == 0 {
-		own = []model.Problem{{Code: problems[0].Code, Message: "the change would make a parent or child zone invalid"}}
+// admitEach admits each change of mg on its own terms.
+func (m *merger) admitEach(mg *merged) verdicts {
+	if mg.changes[0].Kind == change.KindRollback { // it is the only change
+		mg.checkCertificates(m.clock.Now())
 	}
-	own = own[:min(len(own), maxReasonProblems)]
-	for i := range own {
-		own[i].EditedBy = "" // drafts are not part of the change
-	}
-	concealProblems(own)
-	return &change.Reason{Code: change.CodeProblems, Message: (&model.ProblemsError{Problems: own}).Error(), Problems: own}
-}
-
-// judge checks each change against the consent and the conditions that it came with.
-func (mg *merged) judge(now time.Time) verdicts {
-	left, planned := verdicts{}, mg.planned()
+	left := verdicts{}
+	planned := mg.planned()
 	for _, c := range mg.changes {
-		if why := mg.objection(c, planned[c], now); why != nil {
-			mg.blame(left, c, why)
+		if why := m.pipeline.admit(&mg.draft, termsOf(c, changeRules, planned[c])); why != nil {
+			mg.blame(left, c, why.asReason(&mg.draft, c))
 		}
 	}
 	return left
-}
-
-// objection returns why c must not be published with the given plan of its zones, or nil.
-func (mg *merged) objection(c *change.Change, zones []snapshot.ZoneChange, now time.Time) *change.Reason {
-	disruptive := slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return z.Disruptive })
-	if c.Kind == change.KindRollback && !c.Consent.Expired {
-		if mg.checkCertificates(now); mg.expired != nil {
-			return invalid(c, []model.Problem{*mg.expired[0]})
-		}
-	}
-	for _, z := range zones {
-		if problem, barred := mg.bars(z.ID, c.Author.Vouches); barred && !c.Author.Operator && c.Kind != change.KindRollback {
-			return invalid(c, []model.Problem{problem})
-		}
-	}
-	switch {
-	case c.IfContentHash != "" && c.IfContentHash != mg.snap.ContentHash(),
-		c.Kind == change.KindApply && !isSubset(disruptions(zones), c.Content.Reviewed):
-		return change.Because(change.CodePlanChanged, "its plan changed while it was waiting; review the plan and try again")
-	case c.Kind == change.KindAutomatic && slices.ContainsFunc(zones, mg.needsReview):
-		return change.Because(change.CodeDisruptive, "it needs a review; see gdn status")
-	case !c.Consent.RolledBack && slices.ContainsFunc(zones, mg.wasVetoed):
-		return errRolledBack()
-	case c.Consent.Disruption, c.Safe && !mg.beyondReplay(zones), !disruptive && (mg.forTenant || !mg.plan.Disruptive):
-		return nil
-	}
-	why := change.Because(change.CodeDisruptive, "the change can interrupt traffic; to publish it, repeat it with accept_disruption")
-	plan := &snapshot.Plan{Zones: slices.Clone(zones)}
-	for i := range plan.Zones {
-		plan.Zones[i].Lines = slices.Clone(plan.Zones[i].Lines)
-	}
-	concealPlan(plan)
-	for _, z := range plan.Zones {
-		for _, l := range z.Lines {
-			if l.Disruptive && len(why.Problems) < maxReasonProblems {
-				why.Problems = append(why.Problems, model.Problem{Zone: z.Name.String(), Object: l.Kind, Code: change.CodeDisruptive, Message: l.Text})
-			}
-		}
-	}
-	return why
-}
-
-// wasVetoed reports whether publishing a zone's edits again needs its own consent.
-func (pre *preview) wasVetoed(z snapshot.ZoneChange) bool { return pre.undone[z.ID].vetoed }
-
-func errRolledBack() *change.Reason {
-	return change.Because(change.CodeRolledBack, "the change repeats an edit that was rolled back; that needs accept_rolled_back, "+
-		"from an operator or a token with the action republish")
-}
-
-// disruptions returns a sorted hash for each way in which a plan's zones can interrupt traffic.
-func disruptions(zones []snapshot.ZoneChange) (hashes []string) {
-	note := func(parts ...any) {
-		hashes = append(hashes, fmt.Sprintf("%.8x", blake3.Sum256(fmt.Appendln(nil, parts...))))
-	}
-	for _, z := range zones {
-		if z.Disruptive {
-			note(z.ID, z.Action)
-		}
-		for _, l := range z.Lines {
-			if l.Disruptive {
-				note(z.ID, l.Kind, l.Text)
-			}
-		}
-	}
-	slices.Sort(hashes)
-	return hashes
-}
-
-func isSubset(some, sorted []string) bool {
-	return !slices.ContainsFunc(some, func(s string) bool {
-		_, found := slices.BinarySearch(sorted, s)
-		return !found
-	})
 }

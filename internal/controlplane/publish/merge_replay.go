@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -22,70 +21,66 @@ func (mg *merged) planned() map[*change.Change][]snapshot.ZoneChange {
 	return planned
 }
 
-// harmCode returns the code with which predicted harm refuses c, or "" if c needs no replay here.
-func (h *publishing) harmCode(c *change.Change) string {
-	switch {
-	case c.Kind == change.KindRollback || h.acceptImpact:
-		return ""
-	case c.Safe:
-		return change.CodeConsent
-	case h.needsReplay() && !c.Immediate: // an immediate change was replayed when it was requested
-		return change.CodeHarmful
-	case !c.Consent.Disruption && !h.needsReplay():
-		return change.CodeDisruptive
-	}
-	return ""
-}
-
-// replay has the nodes replay the merged version, unless all its changes have blanket consent. It
-// refuses the changes with harmful effects that they do not accept, and sets mg.impact.
+// replay has the nodes replay the merged version, unless none of its changes needs that. It refuses
+// the changes with harmful effects that they do not accept.
 func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (verdicts, error) {
-	if mg.live == nil || !slices.ContainsFunc(mg.changes, func(c *change.Change) bool { return method.harmCode(c) != "" }) {
+	needsReplay := func(c *change.Change) bool { return harmCode(method, termsOf(c, nil, nil)) != "" }
+	if mg.live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
 		return nil, nil
 	}
-	impact, err := m.previews.replayIfPossible(ctx, mg.sides())
-	if err != nil {
+	if err := m.pipeline.replay(ctx, &mg.draft, false); err != nil {
 		return nil, err
 	}
-	if mg.impact, mg.served = impact, impact.Nodes > 0; !mg.served {
-		nodes, err := m.previews.nodes.Active(ctx)
-		if err != nil {
-			return nil, err
-		}
-		mg.served = slices.ContainsFunc(nodes, func(n model.Node) bool { return n.Acked != nil })
+	if err := m.noteServed(ctx, mg); err != nil {
+		return nil, err
 	}
-	left, planned, harmful := verdicts{}, mg.planned(), false
+	left := verdicts{}
+	harmful := false
+	planned := mg.planned()
 	for _, c := range mg.changes {
-		effects := effectsOf(impact.Effects, planned[c])
-		c.Content.Effects, c.Checks.Replay = effects, coverageOf(impact, planned[c])
-		harm := mg.harmOf(c, effects)
-		if len(harm) == 0 || method.harmCode(c) == "" {
+		c.Content.Effects = effectsOf(mg.impact.Effects, planned[c])
+		c.Checks.Replay = coverageOf(mg.impact, planned[c])
+		why := admitEffects(method, termsOf(c, nil, planned[c]), mg.harmOf(c, c.Content.Effects))
+		if why == nil {
 			continue
 		}
-		if harmful = true; len(mg.changes) == 1 {
-			left[c] = refusalFor(method.harmCode(c), mg.sides().conceal(harm, planned[c]))
+		harmful = true
+		if len(mg.changes) == 1 {
+			left[c] = why.asReason(&mg.draft, c)
 		} else if err := m.replayAlone(ctx, method, mg, c, left); err != nil {
 			return nil, err
 		}
 	}
+	if len(left) > 0 {
+		return left, nil
+	}
+
+	// The changes of a batch have the same method, so the first stands for all.
 	first := mg.changes[0]
-	required := method.needsReplay() && method.harmCode(first) != "" || first.Safe && method.Policy.RequiresReplay()
-	gap, _ := errors.AsType[*model.ProblemsError](replayGap(impact))
+	gap := admitCoverage(method, termsOf(first, nil, nil), mg.impact)
 	switch {
-	case len(left) > 0:
-	case required && gap != nil && impact.Nodes == 0:
+	case gap != nil && gap.code == codeImpactUnknown: // no node replayed, and a smaller batch would not help
 		for _, c := range mg.changes {
-			left[c] = change.Because(codeImpactUnknown, "%s", concealMessage(codeImpactUnknown, ""))
+			left[c] = gap.asReason(&mg.draft, c)
 		}
-	case !harmful && !omitsHarm(impact) && (!required || gap == nil):
-	case len(mg.changes) > 1:
+	case gap == nil && !harmful:
+	case len(mg.changes) > 1: // they are harmful only together, or too many to replay
 		mg.halve(left)
-	case omitsHarm(impact):
-		left[first] = change.Because(change.CodeDisruptive, "the change has too many harmful effects to list; publish fewer zones at a time, or use accept_disruption")
 	default:
-		left[first] = invalid(first, gap.Problems)
+		left[first] = gap.asReason(&mg.draft, first)
 	}
 	return left, nil
+}
+
+// noteServed sets mg.served after a replay.
+func (m *merger) noteServed(ctx context.Context, mg *merged) error {
+	if mg.impact.Nodes > 0 {
+		mg.served = true
+		return nil
+	}
+	nodes, err := m.nodes.Active(ctx)
+	mg.served = slices.ContainsFunc(nodes, func(n model.Node) bool { return n.Acked != nil })
+	return err
 }
 
 // replayAlone adds a verdict on c to left if it is harmful without the other changes of mg. Through an

@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -49,26 +48,6 @@ func (r *savedRows) grantWarnings(c *snapshot.Composition) (warnings []snapshot.
 		})
 	}
 	return warnings
-}
-
-// sendOwners lets nodes apply the grants to the zones of a plan as soon as they serve them. A failure
-// must not stop a rollback, and the periodic pass repairs it.
-func (s *Publisher) sendOwners(ctx context.Context, pre *preview) {
-	if len(pre.grants) == 0 {
-		return
-	}
-	var proxying []zone.ID
-	for _, c := range pre.plan.Zones {
-		if z := pre.snap.Zone(c.ID); z != nil && (len(z.Pools) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
-			proxying = append(proxying, z.ID)
-		}
-	}
-	if proxying == nil {
-		return
-	}
-	if err := s.grants.SendOwners(ctx, proxying); err != nil {
-		s.log.Warn("nodes may briefly refuse the private origins of new zones", "error", err)
-	}
 }
 
 // markSharedOrigins leaves the zones with sharedOrigins to an operator. Tenants read the marks too, so

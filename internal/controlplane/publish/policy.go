@@ -25,6 +25,13 @@ func addPolicy(fields map[string]any, p Policy) {
 	}
 }
 
+// describe adds the settings of a rollout to an audit entry's fields.
+func (h *publishing) describe(fields map[string]any) {
+	fields["deadline"] = h.Deadline.String()
+	fields["confirm_window"] = h.ConfirmWindow.String()
+	addPolicy(fields, Policy{Trial: h.Policy.Trial})
+}
+
 // overrideTrial applies a request's trial settings. It reports those that would have no effect
 // because the rollout has no trial.
 func (h *publishing) overrideTrial(e TrialEdit) []*model.Problem {

@@ -137,30 +137,6 @@ func (h *publishing) needsReplay() bool {
 	return h.Policy.RequiresReplay() && !h.coordinated() && !h.acceptImpact
 }
 
-// requireReplay enforces require_replay for a direct apply.
-func (s *Previews) requireReplay(ctx context.Context, pre *preview) error {
-	impact, err := s.replay(ctx, "", pre.sides())
-	switch {
-	case err != nil:
-		return err
-	case impact.Harmful:
-		return model.Malformed("", "impact", codeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
-			"see gdn plan --impact, and use --accept-impact if this is intended", impact.Harm())
-	}
-	return replayGap(impact)
-}
-
-// replayGap returns an error unless a replay has covered what require_replay asks for.
-func replayGap(impact *Impact) error {
-	switch {
-	case impact.Nodes == 0 && len(impact.Missing) > 0:
-		return model.Malformed("", "impact", codeImpactUnknown, "%s", noReplay(impact))
-	case len(impact.Unreplayed) > 0:
-		return model.Malformed("", "impact", codeImpactUnknown, "%s; publish fewer zones at a time, or use --accept-impact", impact.Gap())
-	}
-	return nil
-}
-
 func noReplay(impact *Impact) string {
 	return fmt.Sprintf("the cluster requires replay, but no node replayed the change (%s %s); "+
 		"use --accept-impact to publish without it", impact.Missing[0].Node, impact.Missing[0].Reason)

@@ -44,7 +44,7 @@ type Services struct {
 	Settings    *Settings
 	Status      *Status
 	Reviewer    *Reviewer
-	Queue       *Queue
+	Queue       Scheduler
 	Changes     *Changes     // nil without Config.Queue
 	Updates     *UpdateQueue // nil without Config.Queue
 	Admins      *Admins      // nil without Config.Queue or Config.Admins
@@ -81,9 +81,10 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, evidence: s.Evidence, finder: c.Finder,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),
 	}
-	publisher := &Publisher{
+	pipe := &pipeline{
 		store: c.Store, cohort: c.Cohort, archive: c.Archive, clock: c.Clock, log: c.Log, count: c.Counters,
-		audit: a.Audit, keys: l.Keys, state: l.State, versions: l.Versions, evidence: s.Evidence, grants: f.Grants,
+		audit: a.Audit, keys: l.Keys, state: l.State, versions: l.Versions, grants: f.Grants,
+		evidence: s.Evidence, previews: s.Previews,
 	}
 
 	s.Status = &Status{
@@ -100,37 +101,40 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 		nodes: f.Nodes, stages: stages,
 	}
 
-	s.Queue = &Queue{
-		store: c.Queue, clock: c.Clock, log: c.Log, settings: s.Settings, builder: builder, rollouts: s.Rollouts,
-		turns: turns{c.Queue}, wake: make(chan struct{}, 1),
-		merger: &merger{
-			store: c.Store, clock: c.Clock, audit: a.Audit,
-			settings: s.Settings, builder: builder, previews: s.Previews, publisher: publisher, restorer: restorer,
-		},
+	merger := &merger{
+		store: c.Store, clock: c.Clock, audit: a.Audit, nodes: f.Nodes,
+		settings: s.Settings, builder: builder, pipeline: pipe, restorer: restorer,
 	}
-	if c.Queue != nil {
+	if c.Queue == nil {
+		s.Queue = immediate{builder: builder, merger: merger, rollouts: s.Rollouts}
+	} else {
+		queue := &Queue{
+			store: c.Queue, clock: c.Clock, log: c.Log, settings: s.Settings, builder: builder, merger: merger, rollouts: s.Rollouts,
+			turns: turns{c.Queue}, wake: make(chan struct{}, 1),
+		}
+		s.Queue = queue
 		s.Changes = &Changes{
 			store: c.Queue, cohort: c.Cohort, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
-			state: l.State, waiters: l.Waiters, zones: zones, nodes: f.Nodes, presence: f.Presence, queue: s.Queue,
+			state: l.State, waiters: l.Waiters, zones: zones, nodes: f.Nodes, presence: f.Presence, queue: queue,
 		}
 		s.Updates = &UpdateQueue{s.Changes}
-	}
-	if c.Queue != nil && c.Admins != nil {
-		s.Admins = &Admins{store: c.Admins, audit: a.Audit, auth: a.Auth, workspaces: a.Workspaces, queue: s.Queue}
+		if c.Admins != nil {
+			s.Admins = &Admins{store: c.Admins, audit: a.Audit, auth: a.Auth, workspaces: a.Workspaces, queue: queue}
+		}
 	}
 
 	s.Applier = &Applier{
-		count: c.Counters, audit: a.Audit, queue: s.Queue,
-		settings: s.Settings, builder: builder, previews: s.Previews, publisher: publisher, rollouts: s.Rollouts,
+		store: c.Store, clock: c.Clock, count: c.Counters, audit: a.Audit,
+		settings: s.Settings, builder: builder, pipeline: pipe, rollouts: s.Rollouts, scheduler: s.Queue,
 	}
 	s.Rollbacks = &Rollbacks{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
-		keys: l.Keys, state: l.State, versions: l.Versions, nodes: f.Nodes,
-		settings: s.Settings, builder: builder, publisher: publisher, restorer: restorer, rollouts: s.Rollouts, queue: s.Queue,
+		state: l.State, versions: l.Versions, nodes: f.Nodes,
+		settings: s.Settings, builder: builder, pipeline: pipe, restorer: restorer, rollouts: s.Rollouts, scheduler: s.Queue,
 	}
 	s.Recovery = &Recovery{
-		store: c.Store, log: c.Log, audit: a.Audit, keys: l.Keys, state: l.State,
-		settings: s.Settings, builder: builder, publisher: publisher, restorer: restorer,
+		store: c.Store, log: c.Log, audit: a.Audit, state: l.State,
+		settings: s.Settings, builder: builder, pipeline: pipe, restorer: restorer,
 	}
 	s.Decider = &Decider{
 		clock: c.Clock, log: c.Log, audit: a.Audit, keys: l.Keys, state: l.State,
@@ -138,13 +142,13 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, f flee
 	}
 	s.Bakes = &Bakes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions,
-		presence: f.Presence, builder: builder, evidence: s.Evidence, previews: s.Previews, queue: s.Queue, events: events,
+		presence: f.Presence, builder: builder, evidence: s.Evidence, previews: s.Previews, scheduler: s.Queue, events: events,
 		wake: make(chan struct{}, 1),
 	}
 	s.Status.bakes = s.Bakes
 	s.auto = AutoPublisher{
 		store: c.Store, clock: c.Clock, log: c.Log, audit: a.Audit, workspaces: a.Workspaces,
-		settings: s.Settings, builder: builder, previews: s.Previews, queue: s.Queue,
+		settings: s.Settings, builder: builder, pipeline: pipe, scheduler: s.Queue,
 	}
 	s.notifier = Notifier{clock: c.Clock, log: c.Log, nodes: f.Nodes, refresh: c.Refresh}
 	return s

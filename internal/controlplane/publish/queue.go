@@ -17,7 +17,7 @@ import (
 // Queue builds the waiting changes into versions. Every control plane runs one, and they take turns.
 // A request that waits for its change drives the queue too.
 type Queue struct {
-	store    QueueStore // nil if the store has no queue
+	store    QueueStore
 	clock    *model.Clock
 	log      *slog.Logger
 	settings *Settings
@@ -52,9 +52,6 @@ func (q *Queue) Wake() {
 
 // Run publishes waiting changes until ctx is done. It looks for them after each call of Wake.
 func (q *Queue) Run(ctx context.Context) {
-	if q.store == nil {
-		return
-	}
 	prune := time.NewTicker(pruneInterval)
 	defer prune.Stop()
 	for failing := false; ; {
@@ -128,9 +125,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 	now := q.clock.DatabaseNow()
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
-	frozen := func(c *change.Change) bool {
-		return b.Freeze.Active() && c.Kind != change.KindRollback && methodOf(c).Override == ""
-	}
+	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, c.Kind, methodOf(c).Override) }
 	var updated []*change.Change
 	for _, c := range b.Changes {
 		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c)) {
@@ -187,10 +182,6 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 func awaited(c *change.Change) bool { return c.Immediate && c.Version == 0 }
 
 func refuse(c *change.Change, why *change.Reason) { c.State, c.Reason = change.Failed, why }
-
-func errFrozen() *change.Reason {
-	return change.Because(change.CodeFrozen, "publishing is frozen until an operator resumes it")
-}
 
 func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
 	if len(changes) == 0 {
@@ -292,9 +283,6 @@ func (q *Queue) interrupt(ctx context.Context, open *barrier.Rollout, by *change
 // spare makes the changes of a rollout return to the queue when it is ended, unless one of their
 // zones is being undone.
 func (q *Queue) spare(ctx context.Context, open *barrier.Rollout, undone func(change.ZoneRef) bool) error {
-	if q.store == nil {
-		return nil
-	}
 	b, err := q.store.Backlog(ctx)
 	if err != nil {
 		return err

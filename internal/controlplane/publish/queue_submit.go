@@ -20,8 +20,8 @@ import (
 const submitWait = 10 * time.Second
 
 // newChange returns a change that is ready for submit. The author's zones are added with addZone.
-func (q *Queue) newChange(p model.Principal, kind change.Kind, message string, method *RolloutRequest) *change.Change {
-	now := q.clock.DatabaseNow()
+func newChange(clock *model.Clock, p model.Principal, kind change.Kind, message string, method *RolloutRequest) *change.Change {
+	now := clock.DatabaseNow()
 	c := &change.Change{
 		ID: model.NewID(), CreatedAt: now, Content: new(change.Content),
 		Request:  change.Request{Kind: kind, Author: change.AuthorOf(p), Message: message},
@@ -58,7 +58,7 @@ func methodOf(c *change.Change) *RolloutRequest {
 // earlier returns the change that an earlier attempt of a request made, or nil. It returns
 // ErrKeyReused if the key belongs to another request.
 func (q *Queue) earlier(ctx context.Context, request model.Replay) (*change.Change, error) {
-	if q.store == nil || request.Key == "" {
+	if request.Key == "" {
 		return nil, nil
 	}
 	c, err := q.store.ByKey(ctx, request.UserID, request.Key, q.clock.DatabaseNow().Add(-model.ReplayAge))
@@ -69,6 +69,25 @@ func (q *Queue) earlier(ctx context.Context, request model.Replay) (*change.Chan
 		return nil, keyReused(request.Key)
 	}
 	return c, err
+}
+
+func (q *Queue) rejoin(ctx context.Context, request model.Replay) (*change.Change, error) {
+	first, err := q.earlier(ctx, request)
+	if first == nil || err != nil {
+		return nil, err
+	}
+	now, err := q.follow(ctx, first)
+	if err != nil {
+		return first, err
+	}
+	return now, nil
+}
+
+func (q *Queue) answerOf(ctx context.Context, c *change.Change) ([]byte, error) {
+	if err := q.store.LoadContent(ctx, []*change.Change{c}); err != nil {
+		return nil, err
+	}
+	return c.Content.Answer, nil
 }
 
 // submit adds c to the queue and follows it. If the request was made before, the result is the
@@ -170,28 +189,9 @@ func (q *Queue) whileQueued(ctx context.Context, id string) (_ context.Context, 
 	}
 }
 
-// publishUnqueued publishes a change of the control plane itself if the store has no queue. The
-// change stays queued if it cannot be published now.
-func (q *Queue) publishUnqueued(ctx context.Context, changes []*change.Change) error {
-	if open, _, err := q.rollouts.open(ctx); err != nil || open != nil {
-		return err
-	}
-	a, err := q.merger.prepare(ctx, changes)
-	if err == nil && a.merged != nil {
-		err = q.merger.publish(ctx, a, q.builder.store)
-	}
-	if errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrRolloutOpen) {
-		return nil
-	}
-	return err
-}
-
 // submitAll adds changes of the control plane itself to the queue, and publishes the next version.
 // It leaves out those for which the queue has no room.
 func (q *Queue) submitAll(ctx context.Context, changes []*change.Change) error {
-	if q.store == nil {
-		return q.publishUnqueued(ctx, changes)
-	}
 	for _, c := range changes {
 		err := q.store.Add(ctx, c)
 		if _, full := errors.AsType[*change.LimitError](err); err != nil && !full {
@@ -205,9 +205,6 @@ func (q *Queue) submitAll(ctx context.Context, changes []*change.Change) error {
 
 // busyZones advances the queue by one step, and returns the zones that still have an open change.
 func (q *Queue) busyZones(ctx context.Context) (map[zone.ID]bool, error) {
-	if q.store == nil {
-		return nil, nil
-	}
 	if _, err := q.rounds.Do(ctx, q.step); err != nil {
 		return nil, err
 	}
@@ -224,20 +221,19 @@ func (q *Queue) busyZones(ctx context.Context) (map[zone.ID]bool, error) {
 	return busy, nil
 }
 
-// begin takes a build slot, and before it the turn if the request publishes the whole platform. An
-// emergency needs no slot, so that other requests cannot delay it.
+// begin takes a build slot, and before it the turn if the request publishes the whole platform.
 func (q *Queue) begin(ctx context.Context, p model.Principal, wholePlatform, emergency bool) (done func(), err error) {
-	t, release := &turn{end: func() {}}, func() {}
-	if wholePlatform && q.store != nil {
-		if t, err = q.turns.await(ctx, emergency); err != nil {
-			return nil, err
-		}
+	if !wholePlatform {
+		return takeSlot(ctx, q.builder, p, emergency)
 	}
-	if !emergency {
-		if release, err = q.builder.buildSlotFor(ctx, p); err != nil {
-			t.end()
-			return nil, err
-		}
+	t, err := q.turns.await(ctx, emergency)
+	if err != nil {
+		return nil, err
+	}
+	release, err := takeSlot(ctx, q.builder, p, emergency)
+	if err != nil {
+		t.end()
+		return nil, err
 	}
 	return func() {
 		release()
@@ -245,87 +241,13 @@ func (q *Queue) begin(ctx context.Context, p model.Principal, wholePlatform, eme
 	}, nil
 }
 
-// queueResult describes what became of a request's change.
-type queueResult struct {
-	change  *change.Change    // nil if the request made none
-	version model.SnapshotRow // zero if the change has had no version
-}
-
-func (r queueResult) unchanged() bool {
-	return r.change.Reason != nil && r.change.Reason.Code == change.CodeNoChanges
-}
-
-// maxEvaluations limits how often a request is evaluated because the queue refused its change.
-const maxEvaluations = 3
-
-// throughQueue submits the change that evaluate returns, if any, unless an earlier attempt of the
-// request has submitted one. If the queue refuses an immediate change, the conditions have changed
-// since the evaluation, and another one gives the precise error or a new change.
-func throughQueue[T answered](ctx context.Context, q *Queue, keep keeper[T], evaluate func() (T, *change.Change, error)) (res T, out queueResult, err error) {
-	for n := 1; ; n++ {
-		var c *change.Change
-		if res, c, err = submitOnce(ctx, q, keep, evaluate); c == nil || err != nil {
-			return res, out, err
-		}
-		switch {
-		case c.Version != 0:
-			if out.version, err = q.builder.store.SnapshotByVersion(ctx, c.Version); err != nil {
-				return res, out, fmt.Errorf("change %s is in version %d, which could not be read: %w", c.ID, c.Version, err)
-			}
-		case !c.State.Final():
-		case c.Reason.Code == change.CodeFailing:
-			return res, out, &change.LimitError{Code: c.Reason.Code, Message: c.Reason.Message, RetryAfter: time.Minute}
-		case c.Immediate && c.State == change.Failed && c.Reason.Effects == nil && n < maxEvaluations:
-			continue
-		default:
-			return res, out, c.Reason
-		}
-		out.change = c
-		return res, out, nil
-	}
-}
-
-func submitOnce[T answered](ctx context.Context, q *Queue, keep keeper[T], evaluate func() (T, *change.Change, error)) (res T, c *change.Change, err error) {
-	if c, err = q.earlier(ctx, keep.first); err != nil {
-		return res, nil, err
-	}
-	if c == nil {
-		var own *change.Change
-		if res, own, err = evaluate(); err != nil {
-			// The obstacle may be an earlier attempt of this same request.
-			if c, _ = q.earlier(ctx, keep.first); c == nil {
-				return res, nil, err
-			}
-		} else if own == nil {
-			return res, nil, nil
-		} else {
-			replay, err := keep.with(res)
-			if err != nil {
-				return res, nil, err
-			}
-			own.Content.Answer = model.Given(replay, model.Replay{}).Answer
-			if c, err = q.submit(ctx, own, keep.first); err != nil || c.ID == own.ID {
-				return res, c, err
-			}
-		}
-	}
-	if c, err = q.follow(ctx, c); err == nil {
-		err = q.store.LoadContent(ctx, []*change.Change{c})
-	}
-	if err == nil {
-		res, err = keep.replay(c.Content.Answer)
-	}
-	return res, c, err
-}
-
-// checkFreeze returns an error if publishing is frozen and the method has no override.
-func (q *Queue) checkFreeze(ctx context.Context, method *publishing) error {
-	if q.store == nil || method.override != "" {
-		return nil
-	}
+func (q *Queue) freeze(ctx context.Context) (change.Freeze, error) {
 	sum, err := q.store.Summary(ctx)
-	if err == nil && sum.Freeze.Active() {
-		return errFrozen()
-	}
-	return err
+	return sum.Freeze, err
 }
+
+func (q *Queue) recent(ctx context.Context, f change.Filter) ([]*change.Change, error) {
+	return q.store.List(ctx, f, model.Page{Limit: model.MaxPage})
+}
+
+func (q *Queue) route(wanted route) route { return wanted }

@@ -38,15 +38,14 @@ const actionRecover = "config.recover"
 
 // Recovery lets publishing resume after the database has lost history.
 type Recovery struct {
-	store     Store
-	log       *slog.Logger
-	audit     *access.AuditLog
-	keys      *live.Keys
-	state     *live.State
-	settings  *Settings
-	builder   *Builder
-	publisher *Publisher
-	restorer  *Restorer
+	store    Store
+	log      *slog.Logger
+	audit    *access.AuditLog
+	state    *live.State
+	settings *Settings
+	builder  *Builder
+	pipeline *pipeline
+	restorer *Restorer
 }
 
 // Recover raises the epoch after the database is restored from an old backup, which clears

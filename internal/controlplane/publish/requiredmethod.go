@@ -46,22 +46,12 @@ func (r *RolloutRequest) mayOverride(p model.Principal) error {
 	return nil
 }
 
-// checkMethod returns an error if the request weakens the required method without a reason.
-func (h *publishing) checkMethod() error {
+// weakness returns a problem if the request weakens the required method without a reason, or nil.
+func (h *publishing) weakness() *model.Problem {
 	if len(h.unmet) == 0 || h.override != "" {
 		return nil
 	}
-	return model.JoinProblems(model.NewProblem("rollout", "method_required",
+	return model.NewProblem("rollout", "method_required",
 		"the cluster requires %s: remove the conflicting rollout flags, or give a reason with --override",
-		strings.Join(h.unmet, " and ")))
-}
-
-// overrideEntries returns the audit entry for an override, or nil if h meets the required method.
-func (s *Publisher) overrideEntries(p model.Principal, h *publishing, version uint64) []model.AuditEntry {
-	if len(h.unmet) == 0 {
-		return nil
-	}
-	a := s.audit.Entry(p, "", "rollout.override", fmt.Sprintf("version %d", version))
-	a.Detail = model.AuditDetail(map[string]any{"required": strings.Join(h.unmet, " "), "reason": h.override})
-	return []model.AuditEntry{a}
+		strings.Join(h.unmet, " and "))
 }

@@ -183,16 +183,17 @@ func (r *restoration) add(ctx context.Context, p model.Principal, have savedCont
 	return nil
 }
 
-// discardFor returns the changes that make the rows of every zone that t changes match t.
-func (s *Restorer) discardFor(ctx context.Context, p model.Principal, t *target) (*restoration, error) {
-	r := &restoration{Restorer: s, action: actionDiscard, Restored: Restored{Version: t.row.Version}}
-	return r, r.loadAll(ctx, p, t, func(*zone.Zone) string { return "" })
+// discard returns the changes that make the saved rows follow a rollback from old to next. version is
+// that of next, or 0 if its zones come from several. versionOf returns that of one zone.
+func (s *Restorer) discard(ctx context.Context, p model.Principal, old, next *snapshot.Snapshot, version uint64, versionOf func(zone.ID) uint64) (*restoration, error) {
+	r := &restoration{Restorer: s, action: actionDiscard, Restored: Restored{Version: version}}
+	return r, r.loadAll(ctx, p, old, next, versionOf, func(*zone.Zone) string { return "" })
 }
 
-// loadAll adds the changes of discardFor. newOwner returns the workspace for a zone that the
-// database does not know.
-func (r *restoration) loadAll(ctx context.Context, p model.Principal, t *target, newOwner func(*zone.Zone) string) error {
-	changed := model.ChangedZones(t.old, t.snap)
+// loadAll adds the changes that make the rows of every zone that differs between old and next match
+// next. newOwner returns the workspace for a zone that the database does not know.
+func (r *restoration) loadAll(ctx context.Context, p model.Principal, old, next *snapshot.Snapshot, versionOf func(zone.ID) uint64, newOwner func(*zone.Zone) string) error {
+	changed := model.ChangedZones(old, next)
 	ids := make([]zone.ID, len(changed))
 	for i, c := range changed {
 		ids[i] = c.Zone
@@ -202,7 +203,7 @@ func (r *restoration) loadAll(ctx context.Context, p model.Principal, t *target,
 		return err
 	}
 	// A parent must delegate its child before the child is created.
-	zones := slices.SortedFunc(slices.Values(t.snap.Delta(t.old).Changed), func(a, b *zone.Zone) int {
+	zones := slices.SortedFunc(slices.Values(next.Delta(old).Changed), func(a, b *zone.Zone) int {
 		return cmp.Or(cmp.Compare(len(a.Name.String()), len(b.Name.String())), a.Name.Compare(b.Name))
 	})
 	restored := map[zone.Name]string{}
@@ -214,12 +215,12 @@ func (r *restoration) loadAll(ctx context.Context, p model.Principal, t *target,
 	}
 	for _, c := range changed {
 		p.Workspace = owners[c.Zone]
-		if c.Action != snapshot.ActionRemove || restored[t.old.Zone(c.Zone).Name] == p.Workspace {
+		if c.Action != snapshot.ActionRemove || restored[old.Zone(c.Zone).Name] == p.Workspace {
 			continue
 		}
-		have, err := r.read(ctx, p.Workspace, t.old.Zone(c.Zone).Name)
+		have, err := r.read(ctx, p.Workspace, old.Zone(c.Zone).Name)
 		if err == nil && have.row.ID == c.Zone {
-			err = r.add(ctx, p, have, nil, t.versionOf(c.Zone))
+			err = r.add(ctx, p, have, nil, versionOf(c.Zone))
 		}
 		if err != nil {
 			return err
@@ -233,7 +234,7 @@ func (r *restoration) loadAll(ctx context.Context, p model.Principal, t *target,
 			continue
 		}
 		if err == nil {
-			err = r.load(ctx, p, z, t.versionOf(z.ID))
+			err = r.load(ctx, p, z, versionOf(z.ID))
 		}
 		if err != nil {
 			return err

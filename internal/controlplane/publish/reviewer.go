@@ -61,7 +61,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 		return PlanReport{}, err
 	}
 	defer done()
-	pre, err := r.builder.preview(ctx, &ApplyRequest{Scope: scope, HoldBroken: req.HoldBroken})
+	pre, err := r.builder.preview(ctx, buildOptions{Scope: scope, HoldBroken: req.HoldBroken})
 	if err != nil && isTenant(p) {
 		err = concealError(err)
 	}

@@ -53,7 +53,8 @@ type RollbackRequest struct {
 	// Operators only.
 	Emergency bool `json:",omitzero"`
 
-	queue         bool   // see Submit
+	waits         bool   // see Submit
+	undone        uint64 // the version that an emergency rollback of single zones undoes, or 0
 	alreadyUndone string // explains an empty plan; see afterUndo
 }
 
@@ -79,9 +80,6 @@ type RollbackResult struct {
 	RestoredFrom uint64 `json:",omitzero"`
 }
 
-// actionRollback is the audit log action for a rollback.
-const actionRollback = "config.rollback"
-
 // Rollbacks makes earlier content live again.
 type Rollbacks struct {
 	store     Store
@@ -90,16 +88,15 @@ type Rollbacks struct {
 	log       *slog.Logger
 	count     *model.Counters
 	audit     *access.AuditLog
-	keys      *live.Keys
 	state     *live.State
 	versions  *live.Versions
 	nodes     *fleet.Nodes
 	settings  *Settings
 	builder   *Builder
-	publisher *Publisher
+	pipeline  *pipeline
 	restorer  *Restorer
 	rollouts  *Rollouts
-	queue     *Queue
+	scheduler Scheduler
 }
 
 // Rollback publishes a stored version under the next generation, directly or by starting a
@@ -122,7 +119,7 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r
 	if err := model.RequireOperator(p); err != nil {
 		return RollbackResult{}, nil, err
 	}
-	r.queue = queue && r.Scope != nil && !r.Emergency && s.queue.store != nil
+	r.waits = s.scheduler.route(route{wait: queue && r.Scope != nil && !r.Emergency}).wait
 	if err := model.JoinProblems(checkMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey)); err != nil {
 		return RollbackResult{}, nil, err
 	}
@@ -134,8 +131,8 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r
 	if r.DryRun {
 		return s.rollback(ctx, p, r, keeper[RollbackResult]{})
 	}
-	res, err := once(ctx, s.publisher, p, actionRollback, r.IdempotencyKey, identity, func(keep keeper[RollbackResult]) (RollbackResult, error) {
-		res, out, err := throughQueue(ctx, s.queue, keep, func() (res RollbackResult, c *change.Change, err error) {
+	res, err := once(ctx, s.store, s.clock, p, actionRollback, r.IdempotencyKey, identity, func(keep keeper[RollbackResult]) (RollbackResult, error) {
+		res, out, err := throughQueue(ctx, s.scheduler, s.store, keep, func() (res RollbackResult, c *change.Change, err error) {
 			// An emergency may take the turn from a publisher that then commits first.
 			for range maxEvaluations {
 				if res, c, err = s.rollback(ctx, p, r, keep); !r.Emergency || !errors.Is(err, model.ErrConflict) && !errors.Is(err, model.ErrRolloutOpen) {
@@ -177,83 +174,104 @@ func (r RollbackRequest) target() string {
 	return fmt.Sprintf("version %d", r.Version)
 }
 
-// aim resolves the rollout settings and the target, and runs the checks that precede signing. The
-// caller must hold a build slot.
-func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackRequest) (*publishing, *target, error) {
-	h, err := s.settings.resolve(ctx, r.Rollout)
-	if err != nil && !((r.Emergency || r.queue) && errors.Is(err, model.ErrRolloutOpen)) {
-		return nil, nil, err
+// aim finds the target of a request and admits it. The caller must hold a build slot.
+func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackRequest) (*target, error) {
+	method, err := s.settings.resolve(ctx, r.Rollout)
+	passesRollout := r.Emergency || r.waits
+	if passesRollout && errors.Is(err, model.ErrRolloutOpen) {
+		err = nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	t, err := s.findTarget(ctx, r)
-	switch {
-	case err != nil:
-	case !t.matches(r.ExpectedContentHash), r.ExpectedGeneration != 0 && r.ExpectedGeneration != t.platform.Generation:
-		err = &model.PlanChangedError{Plan: t.plan}
-	case t.platform.Ahead != nil && t.plan.Disruptive:
-		err = s.publisher.maySign(t.platform)
-	case t.plan.Disruptive && !r.AcceptDisruption && !r.DryRun:
-		err = &model.DisruptiveError{Plan: t.plan}
-	default:
-		err = s.publisher.maySign(t.platform)
-	}
-	if err == nil {
-		err = s.checkRollbackMethod(ctx, h, r)
-	}
-	if err == nil && r.Scope == nil {
-		err = s.checkFleetSupports(ctx, t.snap)
-	}
-	if err == nil && !r.AllowExpired && !r.DryRun {
-		err = model.JoinProblems(t.expired...)
-	}
-	if err == nil && r.Discard {
-		t.discard, err = s.restorer.discardFor(ctx, p, t)
-	}
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if open := h.head.Rollout; open != nil && open.OnTrial() && r.Emergency {
-		t.revertedTrial = open.Version
+	t.method = method
+	t.author, t.message, t.scope = p, r.Message, r.Scope.String()
+	if err := s.excuseMethod(ctx, method, r); err != nil {
+		return nil, err
 	}
-	return h, t, nil
-}
-
-// rollback validates the request, signs the target again if necessary, and proposes or publishes
-// it. For a rollback of single zones, it returns a change to submit instead.
-func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackRequest, keep keeper[RollbackResult]) (res RollbackResult, _ *change.Change, err error) {
-	done, err := s.queue.begin(ctx, p, r.Scope == nil && !r.DryRun, r.Emergency)
-	if err != nil {
-		return res, nil, err
-	}
-	defer done()
-	if r, err = s.withEmergencyTarget(ctx, r); err != nil {
-		return res, nil, err
-	}
-	if r.DryRun || r.Scope != nil && s.queue.store != nil {
-		switch _, t, err := s.aim(ctx, p, r); {
-		case err != nil:
-			return res, nil, err
-		case r.DryRun:
-			return t.result(t.platform.Generation), nil, nil
-		default:
-			return t.result(0), s.changeOf(p, t, r), nil
+	if t.stored != nil {
+		t.unsupported, err = s.unsupportedIn(ctx, t.snap)
+		if err != nil {
+			return nil, err
 		}
 	}
-	h, t, err := s.aimPastRollout(ctx, p, r)
-	if err != nil {
-		return res, nil, err
+	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
+		return nil, err
 	}
-	c, err := s.prepareTarget(ctx, p, t, r)
-	if err != nil {
-		return res, nil, err
+	if r.Discard {
+		t.discard, err = s.restorer.discard(ctx, p, t.old, t.snap, t.storedVersion(), t.versionOf)
+		if err != nil {
+			return nil, err
+		}
 	}
-	res = t.result(0)
-	res.RolledBack = !h.coordinated()
-	res.Rollout, err = s.publisher.publish(ctx, p, h, c, &t.preview, func(generation uint64, id barrier.RolloutID) (*model.Replay, error) {
-		res.Generation, res.RolloutID = generation, id
+	if open := method.openRollout(); open != nil && open.OnTrial() && r.Emergency {
+		t.revertedTrial = open.Version
+	}
+	return t, nil
+}
+
+// terms returns the terms on which r asks to roll back to t.
+func (r RollbackRequest) terms(t *target) terms {
+	consent := change.Consent{Disruption: r.AcceptDisruption, Expired: r.AllowExpired}
+	if r.DryRun {
+		consent = everyConsent
+	}
+	return terms{
+		rules: rollbackRules, kind: change.KindRollback, zones: t.plan.Zones, consent: consent,
+		expectedHash: r.ExpectedContentHash, expectedGeneration: r.ExpectedGeneration,
+	}
+}
+
+// rollback carries out a valid request. If the request goes through the queue, it returns a change to
+// submit instead of publishing.
+func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackRequest, keep keeper[RollbackResult]) (RollbackResult, *change.Change, error) {
+	publishesAll := r.Scope == nil && !r.DryRun
+	done, err := s.scheduler.begin(ctx, p, publishesAll, r.Emergency)
+	if err != nil {
+		return RollbackResult{}, nil, err
+	}
+	defer done()
+	r, err = s.withEmergencyTarget(ctx, r)
+	if err != nil {
+		return RollbackResult{}, nil, err
+	}
+	t, err := s.aim(ctx, p, r)
+	if err != nil {
+		return RollbackResult{}, nil, err
+	}
+	// An emergency may have found that only some zones are left to undo.
+	way := s.scheduler.route(route{merge: r.Scope != nil})
+	switch {
+	case r.DryRun:
+		return t.result(t.platform.Generation), nil, nil
+	case way.merge:
+		return t.result(0), s.changeOf(p, t, r), nil
+	}
+	t, err = s.aimPastRollout(ctx, p, r, t)
+	if err != nil {
+		return RollbackResult{}, nil, err
+	}
+	res, err := s.publish(ctx, t, r, keep)
+	return res, nil, err
+}
+
+// publish publishes an admitted target as the request's own activation.
+func (s *Rollbacks) publish(ctx context.Context, t *target, r RollbackRequest, keep keeper[RollbackResult]) (RollbackResult, error) {
+	if err := t.recordRollback(ctx, s.store, r.Discard, r.AllowExpired); err != nil {
+		return RollbackResult{}, err
+	}
+	res := t.result(0)
+	res.RolledBack = !t.method.coordinated()
+	ro, err := s.pipeline.publish(ctx, &t.draft, func(pub publication) (*model.Replay, error) {
+		res.Version, res.Generation, res.RolloutID = pub.version, pub.generation, pub.rollout
 		return keep.with(res)
 	})
 	if err != nil {
-		return RollbackResult{}, nil, staleIfConflict(err, func() (*snapshot.Plan, error) {
+		return RollbackResult{}, staleIfConflict(err, func() (*snapshot.Plan, error) {
 			again, err := s.findTarget(ctx, r)
 			if err != nil {
 				return nil, err
@@ -261,19 +279,20 @@ func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackR
 			return again.plan, nil
 		})
 	}
-	return res, nil, nil
+	res.Rollout = ro
+	return res, nil
 }
 
-// checkFleetSupports runs the fleet's ZoneCheck on a stored snapshot, which is published without a
+// unsupportedIn runs the fleet's ZoneCheck on a stored snapshot, which is published without a
 // build.
-func (s *Rollbacks) checkFleetSupports(ctx context.Context, snap *snapshot.Snapshot) error {
+func (s *Rollbacks) unsupportedIn(ctx context.Context, snap *snapshot.Snapshot) ([]*model.Problem, error) {
 	nodes, err := s.nodes.Active(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	checks, err := s.nodes.ReadChecks(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	check := s.nodes.ZoneCheck(nodes, checks, true)
 	var problems []*model.Problem
@@ -282,22 +301,22 @@ func (s *Rollbacks) checkFleetSupports(ctx context.Context, snap *snapshot.Snaps
 			problems = append(problems, &model.Problem{Zone: z.Name.String(), Code: p.Code, Message: p.Message})
 		}
 	}
-	return model.JoinProblems(problems...)
+	return problems, nil
 }
 
-// checkRollbackMethod is checkMethod for a rollback, which needs no reason if its target has been
+// excuseMethod gives a rollback a reason for weakening the required method, if its target has been
 // live.
-func (s *Rollbacks) checkRollbackMethod(ctx context.Context, h *publishing, r RollbackRequest) error {
-	refusal := h.checkMethod()
-	if refusal == nil {
+func (s *Rollbacks) excuseMethod(ctx context.Context, method *publishing, r RollbackRequest) error {
+	if method.weakness() == nil {
 		return nil
 	}
 	if r.Version != 0 {
-		if row, err := s.store.SnapshotByVersion(ctx, r.Version); err != nil || len(row.Generations) == 0 {
-			return cmp.Or(err, refusal)
+		row, err := s.store.SnapshotByVersion(ctx, r.Version)
+		if err != nil || len(row.Generations) == 0 {
+			return err
 		}
 	}
-	h.override = rollbackOverride(r.Message)
+	method.override = rollbackOverride(r.Message)
 	return nil
 }
 

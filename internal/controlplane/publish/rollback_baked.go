@@ -19,7 +19,7 @@ const recentRollouts = 100
 // contains no change in its bake period. Each zone that goes further back is marked as disruptive.
 // On an error t keeps the parent, because this check must not prevent a rollback.
 func (s *Rollbacks) skipUnbaked(ctx context.Context, t *target) *target {
-	unbaked, err := s.oldestUnbaked(ctx, t.row)
+	unbaked, err := s.oldestUnbaked(ctx, t.stored.Row)
 	if err == nil && unbaked.ParentVersion == 0 {
 		return t
 	}
@@ -36,7 +36,7 @@ func (s *Rollbacks) skipUnbaked(ctx context.Context, t *target) *target {
 		further[c.Zone] = true
 	}
 	text := fmt.Sprintf("goes back to version %d, because version %d has not finished its bake; to undo only version %d, run gdn rollback %d",
-		baked.row.Version, unbaked.Version, t.live.Version, t.row.Version)
+		baked.storedVersion(), unbaked.Version, t.live.Version, t.storedVersion())
 	for i := range baked.plan.Zones {
 		if z := &baked.plan.Zones[i]; further[z.ID] {
 			z.Disruptive, baked.plan.Disruptive = true, true

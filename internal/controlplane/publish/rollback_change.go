@@ -17,19 +17,19 @@ import (
 // changeOf returns the change that rolls back the zones of t. An emergency rollback restores them
 // even if they are published again before its turn.
 func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *change.Change {
-	c := s.queue.newChange(p, change.KindRollback, r.Message, r.Rollout)
-	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.queue, r.Emergency, r.Discard, r.Scope.String()
+	c := newChange(s.clock, p, change.KindRollback, r.Message, r.Rollout)
+	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.waits, r.Emergency, r.Discard, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, Expired: r.AllowExpired}
 	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.snap.ContentHash()) {
 		c.IfContentHash = t.snap.ContentHash()
 	}
-	for _, id := range slices.Sorted(maps.Keys(t.from)) {
+	for _, id := range slices.Sorted(maps.Keys(t.restoredFrom)) {
 		live := t.old.Zone(id)
 		z := cmp.Or(live, t.snap.Zone(id), t.find(id).Zone)
 		if z == nil {
 			continue // a zone of the same name that was deleted earlier
 		}
-		content := change.ZoneContent{From: t.from[id]}
+		content := change.ZoneContent{From: t.restoredFrom[id]}
 		if !r.Emergency {
 			content.Base = zoneHash(live)
 		}
@@ -59,18 +59,13 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 		return nil
 	}
 	foreign := row.CreatedBy == (change.Author{}).String() && row.Kind != seal.KindRollback
-	var recent []*change.Change
-	if queue := s.queue.store; queue != nil {
-		changes, _ := queue.List(ctx, change.Filter{Version: version}, model.Page{Limit: model.MaxPage})
-		changes = slices.DeleteFunc(changes, isIneffective)
-		foreign = foreign || len(changes) > 1 || len(changes) == 1 && changes[0].Unattended()
-		if foreign {
-			recent, _ = queue.List(ctx, change.Filter{}, model.Page{Limit: model.MaxPage})
-		}
-	}
-	if !foreign {
+	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: version})
+	changes = slices.DeleteFunc(changes, isIneffective)
+	unattended := len(changes) == 1 && changes[0].Unattended()
+	if !foreign && !unattended && len(changes) < 2 {
 		return nil
 	}
+	recent, _ := s.scheduler.recent(ctx, change.Filter{})
 	why := change.Because(change.CodeTarget, "a pipeline, automatic publishing or several authors made version %d, so it may not be "+
 		"the change that you want to undo; name a version or a zone with --zone, undo one change with gdn change revert ID, "+
 		"or end a trial with gdn rollout revert", version)

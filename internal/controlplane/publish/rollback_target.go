@@ -4,43 +4,43 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// target is the content to roll back to and the state it was compared with.
+// target is the draft of a rollback: a stored version, or the live one with some earlier zones.
 type target struct {
-	preview
-	// row and sealed are the stored version. For a rollback of single zones, prepareTarget sets them.
-	row     model.SnapshotRow
-	sealed  seal.Sealed
-	reseal  bool
-	earlier map[zone.ID]*snapshot.Snapshot // the source of each zone; nil for a whole version
-	from    map[zone.ID]uint64             // the versions of those sources
-	owners  map[zone.ID]string             // the workspaces of those zones
-	expired []*model.Problem               // hosts that would lose a valid certificate
+	draft
+	reseal  bool               // the stored version needs signing with the current key
+	owners  map[zone.ID]string // the workspaces of the zones in restoredFrom
 	discard *restoration
 
 	revertedTrial uint64                     // see RollbackResult
 	liveHosts     map[zone.Name]zone.TLSHost // see servesValidCertificate
 }
 
+// storedVersion returns the number of the stored version, or 0 for a rollback of single zones.
+func (t *target) storedVersion() uint64 {
+	if t.stored == nil {
+		return 0
+	}
+	return t.stored.Row.Version
+}
+
 func (t *target) result(generation uint64) RollbackResult {
 	res := RollbackResult{
-		Version: t.row.Version, Generation: generation, ContentHash: t.snap.ContentHash(), Zones: t.snap.Len(),
+		Version: t.storedVersion(), Generation: generation, ContentHash: t.snap.ContentHash(), Zones: t.snap.Len(),
 		Resealed: t.reseal, Plan: t.plan, RevertedTrial: t.revertedTrial,
 	}
 	var versions []uint64
 	for _, z := range t.plan.Zones {
-		if from := t.from[z.ID]; from != 0 {
+		if from := t.restoredFrom[z.ID]; from != 0 {
 			versions = append(versions, from)
 		}
 	}
@@ -55,10 +55,10 @@ func (t *target) result(generation uint64) RollbackResult {
 
 // versionOf returns the version that a changed zone returns to.
 func (t *target) versionOf(id zone.ID) uint64 {
-	if t.from != nil {
-		return t.from[id]
+	if t.stored != nil {
+		return t.storedVersion()
 	}
-	return t.row.Version
+	return t.restoredFrom[id]
 }
 
 // findTarget loads or builds the target and compares it with the live snapshot. The caller must
@@ -129,26 +129,19 @@ func (s *Rollbacks) versionTarget(ctx context.Context, r RollbackRequest) (*targ
 	}
 	pre := preview{savedRows: saved, snap: v.Snap, plan: plan}
 	pre.markUnseenChanges()
-	return &target{
-		preview: pre,
-		// An artefact and its activation must be signed by the same key.
-		row: v.Row, sealed: v.Sealed, reseal: v.Sealed.KeyID != s.keys.Signing.ID(),
-	}, nil
+	return &target{draft: draft{preview: pre, stored: &v}, reseal: s.pipeline.needsResealing(&v)}, nil
 }
 
 // maxRollbackVersions limits the earlier versions that one rollback holds in memory.
 const maxRollbackVersions = 32
 
 func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target, error) {
-	if len(r.Scope.Zones) == 0 && r.Scope.ids == nil {
+	if !namesZones(r.Scope) {
 		return nil, model.Malformed("", "scope", "scope_invalid", "name the zones to roll back")
 	}
 	sel, err := s.builder.resolveScope(ctx, r.Scope)
 	if err != nil {
 		return nil, err
-	}
-	if r.Scope.ids != nil {
-		sel.named = append(sel.named, r.Scope.ids)
 	}
 	saved, err := s.builder.readSaved(ctx)
 	if err != nil {
@@ -157,11 +150,13 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 	if saved.live == nil {
 		return nil, &model.TargetError{Code: model.CodeNoParent, Version: r.Version}
 	}
-	t, opened := &target{earlier: map[zone.ID]*snapshot.Snapshot{}, from: map[zone.ID]uint64{}, owners: sel.ids}, map[uint64]live.Version{}
+	t := &target{draft: draft{restoredFrom: map[zone.ID]uint64{}}, owners: sel.ids}
+	earlier := map[zone.ID]*snapshot.Snapshot{}
+	opened := map[uint64]live.Version{}
 	for i, zones := range sel.named {
 		ids, version := slices.Collect(maps.Keys(zones)), r.Version
 		if version == 0 {
-			if version, err = s.previousVersion(ctx, ids, saved.live.Version, r.Scope.undone); err != nil {
+			if version, err = s.previousVersion(ctx, ids, saved.live.Version, r.undone); err != nil {
 				return nil, err
 			}
 		}
@@ -178,12 +173,13 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 			}
 		}
 		for _, id := range ids {
-			t.earlier[id], t.from[id] = opened[version].Snap, version
+			earlier[id] = opened[version].Snap
+			t.restoredFrom[id] = version
 		}
 	}
 	maps.Copy(sel.ids, saved.deleted)
 	none := func(*zone.Zone, string) bool { return false }
-	t.preview, err = s.builder.previewFrom(ctx, saved, snapshot.Sources{Saved: none, Earlier: t.earlier, Owners: sel.ids})
+	t.preview, err = s.builder.previewFrom(ctx, saved, snapshot.Sources{Saved: none, Earlier: earlier, Owners: sel.ids})
 	if err == nil && t.snap.ContentHash() == saved.live.ContentHash && !r.Emergency {
 		err = &model.TargetError{Code: model.CodeZoneUnchanged, Version: r.Version, Live: saved.live.Version}
 	}
@@ -249,56 +245,22 @@ func (t *target) servesValidCertificate(host zone.Name, now time.Time) bool {
 	return t.liveHosts[host].Managed || err == nil && !now.After(expiry)
 }
 
-// prepareTarget builds the candidate for t. If it signs a snapshot, it updates t to match.
-func (s *Rollbacks) prepareTarget(ctx context.Context, p model.Principal, t *target, r RollbackRequest) (c candidate, err error) {
-	if t.earlier != nil {
-		if c, err = s.publisher.sign(ctx, p, t.preview, ApplyRequest{Message: r.Message, Scope: r.Scope}); err != nil {
-			return c, err
+// recordRollback records in the draft what a rollback to t restores and undoes.
+func (t *target) recordRollback(ctx context.Context, store Store, discard, allowExpired bool) (err error) {
+	t.rollback = true
+	t.detail = map[string]any{"from_version": t.live.Version, "discard": discard, "allow_expired": allowExpired}
+	if t.stored == nil {
+		t.record.Sources, err = earlierSources(ctx, store, t.old, t.snap, t.restoredFrom)
+		if err != nil {
+			return err
 		}
-		t.row, t.sealed = c.row, c.sealed
-		if c.zones.Sources, err = t.sources(ctx, s.store); err != nil {
-			return c, err
-		}
-	} else if c, err = s.prepareStored(ctx, t, r.Message); err != nil {
-		return c, err
-	}
-	err = t.markRollback(&c, r.Discard, r.AllowExpired)
-	return c, err
-}
-
-// markRollback records in c what a rollback to t restores and undoes.
-func (t *target) markRollback(c *candidate, discard, allowExpired bool) (err error) {
-	c.kind = seal.KindRollback
-	maps.Copy(c.detail, map[string]any{"from_version": t.live.Version, "discard": discard, "allow_expired": allowExpired})
-	for i, changed := range c.zones.Changed {
-		c.zones.Changed[i].RestoredFrom = t.versionOf(changed.Zone)
 	}
 	if t.discard != nil {
-		c.zones.Edits, t.discard.Saved = t.discard.changes, len(t.discard.changes) > 0
+		t.record.Edits = t.discard.changes
+		t.discard.Saved = len(t.discard.changes) > 0
 	}
-	c.zones.RolledBack, err = attemptsOf(t.snap, t.old)
+	attempts, err := attemptsOf(t.snap, t.old)
 	// Moving to a newer version undoes nothing.
-	c.zones.RolledBack = slices.DeleteFunc(c.zones.RolledBack, func(a model.ZoneAttempt) bool { return t.versionOf(a.Zone) > a.Version })
+	t.record.RolledBack = slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool { return t.versionOf(a.Zone) > a.Version })
 	return err
-}
-
-func (s *Rollbacks) prepareStored(ctx context.Context, t *target, message string) (candidate, error) {
-	if err := s.keys.Endorse(ctx, t.live); err != nil {
-		return candidate{}, err
-	}
-	if t.reseal {
-		sealed, err := s.versions.Seal(t.snap)
-		if err != nil {
-			return candidate{}, fmt.Errorf("version %d: %w", t.row.Version, err)
-		}
-		t.sealed = sealed
-		t.row.KeyID, t.row.Bytes = sealed.KeyID, int64(len(sealed.Payload))
-	}
-	return candidate{
-		platform: t.platform, row: t.row, sealed: t.sealed, reseal: t.reseal, snap: t.snap, message: message,
-		at: s.clock.Now().UTC().Truncate(time.Millisecond),
-		detail: map[string]any{
-			"changes": t.plan.Changes, "disruptive": t.plan.Disruptive, "resealed": t.reseal, "never_active": len(t.row.Generations) == 0,
-		},
-	}, nil
 }

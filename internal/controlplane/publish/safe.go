@@ -91,7 +91,7 @@ func (s *Settings) checkTrial(ctx context.Context, r *RolloutRequest) error {
 	h := &publishing{ClusterSettings: settings}
 	problems := append(h.take(settings.trialFor(*r)), h.stageWindowProblem(h.Policy.MostStages()))
 	h.unmet = settings.unmetBy(h.ClusterSettings)
-	return cmp.Or(model.JoinProblems(problems...), h.checkMethod())
+	return cmp.Or(model.JoinProblems(problems...), model.JoinProblems(h.weakness()))
 }
 
 // strengthen returns the method for safe changes that need the given scrutiny. floor is the cluster's

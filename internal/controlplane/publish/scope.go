@@ -19,11 +19,16 @@ type Scope struct {
 	Workspace string   // name or ID
 
 	ids       map[zone.ID]string // set instead of Zones by the control plane itself
-	undone    uint64             // a version that is being undone, or just was; for an emergency rollback
 	optional  bool               // ignore the Zones that do not exist
 	forTenant bool               // problems must not name nodes
 	vouched   bool               // the tenant may publish unverified zones; see model.Vouches
 }
+
+// scopeOfIDs returns the scope of the zones in ids, which holds their workspaces.
+func scopeOfIDs(ids map[zone.ID]string) *Scope { return &Scope{ids: ids} }
+
+// namesZones reports whether sc lists zones, and not only a workspace.
+func namesZones(sc *Scope) bool { return len(sc.Zones) > 0 || sc.ids != nil }
 
 // String describes the scope for the audit log. It is empty if sc is nil.
 func (sc *Scope) String() string {
@@ -60,7 +65,7 @@ func (s *Builder) resolveScope(ctx context.Context, sc *Scope) (*selection, erro
 	case sc == nil:
 		return nil, nil
 	case sc.ids != nil:
-		return &selection{ids: maps.Clone(sc.ids)}, nil
+		return &selection{ids: maps.Clone(sc.ids), named: []map[zone.ID]string{sc.ids}}, nil
 	case len(sc.Zones) == 0 && sc.Workspace == "", len(sc.Zones) > MaxScopeZones:
 		return nil, model.Malformed("", "scope", "scope_invalid", "name a workspace, or 1 to %d zones", MaxScopeZones)
 	}

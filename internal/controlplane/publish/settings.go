@@ -162,13 +162,21 @@ func (h *publishing) name() string {
 	return change.MethodDirect
 }
 
+// openRollout returns the rollout that was in progress when the method was resolved, or nil.
+func (h *publishing) openRollout() *barrier.Rollout {
+	if ro := h.head.Rollout; ro != nil && ro.Open() {
+		return ro
+	}
+	return nil
+}
+
 // after returns the highest generation used by any publication or rollout.
 func (h *publishing) after(platform model.Platform) uint64 {
 	return max(platform.Generation, h.head.Generation)
 }
 
 // resolve returns the cluster's rollout settings with the overrides in r applied. Invalid settings
-// yield a *ProblemsError. If another rollout is in progress, how returns both the settings and a
+// yield a *ProblemsError. If another rollout is in progress, resolve returns both the settings and a
 // *RolloutOpenError.
 func (s *Settings) resolve(ctx context.Context, r *RolloutRequest) (*publishing, error) {
 	settings, err := s.clusterSettings(ctx)
@@ -214,7 +222,7 @@ func (s *Settings) resolve(ctx context.Context, r *RolloutRequest) (*publishing,
 	if err := model.JoinProblems(problems...); err != nil {
 		return nil, err
 	}
-	if ro := h.head.Rollout; ro != nil && ro.Open() {
+	if ro := h.openRollout(); ro != nil {
 		return h, &model.RolloutOpenError{Rollout: *ro}
 	}
 	return h, nil
@@ -303,4 +311,9 @@ func (r *RolloutRequest) identity() *rolloutIdentity {
 		Mode: r.Mode, ConfirmWindow: (*int64)(r.ConfirmWindow), Deadline: (*int64)(r.Deadline), Soak: (*int64)(r.Soak), Margin: r.Margin,
 		Trial: r.Trial, AcceptImpact: r.AcceptImpact, Override: r.Override,
 	}
+}
+
+func withoutLive() *model.Problem {
+	return model.NewProblem("rollout", "nothing_live", "nothing is live yet: nodes need a configuration before "+
+		"they can vote or revert; publish the first one directly (gdn apply --direct)")
 }

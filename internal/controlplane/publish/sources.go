@@ -13,6 +13,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -53,7 +54,7 @@ type recordedZone struct {
 
 func compareRecorded(z recordedZone, id zone.ID) int { return cmp.Compare(z.id, id) }
 
-// add registers the result of sourcesOf once a version has stored it.
+// add registers the zones whose sources a version has stored.
 func (r *recordedSources) add(zones map[zone.ID]*zone.Zone, version uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,17 +75,16 @@ func (r *recordedSources) add(zones map[zone.ID]*zone.Zone, version uint64) {
 	}
 }
 
-// sourcesOf returns the sources to store with an apply. It also returns the zones whose sources it
+// of returns the sources to store with an apply. It also returns the zones whose sources it
 // included, with nil for deleted zones.
-func (s *Applier) sourcesOf(pre *preview) (sources []model.ZoneSource, zones map[zone.ID]*zone.Zone, err error) {
-	known := &s.sources
-	known.mu.Lock()
-	defer known.mu.Unlock()
-	if known.epoch != pre.platform.Epoch || pre.live == nil || pre.live.Version < known.version {
-		known.epoch, known.version, known.zones = pre.platform.Epoch, 0, nil
+func (r *recordedSources) of(pre *preview) (sources []model.ZoneSource, zones map[zone.ID]*zone.Zone, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.epoch != pre.platform.Epoch || pre.live == nil || pre.live.Version < r.version {
+		r.epoch, r.version, r.zones = pre.platform.Epoch, 0, nil
 	}
 	zones = map[zone.ID]*zone.Zone{}
-	rest := known.zones
+	rest := r.zones
 	for z := range pre.built.Selected() {
 		if len(rest) > 0 && rest[0].saved != z.Saved {
 			at, _ := slices.BinarySearchFunc(rest, z.ID, compareRecorded)
@@ -108,11 +108,12 @@ func (s *Applier) sourcesOf(pre *preview) (sources []model.ZoneSource, zones map
 	return sources, zones, nil
 }
 
-// sources returns the earlier sources of the zones that a rollback of single zones restores.
-func (t *target) sources(ctx context.Context, store Store) ([]model.ZoneSource, error) {
+// earlierSources returns the sources of the zones that differ between old and next. from holds the
+// version that each comes from.
+func earlierSources(ctx context.Context, store Store, old, next *snapshot.Snapshot, from map[zone.ID]uint64) ([]model.ZoneSource, error) {
 	var all []model.ZoneSource
-	for _, served := range t.snap.Delta(t.old).Changed {
-		saved, complete, err := savedForm(ctx, store, served, t.versionOf(served.ID))
+	for _, served := range next.Delta(old).Changed {
+		saved, complete, err := savedForm(ctx, store, served, from[served.ID])
 		if err != nil {
 			return nil, err
 		}

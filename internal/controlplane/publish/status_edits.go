@@ -95,6 +95,6 @@ func (s *Status) StateAfter(ctx context.Context, p model.Principal, row model.Zo
 	after := *saved
 	after.zones = slices.Replace(slices.Clone(saved.zones), start, end, snapshot.ZoneInput{Workspace: p.Workspace, Zone: &z, Unverified: unverified})
 	only := &selection{ids: map[zone.ID]string{z.ID: p.Workspace}}
-	err = s.eachZoneState(ctx, p, &after, &selection{workspace: p.Workspace}, only, func(st model.ZoneState, _ draft) { state = st })
+	err = s.eachZoneState(ctx, p, &after, &selection{workspace: p.Workspace}, only, func(st model.ZoneState, _ zoneDraft) { state = st })
 	return state, err
 }

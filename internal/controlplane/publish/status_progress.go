@@ -3,7 +3,6 @@ package publish
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -59,7 +58,7 @@ func (s *Status) openChanges(ctx context.Context) ([]*change.Change, error) {
 
 // progress describes p's zones, or those among them in only. drafts are their unpublished edits. The
 // caller must hold a build slot.
-func (s *Status) progress(ctx context.Context, p model.Principal, saved *savedRows, only *selection, drafts map[zone.ID]draft, open []*change.Change) (Progress, error) {
+func (s *Status) progress(ctx context.Context, p model.Principal, saved *savedRows, only *selection, drafts map[zone.ID]zoneDraft, open []*change.Change) (Progress, error) {
 	found := Progress{}
 	for _, c := range open {
 		for _, z := range c.Zones {
@@ -157,18 +156,7 @@ func (s *Status) reviewReasons(ctx context.Context, p model.Principal, saved *sa
 	concealPlan(pre.plan)
 	byZone = map[zone.ID]*change.Reason{}
 	for _, z := range pre.plan.Zones {
-		if !pre.needsReview(z) {
-			continue
-		}
-		why := change.Because(change.CodeDisruptive, "the edits can interrupt traffic")
-		if problem, ok := pre.operatorOnly[z.ID]; ok {
-			why = change.Because(problem.Code, "%s", problem.Message)
-		} else if i := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive }); i >= 0 {
-			why.Message += " (" + z.Lines[i].Kind + ": " + z.Lines[i].Text + ")"
-		} else if pre.undone[z.ID].cancelled {
-			why = change.Because(change.CodeCancelled, "an operator aborted an earlier rollout of these edits")
-		}
-		byZone[z.ID] = why
+		byZone[z.ID] = ReviewReason(&pre, z)
 	}
 	return byZone, nil, nil
 }

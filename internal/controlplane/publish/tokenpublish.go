@@ -35,7 +35,7 @@ func publishScope(p model.Principal, action model.TokenAction, requested *Scope)
 		return sc, nil
 	}
 	if w := requested.Workspace; w != "" && w != p.Workspace && w != p.WorkspaceName {
-		return nil, fmt.Errorf("another workspace is %w", refusal(p))
+		return nil, fmt.Errorf("another workspace is %w", forbidden(p))
 	}
 	for _, ref := range requested.Zones {
 		if !model.ScopeCoversRef(p.Scope, ref) {
@@ -50,8 +50,8 @@ func publishScope(p model.Principal, action model.TokenAction, requested *Scope)
 	return sc, nil
 }
 
-// refusal returns the error for something that a tenant may not do.
-func refusal(p model.Principal) error {
+// forbidden returns the error for something that a tenant may not do.
+func forbidden(p model.Principal) error {
 	if p.Scope == nil {
 		return model.ErrForbidden
 	}
@@ -82,7 +82,7 @@ func (s *Applier) applyAsTenant(ctx context.Context, p model.Principal, r Submis
 		return res, nil, err
 	}
 	if r.Reseal || r.LiveOnly {
-		return res, nil, fmt.Errorf("resealing is %w", refusal(p))
+		return res, nil, fmt.Errorf("resealing is %w", forbidden(p))
 	}
 	if err := mayConsent(p, r.Rollout, change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack}); err != nil {
 		return res, nil, err

@@ -115,7 +115,7 @@ func (pre *preview) bars(id zone.ID, vouches bool) (_ model.Problem, barred bool
 
 // previewAllowed builds the selection without the zones that the request cannot publish, so that
 // they do not hold up the others. They become warnings, or errors if the request names its zones.
-func (s *Builder) previewAllowed(ctx context.Context, saved *savedRows, sel *selection, r *ApplyRequest) (preview, error) {
+func (s *Builder) previewAllowed(ctx context.Context, saved *savedRows, sel *selection, r buildOptions) (preview, error) {
 	omitted := saved.contested(sel, sel, "is left out, because unverified zones of several workspaces claim the name")
 	for {
 		if len(omitted) > 0 && sel != nil && len(sel.named) > 0 {

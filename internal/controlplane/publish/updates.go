@@ -55,7 +55,7 @@ func (u *UpdateQueue) Outlook(ctx context.Context, z change.ZoneRef) (*Outlook, 
 }
 
 func (u *UpdateQueue) newChange(z change.ZoneRef, by change.Author, ops []change.Op) *change.Change {
-	c := u.changes.queue.newChange(model.Principal{}, change.KindOps, "dynamic update", nil)
+	c := newChange(u.changes.clock, model.Principal{}, change.KindOps, "dynamic update", nil)
 	c.Author, c.Scope, c.Safe = by, z.Name.String(), true
 	addZone(c, z, change.ZoneContent{Ops: ops})
 	return c

@@ -33,8 +33,8 @@ func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearc
 	if err != nil {
 		return found, err
 	}
-	err = r.search(ctx, p, &selection{workspace: p.Workspace}, q, func(saved *savedRows, matches FoundZones, drafts map[zone.ID]draft) (err error) {
-		maps.DeleteFunc(drafts, func(_ zone.ID, d draft) bool { return !d.pending })
+	err = r.search(ctx, p, &selection{workspace: p.Workspace}, q, func(saved *savedRows, matches FoundZones, drafts map[zone.ID]zoneDraft) (err error) {
+		maps.DeleteFunc(drafts, func(_ zone.ID, d zoneDraft) bool { return !d.pending })
 		found = matches
 		found.Progress, err = r.progress(ctx, p, saved, nil, drafts, open)
 		return err
@@ -61,7 +61,7 @@ func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 			return nil, err
 		}
 	}
-	err = r.search(ctx, p, own, q, func(saved *savedRows, found FoundZones, drafts map[zone.ID]draft) error {
+	err = r.search(ctx, p, own, q, func(saved *savedRows, found FoundZones, drafts map[zone.ID]zoneDraft) error {
 		for _, z := range found.Items {
 			unverified := saved.find(z.ID).Unverified || saved.excluded[z.ID] != nil && saved.excluded[z.ID].Unverified
 			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace, Unverified: unverified})
@@ -72,7 +72,7 @@ func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 }
 
 // search finds the zones of own that match q, and passes them to use while it holds a build slot.
-func (r *Status) search(ctx context.Context, p model.Principal, own *selection, q ZoneSearch, use func(*savedRows, FoundZones, map[zone.ID]draft) error) error {
+func (r *Status) search(ctx context.Context, p model.Principal, own *selection, q ZoneSearch, use func(*savedRows, FoundZones, map[zone.ID]zoneDraft) error) error {
 	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
 		return model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
 	}
@@ -86,11 +86,11 @@ func (r *Status) search(ctx context.Context, p model.Principal, own *selection, 
 		return err
 	}
 	found := FoundZones{Counts: map[string]int{}}
-	text, drafts := strings.ToLower(q.Text), map[zone.ID]draft{}
+	text, drafts := strings.ToLower(q.Text), map[zone.ID]zoneDraft{}
 	if name, err := zone.ParseName(q.Text); err == nil {
 		text = name.String() // converts an internationalised name
 	}
-	err = r.eachZoneState(ctx, p, saved, own, nil, func(z model.ZoneState, d draft) {
+	err = r.eachZoneState(ctx, p, saved, own, nil, func(z model.ZoneState, d zoneDraft) {
 		if !strings.Contains(z.Name.String(), text) {
 			return
 		}

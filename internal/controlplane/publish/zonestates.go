@@ -24,12 +24,12 @@ type ZoneStates struct {
 	// zone. An operator sees all of them, and a member those below the workspace's zones.
 	Unconsented []model.Problem
 
-	drafts  map[zone.ID]draft
+	drafts  map[zone.ID]zoneDraft
 	blocked bool
 }
 
-// draft describes the unpublished edits of a zone.
-type draft struct {
+// zoneDraft describes the unpublished edits of a zone.
+type zoneDraft struct {
 	workspace string
 	pending   bool // there are some
 	valid     bool // nothing is known against them
@@ -52,9 +52,9 @@ func urgency(z *model.ZoneState) int {
 // zones of other workspaces, so that their pending edits neither affect the result nor show in it.
 // The caller must hold a build slot.
 func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *savedRows, only *selection) (*ZoneStates, error) {
-	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]draft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
+	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]zoneDraft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
 	var ranked [4][]model.ZoneState
-	err := s.eachZoneState(ctx, p, saved, &selection{workspace: p.Workspace}, only, func(st model.ZoneState, d draft) {
+	err := s.eachZoneState(ctx, p, saved, &selection{workspace: p.Workspace}, only, func(st model.ZoneState, d zoneDraft) {
 		if states.Counts[st.State]++; d.pending {
 			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid
 		}
@@ -73,7 +73,7 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *saved
 }
 
 // eachZoneState calls visit for each zone in both own and only. The other zones count as published.
-func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, own, only *selection, visit func(model.ZoneState, draft)) error {
+func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *savedRows, own, only *selection, visit func(model.ZoneState, zoneDraft)) error {
 	contested := saved.contested(own, own, "unverified zones of several workspaces claim the name") // only if own is nil
 	uncontested := func(z *zone.Zone, workspace string) bool {
 		_, out := contested[z.ID]
@@ -99,12 +99,12 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 			if p.Scope != nil {
 				concealProblems(st.Problems)
 			}
-			visit(st, draft{workspace: e.Workspace, pending: true})
+			visit(st, zoneDraft{workspace: e.Workspace, pending: true})
 		}
 	}
 	for id, problem := range contested {
 		if in := saved.find(id); only.includes(in.Zone, in.Workspace) {
-			visit(model.ZoneState{ID: id, Name: in.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{problem}}, draft{workspace: in.Workspace, pending: true})
+			visit(model.ZoneState{ID: id, Name: in.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{problem}}, zoneDraft{workspace: in.Workspace, pending: true})
 		}
 	}
 	unverified := map[zone.ID]bool{}
@@ -141,7 +141,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *sa
 		if p.Scope != nil {
 			concealProblems(st.Problems)
 		}
-		visit(st, draft{workspace: z.Workspace, pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].onTrial})
+		visit(st, zoneDraft{workspace: z.Workspace, pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].onTrial})
 	}
 	return nil
 }

@@ -1,0 +1,311 @@
+package publish
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// This file decides whether a draft may go live. Nothing in it performs I/O. The table in
+// testdata/admission.txt shows the result for each kind of request.
+
+// terms holds what admission must know about a request or a queued change.
+type terms struct {
+	rules []rule
+	stage stage
+	kind  change.Kind
+	// zones is the part of the plan that the request answers for. In a version that several changes
+	// share, one author's consent does not cover another's zones.
+	zones []snapshot.ZoneChange
+
+	author  change.Author
+	consent change.Consent
+	// safe replaces blanket consent with replay, which must predict no harm but accepted effects.
+	safe bool
+	// priority is that of a queued change.
+	priority int
+	// immediate means that a queued change's request waits for it.
+	immediate bool
+
+	// The author has reviewed a plan with this hash, which was based on this generation. Both are
+	// optional.
+	expectedHash       string
+	expectedGeneration uint64
+	// reviewed lists the disruptions that a queued apply had when it was requested.
+	reviewed []string
+}
+
+// A stage is the point at which a request is admitted. A queued change is admitted twice, because
+// the platform can change while it waits.
+type stage int
+
+const (
+	atOnce       stage = iota // the request publishes its own version
+	onSubmission              // the request is about to queue a change
+	atTurn                    // the change is about to be published
+)
+
+// A rule returns why a draft must not go live on the given terms, or nil.
+type rule func(*draft, terms) *refusal
+
+// The rules for each kind of request. If several apply, clients see the first, so each order is
+// part of the API.
+var (
+	applyRules = []rule{
+		tenantWaitsForOperator, consentCannotHelp, rolloutNeedsIntactVersion,
+		planIsAsReviewed, disruptionHasConsent, repetitionHasConsent, methodIsStrongEnough, platformCanSign,
+	}
+	// A rollback needs no consent to repeat anything, and only an operator can request one. Its stored
+	// target is not built, so it is checked for what the build of an apply would refuse.
+	rollbackRules = []rule{
+		planIsAsReviewed, consentCannotHelp, disruptionHasConsent, platformCanSign, methodIsStrongEnough,
+		fleetSupportsTarget, certificatesAreValid,
+	}
+	// Nodes already serve an adopted version, so there is nothing to consent to.
+	adoptionRules = []rule{platformCanSign}
+
+	// batchRules concern the platform, and run before a batch is merged. A change that they refuse can
+	// wait for the condition to end.
+	batchRules = []rule{queueWaitsForOperator, methodIsStrongEnough}
+	// changeRules run for each change of a merged batch.
+	changeRules = []rule{
+		certificatesAreValid, authorMayPublishZones, planIsAsReviewed, automaticChangeIsRoutine,
+		repetitionHasConsent, disruptionHasConsent,
+	}
+)
+
+// admit returns the first reason why d must not go live on the terms t, or nil.
+func admit(d *draft, t terms) *refusal {
+	for _, check := range t.rules {
+		if why := check(d, t); why != nil {
+			return why
+		}
+	}
+	return nil
+}
+
+// heldByFreeze reports whether a freeze holds a request back. It is asked before the build, so that a
+// frozen platform builds nothing.
+func heldByFreeze(f change.Freeze, kind change.Kind, override string) bool {
+	return f.Active() && kind != change.KindRollback && override == ""
+}
+
+// tenantWaitsForOperator refuses a tenant's apply that would complete a recovery or a key rotation,
+// because that affects all zones.
+func tenantWaitsForOperator(d *draft, _ terms) *refusal {
+	affectsAllZones := d.outdated() || d.plan.SigningKey != nil
+	if !d.forTenant || !affectsAllZones {
+		return nil
+	}
+	return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
+		"the platform is recovering or changing its signing key; retry after an operator has published"))
+}
+
+// queueWaitsForOperator holds back a batch while the platform needs an operator. Only an operator's
+// own change can complete a recovery or a key rotation, and no change can build on a damaged version.
+func queueWaitsForOperator(d *draft, t terms) *refusal {
+	affectsAllZones := !d.forTenant
+	switch {
+	case platformCanSign(d, t) != nil, d.unverified != nil, affectsAllZones && t.priority < change.PriorityOperator:
+		return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
+			"the platform is recovering or changing its signing key; an operator must publish first"))
+	}
+	return nil
+}
+
+// platformCanSign refuses to sign what nodes would reject.
+func platformCanSign(d *draft, _ terms) *refusal {
+	switch {
+	case d.platform.Ahead != nil:
+		return &refusal{code: change.CodeOperator, cause: &model.AheadNodeError{Ahead: *d.platform.Ahead}}
+	case d.untrusted != nil:
+		return &refusal{code: change.CodeOperator, cause: d.untrusted}
+	}
+	return nil
+}
+
+// consentCannotHelp reports lost history before asking for consent, because the request would fail
+// even with it.
+func consentCannotHelp(d *draft, t terms) *refusal {
+	if d.platform.Ahead != nil && d.plan.Disruptive {
+		return platformCanSign(d, t)
+	}
+	return nil
+}
+
+// rolloutNeedsIntactVersion refuses a rollout that nodes could not revert.
+func rolloutNeedsIntactVersion(d *draft, _ terms) *refusal {
+	damaged := d.unverified != nil && d.repairs
+	if !damaged || !d.method.coordinated() {
+		return nil
+	}
+	return refuseFor(change.CodeProblems, model.NewProblem("", archive.CodeDamaged,
+		"nodes cannot take part in a rollout while the live version is damaged; repeat the apply with --direct"))
+}
+
+// planIsAsReviewed refuses content or disruptions that the author has not seen.
+func planIsAsReviewed(d *draft, t terms) *refusal {
+	otherContent := !d.matches(t.expectedHash)
+	otherBase := t.expectedGeneration != 0 && t.expectedGeneration != d.platform.Generation
+	// A queued apply is merged into a later version, where the same edits can have other effects.
+	isQueuedApply := t.stage == atTurn && t.kind == change.KindApply
+	otherEffects := isQueuedApply && !isSubset(disruptions(t.zones), t.reviewed)
+	if otherContent || otherBase || otherEffects {
+		return &refusal{code: change.CodePlanChanged}
+	}
+	return nil
+}
+
+func isSubset(some, sorted []string) bool {
+	return !slices.ContainsFunc(some, func(s string) bool {
+		_, found := slices.BinarySearch(sorted, s)
+		return !found
+	})
+}
+
+// disruptionHasConsent refuses a plan that can interrupt traffic, unless the author accepts that or
+// replay will judge it.
+func disruptionHasConsent(d *draft, t terms) *refusal {
+	inOwnZones := slices.ContainsFunc(t.zones, func(z snapshot.ZoneChange) bool { return z.Disruptive })
+	// During a recovery, an operator's plan can be disruptive as a whole.
+	asAWhole := !d.forTenant && d.plan.Disruptive
+	leftToReplay := t.safe && !d.beyondReplay(t.zones)
+	switch {
+	case !inOwnZones && !asAWhole, t.consent.Disruption, leftToReplay:
+		return nil
+	}
+	return &refusal{code: change.CodeDisruptive, zones: t.zones}
+}
+
+// repetitionHasConsent keeps a pipeline from publishing again what an operator has rolled back.
+func repetitionHasConsent(d *draft, t terms) *refusal {
+	vetoed := func(z snapshot.ZoneChange) bool { return d.undone[z.ID].vetoed }
+	if t.consent.RolledBack || !slices.ContainsFunc(t.zones, vetoed) {
+		return nil
+	}
+	return &refusal{code: change.CodeRolledBack}
+}
+
+// methodIsStrongEnough refuses a request that weakens the cluster's required method without a reason.
+func methodIsStrongEnough(d *draft, _ terms) *refusal {
+	if problem := d.method.weakness(); problem != nil {
+		return refuseFor(problem.Code, problem)
+	}
+	return nil
+}
+
+func fleetSupportsTarget(d *draft, _ terms) *refusal {
+	return refuseFor(change.CodeProblems, d.unsupported...)
+}
+
+// certificatesAreValid refuses a rollback that replaces a valid certificate with an expired one.
+func certificatesAreValid(d *draft, t terms) *refusal {
+	switch {
+	case t.consent.Expired || len(d.expired) == 0:
+		return nil
+	case t.stage == atTurn: // a stored reason has only the first host
+		return refuseFor(change.CodeProblems, d.expired[0])
+	}
+	return refuseFor(change.CodeProblems, d.expired...)
+}
+
+// authorMayPublishZones refuses the zones that are left to an operator. An apply needs no such rule,
+// because its build leaves them out.
+func authorMayPublishZones(d *draft, t terms) *refusal {
+	if t.author.Operator || t.kind == change.KindRollback {
+		return nil
+	}
+	for _, z := range t.zones {
+		if problem, barred := d.bars(z.ID, t.author.Vouches); barred {
+			return refuseFor(change.CodeProblems, &problem)
+		}
+	}
+	return nil
+}
+
+// automaticChangeIsRoutine refuses automatic publishing of zones that have come to need a review.
+func automaticChangeIsRoutine(d *draft, t terms) *refusal {
+	needsReview := func(z snapshot.ZoneChange) bool { return ReviewReason(&d.preview, z) != nil }
+	if t.kind != change.KindAutomatic || !slices.ContainsFunc(t.zones, needsReview) {
+		return nil
+	}
+	return refuseFor(change.CodeDisruptive, model.NewProblem("", change.CodeDisruptive, "it needs a review; see gdn status"))
+}
+
+// ReviewReason returns why a zone of a plan must not be published automatically, or nil.
+func ReviewReason(pre *preview, z snapshot.ZoneChange) *change.Reason {
+	problem, operatorOnly := pre.operatorOnly[z.ID]
+	earlier := pre.undone[z.ID]
+	line := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive })
+	switch {
+	case operatorOnly:
+		return change.Because(problem.Code, "%s", problem.Message)
+	case line >= 0:
+		return change.Because(change.CodeDisruptive, "the edits can interrupt traffic (%s: %s)", z.Lines[line].Kind, z.Lines[line].Text)
+	case earlier.cancelled:
+		return change.Because(change.CodeCancelled, "an operator aborted an earlier rollout of these edits")
+	case z.Disruptive, z.Warning != "", earlier.rejection != "":
+		return change.Because(change.CodeDisruptive, "the edits can interrupt traffic")
+	}
+	return nil
+}
+
+// harmCode returns the code with which harm that replay predicts refuses a request. It returns "" if
+// the request needs no replay at its stage.
+func harmCode(method *publishing, t terms) string {
+	// The author of an immediate change waited for the replay on submission.
+	alreadyReplayed := t.stage == atTurn && t.immediate
+	switch {
+	case t.kind == change.KindRollback, method.acceptImpact:
+		return ""
+	case t.safe && t.stage == atTurn:
+		return change.CodeConsent
+	case t.safe:
+		return ""
+	case method.needsReplay() && alreadyReplayed:
+		return ""
+	case method.needsReplay(): // the cluster's setting outranks blanket consent
+		return change.CodeHarmful
+	case t.consent.Disruption, t.stage == onSubmission:
+		return ""
+	}
+	return change.CodeDisruptive
+}
+
+// admitEffects refuses a request for harmful effects that its author has not accepted.
+func admitEffects(method *publishing, t terms, harm []evidence.ImpactEffect) *refusal {
+	code := harmCode(method, t)
+	if code == "" || len(harm) == 0 {
+		return nil
+	}
+	return &refusal{code: code, zones: t.zones, effects: harm}
+}
+
+// admitCoverage refuses a request if its replay may have missed harm that matters.
+func admitCoverage(method *publishing, t terms, impact *Impact) *refusal {
+	required := harmCode(method, t) == change.CodeHarmful
+	if t.safe { // its rollout does not replay again
+		required = method.Policy.RequiresReplay()
+	}
+	switch {
+	case required && impact.Nodes == 0 && len(impact.Missing) > 0:
+		return refuseFor(codeImpactUnknown, model.NewProblem("impact", codeImpactUnknown, "%s", noReplay(impact)))
+	case omitsHarm(impact):
+		return refuseFor(change.CodeDisruptive, model.NewProblem("", change.CodeDisruptive,
+			"the change has too many harmful effects to list; publish fewer zones at a time, or use accept_disruption"))
+	case required && len(impact.Unreplayed) > 0:
+		return refuseFor(change.CodeProblems, model.NewProblem("impact", codeImpactUnknown,
+			"%s; publish fewer zones at a time, or use --accept-impact", impact.Gap()))
+	}
+	return nil
+}
+
+// omitsHarm reports whether harmful effects may be missing from the list.
+func omitsHarm(impact *Impact) bool {
+	n := len(impact.Effects)
+	return impact.OmittedEffects > 0 && n > 0 && impact.Effects[n-1].Harmful
+}

@@ -1,0 +1,54 @@
+package publish
+
+import (
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// A draft is content that could go live, and what it would replace. Every kind of request makes one
+// and passes it to the pipeline.
+type draft struct {
+	preview
+	method *publishing
+	// stored is set if an existing version is to be activated again. Otherwise the content becomes a
+	// new version.
+	stored *live.Version
+
+	// These fields hold what admission needs besides the plan.
+	untrusted   error            // why nodes would reject the signing key; set by the pipeline
+	impact      *Impact          // the result of replay, if there was one; set by the pipeline
+	unsupported []*model.Problem // what the nodes could not serve of a stored version
+	expired     []*model.Problem // the hosts that a rollback would give an expired certificate
+
+	// These fields describe the publication in the history and the audit log.
+	author   model.Principal
+	message  string
+	scope    string
+	rollback bool
+	// adoption means that nodes already serve the content, so it does not count as an apply.
+	adoption bool
+	// restoredFrom holds the earlier version that each zone of a rollback comes from.
+	restoredFrom map[zone.ID]uint64
+	record       model.ZoneRecord // is written in the same transaction
+	detail       map[string]any   // is added to the audit entry
+
+	// changes holds the queued changes that the draft consists of, and commitTo stores them with it.
+	// Without a queue, commitTo is nil.
+	changes  []*change.Change
+	commitTo Committer
+}
+
+// termsOf returns the terms of a queued change at its turn. zones is its part of the plan.
+func termsOf(c *change.Change, rules []rule, zones []snapshot.ZoneChange) terms {
+	return terms{
+		rules: rules, stage: atTurn, kind: c.Kind, zones: zones,
+		author: c.Author, consent: c.Consent, safe: c.Safe, priority: c.Priority(), immediate: c.Immediate,
+		expectedHash: c.IfContentHash, reviewed: c.Content.Reviewed,
+	}
+}
+
+// everyConsent is the consent of a dry run, which shows what needs consent instead of failing.
+var everyConsent = change.Consent{Disruption: true, RolledBack: true, Expired: true}

@@ -1,0 +1,75 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file holds the work before and after a commit whose failure must not stop a publication.
+
+// sendOwners lets nodes apply the grants to the zones of a plan as soon as they serve them. A failure
+// must not stop a rollback, and the periodic pass repairs it.
+func (s *pipeline) sendOwners(ctx context.Context, pre *preview) {
+	if len(pre.grants) == 0 {
+		return
+	}
+	var proxying []zone.ID
+	for _, c := range pre.plan.Zones {
+		if z := pre.snap.Zone(c.ID); z != nil && (len(z.Pools) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
+			proxying = append(proxying, z.ID)
+		}
+	}
+	if proxying == nil {
+		return
+	}
+	if err := s.grants.SendOwners(ctx, proxying); err != nil {
+		s.log.Warn("nodes may briefly refuse the private origins of new zones", "error", err)
+	}
+}
+
+// repair rewrites the damaged chunks of the replaced version that the new one does not share.
+func (s *pipeline) repair(ctx context.Context, pre *preview, version uint64) error {
+	if s.archive == nil || pre.live == nil || pre.unverified != nil {
+		return nil
+	}
+	repaired, err := s.archive.Repair(ctx, pre.sealed, version)
+	if repaired {
+		s.log.Warn("repaired a damaged version; check the database's storage", "version", pre.live.Version)
+	}
+	return err
+}
+
+// auditUndoneLoss tells each workspace which of its lost changes a publication does not contain.
+func (s *pipeline) auditUndoneLoss(ctx context.Context, pre *preview) error {
+	if pre.lost == nil {
+		return nil
+	}
+	lost := changedIDs(pre.old, pre.lost.Snapshot)
+	for _, z := range pre.plan.Zones {
+		if !lost[z.ID] {
+			continue
+		}
+		owners, err := s.store.ZoneOwners(ctx, []zone.ID{z.ID})
+		if err != nil {
+			return err
+		}
+		a := s.audit.Entry(model.Principal{}, owners[z.ID], "zone.change_lost", z.Name.String())
+		a.Detail = model.AuditDetail(map[string]any{"version": pre.lost.Activation.Version})
+		if err := s.store.Append(ctx, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replaced finishes the work on the previous version, once the given one is published or proposed.
+// Failures are only logged, because the publication stands.
+func (s *pipeline) replaced(ctx context.Context, pre *preview, version uint64) {
+	if err := errors.Join(s.auditUndoneLoss(ctx, pre), s.repair(ctx, pre, version)); err != nil {
+		s.log.Warn("could not check the replaced version", "error", err)
+	}
+}

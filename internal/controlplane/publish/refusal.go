@@ -1,0 +1,136 @@
+package publish
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// A refusal is why a draft must not go live: a code, and the facts that explain it. A request gets it
+// as an error, and a queued change as its reason.
+type refusal struct {
+	code     string
+	problems []*model.Problem
+	zones    []snapshot.ZoneChange   // those that are disruptive or harmful
+	effects  []evidence.ImpactEffect // the harm that replay predicts
+	cause    error                   // why the platform cannot sign
+}
+
+// refuseFor returns a refusal that consists of problems, or nil if there are none.
+func refuseFor(code string, problems ...*model.Problem) *refusal {
+	if len(problems) == 0 {
+		return nil
+	}
+	return &refusal{code: code, problems: problems}
+}
+
+// asError returns the error for the request that made d. It may name any zone or node.
+func (r *refusal) asError(d *draft) error {
+	switch {
+	case r.cause != nil:
+		return r.cause
+	case r.problems != nil:
+		return model.JoinProblems(r.problems...)
+	case r.code == change.CodePlanChanged:
+		return &model.PlanChangedError{Plan: d.plan}
+	case r.code == change.CodeRolledBack:
+		return errRolledBack()
+	case r.code == change.CodeHarmful:
+		return model.Malformed("", "impact", codeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
+			"see gdn plan --impact, and use --accept-impact if this is intended", d.impact.Harm())
+	case r.effects != nil:
+		return disruptiveBy(d.plan, harmReason(r.code, r.effects))
+	}
+	return &model.DisruptiveError{Plan: d.plan}
+}
+
+// asReason returns the reason to store with c, which is part of d. Every member of the workspace can
+// read it, so it names no node and no other zone.
+func (r *refusal) asReason(d *draft, c *change.Change) *change.Reason {
+	switch {
+	case r.code == change.CodeProblems:
+		problems := make([]model.Problem, len(r.problems))
+		for i, p := range r.problems {
+			problems[i] = *p
+		}
+		return invalid(c, problems)
+	case r.problems != nil:
+		return change.Because(r.code, "%s", concealMessage(r.code, r.problems[0].Message))
+	case r.code == change.CodePlanChanged:
+		return change.Because(r.code, "its plan changed while it was waiting; review the plan and try again")
+	case r.code == change.CodeRolledBack:
+		return errRolledBack()
+	case r.effects != nil:
+		return harmReason(r.code, d.sides().conceal(r.effects, r.zones))
+	}
+	why := change.Because(r.code, "the change can interrupt traffic; to publish it, repeat it with accept_disruption")
+	why.Problems = disruptiveLines(r.zones)
+	return why
+}
+
+func errRolledBack() *change.Reason {
+	return change.Because(change.CodeRolledBack, "the change repeats an edit that was rolled back; that needs accept_rolled_back, "+
+		"from an operator or a token with the action republish")
+}
+
+func errFrozen() *change.Reason {
+	return change.Because(change.CodeFrozen, "publishing is frozen until an operator resumes it")
+}
+
+// disruptiveBy returns the error for a plan that replay has shown to be disruptive.
+func disruptiveBy(plan *snapshot.Plan, why *change.Reason) error {
+	markHarm(plan, why.Effects)
+	return fmt.Errorf("%w: %w", &model.DisruptiveError{Plan: plan}, why)
+}
+
+// harmReason returns the reason for refusing a change with the given effects. Its message has no
+// counts or examples, because every member of the workspace can read it.
+func harmReason(code string, effects []evidence.ImpactEffect) *change.Reason {
+	more := ""
+	if len(effects) > 1 {
+		more = fmt.Sprintf(", and %d more", len(effects)-1)
+	}
+	why := change.Because(code, "%s: %s: %s%s", evidence.PredictsHarm, effects[0].Name, effects[0].Change(), more)
+	why.Effects = effects
+	return why
+}
+
+// maxReasonProblems limits the problems that are stored with a change.
+const maxReasonProblems = 20
+
+// disruptiveLines returns the lines that make the zones disruptive, as a tenant may see them.
+func disruptiveLines(zones []snapshot.ZoneChange) (problems []model.Problem) {
+	plan := &snapshot.Plan{Zones: slices.Clone(zones)}
+	for i := range plan.Zones {
+		plan.Zones[i].Lines = slices.Clone(plan.Zones[i].Lines)
+	}
+	concealPlan(plan)
+	for _, z := range plan.Zones {
+		for _, l := range z.Lines {
+			if l.Disruptive && len(problems) < maxReasonProblems {
+				problems = append(problems, model.Problem{Zone: z.Name.String(), Object: l.Kind, Code: change.CodeDisruptive, Message: l.Text})
+			}
+		}
+	}
+	return problems
+}
+
+// invalid returns the reason for refusing c, without details of other zones.
+func invalid(c *change.Change, problems []model.Problem) *change.Reason {
+	own := slices.DeleteFunc(slices.Clone(problems), func(p model.Problem) bool {
+		return p.Zone != "" && !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return z.Name.String() == p.Zone })
+	})
+	if len(own) == 0 {
+		own = []model.Problem{{Code: problems[0].Code, Message: "the change would make a parent or child zone invalid"}}
+	}
+	own = own[:min(len(own), maxReasonProblems)]
+	for i := range own {
+		own[i].EditedBy = "" // drafts are not part of the change
+	}
+	concealProblems(own)
+	return &change.Reason{Code: change.CodeProblems, Message: (&model.ProblemsError{Problems: own}).Error(), Problems: own}
+}
