@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -64,10 +65,10 @@ func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
 		return none, err
 	}
 	if !changed && c.args["workspace"] == "" {
-		l, err := h.plane.Publish().History.List(c.r.Context(), c.principal, p)
+		l, err := h.plane.History().History.List(c.r.Context(), c.principal, p)
 		return pageOf(l, historyEntry), err
 	}
-	l, zones, err := h.plane.Publish().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
+	l, zones, err := h.plane.History().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
 	return pageOf(l, func(r control.SnapshotRow) HistoryEntry {
 		e := historyEntry(r)
 		e.ChangedCount = zones[r.Version].Total
@@ -101,14 +102,14 @@ func (h *Handler) whoami(c *call) (Whoami, error) {
 }
 
 func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
-	status, err := configStatusOf(h.plane.Publish().Status.ZoneStatus(c.r.Context(), c.principal, ""))
+	status, err := configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, ""))
 	if err == nil {
 		status.Certificates, err = c.certificateSummary()
 	}
 	return status, err
 }
 
-func configStatusOf(st publish.StatusReport, err error) (ConfigStatus, error) {
+func configStatusOf(st status.StatusReport, err error) (ConfigStatus, error) {
 	if err != nil {
 		return ConfigStatus{}, err
 	}
@@ -123,7 +124,7 @@ func configStatusOf(st publish.StatusReport, err error) (ConfigStatus, error) {
 	return out, nil
 }
 
-func (h *Handler) plan(c *call) (*Plan, error) { return c.plan(h.plane.Publish().Reviewer.Plan) }
+func (h *Handler) plan(c *call) (*Plan, error) { return c.plan(h.plane.History().Reviewer.Plan) }
 
 // plan calls build with the request's parameters.
 func (c *call) plan(build func(context.Context, control.Principal, control.PlanRequest) (control.PlanReport, error)) (*Plan, error) {

@@ -70,7 +70,7 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 		return client.ZoneStatePage{}, err
 	}
 	q := control.ZoneSearch{Text: c.args["search"], State: c.args["state"]}
-	found, err := h.plane.Publish().Status.SearchZones(c.r.Context(), c.principal, q)
+	found, err := h.plane.Status().SearchZones(c.r.Context(), c.principal, q)
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}

@@ -21,7 +21,7 @@ func (h *Handler) diffRoutes() []*route {
 			pattern: "/v1/zones/{zone}/pending", access: forUsers, role: "viewer", scope: scopeRead, slow: true,
 			summary: "Compare a saved zone with the live version",
 		}, func(c *call) (client.PendingChanges, error) {
-			change, err := h.plane.Publish().Reviewer.Pending(c.r.Context(), c.principal, c.param("zone"))
+			change, err := h.plane.History().Reviewer.Pending(c.r.Context(), c.principal, c.param("zone"))
 			return client.PendingChanges{Objects: change.Objects}, err
 		}),
 	}
@@ -33,7 +33,7 @@ func (h *Handler) diff(c *call, ref string) (*Plan, error) {
 	if fromErr != nil || toErr != nil {
 		return nil, badQuery([]Problem{{Code: "bad_parameter", Message: "from and to must be version numbers from the history"}})
 	}
-	p, err := h.plane.Publish().Reviewer.Diff(c.r.Context(), c.principal, from, to, ref)
+	p, err := h.plane.History().Reviewer.Diff(c.r.Context(), c.principal, from, to, ref)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ func (h *Handler) evidenceRoutes() []*route {
 		act(route{
 			pattern: "/v1/config/impact", access: forOperators, scope: scopePublish, query: []string{"hold_broken", "verbose", "zones", "workspace"}, slow: true,
 			summary: "Return the plan and its impact on recent traffic, which the nodes replay",
-		}, func(c *call) (*Plan, error) { return c.plan(h.plane.Publish().Reviewer.PlanImpact) }),
+		}, func(c *call) (*Plan, error) { return c.plan(h.plane.History().Reviewer.PlanImpact) }),
 		read(route{
 			pattern: "/v1/rollouts/{id}/evidence", access: forOperators,
 			summary: "Return the results of a rollout's replay, trial and bake, with the counts of each host",
@@ -24,7 +24,7 @@ func (h *Handler) evidenceRoutes() []*route {
 		read(route{
 			pattern: evidencePath + "/{id}", access: forNodes, summary: "Return how this node should evaluate a rollout",
 		}, func(c *call) (nodeTerms, error) {
-			terms, urls, err := h.plane.Publish().Evidence.TermsAndBudget(c.r.Context(), c.principal, c.param("id"))
+			terms, urls, err := h.plane.Rollout().Evidence.TermsAndBudget(c.r.Context(), c.principal, c.param("id"))
 			return nodeTerms{terms, urls}, err
 		}),
 		{
@@ -44,11 +44,11 @@ func (h *Handler) evidenceRoutes() []*route {
 }
 
 func (h *Handler) rolloutEvidence(c *call) (*control.RolloutEvidence, error) {
-	r, err := h.plane.Publish().Rollouts.Get(c.r.Context(), c.principal, c.param("id"))
+	r, err := h.plane.Rollout().Rollouts.Get(c.r.Context(), c.principal, c.param("id"))
 	if err != nil {
 		return nil, noRollout(c.param("id"), err)
 	}
-	found, err := h.plane.Publish().Evidence.Of(c.r.Context(), c.principal, &r)
+	found, err := h.plane.Rollout().Evidence.Of(c.r.Context(), c.principal, &r)
 	if found == nil {
 		found = new(control.RolloutEvidence)
 	}
@@ -57,7 +57,7 @@ func (h *Handler) rolloutEvidence(c *call) (*control.RolloutEvidence, error) {
 
 // evidenceSummary returns a rollout's evidence without the counts of each host.
 func (h *Handler) evidenceSummary(ctx context.Context, p control.Principal, r *control.Rollout) (*control.RolloutEvidence, error) {
-	found, err := h.plane.Publish().Evidence.Of(ctx, p, r)
+	found, err := h.plane.Rollout().Evidence.Of(ctx, p, r)
 	if found != nil && found.Trial != nil {
 		found.Trial.Subjects = nil
 	}
@@ -73,7 +73,7 @@ func (h *Handler) reportEvidence(c *call) error {
 	if err := c.decodeJSON(&report, evidence.MaxReportBytes); err != nil {
 		return err
 	}
-	terms, err := h.plane.Publish().Evidence.Report(c.r.Context(), c.principal, c.param("id"), report)
+	terms, err := h.plane.Rollout().Evidence.Report(c.r.Context(), c.principal, c.param("id"), report)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (h *Handler) pendingPreviews(c *call) (control.PendingPreviews, error) {
 	ctx, cancel := context.WithCancel(c.r.Context())
 	defer cancel()
 	defer context.AfterFunc(h.draining, cancel)()
-	pending, err := h.plane.Publish().Previews.PendingPreviews(ctx, c.principal, c.args["seen"], wait)
+	pending, err := h.plane.Rollout().Previews.PendingPreviews(ctx, c.principal, c.args["seen"], wait)
 	if pending.Standby && c.r.ProtoMajor == 1 {
 		c.w.Header().Set("Connection", "close")
 	}
@@ -97,7 +97,7 @@ func (h *Handler) pendingPreviews(c *call) (control.PendingPreviews, error) {
 }
 
 func (h *Handler) signedPreview(c *call) error {
-	signed, err := h.plane.Publish().Previews.SignedPreview(c.r.Context(), c.principal, c.param("id"))
+	signed, err := h.plane.Rollout().Previews.SignedPreview(c.r.Context(), c.principal, c.param("id"))
 	if err == nil {
 		c.answer(http.StatusOK, "application/octet-stream", []byte(signed))
 	}

@@ -10,12 +10,13 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
 // historyRoutes returns the routes that read, restore and prune published versions.
 func (h *Handler) historyRoutes() []*route {
-	zones := h.plane.Publish().ZoneHistory
+	zones := h.plane.History().ZoneHistory
 	restore := func(c *call, version uint64, dryRun bool, fingerprint string) (*RestoreResult, error) {
 		res, err := zones.RestoreIf(c.r.Context(), c.principal, c.param("zone"), version, dryRun, fingerprint)
 		return restoreResultOf(res), err
@@ -25,7 +26,7 @@ func (h *Handler) historyRoutes() []*route {
 			pattern: "/v1/zones/{zone}/status", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,
 			summary: "Return a zone's workspace and whether its saved configuration is being served",
 		}, func(c *call) (ConfigStatus, error) {
-			return configStatusOf(h.plane.Publish().Status.ZoneStatus(c.r.Context(), c.principal, c.param("zone")))
+			return configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, c.param("zone")))
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/versions", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor", "all"},
@@ -70,7 +71,7 @@ func (h *Handler) historyRoutes() []*route {
 			method: http.MethodPost, pattern: "/v1/config/history/prune", access: forOperators, slow: true,
 			summary: "Delete the content of old versions, and exported audit entries",
 		}, func(c *call, in PruneRequest) (PruneResult, error) {
-			res, err := h.plane.Publish().History.Prune(c.r.Context(), c.principal, control.PruneRequest{
+			res, err := h.plane.History().History.Prune(c.r.Context(), c.principal, control.PruneRequest{
 				Keep: in.Keep, OlderThan: time.Duration(in.OlderThan), DryRun: in.DryRun,
 				Exported: control.AuditExport{Through: in.AuditThrough, Entries: in.AuditEntries},
 			})
@@ -106,7 +107,7 @@ func (h *Handler) zoneVersions(c *call) (none Page[ZoneVersion], err error) {
 	if err != nil {
 		return none, err
 	}
-	l, err := h.plane.Publish().ZoneHistory.Versions(c.r.Context(), c.principal, c.param("zone"), all, page)
+	l, err := h.plane.History().ZoneHistory.Versions(c.r.Context(), c.principal, c.param("zone"), all, page)
 	return pageOf(l, func(v control.ZoneVersion) ZoneVersion {
 		return ZoneVersion{
 			Version: v.Version, Action: v.Action, RestoredFrom: v.RestoredFrom, ContentFrom: v.ContentFrom, CreatedAt: v.CreatedAt,
@@ -155,12 +156,12 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	}
 	edits := syncResultOf(&gitops.Plan{Zones: r.Zones}, gitops.Options{})
 	for i := range edits.Zones {
-		edits.Zones[i].Objects = publish.RestoredObjects(r, i)
+		edits.Zones[i].Objects = history.RestoredObjects(r, i)
 	}
 	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 
-func zoneStatesOf(s *control.ZoneStates, progress publish.Progress, runtime fleet.ProblemList) *ZoneStates {
+func zoneStatesOf(s *control.ZoneStates, progress status.Progress, runtime fleet.ProblemList) *ZoneStates {
 	out := &ZoneStates{Counts: s.Counts, Unconsented: problemsOf(s.Unconsented)}
 	for _, z := range s.Items {
 		state := ZoneState{

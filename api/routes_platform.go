@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
 // platformRoutes returns the routes with which operators oversee the zones of workspaces.
@@ -43,11 +43,11 @@ func (h *Handler) allZones(c *call) (none Page[client.PlatformZone], err error) 
 		return none, err
 	}
 	q := control.ZoneSearch{Text: c.args["search"], State: c.args["state"]}
-	all, err := h.plane.Publish().Status.AllZones(c.r.Context(), c.principal, c.args["workspace"], q)
+	all, err := h.plane.Status().AllZones(c.r.Context(), c.principal, c.args["workspace"], q)
 	if err != nil {
 		return none, err
 	}
-	l := cut(all, func(z publish.PlatformZone) string { return z.Name.String() + " " + string(z.ID) }, page)
+	l := cut(all, func(z status.PlatformZone) string { return z.Name.String() + " " + string(z.ID) }, page)
 	names := map[string]string{"": ""}
 	for _, z := range l.Items {
 		if _, known := names[z.Workspace]; !known {
@@ -58,7 +58,7 @@ func (h *Handler) allZones(c *call) (none Page[client.PlatformZone], err error) 
 			names[z.Workspace] = w.Name
 		}
 	}
-	return pageOf(l, func(z publish.PlatformZone) client.PlatformZone {
+	return pageOf(l, func(z status.PlatformZone) client.PlatformZone {
 		return client.PlatformZone{
 			Name: z.Name.String(), Workspace: names[z.Workspace], WorkspaceID: z.Workspace,
 			State: z.State, Deleted: z.Deleted, Unverified: z.Unverified, Problems: problemsOf(z.Problems),

@@ -26,7 +26,7 @@ func (h *Handler) rolloutRoutes() []*route {
 			if err != nil {
 				return Page[Rollout]{}, err
 			}
-			l, err := h.plane.Publish().Rollouts.List(c.r.Context(), c.principal, p)
+			l, err := h.plane.Rollout().Rollouts.List(c.r.Context(), c.principal, p)
 			return pageOf(l, func(r control.Rollout) Rollout { return rolloutOf(r) }), err
 		}),
 		read(route{
@@ -38,13 +38,13 @@ func (h *Handler) rolloutRoutes() []*route {
 			method: http.MethodPost, pattern: "/v1/rollouts/{id}/abort", access: forOperators,
 			summary: "Abort a rollout before it commits, leaving every node unchanged",
 		}, func(c *call, in EndRollout) (Rollout, error) {
-			return h.endRollout(c, in, h.plane.Publish().Rollouts.AbortRollout)
+			return h.endRollout(c, in, h.plane.Rollout().Rollouts.AbortRollout)
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/rollouts/{id}/revert", access: forOperators,
 			summary: "Revert a trial, returning every node to the live version",
 		}, func(c *call, in EndRollout) (Rollout, error) {
-			return h.endRollout(c, in, h.plane.Publish().Rollouts.RevertRollout)
+			return h.endRollout(c, in, h.plane.Rollout().Rollouts.RevertRollout)
 		}),
 		read(route{
 			pattern: "/v1/cluster/settings", access: forOperators, conditional: true,
@@ -79,11 +79,11 @@ func (h *Handler) rollout(c *call) (Rollout, error) {
 		waiting, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(h.draining, cancel)()
-		r, err = h.plane.Publish().Rollouts.AwaitRollout(waiting, c.principal, id, c.args["seen"], wait)
+		r, err = h.plane.Rollout().Rollouts.AwaitRollout(waiting, c.principal, id, c.args["seen"], wait)
 	}
 	// If shutdown interrupted the long poll during a read, read again without waiting.
 	if wait == 0 || err != nil && h.draining.Err() != nil && ctx.Err() == nil {
-		r, err = h.plane.Publish().Rollouts.Get(ctx, c.principal, id)
+		r, err = h.plane.Rollout().Rollouts.Get(ctx, c.principal, id)
 	}
 	if err != nil {
 		return Rollout{}, noRollout(id, err)
@@ -133,7 +133,7 @@ func (h *Handler) endRollout(c *call, in EndRollout, end func(context.Context, c
 }
 
 func (h *Handler) clusterSettings(c *call) (ClusterSettings, error) {
-	s, err := h.plane.Publish().Settings.ClusterSettings(c.r.Context(), c.principal)
+	s, err := h.plane.Rollout().Settings.ClusterSettings(c.r.Context(), c.principal)
 	if err != nil {
 		return ClusterSettings{}, err
 	}
@@ -155,13 +155,13 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 	}
 	for attempt := 1; ; attempt++ {
 		if !c.condition.given() {
-			have, err := h.plane.Publish().Settings.ClusterSettings(ctx, c.principal)
+			have, err := h.plane.Rollout().Settings.ClusterSettings(ctx, c.principal)
 			if err != nil {
 				return ClusterSettings{}, err
 			}
 			s.Revision = have.Revision
 		}
-		out, err := h.plane.Publish().Settings.PutClusterSettings(ctx, c.principal, s)
+		out, err := h.plane.Rollout().Settings.PutClusterSettings(ctx, c.principal, s)
 		switch {
 		case err == nil:
 			c.setRevision(out.Revision)

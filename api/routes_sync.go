@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 )
@@ -35,12 +35,12 @@ const (
 
 type syncHandler struct {
 	syncer *edit.Syncer
-	status *publish.Status
+	status *status.Status
 	onSync func(size int) (done func())
 }
 
 func (h *Handler) syncRoutes() []*route {
-	s := &syncHandler{syncer: h.plane.Edit().Syncer, status: h.plane.Publish().Status, onSync: h.onSync}
+	s := &syncHandler{syncer: h.plane.Edit().Syncer, status: h.plane.Status(), onSync: h.onSync}
 	build := func(pattern, role, summary string, scope tokenScope, dryRun bool) *route {
 		return &route{
 			method: http.MethodPost, pattern: pattern, access: forUsers, role: role, scope: scope, summary: summary,

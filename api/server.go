@@ -126,7 +126,7 @@ func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 		h.draining = context.Background()
 	}
 	if o.Rollouts != nil {
-		h.barrier = newBarrier(h.plane.Publish().Decider.MemberStore(o.Rollouts), o)
+		h.barrier = newBarrier(h.plane.Rollout().Decider.MemberStore(o.Rollouts), o)
 		h.undrain = context.AfterFunc(h.draining, h.barrier.Close)
 	}
 	reg := o.Registry

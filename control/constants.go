@@ -3,9 +3,12 @@ package control
 import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
 // Constants of package model.
@@ -72,20 +75,20 @@ const (
 
 // Constants of package publish.
 const (
-	CurrentRollout     = publish.CurrentRollout
-	DefaultMargin      = publish.DefaultMargin
-	MaxObservations    = publish.MaxObservations
-	MaxScopeZones      = publish.MaxScopeZones
-	MaxZoneStates      = publish.MaxZoneStates
-	MessageBlocked     = publish.MessageBlocked
-	MessageNotServed   = publish.MessageNotServed
-	MessagePublished   = publish.MessagePublished
-	MessageUnpublished = publish.MessageUnpublished
+	CurrentRollout     = rollout.CurrentRollout
+	DefaultMargin      = rollout.DefaultMargin
+	MaxObservations    = rollout.MaxObservations
+	MaxScopeZones      = build.MaxScopeZones
+	MaxZoneStates      = status.MaxZoneStates
+	MessageBlocked     = status.MessageBlocked
+	MessageNotServed   = status.MessageNotServed
+	MessagePublished   = status.MessagePublished
+	MessageUnpublished = status.MessageUnpublished
 	ReasonDryRun       = publish.ReasonDryRun
 	ReasonNoChanges    = publish.ReasonNoChanges
 	ReasonRollout      = publish.ReasonRollout
-	RolloutCoordinated = publish.RolloutCoordinated
-	RolloutDirect      = publish.RolloutDirect
+	RolloutCoordinated = rollout.RolloutCoordinated
+	RolloutDirect      = rollout.RolloutDirect
 )
 
 // Constants of package controlplane.

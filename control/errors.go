@@ -3,9 +3,9 @@ package control
 import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
 
 // Errors of package model.
@@ -44,7 +44,7 @@ var (
 
 // Errors of package publish.
 var (
-	ErrAuditExport = publish.ErrAuditExport
+	ErrAuditExport = history.ErrAuditExport
 )
 
 // Errors of package controlplane.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
 
 // adapt presents a Store as the control plane needs it. This is the only place that knows about the
@@ -33,7 +32,7 @@ func adapt(st Store) (controlplane.Stores, controlplane.Tables) {
 		tables.Archive = nil
 		tables.Finder = nil // it would bypass a wrapper's ReadConfiguration
 		// A wrapper's Publish and ProposeRollout must see the versions that the queue builds too.
-		tables.Queue = publish.CommitThrough(tables.Queue, full)
+		tables.Queue = controlplane.CommitThrough(tables.Queue, full)
 	}
 	if db, ok := st.(interface{ Certificates() CertificateStore }); ok {
 		tables.Certificates = db.Certificates()

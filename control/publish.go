@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -44,11 +45,11 @@ func NewAutoPublisher(s *Service) *AutoPublisher {
 }
 
 // Notifier delivers rollout events at least once.
-type Notifier struct{ impl *publish.Notifier }
+type Notifier struct{ impl *rollout.Notifier }
 
-// NewNotifier calls [publish.Services.NewNotifier].
+// NewNotifier calls [rollout.Services.NewNotifier].
 func NewNotifier(svc *Service, store EventStore, send func(context.Context, RolloutEvent) error) *Notifier {
-	return &Notifier{svc.plane().Publish().NewNotifier(store, send)}
+	return &Notifier{svc.plane().Rollout().NewNotifier(store, send)}
 }
 
 // ChangedZones calls [model.ChangedZones].
@@ -101,59 +102,59 @@ func (x *AutoPublisher) Step(ctx context.Context) error {
 	return x.impl.Step(ctx)
 }
 
-// Decided calls [publish.Decider.Decided].
+// Decided calls [rollout.Decider.Decided].
 func (s *Service) Decided(ctx context.Context, f DecisionFacts) (Decision, error) {
-	return s.plane().Publish().Decider.Decided(ctx, f)
+	return s.plane().Rollout().Decider.Decided(ctx, f)
 }
 
-// MemberStore calls [publish.Decider.MemberStore].
+// MemberStore calls [rollout.Decider.MemberStore].
 func (s *Service) MemberStore(cohort barrier.Store) barrier.Store {
-	return s.plane().Publish().Decider.MemberStore(cohort)
+	return s.plane().Rollout().Decider.MemberStore(cohort)
 }
 
-// Supervise calls [publish.Decider.Supervise].
+// Supervise calls [rollout.Decider.Supervise].
 func (s *Service) Supervise(o barrier.CoordinatorOptions) barrier.CoordinatorOptions {
-	return s.plane().Publish().Decider.Supervise(o)
+	return s.plane().Rollout().Decider.Supervise(o)
 }
 
-// Of calls [publish.Evidence.Of].
+// Of calls [rollout.Evidence.Of].
 func (x *Evidence) Of(ctx context.Context, p Principal, r *Rollout) (*RolloutEvidence, error) {
-	return x.s.plane().Publish().Evidence.Of(ctx, p, r)
+	return x.s.plane().Rollout().Evidence.Of(ctx, p, r)
 }
 
-// Report calls [publish.Evidence.Report].
+// Report calls [rollout.Evidence.Report].
 func (x *Evidence) Report(ctx context.Context, p Principal, id string, r NodeEvidence) (TrialTerms, error) {
-	return x.s.plane().Publish().Evidence.Report(ctx, p, id, r)
+	return x.s.plane().Rollout().Evidence.Report(ctx, p, id, r)
 }
 
-// Terms calls [publish.Evidence.Terms].
+// Terms calls [rollout.Evidence.Terms].
 func (x *Evidence) Terms(ctx context.Context, p Principal, id string) (TrialTerms, error) {
-	return x.s.plane().Publish().Evidence.Terms(ctx, p, id)
+	return x.s.plane().Rollout().Evidence.Terms(ctx, p, id)
 }
 
-// Prune calls [publish.History.Prune].
+// Prune calls [history.History.Prune].
 func (x Retention) Prune(ctx context.Context, p Principal, r PruneRequest) (PruneResult, error) {
-	return x.s.plane().Publish().History.Prune(ctx, p, r)
+	return x.s.plane().History().History.Prune(ctx, p, r)
 }
 
-// History calls [publish.History.List].
+// History calls [history.History.List].
 func (s *Service) History(ctx context.Context, p Principal, page Page) (Listing[SnapshotRow], error) {
-	return s.plane().Publish().History.List(ctx, p, page)
+	return s.plane().History().History.List(ctx, p, page)
 }
 
-// Run calls [publish.Notifier.Run].
+// Run calls [rollout.Notifier.Run].
 func (x *Notifier) Run(ctx context.Context) {
 	x.impl.Run(ctx)
 }
 
-// PendingPreviews calls [publish.Previews.PendingPreviews].
+// PendingPreviews calls [rollout.Previews.PendingPreviews].
 func (x *Evidence) PendingPreviews(ctx context.Context, p Principal, seen string, wait time.Duration) (PendingPreviews, error) {
-	return x.s.plane().Publish().Previews.PendingPreviews(ctx, p, seen, wait)
+	return x.s.plane().Rollout().Previews.PendingPreviews(ctx, p, seen, wait)
 }
 
-// SignedPreview calls [publish.Previews.SignedPreview].
+// SignedPreview calls [rollout.Previews.SignedPreview].
 func (x *Evidence) SignedPreview(ctx context.Context, p Principal, id string) (string, error) {
-	return x.s.plane().Publish().Previews.SignedPreview(ctx, p, id)
+	return x.s.plane().Rollout().Previews.SignedPreview(ctx, p, id)
 }
 
 // Recover calls [publish.Recovery.Recover].
@@ -161,24 +162,24 @@ func (s *Service) Recover(ctx context.Context, p Principal, r RecoverRequest) (R
 	return s.plane().Publish().Recovery.Recover(ctx, p, r)
 }
 
-// PlanImpact calls [publish.Reviewer.PlanImpact].
+// PlanImpact calls [history.Reviewer.PlanImpact].
 func (x *Evidence) PlanImpact(ctx context.Context, p Principal, req PlanRequest) (PlanReport, error) {
-	return x.s.plane().Publish().Reviewer.PlanImpact(ctx, p, req)
+	return x.s.plane().History().Reviewer.PlanImpact(ctx, p, req)
 }
 
-// Diff calls [publish.Reviewer.Diff].
+// Diff calls [history.Reviewer.Diff].
 func (x Reviewer) Diff(ctx context.Context, p Principal, from, to uint64, ref string) (*snapshot.Plan, error) {
-	return x.s.plane().Publish().Reviewer.Diff(ctx, p, from, to, ref)
+	return x.s.plane().History().Reviewer.Diff(ctx, p, from, to, ref)
 }
 
-// Pending calls [publish.Reviewer.Pending].
+// Pending calls [history.Reviewer.Pending].
 func (x Reviewer) Pending(ctx context.Context, p Principal, ref string) (snapshot.ZoneChange, error) {
-	return x.s.plane().Publish().Reviewer.Pending(ctx, p, ref)
+	return x.s.plane().History().Reviewer.Pending(ctx, p, ref)
 }
 
-// Plan calls [publish.Reviewer.Plan].
+// Plan calls [history.Reviewer.Plan].
 func (x Reviewer) Plan(ctx context.Context, p Principal, req PlanRequest) (PlanReport, error) {
-	return x.s.plane().Publish().Reviewer.Plan(ctx, p, req)
+	return x.s.plane().History().Reviewer.Plan(ctx, p, req)
 }
 
 // Rollback calls [publish.Rollbacks.Rollback].
@@ -186,79 +187,79 @@ func (s *Service) Rollback(ctx context.Context, p Principal, r RollbackRequest) 
 	return s.plane().Publish().Rollbacks.Rollback(ctx, p, r)
 }
 
-// AbortRollout calls [publish.Rollouts.AbortRollout].
+// AbortRollout calls [rollout.Rollouts.AbortRollout].
 func (s *Service) AbortRollout(ctx context.Context, p Principal, id, reason string) (Rollout, error) {
-	return s.plane().Publish().Rollouts.AbortRollout(ctx, p, id, reason)
+	return s.plane().Rollout().Rollouts.AbortRollout(ctx, p, id, reason)
 }
 
-// AwaitRollout calls [publish.Rollouts.AwaitRollout].
+// AwaitRollout calls [rollout.Rollouts.AwaitRollout].
 func (s *Service) AwaitRollout(ctx context.Context, p Principal, id, seen string, wait time.Duration) (Rollout, error) {
-	return s.plane().Publish().Rollouts.AwaitRollout(ctx, p, id, seen, wait)
+	return s.plane().Rollout().Rollouts.AwaitRollout(ctx, p, id, seen, wait)
 }
 
-// RevertRollout calls [publish.Rollouts.RevertRollout].
+// RevertRollout calls [rollout.Rollouts.RevertRollout].
 func (s *Service) RevertRollout(ctx context.Context, p Principal, id, reason string) (Rollout, error) {
-	return s.plane().Publish().Rollouts.RevertRollout(ctx, p, id, reason)
+	return s.plane().Rollout().Rollouts.RevertRollout(ctx, p, id, reason)
 }
 
-// Rollout calls [publish.Rollouts.Get].
+// Rollout calls [rollout.Rollouts.Get].
 func (s *Service) Rollout(ctx context.Context, p Principal, id string) (Rollout, error) {
-	return s.plane().Publish().Rollouts.Get(ctx, p, id)
+	return s.plane().Rollout().Rollouts.Get(ctx, p, id)
 }
 
-// Rollouts calls [publish.Rollouts.List].
+// Rollouts calls [rollout.Rollouts.List].
 func (s *Service) Rollouts(ctx context.Context, p Principal, page Page) (Listing[Rollout], error) {
-	return s.plane().Publish().Rollouts.List(ctx, p, page)
+	return s.plane().Rollout().Rollouts.List(ctx, p, page)
 }
 
-// ClusterSettings calls [publish.Settings.ClusterSettings].
+// ClusterSettings calls [rollout.Settings.ClusterSettings].
 func (s *Service) ClusterSettings(ctx context.Context, p Principal) (ClusterSettings, error) {
-	return s.plane().Publish().Settings.ClusterSettings(ctx, p)
+	return s.plane().Rollout().Settings.ClusterSettings(ctx, p)
 }
 
-// PutClusterSettings calls [publish.Settings.PutClusterSettings].
+// PutClusterSettings calls [rollout.Settings.PutClusterSettings].
 func (s *Service) PutClusterSettings(ctx context.Context, p Principal, e ClusterSettingsEdit) (ClusterSettings, error) {
-	return s.plane().Publish().Settings.PutClusterSettings(ctx, p, e)
+	return s.plane().Rollout().Settings.PutClusterSettings(ctx, p, e)
 }
 
-// SearchZones calls [publish.Status.SearchZones].
+// SearchZones calls [status.Status.SearchZones].
 func (x Reviewer) SearchZones(ctx context.Context, p Principal, q ZoneSearch) ([]ZoneState, map[string]int, error) {
-	found, err := x.s.plane().Publish().Status.SearchZones(ctx, p, q)
+	found, err := x.s.plane().Status().SearchZones(ctx, p, q)
 	return found.Items, found.Counts, err
 }
 
-// ZoneStatus calls [publish.Status.ZoneStatus].
+// ZoneStatus calls [status.Status.ZoneStatus].
 func (s *Service) ZoneStatus(ctx context.Context, p Principal, ref string) (ConfigStatus, error) {
-	report, err := s.plane().Publish().Status.ZoneStatus(ctx, p, ref)
+	report, err := s.plane().Status().ZoneStatus(ctx, p, ref)
 	return report.ConfigStatus, err
 }
 
-// States calls [publish.Status.StatesAfterSync].
+// States calls [status.Status.StatesAfterSync].
 func (x *Syncer) States(ctx context.Context, p Principal, wanted []*gitops.Zone, plan *gitops.Plan) (*ZoneStates, error) {
-	return x.s.plane().Publish().Status.StatesAfterSync(ctx, p, wanted, plan)
+	return x.s.plane().Status().StatesAfterSync(ctx, p, wanted, plan)
 }
 
-// Export calls [publish.ZoneHistory.Export].
+// Export calls [history.ZoneHistory.Export].
 func (x ZoneHistory) Export(ctx context.Context, p Principal, ref string, version uint64) ([]byte, string, error) {
-	return x.s.plane().Publish().ZoneHistory.Export(ctx, p, ref, version)
+	return x.s.plane().History().ZoneHistory.Export(ctx, p, ref, version)
 }
 
-// Restore calls [publish.ZoneHistory.Restore].
+// Restore calls [history.ZoneHistory.Restore].
 func (x ZoneHistory) Restore(ctx context.Context, p Principal, ref string, version uint64, dryRun bool) (*Restored, error) {
-	return x.s.plane().Publish().ZoneHistory.Restore(ctx, p, ref, version, dryRun)
+	return x.s.plane().History().ZoneHistory.Restore(ctx, p, ref, version, dryRun)
 }
 
-// RestoreIf calls [publish.ZoneHistory.RestoreIf].
+// RestoreIf calls [history.ZoneHistory.RestoreIf].
 func (x ZoneHistory) RestoreIf(ctx context.Context, p Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restored, error) {
-	return x.s.plane().Publish().ZoneHistory.RestoreIf(ctx, p, ref, version, dryRun, fingerprint)
+	return x.s.plane().History().ZoneHistory.RestoreIf(ctx, p, ref, version, dryRun, fingerprint)
 }
 
-// Versions calls [publish.ZoneHistory.Versions].
+// Versions calls [history.ZoneHistory.Versions].
 func (x ZoneHistory) Versions(ctx context.Context, p Principal, ref string, all bool, page Page) (Listing[ZoneVersion], error) {
-	return x.s.plane().Publish().ZoneHistory.Versions(ctx, p, ref, all, page)
+	return x.s.plane().History().ZoneHistory.Versions(ctx, p, ref, all, page)
 }
 
-// Zones calls [publish.ZoneHistory.Zones].
+// Zones calls [history.ZoneHistory.Zones].
 func (x ZoneHistory) Zones(ctx context.Context, p Principal, version uint64) ([]string, error) {
-	return x.s.plane().Publish().ZoneHistory.Zones(ctx, p, version)
+	return x.s.plane().History().ZoneHistory.Zones(ctx, p, version)
 }

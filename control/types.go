@@ -3,11 +3,15 @@ package control
 import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
 // Types of package model.
@@ -123,46 +127,46 @@ type (
 type (
 	ApplyRequest        = publish.ApplyRequest
 	ApplyResult         = publish.ApplyResult
-	AuditExport         = publish.AuditExport
-	ClusterSettings     = publish.ClusterSettings
-	ClusterSettingsEdit = publish.ClusterSettingsEdit
-	ConfigStatus        = publish.ConfigStatus
-	Decision            = publish.Decision
-	DecisionFacts       = publish.DecisionFacts
-	EventStore          = publish.EventStore
-	EvidenceReport      = publish.EvidenceReport
-	Impact              = publish.Impact
-	NewRollout          = publish.NewRollout
-	NodeEvidence        = publish.NodeEvidence
-	NotServed           = publish.NotServed
-	Observation         = publish.Observation
-	PendingPreviews     = publish.PendingPreviews
-	PlanReport          = publish.PlanReport
-	PlanRequest         = publish.PlanRequest
-	Policy              = publish.Policy
-	PolicyEdit          = publish.PolicyEdit
-	PruneRequest        = publish.PruneRequest
-	PruneResult         = publish.PruneResult
-	Pruning             = publish.Pruning
+	AuditExport         = history.AuditExport
+	ClusterSettings     = rollout.ClusterSettings
+	ClusterSettingsEdit = rollout.ClusterSettingsEdit
+	ConfigStatus        = status.ConfigStatus
+	Decision            = rollout.Decision
+	DecisionFacts       = rollout.DecisionFacts
+	EventStore          = rollout.EventStore
+	EvidenceReport      = rollout.EvidenceReport
+	Impact              = rollout.Impact
+	NewRollout          = rollout.NewRollout
+	NodeEvidence        = rollout.NodeEvidence
+	NotServed           = build.NotServed
+	Observation         = rollout.Observation
+	PendingPreviews     = rollout.PendingPreviews
+	PlanReport          = history.PlanReport
+	PlanRequest         = history.PlanRequest
+	Policy              = rollout.Policy
+	PolicyEdit          = rollout.PolicyEdit
+	PruneRequest        = history.PruneRequest
+	PruneResult         = history.PruneResult
+	Pruning             = history.Pruning
 	RecoverRequest      = publish.RecoverRequest
 	RecoverResult       = publish.RecoverResult
-	Restored            = publish.Restored
+	Restored            = history.Restored
 	RollbackRequest     = publish.RollbackRequest
 	RollbackResult      = publish.RollbackResult
-	Rollout             = publish.Rollout
-	RolloutEvent        = publish.RolloutEvent
-	RolloutEvidence     = publish.RolloutEvidence
-	RolloutMember       = publish.RolloutMember
-	RolloutMode         = publish.RolloutMode
-	RolloutOutcome      = publish.RolloutOutcome
-	RolloutRequest      = publish.RolloutRequest
-	Scope               = publish.Scope
-	StoredSeal          = publish.StoredSeal
-	TrialEdit           = publish.TrialEdit
-	TrialSettings       = publish.TrialSettings
-	TrialTerms          = publish.TrialTerms
-	ZoneSearch          = publish.ZoneSearch
-	ZoneStates          = publish.ZoneStates
+	Rollout             = rollout.Rollout
+	RolloutEvent        = rollout.RolloutEvent
+	RolloutEvidence     = rollout.RolloutEvidence
+	RolloutMember       = rollout.RolloutMember
+	RolloutMode         = rollout.RolloutMode
+	RolloutOutcome      = rollout.RolloutOutcome
+	RolloutRequest      = rollout.RolloutRequest
+	Scope               = build.Scope
+	StoredSeal          = rollout.StoredSeal
+	TrialEdit           = rollout.TrialEdit
+	TrialSettings       = rollout.TrialSettings
+	TrialTerms          = rollout.TrialTerms
+	ZoneSearch          = status.ZoneSearch
+	ZoneStates          = status.ZoneStates
 )
 
 // Types of package controlplane.

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// zoneFinder implements publish.ZoneFinder.
+// zoneFinder implements build.ZoneFinder.
 type zoneFinder struct{ db *DB }
 
 // stampedZone is a zone as it was read with the given stamp.
@@ -50,7 +50,7 @@ func (r *zonesRead) cached(id zone.ID, stamp []byte) (snapshot.ZoneInput, bool) 
 const rangesPerQuery = 100
 
 // conditions returns alternatives that select the zones of sel from edge.zone or edge.deleted_zone.
-func conditions(sel publish.ZoneQuery) (all []where) {
+func conditions(sel build.ZoneQuery) (all []where) {
 	add := func(condition string, args ...any) {
 		var w where
 		w.and(condition, args...)
@@ -82,7 +82,7 @@ func conditions(sel publish.ZoneQuery) (all []where) {
 }
 
 // FindZones shares the cache of ReadConfiguration, so it loads only the zones that have changed.
-func (f zoneFinder) FindZones(ctx context.Context, sel publish.ZoneQuery) (found publish.QueriedZones, err error) {
+func (f zoneFinder) FindZones(ctx context.Context, sel build.ZoneQuery) (found build.QueriedZones, err error) {
 	c := configuration{fresh: map[string]*snapshot.ZoneInput{}}
 	f.db.lastRead.CompareAndSwap(nil, newZonesRead(zonesRead{}))
 	c.before = *f.db.lastRead.Load()
@@ -106,7 +106,7 @@ func (f zoneFinder) FindZones(ctx context.Context, sel publish.ZoneQuery) (found
 		return c.readFresh(ctx, q)
 	})
 	if err != nil {
-		return publish.QueriedZones{}, fmt.Errorf("find zones: %w", err)
+		return build.QueriedZones{}, fmt.Errorf("find zones: %w", err)
 	}
 	c.sortFresh()
 	for _, id := range slices.Sorted(maps.Keys(zones)) {
@@ -121,7 +121,7 @@ func (f zoneFinder) FindZones(ctx context.Context, sel publish.ZoneQuery) (found
 
 // findStamps returns the saved zones of sel without their content, the plans of their workspaces, and
 // the workspaces of the deleted zones of sel.
-func (q querier) findStamps(ctx context.Context, sel publish.ZoneQuery) (zones map[zone.ID]*stampedZone, plans map[string]string, deleted map[zone.ID]string, err error) {
+func (q querier) findStamps(ctx context.Context, sel build.ZoneQuery) (zones map[zone.ID]*stampedZone, plans map[string]string, deleted map[zone.ID]string, err error) {
 	zones, plans, deleted = map[zone.ID]*stampedZone{}, map[string]string{}, map[zone.ID]string{}
 	for _, w := range conditions(sel) {
 		err = q.each(ctx, func(rows *sql.Rows) error {
@@ -139,7 +139,7 @@ func (q querier) findStamps(ctx context.Context, sel publish.ZoneQuery) (zones m
 				zones[id], plans[workspace] = &stampedZone{stamp: stamp}, plan
 			}
 			if len(zones)+len(deleted) > sel.Limit {
-				return publish.ErrReadAll
+				return build.ErrReadAll
 			}
 			return nil
 		}, fmt.Sprintf(`

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"testing"
 
-	publishing "github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -24,12 +24,12 @@ func TestZonesDeletedBeforeAMigrationAreFound(t *testing.T) {
 			if err := errors.Join(err, old.Close(), store.Migrate(ctx, url)); err != nil {
 				t.Fatal(err)
 			}
-			finder, q := open(t, url).Tables().Finder, publishing.ZoneQuery{Below: []zone.Name{zone.MustName("example.com")}, Limit: 2}
+			finder, q := open(t, url).Tables().Finder, build.ZoneQuery{Below: []zone.Name{zone.MustName("example.com")}, Limit: 2}
 			if found, err := finder.FindZones(ctx, q); err != nil || !maps.Equal(found.Deleted, map[zone.ID]string{"1": "w", "2": "w"}) {
 				t.Errorf("found %v, %v", found, err)
 			}
 			q.Limit = 1
-			if _, err := finder.FindZones(ctx, q); !errors.Is(err, publishing.ErrReadAll) {
+			if _, err := finder.FindZones(ctx, q); !errors.Is(err, build.ErrReadAll) {
 				t.Errorf("over the limit: %v", err)
 			}
 		})

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -69,7 +69,7 @@ func (db *DB) undoneBy(ctx context.Context, r unmarkedRollback) ([]control.ZoneA
 	if err != nil {
 		return nil, err
 	}
-	attempts, err := publish.UndoneEdits(restored, undone)
+	attempts, err := history.UndoneEdits(restored, undone)
 	return slices.DeleteFunc(attempts, func(a control.ZoneAttempt) bool { return published[a.Zone] }), err
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -20,7 +20,7 @@ type batch struct {
 	changes []*change.Change
 }
 
-func (s queue) Committer(changes []*change.Change) publish.Committer { return batch{s.db, changes} }
+func (s queue) Committer(changes []*change.Change) rollout.Committer { return batch{s.db, changes} }
 
 // move takes the changes out of the queue and into a version.
 func (b batch) move(ctx context.Context, q querier, to change.Progress) error {

@@ -10,14 +10,14 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
 
 // ProposeRollout implements control.RolloutStore.
 func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier.Rollout, error) {
 	// A version from the queue has come through a wrapper of this store, and brings its changes.
-	if withChanges := publish.QueuedProposal(n); withChanges != nil {
+	if withChanges := rollout.QueuedProposal(n); withChanges != nil {
 		return withChanges.ProposeRollout(ctx, n)
 	}
 	return batch{db: db}.ProposeRollout(ctx, n)

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// versionZones implements publish.VersionIndex.
+// versionZones implements history.VersionIndex.
 type versionZones struct{ db *DB }
 
 // changedZones joins the changes of each version to their zones, which may have been deleted.

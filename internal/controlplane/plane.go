@@ -8,7 +8,12 @@
 //	dnsupdate  the translation of dynamic updates into changes
 //	edit       zones, records, objects, imports and syncs
 //	fleet      polls, acknowledgements, purges, certificates and traffic
-//	publish    plans, the queue, applies, rollbacks, rollouts and evidence
+//	rollout    rollout settings, replay, trials and bakes
+//	build      snapshots and plans of the saved zones
+//	history    earlier versions, reviews and restores
+//	turn       the turn to publish
+//	publish    the pipeline, its requests and the queue
+//	status     the state of each zone
 //	authority  serials, DNSSEC and TSIG keys
 //
 // None of them contains SQL or HTTP code, and all their services are safe for concurrent use.
@@ -29,14 +34,18 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/zoneowners"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
@@ -57,8 +66,23 @@ type Stores struct {
 	Live    live.Store
 	Edit    edit.Store
 	Fleet   fleet.Store
-	Publish publish.Store
+	Publish PublishStore
 	Changes ChangeStore
+}
+
+// PublishStore is the database as the packages from rollout to status see it.
+type PublishStore interface {
+	rollout.Store
+	build.Store
+	history.Store
+	publish.Store
+	status.Store
+}
+
+// QueueStore stores the changes of the queue.
+type QueueStore interface {
+	publish.QueueStore
+	status.QueueReader
 }
 
 // Tables holds the stores that are not methods of *store.DB, and so are not public API. The store
@@ -76,7 +100,7 @@ type Tables struct {
 	// ZoneOwners is for zoneowners.Run, which the host starts.
 	ZoneOwners zoneowners.Store
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
-	Queue publish.QueueStore
+	Queue QueueStore
 	Index Index
 	// OriginGrants may be nil. Every workspace can then use all of AllowedOrigins.
 	OriginGrants fleet.GrantStore
@@ -85,9 +109,9 @@ type Tables struct {
 	// Admins may be nil. Only operators and their tokens can then publish.
 	Admins publish.AdminStore
 	// Versions may be nil. The history then cannot name or select the zones of a workspace.
-	Versions publish.VersionIndex
+	Versions history.VersionIndex
 	// Finder may be nil. Every status then reads all zones.
-	Finder publish.ZoneFinder
+	Finder build.ZoneFinder
 	// Problems may be nil. Runtime problems are then only those that acknowledgements show.
 	Problems fleet.ProblemStore
 	// RequestKeys may be nil. Requests that create something then ignore their idempotency key.
@@ -135,7 +159,10 @@ type Plane struct {
 	live      live.Services
 	edit      edit.Services
 	fleet     fleet.Services
+	rollout   rollout.Services
+	history   history.Services
 	publish   publish.Services
+	status    *status.Status
 	authority *authority.Services
 
 	importer *edit.Importer
@@ -191,12 +218,7 @@ func New(cfg Config) (*Plane, error) {
 		Events: cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
-	p.publish = publish.New(publish.Config{
-		Store: cfg.Stores.Publish, Cohort: cfg.Cohort, Consents: p.consents, Archive: p.archive, Queue: cfg.Tables.Queue,
-		Admins: cfg.Tables.Admins, Versions: cfg.Tables.Versions, Names: cfg.Tables.Names, Finder: cfg.Tables.Finder,
-		Clock: clock, Log: log, Counters: &p.count,
-		AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds), Refresh: p.refresh,
-	}, p.access, p.live, p.edit.Zones, p.fleet)
+	p.connectPublishing(cfg, clock)
 
 	if cfg.Tables.DNS != nil {
 		p.authority = authority.New(authority.Config{
@@ -211,17 +233,40 @@ func New(cfg Config) (*Plane, error) {
 	}
 
 	// These edits ask later packages what their effect would be.
-	p.importer = edit.NewImporter(p.edit.Zones, p.access.Workspaces, p.publish.Status)
-	p.checker = edit.NewRecordChecker(p.edit.Zones, p.publish.Status)
+	p.importer = edit.NewImporter(p.edit.Zones, p.access.Workspaces, p.status)
+	p.checker = edit.NewRecordChecker(p.edit.Zones, p.status)
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
 		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents,
-		FleetSupports: p.fleet.Nodes.Supports, Validator: p.publish.Status,
+		FleetSupports: p.fleet.Nodes.Supports, Validator: p.status,
 		Obstacles: func(ctx context.Context, z *zone.Zone) ([]certstate.Obstacle, error) {
 			nodes, err := p.fleet.Nodes.Active(ctx)
 			return p.fleet.Certificates.Obstacles(nodes)(z), err
 		},
 	})
 	return p, nil
+}
+
+// connectPublishing creates the packages from rollout to status.
+func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
+	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
+	p.rollout = rollout.New(rollout.Config{
+		Store: store, Cohort: cfg.Cohort, Changes: queue, Clock: clock, Log: p.log, Refresh: p.refresh,
+	}, p.access, p.live, p.fleet)
+	builder := build.New(build.Config{
+		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder,
+		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
+	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
+	p.history = history.New(history.Config{
+		Store: store, Versions: cfg.Tables.Versions, Clock: clock,
+	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
+	p.publish = publish.New(publish.Config{
+		Store: store, Cohort: cfg.Cohort, Archive: p.archive, Queue: queue, Admins: cfg.Tables.Admins,
+		Clock: clock, Log: p.log, Counters: &p.count, Zones: p.edit.Zones, Builder: builder, Restorer: p.history.Restorer,
+	}, p.access, p.live, p.fleet, p.rollout)
+	p.rollout.AddBakes(builder, p.publish.Queue)
+	p.status = status.New(status.Config{
+		Store: store, Cohort: cfg.Cohort, Queue: queue, Clock: clock,
+	}, p.access, p.fleet, p.rollout, builder, p.publish.NewAutoPublisher())
 }
 
 // Access returns the services for accounts and the audit log.
@@ -233,7 +278,16 @@ func (p *Plane) Edit() *edit.Services { return &p.edit }
 // Fleet returns the services for nodes.
 func (p *Plane) Fleet() *fleet.Services { return &p.fleet }
 
-// Publish returns the services that plan and publish changes.
+// Rollout returns the services that configure and observe rollouts.
+func (p *Plane) Rollout() *rollout.Services { return &p.rollout }
+
+// History returns the services that review and restore versions.
+func (p *Plane) History() *history.Services { return &p.history }
+
+// Status returns the service that reports the state of zones.
+func (p *Plane) Status() *status.Status { return p.status }
+
+// Publish returns the services that publish changes.
 func (p *Plane) Publish() *publish.Services { return &p.publish }
 
 // Authority returns the services for serials, DNSSEC and TSIG keys, or nil if the database has none.

@@ -10,8 +10,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 var errInjected = errors.New("injected fault")
@@ -34,7 +35,7 @@ func (d *dice) pause(limit time.Duration) { <-time.After(time.Duration(d.roll(in
 // faultyQueue is one process's connection to the queue. Each write can be delayed, lost, applied
 // with an error, or be the last thing that the process does.
 type faultyQueue struct {
-	publish.QueueStore
+	controlplane.QueueStore
 	dice *dice
 	calm *atomic.Bool // no more faults
 	dead atomic.Bool
@@ -105,12 +106,12 @@ func (q *faultyQueue) EndTurn(ctx context.Context, id string) error {
 	return q.write(func() error { return q.QueueStore.EndTurn(ctx, id) })
 }
 
-func (q *faultyQueue) Committer(changes []*change.Change) publish.Committer {
+func (q *faultyQueue) Committer(changes []*change.Change) rollout.Committer {
 	return faultyCommitter{q.QueueStore.Committer(changes), q}
 }
 
 type faultyCommitter struct {
-	publish.Committer
+	rollout.Committer
 	queue *faultyQueue
 }
 

@@ -17,7 +17,7 @@ import (
 
 // hookedQueue calls hook before it reads the content of a batch, while the turn is held.
 type hookedQueue struct {
-	publish.QueueStore
+	controlplane.QueueStore
 	hook func(context.Context, []*change.Change) error
 }
 

@@ -29,7 +29,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	defer p.live.Waiters.Stop()
 	var observing sync.WaitGroup
 	defer observing.Wait()
-	observing.Go(func() { p.publish.Bakes.Run(ctx) })
+	observing.Go(func() { p.rollout.Bakes.Run(ctx) })
 	observing.Go(func() { p.publish.Queue.Run(ctx) })
 	observing.Go(func() { p.access.TokenUses.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
@@ -65,7 +65,7 @@ func (p *Plane) Run(ctx context.Context) error {
 		if err == nil {
 			p.refreshed.Store(new(time.Now()))
 			p.publish.Queue.Wake()
-			p.publish.Bakes.Wake()
+			p.rollout.Bakes.Wake()
 		}
 		if !hinted {
 			err = errors.Join(err, p.fleet.Reports.Flush(ctx))

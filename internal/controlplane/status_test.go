@@ -13,8 +13,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -31,8 +32,8 @@ func (c *countedReads) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneIn
 	return c.DB.ReadConfiguration(ctx)
 }
 
-func statusOf(t *testing.T, svc *control.Service, p control.Principal, ref string) (publish.StatusReport, error) {
-	return (*controlplane.Plane)(svc).Publish().Status.ZoneStatus(t.Context(), p, ref)
+func statusOf(t *testing.T, svc *control.Service, p control.Principal, ref string) (status.StatusReport, error) {
+	return (*controlplane.Plane)(svc).Status().ZoneStatus(t.Context(), p, ref)
 }
 
 // publishMany makes the platform too large for every status to read all zones.
@@ -64,12 +65,12 @@ func TestStatusReadsOnlyTheCallersZones(t *testing.T) {
 	})
 }
 
-type failingFinder struct{ publish.ZoneFinder }
+type failingFinder struct{ build.ZoneFinder }
 
 var errFinder = errors.New("connection lost")
 
-func (failingFinder) FindZones(context.Context, publish.ZoneQuery) (publish.QueriedZones, error) {
-	return publish.QueriedZones{}, errFinder
+func (failingFinder) FindZones(context.Context, build.ZoneQuery) (build.QueriedZones, error) {
+	return build.QueriedZones{}, errFinder
 }
 
 func TestStatusFailsIfItsZonesCannotBeRead(t *testing.T) {

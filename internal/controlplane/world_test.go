@@ -16,7 +16,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
@@ -135,7 +134,7 @@ type database interface {
 	live.Store
 	edit.Store
 	nodes.Store
-	publish.Store
+	controlplane.PublishStore
 	controlplane.ChangeStore
 	Tables() controlplane.Tables
 }

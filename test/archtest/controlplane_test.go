@@ -1,11 +1,13 @@
 package archtest
 
 import (
+	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -49,6 +51,63 @@ func TestServicesAreSmallAndAssertNoStore(t *testing.T) {
 	for name, n := range methods {
 		if n > maxMethods {
 			t.Errorf("%s has %d methods, more than %d: split it", name, n, maxMethods)
+		}
+	}
+}
+
+// maxPackageLines limits the source of one control plane package, without its tests.
+const maxPackageLines = 6000
+
+func TestControlPlanePackagesAreSmall(t *testing.T) {
+	lines := map[string]int{}
+	files(t, func(rel string, body []byte) {
+		if isSource(rel) && within(rel, "internal/controlplane") {
+			lines[path.Dir(rel)] += bytes.Count(body, []byte("\n"))
+		}
+	})
+	if len(lines) == 0 {
+		t.Fatal("found no packages")
+	}
+	for dir, n := range lines {
+		if n > maxPackageLines {
+			t.Errorf("%s has %d lines, more than %d: split it", dir, n, maxPackageLines)
+		}
+	}
+}
+
+func isSource(rel string) bool {
+	return strings.HasSuffix(rel, ".go") && !strings.HasSuffix(rel, "_test.go")
+}
+
+// A second place that signs or admits a version would soon disagree with the first.
+func TestOnePipelinePublishes(t *testing.T) {
+	onlyIn := map[string][]string{
+		".NextVersion(":    {"pipeline.go"},
+		".Seal(":           {"pipeline.go"},
+		".ActivateStored(": {"pipeline.go"},
+		".Publish(":        {"pipeline.go"},
+		".ProposeRollout(": {"pipeline.go"},
+		"&refusal{":        {"admit.go", "refusal.go"},
+		"refuseFor(":       {"admit.go", "refusal.go"},
+	}
+	found := map[string]bool{}
+	files(t, func(rel string, body []byte) {
+		if !isSource(rel) || path.Dir(rel) != "internal/controlplane/publish" {
+			return
+		}
+		for text, allowed := range onlyIn {
+			if !bytes.Contains(body, []byte(text)) {
+				continue
+			}
+			found[text] = true
+			if !slices.Contains(allowed, path.Base(rel)) {
+				t.Errorf("%s has %s, which belongs in %s", rel, text, allowed[0])
+			}
+		}
+	})
+	for text := range onlyIn {
+		if !found[text] {
+			t.Errorf("no file has %s: update this test", text)
 		}
 	}
 }

@@ -66,7 +66,10 @@ var independent = [][]string{
 }
 
 // controlPlane lists the control plane's packages. Each may depend only on earlier ones.
-var controlPlane = []string{"model", "access", "live", "change", "dnsupdate", "edit", "fleet", "publish", "authority"}
+var controlPlane = []string{
+	"model", "access", "live", "change", "dnsupdate", "edit", "fleet",
+	"rollout", "build", "history", "turn", "publish", "status", "authority",
+}
 
 // never lists dependencies that the packages in a directory must not have, even indirectly.
 var never = map[string][]string{

@@ -75,6 +75,45 @@ type Change struct {
 	Size    int  // of the content, in bytes
 }
 
+// New returns a queued change without zones.
+func New(now time.Time, p model.Principal, kind Kind, message string) *Change {
+	return &Change{
+		ID: model.NewID(), CreatedAt: now, Content: new(Content),
+		Request:  Request{Kind: kind, Author: AuthorOf(p), Message: message},
+		Progress: Progress{State: Queued, UpdatedAt: now},
+	}
+}
+
+// AddZone adds a zone to a new change.
+func (c *Change) AddZone(ref ZoneRef, content ZoneContent) {
+	if len(c.Zones) == 0 {
+		c.Workspace = ref.Workspace
+	} else if c.Workspace != ref.Workspace {
+		c.Workspace = ""
+	}
+	c.Zones = append(c.Zones, ref)
+	c.Content.Zones = append(c.Content.Zones, content)
+}
+
+// VisibleTo reports whether p, who is an operator or a viewer, may know of c.
+func (c *Change) VisibleTo(p model.Principal) bool {
+	outside := func(z ZoneRef) bool { return !model.ScopeCovers(p.Scope, z.Name) }
+	return p.Operator || (c.Workspace == p.Workspace && !slices.ContainsFunc(c.Zones, outside))
+}
+
+// UpdatedNames returns the names whose records c has changed, if it is a dynamic update.
+func (c *Change) UpdatedNames() (names []string) {
+	if c.Author.Key == nil {
+		return nil
+	}
+	for _, z := range c.Content.Zones {
+		for _, e := range z.Edits {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}
+
 // Request is the part of a change that its author decides.
 type Request struct {
 	Kind    Kind      `json:"kind"`

@@ -9,9 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zeebo/blake3"
+
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/pair"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -297,4 +300,27 @@ func (e Edit) Merge(current Value) (_ Edit, ok bool) {
 	}
 	slices.SortFunc(merged, zone.Record.Compare)
 	return Edit{e.Item, current, Value{Records: merged}}, true
+}
+
+// Fit returns the edits as they apply to items, and the first item that conflicts, if any. fit
+// is Edit.Rebase or Edit.Merge.
+func Fit(edits []Edit, items *Items, fit func(Edit, Value) (Edit, bool)) (fitting []Edit, conflict *Item, err error) {
+	for _, e := range edits {
+		current, err := items.Get(e.Item)
+		if err != nil {
+			return nil, nil, err
+		}
+		if fitted, ok := fit(e, current); !ok {
+			conflict = cmp.Or(conflict, &e.Item)
+		} else if !fitted.Before.Equal(fitted.After) {
+			fitting = append(fitting, fitted)
+		}
+	}
+	return fitting, conflict, nil
+}
+
+// ZoneHash identifies the content of a served zone, which may be nil.
+func ZoneHash(z *zone.Zone) string {
+	text, _ := model.Encode(z) // it is part of a snapshot, which is encoded the same way
+	return fmt.Sprintf("%.16x", blake3.Sum256(text))
 }

@@ -3,6 +3,8 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -108,4 +110,32 @@ func (s *Presence) CheckReachable(ctx context.Context, roster barrier.Roster) (*
 	}
 	return model.NewProblem("rollout", "cohort_unreachable", "the rollout needs the vote of unreachable %s (not seen for over %s): "+
 		"restore contact, or run gdn node drain %s", NameNodes(names), unreachableAfter, names[0]), nil
+}
+
+// Expected returns the active nodes, except unreachable ones outside the cohort, which may be nil.
+func (s *Presence) Expected(ctx context.Context, cohort model.Cohort, active []model.Node) (_ []model.Node, err error) {
+	unreachable := func(n model.Node) bool { return s.Unreachable(&n) }
+	if !slices.ContainsFunc(active, unreachable) {
+		return active, nil
+	}
+	var row barrier.Row
+	if cohort != nil {
+		if row, err = cohort.Current(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(active), func(n model.Node) bool {
+		return unreachable(n) && !row.Roster.Contains(barrier.MemberID(n.ID))
+	}), nil
+}
+
+// LastReports yields the last report of each reachable node that has sent one.
+func (s *Presence) LastReports(nodes []model.Node) iter.Seq[*nodeproto.Ack] {
+	return func(yield func(*nodeproto.Ack) bool) {
+		for _, n := range nodes {
+			if n.Acked != nil && !s.Unreachable(&n) && !yield(n.Acked) {
+				return
+			}
+		}
+	}
 }

@@ -91,3 +91,16 @@ func Actor(p Principal) string {
 	}
 	return "system"
 }
+
+// IsTenant reports whether p can publish only the zones of its workspace, if any, and must learn
+// nothing of the others.
+func IsTenant(p Principal) bool { return p.Scope != nil || !p.Operator }
+
+// MayPublish checks that p is an operator, an admin whom an operator lets publish, or has a scoped
+// token that an operator granted action.
+func MayPublish(p Principal, action TokenAction) error {
+	if p.Scope != nil && p.InScope && ScopeAllows(p.Scope, action) || PublishesAsAdmin(p) {
+		return nil
+	}
+	return RequireOperator(p)
+}

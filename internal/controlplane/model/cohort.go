@@ -17,7 +17,7 @@ func NewProblem(object, code, format string, a ...any) *Problem {
 
 // Cohort is the barrier store used for coordinated rollouts. Package barrier/sqlstore implements it
 // in the control plane's database. The application must join the store and the cohort so that
-// rollout decisions and publications share a transaction. See publish.Decider and publish.Store.
+// rollout decisions and publications share a transaction. See rollout.Decider and publish.Store.
 type Cohort interface {
 	barrier.Store
 	barrier.Leases

@@ -3,6 +3,8 @@ package model
 import (
 	"errors"
 	"fmt"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -141,3 +143,15 @@ func (e *RolloutStateError) Error() string {
 }
 
 func (e *RolloutStateError) Is(target error) bool { return target == ErrRolloutState }
+
+// CheckMessage validates the user's message for an operation. It returns nil if the message is
+// valid.
+func CheckMessage(message string) *Problem {
+	if len(message) > MaxMessage || !utf8.ValidString(message) || strings.IndexByte(message, 0) >= 0 {
+		return &Problem{
+			Object: "message", Code: "message_invalid",
+			Message: fmt.Sprintf("message must be at most %d bytes of UTF-8 without NUL characters", MaxMessage),
+		}
+	}
+	return nil
+}

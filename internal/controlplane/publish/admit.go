@@ -3,8 +3,10 @@ package publish
 import (
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -97,8 +99,8 @@ func heldByFreeze(f change.Freeze, kind change.Kind, override string) bool {
 // tenantWaitsForOperator refuses a tenant's apply that would complete a recovery or a key rotation,
 // because that affects all zones.
 func tenantWaitsForOperator(d *draft, _ terms) *refusal {
-	affectsAllZones := d.outdated() || d.plan.SigningKey != nil
-	if !d.forTenant || !affectsAllZones {
+	affectsAllZones := d.Outdated() || d.Plan.SigningKey != nil
+	if !d.ForTenant || !affectsAllZones {
 		return nil
 	}
 	return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
@@ -108,9 +110,9 @@ func tenantWaitsForOperator(d *draft, _ terms) *refusal {
 // queueWaitsForOperator holds back a batch while the platform needs an operator. Only an operator's
 // own change can complete a recovery or a key rotation, and no change can build on a damaged version.
 func queueWaitsForOperator(d *draft, t terms) *refusal {
-	affectsAllZones := !d.forTenant
+	affectsAllZones := !d.ForTenant
 	switch {
-	case platformCanSign(d, t) != nil, d.unverified != nil, affectsAllZones && t.priority < change.PriorityOperator:
+	case platformCanSign(d, t) != nil, d.Unverified != nil, affectsAllZones && t.priority < change.PriorityOperator:
 		return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
 			"the platform is recovering or changing its signing key; an operator must publish first"))
 	}
@@ -120,8 +122,8 @@ func queueWaitsForOperator(d *draft, t terms) *refusal {
 // platformCanSign refuses to sign what nodes would reject.
 func platformCanSign(d *draft, _ terms) *refusal {
 	switch {
-	case d.platform.Ahead != nil:
-		return &refusal{code: change.CodeOperator, cause: &model.AheadNodeError{Ahead: *d.platform.Ahead}}
+	case d.Platform.Ahead != nil:
+		return &refusal{code: change.CodeOperator, cause: &model.AheadNodeError{Ahead: *d.Platform.Ahead}}
 	case d.untrusted != nil:
 		return &refusal{code: change.CodeOperator, cause: d.untrusted}
 	}
@@ -131,7 +133,7 @@ func platformCanSign(d *draft, _ terms) *refusal {
 // consentCannotHelp reports lost history before asking for consent, because the request would fail
 // even with it.
 func consentCannotHelp(d *draft, t terms) *refusal {
-	if d.platform.Ahead != nil && d.plan.Disruptive {
+	if d.Platform.Ahead != nil && d.Plan.Disruptive {
 		return platformCanSign(d, t)
 	}
 	return nil
@@ -139,8 +141,8 @@ func consentCannotHelp(d *draft, t terms) *refusal {
 
 // rolloutNeedsIntactVersion refuses a rollout that nodes could not revert.
 func rolloutNeedsIntactVersion(d *draft, _ terms) *refusal {
-	damaged := d.unverified != nil && d.repairs
-	if !damaged || !d.method.coordinated() {
+	damaged := d.Unverified != nil && d.Repairs
+	if !damaged || !d.method.Coordinated() {
 		return nil
 	}
 	return refuseFor(change.CodeProblems, model.NewProblem("", archive.CodeDamaged,
@@ -149,11 +151,11 @@ func rolloutNeedsIntactVersion(d *draft, _ terms) *refusal {
 
 // planIsAsReviewed refuses content or disruptions that the author has not seen.
 func planIsAsReviewed(d *draft, t terms) *refusal {
-	otherContent := !d.matches(t.expectedHash)
-	otherBase := t.expectedGeneration != 0 && t.expectedGeneration != d.platform.Generation
+	otherContent := !d.Matches(t.expectedHash)
+	otherBase := t.expectedGeneration != 0 && t.expectedGeneration != d.Platform.Generation
 	// A queued apply is merged into a later version, where the same edits can have other effects.
 	isQueuedApply := t.stage == atTurn && t.kind == change.KindApply
-	otherEffects := isQueuedApply && !isSubset(disruptions(t.zones), t.reviewed)
+	otherEffects := isQueuedApply && !isSubset(build.Disruptions(t.zones), t.reviewed)
 	if otherContent || otherBase || otherEffects {
 		return &refusal{code: change.CodePlanChanged}
 	}
@@ -172,8 +174,8 @@ func isSubset(some, sorted []string) bool {
 func disruptionHasConsent(d *draft, t terms) *refusal {
 	inOwnZones := slices.ContainsFunc(t.zones, func(z snapshot.ZoneChange) bool { return z.Disruptive })
 	// During a recovery, an operator's plan can be disruptive as a whole.
-	asAWhole := !d.forTenant && d.plan.Disruptive
-	leftToReplay := t.safe && !d.beyondReplay(t.zones)
+	asAWhole := !d.ForTenant && d.Plan.Disruptive
+	leftToReplay := t.safe && !d.BeyondReplay(t.zones)
 	switch {
 	case !inOwnZones && !asAWhole, t.consent.Disruption, leftToReplay:
 		return nil
@@ -183,7 +185,7 @@ func disruptionHasConsent(d *draft, t terms) *refusal {
 
 // repetitionHasConsent keeps a pipeline from publishing again what an operator has rolled back.
 func repetitionHasConsent(d *draft, t terms) *refusal {
-	vetoed := func(z snapshot.ZoneChange) bool { return d.undone[z.ID].vetoed }
+	vetoed := func(z snapshot.ZoneChange) bool { return d.Undone[z.ID].Vetoed }
 	if t.consent.RolledBack || !slices.ContainsFunc(t.zones, vetoed) {
 		return nil
 	}
@@ -192,7 +194,7 @@ func repetitionHasConsent(d *draft, t terms) *refusal {
 
 // methodIsStrongEnough refuses a request that weakens the cluster's required method without a reason.
 func methodIsStrongEnough(d *draft, _ terms) *refusal {
-	if problem := d.method.weakness(); problem != nil {
+	if problem := d.method.Weakness(); problem != nil {
 		return refuseFor(problem.Code, problem)
 	}
 	return nil
@@ -220,7 +222,7 @@ func authorMayPublishZones(d *draft, t terms) *refusal {
 		return nil
 	}
 	for _, z := range t.zones {
-		if problem, barred := d.bars(z.ID, t.author.Vouches); barred {
+		if problem, barred := d.Bars(z.ID, t.author.Vouches); barred {
 			return refuseFor(change.CodeProblems, &problem)
 		}
 	}
@@ -229,7 +231,7 @@ func authorMayPublishZones(d *draft, t terms) *refusal {
 
 // automaticChangeIsRoutine refuses automatic publishing of zones that have come to need a review.
 func automaticChangeIsRoutine(d *draft, t terms) *refusal {
-	needsReview := func(z snapshot.ZoneChange) bool { return ReviewReason(&d.preview, z) != nil }
+	needsReview := func(z snapshot.ZoneChange) bool { return ReviewReason(&d.Preview, z) != nil }
 	if t.kind != change.KindAutomatic || !slices.ContainsFunc(t.zones, needsReview) {
 		return nil
 	}
@@ -237,18 +239,18 @@ func automaticChangeIsRoutine(d *draft, t terms) *refusal {
 }
 
 // ReviewReason returns why a zone of a plan must not be published automatically, or nil.
-func ReviewReason(pre *preview, z snapshot.ZoneChange) *change.Reason {
-	problem, operatorOnly := pre.operatorOnly[z.ID]
-	earlier := pre.undone[z.ID]
+func ReviewReason(pre *build.Preview, z snapshot.ZoneChange) *change.Reason {
+	problem, operatorOnly := pre.OperatorOnly[z.ID]
+	earlier := pre.Undone[z.ID]
 	line := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive })
 	switch {
 	case operatorOnly:
 		return change.Because(problem.Code, "%s", problem.Message)
 	case line >= 0:
 		return change.Because(change.CodeDisruptive, "the edits can interrupt traffic (%s: %s)", z.Lines[line].Kind, z.Lines[line].Text)
-	case earlier.cancelled:
+	case earlier.Cancelled:
 		return change.Because(change.CodeCancelled, "an operator aborted an earlier rollout of these edits")
-	case z.Disruptive, z.Warning != "", earlier.rejection != "":
+	case z.Disruptive, z.Warning != "", earlier.Rejection != "":
 		return change.Because(change.CodeDisruptive, "the edits can interrupt traffic")
 	}
 	return nil
@@ -256,19 +258,19 @@ func ReviewReason(pre *preview, z snapshot.ZoneChange) *change.Reason {
 
 // harmCode returns the code with which harm that replay predicts refuses a request. It returns "" if
 // the request needs no replay at its stage.
-func harmCode(method *publishing, t terms) string {
+func harmCode(method *rollout.Method, t terms) string {
 	// The author of an immediate change waited for the replay on submission.
 	alreadyReplayed := t.stage == atTurn && t.immediate
 	switch {
-	case t.kind == change.KindRollback, method.acceptImpact:
+	case t.kind == change.KindRollback, method.AcceptImpact:
 		return ""
 	case t.safe && t.stage == atTurn:
 		return change.CodeConsent
 	case t.safe:
 		return ""
-	case method.needsReplay() && alreadyReplayed:
+	case method.NeedsReplay() && alreadyReplayed:
 		return ""
-	case method.needsReplay(): // the cluster's setting outranks blanket consent
+	case method.NeedsReplay(): // the cluster's setting outranks blanket consent
 		return change.CodeHarmful
 	case t.consent.Disruption, t.stage == onSubmission:
 		return ""
@@ -277,7 +279,7 @@ func harmCode(method *publishing, t terms) string {
 }
 
 // admitEffects refuses a request for harmful effects that its author has not accepted.
-func admitEffects(method *publishing, t terms, harm []evidence.ImpactEffect) *refusal {
+func admitEffects(method *rollout.Method, t terms, harm []evidence.ImpactEffect) *refusal {
 	code := harmCode(method, t)
 	if code == "" || len(harm) == 0 {
 		return nil
@@ -286,26 +288,26 @@ func admitEffects(method *publishing, t terms, harm []evidence.ImpactEffect) *re
 }
 
 // admitCoverage refuses a request if its replay may have missed harm that matters.
-func admitCoverage(method *publishing, t terms, impact *Impact) *refusal {
+func admitCoverage(method *rollout.Method, t terms, impact *rollout.Impact) *refusal {
 	required := harmCode(method, t) == change.CodeHarmful
 	if t.safe { // its rollout does not replay again
 		required = method.Policy.RequiresReplay()
 	}
 	switch {
 	case required && impact.Nodes == 0 && len(impact.Missing) > 0:
-		return refuseFor(codeImpactUnknown, model.NewProblem("impact", codeImpactUnknown, "%s", noReplay(impact)))
+		return refuseFor(rollout.CodeImpactUnknown, model.NewProblem("impact", rollout.CodeImpactUnknown, "%s", rollout.NoReplay(impact)))
 	case omitsHarm(impact):
 		return refuseFor(change.CodeDisruptive, model.NewProblem("", change.CodeDisruptive,
 			"the change has too many harmful effects to list; publish fewer zones at a time, or use accept_disruption"))
 	case required && len(impact.Unreplayed) > 0:
-		return refuseFor(change.CodeProblems, model.NewProblem("impact", codeImpactUnknown,
+		return refuseFor(change.CodeProblems, model.NewProblem("impact", rollout.CodeImpactUnknown,
 			"%s; publish fewer zones at a time, or use --accept-impact", impact.Gap()))
 	}
 	return nil
 }
 
 // omitsHarm reports whether harmful effects may be missing from the list.
-func omitsHarm(impact *Impact) bool {
+func omitsHarm(impact *rollout.Impact) bool {
 	n := len(impact.Effects)
 	return impact.OmittedEffects > 0 && n > 0 && impact.Effects[n-1].Harmful
 }

@@ -9,8 +9,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -38,12 +40,12 @@ type ApplyRequest struct {
 	// ErrKeyReused. Dry runs do not use the key.
 	IdempotencyKey string
 	// Rollout overrides the cluster's rollout settings. It may be nil.
-	Rollout *RolloutRequest
+	Rollout *rollout.RolloutRequest
 	// LiveOnly publishes the live content instead of the saved rows. Together with Reseal it signs
 	// the live snapshot again and leaves pending edits unpublished.
 	LiveOnly bool
 	// Scope limits the apply to some zones. Nil selects all of them.
-	Scope *Scope
+	Scope *build.Scope
 }
 
 // Values of ApplyResult.Reason.
@@ -65,7 +67,7 @@ type ApplyResult struct {
 	Replayed    bool // the result was replayed for an idempotency key
 	// Rollout is the current state of the proposed rollout, or nil if none was proposed. Only
 	// RolloutID is stored for idempotent replays.
-	Rollout   *Rollout          `json:"-"`
+	Rollout   *rollout.Rollout  `json:"-"`
 	RolloutID barrier.RolloutID `json:",omitzero"`
 }
 
@@ -93,13 +95,13 @@ type Applier struct {
 	clock     *model.Clock
 	count     *model.Counters
 	audit     *access.AuditLog
-	settings  *Settings
-	builder   *Builder
+	settings  *rollout.Settings
+	builder   *build.Builder
 	pipeline  *pipeline
-	rollouts  *Rollouts
+	rollouts  *rollout.Rollouts
 	scheduler Scheduler
 
-	sources recordedSources
+	sources build.RecordedSources
 }
 
 // Apply publishes the saved configuration, directly or by starting a coordinated rollout. The
@@ -118,7 +120,7 @@ func (s *Applier) Apply(ctx context.Context, p model.Principal, r ApplyRequest) 
 
 // Submit is like Apply. It also returns the request's change, if it went through the queue.
 func (s *Applier) Submit(ctx context.Context, p model.Principal, r Submission) (ApplyResult, *change.Change, error) {
-	if isTenant(p) {
+	if model.IsTenant(p) {
 		return s.applyAsTenant(ctx, p, r)
 	}
 	if err := model.RequireOperator(p); err != nil {
@@ -129,7 +131,7 @@ func (s *Applier) Submit(ctx context.Context, p model.Principal, r Submission) (
 
 // applyAs is Submit without authorisation.
 func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
-	if err := cmp.Or(r.Rollout.mayOverride(p), r.check()); err != nil {
+	if err := cmp.Or(rollout.MayOverride(p, r.Rollout), r.check()); err != nil {
 		return res, nil, err
 	}
 	r.Safe = r.Safe || len(r.Accept) > 0
@@ -148,7 +150,7 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 		return res, err
 	})
 	if err == nil {
-		res.Rollout, err = s.rollouts.proposed(ctx, res.RolloutID, res.Rollout)
+		res.Rollout, err = s.rollouts.Proposed(ctx, res.RolloutID, res.Rollout)
 	}
 	if err != nil {
 		s.count.Failures.Add(1)
@@ -172,7 +174,7 @@ func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Subm
 	}
 	res.complete(out)
 	if res.Applied {
-		s.sources.add(r.recorded, res.Version)
+		s.sources.Add(r.recorded, res.Version)
 	}
 	return res, out.change, err
 }
@@ -181,7 +183,7 @@ func (s *Applier) checkSafe(ctx context.Context, r *Submission, way route) error
 	if !way.safe {
 		return fmt.Errorf("a safe apply needs the queue of changes: %w", model.ErrStoreUnsupported)
 	}
-	return cmp.Or(model.JoinProblems(checkAccepted(r.Accept), r.Rollout.checkSafe()), s.settings.checkTrial(ctx, r.Rollout))
+	return s.settings.CheckSafe(ctx, r.Rollout, r.Accept)
 }
 
 // apply carries out a valid request. If the request goes through the queue, it returns a change to
@@ -197,14 +199,14 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 	if err != nil {
 		return ApplyResult{}, nil, err
 	}
-	res := ApplyResult{ContentHash: d.snap.ContentHash(), Zones: d.snap.Len(), Plan: d.plan}
-	if d.changesNothing() && !r.Reseal {
-		res.Reason, res.Version, res.Generation = ReasonNoChanges, d.live.Version, d.platform.Generation
+	res := ApplyResult{ContentHash: d.Snap.ContentHash(), Zones: d.Snap.Len(), Plan: d.Plan}
+	if d.ChangesNothing() && !r.Reseal {
+		res.Reason, res.Version, res.Generation = ReasonNoChanges, d.Live.Version, d.Platform.Generation
 		return res, nil, keep.saveUnchanged(ctx, res)
 	}
 
 	// The queue builds on the live version, so it can neither publish the first one nor repair one.
-	canBeSafe := d.live != nil && !d.repairs
+	canBeSafe := d.Live != nil && !d.Repairs
 	queued := way.merge || blocked || (way.safe && canBeSafe)
 	if err := s.pipeline.check(ctx, d, r.terms(d, queued)); err != nil {
 		return ApplyResult{}, nil, err
@@ -214,7 +216,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 		res.Reason = ReasonDryRun
 		return res, nil, nil
 	case queued:
-		c, err := s.changeOf(p, &d.preview, r)
+		c, err := s.changeOf(p, &d.Preview, r)
 		return res, c, err
 	}
 	res, err = s.publish(ctx, d, r, res, keep)
@@ -224,14 +226,14 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 // terms returns the terms on which r asks to publish d, or to queue it.
 func (r *Submission) terms(d *draft, queued bool) terms {
 	t := terms{
-		rules: applyRules, kind: change.KindApply, zones: d.plan.Zones,
+		rules: applyRules, kind: change.KindApply, zones: d.Plan.Zones,
 		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash,
 	}
 	if queued {
 		t.stage = onSubmission
 	}
 	// An operator's consent to any disruption covers an edit that was rolled back.
-	operatorAccepts := !d.forTenant && r.AcceptDisruption
+	operatorAccepts := !d.ForTenant && r.AcceptDisruption
 	t.consent = change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack || operatorAccepts}
 	if r.DryRun {
 		t.consent = everyConsent
@@ -241,12 +243,12 @@ func (r *Submission) terms(d *draft, queued bool) terms {
 
 // publish publishes an admitted draft as the request's own version, and completes res.
 func (s *Applier) publish(ctx context.Context, d *draft, r *Submission, res ApplyResult, keep keeper[ApplyResult]) (ApplyResult, error) {
-	sources, recorded, err := s.sources.of(&d.preview)
+	sources, recorded, err := s.sources.Of(&d.Preview)
 	if err != nil {
 		return ApplyResult{}, err
 	}
 	d.record.Sources = sources
-	if d.method.coordinated() {
+	if d.method.Coordinated() {
 		res.Reason = ReasonRollout
 	} else {
 		res.Applied = true
@@ -257,30 +259,30 @@ func (s *Applier) publish(ctx context.Context, d *draft, r *Submission, res Appl
 	})
 	if err != nil {
 		return ApplyResult{}, staleIfConflict(err, func() (*snapshot.Plan, error) {
-			again, err := s.builder.preview(ctx, r.options())
-			return again.plan, err
+			again, err := s.builder.Preview(ctx, r.options())
+			return again.Plan, err
 		})
 	}
-	s.sources.add(recorded, res.Version)
+	s.sources.Add(recorded, res.Version)
 	res.Rollout = ro
 	return res, nil
 }
 
-func (r ApplyRequest) options() buildOptions {
-	return buildOptions{Scope: r.Scope, LiveOnly: r.LiveOnly, HoldBroken: r.HoldBroken}
+func (r ApplyRequest) options() build.Options {
+	return build.Options{Scope: r.Scope, LiveOnly: r.LiveOnly, HoldBroken: r.HoldBroken}
 }
 
 func (r ApplyRequest) check() error {
-	return model.JoinProblems(checkMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey))
+	return model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey))
 }
 
 // identity returns the fields that must match when an idempotency key is reused.
 func (r Submission) identity() any {
-	how := r.Rollout.identity()
+	how := rollout.IdentityOf(r.Rollout)
 	r.IdempotencyKey, r.Rollout = "", nil
 	return struct {
 		Submission
-		How *rolloutIdentity
+		How *rollout.RequestIdentity
 	}{r, how}
 }
 
@@ -296,7 +298,7 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 	if obstacle != nil && !r.Queue {
 		return nil, false, obstacle
 	}
-	pre, err := s.builder.preview(ctx, r.options())
+	pre, err := s.builder.Preview(ctx, r.options())
 	badZones, hasBadZones := errors.AsType[*model.ProblemsError](err)
 	switch {
 	case hasBadZones && hasBadOptions:
@@ -305,24 +307,24 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 		return nil, false, err
 	case hasBadOptions:
 		return nil, false, badOptions
-	case obstacle != nil && pre.repairs: // the queue builds on the live version, so it cannot repair it
+	case obstacle != nil && pre.Repairs: // the queue builds on the live version, so it cannot repair it
 		return nil, false, obstacle
 	}
-	if pre.live == nil {
-		method.unmet = nil // the first version can only be published directly
+	if pre.Live == nil {
+		method.Unmet = nil // the first version can only be published directly
 	}
-	d := &draft{preview: pre, method: method, author: p, message: r.Message, scope: r.Scope.String()}
+	d := &draft{Preview: pre, method: method, author: p, message: r.Message, scope: r.Scope.String()}
 	return d, obstacle != nil, nil
 }
 
 // methodFor resolves the rollout options of a request. obstacle is an open rollout or a freeze, for
 // which the request could wait in the queue.
-func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *publishing, obstacle, err error) {
+func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *rollout.Method, obstacle, err error) {
 	options := r.Rollout
 	if r.Safe {
-		options = options.floor()
+		options = rollout.Floor(options)
 	}
-	method, err = s.settings.resolve(ctx, options)
+	method, err = s.settings.Resolve(ctx, options)
 	if errors.Is(err, model.ErrRolloutOpen) {
 		return method, err, nil
 	}
@@ -333,7 +335,7 @@ func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *publish
 	if err != nil {
 		return nil, nil, err
 	}
-	if heldByFreeze(freeze, change.KindApply, method.override) {
+	if heldByFreeze(freeze, change.KindApply, method.Override) {
 		return method, errFrozen(), nil
 	}
 	return method, nil, nil

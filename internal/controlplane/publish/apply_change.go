@@ -1,27 +1,28 @@
 package publish
 
 import (
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
 // changeOf returns the change that publishes the pending edits of a preview as they are now.
-func (s *Applier) changeOf(p model.Principal, pre *preview, r *Submission) (c *change.Change, err error) {
+func (s *Applier) changeOf(p model.Principal, pre *build.Preview, r *Submission) (c *change.Change, err error) {
 	c = newChange(s.clock, p, change.KindApply, r.Message, r.Rollout)
 	c.Immediate, c.Reseal, c.Scope = !r.Queue, r.Reseal, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack || p.Operator && r.AcceptDisruption}
 	c.Safe, c.Accept = r.Safe, r.Accept
-	if r.ExpectedContentHash == pre.snap.ContentHash() {
+	if r.ExpectedContentHash == pre.Snap.ContentHash() {
 		c.IfContentHash = r.ExpectedContentHash
 	}
-	for z := range pre.built.Selected() {
+	for z := range pre.Built.Selected() {
 		if err := addPending(c, z); err != nil {
 			return nil, err
 		}
 	}
-	c.Content.Reviewed = disruptions(pre.plan.Zones)
-	c.Content.Sources, r.recorded, err = s.sources.of(pre)
+	c.Content.Reviewed = build.Disruptions(pre.Plan.Zones)
+	c.Content.Sources, r.recorded, err = s.sources.Of(pre)
 	return c, err
 }
 
@@ -35,13 +36,13 @@ func addPending(c *change.Change, z snapshot.SelectedZone) (err error) {
 		if content.Edits, err = change.Between(z.Live, z.Served); err != nil {
 			return err
 		}
-		source, err := sourceOf(z.Saved, z.Served)
+		source, err := build.SourceOf(z.Saved, z.Served)
 		if err != nil {
 			return err
 		}
 		c.Content.Sources = append(c.Content.Sources, source)
 	}
-	addZone(c, change.ZoneRef{ID: z.ID, Name: z.Name(), Workspace: z.Workspace}, content)
+	c.AddZone(change.ZoneRef{ID: z.ID, Name: z.Name(), Workspace: z.Workspace}, content)
 	return nil
 }
 

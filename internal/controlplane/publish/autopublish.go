@@ -11,9 +11,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -44,8 +46,9 @@ type AutoPublisher struct {
 	log        *slog.Logger
 	audit      *access.AuditLog
 	workspaces *access.Workspaces
-	settings   *Settings
-	builder    *Builder
+	settings   *rollout.Settings
+	builder    *build.Builder
+	rollouts   *rollout.Rollouts
 	pipeline   *pipeline
 	scheduler  Scheduler
 
@@ -105,7 +108,7 @@ func (a *AutoPublisher) Run(ctx context.Context) {
 // Step queues the safe edits of the zones that have not been edited since the previous Step, as one
 // change for each workspace. It publishes them too, unless they have to wait.
 func (a *AutoPublisher) Step(ctx context.Context) error {
-	enabled, err := a.enabledZones(ctx)
+	enabled, err := a.EnabledZones(ctx)
 	if err != nil || enabled == nil {
 		a.pending = nil
 		return err
@@ -118,11 +121,11 @@ func (a *AutoPublisher) Step(ctx context.Context) error {
 		return err
 	}
 	now := a.clock.DatabaseNow()
-	if claimed, err := a.store.ClaimAutoPublish(ctx, pre.platform.Generation, now, now.Add(autoRecheck)); !claimed {
+	if claimed, err := a.store.ClaimAutoPublish(ctx, pre.Platform.Generation, now, now.Add(autoRecheck)); !claimed {
 		return err
 	}
 	changes := map[string]*change.Change{}
-	for z := range pre.built.Selected() {
+	for z := range pre.Built.Selected() {
 		if changes[z.Workspace] == nil {
 			changes[z.Workspace] = newChange(a.clock, model.Principal{}, change.KindAutomatic, "automatic publishing", nil)
 			changes[z.Workspace].Safe = a.scheduler.route(route{safe: true}).safe
@@ -134,9 +137,9 @@ func (a *AutoPublisher) Step(ctx context.Context) error {
 	return a.scheduler.submitAll(ctx, slices.Collect(maps.Values(changes)))
 }
 
-// enabledZones returns a filter for the zones that may be published, or nil if there are none.
-func (a *AutoPublisher) enabledZones(ctx context.Context) (func(*zone.Zone, string) bool, error) {
-	settings, err := a.settings.clusterSettings(ctx)
+// EnabledZones returns a filter for the zones that may be published, or nil if there are none.
+func (a *AutoPublisher) EnabledZones(ctx context.Context) (func(*zone.Zone, string) bool, error) {
+	settings, err := a.settings.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -158,64 +161,64 @@ func (a *AutoPublisher) due(ctx context.Context) (bool, error) {
 	if err != nil || len(newest) == 0 || newest[0].ID == a.lastAudit && now.Before(a.recheckAt) {
 		return false, err
 	}
-	h, err := a.settings.resolve(ctx, nil)
+	h, err := a.settings.Resolve(ctx, nil)
 	if err != nil && !errors.Is(err, model.ErrRolloutOpen) {
 		return false, err
 	}
 	a.lastAudit, a.recheckAt = newest[0].ID, now.Add(autoRecheck)
-	if ro := h.head.Rollout; h.coordinated() && ro != nil && ro.State == barrier.Aborted && a.clock.ToDatabase(now).Sub(ro.DecidedAt) < autoAbortPause {
-		outcome, err := rolloutOutcomes{}.get(ctx, a.builder, ro.ID)
-		return len(outcome.blame) > 0 || outcome.harm != nil, err
+	if ro := h.LastRollout(); h.Coordinated() && ro != nil && ro.State == barrier.Aborted && a.clock.ToDatabase(now).Sub(ro.DecidedAt) < autoAbortPause {
+		outcome, err := a.rollouts.Outcome(ctx, ro.ID)
+		return len(outcome.Blame) > 0 || outcome.Harm != nil, err
 	}
 	return true, nil
 }
 
 // choose returns a preview of the zones to publish, or nil if there are none.
-func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *preview, err error) {
+func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *build.Preview, err error) {
 	busy, err := a.scheduler.busyZones(ctx)
 	if err != nil {
 		return nil, err
 	}
-	done, err := a.builder.buildSlot(ctx)
+	done, err := a.builder.BuildSlot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	saved, err := a.builder.readSaved(ctx)
+	saved, err := a.builder.ReadSaved(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if a.builder.needsOperator(saved) {
+	if a.builder.NeedsOperator(saved) {
 		return nil, nil
 	}
 	verified := func(z *zone.Zone, workspace string) bool {
-		return enabled(z, workspace) && !saved.find(z.ID).Unverified
+		return enabled(z, workspace) && !saved.Find(z.ID).Unverified
 	}
-	sel := &selection{ids: a.settled(a.builder.compose(saved, snapshot.Sources{Saved: verified}, true))}
-	maps.DeleteFunc(sel.ids, func(id zone.ID, _ string) bool { return busy[id] })
-	var pre preview
+	sel := &build.Selection{Ids: a.settled(a.builder.Compose(saved, snapshot.Sources{Saved: verified}, true))}
+	maps.DeleteFunc(sel.Ids, func(id zone.ID, _ string) bool { return busy[id] })
+	var pre build.Preview
 	// Leaving a zone out can make another one invalid or disruptive, so repeat until none is.
-	for before := 0; len(sel.ids) > 0 && len(sel.ids) != before; {
-		before = len(sel.ids)
-		pre, err = a.builder.previewFrom(ctx, saved, snapshot.Sources{Saved: sel.includes, HoldBroken: true})
+	for before := 0; len(sel.Ids) > 0 && len(sel.Ids) != before; {
+		before = len(sel.Ids)
+		pre, err = a.builder.PreviewFrom(ctx, saved, snapshot.Sources{Saved: sel.Includes, HoldBroken: true})
 		if err != nil {
 			return nil, err
 		}
-		for _, held := range pre.plan.Held {
-			delete(sel.ids, held.ID)
+		for _, held := range pre.Plan.Held {
+			delete(sel.Ids, held.ID)
 		}
-		for _, z := range pre.plan.Zones {
-			if ReviewReason(&pre, z) != nil || pre.undone[z.ID].onTrial {
-				delete(sel.ids, z.ID)
+		for _, z := range pre.Plan.Zones {
+			if ReviewReason(&pre, z) != nil || pre.Undone[z.ID].OnTrial {
+				delete(sel.Ids, z.ID)
 			}
 		}
-		if len(sel.ids) == before {
+		if len(sel.Ids) == before {
 			if err := a.withholdHarmful(ctx, &pre, sel); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if len(sel.ids) == 0 {
+	if len(sel.Ids) == 0 {
 		return nil, nil
 	}
 	return &pre, nil
@@ -223,27 +226,27 @@ func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, str
 
 // withholdHarmful removes from sel the zones for which replay would refuse the whole batch. Harmful
 // edits are recorded, so that their workspace sees the reason and they are not replayed again.
-func (a *AutoPublisher) withholdHarmful(ctx context.Context, pre *preview, sel *selection) error {
-	if pre.plan.Disruptive {
+func (a *AutoPublisher) withholdHarmful(ctx context.Context, pre *build.Preview, sel *build.Selection) error {
+	if pre.Plan.Disruptive {
 		return nil
 	}
-	d := &draft{preview: *pre}
+	d := &draft{Preview: *pre}
 	err := a.pipeline.replay(ctx, d, false)
 	if err != nil {
 		return err
 	}
 	impact := d.impact
 	var withheld []model.ZoneAttempt
-	for _, z := range pre.plan.Zones {
-		live, next := model.ZoneIn(pre.old, z.ID), pre.snap.Zone(z.ID)
-		why := predictedHarm(impact, live, next)
+	for _, z := range pre.Plan.Zones {
+		live, next := model.ZoneIn(pre.Old, z.ID), pre.Snap.Zone(z.ID)
+		why := rollout.PredictedHarm(impact, live, next)
 		if why != "" || slices.Contains(impact.Unreplayed, z.Name.String()) {
-			delete(sel.ids, z.ID)
+			delete(sel.Ids, z.ID)
 		}
 		if why == "" {
 			continue
 		}
-		attempt := model.ZoneAttempt{Zone: z.ID, Version: pre.live.Version, Reason: why, Withheld: true}
+		attempt := model.ZoneAttempt{Zone: z.ID, Version: pre.Live.Version, Reason: why, Withheld: true}
 		if attempt.Edits, err = edits.Fingerprints(live, next); err != nil {
 			return err
 		}

@@ -74,7 +74,7 @@ type fleetCache struct {
 
 const fleetCacheTime = 100 * time.Millisecond
 
-// expectedNodes caches the result of expectedOf.
+// expectedNodes caches the result of Presence.Expected.
 func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
 	c := &s.fleet
 	c.mu.Lock()
@@ -86,7 +86,7 @@ func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
 	return c.reads.Do(ctx, func(ctx context.Context) ([]model.Node, error) {
 		nodes, err := s.nodes.Active(ctx)
 		if err == nil {
-			nodes, err = expectedOf(ctx, s.cohort, s.presence, nodes)
+			nodes, err = s.presence.Expected(ctx, s.cohort, nodes)
 		}
 		if err != nil {
 			return nil, err
@@ -106,7 +106,7 @@ func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change)
 
 func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) ChangeView {
 	v := ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes)}
-	for ack := range reports(s.presence, nodes) {
+	for ack := range s.presence.LastReports(nodes) {
 		if serves(ack, c) {
 			v.Serving++
 		}
@@ -115,7 +115,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		if p.Scope == nil && !model.PublishesAsAdmin(p) || c.Author.UserID != p.UserID {
 			v.Rollout = ""
 		}
-		if c.Reason != nil && c.Author.UserID != p.UserID && mayPublish(p, model.TokenPublish) != nil {
+		if c.Reason != nil && c.Author.UserID != p.UserID && model.MayPublish(p, model.TokenPublish) != nil {
 			v.Reason = new(*c.Reason)
 			v.Reason.Effects = nil
 		}
@@ -137,12 +137,6 @@ func serves(ack *nodeproto.Ack, c *change.Change) bool {
 		return ack.Version == c.Version
 	}
 	return c.State == change.Published && !c.Undone && !live.Newer(c.Epoch, c.Generation, ack.Epoch, ack.Generation)
-}
-
-// maySee reports whether p, who is an operator or a viewer, may know of c.
-func maySee(p model.Principal, c *change.Change) bool {
-	outside := func(z change.ZoneRef) bool { return !model.ScopeCovers(p.Scope, z.Name) }
-	return p.Operator || c.Workspace == p.Workspace && !slices.ContainsFunc(c.Zones, outside)
 }
 
 func mayViewChanges(p model.Principal) error {
@@ -195,7 +189,7 @@ func (s *Changes) List(ctx context.Context, p model.Principal, q ChangeQuery, pa
 	}
 	l.Next = model.NewListing(changes, page, func(c *change.Change) string { return c.ID }).Next
 	for _, c := range changes {
-		if !maySee(p, c) || refs != nil && !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return wanted[z.ID] }) {
+		if !c.VisibleTo(p) || refs != nil && !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return wanted[z.ID] }) {
 			continue
 		}
 		v, err := s.view(ctx, p, c)
@@ -214,7 +208,7 @@ func (s *Changes) find(ctx context.Context, p model.Principal, id string) (*chan
 	}
 	if parsed, invalid := zone.ParseID(id); invalid == nil {
 		switch c, err := s.store.Get(ctx, string(parsed)); {
-		case err == nil && maySee(p, c):
+		case err == nil && c.VisibleTo(p):
 			return c, nil
 		case err != nil && !errors.Is(err, model.ErrNotFound):
 			return nil, err
@@ -223,8 +217,12 @@ func (s *Changes) find(ctx context.Context, p model.Principal, id string) (*chan
 	return nil, fmt.Errorf("change %.80q: %w", id, model.ErrNotFound)
 }
 
-// servedPoll is how often Await counts the nodes of a published change.
-const servedPoll = 200 * time.Millisecond
+// Await reads a waiting change every queuedPoll, and counts the nodes of a published one every
+// servedPoll.
+const (
+	queuedPoll = time.Second
+	servedPoll = 200 * time.Millisecond
+)
 
 // Await returns a change with its content. It first waits until the change's Seen value differs from
 // seen, the change is done, wait elapses or stop is closed. wait must be between 0 and
@@ -249,7 +247,7 @@ func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string,
 		if !waits || v.done() || v.Seen() != seen || time.Until(end) <= 0 {
 			return v, s.store.LoadContent(ctx, []*change.Change{v.Change})
 		}
-		pause, changed := awaitPoll, s.state.Changed(published)
+		pause, changed := queuedPoll, s.state.Changed(published)
 		if v.State == change.Published {
 			pause, changed = servedPoll, nil
 		}
@@ -320,7 +318,7 @@ func (s *Changes) SetFreeze(ctx context.Context, p model.Principal, frozen bool,
 	if err := model.RequireOperator(p); err != nil {
 		return f, err
 	}
-	if err := model.JoinProblems(checkMessage(reason)); err != nil {
+	if err := model.JoinProblems(model.CheckMessage(reason)); err != nil {
 		return f, err
 	}
 	a := s.audit.Entry(p, "", actionResume, "cluster")

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -34,11 +36,11 @@ type ChangeSet struct {
 
 // ChangeResult is the outcome of a request for a change.
 type ChangeResult struct {
-	Change   *ChangeView    // nil for a dry run and with SaveOnly
-	Ops      []change.Op    // in normal form
-	Plan     *snapshot.Plan // set for a dry run
-	Impact   *Impact        // set for a dry run, if the store supports previews
-	Replayed bool           // an earlier request with the same idempotency key made the change
+	Change   *ChangeView     // nil for a dry run and with SaveOnly
+	Ops      []change.Op     // in normal form
+	Plan     *snapshot.Plan  // set for a dry run
+	Impact   *rollout.Impact // set for a dry run, if the store supports previews
+	Replayed bool            // an earlier request with the same idempotency key made the change
 }
 
 // Submit runs operations on both the live and the saved zone, and leaves other drafts pending. It
@@ -66,7 +68,7 @@ func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set
 	}
 	c := newChange(s.clock, p, change.KindOps, set.Message, nil)
 	c.Scope = z.Name.String()
-	addZone(c, change.ZoneRef{ID: z.ID, Name: z.Name, Workspace: z.Workspace}, change.ZoneContent{Ops: ops})
+	c.AddZone(change.ZoneRef{ID: z.ID, Name: z.Name, Workspace: z.Workspace}, change.ZoneContent{Ops: ops})
 	res, err = s.send(ctx, p, c, set.ChangeOptions)
 	res.Ops = ops
 	return res, err
@@ -102,7 +104,7 @@ func (s *Changes) Revert(ctx context.Context, p model.Principal, id string, o Ch
 				return res, err
 			}
 		}
-		addZone(c, old.Zones[i], change.ZoneContent{Edits: change.Inverse(content.Edits)})
+		c.AddZone(old.Zones[i], change.ZoneContent{Edits: change.Inverse(content.Edits)})
 	}
 	if old.State != change.Published {
 		return res, change.Because(change.CodeState, "change %s is %s; only a published change can be reverted", old.ID, old.State)
@@ -143,7 +145,7 @@ func MayChange(p model.Principal) error {
 // check verifies that p may edit and publish with the options, and that they are valid.
 func (o ChangeOptions) check(p model.Principal) error {
 	consent := change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
-	return cmp.Or(MayChange(p), mayConsent(p, nil, consent), model.JoinProblems(checkMessage(o.Message), checkAccepted(o.Accept), checkKey(o.IdempotencyKey)))
+	return cmp.Or(MayChange(p), mayConsent(p, nil, consent), model.JoinProblems(model.CheckMessage(o.Message), rollout.CheckAccepted(o.Accept), checkKey(o.IdempotencyKey)))
 }
 
 // send submits c, or only checks it in a dry run.
@@ -157,7 +159,7 @@ func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change,
 	if err != nil {
 		return res, err
 	}
-	stored, err := s.queue.submit(ctx, c, request)
+	stored, err := s.queue.Submit(ctx, c, request)
 	if err == nil && stored.ID == c.ID && stored.State == change.Queued {
 		stored = s.refuseEarly(ctx, stored, c.Content)
 	}
@@ -182,10 +184,10 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	if err != nil {
 		return res, err
 	}
-	if res.Plan = mg.plan; !p.Operator {
-		concealPlan(res.Plan)
+	if res.Plan = mg.Plan; !p.Operator {
+		build.ConcealPlan(res.Plan)
 	}
-	if res.Impact, err = s.queue.merger.pipeline.previews.replayFor(ctx, p, mg.sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
+	if res.Impact, err = s.queue.merger.pipeline.previews.ReplayFor(ctx, p, mg.Sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
 		err = nil
 	}
 	return res, err
@@ -230,16 +232,16 @@ func (s *Changes) refuseEarly(ctx context.Context, c *change.Change, content *ch
 
 // preview merges c alone, or returns the *change.Reason for which it would be refused before replay.
 func (m *merger) preview(ctx context.Context, c *change.Change) (*merged, error) {
-	done, err := m.builder.buildSlotFor(ctx, model.Principal{Workspace: c.Workspace})
+	done, err := m.builder.BuildSlotFor(ctx, model.Principal{Workspace: c.Workspace})
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	saved, err := m.builder.readSaved(ctx)
+	saved, err := m.builder.ReadSaved(ctx)
 	if err != nil {
 		return nil, err
 	}
-	saved.forTenant = true
+	saved.ForTenant = true
 	mg, left, err := m.check(ctx, saved, []*change.Change{c})
 	if err != nil {
 		return nil, err

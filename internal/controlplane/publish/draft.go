@@ -1,9 +1,11 @@
 package publish
 
 import (
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -11,15 +13,15 @@ import (
 // A draft is content that could go live, and what it would replace. Every kind of request makes one
 // and passes it to the pipeline.
 type draft struct {
-	preview
-	method *publishing
+	build.Preview
+	method *rollout.Method
 	// stored is set if an existing version is to be activated again. Otherwise the content becomes a
 	// new version.
 	stored *live.Version
 
 	// These fields hold what admission needs besides the plan.
 	untrusted   error            // why nodes would reject the signing key; set by the pipeline
-	impact      *Impact          // the result of replay, if there was one; set by the pipeline
+	impact      *rollout.Impact  // the result of replay, if there was one; set by the pipeline
 	unsupported []*model.Problem // what the nodes could not serve of a stored version
 	expired     []*model.Problem // the hosts that a rollback would give an expired certificate
 
@@ -38,7 +40,7 @@ type draft struct {
 	// changes holds the queued changes that the draft consists of, and commitTo stores them with it.
 	// Without a queue, commitTo is nil.
 	changes  []*change.Change
-	commitTo Committer
+	commitTo rollout.Committer
 }
 
 // termsOf returns the terms of a queued change at its turn. zones is its part of the plan.

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 const emergencyReason = "superseded by an emergency rollback"
@@ -15,47 +17,47 @@ const emergencyReason = "superseded by an emergency rollback"
 // cluster's default stages, which would leave the faulty version on most nodes for longer, and
 // its bake and on_inconclusive settings, which could bring that version back.
 func (r RollbackRequest) withDefaults(p model.Principal) (RollbackRequest, error) {
-	rollout := model.Given(r.Rollout, RolloutRequest{})
-	r.Rollout = &rollout
+	options := model.Given(r.Rollout, rollout.RolloutRequest{})
+	r.Rollout = &options
 	if r.Emergency {
 		if model.RequireOperator(p) != nil {
 			return r, fmt.Errorf("%w: only an operator can make an emergency rollback", model.ErrForbidden)
 		}
-		if rollout.Mode == RolloutCoordinated {
+		if options.Mode == rollout.RolloutCoordinated {
 			return r, model.Malformed("", "emergency", "emergency_coordinated", "an emergency rollback is always direct: remove --coordinated")
 		}
-		rollout.Mode, r.AcceptDisruption = RolloutDirect, true
+		options.Mode, r.AcceptDisruption = rollout.RolloutDirect, true
 	}
-	if t := &rollout.Trial; t.Stages == nil && t.Canary == nil {
+	if t := &options.Trial; t.Stages == nil && t.Canary == nil {
 		t.Stages, t.Canary = new(""), new("")
 	}
-	if (Policy{}).With(PolicyEdit{TrialEdit: rollout.Trial}).BakeTime() > 0 {
+	if (rollout.Policy{}).With(rollout.PolicyEdit{TrialEdit: options.Trial}).BakeTime() > 0 {
 		return r, model.Malformed("", "bake", "bake_invalid", "a rollback cannot bake, because that could restore the faulty version: remove --bake")
 	}
-	rollout.Trial.Bake, rollout.Trial.OnInconclusive = new(""), cmp.Or(rollout.Trial.OnInconclusive, new(""))
-	return r, rollout.mayOverride(p)
+	options.Trial.Bake, options.Trial.OnInconclusive = new(""), cmp.Or(options.Trial.OnInconclusive, new(""))
+	return r, rollout.MayOverride(p, &options)
 }
 
 // aimPastRollout ends an open rollout for an emergency rollback to t, which has passed all other
 // checks. It then finds the target again.
 func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r RollbackRequest, t *target) (*target, error) {
-	open := t.method.openRollout()
+	open := t.method.OpenRollout()
 	if open == nil {
 		return t, nil
 	}
-	if t.storedVersion() != t.live.Version { // otherwise the rollout itself is being undone
-		undone := changedIDs(t.old, t.snap)
+	if t.storedVersion() != t.Live.Version { // otherwise the rollout itself is being undone
+		undone := build.ChangedIDs(t.Old, t.Snap)
 		if err := s.scheduler.spare(ctx, open, func(z change.ZoneRef) bool { return undone[z.ID] }); err != nil {
 			return nil, err
 		}
 	}
-	reverted, err := s.rollouts.supersede(ctx, p, open, emergencyReason)
+	reverted, err := s.rollouts.Supersede(ctx, p, open, emergencyReason)
 	if err != nil {
 		return nil, err
 	}
 	// A revert raises the generation, so the caller's expected generation may no longer match. Use
 	// the content hash instead to detect a change of the rollback's target.
-	r.ExpectedGeneration, r.ExpectedContentHash = 0, t.snap.ContentHash()
+	r.ExpectedGeneration, r.ExpectedContentHash = 0, t.Snap.ContentHash()
 	t, err = s.aim(ctx, p, r)
 	if err != nil {
 		return nil, err

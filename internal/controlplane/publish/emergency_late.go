@@ -33,7 +33,7 @@ func (s *Rollbacks) justUndone(ctx context.Context, live *model.SnapshotRow) (ve
 		return 0, ""
 	}
 	// The revert of a rollback restores the faulty version.
-	isRollback, err := s.rollouts.isRollback(ctx, recent[i].ID)
+	isRollback, err := s.rollouts.IsRollback(ctx, recent[i].ID)
 	if _, byOperator := recent[i].DecidedByOperator(); byOperator || isRollback || err != nil {
 		return 0, ""
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -21,7 +22,7 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 	if err != nil || live == nil {
 		return r, err
 	}
-	open, isRollback, err := s.rollouts.open(ctx)
+	open, isRollback, err := s.rollouts.InProgress(ctx)
 	undone, what := s.justUndone(ctx, live)
 	switch onTrial := open != nil && open.OnTrial() && !isRollback; {
 	case err != nil:
@@ -45,7 +46,7 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 
 // lastServedApply finds the newest apply that has not been undone, and returns its parent. If zone
 // rollbacks have followed it, the scope selects its remaining zones, so that they stay in effect.
-func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow) (parent uint64, scope *Scope, err error) {
+func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow) (parent uint64, scope *build.Scope, err error) {
 	current, err := s.versions.OpenLive(ctx, live)
 	if err != nil {
 		return 0, nil, err
@@ -74,7 +75,7 @@ func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow
 				for id := range ids {
 					ids[id] = owners[id]
 				}
-				return parent, scopeOfIDs(ids), cmp.Or(err, s.requireTarget(ctx, version))
+				return parent, build.ScopeOfIDs(ids), cmp.Or(err, s.requireTarget(ctx, version))
 			}
 		}
 		v, version, parent = before, parent, before.Row.ParentVersion

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/blake3"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -115,7 +116,7 @@ func (k keeper[T]) with(res T) (*model.Replay, error) {
 	case *RollbackResult:
 		f.Plan = countsOf(f.Plan)
 		if d := f.Discarded; d != nil {
-			f.Discarded = &Restored{Version: d.Version, Saved: d.Saved}
+			f.Discarded = &history.Restored{Version: d.Version, Saved: d.Saved}
 		}
 	}
 	r.Answer, err = model.Encode(res)

@@ -8,8 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/zeebo/blake3"
-
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -37,9 +36,9 @@ type mergedZone struct {
 
 // merge applies changes in order to the live version, and sets their resolved content. It leaves out
 // those that conflict. If the result is invalid, it returns both it and a *ProblemsError.
-func (m *merger) merge(ctx context.Context, saved *savedRows, changes []*change.Change) (*merged, verdicts, error) {
+func (m *merger) merge(ctx context.Context, saved *build.Saved, changes []*change.Change) (*merged, verdicts, error) {
 	mg := &merged{zones: map[zone.ID]*mergedZone{}}
-	mg.savedRows = saved
+	mg.Saved = saved
 	left, waiting := verdicts{}, map[zone.ID]bool{}
 	for _, c := range changes {
 		waits := slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return waiting[z.ID] })
@@ -74,24 +73,24 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 	}
 	zones := make([]*mergedZone, len(c.Zones))
 	for i, ref := range c.Zones {
-		z := &mergedZone{next: model.ZoneIn(mg.old, ref.ID), draft: mg.find(ref.ID).Zone}
+		z := &mergedZone{next: model.ZoneIn(mg.Old, ref.ID), draft: mg.Find(ref.ID).Zone}
 		if before := mg.zones[ref.ID]; before != nil {
 			*z = *before
 		}
 		z.changes, zones[i] = append(slices.Clip(z.changes), c), z
 		content := &c.Content.Zones[i]
 		var err error
-		switch excluded := mg.excluded[ref.ID]; {
+		switch excluded := mg.Excluded[ref.ID]; {
 		case c.Kind == change.KindRollback:
 			err = m.rollBack(ctx, z, ref, content)
-		case !slices.Contains([]string{"", ref.Workspace}, mg.find(ref.ID).Workspace):
+		case !slices.Contains([]string{"", ref.Workspace}, mg.Find(ref.ID).Workspace):
 			err = change.Because(change.CodeConflict, "zone %s was transferred to another workspace", ref.Name)
 		case content.Remove && z.draft != nil:
 			err = change.Because(change.CodeConflict, "zone %s was restored while its removal was waiting", ref.Name)
 		case content.Remove:
 			z.next = nil
 		case excluded != nil:
-			err = invalid(c, []model.Problem{excluded.problem})
+			err = invalid(c, []model.Problem{excluded.Problem})
 		case z.draft == nil:
 			err = change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 		case c.Author.Key != nil:
@@ -124,22 +123,6 @@ func (z *mergedZone) live(ref change.ZoneRef) *change.Items {
 	return change.ItemsOf(cmp.Or(z.next, &zone.Zone{ID: ref.ID, Name: ref.Name}))
 }
 
-// rebase returns the edits as they apply to items, and the first item that conflicts, if any.
-func rebase(edits []change.Edit, items *change.Items, fit func(change.Edit, change.Value) (change.Edit, bool)) (fitting []change.Edit, conflict *change.Item, err error) {
-	for _, e := range edits {
-		current, err := items.Get(e.Item)
-		if err != nil {
-			return nil, nil, err
-		}
-		if fitted, ok := fit(e, current); !ok {
-			conflict = cmp.Or(conflict, &e.Item)
-		} else if !fitted.Before.Equal(fitted.After) {
-			fitting = append(fitting, fitted)
-		}
-	}
-	return fitting, conflict, nil
-}
-
 // discarded reports whether the saved zone is back at the old value of an edit.
 func (z *mergedZone) discarded(edits []change.Edit) bool {
 	draft := change.ItemsOf(z.draft)
@@ -155,7 +138,7 @@ func (z *mergedZone) applyEdits(ref change.ZoneRef, content *change.ZoneContent)
 		return change.Because(change.CodeConflict, "zone %s was removed while the change was waiting", ref.Name)
 	}
 	live := z.live(ref)
-	edits, conflict, err := rebase(content.Edits, live, change.Edit.Rebase)
+	edits, conflict, err := change.Fit(content.Edits, live, change.Edit.Rebase)
 	if conflict != nil {
 		return change.Because(change.CodeConflict, "%s was changed while this change was waiting; review the plan and apply again", conflict)
 	}
@@ -181,7 +164,7 @@ func (z *mergedZone) runOps(ref change.ZoneRef, content *change.ZoneContent) (er
 		return err
 	}
 	var conflict *change.Item
-	if content.Saves, conflict, err = rebase(edits, draft, change.Edit.Rebase); conflict != nil {
+	if content.Saves, conflict, err = change.Fit(edits, draft, change.Edit.Rebase); conflict != nil {
 		return change.Because(change.CodeDraft, "%s has a saved edit that is unpublished or was rolled back; "+
 			"publish it with gdn apply, or drop it with gdn discard %s", conflict, ref.Name)
 	}
@@ -205,7 +188,7 @@ func (m *merger) revert(ctx context.Context, mg *merged, z *mergedZone, ref chan
 		return change.Because(change.CodeConflict, "zone %s is not published", ref.Name)
 	}
 	live, draft := z.live(ref), change.ItemsOf(z.draft)
-	edits, conflict, err := rebase(content.Edits, live, change.Edit.Merge)
+	edits, conflict, err := change.Fit(content.Edits, live, change.Edit.Merge)
 	if conflict != nil {
 		return change.Because(change.CodeConflict, "a later change has replaced %s; revert that change first, or edit the zone", conflict)
 	}
@@ -214,14 +197,14 @@ func (m *merger) revert(ctx context.Context, mg *merged, z *mergedZone, ref chan
 	}
 	reverted, err := live.With(edits)
 	if err == nil { // the saved zone gets its descriptions and disabled objects back
-		reverted, _, err = savedForm(ctx, m.store, reverted.Served(), mg.live.Version)
+		reverted, _, err = build.SavedForm(ctx, m.store, reverted.Served(), mg.Live.Version)
 	}
 	restored, saves := change.ItemsOf(reverted), slices.Clone(edits)
 	for i := 0; err == nil && i < len(saves); i++ {
 		saves[i].After, err = restored.Get(saves[i].Item)
 	}
 	if err == nil {
-		content.Saves, _, err = rebase(saves, draft, change.Edit.Merge)
+		content.Saves, _, err = change.Fit(saves, draft, change.Edit.Merge)
 	}
 	return cmp.Or(err, z.advance(live, draft, edits, content.Saves))
 }
@@ -229,7 +212,7 @@ func (m *merger) revert(ctx context.Context, mg *merged, z *mergedZone, ref chan
 // rollBack takes the zone from an earlier version. If only one version is to be undone and the zone
 // has changed since, it undoes those of its edits that nothing has replaced.
 func (m *merger) rollBack(ctx context.Context, z *mergedZone, ref change.ZoneRef, content *change.ZoneContent) error {
-	if content.Base != "" && content.Base != zoneHash(z.next) {
+	if content.Base != "" && content.Base != change.ZoneHash(z.next) {
 		return change.Because(change.CodeConflict, "zone %s was changed while the rollback was waiting", ref.Name)
 	}
 	from, err := m.open(ctx, content.From)
@@ -242,7 +225,7 @@ func (m *merger) rollBack(ctx context.Context, z *mergedZone, ref change.ZoneRef
 		if err != nil {
 			return err
 		}
-		if after := undone.Zone(ref.ID); zoneHash(after) != zoneHash(z.next) {
+		if after := undone.Zone(ref.ID); change.ZoneHash(after) != change.ZoneHash(z.next) {
 			return z.undo(ref, from.Zone(ref.ID), after)
 		}
 	}
@@ -258,7 +241,7 @@ func (z *mergedZone) undo(ref change.ZoneRef, before, after *zone.Zone) error {
 	edits, err := change.Between(after, before)
 	live := z.live(ref)
 	if err == nil {
-		edits, _, err = rebase(edits, live, change.Edit.Merge)
+		edits, _, err = change.Fit(edits, live, change.Edit.Merge)
 	}
 	if err == nil {
 		z.next, err = live.With(edits)
@@ -269,30 +252,24 @@ func (z *mergedZone) undo(ref change.ZoneRef, before, after *zone.Zone) error {
 
 // open returns a stored version. One that is gone is a reason to refuse the change.
 func (m *merger) open(ctx context.Context, version uint64) (*snapshot.Snapshot, error) {
-	v, err := m.builder.versions.OpenVersion(ctx, version)
+	v, err := m.versions.OpenVersion(ctx, version)
 	if gone, ok := errors.AsType[*model.TargetError](err); ok {
 		return nil, change.Because(gone.Code, "%v", gone)
 	}
 	return v.Snap, err
 }
 
-// zoneHash identifies the content of a served zone, which may be nil.
-func zoneHash(z *zone.Zone) string {
-	text, _ := model.Encode(z) // it is part of a snapshot, which is encoded the same way
-	return fmt.Sprintf("%.16x", blake3.Sum256(text))
-}
-
 // build validates the merged zones together with all other live ones, and computes the plan.
 func (m *merger) build(ctx context.Context, mg *merged) (err error) {
-	rows := *mg.savedRows
-	rows.zones = slices.Clone(rows.zones)
+	rows := *mg.Saved
+	rows.Zones = slices.Clone(rows.Zones)
 	src := snapshot.Sources{Owners: map[zone.ID]string{}}
-	maps.Copy(src.Owners, rows.deleted)
-	sel := &selection{ids: map[zone.ID]string{}}
+	maps.Copy(src.Owners, rows.Deleted)
+	sel := &build.Selection{Ids: map[zone.ID]string{}}
 	for _, c := range mg.changes {
 		for _, ref := range c.Zones {
 			z := mg.zones[ref.ID]
-			at, isSaved := rows.index(ref.ID)
+			at, isSaved := rows.Index(ref.ID)
 			switch src.Owners[ref.ID] = ref.Workspace; {
 			case z.earlier != nil:
 				if src.Earlier == nil {
@@ -304,28 +281,28 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 				continue
 			case z.next == nil:
 			case !isSaved:
-				rows.zones = slices.Insert(rows.zones, at, snapshot.ZoneInput{Workspace: ref.Workspace, Zone: z.next})
+				rows.Zones = slices.Insert(rows.Zones, at, snapshot.ZoneInput{Workspace: ref.Workspace, Zone: z.next})
 			default:
-				if ceilings := rows.zones[at].Zone.Ceilings; z.next.Ceilings != ceilings {
+				if ceilings := rows.Zones[at].Zone.Ceilings; z.next.Ceilings != ceilings {
 					z.next = new(*z.next)
 					z.next.Ceilings = ceilings
 				}
-				rows.zones[at].Zone = z.next
+				rows.Zones[at].Zone = z.next
 			}
-			sel.ids[ref.ID] = ref.Workspace
+			sel.Ids[ref.ID] = ref.Workspace
 		}
 	}
-	src.Saved = sel.includes
-	pre, err := m.builder.previewFrom(ctx, &rows, src)
+	src.Saved = sel.Includes
+	pre, err := m.builder.PreviewFrom(ctx, &rows, src)
 	if err != nil {
 		return err
 	}
-	pre.savedRows = mg.savedRows
-	mg.preview, mg.restoredFrom = pre, map[zone.ID]uint64{}
+	pre.Saved = mg.Saved
+	mg.Preview, mg.restoredFrom = pre, map[zone.ID]uint64{}
 	for id, z := range mg.zones {
 		mg.restoredFrom[id] = z.from
-		if served := mg.snap.Zone(id); z.newSource && served != nil {
-			source, err := sourceOf(withCurrentSources(served, z.draft), served)
+		if served := mg.Snap.Zone(id); z.newSource && served != nil {
+			source, err := build.SourceOf(build.WithCurrentSources(served, z.draft), served)
 			if err != nil {
 				return err
 			}

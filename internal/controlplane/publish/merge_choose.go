@@ -8,9 +8,13 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -19,11 +23,12 @@ type merger struct {
 	store    Store
 	clock    *model.Clock
 	audit    *access.AuditLog
-	settings *Settings
-	builder  *Builder
+	settings *rollout.Settings
+	builder  *build.Builder
+	versions *live.Versions
 	nodes    *fleet.Nodes
 	pipeline *pipeline
-	restorer *Restorer
+	restorer *history.Restorer
 }
 
 // verdicts holds the changes to leave out of a version. A change with a nil reason stays queued.
@@ -31,7 +36,7 @@ type verdicts map[*change.Change]*change.Reason
 
 // attempt is what prepare makes of a batch.
 type attempt struct {
-	method  *publishing
+	method  *rollout.Method
 	merged  *merged          // nil if there is nothing to publish
 	decided []*change.Change // the changes whose progress must be stored
 }
@@ -59,7 +64,7 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 	} else if err != nil {
 		return nil, err
 	}
-	if !saved.forTenant {
+	if !saved.ForTenant {
 		batch = batch[:1]
 	}
 	for len(batch) > 0 {
@@ -74,7 +79,7 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 		}
 		for c, why := range left {
 			if why != nil {
-				decide(c, why, why.Code == codeImpactUnknown)
+				decide(c, why, why.Code == rollout.CodeImpactUnknown)
 			}
 		}
 		if batch = without(batch, left); len(batch) == 0 || !slices.Equal(batch, mg.changes) {
@@ -96,10 +101,10 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 		a.merged = mg
 		break
 	}
-	if mg := a.merged; mg != nil && mg.changesNothing() && !batch[0].Reseal && !(batch[0].Urgent && batch[0].Author.Operator) {
+	if mg := a.merged; mg != nil && mg.ChangesNothing() && !batch[0].Reseal && !(batch[0].Urgent && batch[0].Author.Operator) {
 		for _, c := range batch {
 			c.Progress = change.Progress{
-				State: change.Published, UpdatedAt: now, Version: mg.live.Version, Epoch: mg.live.Epoch, Generation: mg.platform.Generation,
+				State: change.Published, UpdatedAt: now, Version: mg.Live.Version, Epoch: mg.Live.Epoch, Generation: mg.Platform.Generation,
 				Rollout: c.Rollout, Retry: change.Retry{Reason: change.Because(change.CodeNoChanges, "the live version already has this content")},
 			}
 		}
@@ -110,18 +115,18 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 
 // strengthen replaces a.method with the one that the safe change c needs. It returns the reason if the
 // platform cannot use that method now.
-func (m *merger) strengthen(ctx context.Context, a *attempt, c *change.Change, need scrutiny) (*change.Reason, error) {
+func (m *merger) strengthen(ctx context.Context, a *attempt, c *change.Change, need rollout.Scrutiny) (*change.Reason, error) {
 	if !c.Safe {
 		return nil, nil
 	}
-	method, err := m.settings.strengthen(ctx, a.method, methodOf(c), need)
+	method, err := m.settings.Strengthen(ctx, a.method, rollout.RequestOf(c), need)
 	if e, ok := errors.AsType[*model.ProblemsError](err); ok {
 		return errNodesNotReady(e), nil
 	}
 	if err != nil && !errors.Is(err, model.ErrRolloutOpen) {
 		return nil, err
 	}
-	a.method, method.safe = method, true
+	a.method, method.Safe = method, true
 	return nil, nil
 }
 
@@ -131,30 +136,30 @@ func errNodesNotReady(e *model.ProblemsError) *change.Reason {
 
 // readFor sets a.method from the options of c, and reads the saved and live zones. It returns a
 // *change.Reason if the platform cannot take the change now.
-func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (saved *savedRows, err error) {
-	options := methodOf(c)
+func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (saved *build.Saved, err error) {
+	options := rollout.RequestOf(c)
 	if c.Safe {
-		options = options.floor()
+		options = rollout.Floor(options)
 	}
-	a.method, err = m.settings.resolve(ctx, options)
+	a.method, err = m.settings.Resolve(ctx, options)
 	if e, ok := errors.AsType[*model.ProblemsError](err); ok {
 		return nil, errNodesNotReady(e)
 	}
 	if err != nil && !errors.Is(err, model.ErrRolloutOpen) {
 		return nil, err
 	}
-	if saved, err = m.builder.readSaved(ctx); err != nil {
+	if saved, err = m.builder.ReadSaved(ctx); err != nil {
 		return nil, err
 	}
 	// Completing a recovery or a key rotation affects all zones, so an operator's change does it alone.
-	saved.forTenant = !m.builder.needsOperator(saved)
-	if saved.live == nil {
-		a.method.unmet = nil // the first version can only be published directly
+	saved.ForTenant = !m.builder.NeedsOperator(saved)
+	if saved.Live == nil {
+		a.method.Unmet = nil // the first version can only be published directly
 	}
-	if c.Kind == change.KindRollback && a.method.override == "" {
-		a.method.override = rollbackOverride(c.Message)
+	if c.Kind == change.KindRollback && a.method.Override == "" {
+		a.method.Override = rollbackOverride(c.Message)
 	}
-	d := &draft{preview: preview{savedRows: saved}, method: a.method}
+	d := &draft{Preview: build.Preview{Saved: saved}, method: a.method}
 	if why := m.pipeline.admit(d, termsOf(c, batchRules, nil)); why != nil {
 		return nil, why.asReason(d, c)
 	}
@@ -178,7 +183,7 @@ func without(changes []*change.Change, left verdicts) []*change.Change {
 
 // check merges changes and finds those that must be left out. The result can be published if it
 // contains none of them.
-func (m *merger) check(ctx context.Context, saved *savedRows, changes []*change.Change) (*merged, verdicts, error) {
+func (m *merger) check(ctx context.Context, saved *build.Saved, changes []*change.Change) (*merged, verdicts, error) {
 	mg, left, err := m.merge(ctx, saved, changes)
 	var more verdicts
 	switch problems, isInvalid := errors.AsType[*model.ProblemsError](err); {
@@ -227,7 +232,7 @@ func (m *merger) isolate(ctx context.Context, mg *merged, problems []model.Probl
 		if mg.sharesZone(left, c) {
 			continue
 		}
-		_, _, err := m.merge(ctx, mg.savedRows, []*change.Change{c})
+		_, _, err := m.merge(ctx, mg.Saved, []*change.Change{c})
 		if alone, ok := errors.AsType[*model.ProblemsError](err); ok {
 			left[c] = invalid(c, alone.Problems)
 		} else if err != nil {

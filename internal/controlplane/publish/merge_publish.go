@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // actionChangeSaved is the audit log action for the edits that a change makes to a saved zone.
@@ -15,7 +17,7 @@ const actionChangeSaved = "zone.change"
 
 // publish passes the merged version to the pipeline. It updates the progress of the changes in
 // memory; to, which may be nil, stores it.
-func (m *merger) publish(ctx context.Context, a *attempt, to Committer) error {
+func (m *merger) publish(ctx context.Context, a *attempt, to rollout.Committer) error {
 	mg := a.merged
 	mg.method = a.method
 	mg.commitTo = to
@@ -36,13 +38,13 @@ func (m *merger) publish(ctx context.Context, a *attempt, to Committer) error {
 	}
 	for _, c := range mg.changes {
 		c.Progress = change.Progress{
-			State: state, Version: pub.version, Epoch: mg.platform.Epoch, Generation: pub.generation, Rollout: pub.rollout,
+			State: state, Version: pub.version, Epoch: mg.Platform.Epoch, Generation: pub.generation, Rollout: pub.rollout,
 			Retry: change.Retry{Checks: c.Checks},
 		}
 	}
-	hasSafeTrial := ro != nil && a.method.safe && a.method.ConfirmWindow > 0
+	hasSafeTrial := ro != nil && a.method.Safe && a.method.ConfirmWindow > 0
 	if hasSafeTrial && mg.impact != nil {
-		m.pipeline.evidence.noteReplay(ctx, ro.ID, mg.sides().withTrials(mg.impact, mg.plan.Zones))
+		m.pipeline.evidence.NoteReplay(ctx, ro.ID, mg.Sides().WithTrials(mg.impact, mg.Plan.Zones))
 	}
 	return nil
 }
@@ -94,7 +96,7 @@ func (mg *merged) recordReverts() error {
 	if !slices.ContainsFunc(mg.changes, byOperator) {
 		return nil
 	}
-	attempts, err := attemptsOf(mg.snap, mg.old)
+	attempts, err := build.AttemptsOf(mg.Snap, mg.Old)
 	mg.record.RolledBack = slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool {
 		return !slices.ContainsFunc(mg.zones[a.Zone].changes, byOperator)
 	})
@@ -105,7 +107,7 @@ func (mg *merged) recordReverts() error {
 func (m *merger) describeRollback(ctx context.Context, mg *merged) (err error) {
 	c := mg.changes[0]
 	if c.Discard {
-		mg.discard, err = m.restorer.discard(ctx, mg.author, mg.old, mg.snap, 0, mg.versionOf)
+		mg.discard, err = m.restorer.Discard(ctx, mg.author, mg.Old, mg.Snap, 0, mg.versionOf)
 		if err != nil {
 			return err
 		}

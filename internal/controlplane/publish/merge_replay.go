@@ -7,13 +7,14 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
 // planned returns each change's part of the plan.
 func (mg *merged) planned() map[*change.Change][]snapshot.ZoneChange {
 	planned := map[*change.Change][]snapshot.ZoneChange{}
-	for _, z := range mg.plan.Zones {
+	for _, z := range mg.Plan.Zones {
 		for _, c := range model.Given(mg.zones[z.ID], mergedZone{}).changes {
 			planned[c] = append(planned[c], z)
 		}
@@ -23,9 +24,9 @@ func (mg *merged) planned() map[*change.Change][]snapshot.ZoneChange {
 
 // replay has the nodes replay the merged version, unless none of its changes needs that. It refuses
 // the changes with harmful effects that they do not accept.
-func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (verdicts, error) {
+func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged) (verdicts, error) {
 	needsReplay := func(c *change.Change) bool { return harmCode(method, termsOf(c, nil, nil)) != "" }
-	if mg.live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
+	if mg.Live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
 		return nil, nil
 	}
 	if err := m.pipeline.replay(ctx, &mg.draft, false); err != nil {
@@ -38,8 +39,8 @@ func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (ve
 	harmful := false
 	planned := mg.planned()
 	for _, c := range mg.changes {
-		c.Content.Effects = effectsOf(mg.impact.Effects, planned[c])
-		c.Checks.Replay = coverageOf(mg.impact, planned[c])
+		c.Content.Effects = rollout.EffectsOf(mg.impact.Effects, planned[c])
+		c.Checks.Replay = rollout.CoverageOf(mg.impact, planned[c])
 		why := admitEffects(method, termsOf(c, nil, planned[c]), mg.harmOf(c, c.Content.Effects))
 		if why == nil {
 			continue
@@ -59,7 +60,7 @@ func (m *merger) replay(ctx context.Context, method *publishing, mg *merged) (ve
 	first := mg.changes[0]
 	gap := admitCoverage(method, termsOf(first, nil, nil), mg.impact)
 	switch {
-	case gap != nil && gap.code == codeImpactUnknown: // no node replayed, and a smaller batch would not help
+	case gap != nil && gap.code == rollout.CodeImpactUnknown: // no node replayed, and a smaller batch would not help
 		for _, c := range mg.changes {
 			left[c] = gap.asReason(&mg.draft, c)
 		}
@@ -85,11 +86,11 @@ func (m *merger) noteServed(ctx context.Context, mg *merged) error {
 
 // replayAlone adds a verdict on c to left if it is harmful without the other changes of mg. Through an
 // alias or a redirect, one of those may be the cause of an effect on c's zone.
-func (m *merger) replayAlone(ctx context.Context, method *publishing, mg *merged, c *change.Change, left verdicts) error {
+func (m *merger) replayAlone(ctx context.Context, method *rollout.Method, mg *merged, c *change.Change, left verdicts) error {
 	if mg.sharesZone(left, c) {
 		return nil
 	}
-	alone, refused, err := m.check(ctx, mg.savedRows, []*change.Change{c})
+	alone, refused, err := m.check(ctx, mg.Saved, []*change.Change{c})
 	if err != nil || len(refused) > 0 { // it depends on the others
 		return err
 	}
@@ -100,17 +101,17 @@ func (m *merger) replayAlone(ctx context.Context, method *publishing, mg *merged
 
 // scrutiny returns what a version of safe changes needs. If only some of them need a trial that the
 // cluster would not run anyway, it also returns those, so that the others need not wait for it.
-func (mg *merged) scrutiny(floor *publishing) (need scrutiny, apart []*change.Change) {
+func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart []*change.Change) {
 	if !mg.served || !mg.changes[0].Safe {
-		return replayOnly, nil
+		return rollout.ReplayOnly, nil
 	}
 	planned := mg.planned()
 	for _, c := range mg.changes {
-		own := replayOnly
+		own := rollout.ReplayOnly
 		for _, z := range planned[c] {
-			own = max(own, mg.sides().scrutinyOf(z, mg.impact))
+			own = max(own, mg.Sides().ScrutinyOf(z, mg.impact))
 		}
-		if need = max(need, own); own == needsTrial {
+		if need = max(need, own); own == rollout.NeedsTrial {
 			apart = append(apart, c)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -40,8 +41,8 @@ type pipeline struct {
 	keys     *live.Keys
 	state    *live.State
 	versions *live.Versions
-	evidence *Evidence
-	previews *Previews
+	evidence *rollout.Evidence
+	previews *rollout.Previews
 }
 
 // check returns an error if a request must not publish or queue d. It runs before a version number
@@ -57,7 +58,7 @@ func (s *pipeline) check(ctx context.Context, d *draft, t terms) error {
 	if err := s.replay(ctx, d, code == change.CodeHarmful); err != nil {
 		return err
 	}
-	why := cmp.Or(admitEffects(d.method, t, unaccepted(d.impact.Effects, nil)), admitCoverage(d.method, t, d.impact))
+	why := cmp.Or(admitEffects(d.method, t, rollout.Unaccepted(d.impact.Effects, nil)), admitCoverage(d.method, t, d.impact))
 	if why != nil {
 		return why.asError(d)
 	}
@@ -73,9 +74,9 @@ func (s *pipeline) admit(d *draft, t terms) *refusal {
 // possible, that is an error only if strict is set. Otherwise every node counts as missing.
 func (s *pipeline) replay(ctx context.Context, d *draft, strict bool) (err error) {
 	if strict {
-		d.impact, err = s.previews.replay(ctx, "", d.sides())
+		d.impact, err = s.previews.Replay(ctx, "", d.Sides())
 	} else {
-		d.impact, err = s.previews.replayIfPossible(ctx, d.sides())
+		d.impact, err = s.previews.ReplayIfPossible(ctx, d.Sides())
 	}
 	return err
 }
@@ -91,7 +92,7 @@ type publication struct {
 type receipt func(publication) (*model.Replay, error)
 
 // publish signs an admitted draft and makes it live, or proposes it and returns the rollout.
-func (s *pipeline) publish(ctx context.Context, d *draft, keep receipt) (ro *Rollout, err error) {
+func (s *pipeline) publish(ctx context.Context, d *draft, keep receipt) (ro *rollout.Rollout, err error) {
 	c, err := s.sign(ctx, d)
 	if err != nil {
 		return nil, err
@@ -102,8 +103,8 @@ func (s *pipeline) publish(ctx context.Context, d *draft, keep receipt) (ro *Rol
 	if err := s.startWatch(ctx, c); err != nil {
 		return nil, err
 	}
-	s.sendOwners(ctx, &d.preview)
-	if d.method.coordinated() {
+	s.sendOwners(ctx, &d.Preview)
+	if d.method.Coordinated() {
 		ro, err = s.propose(ctx, c, keep)
 	} else {
 		err = s.commit(ctx, c, keep)
@@ -111,7 +112,7 @@ func (s *pipeline) publish(ctx context.Context, d *draft, keep receipt) (ro *Rol
 	if err != nil {
 		return nil, model.ClashToProblem(err)
 	}
-	s.replaced(ctx, &d.preview, c.Row.Version)
+	s.replaced(ctx, &d.Preview, c.Row.Version)
 	return ro, nil
 }
 
@@ -133,7 +134,7 @@ func (c *candidate) kind() seal.ActivationKind {
 
 // sign signs d as a new version, or its stored version again if another key signed that.
 func (s *pipeline) sign(ctx context.Context, d *draft) (*candidate, error) {
-	if err := s.keys.Endorse(ctx, d.live); err != nil {
+	if err := s.keys.Endorse(ctx, d.Live); err != nil {
 		return nil, err
 	}
 	if d.stored != nil {
@@ -145,10 +146,10 @@ func (s *pipeline) sign(ctx context.Context, d *draft) (*candidate, error) {
 	}
 	c := &candidate{draft: d, at: s.now()}
 	meta := snapshot.Meta{Version: version, CreatedAt: c.at, CreatedBy: model.Actor(d.author), Message: d.message}
-	if d.live != nil {
-		meta.ParentVersion = d.live.Version
+	if d.Live != nil {
+		meta.ParentVersion = d.Live.Version
 	}
-	c.Snap = d.snap.WithMeta(meta)
+	c.Snap = d.Snap.WithMeta(meta)
 	c.Sealed, err = s.versions.Seal(c.Snap)
 	if err != nil {
 		return nil, fmt.Errorf("signing version %d: %w", version, err)
@@ -188,22 +189,22 @@ func (s *pipeline) now() time.Time { return s.clock.Now().UTC().Truncate(time.Mi
 // startWatch asks the nodes to watch a direct publication, if its method has a watch, and then records
 // the method in the queued changes.
 func (s *pipeline) startWatch(ctx context.Context, c *candidate) error {
-	if c.method.watch > 0 {
-		watching, err := s.previews.announceWatch(ctx, c.method, sides{c.baseline(), c.Snap}, c.live.Version)
+	if c.method.Watch > 0 {
+		watching, err := s.previews.AnnounceWatch(ctx, c.method, rollout.Sides{Live: c.Baseline(), Next: c.Snap}, c.Live.Version)
 		if err != nil {
 			return err
 		}
 		if !watching {
-			c.method.watch = 0
+			c.method.Watch = 0
 		}
 	}
 	for _, queued := range c.changes {
-		queued.Checks.Method = c.method.name()
+		queued.Checks.Method = c.method.Name()
 	}
 	return nil
 }
 
-func (s *pipeline) committer(c *candidate) Committer {
+func (s *pipeline) committer(c *candidate) rollout.Committer {
 	if c.commitTo != nil {
 		return c.commitTo
 	}
@@ -217,7 +218,7 @@ func (s *pipeline) commit(ctx context.Context, c *candidate, keep receipt) error
 		return fmt.Errorf("version %d: %w", c.Row.Version, err)
 	}
 	pub := model.Publication{
-		SeenGeneration: c.platform.Generation, Insert: c.insert, Reseal: c.reseal, Zones: &c.record,
+		SeenGeneration: c.Platform.Generation, Insert: c.insert, Reseal: c.reseal, Zones: &c.record,
 		Activation: act, Signed: signed, By: model.Actor(c.author), At: c.at,
 		Audit: s.commitEntry(c, act.Generation), Also: slices.Concat(s.keySwitchEntries(c), s.otherEntries(c)),
 	}
@@ -233,7 +234,7 @@ func (s *pipeline) commit(ctx context.Context, c *candidate, keep receipt) error
 			return err
 		}
 	}
-	s.versions.Published(pub, c.Version, model.Given(c.live, model.SnapshotRow{}).Version)
+	s.versions.Published(pub, c.Version, model.Given(c.Live, model.SnapshotRow{}).Version)
 	s.announce(c, act.Generation)
 	return nil
 }
@@ -241,8 +242,8 @@ func (s *pipeline) commit(ctx context.Context, c *candidate, keep receipt) error
 // activate signs the activation of c under the next generation, and verifies both as a node would.
 func (s *pipeline) activate(c *candidate) (seal.Activation, seal.SignedActivation, error) {
 	act := seal.Activation{
-		Platform: c.platform.ID, Epoch: c.platform.Epoch, Generation: c.method.after(c.platform) + 1, Kind: c.kind(),
-		ParentGeneration: c.platform.Generation, IssuedAt: c.at.UTC().Round(0),
+		Platform: c.Platform.ID, Epoch: c.Platform.Epoch, Generation: c.method.HighestGeneration(c.Platform) + 1, Kind: c.kind(),
+		ParentGeneration: c.Platform.Generation, IssuedAt: c.at.UTC().Round(0),
 		// Verify checks these against the payload.
 		Version: c.Sealed.Version, ContentHash: c.Sealed.ContentHash,
 		PayloadBLAKE3: c.Sealed.PayloadBLAKE3, PayloadBytes: int64(len(c.Sealed.Payload)),
@@ -259,14 +260,14 @@ func (s *pipeline) activate(c *candidate) (seal.Activation, seal.SignedActivatio
 }
 
 // propose starts a coordinated rollout of c. The Decider activates it once the cohort agrees.
-func (s *pipeline) propose(ctx context.Context, c *candidate, keep receipt) (*Rollout, error) {
+func (s *pipeline) propose(ctx context.Context, c *candidate, keep receipt) (*rollout.Rollout, error) {
 	if err := s.versions.VerifyCandidate(c.Sealed, c.Snap); err != nil {
 		return nil, fmt.Errorf("version %d: %w", c.Row.Version, err)
 	}
-	n := s.evidence.newRollout(c.method, model.RolloutRow{
-		ID: barrier.NewRolloutID(), Epoch: c.platform.Epoch, Kind: c.kind(), Version: c.Row.Version,
+	n := s.evidence.NewRollout(c.method, model.RolloutRow{
+		ID: barrier.NewRolloutID(), Epoch: c.Platform.Epoch, Kind: c.kind(), Version: c.Row.Version,
 		ContentHash: c.Sealed.ContentHash, Message: c.message, By: model.Actor(c.author), CreatedAt: c.at,
-	}, c.platform.Generation)
+	}, c.Platform.Generation)
 	n.Insert, n.Reseal = c.insert, c.reseal
 	n.Zones = &c.record
 	n.Also = s.otherEntries(c)
@@ -287,5 +288,5 @@ func (s *pipeline) propose(ctx context.Context, c *candidate, keep receipt) (*Ro
 		s.log.Warn("the rollout could not be read after it was proposed", "error", err) // Plane.Run retries
 	}
 	n.Row.Generation = ro.Generation
-	return new(rolloutOf(n.Row, ro)), nil
+	return new(rollout.Describe(n.Row, ro)), nil
 }

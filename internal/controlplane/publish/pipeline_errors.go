@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -49,10 +50,10 @@ func activatedBy(row *model.SnapshotRow, pub model.Publication) bool {
 
 // proposedAfterAll checks whether a proposal committed even though the store returned the error
 // why.
-func (s *pipeline) proposedAfterAll(ctx context.Context, n NewRollout, why error) (barrier.Rollout, error) {
+func (s *pipeline) proposedAfterAll(ctx context.Context, n rollout.NewRollout, why error) (barrier.Rollout, error) {
 	switch {
 	case errors.Is(why, barrier.ErrNoBaseline):
-		return barrier.Rollout{}, model.JoinProblems(withoutLive())
+		return barrier.Rollout{}, model.JoinProblems(rollout.WithoutLive())
 	case errors.Is(why, model.ErrConflict), errors.Is(why, model.ErrRolloutOpen), errors.Is(why, model.ErrNodeAhead), errors.Is(why, barrier.ErrInvalid):
 		return barrier.Rollout{}, why
 	}

@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -26,7 +28,7 @@ const (
 // every kind of request.
 func (c *candidate) recordZones() (err error) {
 	if c.insert != nil {
-		c.record.Changed = model.ChangedZones(c.old, c.Snap)
+		c.record.Changed = model.ChangedZones(c.Old, c.Snap)
 		for i, changed := range c.record.Changed {
 			c.record.Changed[i].RestoredFrom = c.restoredFrom[changed.Zone]
 		}
@@ -35,11 +37,11 @@ func (c *candidate) recordZones() (err error) {
 		return nil
 	}
 	// Note which edits the version tries, so that they are recognised if it is undone.
-	for _, u := range c.undone {
-		c.record.Retried = append(c.record.Retried, u.attempts...)
+	for _, u := range c.Undone {
+		c.record.Retried = append(c.record.Retried, u.Attempts...)
 	}
-	if c.method.coordinated() {
-		c.record.Proposed, err = attemptsOf(c.old, c.Snap)
+	if c.method.Coordinated() {
+		c.record.Proposed, err = build.AttemptsOf(c.Old, c.Snap)
 	}
 	return err
 }
@@ -48,10 +50,10 @@ func (c *candidate) recordZones() (err error) {
 func (c *candidate) auditDetail(generation uint64) map[string]any {
 	detail := map[string]any{
 		"generation": generation, "content_hash": c.Sealed.ContentHash, "key_id": string(c.Sealed.KeyID),
-		"message": c.message, "changes": c.plan.Changes, "disruptive": c.plan.Disruptive,
+		"message": c.message, "changes": c.Plan.Changes, "disruptive": c.Plan.Disruptive,
 	}
 	if c.insert != nil {
-		detail["held"] = heldNames(c.plan)
+		detail["held"] = heldNames(c.Plan)
 		detail["scope"] = c.scope
 	} else {
 		detail["resealed"] = c.reseal != nil
@@ -60,12 +62,12 @@ func (c *candidate) auditDetail(generation uint64) map[string]any {
 	if len(c.changes) == 1 {
 		detail["change"] = c.changes[0].ID
 	}
-	if c.method.safe {
+	if c.method.Safe {
 		var accepted []string
 		for _, queued := range c.changes {
 			accepted = append(accepted, queued.Accept...)
 		}
-		detail["safe"] = c.method.name()
+		detail["safe"] = c.method.Name()
 		detail["accepted"] = safetext.Clip(strings.Join(accepted, " "), model.MaxMessage)
 	}
 	maps.Copy(detail, c.detail)
@@ -105,7 +107,7 @@ func (s *pipeline) proposalEntry(c *candidate, ro barrier.Rollout) model.AuditEn
 	maps.Copy(detail, map[string]any{
 		"kind": string(c.kind()), "version": c.Row.Version, "members": ro.EpochSize, "roster_revision": ro.RosterRevision,
 	})
-	c.method.describe(detail)
+	c.method.AddAuditFields(detail)
 	a := s.audit.Entry(c.author, "", actionPropose, fmt.Sprintf("rollout %s", ro.ID))
 	a.Detail = model.AuditDetail(detail)
 	return a
@@ -113,19 +115,19 @@ func (s *pipeline) proposalEntry(c *candidate, ro barrier.Rollout) model.AuditEn
 
 // keySwitchEntries returns an audit entry if c is the first version with a new signing key.
 func (s *pipeline) keySwitchEntries(c *candidate) []model.AuditEntry {
-	if c.live == nil || c.live.KeyID == s.keys.Signing.ID() {
+	if c.Live == nil || c.Live.KeyID == s.keys.Signing.ID() {
 		return nil
 	}
-	return []model.AuditEntry{keySwitchEntry(s.audit, c.author, c.live.KeyID, s.keys.Signing.ID())}
+	return []model.AuditEntry{rollout.KeySwitchEntry(s.audit, c.author, c.Live.KeyID, s.keys.Signing.ID())}
 }
 
 // otherEntries returns the audit entries for an override of the required method, and for each
 // author's part in a shared version.
 func (s *pipeline) otherEntries(c *candidate) (entries []model.AuditEntry) {
 	target := fmt.Sprintf("version %d", c.Row.Version)
-	if len(c.method.unmet) > 0 {
+	if len(c.method.Unmet) > 0 {
 		a := s.audit.Entry(c.author, "", "rollout.override", target)
-		a.Detail = model.AuditDetail(map[string]any{"required": strings.Join(c.method.unmet, " "), "reason": c.method.override})
+		a.Detail = model.AuditDetail(map[string]any{"required": strings.Join(c.method.Unmet, " "), "reason": c.method.Override})
 		entries = append(entries, a)
 	}
 	if len(c.changes) < 2 {
@@ -145,7 +147,7 @@ func (s *pipeline) otherEntries(c *candidate) (entries []model.AuditEntry) {
 // announce counts and logs a direct publication.
 func (s *pipeline) announce(c *candidate, generation uint64) {
 	log := s.log.With("version", c.Row.Version, "generation", generation, "content_hash", c.Sealed.ContentHash,
-		"zones", c.Snap.Len(), "changes", c.plan.Changes, "by", model.Actor(c.author))
+		"zones", c.Snap.Len(), "changes", c.Plan.Changes, "by", model.Actor(c.author))
 	switch {
 	case c.adoption: // Recover logs it
 	case c.rollback:
@@ -153,7 +155,7 @@ func (s *pipeline) announce(c *candidate, generation uint64) {
 		log.Info("rolled back", "resealed", c.reseal != nil)
 	default:
 		s.count.Applies.Add(1)
-		log.Info("configuration applied", "held", len(c.plan.Held))
+		log.Info("configuration applied", "held", len(c.Plan.Held))
 	}
 }
 

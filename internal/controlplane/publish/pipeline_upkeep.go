@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -13,13 +14,13 @@ import (
 
 // sendOwners lets nodes apply the grants to the zones of a plan as soon as they serve them. A failure
 // must not stop a rollback, and the periodic pass repairs it.
-func (s *pipeline) sendOwners(ctx context.Context, pre *preview) {
-	if len(pre.grants) == 0 {
+func (s *pipeline) sendOwners(ctx context.Context, pre *build.Preview) {
+	if len(pre.Grants) == 0 {
 		return
 	}
 	var proxying []zone.ID
-	for _, c := range pre.plan.Zones {
-		if z := pre.snap.Zone(c.ID); z != nil && (len(z.Pools) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
+	for _, c := range pre.Plan.Zones {
+		if z := pre.Snap.Zone(c.ID); z != nil && (len(z.Pools) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
 			proxying = append(proxying, z.ID)
 		}
 	}
@@ -32,24 +33,24 @@ func (s *pipeline) sendOwners(ctx context.Context, pre *preview) {
 }
 
 // repair rewrites the damaged chunks of the replaced version that the new one does not share.
-func (s *pipeline) repair(ctx context.Context, pre *preview, version uint64) error {
-	if s.archive == nil || pre.live == nil || pre.unverified != nil {
+func (s *pipeline) repair(ctx context.Context, pre *build.Preview, version uint64) error {
+	if s.archive == nil || pre.Live == nil || pre.Unverified != nil {
 		return nil
 	}
-	repaired, err := s.archive.Repair(ctx, pre.sealed, version)
+	repaired, err := s.archive.Repair(ctx, pre.Sealed, version)
 	if repaired {
-		s.log.Warn("repaired a damaged version; check the database's storage", "version", pre.live.Version)
+		s.log.Warn("repaired a damaged version; check the database's storage", "version", pre.Live.Version)
 	}
 	return err
 }
 
 // auditUndoneLoss tells each workspace which of its lost changes a publication does not contain.
-func (s *pipeline) auditUndoneLoss(ctx context.Context, pre *preview) error {
-	if pre.lost == nil {
+func (s *pipeline) auditUndoneLoss(ctx context.Context, pre *build.Preview) error {
+	if pre.Lost == nil {
 		return nil
 	}
-	lost := changedIDs(pre.old, pre.lost.Snapshot)
-	for _, z := range pre.plan.Zones {
+	lost := build.ChangedIDs(pre.Old, pre.Lost.Snapshot)
+	for _, z := range pre.Plan.Zones {
 		if !lost[z.ID] {
 			continue
 		}
@@ -58,7 +59,7 @@ func (s *pipeline) auditUndoneLoss(ctx context.Context, pre *preview) error {
 			return err
 		}
 		a := s.audit.Entry(model.Principal{}, owners[z.ID], "zone.change_lost", z.Name.String())
-		a.Detail = model.AuditDetail(map[string]any{"version": pre.lost.Activation.Version})
+		a.Detail = model.AuditDetail(map[string]any{"version": pre.Lost.Activation.Version})
 		if err := s.store.Append(ctx, a); err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (s *pipeline) auditUndoneLoss(ctx context.Context, pre *preview) error {
 
 // replaced finishes the work on the previous version, once the given one is published or proposed.
 // Failures are only logged, because the publication stands.
-func (s *pipeline) replaced(ctx context.Context, pre *preview, version uint64) {
+func (s *pipeline) replaced(ctx context.Context, pre *build.Preview, version uint64) {
 	if err := errors.Join(s.auditUndoneLoss(ctx, pre), s.repair(ctx, pre, version)); err != nil {
 		s.log.Warn("could not check the replaced version", "error", err)
 	}

@@ -80,7 +80,7 @@ func (db *database) AddPreview(ctx context.Context, o control.Observation, signe
 }
 
 type pausableQueue struct {
-	publish.QueueStore
+	controlplane.QueueStore
 	paused *atomic.Bool
 }
 

@@ -8,8 +8,12 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/turn"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/sys/watch"
 )
@@ -20,14 +24,15 @@ type Queue struct {
 	store    QueueStore
 	clock    *model.Clock
 	log      *slog.Logger
-	settings *Settings
-	builder  *Builder
+	settings *rollout.Settings
+	versions *live.Versions
+	builder  *build.Builder
 	merger   *merger
-	rollouts *Rollouts
-	turns    turns
+	rollouts *rollout.Rollouts
+	turns    turn.Turns
 
 	rounds model.SharedCall[round]
-	watch  turnWatch // only step uses it
+	watch  turn.Watch // only step uses it
 	wake   chan struct{}
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 }
@@ -81,8 +86,8 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	if err != nil || sum.Open == 0 {
 		return round{}, err
 	}
-	if !q.watch.mayTake("", sum.Turn, sum.Urgent) {
-		wait.Sleep(ctx, turnPoll)
+	if !q.watch.MayTake("", sum.Turn, sum.Urgent) {
+		wait.Sleep(ctx, turn.Poll)
 		return round{queued: sum.Queued, moving: true}, nil
 	}
 	backlog, err := q.store.Backlog(ctx)
@@ -114,7 +119,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 // returns the open rollout, if any.
 func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*change.Change, open *barrier.Rollout, err error) {
 	// The backlog is older than this read, so any other rollout that it mentions has ended.
-	open, isRollback, err := q.rollouts.open(ctx)
+	open, isRollback, err := q.rollouts.InProgress(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -125,7 +130,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 	now := q.clock.DatabaseNow()
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
-	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, c.Kind, methodOf(c).Override) }
+	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, c.Kind, rollout.RequestOf(c).Override) }
 	var updated []*change.Change
 	for _, c := range b.Changes {
 		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c)) {
@@ -135,13 +140,13 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 	if err := q.update(ctx, updated); err != nil {
 		return nil, nil, err
 	}
-	settings, err := q.settings.clusterSettings(ctx)
+	settings, err := q.settings.Cluster(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	coordinated := func(c *change.Change) bool {
-		mode := methodOf(c).Mode
-		return mode == RolloutCoordinated || mode == "" && settings.Rollout == RolloutCoordinated
+		mode := rollout.RequestOf(c).Mode
+		return mode == rollout.RolloutCoordinated || mode == "" && settings.Rollout == rollout.RolloutCoordinated
 	}
 	held := func(c *change.Change) bool { return blocked(c) || frozen(c) || settling && !c.Urgent && !awaited(c) }
 	return b.Next(now, held, coordinated), open, nil
@@ -194,12 +199,12 @@ func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
 // publish takes the turn and tries to publish a batch. A lost race is not an error: the changes stay
 // in the queue. They also do if urgent is closed before they are ready.
 func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.Change, open *barrier.Rollout, urgent <-chan struct{}) error {
-	id := newHolder(batch[0].Urgent)
-	t, err := q.turns.take(ctx, id, seen)
+	id := turn.NewHolder(batch[0].Urgent)
+	t, err := q.turns.Take(ctx, id, seen)
 	if t == nil {
 		return err
 	}
-	defer t.end()
+	defer t.End()
 	if err := q.store.LoadContent(ctx, batch); err != nil {
 		return err
 	}
@@ -207,7 +212,7 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.C
 	if a == nil || err != nil {
 		return err
 	}
-	if err := q.update(ctx, a.decided); err != nil || a.merged == nil || t.lost.Load() {
+	if err := q.update(ctx, a.decided); err != nil || a.merged == nil || t.Lost() {
 		return err
 	}
 	if open != nil {
@@ -275,7 +280,7 @@ func (q *Queue) interrupt(ctx context.Context, open *barrier.Rollout, by *change
 	}
 	err := q.spare(ctx, open, func(z change.ZoneRef) bool { return by.Author.Operator && by.Touches(z.ID) })
 	if err == nil {
-		_, err = q.rollouts.supersede(ctx, by.Author.Principal(), open, reason)
+		_, err = q.rollouts.Supersede(ctx, by.Author.Principal(), open, reason)
 	}
 	return err
 }

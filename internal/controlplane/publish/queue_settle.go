@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,7 +24,7 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 		}
 	}
 	for id, changes := range ended {
-		outcome, err := rolloutOutcomes{}.get(ctx, q.builder, id)
+		outcome, err := q.rollouts.Outcome(ctx, id)
 		if err != nil {
 			return false, err
 		}
@@ -31,7 +32,7 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 			continue // the same transaction has published its changes
 		}
 		now := q.clock.DatabaseNow()
-		if _, byOperator := outcome.DecidedByOperator(); outcome.State == barrier.Reverted && !byOperator && now.Sub(outcome.DecidedAt) < lateReports {
+		if _, byOperator := outcome.DecidedByOperator(); outcome.State == barrier.Reverted && !byOperator && now.Sub(outcome.DecidedAt) < rollout.LateReports {
 			waiting = true
 			continue
 		}
@@ -55,12 +56,12 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 }
 
 // ending attributes the failure of a rollout to the zones of its changes.
-func (q *Queue) ending(ctx context.Context, o rolloutOutcome, changes []*change.Change) (change.Ending, error) {
+func (q *Queue) ending(ctx context.Context, o rollout.Outcome, changes []*change.Change) (change.Ending, error) {
 	e := change.Ending{Reverted: o.State == barrier.Reverted, Blamed: map[zone.ID]string{}, Findings: map[zone.ID][]evidence.ImpactEffect{}}
 	if _, e.ByOperator = o.DecidedByOperator(); e.ByOperator {
 		return e, nil
 	}
-	if e.NodeFailure = o.ID == "" || o.nodeFailure(); e.NodeFailure {
+	if e.NodeFailure = o.ID == "" || o.NodeFailure(); e.NodeFailure {
 		return e, nil
 	}
 	before, after, err := q.sidesOf(ctx, changes[0].Version)
@@ -70,9 +71,9 @@ func (q *Queue) ending(ctx context.Context, o rolloutOutcome, changes []*change.
 	for _, c := range changes {
 		for _, ref := range c.Zones {
 			bare := &zone.Zone{Name: ref.Name}
-			if why := o.harmTo(model.ZoneIn(before, ref.ID), cmp.Or(model.ZoneIn(after, ref.ID), bare)); why != "" {
+			if why := o.HarmTo(model.ZoneIn(before, ref.ID), cmp.Or(model.ZoneIn(after, ref.ID), bare)); why != "" {
 				e.Blamed[ref.ID] = why
-				e.Findings[ref.ID] = sides{before, after}.conceal(findingsFor(ref.Name.String(), o.trial), []snapshot.ZoneChange{{ID: ref.ID, Name: ref.Name}})
+				e.Findings[ref.ID] = rollout.Sides{Live: before, Next: after}.Conceal(rollout.FindingsFor(ref.Name.String(), o.Trial), []snapshot.ZoneChange{{ID: ref.ID, Name: ref.Name}})
 			}
 		}
 	}
@@ -81,30 +82,13 @@ func (q *Queue) ending(ctx context.Context, o rolloutOutcome, changes []*change.
 
 // sidesOf returns the parent of a version and the version. One that cannot be opened is nil.
 func (q *Queue) sidesOf(ctx context.Context, version uint64) (before, after *snapshot.Snapshot, err error) {
-	v, err := q.builder.versions.OpenVersion(ctx, version)
+	v, err := q.versions.OpenVersion(ctx, version)
 	if after = v.Snap; err == nil {
-		v, err = q.builder.versions.OpenVersion(ctx, v.Row.ParentVersion)
+		v, err = q.versions.OpenVersion(ctx, v.Row.ParentVersion)
 		before = v.Snap
 	}
 	if _, gone := errors.AsType[*model.TargetError](err); gone {
 		err = nil
 	}
 	return before, after, err
-}
-
-// harmTo says why a failed rollout blames the change of one zone, or returns "". live may be nil.
-func (o rolloutOutcome) harmTo(live, next *zone.Zone) string {
-	if o.State == barrier.Reverted {
-		if o.trial == nil {
-			return ""
-		}
-		return evidence.HarmTo(next.Name.String(), o.trial.Findings)
-	}
-	if why := blameFor(o.blame, next); why != "" {
-		return "nodes refused it: " + why
-	}
-	if why := predictedHarm(o.harm, live, next); why != "" {
-		return "replay of recent traffic predicts harm: " + why
-	}
-	return ""
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/turn"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -16,8 +18,9 @@ import (
 // that confirms its rollout. That transaction also applies its ZoneContent.Saves, except to items
 // that have been edited since, and marks the changes that it undoes.
 type QueueStore interface {
-	TurnStore
+	turn.Store
 	UpdateStore
+	rollout.ChangeReader
 
 	// Add stores a queued or failed change. It returns a *change.LimitError if that would exceed a
 	// limit, and ErrExists if ByKey would find the change's key.
@@ -27,14 +30,7 @@ type QueueStore interface {
 	// ByKey returns the change that a user made with an idempotency key since the given time, or
 	// ErrNotFound. It ignores an immediate change that ended without a version.
 	ByKey(ctx context.Context, userID, key string, since time.Time) (*change.Change, error)
-	// List returns changes, newest first. The page key is the ID.
-	List(ctx context.Context, f change.Filter, p model.Page) ([]*change.Change, error)
-	// LoadContent sets the content of the changes.
-	LoadContent(ctx context.Context, changes []*change.Change) error
 	Backlog(ctx context.Context) (*change.Backlog, error)
-	// ZonesBetween returns the zones of a workspace, including deleted ones, that were changed on the
-	// way from the common ancestor of two versions to either of them.
-	ZonesBetween(ctx context.Context, workspace string, a, b uint64) ([]change.ZoneRef, error)
 
 	// Update stores the progress of each change that is still queued. It returns how many were.
 	Update(ctx context.Context, changes []*change.Change, audit ...model.AuditEntry) (int, error)
@@ -46,7 +42,7 @@ type QueueStore interface {
 	Settle(ctx context.Context, id barrier.RolloutID, changes []*change.Change, guilty []string, now time.Time) error
 	// Committer returns a Committer that also stores the content of the changes and moves them to
 	// the version. It fails with ErrConflict unless they are all queued.
-	Committer(changes []*change.Change) Committer
+	Committer(changes []*change.Change) rollout.Committer
 
 	SetFreeze(ctx context.Context, f change.Freeze, a model.AuditEntry) error
 	// Prune deletes some of the finished changes that are older than the given time, except those of
@@ -63,26 +59,4 @@ type UpdateStore interface {
 	// Since returns the changes of a zone that are unfinished or published after a version, with their
 	// content, oldest first.
 	Since(ctx context.Context, id zone.ID, version uint64) ([]*change.Change, error)
-	// FailedUpdates returns each zone's last dynamic update that has failed or was reverted since a time.
-	// An empty workspace selects all.
-	FailedUpdates(ctx context.Context, workspace string, since time.Time) ([]*change.Change, error)
-}
-
-// TurnStore stores the turn to publish.
-type TurnStore interface {
-	Summary(ctx context.Context) (change.Summary, error)
-	// TakeTurn makes id the holder if the turn is still as seen.
-	TakeTurn(ctx context.Context, id string, seen change.Turn) (bool, error)
-	// WantTurn puts id next in line, unless someone else is.
-	WantTurn(ctx context.Context, id string) error
-	// KeepTurn raises the beat and reports whether id still holds the turn.
-	KeepTurn(ctx context.Context, id string) (bool, error)
-	// EndTurn removes id as the holder and from the line.
-	EndTurn(ctx context.Context, id string) error
-}
-
-// Committer stores a signed version. See Store for its methods.
-type Committer interface {
-	Publish(ctx context.Context, p model.Publication) error
-	ProposeRollout(ctx context.Context, n NewRollout) (barrier.Rollout, error)
 }

@@ -8,10 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -19,40 +18,11 @@ import (
 // submitWait is how long a request waits for its change before it reports that it is queued.
 const submitWait = 10 * time.Second
 
-// newChange returns a change that is ready for submit. The author's zones are added with addZone.
-func newChange(clock *model.Clock, p model.Principal, kind change.Kind, message string, method *RolloutRequest) *change.Change {
-	now := clock.DatabaseNow()
-	c := &change.Change{
-		ID: model.NewID(), CreatedAt: now, Content: new(change.Content),
-		Request:  change.Request{Kind: kind, Author: change.AuthorOf(p), Message: message},
-		Progress: change.Progress{State: change.Queued, UpdatedAt: now},
-	}
-	if method != nil && *method != (RolloutRequest{}) {
-		text, _ := model.Encode(method.identity()) // it has only strings and numbers
-		c.Method = string(text)
-	}
+// newChange returns a change without zones. method may be nil.
+func newChange(clock *model.Clock, p model.Principal, kind change.Kind, message string, method *rollout.RolloutRequest) *change.Change {
+	c := change.New(clock.DatabaseNow(), p, kind, message)
+	c.Method = rollout.EncodeRequest(method)
 	return c
-}
-
-func addZone(c *change.Change, ref change.ZoneRef, content change.ZoneContent) {
-	if len(c.Zones) == 0 {
-		c.Workspace = ref.Workspace
-	} else if c.Workspace != ref.Workspace {
-		c.Workspace = ""
-	}
-	c.Zones, c.Content.Zones = append(c.Zones, ref), append(c.Content.Zones, content)
-}
-
-// methodOf returns the rollout options of a change.
-func methodOf(c *change.Change) *RolloutRequest {
-	var m rolloutIdentity
-	if c.Method != "" {
-		_ = json.Unmarshal([]byte(c.Method), &m) // without them, the cluster's settings apply
-	}
-	return &RolloutRequest{
-		Mode: m.Mode, ConfirmWindow: (*time.Duration)(m.ConfirmWindow), Deadline: (*time.Duration)(m.Deadline), Soak: (*time.Duration)(m.Soak),
-		Margin: m.Margin, Trial: m.Trial, AcceptImpact: m.AcceptImpact, Override: m.Override,
-	}
 }
 
 // earlier returns the change that an earlier attempt of a request made, or nil. It returns
@@ -90,9 +60,9 @@ func (q *Queue) answerOf(ctx context.Context, c *change.Change) ([]byte, error) 
 	return c.Content.Answer, nil
 }
 
-// submit adds c to the queue and follows it. If the request was made before, the result is the
+// Submit adds c to the queue and follows it. If the request was made before, the result is the
 // change of that attempt, which has another ID.
-func (q *Queue) submit(ctx context.Context, c *change.Change, request model.Replay) (*change.Change, error) {
+func (q *Queue) Submit(ctx context.Context, c *change.Change, request model.Replay) (*change.Change, error) {
 	c.Key, c.Digest = request.Key, request.Request
 	if err := q.store.Add(ctx, c); errors.Is(err, model.ErrExists) {
 		first, lookup := q.earlier(ctx, request)
@@ -226,18 +196,18 @@ func (q *Queue) begin(ctx context.Context, p model.Principal, wholePlatform, eme
 	if !wholePlatform {
 		return takeSlot(ctx, q.builder, p, emergency)
 	}
-	t, err := q.turns.await(ctx, emergency)
+	t, err := q.turns.Await(ctx, emergency)
 	if err != nil {
 		return nil, err
 	}
 	release, err := takeSlot(ctx, q.builder, p, emergency)
 	if err != nil {
-		t.end()
+		t.End()
 		return nil, err
 	}
 	return func() {
 		release()
-		t.end()
+		t.End()
 	}, nil
 }
 

@@ -6,8 +6,11 @@ import (
 	"log/slog"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // RecoverRequest is a request to recover after a database restore. BumpEpoch or Adopt must be set.
@@ -29,7 +32,7 @@ type RecoverResult struct {
 	Ahead       *model.AheadNode
 	// Adopted describes the lost version and the edits to the saved rows. Version is its new number.
 	// Both are set only by Adopt.
-	Adopted *Restored
+	Adopted *history.Restored
 	Version uint64
 }
 
@@ -42,10 +45,10 @@ type Recovery struct {
 	log      *slog.Logger
 	audit    *access.AuditLog
 	state    *live.State
-	settings *Settings
-	builder  *Builder
+	settings *rollout.Settings
+	builder  *build.Builder
 	pipeline *pipeline
-	restorer *Restorer
+	restorer *history.Restorer
 }
 
 // Recover raises the epoch after the database is restored from an old backup, which clears
@@ -63,7 +66,7 @@ func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequ
 	if !r.BumpEpoch && !r.Adopt {
 		kind = &model.Problem{Object: "bump_epoch", Code: "recovery_unspecified", Message: "no recovery method given: set bump_epoch to raise the epoch, or adopt to keep the lost version"}
 	}
-	if err := model.JoinProblems(kind, checkMessage(r.Message)); err != nil {
+	if err := model.JoinProblems(kind, model.CheckMessage(r.Message)); err != nil {
 		return RecoverResult{}, err
 	}
 	method := s.recoverEpoch

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -36,16 +38,16 @@ func (r *refusal) asError(d *draft) error {
 	case r.problems != nil:
 		return model.JoinProblems(r.problems...)
 	case r.code == change.CodePlanChanged:
-		return &model.PlanChangedError{Plan: d.plan}
+		return &model.PlanChangedError{Plan: d.Plan}
 	case r.code == change.CodeRolledBack:
 		return errRolledBack()
 	case r.code == change.CodeHarmful:
-		return model.Malformed("", "impact", codeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
+		return model.Malformed("", "impact", build.CodeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
 			"see gdn plan --impact, and use --accept-impact if this is intended", d.impact.Harm())
 	case r.effects != nil:
-		return disruptiveBy(d.plan, harmReason(r.code, r.effects))
+		return disruptiveBy(d.Plan, harmReason(r.code, r.effects))
 	}
-	return &model.DisruptiveError{Plan: d.plan}
+	return &model.DisruptiveError{Plan: d.Plan}
 }
 
 // asReason returns the reason to store with c, which is part of d. Every member of the workspace can
@@ -59,13 +61,13 @@ func (r *refusal) asReason(d *draft, c *change.Change) *change.Reason {
 		}
 		return invalid(c, problems)
 	case r.problems != nil:
-		return change.Because(r.code, "%s", concealMessage(r.code, r.problems[0].Message))
+		return change.Because(r.code, "%s", build.ConcealMessage(r.code, r.problems[0].Message))
 	case r.code == change.CodePlanChanged:
 		return change.Because(r.code, "its plan changed while it was waiting; review the plan and try again")
 	case r.code == change.CodeRolledBack:
 		return errRolledBack()
 	case r.effects != nil:
-		return harmReason(r.code, d.sides().conceal(r.effects, r.zones))
+		return harmReason(r.code, d.Sides().Conceal(r.effects, r.zones))
 	}
 	why := change.Because(r.code, "the change can interrupt traffic; to publish it, repeat it with accept_disruption")
 	why.Problems = disruptiveLines(r.zones)
@@ -83,7 +85,7 @@ func errFrozen() *change.Reason {
 
 // disruptiveBy returns the error for a plan that replay has shown to be disruptive.
 func disruptiveBy(plan *snapshot.Plan, why *change.Reason) error {
-	markHarm(plan, why.Effects)
+	rollout.MarkHarm(plan, why.Effects)
 	return fmt.Errorf("%w: %w", &model.DisruptiveError{Plan: plan}, why)
 }
 
@@ -108,7 +110,7 @@ func disruptiveLines(zones []snapshot.ZoneChange) (problems []model.Problem) {
 	for i := range plan.Zones {
 		plan.Zones[i].Lines = slices.Clone(plan.Zones[i].Lines)
 	}
-	concealPlan(plan)
+	build.ConcealPlan(plan)
 	for _, z := range plan.Zones {
 		for _, l := range z.Lines {
 			if l.Disruptive && len(problems) < maxReasonProblems {
@@ -131,6 +133,6 @@ func invalid(c *change.Change, problems []model.Problem) *change.Reason {
 	for i := range own {
 		own[i].EditedBy = "" // drafts are not part of the change
 	}
-	concealProblems(own)
+	build.ConcealProblems(own)
 	return &change.Reason{Code: change.CodeProblems, Message: (&model.ProblemsError{Problems: own}).Error(), Problems: own}
 }

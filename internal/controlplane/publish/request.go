@@ -3,22 +3,9 @@ package publish
 import (
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
-
-// checkMessage validates the user's message for an operation. It returns nil if the message is
-// valid.
-func checkMessage(message string) *model.Problem {
-	if len(message) > model.MaxMessage || !utf8.ValidString(message) || strings.IndexByte(message, 0) >= 0 {
-		return &model.Problem{
-			Object: "message", Code: "message_invalid",
-			Message: fmt.Sprintf("message must be at most %d bytes of UTF-8 without NUL characters", model.MaxMessage),
-		}
-	}
-	return nil
-}
 
 func checkExpected(hash string) *model.Problem {
 	if hash != "" && !model.IsHex(hash, 64) {

@@ -9,10 +9,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -38,10 +41,10 @@ type RollbackRequest struct {
 	// IdempotencyKey works as in ApplyRequest. Dry runs do not use it.
 	IdempotencyKey string
 	// Rollout overrides the cluster's rollout settings. It may be nil.
-	Rollout *RolloutRequest
+	Rollout *rollout.RolloutRequest
 	// Scope limits the rollback to Scope.Zones and publishes the result as a new version. If Version
 	// is zero, each zone returns to the content that it had before its last change.
-	Scope *Scope
+	Scope *build.Scope
 	// Discard also resets the saved rows of the zones that change, in the transaction that publishes
 	// or proposes the rollback.
 	Discard bool
@@ -69,10 +72,10 @@ type RollbackResult struct {
 	Plan        *snapshot.Plan // changes from the live version to the target
 	Replayed    bool           // the result was replayed for an idempotency key
 	// Rollout and RolloutID are as in ApplyResult.
-	Rollout   *Rollout          `json:"-"`
+	Rollout   *rollout.Rollout  `json:"-"`
 	RolloutID barrier.RolloutID `json:",omitzero"`
 	// Discarded describes the edits to the saved rows. It is nil without Discard.
-	Discarded *Restored `json:",omitzero"`
+	Discarded *history.Restored `json:",omitzero"`
 	// RevertedTrial is the version whose trial an emergency rollback reverts, or 0.
 	RevertedTrial uint64 `json:",omitzero"`
 	// RestoredFrom is the version that a rollback of single zones returns to, or 0 if the zones
@@ -91,11 +94,11 @@ type Rollbacks struct {
 	state     *live.State
 	versions  *live.Versions
 	nodes     *fleet.Nodes
-	settings  *Settings
-	builder   *Builder
+	settings  *rollout.Settings
+	builder   *build.Builder
 	pipeline  *pipeline
-	restorer  *Restorer
-	rollouts  *Rollouts
+	restorer  *history.Restorer
+	rollouts  *rollout.Rollouts
 	scheduler Scheduler
 }
 
@@ -120,7 +123,7 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r
 		return RollbackResult{}, nil, err
 	}
 	r.waits = s.scheduler.route(route{wait: queue && r.Scope != nil && !r.Emergency}).wait
-	if err := model.JoinProblems(checkMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey)); err != nil {
+	if err := model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey)); err != nil {
 		return RollbackResult{}, nil, err
 	}
 	identity := r.identity()
@@ -147,7 +150,7 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r
 		return res, err
 	})
 	if err == nil {
-		res.Rollout, err = s.rollouts.proposed(ctx, res.RolloutID, res.Rollout)
+		res.Rollout, err = s.rollouts.Proposed(ctx, res.RolloutID, res.Rollout)
 	}
 	if err != nil {
 		s.count.RollbackFailures.Add(1)
@@ -158,11 +161,11 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r
 
 // identity returns the fields that must match when an idempotency key is reused.
 func (r RollbackRequest) identity() any {
-	how := r.Rollout.identity()
+	how := rollout.IdentityOf(r.Rollout)
 	r.IdempotencyKey, r.Rollout = "", nil
 	return struct {
 		RollbackRequest
-		How *rolloutIdentity
+		How *rollout.RequestIdentity
 	}{r, how}
 }
 
@@ -176,7 +179,7 @@ func (r RollbackRequest) target() string {
 
 // aim finds the target of a request and admits it. The caller must hold a build slot.
 func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackRequest) (*target, error) {
-	method, err := s.settings.resolve(ctx, r.Rollout)
+	method, err := s.settings.Resolve(ctx, r.Rollout)
 	passesRollout := r.Emergency || r.waits
 	if passesRollout && errors.Is(err, model.ErrRolloutOpen) {
 		err = nil
@@ -194,7 +197,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 		return nil, err
 	}
 	if t.stored != nil {
-		t.unsupported, err = s.unsupportedIn(ctx, t.snap)
+		t.unsupported, err = s.unsupportedIn(ctx, t.Snap)
 		if err != nil {
 			return nil, err
 		}
@@ -203,12 +206,12 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 		return nil, err
 	}
 	if r.Discard {
-		t.discard, err = s.restorer.discard(ctx, p, t.old, t.snap, t.storedVersion(), t.versionOf)
+		t.discard, err = s.restorer.Discard(ctx, p, t.Old, t.Snap, t.storedVersion(), t.versionOf)
 		if err != nil {
 			return nil, err
 		}
 	}
-	if open := method.openRollout(); open != nil && open.OnTrial() && r.Emergency {
+	if open := method.OpenRollout(); open != nil && open.OnTrial() && r.Emergency {
 		t.revertedTrial = open.Version
 	}
 	return t, nil
@@ -221,7 +224,7 @@ func (r RollbackRequest) terms(t *target) terms {
 		consent = everyConsent
 	}
 	return terms{
-		rules: rollbackRules, kind: change.KindRollback, zones: t.plan.Zones, consent: consent,
+		rules: rollbackRules, kind: change.KindRollback, zones: t.Plan.Zones, consent: consent,
 		expectedHash: r.ExpectedContentHash, expectedGeneration: r.ExpectedGeneration,
 	}
 }
@@ -247,7 +250,7 @@ func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackR
 	way := s.scheduler.route(route{merge: r.Scope != nil})
 	switch {
 	case r.DryRun:
-		return t.result(t.platform.Generation), nil, nil
+		return t.result(t.Platform.Generation), nil, nil
 	case way.merge:
 		return t.result(0), s.changeOf(p, t, r), nil
 	}
@@ -265,7 +268,7 @@ func (s *Rollbacks) publish(ctx context.Context, t *target, r RollbackRequest, k
 		return RollbackResult{}, err
 	}
 	res := t.result(0)
-	res.RolledBack = !t.method.coordinated()
+	res.RolledBack = !t.method.Coordinated()
 	ro, err := s.pipeline.publish(ctx, &t.draft, func(pub publication) (*model.Replay, error) {
 		res.Version, res.Generation, res.RolloutID = pub.version, pub.generation, pub.rollout
 		return keep.with(res)
@@ -276,7 +279,7 @@ func (s *Rollbacks) publish(ctx context.Context, t *target, r RollbackRequest, k
 			if err != nil {
 				return nil, err
 			}
-			return again.plan, nil
+			return again.Plan, nil
 		})
 	}
 	res.Rollout = ro
@@ -306,8 +309,8 @@ func (s *Rollbacks) unsupportedIn(ctx context.Context, snap *snapshot.Snapshot) 
 
 // excuseMethod gives a rollback a reason for weakening the required method, if its target has been
 // live.
-func (s *Rollbacks) excuseMethod(ctx context.Context, method *publishing, r RollbackRequest) error {
-	if method.weakness() == nil {
+func (s *Rollbacks) excuseMethod(ctx context.Context, method *rollout.Method, r RollbackRequest) error {
+	if method.Weakness() == nil {
 		return nil
 	}
 	if r.Version != 0 {
@@ -316,7 +319,7 @@ func (s *Rollbacks) excuseMethod(ctx context.Context, method *publishing, r Roll
 			return err
 		}
 	}
-	method.override = rollbackOverride(r.Message)
+	method.Override = rollbackOverride(r.Message)
 	return nil
 }
 

@@ -32,14 +32,14 @@ func (s *Rollbacks) skipUnbaked(ctx context.Context, t *target) *target {
 		return t
 	}
 	further := map[zone.ID]bool{}
-	for _, c := range model.ChangedZones(baked.snap, t.snap) {
+	for _, c := range model.ChangedZones(baked.Snap, t.Snap) {
 		further[c.Zone] = true
 	}
 	text := fmt.Sprintf("goes back to version %d, because version %d has not finished its bake; to undo only version %d, run gdn rollback %d",
-		baked.storedVersion(), unbaked.Version, t.live.Version, t.storedVersion())
-	for i := range baked.plan.Zones {
-		if z := &baked.plan.Zones[i]; further[z.ID] {
-			z.Disruptive, baked.plan.Disruptive = true, true
+		baked.storedVersion(), unbaked.Version, t.Live.Version, t.storedVersion())
+	for i := range baked.Plan.Zones {
+		if z := &baked.Plan.Zones[i]; further[z.ID] {
+			z.Disruptive, baked.Plan.Disruptive = true, true
 			z.Lines = append(z.Lines, snapshot.Line{Kind: "zone", Text: text, Disruptive: true})
 		}
 	}
@@ -52,7 +52,7 @@ func (s *Rollbacks) bakeWasChosen(ctx context.Context, id barrier.RolloutID) boo
 	if o, err := s.store.Observation(ctx, string(id)); err != nil || o.Terms.Replay {
 		return true
 	}
-	settings, err := s.settings.clusterSettings(ctx)
+	settings, err := s.settings.Cluster(ctx)
 	return err != nil || settings.Policy.BakeTime() > 0
 }
 

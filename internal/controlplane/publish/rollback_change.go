@@ -20,20 +20,20 @@ func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *c
 	c := newChange(s.clock, p, change.KindRollback, r.Message, r.Rollout)
 	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.waits, r.Emergency, r.Discard, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, Expired: r.AllowExpired}
-	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.snap.ContentHash()) {
-		c.IfContentHash = t.snap.ContentHash()
+	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.Snap.ContentHash()) {
+		c.IfContentHash = t.Snap.ContentHash()
 	}
 	for _, id := range slices.Sorted(maps.Keys(t.restoredFrom)) {
-		live := t.old.Zone(id)
-		z := cmp.Or(live, t.snap.Zone(id), t.find(id).Zone)
+		live := t.Old.Zone(id)
+		z := cmp.Or(live, t.Snap.Zone(id), t.Find(id).Zone)
 		if z == nil {
 			continue // a zone of the same name that was deleted earlier
 		}
 		content := change.ZoneContent{From: t.restoredFrom[id]}
 		if !r.Emergency {
-			content.Base = zoneHash(live)
+			content.Base = change.ZoneHash(live)
 		}
-		addZone(c, change.ZoneRef{ID: id, Name: z.Name, Workspace: t.owners[id]}, content)
+		c.AddZone(change.ZoneRef{ID: id, Name: z.Name, Workspace: t.owners[id]}, content)
 	}
 	return c
 }

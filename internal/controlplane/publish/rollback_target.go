@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -19,7 +21,7 @@ type target struct {
 	draft
 	reseal  bool               // the stored version needs signing with the current key
 	owners  map[zone.ID]string // the workspaces of the zones in restoredFrom
-	discard *restoration
+	discard *history.Restoration
 
 	revertedTrial uint64                     // see RollbackResult
 	liveHosts     map[zone.Name]zone.TLSHost // see servesValidCertificate
@@ -35,11 +37,11 @@ func (t *target) storedVersion() uint64 {
 
 func (t *target) result(generation uint64) RollbackResult {
 	res := RollbackResult{
-		Version: t.storedVersion(), Generation: generation, ContentHash: t.snap.ContentHash(), Zones: t.snap.Len(),
-		Resealed: t.reseal, Plan: t.plan, RevertedTrial: t.revertedTrial,
+		Version: t.storedVersion(), Generation: generation, ContentHash: t.Snap.ContentHash(), Zones: t.Snap.Len(),
+		Resealed: t.reseal, Plan: t.Plan, RevertedTrial: t.revertedTrial,
 	}
 	var versions []uint64
-	for _, z := range t.plan.Zones {
+	for _, z := range t.Plan.Zones {
 		if from := t.restoredFrom[z.ID]; from != 0 {
 			versions = append(versions, from)
 		}
@@ -73,13 +75,13 @@ func (s *Rollbacks) findTarget(ctx context.Context, r RollbackRequest) (*target,
 		return nil, err
 	}
 	if r.Scope == nil && r.Version == 0 {
-		if err := s.requireTarget(ctx, t.live.Version); err != nil {
+		if err := s.requireTarget(ctx, t.Live.Version); err != nil {
 			return nil, err
 		}
 		t = s.skipUnbaked(ctx, t)
 	}
-	if r.alreadyUndone != "" && t.plan.Changes == 0 {
-		t.plan.Warnings = append(t.plan.Warnings, snapshot.Problem{Code: "already_undone", Message: r.alreadyUndone})
+	if r.alreadyUndone != "" && t.Plan.Changes == 0 {
+		t.Plan.Warnings = append(t.Plan.Warnings, snapshot.Problem{Code: "already_undone", Message: r.alreadyUndone})
 	}
 	t.checkCertificates(s.clock.Now())
 	return t, nil
@@ -119,50 +121,50 @@ func (s *Rollbacks) versionTarget(ctx context.Context, r RollbackRequest) (*targ
 	if r.Version == 0 && len(plan.Zones) > 0 && s.isZoneRollback(ctx, plan.Zones[0].ID, live.Version) {
 		return nil, &model.TargetError{Code: model.CodeParentUndone, Version: version, Live: live.Version, Zone: plan.Zones[0].Name.String()}
 	}
-	saved := &savedRows{platform: platform, live: live}
-	saved.setLive(old)
-	if err := s.builder.findServed(ctx, saved); err != nil {
+	saved := &build.Saved{Platform: platform, Live: live}
+	saved.SetLive(old)
+	if err := s.builder.FindServed(ctx, saved); err != nil {
 		return nil, err
 	}
-	if saved.lost != nil {
-		plan = snapshot.Diff(saved.baseline(), v.Snap)
+	if saved.Lost != nil {
+		plan = snapshot.Diff(saved.Baseline(), v.Snap)
 	}
-	pre := preview{savedRows: saved, snap: v.Snap, plan: plan}
-	pre.markUnseenChanges()
-	return &target{draft: draft{preview: pre, stored: &v}, reseal: s.pipeline.needsResealing(&v)}, nil
+	pre := build.Preview{Saved: saved, Snap: v.Snap, Plan: plan}
+	pre.MarkUnseenChanges()
+	return &target{draft: draft{Preview: pre, stored: &v}, reseal: s.pipeline.needsResealing(&v)}, nil
 }
 
 // maxRollbackVersions limits the earlier versions that one rollback holds in memory.
 const maxRollbackVersions = 32
 
 func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target, error) {
-	if !namesZones(r.Scope) {
+	if !build.NamesZones(r.Scope) {
 		return nil, model.Malformed("", "scope", "scope_invalid", "name the zones to roll back")
 	}
-	sel, err := s.builder.resolveScope(ctx, r.Scope)
+	sel, err := s.builder.ResolveScope(ctx, r.Scope)
 	if err != nil {
 		return nil, err
 	}
-	saved, err := s.builder.readSaved(ctx)
+	saved, err := s.builder.ReadSaved(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if saved.live == nil {
+	if saved.Live == nil {
 		return nil, &model.TargetError{Code: model.CodeNoParent, Version: r.Version}
 	}
-	t := &target{draft: draft{restoredFrom: map[zone.ID]uint64{}}, owners: sel.ids}
+	t := &target{draft: draft{restoredFrom: map[zone.ID]uint64{}}, owners: sel.Ids}
 	earlier := map[zone.ID]*snapshot.Snapshot{}
 	opened := map[uint64]live.Version{}
-	for i, zones := range sel.named {
+	for i, zones := range sel.Named {
 		ids, version := slices.Collect(maps.Keys(zones)), r.Version
 		if version == 0 {
-			if version, err = s.previousVersion(ctx, ids, saved.live.Version, r.undone); err != nil {
+			if version, err = s.previousVersion(ctx, ids, saved.Live.Version, r.undone); err != nil {
 				return nil, err
 			}
 		}
 		switch {
 		case version == 0:
-			return nil, &model.TargetError{Code: model.CodeNoParent, Live: saved.live.Version, Zone: r.Scope.Zones[i]}
+			return nil, &model.TargetError{Code: model.CodeNoParent, Live: saved.Live.Version, Zone: r.Scope.Zones[i]}
 		case opened[version].Snap != nil:
 		case len(opened) == maxRollbackVersions:
 			return nil, model.Malformed("", "scope", "scope_invalid", "the zones return to more than %d different versions; "+
@@ -177,11 +179,11 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 			t.restoredFrom[id] = version
 		}
 	}
-	maps.Copy(sel.ids, saved.deleted)
+	maps.Copy(sel.Ids, saved.Deleted)
 	none := func(*zone.Zone, string) bool { return false }
-	t.preview, err = s.builder.previewFrom(ctx, saved, snapshot.Sources{Saved: none, Earlier: earlier, Owners: sel.ids})
-	if err == nil && t.snap.ContentHash() == saved.live.ContentHash && !r.Emergency {
-		err = &model.TargetError{Code: model.CodeZoneUnchanged, Version: r.Version, Live: saved.live.Version}
+	t.Preview, err = s.builder.PreviewFrom(ctx, saved, snapshot.Sources{Saved: none, Earlier: earlier, Owners: sel.Ids})
+	if err == nil && t.Snap.ContentHash() == saved.Live.ContentHash && !r.Emergency {
+		err = &model.TargetError{Code: model.CodeZoneUnchanged, Version: r.Version, Live: saved.Live.Version}
 	}
 	return t, err
 }
@@ -190,28 +192,13 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 // earlier rollbacks of the zone, so that repeating one goes further back instead of undoing it. If
 // undone is not 0, the changes of that version count too.
 func (s *Rollbacks) previousVersion(ctx context.Context, ids []zone.ID, live, undone uint64) (uint64, error) {
-	last, err := lastEdit(ctx, s.store, ids, cmp.Or(undone, live))
+	last, err := build.LastEdit(ctx, s.store, ids, cmp.Or(undone, live))
 	return last.ParentVersion, err
-}
-
-// lastEdit returns the version that built a zone's content in the given version from its saved
-// rows. It returns the zero value if there is none.
-func lastEdit(ctx context.Context, history Store, ids []zone.ID, version uint64) (model.ZoneVersion, error) {
-	for {
-		last, err := history.LastZoneVersion(ctx, ids, version)
-		if errors.Is(err, model.ErrNotFound) {
-			return model.ZoneVersion{}, nil
-		}
-		if err != nil || last.RestoredFrom == 0 || last.RestoredFrom >= version {
-			return last, err
-		}
-		version = last.RestoredFrom
-	}
 }
 
 // checkCertificates warns of each expired certificate in the zones that t changes.
 func (t *target) checkCertificates(now time.Time) {
-	for _, z := range t.snap.Delta(t.old).Changed {
+	for _, z := range t.Snap.Delta(t.Old).Changed {
 		for _, host := range slices.SortedFunc(maps.Keys(z.TLSHosts), zone.Name.Compare) {
 			expiry, err := snapshot.CertificateExpiry(z.TLSHosts[host])
 			if err != nil || !now.After(expiry) || z.TLSHosts[host].Managed {
@@ -221,7 +208,7 @@ func (t *target) checkCertificates(now time.Time) {
 				Zone: z.Name, ID: z.ID, Object: "TLS host " + host.String(), Code: "tls_expired",
 				Message: "The rollback would serve a certificate that expired on " + expiry.UTC().Format(time.DateOnly) + ".",
 			}
-			t.plan.Warnings = append(t.plan.Warnings, w)
+			t.Plan.Warnings = append(t.Plan.Warnings, w)
 			if t.servesValidCertificate(host, now) {
 				t.expired = append(t.expired, &model.Problem{
 					Zone: z.Name.String(), Object: w.Object, Code: w.Code,
@@ -237,7 +224,7 @@ func (t *target) checkCertificates(now time.Time) {
 func (t *target) servesValidCertificate(host zone.Name, now time.Time) bool {
 	if t.liveHosts == nil {
 		t.liveHosts = map[zone.Name]zone.TLSHost{}
-		for _, z := range t.old.Delta(t.snap).Changed {
+		for _, z := range t.Old.Delta(t.Snap).Changed {
 			maps.Copy(t.liveHosts, z.TLSHosts)
 		}
 	}
@@ -248,18 +235,18 @@ func (t *target) servesValidCertificate(host zone.Name, now time.Time) bool {
 // recordRollback records in the draft what a rollback to t restores and undoes.
 func (t *target) recordRollback(ctx context.Context, store Store, discard, allowExpired bool) (err error) {
 	t.rollback = true
-	t.detail = map[string]any{"from_version": t.live.Version, "discard": discard, "allow_expired": allowExpired}
+	t.detail = map[string]any{"from_version": t.Live.Version, "discard": discard, "allow_expired": allowExpired}
 	if t.stored == nil {
-		t.record.Sources, err = earlierSources(ctx, store, t.old, t.snap, t.restoredFrom)
+		t.record.Sources, err = build.EarlierSources(ctx, store, t.Old, t.Snap, t.restoredFrom)
 		if err != nil {
 			return err
 		}
 	}
 	if t.discard != nil {
-		t.record.Edits = t.discard.changes
-		t.discard.Saved = len(t.discard.changes) > 0
+		t.record.Edits = t.discard.Changes
+		t.discard.Saved = len(t.discard.Changes) > 0
 	}
-	attempts, err := attemptsOf(t.snap, t.old)
+	attempts, err := build.AttemptsOf(t.Snap, t.Old)
 	// Moving to a newer version undoes nothing.
 	t.record.RolledBack = slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool { return t.versionOf(a.Zone) > a.Version })
 	return err

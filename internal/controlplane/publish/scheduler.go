@@ -5,8 +5,10 @@ import (
 	"errors"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -25,10 +27,10 @@ type Scheduler interface {
 	begin(ctx context.Context, p model.Principal, wholePlatform, emergency bool) (done func(), err error)
 	freeze(ctx context.Context) (change.Freeze, error)
 
-	// submit publishes c, or leaves it waiting, and returns its state. If the request was made before,
+	// Submit publishes c, or leaves it waiting, and returns its state. If the request was made before,
 	// the result is the change of that attempt, which has another ID.
-	submit(ctx context.Context, c *change.Change, request model.Replay) (*change.Change, error)
-	// submitAll is like submit for changes of the control plane itself. It leaves out those for which
+	Submit(ctx context.Context, c *change.Change, request model.Replay) (*change.Change, error)
+	// submitAll is like Submit for changes of the control plane itself. It leaves out those for which
 	// there is no room.
 	submitAll(ctx context.Context, changes []*change.Change) error
 	// rejoin follows the change that an earlier attempt of a request made. It returns nil if there is
@@ -55,19 +57,19 @@ type route struct {
 }
 
 // takeSlot is the part of Scheduler.begin that waits for a build slot.
-func takeSlot(ctx context.Context, b *Builder, p model.Principal, emergency bool) (done func(), err error) {
+func takeSlot(ctx context.Context, b *build.Builder, p model.Principal, emergency bool) (done func(), err error) {
 	if emergency {
 		return func() {}, nil
 	}
-	return b.buildSlotFor(ctx, p)
+	return b.BuildSlotFor(ctx, p)
 }
 
 // immediate is the Scheduler for a store without a queue. Nothing waits in it, so it knows of no
 // changes and cannot be frozen.
 type immediate struct {
-	builder  *Builder
+	builder  *build.Builder
 	merger   *merger
-	rollouts *Rollouts
+	rollouts *rollout.Rollouts
 }
 
 func (immediate) Run(context.Context) {}
@@ -82,14 +84,14 @@ func (s immediate) begin(ctx context.Context, p model.Principal, _, emergency bo
 
 func (immediate) freeze(context.Context) (change.Freeze, error) { return change.Freeze{}, nil }
 
-func (s immediate) submit(ctx context.Context, c *change.Change, _ model.Replay) (*change.Change, error) {
+func (s immediate) Submit(ctx context.Context, c *change.Change, _ model.Replay) (*change.Change, error) {
 	return c, s.submitAll(ctx, []*change.Change{c})
 }
 
 // submitAll leaves the changes queued in memory if they cannot be published now. The control plane
 // submits them again later.
 func (s immediate) submitAll(ctx context.Context, changes []*change.Change) error {
-	open, _, err := s.rollouts.open(ctx)
+	open, _, err := s.rollouts.InProgress(ctx)
 	if err != nil || open != nil {
 		return err
 	}

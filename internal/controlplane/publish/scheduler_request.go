@@ -83,7 +83,7 @@ func submitOnce[T answered](ctx context.Context, s Scheduler, keep keeper[T], ev
 		return res, nil, err
 	}
 	own.Content.Answer = model.Given(replay, model.Replay{}).Answer
-	c, err := s.submit(ctx, own, keep.first)
+	c, err := s.Submit(ctx, own, keep.first)
 	if err == nil && c.ID != own.ID { // a concurrent attempt came first
 		return replayed(c, nil)
 	}

@@ -2,13 +2,13 @@ package publish
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -39,7 +39,7 @@ func (u *UpdateQueue) Outlook(ctx context.Context, z change.ZoneRef) (*Outlook, 
 	if err != nil {
 		return nil, err
 	}
-	v, err := s.queue.builder.versions.OpenLive(ctx, l.Row)
+	v, err := s.queue.versions.OpenLive(ctx, l.Row)
 	if err == nil && v.Unreadable {
 		err = v.Unverified
 	}
@@ -57,7 +57,7 @@ func (u *UpdateQueue) Outlook(ctx context.Context, z change.ZoneRef) (*Outlook, 
 func (u *UpdateQueue) newChange(z change.ZoneRef, by change.Author, ops []change.Op) *change.Change {
 	c := newChange(u.changes.clock, model.Principal{}, change.KindOps, "dynamic update", nil)
 	c.Author, c.Scope, c.Safe = by, z.Name.String(), true
-	addZone(c, z, change.ZoneContent{Ops: ops})
+	c.AddZone(z, change.ZoneContent{Ops: ops})
 	return c
 }
 
@@ -117,23 +117,6 @@ func (u *UpdateQueue) Refuse(ctx context.Context, z change.ZoneRef, by change.Au
 	return u.changes.store.Add(ctx, c)
 }
 
-// updateWarningAge is how long a zone's status shows a failed update.
-const updateWarningAge = 24 * time.Hour
-
-// failedUpdates returns a warning about the last failed update of each zone in own, which may be nil.
-func (s *Status) failedUpdates(ctx context.Context, own *selection) (map[zone.ID][]model.Problem, error) {
-	if s.queue == nil {
-		return nil, nil
-	}
-	failed, err := s.queue.FailedUpdates(ctx, model.Given(own, selection{}).workspace, s.builder.clock.DatabaseNow().Add(-updateWarningAge))
-	warnings := map[zone.ID][]model.Problem{}
-	for _, c := range failed {
-		warnings[c.Zones[0].ID] = []model.Problem{{Zone: c.Zones[0].Name.String(), Code: "update_failed", Message: fmt.Sprintf(
-			"a dynamic update by key %s failed at %s, as change %s: %s", c.Author.Key.Name, c.UpdatedAt.UTC().Format(time.RFC3339), c.ID, c.Reason.Message)}}
-	}
-	return warnings, err
-}
-
 // runUpdate is runOps for a dynamic update. Another change may have made it a forbidden one.
 func (z *mergedZone) runUpdate(ref change.ZoneRef, content *change.ZoneContent, key *change.Key) error {
 	before := z.next
@@ -148,20 +131,7 @@ func (z *mergedZone) runUpdate(ref change.ZoneRef, content *change.ZoneContent, 
 
 // harmOf returns the harmful effects that the author of c has not accepted.
 func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []evidence.ImpactEffect {
-	return slices.DeleteFunc(unaccepted(effects, c.Accept), func(e evidence.ImpactEffect) bool {
-		return c.Author.Key != nil && dnsupdate.Accepts(mg.old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
+	return slices.DeleteFunc(rollout.Unaccepted(effects, c.Accept), func(e evidence.ImpactEffect) bool {
+		return c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
 	})
-}
-
-// updatedNames returns the names whose records c has changed, if it is a dynamic update.
-func updatedNames(c *change.Change) (names []string) {
-	if c.Author.Key == nil {
-		return nil
-	}
-	for _, z := range c.Content.Zones {
-		for _, e := range z.Edits {
-			names = append(names, e.Name)
-		}
-	}
-	return names
 }

@@ -17,7 +17,7 @@ import (
 const cohortName = "nodes"
 
 // decider maps a rollout transition to changes in the control plane's tables. It is implemented by
-// publish.Decider.Decided.
+// rollout.Decider.Decided.
 type decider func(context.Context, control.DecisionFacts) (control.Decision, error)
 
 // openCohort opens the rollout store on db's connections so that both can be updated in one
@@ -47,7 +47,7 @@ func openCohort(ctx context.Context, db *store.DB, decided decider, trace func(*
 func (c *Control) newCoordinator() *barrier.Coordinator {
 	const most = barrier.MaxNameBytes / 2 // leave space for a random suffix
 	holder := host.Instance(c.Addr())
-	return barrier.NewCoordinator(c.plane.Publish().Decider.Supervise(barrier.CoordinatorOptions{
+	return barrier.NewCoordinator(c.plane.Rollout().Decider.Supervise(barrier.CoordinatorOptions{
 		Store: noting{c.cohort, &c.rollouts}, Leases: c.cohort, Holder: holder[:min(len(holder), most)], Lease: c.cfg.Lease, Logger: c.cfg.Logger,
 	}))
 }

@@ -83,7 +83,7 @@ func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 	// The service and the rollout store depend on each other. This callback cannot run before start
 	// has set c.plane.
 	decided := func(ctx context.Context, f control.DecisionFacts) (control.Decision, error) {
-		return c.plane.Publish().Decider.Decided(ctx, f)
+		return c.plane.Rollout().Decider.Decided(ctx, f)
 	}
 	c.trace = &rolloutTrace{rollouts: &c.rollouts}
 	if c.cohort, err = openCohort(ctx, c.db, decided, c.trace.step); err != nil {
@@ -165,7 +165,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 
 	var running sync.WaitGroup
 	if hook != nil {
-		notifier := c.plane.Publish().NewNotifier(c.db, hook.send)
+		notifier := c.plane.Rollout().NewNotifier(c.db, hook.send)
 		running.Go(func() { notifier.Run(work) })
 	}
 	running.Go(func() {

@@ -1,0 +1,40 @@
+// Package build turns the saved zones into a snapshot, and compares it with the live one. It changes
+// nothing. Start reading at [Builder.Preview].
+package build
+
+import (
+	"net/netip"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+)
+
+// Config holds what a Builder needs.
+type Config struct {
+	Store          Store
+	Consents       consent.Reader   // may be nil
+	Names          ownership.Reader // may be nil
+	Archive        *archive.Keeper  // may be nil
+	Finder         ZoneFinder       // may be nil
+	Clock          *model.Clock
+	Counters       *model.Counters
+	AllowedOrigins []netip.Prefix
+	MaxBuilds      int
+}
+
+// New returns a Builder. It does not access the store.
+func New(c Config, a access.Services, l live.Services, f fleet.Services, rollouts *rollout.Rollouts) *Builder {
+	return &Builder{
+		store: c.Store, consents: c.Consents, names: c.Names, archive: c.Archive, finder: c.Finder, clock: c.Clock, count: c.Counters,
+		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
+		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, rollouts: rollouts,
+		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),
+	}
+}

@@ -1,0 +1,239 @@
+package build
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Builder builds snapshots from the saved zones and compares them with the live one.
+type Builder struct {
+	store          Store
+	consents       consent.Reader   // may be nil
+	names          ownership.Reader // may be nil
+	archive        *archive.Keeper  // may be nil
+	finder         ZoneFinder       // may be nil
+	clock          *model.Clock
+	count          *model.Counters
+	resolver       *access.Resolver
+	workspaces     *access.Workspaces
+	keys           *live.Keys
+	state          *live.State
+	versions       *live.Versions
+	nodes          *fleet.Nodes
+	grants         *fleet.Grants // may be nil
+	certificates   *fleet.Certificates
+	rollouts       *rollout.Rollouts
+	allowedOrigins []netip.Prefix
+	started        time.Time
+
+	slots    *fair.Turns[string] // for builds, by workspace
+	composer snapshot.Builder
+	lastSet  atomic.Pointer[zoneSet]
+}
+
+// BuildSlot waits for a free build slot for the platform's own work, such as publishing. The caller
+// must call done to release it.
+func (s *Builder) BuildSlot(ctx context.Context) (done func(), err error) {
+	return s.BuildSlotFor(ctx, model.Principal{})
+}
+
+// BuildSlotFor is like BuildSlot for a request of p. Workspaces and the platform take turns.
+func (s *Builder) BuildSlotFor(ctx context.Context, p model.Principal) (done func(), err error) {
+	if !s.slots.Acquire(p.Workspace, ctx.Done()) {
+		return nil, fmt.Errorf("waiting for a build: %w", ctx.Err())
+	}
+	return s.slots.Release, nil
+}
+
+// Preview is a build of the saved configuration and the state it was compared with. It still
+// carries the live version number.
+type Preview struct {
+	*Saved
+	Built   *snapshot.Composition
+	Snap    *snapshot.Snapshot
+	Plan    *snapshot.Plan
+	Undone  map[zone.ID]Undone
+	Repairs bool // the live version is damaged
+	// takeovers holds the zones that take their name from another workspace.
+	takeovers []zone.ID
+	// OperatorOnly says why zones of the plan must not be published unattended.
+	OperatorOnly map[zone.ID]model.Problem
+}
+
+// Sides returns what nodes serve and what would replace it.
+func (pre *Preview) Sides() rollout.Sides { return rollout.Sides{Live: pre.Baseline(), Next: pre.Snap} }
+
+// BeyondReplay reports whether the zones are disruptive in a way that no traffic can show, so that
+// even a safe change needs blanket consent.
+func (pre *Preview) BeyondReplay(zones []snapshot.ZoneChange) bool {
+	return !pre.ForTenant && pre.Plan.Disruptive && (pre.Unknown != "" || pre.Lost != nil) ||
+		slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return slices.Contains(pre.takeovers, z.ID) })
+}
+
+// Options selects the content of a build. The zero value selects all saved zones.
+type Options struct {
+	Scope      *Scope
+	LiveOnly   bool // build the live content, without pending edits
+	HoldBroken bool // leave invalid zones at their live content
+}
+
+// Preview builds and diffs the content that r selects, without allocating a version. The caller
+// must hold a build slot.
+func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
+	sel, err := s.ResolveScope(ctx, r.Scope)
+	if err != nil {
+		return Preview{}, err
+	}
+	saved, err := s.ReadSaved(ctx)
+	switch {
+	case err != nil:
+		return Preview{}, err
+	case r.LiveOnly && sel != nil:
+		return Preview{}, model.Malformed("", "scope", "scope_invalid", "live_only publishes no edits; omit it or the scope")
+	case r.LiveOnly && saved.Live == nil:
+		return Preview{}, model.Malformed("", "", "nothing_live", "there is no live snapshot to sign; publish one with gdn apply")
+	case r.LiveOnly && saved.Unverified != nil:
+		return Preview{}, saved.Unverified
+	case r.LiveOnly:
+		sel = &Selection{Ids: map[zone.ID]string{}}
+	case sel != nil:
+		saved.ForTenant, saved.vouched = r.Scope.forTenant, r.Scope.vouched
+		for i, zones := range sel.Named {
+			if !saved.hasAny(zones) {
+				return Preview{}, unknownZone(r.Scope.Zones[i])
+			}
+			for id := range zones {
+				if e := saved.Excluded[id]; e != nil && len(zones) == 1 && model.ZoneIn(saved.Old, id) == nil {
+					return Preview{}, &model.ProblemsError{Problems: []model.Problem{e.Problem}}
+				}
+			}
+		}
+	}
+	pre, err := s.previewAllowed(ctx, saved, sel, r)
+	if err == nil && sel == nil {
+		err = s.checkStored(ctx, &pre)
+	}
+	if err == nil {
+		err = s.NameWorkspaces(ctx, pre.Plan, func(id zone.ID) string { return pre.Find(id).Workspace })
+	}
+	return pre, err
+}
+
+// PreviewFrom builds a snapshot from the given sources and compares it with the live one.
+func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.Sources) (pre Preview, err error) {
+	if saved.unreadable && src.Saved != nil {
+		return Preview{}, saved.Unverified // the other zones would be removed
+	}
+	pre = Preview{Saved: saved, Built: s.Compose(saved, src, !saved.ForTenant)}
+	if pre.Snap, err = s.snapshotOf(ctx, saved, pre.Built); err != nil {
+		return Preview{}, err
+	}
+	if pre.Undone, err = s.FindUndone(ctx, pre.Built, nil); err != nil {
+		return Preview{}, err
+	}
+	pre.Plan = s.diff(saved.Live, saved.Baseline(), pre.Snap)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, pre.Built.Warnings()...)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.addressWarnings(pre.Built)...)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, s.certificateWarnings(saved, pre.Built)...)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, recordWarnings(saved.Baseline(), pre.Snap)...)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.keyWarnings()...)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.grantWarnings(pre.Built)...)
+	for _, e := range saved.ExcludedIn(src.Saved) {
+		pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.Problem.Code, Message: e.Problem.Message})
+	}
+	pre.Plan.Held = pre.Built.Held()
+	labelUndone(pre.Plan, pre.Undone)
+	pre.MarkUnseenChanges()
+	pre.markOperatorOnly()
+	err = s.markTakeovers(ctx, &pre)
+	pre.Plan.PlanHash = pre.planHash()
+	return pre, err
+}
+
+// diff returns the plan from the live snapshot old to next. A new signing key counts as a change.
+func (s *Builder) diff(live *model.SnapshotRow, old, next *snapshot.Snapshot) *snapshot.Plan {
+	plan := snapshot.Diff(old, next)
+	if live != nil && live.KeyID != s.keys.Signing.ID() {
+		plan.SigningKey = &snapshot.KeyChange{From: string(live.KeyID), To: string(s.keys.Signing.ID())}
+		plan.Changes++
+	}
+	return plan
+}
+
+// planHash identifies the old and new content of the zones that change, and how that can interrupt
+// traffic. Publishing other zones leaves it the same.
+func (pre *Preview) planHash() string {
+	h := blake3.New()
+	if old := pre.Baseline(); old == nil {
+		fmt.Fprintln(h, pre.Snap.ContentHash())
+	} else {
+		before, _ := old.Changes(pre.Snap)
+		after, _ := pre.Snap.Changes(old)
+		fmt.Fprintln(h, before.ContentHash(), after.ContentHash())
+	}
+	fmt.Fprintln(h, pre.Plan.Disruptive, Disruptions(pre.Plan.Zones))
+	return fmt.Sprintf("%x", h.Sum(nil))
+}
+
+// Matches reports whether the preview is what a reviewer saw. expected may be empty.
+func (pre *Preview) Matches(expected string) bool {
+	content, from := pre.Snap.ContentHash(), ""
+	if old := pre.Baseline(); old != nil {
+		from = old.ContentHash()
+	}
+	return expected == "" || expected == content || expected == pre.Plan.PlanHash || expected == model.EarlierPlanHash(from, content)
+}
+
+// Editors looks up in the audit log who has edited a zone since it was last published.
+func (s *Builder) Editors(ctx context.Context, saved *Saved, id zone.ID, name zone.Name) (_ []string, err error) {
+	var last model.ZoneVersion
+	if model.ZoneIn(saved.Old, id) != nil {
+		if last, err = LastEdit(ctx, s.store, []zone.ID{id}, saved.Live.Version); err != nil {
+			return nil, err
+		}
+	}
+	return s.store.ZoneEditors(ctx, saved.Find(id).Workspace, name, last.CreatedAt)
+}
+
+// ChangesNothing reports whether the live version already is what the preview would publish.
+func (pre *Preview) ChangesNothing() bool {
+	return pre.Live != nil && pre.Live.ContentHash == pre.Snap.ContentHash() &&
+		pre.Plan.SigningKey == nil && !pre.Outdated() && pre.Lost == nil && !pre.Repairs
+}
+
+// Disruptions returns a sorted hash for each way in which a plan's zones can interrupt traffic.
+func Disruptions(zones []snapshot.ZoneChange) (hashes []string) {
+	note := func(parts ...any) {
+		hashes = append(hashes, fmt.Sprintf("%.8x", blake3.Sum256(fmt.Appendln(nil, parts...))))
+	}
+	for _, z := range zones {
+		if z.Disruptive {
+			note(z.ID, z.Action)
+		}
+		for _, l := range z.Lines {
+			if l.Disruptive {
+				note(z.ID, l.Kind, l.Text)
+			}
+		}
+	}
+	slices.Sort(hashes)
+	return hashes
+}

@@ -1,0 +1,36 @@
+package build
+
+import (
+	"github.com/guardyn-edge/guardyn/internal/config/recordcheck"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// recordWarnings warns of new records that are probably mistyped. Package snapshot cannot do this,
+// because the list of top-level domains depends on net/http. old may be nil.
+func recordWarnings(old, next *snapshot.Snapshot) (warnings []snapshot.Problem) {
+	hosted := func(n zone.Name) bool {
+		for z := range next.Zones() {
+			if n.Under(z.Name) {
+				return true
+			}
+		}
+		return false
+	}
+	changed := next
+	if old != nil {
+		changed, _ = next.Changes(old)
+	}
+	for z := range changed.Zones() {
+		var before *zone.Zone
+		if old != nil {
+			before = old.Zone(z.ID)
+		}
+		for _, m := range recordcheck.Mistakes(before, z, hosted) {
+			warnings = append(warnings, snapshot.Problem{
+				Zone: z.Name, ID: z.ID, Object: "record " + m.Record.Name.In(z.Name) + " " + m.Record.Type.String(), Code: m.Code, Message: m.Message,
+			})
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,122 @@
+package build
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// NotServed explains why nodes do not serve all of the live configuration.
+type NotServed struct{ Problems []model.Problem }
+
+// ServingProblems returns the reasons why p's published zones are not fully served. Only operators
+// see node names and rejection messages, which can mention the zones of other workspaces.
+func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
+	if r.Platform.Ahead != nil {
+		return []model.Problem{{Code: "history_lost", Message: "the database has lost published changes, so nodes may serve " +
+			"another configuration; an operator must run gdn recover --adopt to keep it, or gdn recover --bump-epoch and then gdn apply"}}
+	}
+	if r.Live == nil {
+		return nil
+	}
+	if r.Live.Epoch != r.Platform.Epoch {
+		return []model.Problem{{Code: "recovery_incomplete", Message: "nothing has been published since the database was " +
+			"recovered, so nodes may serve another configuration; an operator must run gdn apply"}}
+	}
+	var problems []model.Problem
+	nodes := make(map[model.Problem][]string)
+	needsAddresses := sync.OnceValue(func() bool { return r.publishesProxiedName(p) })
+	for _, n := range r.Nodes {
+		found := r.nodeProblems(p, &n)
+		if fleet.LacksAddresses(&n) && needsAddresses() {
+			found = append(found, model.Problem{Code: codeNoAddresses, Message: noAddresses})
+		}
+		for _, problem := range found {
+			if nodes[problem] == nil {
+				problems = append(problems, problem)
+			}
+			nodes[problem] = append(nodes[problem], n.Name)
+		}
+	}
+	for i, problem := range problems {
+		where := fmt.Sprintf("%d of %d nodes", len(nodes[problem]), len(r.Nodes))
+		if p.Operator {
+			where = fleet.NameNodes(nodes[problem])
+		}
+		problems[i].Message = where + " " + problem.Message
+	}
+	if r.damage != nil && (p.Operator || r.Unverified != nil) {
+		problems = append(problems, model.Problem{Code: archive.CodeDamaged, Message: r.damage.Error()})
+	}
+	return problems
+}
+
+// nodeProblems returns the problems of one node. Each message lacks its subject, the node.
+func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
+	ack := n.Acked
+	if ack == nil {
+		return nil
+	}
+	current := ack.Version == r.Live.Version && ack.ContentHash == r.Live.ContentHash
+	if e := n.LastError; e != nil && e.Code != nodeproto.CodeHostFailed && !current {
+		cause := "; contact an operator"
+		if p.Operator {
+			cause = ": " + e.Message
+		}
+		what := "the published configuration"
+		if e.Version != 0 && e.Version != r.Live.Version {
+			what = fmt.Sprintf("version %d and sent no status report afterwards", e.Version)
+		}
+		return []model.Problem{{Code: "version_rejected", Message: fmt.Sprintf("rejected %s (%s)%s", what, e.Code, cause)}}
+	}
+	if ack.FailedHosts == nil {
+		return nil
+	}
+	var problems []model.Problem
+	for _, h := range ack.FailedHosts.Hosts {
+		if in := r.Find(zone.ID(h.Zone)); in.Zone != nil && in.Zone.UsesPrivateKeys() && in.Workspace == p.Workspace && model.ScopeCovers(p.Scope, in.Zone.Name) {
+			message := "cannot load the host: " + h.Message + "; upload it again with gdn tls add " +
+				"(a previous certificate works only until nodes restart)"
+			if h.Pool != "" {
+				message = "cannot load the client certificate: " + h.Message + "; upload it again with gdn pool tls"
+			}
+			problems = append(problems, model.Problem{Zone: in.Zone.Name.String(), Object: h.Title(), Code: nodeproto.CodeHostFailed, Message: message})
+		}
+	}
+	hasTLS := func(in snapshot.ZoneInput) bool {
+		return in.Workspace == p.Workspace && model.ScopeCovers(p.Scope, in.Zone.Name) && in.Zone.UsesPrivateKeys()
+	}
+	if ack.FailedHosts.OmittedZones > 0 && slices.ContainsFunc(r.Zones, hasTLS) {
+		problems = append(problems, model.Problem{
+			Code: "tls_hosts_unknown", Message: "could not report the state of every TLS host; contact an operator",
+		})
+	}
+	return problems
+}
+
+// LiveRefusals returns the distinct failures that nodes report for zones of the live version.
+func (r *Saved) LiveRefusals() (blame []nodeproto.Blame) {
+	for _, n := range r.Nodes {
+		switch ack, e := n.Acked, n.LastError; {
+		case r.Live == nil || ack == nil:
+		case ack.Version != r.Live.Version && e != nil && e.Version == r.Live.Version:
+			blame = append(blame, nodeproto.ParseBlame(e.Message)...)
+		case ack.Version == r.Live.Version && ack.FailedHosts != nil:
+			for _, h := range ack.FailedHosts.Hosts {
+				blame = append(blame, nodeproto.Blame{Host: h.Host, Message: h.Title() + ": " + h.Message})
+			}
+		}
+	}
+	slices.SortFunc(blame, func(a, b nodeproto.Blame) int {
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Message, b.Message))
+	})
+	return slices.Compact(blame)
+}

@@ -1,0 +1,205 @@
+package build
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Undone describes the earlier attempts to publish edits that are pending again.
+type Undone struct {
+	Attempts  []string // their IDs
+	How       string   // rolled_back or reverted, if one was served and then undone
+	version   uint64   // the version that was undone
+	reason    string   // why it was undone, if known
+	Rejection string   // why nodes or automatic publishing refused the zone, if they did
+	Code      string   // the problem code of the rejection
+	OnTrial   bool     // an open rollout contains some of the edits
+	Vetoed    bool     // they were rolled back, or an operator reverted their trial
+	Cancelled bool     // an operator aborted the rollout
+}
+
+// Values of Undone.How.
+const (
+	undoneRolledBack = "rolled_back"
+	undoneReverted   = "reverted"
+)
+
+// Codes of the problems of zones that nodes or replay refused.
+const (
+	CodeZoneRejected  = "zone_rejected"
+	CodeImpactHarmful = "impact_harmful"
+)
+
+func (u Undone) message() string {
+	if u.How == undoneReverted {
+		return fmt.Sprintf("repeats a change that was reverted in the trial of version %d", u.version)
+	}
+	return fmt.Sprintf("repeats a change that was rolled back from version %d", u.version)
+}
+
+// Problem is message with the reason and the remedy.
+func (u Undone) Problem() string {
+	text := "the saved zone " + u.message()
+	if u.reason != "" {
+		text += " (" + u.reason + ")"
+	}
+	return text + "; fix the change or discard it"
+}
+
+// AttemptsOf returns an attempt for each zone that differs between before and after.
+func AttemptsOf(before, after *snapshot.Snapshot) (attempts []model.ZoneAttempt, err error) {
+	for _, c := range model.ChangedZones(before, after) {
+		a := model.ZoneAttempt{ID: model.NewID(), Zone: c.Zone, Version: after.Meta().Version}
+		if a.Edits, err = edits.Fingerprints(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
+			return nil, err
+		}
+		attempts = append(attempts, a)
+	}
+	return attempts, nil
+}
+
+// FindUndone returns the selected zones of c whose pending edits have been attempted before.
+func (s *Builder) FindUndone(ctx context.Context, c *snapshot.Composition, only *Selection) (map[zone.ID]Undone, error) {
+	type change struct {
+		live, served *zone.Zone
+		edits        edits.Set
+		fingerprints []byte
+	}
+	var ids []zone.ID
+	pending := map[zone.ID]*change{}
+	for z := range c.Selected() {
+		if z.Pending && !z.Held && only.Includes(cmp.Or(z.Saved, z.Live), z.Workspace) {
+			ids, pending[z.ID] = append(ids, z.ID), &change{live: z.Live, served: z.Served}
+		}
+	}
+	attempts, err := s.store.ZoneAttempts(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	found := map[zone.ID]Undone{}
+	outcomes := map[barrier.RolloutID]rollout.Outcome{}
+	for _, a := range attempts {
+		z := pending[a.Zone]
+		if z.edits == nil {
+			if z.edits, err = edits.Between(z.live, z.served); err != nil {
+				return nil, err
+			}
+			if z.fingerprints, err = edits.Fingerprints(z.live, z.served); err != nil {
+				return nil, err
+			}
+		}
+		// A further edit can remove the harm that replay predicted, so that needs an exact match.
+		exact := bytes.Equal(z.fingerprints, a.Edits)
+		some, all := z.edits.Repeats(a.Edits)
+		if !some {
+			continue
+		}
+		ro, known := outcomes[a.Rollout]
+		if !known {
+			ro, err = s.rollouts.Outcome(ctx, a.Rollout)
+			if err != nil {
+				return nil, err
+			}
+			outcomes[a.Rollout] = ro
+		}
+		u := found[a.Zone]
+		u.Attempts = append(u.Attempts, a.ID)
+		switch {
+		case a.Withheld:
+			if exact {
+				u.Code, u.Rejection = CodeImpactHarmful, "not published automatically because replay of recent traffic predicts harm: "+
+					a.Reason+"; edit the zone, or ask an operator to publish it"
+			}
+		case ro.Open():
+			u.OnTrial = true
+		case a.Rollout == "":
+			u.How, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
+			u.Vetoed = true
+		case ro.InterruptedByBake():
+		case ro.State == barrier.Reverted && !ro.NodeFailure() && !ro.BlamesOthers(cmp.Or(z.served, z.live).Name):
+			u.How, u.version, u.reason = undoneReverted, a.Version, ro.RevertReason(cmp.Or(z.served, z.live).Name)
+			_, byOperator := ro.DecidedByOperator()
+			u.Vetoed = u.Vetoed || byOperator
+		case ro.State == barrier.Aborted:
+			_, byOperator := ro.DecidedByOperator()
+			u.Cancelled = u.Cancelled || byOperator
+			if why := rollout.BlameFor(ro.Blame, z.served); all && why != "" {
+				u.Code, u.Rejection = CodeZoneRejected, fmt.Sprintf("nodes refused version %d because of this zone: %s", a.Version, why)
+			} else if why := rollout.PredictedHarm(ro.Harm, z.live, z.served); exact && why != "" {
+				u.Code, u.Rejection = CodeImpactHarmful, fmt.Sprintf("nodes refused version %d because replay of recent traffic predicts harm: %s", a.Version, why)
+			}
+		}
+		found[a.Zone] = u
+	}
+	return found, s.traceRolledBack(ctx, ids, found)
+}
+
+// maxTracedZones limits the history queries of one plan.
+const maxTracedZones = 100
+
+// traceRolledBack replaces the version that was live at each zone's rollback with the version that
+// introduced the change, if the history has it.
+func (s *Builder) traceRolledBack(ctx context.Context, ids []zone.ID, found map[zone.ID]Undone) error {
+	traced := 0
+	for _, id := range ids {
+		u := found[id]
+		if u.How != undoneRolledBack {
+			continue
+		}
+		if traced++; traced > maxTracedZones {
+			break
+		}
+		edit, err := LastEdit(ctx, s.store, []zone.ID{id}, u.version)
+		if err != nil {
+			return err
+		}
+		u.version = cmp.Or(edit.Version, u.version)
+		found[id] = u
+	}
+	return nil
+}
+
+// labelUndone marks changes that were undone as disruptive, and warns of those that nodes refused.
+func labelUndone(plan *snapshot.Plan, found map[zone.ID]Undone) {
+	for i := range plan.Zones {
+		z := &plan.Zones[i]
+		u := found[z.ID]
+		if u.How != "" {
+			z.Undone, z.Disruptive, plan.Disruptive = u.How, true, true
+			z.Lines = append(z.Lines, snapshot.Line{Kind: "zone", Text: u.message(), Disruptive: true})
+		}
+		if u.Rejection != "" {
+			plan.Warnings = append(plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: u.Code, Message: u.Rejection})
+		}
+	}
+}
+
+// VersionFinder finds the versions that changed a zone.
+type VersionFinder interface {
+	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)
+}
+
+// LastEdit returns the version that built a zone's content in the given version from its saved
+// rows. It returns the zero value if there is none.
+func LastEdit(ctx context.Context, store VersionFinder, ids []zone.ID, version uint64) (model.ZoneVersion, error) {
+	for {
+		last, err := store.LastZoneVersion(ctx, ids, version)
+		if errors.Is(err, model.ErrNotFound) {
+			return model.ZoneVersion{}, nil
+		}
+		if err != nil || last.RestoredFrom == 0 || last.RestoredFrom >= version {
+			return last, err
+		}
+		version = last.RestoredFrom
+	}
+}

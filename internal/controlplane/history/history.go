@@ -1,0 +1,77 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+)
+
+// maxHistoryZones limits the zones that a history names for each version.
+const maxHistoryZones = 10
+
+// VersionIndex relates versions to the workspaces that their zones belong to now.
+type VersionIndex interface {
+	// WorkspaceHistory lists the versions that changed a zone of ws, newest first.
+	WorkspaceHistory(ctx context.Context, ws string, p model.Page) ([]model.SnapshotRow, error)
+	// ChangedZones returns up to limit zones for each version in a range. An empty ws selects all.
+	ChangedZones(ctx context.Context, oldest, newest uint64, ws string, limit int) (map[uint64]model.VersionZones, error)
+}
+
+// History lists and prunes the stored versions.
+type History struct {
+	store Store
+	clock *model.Clock
+	audit *access.AuditLog
+
+	index      VersionIndex // may be nil
+	workspaces *access.Workspaces
+}
+
+// List lists snapshots, newest first. The page key is the version in decimal. The caller must be
+// an operator.
+func (s *History) List(ctx context.Context, p model.Principal, page model.Page) (model.Listing[model.SnapshotRow], error) {
+	if err := model.RequireOperator(p); err != nil {
+		return model.Listing[model.SnapshotRow]{}, err
+	}
+	page, err := model.CheckPage(page)
+	if err != nil {
+		return model.Listing[model.SnapshotRow]{}, err
+	}
+	rows, err := s.store.History(ctx, page)
+	if err != nil {
+		return model.Listing[model.SnapshotRow]{}, fmt.Errorf("reading the history: %w", err)
+	}
+	return model.NewListing(rows, page, model.VersionKey), nil
+}
+
+// ListWithZones is like List, and also returns the zones that each version changed. If workspace is
+// set, it considers only the zones of that workspace.
+func (s *History) ListWithZones(ctx context.Context, p model.Principal, workspace string, page model.Page) (l model.Listing[model.SnapshotRow], _ map[uint64]model.VersionZones, err error) {
+	var w model.Workspace
+	switch {
+	case s.index == nil:
+		err = cmp.Or(model.RequireOperator(p), model.ErrStoreUnsupported)
+	case workspace == "":
+		l, err = s.List(ctx, p, page)
+	default:
+		if w, err = s.workspaces.Workspace(ctx, p, workspace); err == nil {
+			l, err = s.listIn(ctx, w.ID, page)
+		}
+	}
+	if err != nil || len(l.Items) == 0 {
+		return l, nil, err
+	}
+	zones, err := s.index.ChangedZones(ctx, l.Items[len(l.Items)-1].Version, l.Items[0].Version, w.ID, maxHistoryZones)
+	return l, zones, err
+}
+
+func (s *History) listIn(ctx context.Context, workspace string, page model.Page) (l model.Listing[model.SnapshotRow], err error) {
+	if page, err = model.CheckPage(page); err != nil {
+		return l, err
+	}
+	rows, err := s.index.WorkspaceHistory(ctx, workspace, page)
+	return model.NewListing(rows, page, model.VersionKey), err
+}

@@ -1,0 +1,58 @@
+package history
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// actionAdopt is the audit log action for loading a lost version into the saved rows.
+const actionAdopt = "zone.adopt"
+
+// Adopt returns the changes that load a lost version into the saved rows of the zones in which it
+// differs from the database's live version.
+func (s *Restorer) Adopt(ctx context.Context, p model.Principal, saved *build.Saved) (*Restoration, error) {
+	version := saved.Lost.Activation.Version
+	r := &Restoration{Restorer: s, action: actionAdopt, Restored: Restored{Version: version}}
+	versionOf := func(zone.ID) uint64 { return version }
+	newOwner := func(z *zone.Zone) string { return r.adoptiveOwner(p, saved, z) }
+	if err := r.loadAll(ctx, p, saved.Old, saved.Lost.Snapshot, versionOf, newOwner); err != nil {
+		return nil, err
+	}
+	r.noteRemovedChildren(saved)
+	return r, nil
+}
+
+// adoptiveOwner chooses the workspace for a zone whose creation was lost. Snapshots do not record
+// workspaces, but only its parent's workspace can create a zone that is not delegated.
+func (r *Restoration) adoptiveOwner(p model.Principal, saved *build.Saved, z *zone.Zone) string {
+	if parent := saved.ParentOf(z.Name); parent.Zone != nil {
+		if served := saved.Lost.Snapshot.Zone(parent.Zone.ID); served != nil && !delegates(served, z.Name) {
+			return parent.Workspace
+		}
+	}
+	r.Notes = append(r.Notes, fmt.Sprintf("the database has lost which workspace created %s, so it is now in %s", z.Name, p.WorkspaceName))
+	return p.Workspace
+}
+
+// noteRemovedChildren warns of removals that may have been withdrawals of consent, which snapshots
+// do not record.
+func (r *Restoration) noteRemovedChildren(saved *build.Saved) {
+	for _, z := range saved.Lost.Snapshot.Delta(saved.Old).Removed {
+		if parent := saved.ParentOf(z.Name); parent.Zone != nil && parent.Workspace != saved.Find(z.ID).Workspace {
+			r.Notes = append(r.Notes, fmt.Sprintf("%s is deleted, but may have consent again; if it was withdrawn, run gdn zone consent rm %s", z.Name, z.Name))
+		}
+	}
+}
+
+func delegates(parent *zone.Zone, child zone.Name) bool {
+	for _, r := range parent.Records {
+		if r.Type == zone.TypeNS && r.Name != parent.Name && child.Under(r.Name) {
+			return true
+		}
+	}
+	return false
+}

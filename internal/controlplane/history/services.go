@@ -1,0 +1,39 @@
+// Package history lists, compares and prunes versions, shows the plan of the saved zones, and loads
+// published content back into them. It publishes nothing.
+package history
+
+import (
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+)
+
+// Config holds what this package needs.
+type Config struct {
+	Store    Store
+	Versions VersionIndex // may be nil
+	Clock    *model.Clock
+}
+
+// Services holds the parts of this package that others use.
+type Services struct {
+	History     *History
+	ZoneHistory *ZoneHistory
+	Reviewer    *Reviewer
+	Restorer    *Restorer
+}
+
+// New connects the parts of this package. It does not access the store.
+func New(c Config, a access.Services, l live.Services, zones *edit.Zones, previews *rollout.Previews, builder *build.Builder) Services {
+	var s Services
+	s.Restorer = &Restorer{store: c.Store, audit: a.Audit, zones: zones}
+	s.History = &History{store: c.Store, index: c.Versions, clock: c.Clock, audit: a.Audit, workspaces: a.Workspaces}
+	s.ZoneHistory = &ZoneHistory{
+		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: s.Restorer,
+	}
+	s.Reviewer = &Reviewer{store: c.Store, versions: l.Versions, builder: builder, previews: previews, zoneHistory: s.ZoneHistory}
+	return s
+}

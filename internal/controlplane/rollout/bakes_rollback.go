@@ -1,0 +1,93 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// rollBack carries out rollback i of the bake.
+func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) error {
+	if b.clock.DatabaseNow().Before(state.retryAt) {
+		return nil
+	}
+	wanted := o.stored.Bake.Rollbacks[i]
+	var version uint64
+	c, err := b.submitRollback(ctx, o, state, i)
+	refused := err == nil && c.State.Final() && c.State != change.Published
+	switch {
+	case err != nil:
+		state.retryAt = b.clock.DatabaseNow().Add(bakeRetry)
+		b.log.Error("a bake found harm but could not roll back; will retry", "rollout", o.ID, "error", err)
+	case c.State != change.Published && c.Reason != nil:
+		err = c.Reason
+	case c.State != change.Published:
+		err = errors.New("the rollback is waiting for its turn")
+	case c.Reason == nil: // otherwise later changes had left nothing to undo
+		version = c.Version
+	}
+	rows, stored := b.rolloutRow(ctx, o.rollout)
+	if stored != nil {
+		return stored
+	}
+	var event string
+	stored = b.store.UpdateObservation(ctx, o.ID, func(observation *Observation, results *RolloutEvidence) {
+		o.complete(results)
+		if event = results.Bake.Attempted(i, version, err, refused); event != "" && len(rows) > 0 {
+			observation.Event = b.events.event(rows[0], event, barrier.ReasonFailed, wanted.Reason)
+		}
+	})
+	if stored == nil && event != "" {
+		b.log.Warn("a bake found harm", "rollout", o.ID, "result", event, "zones", wanted.Zones, "reason", wanted.Reason, "error", err)
+	}
+	return stored
+}
+
+// bakeHarm describes the harm to a zone, with the flags that would accept it.
+func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
+	text := evidence.HarmTo(zoneName, findings)
+	for i, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
+		if i == 0 {
+			text += "; if that is intended, pass --accept-rolled-back"
+		}
+		text += " --accept=" + e.Accept
+	}
+	return text
+}
+
+// submitRollback queues the change that undoes the rollout's edits to the harmed zones and keeps
+// later ones. Every call for one rollback returns the same change.
+func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i int) (*change.Change, error) {
+	r := o.stored.Bake.Rollbacks[i]
+	message := fmt.Sprintf("bake of v%d: %s", o.rollout.Version, strings.Join(strings.Fields(r.Reason), " "))
+	c := change.New(b.clock.DatabaseNow(), model.Principal{}, change.KindRollback, safetext.Clip(message, model.MaxMessage))
+	c.Method = EncodeRequest(&RolloutRequest{Mode: RolloutDirect})
+	c.Urgent, c.Consent, c.Scope = true, change.Consent{Disruption: true, RolledBack: true}, strings.Join(r.Zones, " ")
+	for _, text := range r.Zones {
+		name, err := zone.ParseName(text)
+		if err != nil {
+			return nil, err
+		}
+		var ids []zone.ID
+		for _, z := range state.zones[text] {
+			ids = append(ids, z.id)
+		}
+		owners, err := b.store.ZoneOwners(ctx, ids)
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range ids {
+			c.AddZone(change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
+				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings)})
+		}
+	}
+	return b.queue.Submit(ctx, c, model.Replay{Key: fmt.Sprintf("bake/%s/%d", o.ID, i)})
+}

@@ -1,0 +1,114 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// bakedZone tracks how much of a baking change is still live in one zone.
+type bakedZone struct {
+	id   zone.ID
+	undo []change.Edit // the edits that undo the change
+	hash string        // of the zone that the change published
+	seen *zone.Zone    // the live zone that was last compared
+
+	replaced bool // a rollback would find nothing to undo
+	dnsOnly  bool // a rollback would undo nothing that can affect HTTP, although the change could
+}
+
+// newBakedZone describes a change from before to after. Either may be nil.
+func newBakedZone(id zone.ID, before, after *zone.Zone) (*bakedZone, error) {
+	undo, err := change.Between(after, before)
+	return &bakedZone{id: id, undo: undo, hash: change.ZoneHash(after), seen: after}, err
+}
+
+// follow compares the change with the live zone, which may be nil, as its rollback would.
+func (z *bakedZone) follow(live *zone.Zone) {
+	z.seen, z.replaced, z.dnsOnly = live, false, false
+	if change.ZoneHash(live) == z.hash {
+		return
+	}
+	// If the zone cannot be compared, it stays watched.
+	if left, _, err := change.Fit(z.undo, change.ItemsOf(live), change.Edit.Merge); err == nil {
+		z.replaced = live == nil || len(left) == 0
+		z.dnsOnly = slices.ContainsFunc(z.undo, affectsHTTP) && !slices.ContainsFunc(left, affectsHTTP)
+	}
+}
+
+// affectsHTTP reports whether an edit can change a response or the address of an origin.
+func affectsHTTP(e change.Edit) bool {
+	return !e.IsRecords() || e.Type.Proxiable() || uint16(e.Type) == dns.TypeNS || uint16(e.Type) == dns.TypeDNAME
+}
+
+// follow compares the bake's zones with the live version, and reports whether any has changed.
+func (s *bake) follow(live *snapshot.Snapshot, generation uint64) (changed bool) {
+	if generation <= s.generation {
+		return false
+	}
+	s.generation = generation
+	for _, zones := range s.zones {
+		for _, z := range zones {
+			if now := live.Zone(z.id); now != z.seen {
+				z.follow(now)
+				changed = true
+			}
+		}
+	}
+	return changed
+}
+
+// replaced returns the zones in which later publications have replaced the whole change, and those
+// in which they have replaced all that can affect HTTP.
+func (s *bake) replaced() (whole []string, http map[string]bool) {
+	http = map[string]bool{}
+	for name, zones := range s.zones {
+		if !slices.ContainsFunc(zones, func(z *bakedZone) bool { return !z.replaced }) {
+			whole = append(whole, name)
+		} else if len(zones) == 1 && zones[0].dnsOnly {
+			http[name] = true
+		}
+	}
+	slices.Sort(whole)
+	return whole, http
+}
+
+// warn notes the zones that the bake no longer protects. late means that a node has stopped
+// reporting. The messages are for a zone's workspace, so they name no node and no other zone.
+func (s *bake) warn(version uint64, status *evidence.BakeStatus, late bool) {
+	s.warnings = map[zone.ID]model.Problem{}
+	add := func(names []string, code, text string) {
+		for _, name := range names {
+			for _, z := range s.zones[name] {
+				s.warnings[z.id] = model.Problem{Zone: name, Code: code, Message: fmt.Sprintf("the bake of version %d %s", version, text)}
+			}
+		}
+	}
+	if late {
+		add(s.watched(status), "bake_incomplete", "lacks the reports of at least one node, so it can miss harm until it ends at "+status.Until.Format(time.RFC3339))
+	}
+	add(status.Republished, "bake_stopped", "stopped early, because a later publication replaced its change to this zone")
+	for _, r := range status.Rollbacks {
+		if r.Done && r.Error != "" && len(r.Zones) == 1 { // a refused rollback of several zones is split
+			add(r.Zones, "bake_failed", "found harm, but could not roll this zone back; fix the zone, or ask an operator")
+		}
+	}
+}
+
+// WarningsOf reports a bake of the zone that has stopped early, until its period ends.
+func (b *Bakes) WarningsOf(id zone.ID) []model.Problem {
+	if all := b.warnings.Load(); all != nil {
+		if w, ok := (*all)[id]; ok {
+			return []model.Problem{w}
+		}
+	}
+	return nil
+}

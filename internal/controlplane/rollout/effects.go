@@ -1,0 +1,128 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// Sides holds the live snapshot, which may be nil, and the one that would replace it.
+type Sides struct{ Live, Next *snapshot.Snapshot }
+
+// EffectsOf returns the effects of changing the given zones, harmful ones first.
+func EffectsOf(effects []evidence.ImpactEffect, zones []snapshot.ZoneChange) []evidence.ImpactEffect {
+	return slices.DeleteFunc(slices.Clone(effects), func(e evidence.ImpactEffect) bool {
+		return !slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return z.Name.String() == e.Zone })
+	})
+}
+
+// Unaccepted returns the harmful effects that accepted does not cover.
+func Unaccepted(effects []evidence.ImpactEffect, accepted []string) []evidence.ImpactEffect {
+	return slices.DeleteFunc(slices.Clone(effects), func(e evidence.ImpactEffect) bool { return !e.Harmful || evidence.Accepts(accepted, &e) })
+}
+
+// dependentName replaces the name of an effect on another zone.
+const dependentName = "a name that depends on this zone"
+
+// Conceal returns the effects as the workspace of their zones may see them. An alias or a parent zone
+// can belong to another workspace.
+func (s Sides) Conceal(effects []evidence.ImpactEffect, zones []snapshot.ZoneChange) []evidence.ImpactEffect {
+	effects = slices.Clone(effects)
+	for i := range effects {
+		e := &effects[i]
+		if !slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool {
+			return z.Name.String() == e.Zone && (hasName(model.ZoneIn(s.Live, z.ID), e.Name) || hasName(model.ZoneIn(s.Next, z.ID), e.Name))
+		}) {
+			e.Name, e.Type, e.Cause, e.Example = dependentName, "", "", ""
+		}
+	}
+	return effects
+}
+
+// concealImpact returns what a token that may publish the zones may see of a replay.
+func (s Sides) concealImpact(impact *Impact, zones []snapshot.ZoneChange) *Impact {
+	out := *impact
+	out.Effects, out.Hosts, out.Missing = s.Conceal(impact.Effects, zones), nil, nil
+	for range impact.Missing {
+		out.Missing = append(out.Missing, evidence.MissingNode{Node: "a node", Reason: "did not replay"})
+	}
+	return &out
+}
+
+// MarkHarm marks the zones of a plan for which replay predicts harm as disruptive.
+func MarkHarm(plan *snapshot.Plan, effects []evidence.ImpactEffect) {
+	for i := range plan.Zones {
+		z := &plan.Zones[i]
+		if own := Unaccepted(EffectsOf(effects, plan.Zones[i:i+1]), nil); len(own) > 0 {
+			z.Disruptive, plan.Disruptive = true, true
+			z.Lines = append(slices.Clip(z.Lines), snapshot.Line{Kind: "traffic", Text: "replay predicts " + plural.Count(len(own), "harmful effect"), Disruptive: true})
+		}
+	}
+}
+
+// ScrutinyOf returns what must follow the replay of a zone's safe change.
+func (s Sides) ScrutinyOf(z snapshot.ZoneChange, impact *Impact) Scrutiny {
+	live, name := model.ZoneIn(s.Live, z.ID), z.Name.String()
+	at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == name })
+	var seen evidence.ZoneCoverage
+	if at >= 0 {
+		seen = impact.Zones[at]
+	} else if n := len(impact.Zones); n == evidence.MaxEffects { // it has been cut off, and is no worse than the last
+		seen = impact.Zones[n-1]
+	}
+	blind := impact.Nodes == 0 || seen.OptedOut || slices.Contains(impact.Unreplayed, name)
+	beyondDNS := func(l snapshot.Line) bool { return l.Kind != "dns" }
+	switch {
+	case seen.NeedsTrial, changesBackends(live, s.Next.Zone(z.ID)), blind && live != nil && (z.Disruptive || slices.ContainsFunc(z.Lines, beyondDNS)):
+		return NeedsTrial
+	case z.Disruptive && seen.Samples == 0:
+		return needsBake
+	}
+	return ReplayOnly
+}
+
+// WithTrials sets NeedsTrial for the zones that need one for a reason that nodes do not report.
+func (s Sides) WithTrials(impact *Impact, zones []snapshot.ZoneChange) *Impact {
+	for _, z := range zones {
+		at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == z.Name.String() })
+		if at >= 0 && s.ScrutinyOf(z, impact) == NeedsTrial {
+			impact.Zones[at].NeedsTrial = true
+		}
+	}
+	return impact
+}
+
+// CoverageOf describes how much of a replay concerned the zones. It names no node.
+func CoverageOf(impact *Impact, zones []snapshot.ZoneChange) string {
+	if impact.Nodes == 0 {
+		return "no node could replay the change"
+	}
+	var samples uint64
+	listed := 0
+	for _, c := range impact.Zones {
+		if slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return z.Name.String() == c.Zone }) {
+			samples, listed = samples+c.Samples, listed+1
+		}
+	}
+	text := fmt.Sprintf("%d of %s replayed", impact.Nodes, plural.Count(impact.Nodes+len(impact.Missing), "node"))
+	if listed < len(zones) {
+		return text + " the change"
+	}
+	return text + " " + plural.Count(int(samples), "sample")
+}
+
+// FindingsFor returns the effects with which the author can accept a trial's harmful findings.
+func FindingsFor(zoneName string, trial *evidence.HealthAssessment) (effects []evidence.ImpactEffect) {
+	for _, f := range cmp.Or(trial, new(evidence.HealthAssessment)).Findings {
+		if f.Zone == zoneName && f.Effect != nil && f.Effect.Harmful &&
+			!slices.ContainsFunc(effects, func(e evidence.ImpactEffect) bool { return e.ID == f.Effect.ID }) {
+			effects = append(effects, *f.Effect)
+		}
+	}
+	return effects
+}

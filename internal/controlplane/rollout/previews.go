@@ -1,0 +1,275 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/watch"
+	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// Limits on previews.
+const (
+	maxPreviews     = 4    // at a time in one control plane; more wait
+	maxPreviewNodes = 1000 // the first active nodes by name
+	// previewTimeout is the time allowed for a small preview. Each MiB adds a second.
+	previewTimeout  = 6 * time.Second
+	previewLifetime = 2 * time.Minute
+	previewPoll     = 50 * time.Millisecond
+)
+
+// Previews has nodes replay recent traffic against a change that is not published.
+type Previews struct {
+	store    Store
+	clock    *model.Clock
+	keys     *live.Keys
+	waiters  *live.Waiters
+	nodes    *fleet.Nodes
+	presence *fleet.Presence
+	evidence *Evidence
+
+	open       watch.Value[[]Observation] // never nil
+	refreshing sync.Mutex
+	slots      chan struct{} // semaphore for previews
+	waiting    atomic.Int64  // long polls for previews
+	workspaces sync.Map      // the semaphore of each workspace
+	replayers  replayers
+	laggards   laggards
+}
+
+// refresh reads the open observations and wakes the nodes that wait for previews.
+func (s *Previews) refresh(ctx context.Context) ([]Observation, error) {
+	s.refreshing.Lock()
+	defer s.refreshing.Unlock()
+	open, err := s.store.OpenObservations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	previews := slices.DeleteFunc(slices.Clone(open), func(o Observation) bool { return !o.Preview })
+	if !slices.EqualFunc(*s.open.Load(), previews, func(a, b Observation) bool { return a.ID == b.ID }) {
+		s.open.Store(&previews)
+	}
+	return open, nil
+}
+
+// PendingPreviews returns the previews that a node should replay. It waits up to limit for the list
+// to differ from seen.
+func (s *Previews) PendingPreviews(ctx context.Context, p model.Principal, seen string, limit time.Duration) (PendingPreviews, error) {
+	if err := model.RequireNode(p); err != nil {
+		return PendingPreviews{}, err
+	}
+	s.laggards.forgive(p.NodeID)
+	defer s.waiting.Add(-1)
+	if n := s.waiting.Add(1); n > 2*maxPreviewNodes || n > maxPreviewNodes && !s.isReplayer(ctx, p.NodeID) {
+		return PendingPreviews{Standby: true}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for {
+		var pending PendingPreviews
+		list := s.open.Load()
+		for _, o := range slices.Backward(*list) {
+			if slices.Contains(o.Nodes, p.NodeID) {
+				pending.IDs = append(pending.IDs, o.ID)
+			}
+		}
+		if pending.Seen = strings.Join(pending.IDs, "."); pending.Seen != seen {
+			return pending, nil
+		}
+		select {
+		case <-s.open.Changed(list):
+		case <-ctx.Done():
+			return pending, nil
+		case <-s.waiters.Stopping():
+			return pending, nil
+		}
+	}
+}
+
+// replayers caches the nodes that are asked to replay. In a larger fleet the others do not wait for
+// previews, which would double the number of connections.
+type replayers struct {
+	mu     sync.Mutex
+	ids    map[string]bool
+	readAt time.Time
+}
+
+func (s *Previews) isReplayer(ctx context.Context, nodeID string) bool {
+	r := &s.replayers
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.readAt) > time.Minute {
+		nodes, _ := s.nodes.Active(ctx) // without the store there are no previews either
+		r.ids, r.readAt = map[string]bool{}, time.Now()
+		for _, n := range nodes[:min(len(nodes), maxPreviewNodes)] {
+			r.ids[n.ID] = true
+		}
+	}
+	return r.ids[nodeID]
+}
+
+// SignedPreview returns a preview to a node that was asked to replay it, or ErrNotFound.
+func (s *Previews) SignedPreview(ctx context.Context, p model.Principal, id string) (string, error) {
+	if terms, err := s.evidence.Terms(ctx, p, id); err != nil || terms.Done {
+		return "", cmp.Or(err, fmt.Errorf("preview %.80q: %w", id, model.ErrNotFound))
+	}
+	return s.store.SignedPreview(ctx, id)
+}
+
+// CodeImpactUnknown is the code of the problem that a required replay was not possible.
+const CodeImpactUnknown = "impact_unknown"
+
+// NeedsReplay reports whether require_replay applies before publishing. Rollouts replay during
+// their vote.
+func (h *Method) NeedsReplay() bool {
+	return h.Policy.RequiresReplay() && !h.Coordinated() && !h.AcceptImpact
+}
+
+// NoReplay says that no node has replayed a change.
+func NoReplay(impact *Impact) string {
+	return fmt.Sprintf("the cluster requires replay, but no node replayed the change (%s %s); "+
+		"use --accept-impact to publish without it", impact.Missing[0].Node, impact.Missing[0].Reason)
+}
+
+// Replay is replayNow for a request. It waits until the control plane, and the workspace unless that
+// is empty, has room for another preview.
+func (s *Previews) Replay(ctx context.Context, workspace string, change Sides) (*Impact, error) {
+	turns := []chan struct{}{s.slots}
+	if workspace != "" {
+		own, _ := s.workspaces.LoadOrStore(workspace, make(chan struct{}, 1))
+		turns = []chan struct{}{own.(chan struct{}), s.slots}
+	}
+	for _, turn := range turns {
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-turn }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	impact, err := s.replayNow(ctx, change)
+	if errors.Is(err, seal.ErrPreviewTooLarge) {
+		return nil, model.Malformed("", "impact", "impact_unavailable", "%v (%d MiB); select fewer zones", seal.ErrPreviewTooLarge, seal.MaxPreview>>20)
+	}
+	return impact, err
+}
+
+// ReplayIfPossible is replayNow for the publisher. If there can be no preview, all nodes are missing.
+func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact, error) {
+	impact, err := s.replayNow(ctx, change)
+	for _, cause := range []error{seal.ErrPreviewTooLarge, model.ErrStoreUnsupported} {
+		if errors.Is(err, cause) {
+			return &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}}, nil
+		}
+	}
+	return impact, err
+}
+
+// replayNow sends the difference between two snapshots to the nodes and merges their results.
+func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error) {
+	if change.Live == nil || change.Live.ContentHash() == change.Next.ContentHash() {
+		return new(Impact), nil
+	}
+	members, err := s.ask(ctx, Observation{ID: model.NewID()}, change, maxPreviewNodes)
+	if err != nil {
+		return nil, fmt.Errorf("replaying traffic: %w", err)
+	}
+	return mergeImpact(members), nil
+}
+
+// ask sends a preview to up to limit nodes, and returns every active node with its report.
+func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit int) ([]evidence.Member, error) {
+	nodes, err := s.nodes.Active(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o.CreatedAt, o.Open, o.Preview = s.clock.DatabaseNow(), true, true
+	members := make([]evidence.Member, len(nodes))
+	for i, n := range nodes {
+		switch members[i].Name = n.Name; {
+		case n.Acked == nil:
+			members[i].Missing = "has not connected yet"
+		case !fleet.HasFeature(&n, feature.TrafficEvidence):
+			members[i].Missing = olderNode
+		case s.presence.Unreachable(&n):
+			members[i].Missing = "is unreachable"
+		case i >= maxPreviewNodes || len(o.Nodes) == limit:
+			members[i].Missing = fmt.Sprintf("was not asked: the limit is %d nodes", limit)
+		default:
+			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
+		}
+	}
+	preview := seal.Preview{ID: o.ID, IssuedAt: s.clock.Now()}
+	preview.Changed, preview.Removed = change.Next.Changes(change.Live)
+	signed, err := seal.SignPreview(s.keys.Signing, preview)
+	if err != nil {
+		return nil, err
+	}
+	reports, err := s.collect(ctx, o, signed)
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range nodes {
+		if r, ok := reports[n.ID]; ok {
+			members[i].Report, members[i].Missing = &r.Evidence, "failed: "+r.Evidence.Error
+		}
+	}
+	return members, nil
+}
+
+// collect stores a preview until its nodes have reported or time runs out. One with a bake stays.
+func (s *Previews) collect(ctx context.Context, o Observation, signed string) (map[string]EvidenceReport, error) {
+	if err := s.store.AddPreview(ctx, o, signed); err != nil {
+		return nil, err
+	}
+	if o.Terms.BakeMS == 0 {
+		defer func() {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), model.FlushTimeout)
+			defer cancel()
+			_ = s.store.DeletePreview(ctx, o.ID) // otherwise it expires
+		}()
+	}
+	if _, err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	began, limit := time.Now(), previewTimeout+time.Duration(len(signed)>>20)*time.Second
+	for pause := previewPoll / 8; wait.Sleep(ctx, pause); pause = min(pause*3/2, previewPoll) {
+		_, reports, err := s.store.ObservedEvidence(ctx, o.ID)
+		if err != nil {
+			return nil, err
+		}
+		if s.laggards.enough(o.Nodes, reports, time.Since(began), limit) {
+			return reports, nil
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// ReplayFor replays a plan for someone who may publish it, and marks the harm in the plan. The
+// result also says which zones a safe change would try.
+func (s *Previews) ReplayFor(ctx context.Context, p model.Principal, change Sides, plan *snapshot.Plan) (impact *Impact, err error) {
+	if !model.IsTenant(p) {
+		impact, err = s.Replay(ctx, "", change)
+	} else if impact, err = s.Replay(ctx, p.Workspace, change); err == nil {
+		impact = change.concealImpact(impact, plan.Zones)
+	}
+	if err != nil {
+		return nil, err
+	}
+	MarkHarm(plan, impact.Effects)
+	return change.WithTrials(impact, plan.Zones), nil
+}

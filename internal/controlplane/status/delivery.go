@@ -1,0 +1,61 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Delivery counts the nodes that have reported that they serve some published zones, out of the
+// nodes that should.
+type Delivery struct{ Serving, Nodes int }
+
+// message describes the delivery of a configuration that has no unpublished changes.
+func (d Delivery) message() string {
+	switch {
+	case d.Nodes == 0:
+		return "Everything you have saved is published, but no node is connected."
+	case d.Serving < d.Nodes:
+		return fmt.Sprintf("Everything you have saved is published. Nodes that serve it: %d of %d.", d.Serving, d.Nodes)
+	}
+	return MessagePublished
+}
+
+// delivery counts the nodes that serve the live content of p's zones, or of those among them in
+// only. A node on another version counts if that differs only in other zones.
+func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection) (Delivery, error) {
+	nodes, err := s.presence.Expected(ctx, s.cohort, saved.Nodes)
+	d, live := Delivery{Nodes: len(nodes)}, saved.Live
+	if err != nil || live == nil {
+		return d, err
+	}
+	others := map[uint64]int{} // nodes by version
+	for ack := range s.presence.LastReports(nodes) {
+		switch {
+		case ack.ContentHash == live.ContentHash:
+			d.Serving++
+		case s.queue != nil && ack.Version != 0 && ack.Version != live.Version && ack.Epoch == live.Epoch && !saved.Recovering():
+			others[ack.Version]++ // the history describes this version
+		}
+	}
+	for version, n := range others {
+		differing, err := s.queue.ZonesBetween(ctx, p.Workspace, version, live.Version)
+		if err != nil {
+			return d, err
+		}
+		if !slices.ContainsFunc(differing, func(z change.ZoneRef) bool { return inStatus(p, only, z) }) {
+			d.Serving += n
+		}
+	}
+	return d, nil
+}
+
+// inStatus reports whether p's status, limited to only, covers a zone.
+func inStatus(p model.Principal, only *build.Selection, z change.ZoneRef) bool {
+	return z.Workspace == p.Workspace && model.ScopeCovers(p.Scope, z.Name) && only.Includes(&zone.Zone{ID: z.ID}, z.Workspace)
+}

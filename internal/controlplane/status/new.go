@@ -1,0 +1,47 @@
+// Package status reports whether saved zones are valid, published and served.
+package status
+
+import (
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+)
+
+// Store names workspaces.
+type Store interface {
+	WorkspaceByID(ctx context.Context, id string) (model.Workspace, error)
+}
+
+// QueueReader reads the queue's changes.
+type QueueReader interface {
+	Backlog(ctx context.Context) (*change.Backlog, error)
+	// ZonesBetween returns the zones of a workspace, including deleted ones, that were changed on the
+	// way from the common ancestor of two versions to either of them.
+	ZonesBetween(ctx context.Context, workspace string, a, b uint64) ([]change.ZoneRef, error)
+	// FailedUpdates returns each zone's last dynamic update that has failed or was reverted since a time.
+	// An empty workspace selects all.
+	FailedUpdates(ctx context.Context, workspace string, since time.Time) ([]*change.Change, error)
+}
+
+// Config holds what a Status needs.
+type Config struct {
+	Store  Store
+	Cohort model.Cohort // may be nil
+	Queue  QueueReader  // may be nil
+	Clock  *model.Clock
+}
+
+// New returns a Status. It does not access the store.
+func New(c Config, a access.Services, f fleet.Services, r rollout.Services, builder *build.Builder, auto *publish.AutoPublisher) *Status {
+	return &Status{
+		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
+		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
+	}
+}

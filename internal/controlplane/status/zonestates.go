@@ -1,0 +1,172 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// MaxZoneStates limits ZoneStates.Items.
+const MaxZoneStates = 1000
+
+// ZoneStates describes the zones of one workspace.
+type ZoneStates struct {
+	// Items lists zones with problems first, then pending zones, zones with warnings and the rest.
+	Items  []model.ZoneState
+	Counts map[string]int // by state, including zones that do not fit in Items
+	// Unconsented lists the published zones of other workspaces that lack the consent of a parent
+	// zone. An operator sees all of them, and a member those below the workspace's zones.
+	Unconsented []model.Problem
+
+	drafts  map[zone.ID]zoneDraft
+	blocked bool
+}
+
+// zoneDraft describes the unpublished edits of a zone.
+type zoneDraft struct {
+	workspace string
+	pending   bool // there are some
+	valid     bool // nothing is known against them
+	onTrial   bool // an open rollout contains some of them
+}
+
+func urgency(z *model.ZoneState) int {
+	switch {
+	case len(z.Problems) > 0:
+		return 0
+	case z.State != model.ZoneLive:
+		return 1
+	case len(z.Warnings) > 0:
+		return 2
+	}
+	return 3
+}
+
+// zoneStates describes p's zones, or those among them in only. It validates them against the live
+// zones of other workspaces, so that their pending edits neither affect the result nor show in it.
+// The caller must hold a build slot.
+func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection) (*ZoneStates, error) {
+	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]zoneDraft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
+	var ranked [4][]model.ZoneState
+	err := s.eachZoneState(ctx, p, saved, &build.Selection{Workspace: p.Workspace}, only, func(st model.ZoneState, d zoneDraft) {
+		if states.Counts[st.State]++; d.pending {
+			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid
+		}
+		if group := &ranked[urgency(&st)]; len(*group) < MaxZoneStates {
+			*group = append(*group, st)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, group := range ranked {
+		slices.SortStableFunc(group, func(a, b model.ZoneState) int { return a.Name.Compare(b.Name) })
+		states.Items = append(states.Items, group[:min(len(group), MaxZoneStates-len(states.Items))]...)
+	}
+	return states, nil
+}
+
+// eachZoneState calls visit for each zone in both own and only. The other zones count as published.
+func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *build.Saved, own, only *build.Selection, visit func(model.ZoneState, zoneDraft)) error {
+	contested := saved.Contested(own, own, "unverified zones of several workspaces claim the name") // only if own is nil
+	uncontested := func(z *zone.Zone, workspace string) bool {
+		_, out := contested[z.ID]
+		return !out && own.Includes(z, workspace)
+	}
+	built := s.builder.Compose(saved, snapshot.Sources{Saved: uncontested, HoldBroken: true}, p.Operator)
+	attempted, err := s.builder.FindUndone(ctx, built, only)
+	if err != nil {
+		return err
+	}
+	updates, err := s.failedUpdates(ctx, own)
+	if err != nil {
+		return err
+	}
+	held := map[zone.ID][]snapshot.Problem{}
+	for _, h := range built.Held() {
+		held[h.ID] = h.Problems
+	}
+	refusals := saved.LiveRefusals()
+	for _, e := range saved.ExcludedIn(own.Includes) {
+		if only.Includes(e.Zone, e.Workspace) && model.ScopeCovers(p.Scope, e.Zone.Name) {
+			st := model.ZoneState{ID: e.Zone.ID, Name: e.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{e.Problem}}
+			if p.Scope != nil {
+				build.ConcealProblems(st.Problems)
+			}
+			visit(st, zoneDraft{workspace: e.Workspace, pending: true})
+		}
+	}
+	for id, problem := range contested {
+		if in := saved.Find(id); only.Includes(in.Zone, in.Workspace) {
+			visit(model.ZoneState{ID: id, Name: in.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{problem}}, zoneDraft{workspace: in.Workspace, pending: true})
+		}
+	}
+	unverified := map[zone.ID]bool{}
+	for _, c := range saved.UnverifiedIn(own) {
+		unverified[c.Zone] = true
+	}
+	for z := range built.Selected() {
+		if !only.Includes(cmp.Or(z.Saved, z.Live), z.Workspace) || !model.ScopeCovers(p.Scope, z.Name()) || saved.Excluded[z.ID] != nil {
+			continue
+		}
+		st := model.ZoneState{ID: z.ID, Name: z.Name(), State: model.ZoneLive, Deleted: z.Saved == nil, Warnings: model.ProblemsOf(z.Warnings)}
+		st.Warnings = slices.Concat(st.Warnings, s.bakes.WarningsOf(z.ID), updates[z.ID])
+		if unverified[z.ID] {
+			st.Warnings = append(st.Warnings, build.UnverifiedProblem(z.Saved))
+		}
+		st.Warnings = append(st.Warnings, model.ProblemsOf(saved.Ungranted(z.Saved, z.Workspace))...)
+		set := func(state, code, message string) {
+			st.State, st.Problems = state, []model.Problem{{Zone: st.Name.String(), Code: code, Message: message}}
+		}
+		switch u := attempted[z.ID]; {
+		case z.Held:
+			st.State, st.Problems = model.ZoneHeld, model.ProblemsOf(held[z.ID])
+		case u.Rejection != "":
+			set(model.ZoneRejected, u.Code, u.Rejection)
+		case u.How != "":
+			set(model.ZoneRolledBack, "change_"+u.How, u.Problem())
+		case z.Pending:
+			st.State = model.ZonePending
+		default:
+			if why := rollout.BlameFor(refusals, z.Live); why != "" {
+				set(model.ZoneRejected, build.CodeZoneRejected, "nodes cannot load the published zone: "+why)
+			}
+		}
+		if p.Scope != nil {
+			build.ConcealProblems(st.Problems)
+		}
+		visit(st, zoneDraft{workspace: z.Workspace, pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].OnTrial})
+	}
+	return nil
+}
+
+// unconsentedFor describes the published child zones without consent that p may withdraw.
+func (s *Status) unconsentedFor(ctx context.Context, p model.Principal, r *build.Saved, only *build.Selection) (problems []model.Problem) {
+	names := map[string]string{}
+	for _, c := range r.Unconsented {
+		selected := only.Includes(r.Old.Zone(c.ID), c.Workspace) || only.Includes(&zone.Zone{ID: c.Parent.ID}, c.Parent.Workspace)
+		if !selected || p.Scope != nil || !p.Operator && c.Parent.Workspace != p.Workspace || len(problems) == MaxZoneStates {
+			continue
+		}
+		if _, known := names[c.Workspace]; !known {
+			w, _ := s.store.WorkspaceByID(ctx, c.Workspace) // the problem is useful even without the name
+			names[c.Workspace] = w.Name
+		}
+		problem := model.Problem{Zone: c.Name.String(), Workspace: names[c.Workspace], Code: model.CodeConsentMissing, Message: fmt.Sprintf(
+			"is served without the consent of parent zone %s; run gdn zone consent add or gdn zone consent rm", c.Parent.Name)}
+		if e := r.Excluded[c.ID]; e != nil && e.Problem.Code == model.CodeConsentWithdrawn {
+			problem.Code, problem.Message = model.CodeConsentWithdrawn, "is still served after its consent was withdrawn; an operator must apply its removal"
+		} else if e != nil {
+			problem.Code, problem.Message = e.Problem.Code, "is still served although another workspace owns the name; an operator must apply its removal"
+		}
+		problems = append(problems, problem)
+	}
+	return problems
+}
