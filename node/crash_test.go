@@ -115,10 +115,10 @@ func crash(t *testing.T, dir string, at int, duringLoad bool, env ...string) boo
 	return true
 }
 
-// TestKilledAtEveryEvent kills a node with SIGKILL behind each durable step, at the swap and at the
-// acknowledgement of an install. The next boot serves the whole old version or the whole new one, its mark
-// never goes back, and it reaches the new version.
-func TestKilledAtEveryEvent(t *testing.T) {
+// TestNoRaceKilledAtEveryEvent kills a node with SIGKILL behind each durable step, at the swap and
+// at the acknowledgement of an install. The next boot serves the whole old version or the whole new
+// one, its mark never goes back, and it reaches the new version.
+func TestNoRaceKilledAtEveryEvent(t *testing.T) {
 	s := testSigner(1)
 	served := map[uint64]int{}
 	event := 1

@@ -277,10 +277,11 @@ func kindOf(t *testing.T, slot []byte) seal.ActivationKind {
 	return act.Kind
 }
 
-// TestKilledInARollout kills a node with SIGKILL behind each durable step, each swap and each acknowledgement of a coordinated
-// install, and of one that is taken back. The next process boots what is confirmed, and the rollout ends as the rules say: aborted
-// before the vote, reverted on trial, and confirmed once it was.
-func TestKilledInARollout(t *testing.T) {
+// TestNoRaceKilledInARollout kills a node with SIGKILL behind each durable step, each swap and each
+// acknowledgement of a coordinated install, and of one that is taken back. The next process boots
+// what is confirmed, and the rollout ends as the rules say: aborted before the vote, reverted on
+// trial, and confirmed once it was.
+func TestNoRaceKilledInARollout(t *testing.T) {
 	installed := t.TempDir()
 	run(t, installed, testSigner(1).trust(), &host{}, &source{interval: time.Millisecond, answers: []answer{offers(testSigner(1), newCluster(t, sealery{}).now().Artefact)}})
 	for _, row := range []struct {

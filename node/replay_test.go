@@ -34,9 +34,9 @@ func TestReplayOfWhatIsLiveIsNotRemembered(t *testing.T) {
 	})
 }
 
-// TestFlippedBitInStateIsDamage: whichever bit of the state flips, the node boots what it served, an old artefact
-// stays refused, and the genuine next one is installed.
-func TestFlippedBitInStateIsDamage(t *testing.T) {
+// TestNoRaceFlippedBitInStateIsDamage: whichever bit of the state flips, the node boots what it
+// served, an old artefact stays refused, and the genuine next one is installed.
+func TestNoRaceFlippedBitInStateIsDamage(t *testing.T) {
 	s, path := testSigner(1), t.TempDir()
 	run(t, path, s.trust(), &host{}, &source{interval: 1, answers: []answer{offers(s, s.artefact(1, 8)), offers(s, s.artefact(2, 9))}})
 	raw, err := os.ReadFile(filepath.Join(path, "state.json"))

@@ -165,7 +165,7 @@ func longID(i int) barrier.MemberID {
 }
 
 // The largest roster, row and view that can be are within the bounds, and come whole.
-func TestTheLargestFit(t *testing.T) {
+func TestNoRaceTheLargestFit(t *testing.T) {
 	s := newSpy()
 	server, _ := serve(t, s.backend(), remote.Options{})
 	c := client(t, server.URL, coordinator, remote.ClientOptions{Timeout: time.Minute})
@@ -226,7 +226,7 @@ func TestTheLargestFit(t *testing.T) {
 }
 
 // A reason is cut by the store, where it would have been cut without the wire between.
-func TestLongReasonsAreCutAlike(t *testing.T) {
+func TestNoRaceLongReasonsAreCutAlike(t *testing.T) {
 	s := newSpy()
 	server, _ := serve(t, s.backend(), remote.Options{})
 	c := client(t, server.URL, coordinator, remote.ClientOptions{})

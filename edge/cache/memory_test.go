@@ -76,8 +76,9 @@ func TestMemoryBound(t *testing.T) {
 	}
 }
 
-// TestMemoryIsAccounted: what objects are said to take is not less than what the heap grows by.
-func TestMemoryIsAccounted(t *testing.T) {
+// TestNoRaceMemoryIsAccounted: what objects are said to take is not less than what the heap grows
+// by.
+func TestNoRaceMemoryIsAccounted(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		body  int
@@ -152,8 +153,9 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// TestScan: a million objects that are asked for once do not push out those which are asked for again and again.
-func TestScan(t *testing.T) {
+// TestNoRaceScan: a million objects that are asked for once do not push out those which are asked
+// for again and again.
+func TestNoRaceScan(t *testing.T) {
 	scanned := 1_000_000
 	if testing.Short() {
 		scanned = 100_000

@@ -185,7 +185,7 @@ const Name = "guardyn"
 
 const (
 	// objectOverhead and fieldOverhead estimate the bookkeeping bytes per stored object and per
-	// header. TestMemoryIsAccounted checks them against heap usage.
+	// header. TestNoRaceMemoryIsAccounted checks them against heap usage.
 	objectOverhead = 600
 	fieldOverhead  = 96
 )

@@ -138,9 +138,9 @@ func TestPurgeAndAnswersOnTheirWay(t *testing.T) {
 	}
 }
 
-// TestRememberedPurgesAreBounded: however much purges name, little is kept of them, and what is forgotten keeps answers from being
-// stored that are older.
-func TestRememberedPurgesAreBounded(t *testing.T) {
+// TestNoRaceRememberedPurgesAreBounded: however much purges name, little is kept of them, and what
+// is forgotten keeps answers from being stored that are older.
+func TestNoRaceRememberedPurgesAreBounded(t *testing.T) {
 	c := New(0)
 	p := policyOf(t, zone.CachePolicy{})
 	asked := &Asked{Header: http.Header{}, Generation: 1}
@@ -247,8 +247,8 @@ func TestPurgedStaysGone(t *testing.T) {
 	work.Wait()
 }
 
-// TestPurgeOfMany checks and times each kind of purge on a large cache.
-func TestPurgeOfMany(t *testing.T) {
+// TestNoRacePurgeOfMany checks and times each kind of purge on a large cache.
+func TestNoRacePurgeOfMany(t *testing.T) {
 	stored := 100_000
 	if testing.Short() {
 		stored = 10_000

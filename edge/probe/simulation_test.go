@@ -20,7 +20,7 @@ import (
 
 var simulatedBakes = flag.Int("bakes", 12, "the number of harmless bakes to simulate")
 
-func TestHarmlessBakes(t *testing.T) {
+func TestNoRaceHarmlessBakes(t *testing.T) {
 	var next, rolledBack atomic.Int64
 	var workers sync.WaitGroup
 	for range 2 {
@@ -123,7 +123,7 @@ func blockingSearch() *zone.Zone { return blocking(originAt("127.0.0.2:80"), "/s
 
 // The client first succeeds, reaches every node, and provokes failures that the old origin lacks. Two
 // other clients fail in the same way once each.
-func TestOneClientCausesNoHarm(t *testing.T) {
+func TestNoRaceOneClientCausesNoHarm(t *testing.T) {
 	attacker := address(1 << 22)
 	newTLS := func() *zone.Zone {
 		z := movedOrigin()
@@ -252,7 +252,7 @@ func TestRateLimitWithASharedKey(t *testing.T) {
 
 // A fifth of the visitors' writes have always failed. One client hides that with its own successes,
 // and then stops.
-func TestOneClientDilutesTheBaseline(t *testing.T) {
+func TestNoRaceOneClientDilutesTheBaseline(t *testing.T) {
 	attacker := address(1 << 22)
 	for _, after := range []time.Duration{0, time.Minute} {
 		inTrialAndBake(t, after.String(), 2, movedOrigin, func(t *testing.T, w *world) {

@@ -254,7 +254,7 @@ func (endless) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestImportIsBounded(t *testing.T) {
+func TestNoRaceImportIsBounded(t *testing.T) {
 	w := newWorld(t)
 	w.zone(t, w.editor, "example.com")
 	read := &countingReader{r: endless{}}

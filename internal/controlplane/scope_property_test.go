@@ -166,7 +166,7 @@ func (m *scopeModel) check(op string, rows, live map[string]string) {
 	}
 }
 
-func TestOnlySelectedZonesChange(t *testing.T) {
+func TestNoRaceOnlySelectedZonesChange(t *testing.T) {
 	seeds := uint64(3)
 	if testing.Short() {
 		seeds = 1

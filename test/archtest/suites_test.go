@@ -53,7 +53,7 @@ func suiteProblems(name string, body []byte) (problems []string) {
 	}
 	for _, spec := range file.Imports {
 		if spec.Name != nil && spec.Path.Value == `"`+module+`/internal/testing/suite"` {
-			problems = append(problems, "do not rename the suite import: tests are selected by that name")
+			problems = append(problems, "do not rename the suite import: its users are found by that name")
 		}
 	}
 	for _, m := range commandName.FindAllSubmatch(body, -1) {

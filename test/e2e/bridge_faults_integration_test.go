@@ -16,8 +16,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
 
-// TestIntegrationBridgeDeaths kills members at the worst moments, and takes the document away.
-func TestIntegrationBridgeDeaths(t *testing.T) {
+// TestIntegrationTimedBridgeDeaths kills members at the worst moments, and takes the document away.
+func TestIntegrationTimedBridgeDeaths(t *testing.T) {
 	t.Parallel()
 	c := postgresBridge(t, nil)
 	db, err := pgxpool.New(t.Context(), c.url)
@@ -134,8 +134,9 @@ func signal(t testing.TB, m *bridgeMember, s syscall.Signal) {
 	}
 }
 
-// TestIntegrationBridgeAway cuts members off from a broker and from their store, while messages go on.
-func TestIntegrationBridgeAway(t *testing.T) {
+// TestIntegrationTimedBridgeAway cuts members off from a broker and from their store, while
+// messages go on.
+func TestIntegrationTimedBridgeAway(t *testing.T) {
 	t.Parallel()
 	var database *gate
 	c := postgresBridge(t, func(url string) string {

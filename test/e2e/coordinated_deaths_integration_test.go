@@ -24,10 +24,11 @@ var failing = sync.OnceValues(func() (string, error) {
 	return binary, testbuild.Gdn(binary, "-tags=failpoint")
 })
 
-// TestIntegrationCoordinatorsDie kills and suspends whoever coordinates, at each step of a rollout with a window: between two decisions, and within
-// the transaction of one. The other control plane goes on once the lease is over, nothing is decided twice, and one that wakes decides
-// nothing.
-func TestIntegrationCoordinatorsDie(t *testing.T) {
+// TestIntegrationTimedCoordinatorsDie kills and suspends whoever coordinates, at each step of a
+// rollout with a window: between two decisions, and within the transaction of one. The other
+// control plane goes on once the lease is over, nothing is decided twice, and one that wakes
+// decides nothing.
+func TestIntegrationTimedCoordinatorsDie(t *testing.T) {
 	t.Parallel()
 	if _, err := failing(); err != nil {
 		t.Fatal(err)

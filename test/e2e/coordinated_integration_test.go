@@ -54,9 +54,10 @@ func (c *cohortFleet) scenario(t *testing.T, name string, run func() (check func
 	})
 }
 
-// TestIntegrationCoordinated kills and restarts processes during rollouts. It runs five nodes and
-// two control planes on PostgreSQL, while clients query every node. GUARDYN_TEST_SOAK repeats it.
-func TestIntegrationCoordinated(t *testing.T) {
+// TestIntegrationTimedCoordinated kills and restarts processes during rollouts. It runs five nodes
+// and two control planes on PostgreSQL, while clients query every node. GUARDYN_TEST_SOAK repeats
+// it.
+func TestIntegrationTimedCoordinated(t *testing.T) {
 	t.Parallel()
 	if _, err := older(); err != nil {
 		t.Fatal(err)

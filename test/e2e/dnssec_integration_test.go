@@ -156,7 +156,7 @@ func (s *signedFleet) watch() (stop func() (secure int)) {
 	return stop
 }
 
-func TestIntegrationDNSSEC(t *testing.T) {
+func TestIntegrationTimedDNSSEC(t *testing.T) {
 	t.Parallel()
 	s, unbound := newSignedFleet(t)
 	stop := s.watch()

@@ -2,8 +2,9 @@
 // test-integration", which builds with the integration tag and may use other programs.
 //
 // A test that refers to this package, directly or through helpers in its own directory, has one
-// variant for each suite, usually SQLite and PostgreSQL. [IntegrationTests] finds these tests in
-// the source, so there is no list to maintain.
+// variant for each suite, usually SQLite and PostgreSQL. The integration suite runs every test of a
+// package whose tests import this one. A package with only a few such tests can instead call each
+// from a TestIntegration function in variants_integration_test.go. test/archtest checks that file.
 package suite
 
 import (

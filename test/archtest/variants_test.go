@@ -1,19 +1,71 @@
-package suite
+package archtest
 
 import (
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 )
 
-// IntegrationTests returns the sorted names of the tests in dir that the integration suite runs:
-// those named TestIntegration..., and those that refer to this package. References are followed by
-// name, so two methods with the same name can select a test needlessly but cannot hide one.
-func IntegrationTests(dir string) ([]string, error) {
+// variantsFile holds the wrappers that run a package's tests in the integration suite. In a package
+// that has this file, hack/test.sh selects only the tests named TestIntegration....
+const variantsFile = "variants_integration_test.go"
+
+func TestEveryVariantHasAWrapper(t *testing.T) {
+	files(t, func(rel string, body []byte) {
+		if path.Base(rel) != variantsFile {
+			return
+		}
+		tests, err := integrationTests(filepath.Join(top(t), path.Dir(rel)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range tests {
+			selected := strings.HasPrefix(name, "TestIntegration")
+			wrapped := strings.Contains(string(body), "\t"+name+"(t)\n")
+			if !selected && !wrapped {
+				t.Errorf("%s uses package suite, so %s needs a wrapper that calls it", name, rel)
+			}
+		}
+	})
+}
+
+func TestVariantsAreDetected(t *testing.T) {
+	dir := t.TempDir()
+	for name, source := range map[string]string{
+		"helpers_test.go": `
+			var table = suite.Pick(1, 2)
+			func helper() { helper(); _ = table }
+			func (w world) open() { helper() }
+			func TestMain() { helper() }
+			func TestSameFile() { helper() }`,
+		"a_test.go": `
+			func TestDirect() { _ = suite.Integration }
+			func TestHelper() { run(helper) }
+			func TestMethod() { newWorld().open() }
+			func TestIntegrationOnly() {}
+			func TestPlain() { open() }
+			func TestShadowed() { table := 1; _ = table }`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("package a"+source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := []string{"TestDirect", "TestHelper", "TestIntegrationOnly", "TestMethod", "TestSameFile"}
+	if got, err := integrationTests(dir); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
+
+// integrationTests returns the sorted names of the tests in dir that the integration suite must
+// run: those named TestIntegration..., and those that refer to package suite. References are
+// followed by name, so two methods with the same name can add a test but cannot hide one.
+func integrationTests(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
