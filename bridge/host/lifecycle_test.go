@@ -12,7 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// TestLifecycle is the table of docs/guide/bridge.md: what is observed, before the first activation and after it, on every rung.
+// TestLifecycle checks the table of source states in docs/reference/bridge-configuration.md, before
+// and after the first activation, in every deployment mode.
 func TestLifecycle(t *testing.T) {
 	const all = "rollout: coordinated, members: [node-a], deadline: 30s"
 	first := map[host.Rung]string{
