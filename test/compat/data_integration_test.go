@@ -26,10 +26,40 @@ func TestIntegrationReleasedPostgres(t *testing.T) {
 }
 
 func TestIntegrationReleasedPostgresBackup(t *testing.T) {
-	each(t, releases, func(t *testing.T, r release) {
+	each(t, liveReleases, func(t *testing.T, r release) {
 		g, url := r.unpack(t, "fleet-postgres"), testpg.URL(t)
 		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
 		checkFleet(g, r, url)
+	})
+}
+
+func renewPostgresChanges(g gdn, url string) {
+	_, err := tool(g.dir, "psql", "-X", "-c", "UPDATE edge.change SET created_at = now() WHERE state = 'queued'", url)
+	check(g.t, err)
+}
+
+func TestIntegrationReleasedQueuePostgres(t *testing.T) {
+	each(t, since(thirdRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "queue-postgres")
+		url := loadPostgres(g)
+		renewPostgresChanges(g, url)
+		checkQueue(g, url)
+	})
+}
+
+func TestIntegrationReleasedQueuePostgresBackup(t *testing.T) {
+	each(t, since(thirdRelease), func(t *testing.T, r release) {
+		g, url := r.unpack(t, "queue-postgres"), testpg.URL(t)
+		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
+		renewPostgresChanges(g, url)
+		checkQueue(g, url)
+	})
+}
+
+func TestIntegrationReleasedStagesPostgres(t *testing.T) {
+	each(t, since(thirdRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "stages-postgres")
+		checkStages(g, loadPostgres(g))
 	})
 }
 
@@ -42,7 +72,7 @@ func TestIntegrationReleasedBridgePostgres(t *testing.T) {
 }
 
 func TestIntegrationReleasedBridgeDynamoDB(t *testing.T) {
-	each(t, releases, func(t *testing.T, r release) {
+	each(t, liveReleases, func(t *testing.T, r release) {
 		g, table := r.unpack(t, "bridge-dynamodb"), testdynamo.Name()
 		schema := decode[struct{ Table object }](t, readFile(t, g.dir, "table.json")).Table
 		dynamo(t, "CreateTable", object{

@@ -60,11 +60,24 @@ func (r release) unpack(t *testing.T, name string) gdn {
 	return g
 }
 
+// upgrade migrates a fixture's database, and returns g with the fixture's keys and token.
+func (g gdn) upgrade(database string) gdn {
+	g = g.with(strings.Fields(readFile(g.t, g.dir, "env"))...).at(freeAddr(g.t))
+	g.with("GUARDYN_DATABASE_URL=" + database).run("migrate")
+	return g
+}
+
+// expectIntactState fails if the named node, which must have stopped, has rebuilt its state.
+func (g gdn) expectIntactState(name string) {
+	if strings.Contains(readFile(g.t, g.dir, name+"/state.json"), `"rebuilt":true`) {
+		g.t.Errorf("node %s treated its released state as damaged", name)
+	}
+}
+
 // checkFleet upgrades a released database and its nodes, compares their data and publishes again.
 func checkFleet(g gdn, r release, database string) {
 	t := g.t
-	g = g.with(strings.Fields(readFile(t, g.dir, "env"))...).at(freeAddr(t))
-	g.with("GUARDYN_DATABASE_URL=" + database).run("migrate")
+	g = g.upgrade(database)
 	stop := g.serve(database)
 	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
 		if plan, ok := want.(object); ok && plan["plan_hash"] != nil {
@@ -92,11 +105,8 @@ func checkFleet(g gdn, r release, database string) {
 		n.expectDNS(t, "trial.example.com", dns.TypeTXT, `"confirmed"`)
 		n.stop()
 	}
-	for _, name := range []string{"format1", "format2"} {
-		if strings.Contains(readFile(t, g.dir, name+"/state.json"), `"rebuilt":true`) {
-			t.Errorf("node %s treated its released state as damaged", name)
-		}
-	}
+	g.expectIntactState("format1")
+	g.expectIntactState("format2")
 	g.serve(database)
 	nodes = []node{g.startNode("format1"), g.startNode("format2")}
 	g.run("record add example.com upgrade TXT done")
@@ -105,18 +115,21 @@ func checkFleet(g gdn, r release, database string) {
 		n.expectDNS(t, "upgrade.example.com", dns.TypeTXT, `"done"`)
 	}
 	if r != firstRelease {
-		checkTenants(g, nodes[0])
+		checkTenants(g, r, nodes[0])
 	}
 	g.run("rollback 1 --coordinated --accept-disruption --wait")
 }
 
 // checkTenants uses the scoped token, the zone history and the child zone of generateTenants.
-func checkTenants(g gdn, n node) {
+func checkTenants(g gdn, r release, n node) {
 	t := g.t
 	n.expectDNS(t, "child.example.com", dns.TypeTXT, `"second"`)
 	pipeline := g.with("GUARDYN_TOKEN=" + readFile(t, g.dir, "scoped.token"))
-	if status := g.run("status"); !strings.Contains(status, "child.example.com, a zone of workspace other, is served without the consent") {
-		t.Errorf("status does not list the child zone:\n%s", status)
+	// The second release could not record the parent's consent. Later ones required it.
+	status := g.run("status")
+	lacksConsent := strings.Contains(status, "child.example.com, a zone of workspace other, is served without the consent")
+	if lacksConsent != (r == secondRelease) {
+		t.Errorf("status lists the child zone as lacking consent: %t\n%s", lacksConsent, status)
 	}
 	// The migration gave the stored key to its workspace.
 	call := func(as gdn, method, path, body string) (string, error) {
@@ -147,12 +160,15 @@ func TestReleasedSQLite(t *testing.T) {
 	})
 }
 
+func checkSQLiteBackup(t *testing.T, r release) {
+	g := r.unpack(t, "fleet-sqlite")
+	g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
+	checkFleet(g, r, "sqlite:restored.db")
+}
+
+// TestIntegrationEarlySQLiteBackups covers the releases before these.
 func TestReleasedSQLiteBackup(t *testing.T) {
-	each(t, releases, func(t *testing.T, r release) {
-		g := r.unpack(t, "fleet-sqlite")
-		g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
-		checkFleet(g, r, "sqlite:restored.db")
-	})
+	each(t, since(thirdRelease), checkSQLiteBackup)
 }
 
 // checkBridge resumes a released cohort and completes another rollout.

@@ -3,9 +3,9 @@
 package compat
 
 import (
-	"crypto/sha512"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,11 +18,7 @@ func TestIntegrationLargeSnapshotSurvivesUpgradeAndDowngrade(t *testing.T) {
 		g = g.with(g.bootstrap(sqliteURL)...)
 		released := g.using(r.binary(t))
 		stopControl := g.serve(sqliteURL)
-		var zone strings.Builder
-		for i := range 1000 {
-			fmt.Fprintf(&zone, "host%d 300 TXT %x\n", i, sha512.Sum512(fmt.Append(nil, i)))
-		}
-		writeFile(t, g.dir, "zone", zone.String())
+		writeFile(t, g.dir, "zone", largeZone())
 		g.run("zone import example.com zone --create")
 		g.run(applyDirect)
 		n := released.addNode("node", "")
@@ -35,16 +31,22 @@ func TestIntegrationLargeSnapshotSurvivesUpgradeAndDowngrade(t *testing.T) {
 		g.run("record add example.com new A 192.0.2.1")
 		g.run(applyDirect)
 		n.expectDNS(t, "new.example.com", dns.TypeA, "192.0.2.1")
-		killed, err := os.FindProcess(pid)
-		check(t, err)
-		check(t, killed.Kill())
+		kill(t, pid)
 		n.stop()
 		stopControl()
 
-		_, err = released.with("GUARDYN_NODE_TOKEN="+readFile(t, g.dir, "node.token"), "GUARDYN_STATE_DIR=node",
-			"GUARDYN_DNS_LISTEN="+freeAddr(t), "GUARDYN_HTTP_LISTEN="+freeAddr(t), "GUARDYN_ADMIN_LISTEN="+freeAddr(t)).try("edge")
-		if !strings.Contains(fmt.Sprint(err), "run the newer build") {
-			t.Errorf("the release with the directory of a killed node: %v", err)
+		// The killed node left its snapshot in chunks. A release that cannot read them must not start.
+		readsChunks := slices.Contains(since(thirdRelease), r)
+		if readsChunks {
+			n = released.startNode("node")
+			n.expectDNS(t, "new.example.com", dns.TypeA, "192.0.2.1")
+			n.stop()
+		} else {
+			_, err := released.with("GUARDYN_NODE_TOKEN="+readFile(t, g.dir, "node.token"), "GUARDYN_STATE_DIR=node",
+				"GUARDYN_DNS_LISTEN="+freeAddr(t), "GUARDYN_HTTP_LISTEN="+freeAddr(t), "GUARDYN_ADMIN_LISTEN="+freeAddr(t)).try("edge")
+			if !strings.Contains(fmt.Sprint(err), "run the newer build") {
+				t.Errorf("the release with the directory of a killed node: %v", err)
+			}
 		}
 		for _, build := range []gdn{g, released} {
 			n = build.startNode("node")
@@ -52,4 +54,10 @@ func TestIntegrationLargeSnapshotSurvivesUpgradeAndDowngrade(t *testing.T) {
 			n.stop()
 		}
 	})
+}
+
+func kill(t testing.TB, pid int) {
+	process, err := os.FindProcess(pid)
+	check(t, err)
+	check(t, process.Kill())
 }

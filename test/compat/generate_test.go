@@ -38,6 +38,16 @@ func TestGenerate(t *testing.T) {
 		"standalone":    generateStandalone,
 		"fleet-sqlite":  func(g gdn) { generateFleet(g, sqliteURL) },
 		"bridge-sqlite": func(g gdn) { generateBridge(g, "file:bridge.yaml", "sqlite:rollouts.db") },
+		"queue-sqlite":  func(g gdn) { generateQueue(g, sqliteURL) },
+		"stages-sqlite": func(g gdn) { generateStages(g, "sqlite:stages.db") },
+		"node-chunks":   generateChunkedNode,
+		"terraform":     generateTerraform,
+		"queue-postgres": func(g gdn) {
+			dumpPostgres(g, func(url string) { generateQueue(g, url) })
+		},
+		"stages-postgres": func(g gdn) {
+			dumpPostgres(g, func(url string) { generateStages(g, url) })
+		},
 		"fleet-postgres": func(g gdn) {
 			dumpPostgres(g, func(url string) { generateFleet(g, url) })
 		},
@@ -116,13 +126,34 @@ func listCommands(g gdn, command string) (lines []string) {
 	return append(lines, line)
 }
 
+// bootstrapFixture initializes a database, and saves its keys and token in the file env.
+func (g gdn) bootstrapFixture(database string) gdn {
+	env := g.bootstrap(database)
+	writeFile(g.t, g.dir, "env", strings.Join(env, "\n"))
+	return g.with(env...).at(freeAddr(g.t))
+}
+
+// keepNodeState checks the format of a stopped node's state, and removes what is not portable.
+func (g gdn) keepNodeState(name string, format int) {
+	state := readFile(g.t, g.dir, name+"/state.json")
+	if !strings.Contains(state, fmt.Sprint(`"format":`, format)) {
+		g.t.Fatalf("node state does not have format %d: %s", format, state)
+	}
+	// Compiled functions are specific to the processor, and a killed node leaves its socket.
+	g.remove(name+"/functions", name+"/run")
+}
+
+func (g gdn) remove(names ...string) {
+	for _, name := range names {
+		check(g.t, os.RemoveAll(filepath.Join(g.dir, name)))
+	}
+}
+
 // generateFleet publishes the input zone directly and on trial. The nodes do not allow loopback
 // origins, so they never connect to the origins of that zone.
 func generateFleet(g gdn, database string) {
 	t := g.t
-	env := g.bootstrap(database)
-	writeFile(t, g.dir, "env", strings.Join(env, "\n"))
-	g = g.with(env...).at(freeAddr(t))
+	g = g.bootstrapFixture(database)
 	defer g.serve(database)()
 	nodes := []node{g.addNode("format1", ""), g.addNode("format2", "--cohort")}
 
@@ -155,12 +186,7 @@ func generateFleet(g gdn, database string) {
 	for i, n := range nodes {
 		n.expectDNS(t, "trial.example.com", dns.TypeTXT, `"confirmed"`)
 		n.stop()
-		dir := filepath.Join(g.dir, fmt.Sprint("format", i+1))
-		if state := readFile(t, dir, "state.json"); !strings.Contains(state, fmt.Sprint(`"format":`, i+1)) {
-			t.Fatalf("node state does not have format %d: %s", i+1, state)
-		}
-		// Compiled functions are specific to the processor.
-		check(t, os.RemoveAll(filepath.Join(dir, "functions")))
+		g.keepNodeState(fmt.Sprint("format", i+1), i+1)
 	}
 	outputs := object{}
 	for _, command := range []string{
@@ -185,6 +211,7 @@ func generateTenants(g gdn) {
 		return decode[object](g.t, g.run("token create --json --workspace other "+args))["token"].(string)
 	}
 	g.run("user grant operator@example.com other admin")
+	g.run("zone consent add child.example.com other")
 	g.with("GUARDYN_TOKEN=" + token("tenant")).run("zone create child.example.com")
 	scoped := token("pipeline --zone child.example.com --allow edit,publish")
 	writeFile(g.t, g.dir, "scoped.token", scoped)
@@ -194,7 +221,8 @@ func generateTenants(g gdn) {
 	}
 }
 
-// generateStandalone obtains a managed certificate, and saves a context of each kind.
+// generateStandalone obtains a managed certificate, and saves a context of each kind, the
+// settings and an archive.
 func generateStandalone(g gdn) {
 	t := g.t
 	s := newStandalone(g)
@@ -210,11 +238,145 @@ func generateStandalone(g gdn) {
 	writeFile(t, g.dir, "laptop.token", decode[object](t, s.run("token create laptop --json"))["token"].(string))
 	s.run("login http://" + s.api + " --context remote --token-file laptop.token")
 	stop()
+
+	// The server saves its settings. Empty values remove those of the CA, which ends with this test.
+	settings := []string{"GUARDYN_EDGE_ADDRESSES=" + savedAddress, "GUARDYN_ACME_EMAIL="}
+	for _, variable := range ca.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		settings = append(settings, name+"=")
+	}
+	s.gdn = s.with(settings...)
+	stop = s.start(nil)
+	s.run("backup --data data archive.tar.gz")
+	stop()
+
 	contexts := strings.NewReplacer(g.dir, fixtureDir, s.api, fixtureAPI).Replace(readFile(t, g.dir, contextsFile))
 	writeFile(t, g.dir, contextsFile, contexts)
-	for _, name := range []string{"laptop.token", "data/run", "data/node/functions"} {
-		check(t, os.RemoveAll(filepath.Join(g.dir, name)))
+	g.remove("laptop.token", "data/run", "data/node/functions")
+}
+
+// generateQueue signs a zone, gives it a TSIG key and publishes it in stages. It then freezes
+// publishing, and leaves a change set, a dynamic update and an apply in the queue.
+func generateQueue(g gdn, database string) {
+	t := g.t
+	g = g.bootstrapFixture(database)
+	defer g.serve(database)()
+	nodes := []node{g.addNode("a", "--cohort"), g.addNode("b", "--cohort")}
+	g.run("zone create example.com")
+	g.run("zone create deleted.example")
+	g.run("record add example.com @ NS ns.example.net.")
+	g.run(applyDirect)
+	g.run("zone delete deleted.example")
+	g.run("record add example.com staged TXT " + marker)
+	g.run(applyTrial + " --stages 1,100%")
+
+	g.run("dnssec enable example.com")
+	writeFile(t, g.dir, "dnskey", nodes[0].awaitDNSKEY(t).String())
+	writeFile(t, g.dir, "tsig.json", g.run(addTSIGKey))
+	key := decode[tsigKey](t, readFile(t, g.dir, "tsig.json"))
+	nodes[0].expectUpdate(t, key, "published.dyn.example.com", dns.RcodeSuccess)
+	for _, n := range nodes {
+		n.expectDNS(t, "published.dyn.example.com", dns.TypeTXT, quotedMarker)
 	}
+
+	for _, command := range []string{
+		"workspace create other", "workspace admin-publish other on",
+		"origin-grant add 10.1.0.0/16 other", "user create tenant@example.com",
+		"user grant tenant@example.com other admin", "change freeze -m upgrade",
+		"record add example.com set TXT " + marker + " --publish",
+		"record add example.com applied TXT " + marker,
+	} {
+		g.run(command)
+	}
+	nodes[0].expectUpdate(t, key, "waiting.dyn.example.com", dns.RcodeSuccess)
+	// An apply stays in the queue after its command has timed out.
+	_, timedOut := g.try("apply --zone example.com --wait --timeout 5s")
+	if open := decode[[]any](t, g.run("change list --open --json")); len(open) != len(waitingNames) {
+		t.Fatalf("open changes: %v; the apply ended with: %v", open, timedOut)
+	}
+
+	nodes[0].stop()
+	nodes[1].stop()
+	g.keepNodeState("a", 3)
+	g.keepNodeState("b", 3)
+	outputs := object{}
+	for _, command := range []string{
+		"change list --open", "tsig list example.com", "record list example.com", "rollout history",
+		"rollout status", "origin-grant list", "workspace admin-publish other", "zone claims",
+	} {
+		outputs[command] = decode[any](t, g.run(command+" --json"))
+	}
+	// These fields are prose or opaque, or depend on the clock.
+	deleteFields(outputs["change list --open"], "created_at", "updated_at", "seen", "nodes", "reason")
+	deleteFields(outputs["rollout status"], "seen", "detail", "summary")
+	writeFile(t, g.dir, "outputs.json", encode(t, outputs))
+	g.with("GUARDYN_DATABASE_URL=" + database).run("backup backup")
+}
+
+// deleteFields removes the named fields from a JSON value, at any depth.
+func deleteFields(value any, names ...string) {
+	switch value := value.(type) {
+	case object:
+		for _, name := range names {
+			delete(value, name)
+		}
+		for _, field := range value {
+			deleteFields(field, names...)
+		}
+	case []any:
+		for _, item := range value {
+			deleteFields(item, names...)
+		}
+	}
+}
+
+// generateChunkedNode kills a node that stores its snapshot in chunks. A clean stop would convert
+// its state to an earlier format. The database is left out, because it would double the size.
+func generateChunkedNode(g gdn) {
+	g = g.bootstrapFixture(sqliteURL)
+	stop := g.serve(sqliteURL)
+	writeFile(g.t, g.dir, "zone", largeZone())
+	g.run("zone import example.com zone --create")
+	g.run(applyDirect)
+	var pid int
+	g.pid = &pid
+	n := g.addNode("node", "")
+	// A node reports a version only after it has stored it.
+	testwait.Eventually(g.t, "the node", func() error {
+		return contains("nodes", decode[any](g.t, g.run("node list --json")), []any{object{"version": 1.0}})
+	})
+	kill(g.t, pid)
+	n.stop()
+	stop()
+	g.keepNodeState("node", 4)
+	g.remove("zone", "control.db")
+}
+
+// generateStages uses the release's package sqlstore, because gdn itself stores stages elsewhere.
+func generateStages(g gdn, database string) {
+	source, err := lastRelease.source()
+	check(g.t, err)
+	writer := g.using(buildProgram(g.t, source, "testdata/input/stages"))
+	writeFile(g.t, g.dir, "ref.json", writer.run(database))
+}
+
+// generateTerraform creates one resource of each type with the release's provider.
+func generateTerraform(g gdn) {
+	t := g.t
+	g = g.bootstrapFixture(sqliteURL)
+	defer g.serve(sqliteURL)()
+	n := g.addNode("node", "")
+	module, err := wat.Answer("hello", 200)
+	check(t, err)
+	writeFile(t, g.dir, "hello.wasm", string(module))
+	writeFile(t, g.dir, "main.tf", readFile(t, "testdata/input", "main.tf"))
+	writeCertificate(t, g.dir)
+	source, err := lastRelease.source()
+	check(t, err)
+	g.openTofu(source).run("apply -auto-approve")
+	n.stop()
+	// The lock file has the checksum of the released provider.
+	g.remove("node", ".terraform.lock.hcl", "terraform.tfstate.backup")
 }
 
 func writeCertificate(t testing.TB, dir string) {

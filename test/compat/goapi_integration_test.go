@@ -20,7 +20,7 @@ const apidiffVersion = "v0.0.0-20261211212107-2c960c75c82f"
 // changedByNextRelease lists the reachable parts of internal types that a release had, and that the
 // next one changed. Restoring them would break that release in turn.
 var changedByNextRelease = map[release][]string{
-	lastRelease: {
+	secondRelease: {
 		"edge/internal/traffic.Watch.Replaced",
 		"edge/internal/traffic.Watch.Subjects",
 		"edge/internal/traffic.ZoneWatch.CountQuery",
@@ -46,7 +46,7 @@ func TestIntegrationGoAPI(t *testing.T) {
 	currentAPI := filepath.Join(t.TempDir(), "api")
 	check(t, export(moduleRoot, currentAPI))
 	currentPackages := publicPackages(t, moduleRoot)
-	for _, r := range releases {
+	for _, r := range liveReleases {
 		source, err := r.source()
 		check(t, err)
 		api, err := r.cached("api-"+apidiffVersion, func(path string) error { return export(source, path) })

@@ -2,5 +2,5 @@
 
 package compat
 
-// liveReleases are the releases whose binaries run beside the current one.
+// liveReleases are the releases that the slow tests cover, including all tests that build one.
 var liveReleases = []release{lastRelease}

@@ -27,17 +27,17 @@ var programs = []program{
 		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nunpublished: false\n",
 	},
 	{
-		name: "wrappedstore", since: lastRelease,
+		name: "wrappedstore", since: secondRelease,
 		output: "publishing generation 1\npublishing generation 2\npublishing generation 3\n" +
 			"publishing generation 4\npublishing generation 5\nvetoed: true\nlive: 1\n",
 	},
 	{
-		name: "client", since: lastRelease, prepare: withControlPlane,
+		name: "client", since: secondRelease, prepare: withControlPlane,
 		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nlive: 1\n" +
 			"missing zone: 404 not_found\n",
 	},
 	{
-		name: "node", since: lastRelease, prepare: withPublishedZone,
+		name: "node", since: secondRelease, prepare: withPublishedZone,
 		output: "started from state: false\nserving example.org in version 1\n" +
 			"serving example.org in version 1\nstarted from state: true\n",
 	},
@@ -58,15 +58,20 @@ func withPublishedZone(g gdn) gdn {
 	return g.with("GUARDYN_NODE_TOKEN=" + added["token"].(string))
 }
 
-// run builds the program with the packages of the module at root, runs it and checks its output.
-func (p program) run(t *testing.T, root string) {
+// buildProgram builds the main.go in dir with the packages of the module at root.
+func buildProgram(t testing.TB, root, dir string) (binary string) {
 	// A file name, unlike a package path, can be outside the module that provides its imports.
-	source, err := filepath.Abs(filepath.Join("testdata", "programs", p.name, "main.go"))
+	source, err := filepath.Abs(filepath.Join(dir, "main.go"))
 	check(t, err)
-	binary := filepath.Join(t.TempDir(), p.name)
+	binary = filepath.Join(t.TempDir(), filepath.Base(dir))
 	_, err = tool(root, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, source)
 	check(t, err)
+	return binary
+}
 
+// run builds the program with the packages of the module at root, runs it and checks its output.
+func (p program) run(t *testing.T, root string) {
+	binary := buildProgram(t, root, filepath.Join("testdata", "programs", p.name))
 	g := newGDN(t, current(t))
 	if p.prepare != nil {
 		g = p.prepare(g)

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -9,11 +10,17 @@ import (
 type release string
 
 const (
-	firstRelease release = "40c81020549a62917a8de9fca8f7ad3c7afef459"
-	lastRelease  release = "4857706026d4ae1813fcf2c502df8238878824f5"
+	firstRelease  release = "40c81020549a62917a8de9fca8f7ad3c7afef459"
+	secondRelease release = "4857706026d4ae1813fcf2c502df8238878824f5"
+	thirdRelease  release = "4d88fc83f39dcac348d597a472e8d3bf2906a2f3"
+
+	lastRelease = thirdRelease
 )
 
-var releases = []release{firstRelease, lastRelease}
+var releases = []release{firstRelease, secondRelease, thirdRelease}
+
+// since returns r and the releases after it.
+func since(r release) []release { return releases[slices.Index(releases, r):] }
 
 func (r release) String() string { return string(r[:7]) }
 

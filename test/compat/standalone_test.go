@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -22,16 +24,19 @@ const (
 	fixtureAPI   = "api.invalid"
 )
 
+// savedAddress is the node's public address. A fixture has it only in its saved settings.
+const savedAddress = "192.0.2.77"
+
 // standalone is a server with its data in the directory data, and the CLI of the same user.
 type standalone struct {
 	gdn
-	api, http, https, admin string
+	api, dns, http, https, admin string
 }
 
 func newStandalone(g gdn) standalone {
 	return standalone{
 		gdn: g.with("HOME="+g.dir, "XDG_CONFIG_HOME="+filepath.Join(g.dir, "config")),
-		api: freeAddr(g.t), http: freeAddr(g.t), https: freeAddr(g.t), admin: freeAddr(g.t),
+		api: freeAddr(g.t), dns: freeAddr(g.t), http: freeAddr(g.t), https: freeAddr(g.t), admin: freeAddr(g.t),
 	}
 }
 
@@ -42,7 +47,8 @@ func (s standalone) startCA(lifetime time.Duration) *testacme.CA {
 // start runs the server. If ca is nil, it orders no certificates.
 func (s standalone) start(ca *testacme.CA) (stop func()) {
 	g, args := s.gdn, "standalone --data data --allow-origins 127.0.0.1 --operator ops@example.com"+
-		" --api "+s.api+" --http "+s.http+" --https "+s.https+" --admin "+s.admin
+		" --api "+s.api+" --dns "+s.dns+" --http "+s.http+" --https "+s.https+" --admin "+s.admin
+	g = g.with("GUARDYN_ALIAS_RESOLVERS=127.0.0.1:1") // lookups must stay on this machine
 	if ca != nil {
 		g, args = g.with(ca.Environ()...), args+" --acme-email ops@example.com"
 	}
@@ -77,8 +83,22 @@ func (s standalone) certificateIs(state string) error {
 
 // TestReleasedStandalone opens a data directory with a managed certificate, and the CLI's contexts.
 func TestReleasedStandalone(t *testing.T) {
-	t.Parallel()
-	s := newStandalone(lastRelease.unpack(t, "standalone"))
+	each(t, since(secondRelease), func(t *testing.T, r release) {
+		checkStandalone(r.unpack(t, "standalone"), r)
+	})
+}
+
+func TestReleasedStandaloneArchive(t *testing.T) {
+	each(t, since(thirdRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "standalone")
+		check(t, os.RemoveAll(filepath.Join(g.dir, "data")))
+		g.run("restore archive.tar.gz --data data")
+		checkStandalone(g, r)
+	})
+}
+
+func checkStandalone(g gdn, r release) {
+	t, s := g.t, newStandalone(g)
 	check(t, filepath.WalkDir(s.dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -92,6 +112,9 @@ func TestReleasedStandalone(t *testing.T) {
 	// Without a CA, the certificate can only come from the stored data.
 	stop := s.start(nil)
 	s.awaitCertificate(roots)
+	if r != secondRelease { // which saved no settings
+		node{dns: s.dns}.expectDNS(t, "www.example.com", dns.TypeA, savedAddress)
+	}
 	contexts := decode[struct{ Contexts object }](t, readFile(t, s.dir, contextsFile)).Contexts
 	if len(contexts) != 2 {
 		t.Fatalf("contexts = %v, want the two released ones", contexts)

@@ -21,7 +21,19 @@ func releasedLines(t testing.TB, name string) (lines []string) {
 
 // validValues gives a value to each flag that rejects 0.
 var validValues = strings.NewReplacer("--expect=0", "--expect="+strings.Repeat("0", 64), "--version=0", "--version=1",
-	"--axfr=0", "--axfr=127.0.0.1", "--against=0", "--against=127.0.0.1")
+	"--axfr=0", "--axfr=127.0.0.1", "--against=0", "--against=127.0.0.1",
+	"--accept=0", "--accept=3f9a2c1b", "--unset=0", "--unset=cache")
+
+// withValidValues returns a line of commands.txt with flag values that its release accepted.
+func withValidValues(line string) string {
+	line = validValues.Replace(line)
+	// Only these commands reject a timeout of 0. The others must continue to accept it.
+	waitsForChange := strings.HasPrefix(line, "gdn change ") || strings.HasPrefix(line, "gdn record ")
+	if waitsForChange {
+		return strings.Replace(line, "--timeout=0", "--timeout=1s", 1)
+	}
+	return line
+}
 
 // Each line of commands.txt is a command with all its flags. With --help the flags are parsed but
 // nothing runs, and a flag that has become hidden or deprecated still passes.
@@ -29,7 +41,7 @@ func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	g := newGDN(t, current(t))
 	for _, line := range releasedLines(t, "commands.txt") {
-		command, flags, _ := strings.Cut(validValues.Replace(line), " -")
+		command, flags, _ := strings.Cut(withValidValues(line), " -")
 		help, err := g.try(strings.TrimPrefix(command, "gdn") + " --help -" + flags)
 		_, usage, _ := strings.Cut(help, "Usage:")
 		if err != nil {

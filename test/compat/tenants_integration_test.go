@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && allreleases
 
 package compat
 
@@ -11,13 +11,13 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
-// The last release, which did not verify zones, fills a database for three tenants.
+// The second release, which did not verify zones, fills a database for three tenants.
 func TestIntegrationTenantsUpgrade(t *testing.T) {
 	t.Parallel()
 	for name, database := range map[string]string{"sqlite": sqliteURL, "postgres": testpg.URL(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := newGDN(t, lastRelease.binary(t)).with(allowOrigins).at(freeAddr(t))
+			g := newGDN(t, secondRelease.binary(t)).with(allowOrigins).at(freeAddr(t))
 			g = g.with(g.bootstrap(database)...)
 			stop := g.serve(database)
 			writeFile(t, g.dir, "pool", `origins: [{name: a, address: "127.0.0.1:1"}]`)

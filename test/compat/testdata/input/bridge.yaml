@@ -20,6 +20,8 @@ sessions:
     session_expiry: 2h
     keep_alive: 45s
     exclusive: true
+    publish_rate: 500
+    connect_interval: 2s
   - {id: legacy, kind: mqtt, url: 'mqtt://legacy.example.com', protocol: '3.1.1', qos2_window: 7}
   - {id: events, kind: nats, url: 'nats://events.example.com', domain: hub, inbox_prefix: _BRIDGE}
   - {id: hook, kind: http, listen: '127.0.0.1:8099'}
@@ -32,6 +34,10 @@ routes:
     in_flight: 9
     health_margin: 3%
     dead_letter: {session: legacy, topic: dead}
+  - id: alarms
+    from: {session: plant, topic: alarms/#}
+    transform: {properties: {remove: [gdn-origin]}}
+    to: {session: events, topic: 'alarms.{1}', escape: true}
   - id: orders
     from: {session: events, topic: orders.*, stream: ORDERS, start: new}
     to: {session: hook, topic: 'orders/{1}'}

@@ -14,6 +14,7 @@ records:
   child: {NS: [ns.example.net.], DS: [1 13 1 0123456789abcdef0123456789abcdef01234567]}
   moved: {DNAME: [example.net.]}
   alias: {ALIAS: [ns.example.com.]}
+  alias4: {ALIAS: [A ns.example.com.]}
   uncached: {A: [{content: 192.0.2.2, zero_ttl: true}], TXT: ['"two" "strings"']}
   other: {PTR: [ns.example.com.], TYPE65280: ['\# 2 abcd']}
 rulesets:
@@ -30,7 +31,7 @@ rulesets:
     - {expression: 'http.path == "/open"', action: allow}
     - {expression: 'http.path == "/free"', action: skip, parameters: {phases: [ratelimit]}}
     - {expression: 'http.path == "/"', action: block, parameters: {status: 451, body: '{}', content_type: application/json}}
-    - {expression: 'http.path == "/admin"', action: forward_auth, parameters: {pool: spare, path: /auth, copy_headers: [Remote-User]}}
+    - {expression: 'http.path == "/admin"', action: forward_auth, parameters: {pool: spare, path: /auth, copy_headers: [Remote-User, X-Auth-*]}}
   ratelimit:
     - {expression: 'true', action: rate_limit, parameters: {limit: 100, period: 1m, key: http.path}}
   cache:
@@ -42,6 +43,7 @@ rulesets:
     - {expression: 'http.path == "/hello"', action: function, parameters: {function: hello}}
   transform_response:
     - {expression: 'true', action: remove_header, parameters: {name: X-Debug}}
+    - {expression: '"cors" in http.query_params', action: set_header, parameters: {name: X-Cors, value: 'on', always: true}}
 lists:
   office: {kind: ip, items: [192.0.2.0/24, '2001:db8::/32']}
   hosts: {kind: hostname, items: [a.example.net]}
@@ -54,6 +56,7 @@ pools:
     health: {path: /up, interval: 1m, timeout: 7s, healthy_threshold: 4, unhealthy_threshold: 5, expected_status: [204]}
     policy: least_connections
     slow_start: 45s
+    max_requests: 321
     timeouts: {connect: 9s, write: 2m, response_header: 3m, stream_idle: 4m, keep_alive: 5m}
     outlier_detection: {consecutive_failures: 7, failure_status: [500], base_ejection_time: 11s, max_ejection_percent: 33}
   spare:
@@ -62,6 +65,21 @@ pools:
     outlier_detection: {enabled: false}
 load_balancers:
   www.example.com: {pools: [web], fallback: spare, sticky: {cookie: server, ttl: 2h}}
+  direct.example.com: {pools: [spare], dns_only: true, dns_ttl: 45}
+  shop.example.com:
+    pools: [web]
+    redirect_from: [store.example.com]
+    https_only: true
+    no_cache: true
+    buffer: true
+    body_limit: 2MiB
+    timeouts: {read: 41s, write: 42s}
+    error_pages: {'502': <p>Closed</p>}
+    auth: {users: {ann: $2a$04$abcdefghijklmnopqrstuuJ1oVzlAvKXFZ0r1QvXqkqJ6s9sQ9F2e}}
+    paths:
+      /api: {pool: spare, strip: true, buffer: false, body_limit: 1MiB, public: true}
+      /staff: {auth: {pool: spare, path: /auth, copy_headers: [Remote-User], location: 'https://www.example.com/login?to={url}'}}
+    responses: {/ping: {status: 202, content_type: text/plain, body: pong}}
 cache_policy:
   disabled: true
   default_ttl: 5m
@@ -83,8 +101,14 @@ settings:
   origin_https: true
   normalize_urls: true
   no_replay: true
+  no_compare: true
+  no_events: true
+  event_client_addresses: true
+  fleet_addresses: true
+  http3: true
   checks: {ns: {name: ns.example.com, type: A, answer: 192.0.2.1}}
-  hsts: 30d
+  hsts: 365d
+  hsts_preload: true
   hsts_include_subdomains: true
   tls_min_version: '1.3'
   tls_ciphers: [TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256]

@@ -1,0 +1,83 @@
+package compat
+
+import (
+	"database/sql"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	_ "modernc.org/sqlite"
+)
+
+// waitingNames has the name that each waiting change of generateQueue adds.
+var waitingNames = []string{"set.example.com", "waiting.dyn.example.com", "applied.example.com"}
+
+// checkQueue opens a frozen queue with waiting changes, and a zone with DNSSEC and TSIG keys.
+func checkQueue(g gdn, database string) {
+	t := g.t
+	g = g.upgrade(database)
+	record, err := dns.NewRR(readFile(t, g.dir, "dnskey"))
+	check(t, err)
+	dnskey := record.(*dns.DNSKEY)
+	tsig := decode[tsigKey](t, readFile(t, g.dir, "tsig.json"))
+
+	// With the control plane down, the key can only come from the node's state.
+	a := g.startNode("a")
+	a.expectSigned(t, "published.dyn.example.com", dnskey)
+	a.stop()
+	g.expectIntactState("a")
+
+	g.serve(database)
+	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
+		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
+	}
+
+	// Nodes send their keys back to a control plane that lacks them. So the first node to connect
+	// has no state, and can only get the keys from the database.
+	check(t, os.RemoveAll(filepath.Join(g.dir, "b")))
+	b := g.startNode("b")
+	b.expectSigned(t, "staged.example.com", dnskey)
+	b.expectUpdate(t, tsig, "new.dyn.example.com", dns.RcodeSuccess)
+	b.expectUpdate(t, tsig, "outside-the-grant.example.com", dns.RcodeRefused)
+
+	a = g.startNode("a")
+	waiting := decode[[]any](t, g.run("change list --open --json"))
+	if len(waiting) != len(waitingNames)+1 {
+		t.Fatalf("want the released changes and the new update behind the freeze, got %v", waiting)
+	}
+	g.run("change resume")
+	for _, n := range []node{a, b} {
+		for _, name := range waitingNames {
+			n.expectSigned(t, name, dnskey)
+		}
+		n.expectSigned(t, "new.dyn.example.com", dnskey)
+	}
+}
+
+// renewSQLiteChanges dates the waiting changes to the present, because they expire after a day.
+func renewSQLiteChanges(g gdn, file string) {
+	db, err := sql.Open("sqlite", filepath.Join(g.dir, file))
+	check(g.t, err)
+	defer db.Close()
+	_, err = db.Exec("UPDATE change SET created_at = ? WHERE state = 'queued'", time.Now().UnixMicro())
+	check(g.t, err)
+}
+
+func TestReleasedQueueSQLite(t *testing.T) {
+	each(t, since(thirdRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "queue-sqlite")
+		renewSQLiteChanges(g, "control.db")
+		checkQueue(g, sqliteURL)
+	})
+}
+
+func TestReleasedQueueSQLiteBackup(t *testing.T) {
+	each(t, since(thirdRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "queue-sqlite")
+		g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
+		renewSQLiteChanges(g, "restored.db")
+		checkQueue(g, "sqlite:restored.db")
+	})
+}
