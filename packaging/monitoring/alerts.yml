@@ -1,4 +1,4 @@
-# Generated from docs/operations/alerts.md by "make docs".
+# Prometheus alerting rules for Guardyn. docs/operations/alerts.md has advice for each alert.
 groups:
   - name: guardyn
     rules:

@@ -12,19 +12,6 @@ import (
 
 const monitoringDir = "../../../../packaging/monitoring/"
 
-func TestAlertFileIsCurrent(t *testing.T) {
-	var want strings.Builder
-	for _, b := range readBlocks(t, "../../../../docs/operations/alerts.md") {
-		if b.language == "yaml" {
-			want.WriteString(b.text)
-		}
-	}
-	text, err := os.ReadFile(monitoringDir + "alerts.yml")
-	if _, rules, _ := strings.Cut(string(text), "\n"); rules != want.String() {
-		t.Errorf("alerts.yml differs from the alerts page; run make docs (%v)", err)
-	}
-}
-
 // checkDashboard checks that the dashboard uses only the given metrics and labels.
 func checkDashboard(t *testing.T, exported map[string]map[string]bool) {
 	var dashboard struct {
