@@ -69,14 +69,14 @@ race: ## run the tests of concurrent packages with the race detector
 	@hack/test.sh race
 
 compat: ## check interfaces, stored data and mixed fleets against every release
-	@hack/need.sh git ip java npm postgresql
+	@hack/need.sh git ip java npm postgresql tofu
 	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -tags integration,allreleases ./test/compat
 
 api: ## accept changes to the exported Go API
 	go test -count=1 -tags integration -run TestIntegrationAPIList ./test/compat -update-api
 
 compat-fixtures: ## regenerate the compatibility fixtures with the released builds
-	@hack/need.sh git java npm postgresql
+	@hack/need.sh git java npm postgresql tofu
 	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -tags integration,fixtures -run TestGenerate ./test/compat
 
 interop: ## compare a node's answers to 5,000 DNS queries with those of Knot and NSD

@@ -62,6 +62,7 @@ func routeTable() map[string]routeRow {
 		"GET /v1/changes/{change}":         {who: "viewer"},
 		"POST /v1/changes/{change}/cancel": {who: "viewer"},
 		"POST /v1/changes/{change}/revert": {who: "editor", body: `{}`},
+		"POST /v1/undo":                    {who: "editor", body: `{}`},
 		"GET /v1/freeze":                   {who: "viewer"},
 		"PUT /v1/freeze":                   {who: "operator", body: `{"frozen":false}`},
 

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
@@ -53,6 +54,11 @@ func (h *Handler) changeRoutes() []*route {
 			headers: keyed, accepted: true, slow: true,
 			summary: "Undo one published change and keep later ones, or queue that (202)",
 		}, h.revertChange),
+		write(route{
+			method: http.MethodPost, pattern: "/v1/undo", access: forUsers, role: "editor", scope: scopePublishRecords,
+			headers: keyed, accepted: true, slow: true,
+			summary: "Undo a change in whatever state it is, or queue its revert (202)",
+		}, h.undo),
 		read(route{
 			pattern: "/v1/freeze", access: forUsers, role: "viewer", scope: scopeStatus, summary: "Report whether publishing is frozen",
 		}, func(c *call) (client.Freeze, error) {
@@ -104,7 +110,7 @@ func (h *Handler) revertChange(c *call, in client.RevertRequest) (*client.Revert
 	if err != nil {
 		return nil, err
 	}
-	res, err := h.plane.Publish().Changes.Revert(context.WithoutCancel(c.r.Context()), c.principal, c.param("change"), publish.ChangeOptions{
+	res, err := h.plane.Undo().Revert(context.WithoutCancel(c.r.Context()), c.principal, c.param("change"), publish.ChangeOptions{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Accept: in.Accept, AcceptRolledBack: in.AcceptRolledBack,
 		DryRun: in.DryRun, IdempotencyKey: key,
 	})
@@ -112,6 +118,25 @@ func (h *Handler) revertChange(c *call, in client.RevertRequest) (*client.Revert
 		return nil, err
 	}
 	return &client.RevertResult{Change: c.submitted(res), Plan: dryRunOf(res)}, nil
+}
+
+func (h *Handler) undo(c *call, in client.UndoRequest) (*client.UndoResult, error) {
+	key, err := c.idempotencyKey()
+	if err != nil {
+		return nil, err
+	}
+	res, err := h.plane.Undo().Undo(context.WithoutCancel(c.r.Context()), c.principal, undo.Request{
+		Change: in.Change, Message: in.Message, Accept: in.Accept, DryRun: in.DryRun, IdempotencyKey: key,
+	})
+	if err != nil {
+		return nil, err
+	}
+	target := changeOf(&res.Target)
+	target.Edits = res.Target.Describe()
+	return &client.UndoResult{
+		Target: target, Action: string(res.Action), Detail: res.Detail,
+		Plan: dryRunOf(res.ChangeResult), Change: c.submitted(res.ChangeResult),
+	}, nil
 }
 
 // dryRunOf returns the plan of a dry run with its impact, or nil.

@@ -198,7 +198,8 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	}
 	// Finish the rollback even if the client disconnects.
 	ctx := context.WithoutCancel(c.r.Context())
-	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, in.Queue, control.RollbackRequest{
+	options := publish.RollbackOptions{Queue: in.Queue, Safe: in.Safe, Accept: model.Given(in.Accept, nil)}
+	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, options, control.RollbackRequest{
 		Version: in.Version, Message: in.Message, AcceptDisruption: in.AcceptDisruption,
 		Scope: scopeOf(in.Scope), Discard: in.Discard, AllowExpired: in.AllowExpired, Emergency: in.Emergency,
 		ExpectedContentHash: in.ExpectedContentHash, ExpectedGeneration: in.ExpectedGeneration, DryRun: in.DryRun, IdempotencyKey: key,
@@ -223,6 +224,9 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 		Discarded: restoreResultOf(res.Discarded), RevertedTrial: res.RevertedTrial, RestoredFrom: res.RestoredFrom,
 		Zones: res.Zones, Resealed: res.Resealed, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout),
 	}
+	if out.Plan != nil {
+		out.Plan.Impact = publish.ImpactOf(res)
+	}
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || !queued.State.Final(), changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
 	}
@@ -230,12 +234,19 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 }
 
 func (h *Handler) recover(c *call, in RecoverRequest) (RecoverResult, error) {
-	res, err := h.plane.Publish().Recovery.Recover(c.r.Context(), c.principal, control.RecoverRequest(in))
+	res, ended, err := h.plane.Publish().Recovery.RecoverAndList(c.r.Context(), c.principal, control.RecoverRequest(in))
 	if err != nil {
 		return RecoverResult{}, err
 	}
 	out := RecoverResult{EpochBefore: res.EpochBefore, Epoch: res.Epoch}
 	out.Ahead, out.Adopted, out.Version = aheadOf(res.Ahead), restoreResultOf(res.Adopted), res.Version
+	var changes []client.Change
+	for _, lost := range ended {
+		changes = append(changes, *changeOf(h.plane.Publish().Changes.Receipt(c.r.Context(), c.principal, lost)))
+	}
+	if changes != nil {
+		out.Ended = &changes
+	}
 	return out, nil
 }
 

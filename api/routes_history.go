@@ -82,7 +82,7 @@ func (h *Handler) historyRoutes() []*route {
 
 func (h *Handler) autoPublishRoutes() []*route {
 	const pattern = "/v1/workspaces/{workspace}/auto-publish"
-	auto := h.plane.Publish().NewAutoPublisher()
+	auto := h.plane.NewAutoPublisher()
 	return []*route{
 		read(route{
 			pattern: pattern, access: forOperators, summary: "Return a workspace's automatic publishing mode",

@@ -6,8 +6,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -37,11 +37,11 @@ type Retention struct{ s *Service }
 func NewRetention(s *Service) Retention { return Retention{s} }
 
 // AutoPublisher publishes pending changes that are valid and not disruptive.
-type AutoPublisher struct{ impl *publish.AutoPublisher }
+type AutoPublisher struct{ impl *autopublish.Publisher }
 
-// NewAutoPublisher calls [publish.Services.NewAutoPublisher].
+// NewAutoPublisher calls [controlplane.Plane.NewAutoPublisher].
 func NewAutoPublisher(s *Service) *AutoPublisher {
-	return &AutoPublisher{s.plane().Publish().NewAutoPublisher()}
+	return &AutoPublisher{s.plane().NewAutoPublisher()}
 }
 
 // Notifier delivers rollout events at least once.
@@ -82,22 +82,22 @@ func (s *Service) Apply(ctx context.Context, p Principal, r ApplyRequest) (Apply
 	return s.plane().Publish().Applier.Apply(ctx, p, r)
 }
 
-// Mode calls [publish.AutoPublisher.Mode].
+// Mode calls [autopublish.Publisher.Mode].
 func (x *AutoPublisher) Mode(ctx context.Context, p Principal, workspace string) (string, error) {
 	return x.impl.Mode(ctx, p, workspace)
 }
 
-// Run calls [publish.AutoPublisher.Run].
+// Run calls [autopublish.Publisher.Run].
 func (x *AutoPublisher) Run(ctx context.Context) {
 	x.impl.Run(ctx)
 }
 
-// SetMode calls [publish.AutoPublisher.SetMode].
+// SetMode calls [autopublish.Publisher.SetMode].
 func (x *AutoPublisher) SetMode(ctx context.Context, p Principal, workspace, mode string) error {
 	return x.impl.SetMode(ctx, p, workspace, mode)
 }
 
-// Step calls [publish.AutoPublisher.Step].
+// Step calls [autopublish.Publisher.Step].
 func (x *AutoPublisher) Step(ctx context.Context) error {
 	return x.impl.Step(ctx)
 }

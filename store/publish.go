@@ -92,6 +92,10 @@ func (b batch) Publish(ctx context.Context, p control.Publication) error {
 		if err := q.advance(ctx, p); err != nil {
 			return err
 		}
+		request := change.Publication{Epoch: act.Epoch, Generation: act.Generation, To: act.Version, Rollback: act.Kind == seal.KindRollback, At: p.At}
+		if err := b.noteRequest(ctx, q, p.By, request, p.Zones); err != nil {
+			return err
+		}
 		if err := q.publish(ctx, p); err != nil {
 			return err
 		}

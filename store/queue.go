@@ -17,9 +17,11 @@ type queue struct{ db *DB }
 
 const (
 	changeColumns = `id, workspace, key, digest, created_at, request, state, updated_at, version, epoch, generation,
-		rollout, interrupted, undone, retry`
+		rollout, interrupted, overtaken, undone, retry`
 	// isOpen is the condition of the index change_open.
 	isOpen = `state IN ('queued', 'on_trial')`
+	// isUpdate matches the dynamic updates. Only they have a token and no user.
+	isUpdate = `user_id = '' AND token_id <> ''`
 )
 
 func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {
@@ -33,7 +35,7 @@ func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {
 		jsonColumn{&c.Request},
 		&c.State,
 		timeColumn{&c.UpdatedAt},
-		&c.Version, &c.Epoch, &c.Generation, &c.Rollout, &c.Interrupted, &c.Undone,
+		&c.Version, &c.Epoch, &c.Generation, &c.Rollout, &c.Interrupted, &c.Overtaken, &c.OnceUndone,
 		jsonColumn{&c.Retry},
 	}, more...)...)
 	copy(c.Digest[:], digest)
@@ -164,6 +166,15 @@ func (s queue) List(ctx context.Context, f change.Filter, p control.Page) ([]*ch
 	}
 	if f.Version != 0 {
 		w.and(`version = ?`, int64(f.Version))
+	}
+	if f.LostIn != 0 { // no other failed change has an epoch without a generation
+		w.and(`state = 'failed' AND generation = 0 AND epoch = ?`, int64(f.LostIn))
+	}
+	if f.Token != "" {
+		w.and(`token_id = ?`, f.Token)
+	}
+	if f.User != "" {
+		w.and(`user_id = ? AND (operator OR by_admin)`, f.User)
 	}
 	if p.After != "" { // pruning deletes the oldest changes, so nothing follows a missing one
 		w.and(`position < (SELECT position FROM edge.change WHERE id = ?)`, p.After)
@@ -311,6 +322,10 @@ func (s queue) Prune(ctx context.Context, before time.Time) error {
 			DELETE FROM edge.change WHERE position IN (SELECT position FROM edge.change ORDER BY position LIMIT 50000)
 			AND created_at < $1 AND NOT (`+isOpen+`)
 			AND version NOT IN (SELECT version FROM edge.snapshot WHERE activated_at IS NOT NULL)`, timeArg(before))
+		if err != nil {
+			return err
+		}
+		_, err = q.exec(bulk(ctx), `DELETE FROM edge.record_writer WHERE deleted_at < $1`, timeArg(before))
 		return err
 	}))
 }

@@ -14,13 +14,16 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// batch stores a version together with the changes that it contains, if any.
+// batch stores a version together with the changes that it contains or overtakes, if any.
 type batch struct {
-	db      *DB
-	changes []*change.Change
+	db        *DB
+	changes   []*change.Change
+	overtaken []*change.Change
 }
 
-func (s queue) Committer(changes []*change.Change) rollout.Committer { return batch{s.db, changes} }
+func (s queue) Committer(changes, overtaken []*change.Change) rollout.Committer {
+	return batch{s.db, changes, overtaken}
+}
 
 // move takes the changes out of the queue and into a version.
 func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
@@ -35,7 +38,7 @@ func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
 			UPDATE edge.change SET retry = moved.retry, content = moved.content, state = `+w.arg(string(to.State))+`,
 				updated_at = `+w.arg(timeArg(to.UpdatedAt))+`, version = `+w.arg(int64(to.Version))+`, epoch = `+w.arg(int64(to.Epoch))+`,
 				generation = `+w.arg(int64(to.Generation))+`, rollout = `+w.arg(string(to.Rollout))+`
-			FROM moved WHERE change.id = moved.id AND state = 'queued'`, w.args...)
+			FROM moved WHERE change.id = moved.id AND state = 'queued' AND NOT overtaken`, w.args...)
 		if err != nil {
 			return err
 		}
@@ -44,6 +47,12 @@ func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
 		}
 	}
 	if err := b.creditAuthors(ctx, q, to.Version); err != nil {
+		return err
+	}
+	if err := b.markDynamic(ctx, q, to.Version); err != nil {
+		return err
+	}
+	if err := b.endOvertaken(ctx, q); err != nil {
 		return err
 	}
 	var turns [][]any
@@ -107,40 +116,16 @@ func (q querier) takeEffect(ctx context.Context, changes []*change.Change, versi
 	if err := q.saveChanges(ctx, changes); err != nil {
 		return fmt.Errorf("save the published changes: %w", err)
 	}
+	if err := q.saveWriters(ctx, changes, version); err != nil {
+		return fmt.Errorf("record the writers of records: %w", err)
+	}
 	for _, c := range changes {
-		for i, content := range c.Content.Zones {
-			if content.From != 0 {
-				if err := q.undoZoneChanges(ctx, c.Zones[i].ID, content, version); err != nil {
-					return err
-				}
-			}
+		if err := q.deleteSaved(ctx, c); err != nil {
+			return err
 		}
-		if c.Reverts != "" {
-			if _, err := q.exec(ctx, `UPDATE edge.change SET undone = TRUE WHERE id = $1`, c.Reverts); err != nil {
-				return err
-			}
+		if err := q.markUndoneBy(ctx, c, version); err != nil {
+			return err
 		}
 	}
 	return q.eachIn(ctx, nil, `UPDATE edge.queue_standing SET failures = 0 WHERE failures > 0 AND workspace IN (?)`, textArgs(workspacesOf(changes)))
-}
-
-// undoChangesAfter marks the changes that the return to an earlier version undoes.
-func (q querier) undoChangesAfter(ctx context.Context, version uint64) error {
-	_, err := q.exec(bulk(ctx), `UPDATE edge.change SET undone = TRUE WHERE version > $1 AND state = 'published' AND NOT undone`, int64(version))
-	return err
-}
-
-// undoZoneChanges marks the changes that a rollback of one zone, published as version, undoes.
-func (q querier) undoZoneChanges(ctx context.Context, id zone.ID, rollback change.ZoneContent, version uint64) error {
-	last := version - 1
-	if rollback.Undoes != 0 {
-		last = rollback.Undoes
-	}
-	changes, err := q.changes(ctx, ` WHERE zone_id IN ($1, '') AND version > $2 AND version <= $3 AND state = 'published' AND NOT undone`,
-		string(id), int64(rollback.From), int64(last))
-	if err != nil {
-		return err
-	}
-	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.Touches(id) })
-	return q.eachIn(ctx, nil, `UPDATE edge.change SET undone = TRUE WHERE id IN (?)`, changeIDs(changes))
 }

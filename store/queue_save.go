@@ -27,11 +27,10 @@ type setKey struct {
 func (q querier) saveChanges(ctx context.Context, changes []*change.Change) error {
 	var ids []zone.ID
 	var contents []change.ZoneContent
-	var sources []*change.Change
 	for _, c := range changes {
 		for i, content := range c.Content.Zones {
 			if content.Audit != nil {
-				ids, contents, sources = append(ids, c.Zones[i].ID), append(contents, content), append(sources, c)
+				ids, contents = append(ids, c.Zones[i].ID), append(contents, content)
 			}
 		}
 	}
@@ -46,7 +45,7 @@ func (q querier) saveChanges(ctx context.Context, changes []*change.Change) erro
 	if err != nil {
 		return err
 	}
-	sets, last := map[setKey][]change.Edit{}, map[setKey]*change.Change{}
+	sets := map[setKey][]change.Edit{}
 	var entries [][]any
 	for i, id := range ids {
 		if revisions[id] == 0 {
@@ -54,14 +53,14 @@ func (q querier) saveChanges(ctx context.Context, changes []*change.Change) erro
 		}
 		for _, e := range contents[i].Saves {
 			if key := (setKey{id, e.Item}); e.IsRecords() {
-				sets[key], last[key] = append(sets[key], e), sources[i]
+				sets[key] = append(sets[key], e)
 			} else if err := q.saveObject(ctx, id, e, revisions[id]); err != nil {
 				return err
 			}
 		}
 		entries = append(entries, auditArgs(*contents[i].Audit))
 	}
-	if err := q.saveRecordSets(ctx, sets, last); err != nil {
+	if err := q.saveRecordSets(ctx, sets); err != nil {
 		return err
 	}
 	return q.insertAll(ctx, auditTable, entries)
@@ -85,15 +84,14 @@ func (q querier) readRecordSets(ctx context.Context, keys []setKey) (map[setKey]
 		WHERE zone_id = z AND name = n AND type = CAST(t AS integer)`)
 }
 
-// saveRecordSets applies the edits of each record set in order. last holds the change of each set's
-// last edit. The zones must be locked.
-func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.Edit, last map[setKey]*change.Change) error {
+// saveRecordSets applies the edits of each record set in order. The zones must be locked.
+func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.Edit) error {
 	sets, err := q.readRecordSets(ctx, slices.Collect(maps.Keys(edits)))
 	if err != nil {
 		return err
 	}
 	var deleted, inserted, counts [][]any
-	growth, values := map[zone.ID]int{}, map[setKey]change.Value{}
+	growth := map[zone.ID]int{}
 	for key, rows := range sets {
 		var value change.Value
 		for _, row := range rows {
@@ -105,7 +103,6 @@ func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.E
 				value = e.After
 			}
 		}
-		values[key] = value
 		growth[key.zone] += len(value.Records) - len(rows)
 		for _, r := range value.Records {
 			switch row, exists := rows[r.Content]; {
@@ -129,9 +126,6 @@ func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.E
 	err = q.eachWith(ctx, nil, `gone (z, r)`, deleted, `DELETE FROM edge.record WHERE (zone_id, id) IN (SELECT z, r FROM gone)`)
 	if err == nil {
 		err = q.insertAll(ctx, recordTable, inserted)
-	}
-	if err == nil {
-		err = q.saveWriters(ctx, values, last)
 	}
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -52,7 +53,7 @@ func (s queue) Since(ctx context.Context, id zone.ID, version uint64) ([]*change
 
 func (s queue) FailedUpdates(ctx context.Context, workspace string, since time.Time) ([]*change.Change, error) {
 	var w where
-	w.and(`user_id = '' AND token_id <> '' AND state IN ('failed', 'reverted') AND updated_at > ?`, timeArg(since))
+	w.and(isUpdate+` AND state IN ('failed', 'reverted') AND updated_at > ?`, timeArg(since))
 	if workspace != "" {
 		w.and(`workspace || '' = ?`, workspace) // the expression avoids the index of all the workspace's changes
 	}
@@ -78,4 +79,38 @@ func (q querier) markRevokedKeys(ctx context.Context, changes []*change.Change) 
 		c.Revoked = states[name].KeyCreated(c.Author.Key.Name, c.Author.Key.Created) == nil
 	}
 	return nil
+}
+
+// markDynamic marks the zones of a version that only updates have changed.
+func (b batch) markDynamic(ctx context.Context, q querier, version uint64) error {
+	byOthers := map[zone.ID]bool{}
+	for _, c := range b.changes {
+		for _, z := range c.Zones {
+			byOthers[z.ID] = byOthers[z.ID] || c.Author.Key == nil
+		}
+	}
+	var ids []any
+	for id, others := range byOthers {
+		if !others {
+			ids = append(ids, string(id))
+		}
+	}
+	return q.eachIn(ctx, nil, fmt.Sprintf(`UPDATE edge.zone_version SET dynamic = TRUE WHERE version = %d AND zone_id IN (?)`, version), ids)
+}
+
+func (s queue) SkipUpdates(ctx context.Context, ids []zone.ID, version uint64) (found uint64, err error) {
+	const changed = `SELECT 1 FROM edge.zone_version z WHERE z.version = w.version`
+	var w where
+	skipped := `EXISTS (` + changed + `) AND NOT EXISTS (` + changed + ` AND NOT dynamic)`
+	if ids != nil {
+		w = whereZones(ids)
+		skipped = `NOT EXISTS (` + changed + ` AND NOT dynamic AND ` + w.conditions[0] + `)`
+	}
+	query := `
+		WITH RECURSIVE walk (version) AS (
+			SELECT CAST(` + w.arg(int64(version)) + ` AS bigint)
+			UNION SELECT s.parent_version FROM walk w JOIN edge.snapshot s ON s.version = w.version WHERE ` + skipped + `
+		) SELECT min(version) FROM walk`
+	err = s.db.single().row(bulk(ctx), query, w.args...).Scan(&found)
+	return found, during("look past dynamic updates", err)
 }

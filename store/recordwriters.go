@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -43,32 +44,91 @@ func (x index) Writers(ctx context.Context, id zone.ID, first, last zone.Name) (
 	return writers, during("read the writers of records", err)
 }
 
-// saveWriters records which keys have written the sets that now have the given values. A revert keeps
-// the writer, and so does a return to a recent value, so that a sync does not delete what they restore.
-func (q querier) saveWriters(ctx context.Context, values map[setKey]change.Value, by map[setKey]*change.Change) error {
-	var cleared, kept, written [][]any
-	for key, c := range by {
-		v, set := values[key], []any{string(key.zone), key.item.Name, fmt.Sprintf("%d", key.item.Type)}
-		if c.Kind == change.KindRevert && v.Exists() {
-			kept = append(kept, append(set, setDigest(v.Records)))
+// A write is the value that a change gives to a record set.
+type write struct {
+	by    *change.Change
+	value change.Value
+}
+
+// lastWrites returns the last write of each record set that the changes edit in the saved zones too.
+func lastWrites(changes []*change.Change) map[setKey]write {
+	writes := map[setKey]write{}
+	for _, c := range changes {
+		if c.Kind != change.KindOps && c.Kind != change.KindRevert {
 			continue
 		}
-		if c.Author.Key != nil && v.Exists() {
-			written = append(written, append(set, c.Author.Key.Name.String(), setDigest(v.Records)))
-		} else {
+		for i, content := range c.Content.Zones {
+			// Either list lacks a set that already had the value there.
+			for _, e := range slices.Concat(content.Saves, content.Edits) {
+				if e.IsRecords() {
+					writes[setKey{c.Zones[i].ID, e.Item}] = write{c, e.After}
+				}
+			}
+		}
+	}
+	return writes
+}
+
+// saveWriters records which keys have written the sets that the changes of a version edit. A revert
+// keeps the writer, and so does a return to a recent value, so that a sync does not delete what they
+// restore.
+func (q querier) saveWriters(ctx context.Context, changes []*change.Change, version uint64) error {
+	var cleared, kept, written, deleted [][]any
+	for key, w := range lastWrites(changes) {
+		set := []any{string(key.zone), key.item.Name, fmt.Sprintf("%d", key.item.Type)}
+		digest := setDigest(w.value.Records)
+		switch tsig := w.by.Author.Key; {
+		case w.by.Kind == change.KindRevert && w.value.Exists():
+			kept = append(kept, append(set, digest))
+		case tsig == nil:
 			cleared = append(cleared, set)
+		case w.value.Exists():
+			written = append(written, append(set, tsig.Name.String(), digest))
+		default: // the row stays for a while, so that a rollback does not bring the set back
+			deleted = append(deleted, append(set, tsig.Name.String(), digest, w.by.ID))
 		}
 	}
 	err := q.eachWith(ctx, nil, `cleared (z, n, t)`, cleared,
 		`DELETE FROM edge.record_writer WHERE (zone_id, name, type) IN (SELECT z, n, CAST(t AS integer) FROM cleared)`)
-	if err == nil {
-		err = q.eachWith(ctx, nil, `kept (z, n, t, d)`, kept,
-			`UPDATE edge.record_writer SET digest = d FROM kept WHERE zone_id = z AND name = n AND type = CAST(t AS integer)`)
-	}
 	if err != nil {
 		return err
 	}
-	return q.eachWith(ctx, nil, `written (z, n, t, k, d)`, written, `
-		INSERT INTO edge.record_writer AS w (zone_id, name, type, tsig_key, digest) SELECT z, n, CAST(t AS integer), k, d FROM written WHERE true
-		ON CONFLICT (zone_id, name, type) DO UPDATE SET tsig_key = excluded.tsig_key, digest = substr(excluded.digest || ' ' || w.digest, 1, 1024)`)
+	err = q.eachWith(ctx, nil, `kept (z, n, t, d)`, kept, `
+		UPDATE edge.record_writer SET digest = d, version = 0, deleted_at = NULL FROM kept
+		WHERE zone_id = z AND name = n AND type = CAST(t AS integer)`)
+	if err != nil {
+		return err
+	}
+	const upsert = `
+		INSERT INTO edge.record_writer AS w (zone_id, name, type, tsig_key, digest, version, deleted_at)
+		SELECT z, n, CAST(t AS integer), k, d, %d, %s FROM written WHERE EXISTS (SELECT 1 FROM edge.zone WHERE id = z)
+		ON CONFLICT (zone_id, name, type) DO UPDATE
+		SET tsig_key = excluded.tsig_key, version = excluded.version, deleted_at = excluded.deleted_at, digest = %s`
+	err = q.eachWith(ctx, nil, `written (z, n, t, k, d)`, written,
+		fmt.Sprintf(upsert, version, `NULL`, `substr(excluded.digest || ' ' || w.digest, 1, 1024)`))
+	if err != nil {
+		return err
+	}
+	return q.eachWith(ctx, nil, `written (z, n, t, k, d, c)`, deleted,
+		fmt.Sprintf(upsert, version, `(SELECT updated_at FROM edge.change WHERE id = c)`, `excluded.digest`))
+}
+
+func (s queue) DynamicSets(ctx context.Context, live *snapshot.Snapshot, ids []zone.ID, after uint64) (map[zone.ID][]change.Item, error) {
+	found := map[zone.ID][]change.Item{}
+	query := fmt.Sprintf(`SELECT zone_id, name, type, digest FROM edge.record_writer WHERE version > %d AND zone_id IN (?) ORDER BY name, type`, after)
+	err := s.db.single().eachIn(bulk(ctx), func(rows *sql.Rows) error {
+		var id zone.ID
+		var set change.Item
+		var digests string
+		if err := rows.Scan(&id, &set.Name, &set.Type, &digests); err != nil {
+			return err
+		}
+		newest, _, _ := strings.Cut(digests, " ")
+		value, err := change.ItemsOf(live.Zone(id)).Get(set)
+		if live.Zone(id) != nil && setDigest(value.Records) == newest {
+			found[id] = append(found[id], set)
+		}
+		return err
+	}, query, textArgs(ids))
+	return found, during("read what dynamic updates wrote", err)
 }

@@ -82,6 +82,9 @@ func (db *DB) BumpEpoch(ctx context.Context, b control.EpochBump) error {
 		if err := failpoint.Hit(failpoint.RecoverEpoch); err != nil {
 			return err
 		}
+		if err := q.endLostChanges(ctx, b); err != nil {
+			return err
+		}
 		if _, err := q.exec(ctx, `DELETE FROM edge.ahead WHERE epoch < $1`, int64(b.Epoch)); err != nil {
 			return err
 		}

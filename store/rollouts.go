@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
+	"github.com/guardyn-edge/guardyn/seal"
 )
 
 // ProposeRollout implements control.RolloutStore.
@@ -57,6 +58,13 @@ func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrie
 			return err
 		}
 		if err := q.keepCandidate(ctx, n, ro); err != nil {
+			return err
+		}
+		request := change.Publication{
+			Epoch: n.Row.Epoch, Generation: ro.Generation, To: ro.Version, Rollback: n.Row.Kind == seal.KindRollback,
+			Rollout: ro.ID, At: n.Row.CreatedAt,
+		}
+		if err := b.noteRequest(ctx, q, n.Row.By, request, n.Zones); err != nil {
 			return err
 		}
 		return b.move(ctx, q, change.Progress{

@@ -92,7 +92,7 @@ type Change struct {
 	Rollout    string `json:"rollout,omitempty" doc:"The ID of the last rollout that contained the change. Only operators and the scoped tokens of its author see it."`
 	Method     string `json:"method,omitempty" enum:"direct,coordinated,trial,watched" doc:"How that version was published. watched is a direct publication with a bake."`
 	Replay     string `json:"replay,omitempty" doc:"What replay covered before that publication, or why it did not run."`
-	Undone     bool   `json:"undone,omitzero" doc:"A later rollback or revert has undone the published change."`
+	Undone     bool   `json:"undone,omitzero" doc:"A later rollback or revert has undone the published change, and the live version has none of it."`
 	Nodes      int    `json:"nodes" doc:"The number of nodes that should serve the change."`
 	Serving    int    `json:"serving" doc:"The number of nodes that have reported that they serve it."`
 
@@ -143,7 +143,7 @@ type RevertResult struct {
 
 // Freeze says whether publishing is stopped.
 type Freeze struct {
-	Frozen bool      `json:"frozen" doc:"While true, changes wait in the queue. Only rollbacks and applies with an override are published."`
+	Frozen bool      `json:"frozen" doc:"While true, changes wait in the queue. Only operators' rollbacks and reverts, and applies with an override, are published."`
 	Reason string    `json:"reason,omitempty" doc:"The operator's reason. Only operators see it."`
 	By     string    `json:"by,omitempty" doc:"Who froze publishing. Only operators see it; requests ignore it."`
 	Since  time.Time `json:"since,omitzero" doc:"When publishing was frozen. Requests ignore it."`

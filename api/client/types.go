@@ -196,6 +196,9 @@ type RollbackRequest struct {
 	// Operators only.
 	Emergency bool `json:"emergency,omitzero"`
 	Queue     bool `json:"queue,omitzero" doc:"Makes a rollback of single zones wait in the queue instead of failing with rollout_open. Follow the result's change to learn the outcome."`
+
+	Safe   bool      `json:"safe,omitzero" doc:"Replays recent traffic against the rollback instead of needing accept_disruption. Harm that accept does not cover fails with consent_required."`
+	Accept *[]string `json:"accept,omitzero" doc:"The accept values of the effects that are intended. It implies safe."`
 }
 
 // RollbackResult is the outcome of a rollback or its dry run.
@@ -236,6 +239,7 @@ type RecoverResult struct {
 	Ahead   *AheadNode     `json:"ahead,omitempty"`
 	Adopted *RestoreResult `json:"adopted,omitempty" doc:"The lost version that was adopted, and the edits to the saved zones."`
 	Version uint64         `json:"version,omitzero" doc:"The new version that has the adopted content."`
+	Ended   *[]Change      `json:"ended,omitzero" doc:"The newest of the changes that were unfinished in the restored database. The recovery has ended them all."`
 }
 
 // AheadNode is a node that has proved it serves an activation newer than any in the database.

@@ -34,6 +34,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
@@ -46,6 +47,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/zoneowners"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
@@ -77,12 +79,16 @@ type PublishStore interface {
 	history.Store
 	publish.Store
 	status.Store
+	autopublish.Store
+	undo.Store
 }
 
 // QueueStore stores the changes of the queue.
 type QueueStore interface {
 	publish.QueueStore
 	status.QueueReader
+	build.UpdateReader
+	undo.QueueReader
 }
 
 // Tables holds the stores that are not methods of *store.DB, and so are not public API. The store
@@ -163,6 +169,8 @@ type Plane struct {
 	history   history.Services
 	publish   publish.Services
 	status    *status.Status
+	auto      autopublish.Config
+	undo      *undo.Undo // may be nil
 	authority *authority.Services
 
 	importer *edit.Importer
@@ -253,7 +261,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Clock: clock, Log: p.log, Refresh: p.refresh,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
-		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder,
+		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: queue,
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
@@ -264,9 +272,15 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 		Clock: clock, Log: p.log, Counters: &p.count, Zones: p.edit.Zones, Builder: builder, Restorer: p.history.Restorer,
 	}, p.access, p.live, p.fleet, p.rollout)
 	p.rollout.AddBakes(builder, p.publish.Queue)
+	p.auto = autopublish.Config{Store: store, Clock: clock, Log: p.log, Builder: builder, Scheduler: p.publish.Queue}
+	if queue != nil {
+		p.undo = undo.New(undo.Config{
+			Store: store, Queue: queue, Clock: clock, Changes: p.publish.Changes, Restorer: p.history.Restorer,
+		}, p.live, p.rollout.Rollouts)
+	}
 	p.status = status.New(status.Config{
 		Store: store, Cohort: cfg.Cohort, Queue: queue, Clock: clock,
-	}, p.access, p.fleet, p.rollout, builder, p.publish.NewAutoPublisher())
+	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 }
 
 // Access returns the services for accounts and the audit log.
@@ -289,6 +303,14 @@ func (p *Plane) Status() *status.Status { return p.status }
 
 // Publish returns the services that publish changes.
 func (p *Plane) Publish() *publish.Services { return &p.publish }
+
+// NewAutoPublisher returns an automatic publisher that has seen no edits yet.
+func (p *Plane) NewAutoPublisher() *autopublish.Publisher {
+	return autopublish.New(p.auto, p.access, p.rollout)
+}
+
+// Undo returns the service that undoes changes, or nil if the database has no queue.
+func (p *Plane) Undo() *undo.Undo { return p.undo }
 
 // Authority returns the services for serials, DNSSEC and TSIG keys, or nil if the database has none.
 func (p *Plane) Authority() *authority.Services { return p.authority }

@@ -46,6 +46,8 @@ type ZoneChange struct {
 	Warning string `json:"warning,omitempty"`
 	// Undone is rolled_back or reverted if the change repeats an edit that was undone in that way.
 	Undone string `json:"undone,omitempty"`
+	// Repeat is the ID with which to accept that repetition, if it needs consent that the caller can give.
+	Repeat string `json:"repeat,omitempty"`
 	// Workspace is the name of the zone's current workspace, if that is known.
 	Workspace string `json:"workspace,omitempty"`
 	// Unverified means that the workspace has not shown its right to the name. Publishing the zone

@@ -23,6 +23,7 @@ type Config struct {
 	Names          ownership.Reader // may be nil
 	Archive        *archive.Keeper  // may be nil
 	Finder         ZoneFinder       // may be nil
+	Updates        UpdateReader     // may be nil
 	Clock          *model.Clock
 	Counters       *model.Counters
 	AllowedOrigins []netip.Prefix
@@ -32,7 +33,8 @@ type Config struct {
 // New returns a Builder. It does not access the store.
 func New(c Config, a access.Services, l live.Services, f fleet.Services, rollouts *rollout.Rollouts) *Builder {
 	return &Builder{
-		store: c.Store, consents: c.Consents, names: c.Names, archive: c.Archive, finder: c.Finder, clock: c.Clock, count: c.Counters,
+		store: c.Store, consents: c.Consents, names: c.Names, archive: c.Archive, finder: c.Finder, updates: c.Updates,
+		clock: c.Clock, count: c.Counters,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
 		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, rollouts: rollouts,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),

@@ -30,6 +30,7 @@ type Builder struct {
 	names          ownership.Reader // may be nil
 	archive        *archive.Keeper  // may be nil
 	finder         ZoneFinder       // may be nil
+	updates        UpdateReader     // may be nil
 	clock          *model.Clock
 	count          *model.Counters
 	resolver       *access.Resolver

@@ -120,3 +120,13 @@ func ConcealLive(live *model.SnapshotRow) *model.SnapshotRow {
 	row.CreatedBy, row.Message, row.Zones, row.Bytes = "", "", 0, 0
 	return &row
 }
+
+// HideRepeats removes from a plan the IDs of the repetitions, unless p may accept them.
+func HideRepeats(plan *snapshot.Plan, p model.Principal) {
+	if model.Republishes(p) {
+		return
+	}
+	for i := range plan.Zones {
+		plan.Zones[i].Repeat = ""
+	}
+}

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zeebo/blake3"
+
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -17,15 +20,17 @@ import (
 
 // Undone describes the earlier attempts to publish edits that are pending again.
 type Undone struct {
-	Attempts  []string // their IDs
-	How       string   // rolled_back or reverted, if one was served and then undone
-	version   uint64   // the version that was undone
-	reason    string   // why it was undone, if known
-	Rejection string   // why nodes or automatic publishing refused the zone, if they did
-	Code      string   // the problem code of the rejection
-	OnTrial   bool     // an open rollout contains some of the edits
-	Vetoed    bool     // they were rolled back, or an operator reverted their trial
-	Cancelled bool     // an operator aborted the rollout
+	Attempts []string // their IDs
+	// Rest holds what remains rolled back of those attempts if the pending edits are published.
+	Rest      []model.ZoneAttempt
+	How       string // rolled_back or reverted, if one was served and then undone
+	version   uint64 // the version that was undone
+	reason    string // why it was undone, if known
+	Rejection string // why nodes or automatic publishing refused the zone, if they did
+	Code      string // the problem code of the rejection
+	OnTrial   bool   // an open rollout contains some of the edits
+	Vetoed    bool   // they were rolled back, or an operator reverted their trial
+	Cancelled bool   // an operator aborted the rollout
 }
 
 // Values of Undone.How.
@@ -47,13 +52,19 @@ func (u Undone) message() string {
 	return fmt.Sprintf("repeats a change that was rolled back from version %d", u.version)
 }
 
+// effectID identifies the repetition for consent. Each rollback makes new attempts, so a script that
+// has accepted one repetition cannot undo the next rollback.
+func (u Undone) effectID() string {
+	return fmt.Sprintf("%.4x", blake3.Sum256(fmt.Appendln(nil, u.Attempts)))
+}
+
 // Problem is message with the reason and the remedy.
 func (u Undone) Problem() string {
 	text := "the saved zone " + u.message()
 	if u.reason != "" {
 		text += " (" + u.reason + ")"
 	}
-	return text + "; fix the change or discard it"
+	return text + "; publish a different value, discard it, or run gdn apply --safe to see how to publish it again"
 }
 
 // AttemptsOf returns an attempt for each zone that differs between before and after.
@@ -63,23 +74,58 @@ func AttemptsOf(before, after *snapshot.Snapshot) (attempts []model.ZoneAttempt,
 		if a.Edits, err = edits.Fingerprints(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
 			return nil, err
 		}
+		if a.Values, err = valuesAfter(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
+			return nil, err
+		}
 		attempts = append(attempts, a)
 	}
 	return attempts, nil
 }
 
+func valuesAfter(before, after *zone.Zone) ([]byte, error) {
+	edits, err := change.Between(before, after)
+	if err != nil {
+		return nil, err
+	}
+	return change.ValuesAfter(edits)
+}
+
+// Leftovers returns the values of a zone that were rolled back, or served in a trial that failed.
+func (s *Builder) Leftovers(ctx context.Context, ref change.ZoneRef) (change.Leftovers, error) {
+	attempts, err := s.store.ZoneAttempts(ctx, []zone.ID{ref.ID})
+	if err != nil {
+		return nil, err
+	}
+	leftovers := change.Leftovers{}
+	for _, a := range attempts {
+		ro, err := s.rollouts.Outcome(ctx, a.Rollout)
+		if err != nil {
+			return nil, err
+		}
+		if a.Rollout == "" || revertedFor(ro, ref.Name) {
+			leftovers.Add(a.Values)
+		}
+	}
+	return leftovers, nil
+}
+
+// revertedFor reports whether a trial was reverted for a reason that may lie in the named zone.
+func revertedFor(ro rollout.Outcome, name zone.Name) bool {
+	return ro.State == barrier.Reverted && !ro.EndedBySystem() && !ro.NodeFailure() && !ro.BlamesOthers(name)
+}
+
 // FindUndone returns the selected zones of c whose pending edits have been attempted before.
 func (s *Builder) FindUndone(ctx context.Context, c *snapshot.Composition, only *Selection) (map[zone.ID]Undone, error) {
-	type change struct {
+	type pendingZone struct {
 		live, served *zone.Zone
 		edits        edits.Set
 		fingerprints []byte
 	}
 	var ids []zone.ID
-	pending := map[zone.ID]*change{}
+	pending := map[zone.ID]*pendingZone{}
 	for z := range c.Selected() {
 		if z.Pending && !z.Held && only.Includes(cmp.Or(z.Saved, z.Live), z.Workspace) {
-			ids, pending[z.ID] = append(ids, z.ID), &change{live: z.Live, served: z.Served}
+			ids, pending[z.ID] = append(ids, z.ID), &pendingZone{live: z.Live, served: z.Served}
 		}
 	}
 	attempts, err := s.store.ZoneAttempts(ctx, ids)
@@ -125,8 +171,12 @@ func (s *Builder) FindUndone(ctx context.Context, c *snapshot.Composition, only 
 		case a.Rollout == "":
 			u.How, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
 			u.Vetoed = true
-		case ro.InterruptedByBake():
-		case ro.State == barrier.Reverted && !ro.NodeFailure() && !ro.BlamesOthers(cmp.Or(z.served, z.live).Name):
+			if rest := a; !all {
+				rest.ID, rest.Edits = model.NewID(), z.edits.Rest(a.Edits)
+				u.Rest = append(u.Rest, rest)
+			}
+		case ro.EndedBySystem():
+		case revertedFor(ro, cmp.Or(z.served, z.live).Name):
 			u.How, u.version, u.reason = undoneReverted, a.Version, ro.RevertReason(cmp.Or(z.served, z.live).Name)
 			_, byOperator := ro.DecidedByOperator()
 			u.Vetoed = u.Vetoed || byOperator
@@ -177,6 +227,9 @@ func labelUndone(plan *snapshot.Plan, found map[zone.ID]Undone) {
 		if u.How != "" {
 			z.Undone, z.Disruptive, plan.Disruptive = u.How, true, true
 			z.Lines = append(z.Lines, snapshot.Line{Kind: "zone", Text: u.message(), Disruptive: true})
+		}
+		if u.Vetoed {
+			z.Repeat = u.effectID()
 		}
 		if u.Rejection != "" {
 			plan.Warnings = append(plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: u.Code, Message: u.Rejection})

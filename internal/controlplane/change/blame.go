@@ -12,6 +12,8 @@ import (
 type Ending struct {
 	Reverted   bool // nodes have served the changes
 	ByOperator bool
+	// ByAuthor means that it was ended for the author of a change, who is not an operator.
+	ByAuthor bool
 	// NodeFailure means that the rollout ended without a verdict on its content.
 	NodeFailure bool
 	// Blamed maps each zone that nodes refused or found harmful to the reason.
@@ -59,7 +61,12 @@ func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
 		case c.Interrupted:
 			retry(c, string(c.Rollout), "a rollback interrupted its rollout")
 		case e.ByOperator:
-			if end(c, Because(CodeCancelled, "an operator ended its rollout")); !e.Reverted {
+			why := Because(CodeCancelled, "an operator ended its rollout")
+			if e.ByAuthor {
+				why.Message = "it was undone during its rollout"
+			}
+			end(c, why)
+			if !e.Reverted {
 				c.State = Cancelled
 			}
 		case i < 0 && len(e.Blamed) > 0:

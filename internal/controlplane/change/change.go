@@ -138,7 +138,15 @@ type Request struct {
 	// IfContentHash, if set, is the content hash that the whole version must have.
 	IfContentHash string `json:"content_hash,omitempty"`
 
-	Reverts string `json:"reverts,omitempty"` // the ID of the change that a KindRevert undoes
+	// Reverts names what a KindRevert undoes: a change, or a publication that had none.
+	Reverts string `json:"reverts,omitempty"`
+	// RevertsVersion, if set, is a version whose changes a KindRevert all undoes.
+	RevertsVersion uint64 `json:"reverts_version,omitzero"`
+	// Redo means that a KindRevert undoes an undo, and so brings a change back.
+	Redo bool `json:"redo,omitzero"`
+	// DryRun means that the change is only checked, and never stored.
+	DryRun bool `json:"-"`
+
 	Reseal  bool   `json:"reseal,omitzero"`
 	Discard bool   `json:"discard,omitzero"` // a rollback also resets the saved zones
 	Scope   string `json:"scope,omitempty"`  // for the audit log
@@ -162,6 +170,8 @@ type Author struct {
 	// Issuer is set for a token that an admin issued for the user.
 	Issuer  model.Issuer `json:"issuer,omitzero"`
 	Vouches bool         `json:"vouches,omitzero"` // see model.Vouches
+	// Republishes means that the author may consent to repeating an edit that was rolled back.
+	Republishes bool `json:"republishes,omitzero"`
 	// Key is set for a dynamic update, which has no user.
 	Key *Key `json:"key,omitzero"`
 }
@@ -186,7 +196,7 @@ func KeyAuthor(id zone.ID, k *zonedns.AccessKey, from string) Author {
 func AuthorOf(p model.Principal) Author {
 	return Author{
 		UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator,
-		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p), Vouches: model.Vouches(p),
+		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p), Vouches: model.Vouches(p), Republishes: model.Republishes(p),
 	}
 }
 
@@ -216,6 +226,9 @@ func (r *Request) Confidential() bool {
 	return r.Kind == KindRollback || r.Author.Operator && r.Kind != KindOps
 }
 
+// IsUndo reports whether the change is a rollback or a revert.
+func (r *Request) IsUndo() bool { return r.Kind == KindRollback || r.Kind == KindRevert }
+
 // Unattended reports whether a program is likely to have made the change.
 func (r *Request) Unattended() bool { return r.Kind != KindRollback && !r.Author.Operator }
 
@@ -229,8 +242,12 @@ type Progress struct {
 	Rollout           barrier.RolloutID
 	// Interrupted means that an urgent rollback of other zones is ending the rollout.
 	Interrupted bool
-	// Undone means that a rollback or revert has undone the published change.
-	Undone bool
+	// Overtaken means that a later change of the same items was published before the change's failed
+	// rollout was settled. It must not be tried again.
+	Overtaken bool
+	// OnceUndone means that a rollback or revert has undone at least a part of the published change. It
+	// may have returned since, so only InEffect tells whether it is undone now.
+	OnceUndone bool
 	Retry
 }
 
@@ -238,6 +255,9 @@ type Progress struct {
 type Retry struct {
 	// Reason explains a final state other than Published, or why the change is waiting.
 	Reason *Reason `json:"reason,omitzero"`
+	// Refused means that the change failed while its request was waiting, so its author never saw it
+	// accepted.
+	Refused bool `json:"refused,omitzero"`
 	// Group, if set, restricts the change to versions with other changes of the same group.
 	Group     string    `json:"group,omitempty"`
 	NotBefore time.Time `json:"not_before,omitzero"`
@@ -277,7 +297,8 @@ type Content struct {
 // ZoneContent is what a change does to one zone. The change's kind determines which fields are set.
 type ZoneContent struct {
 	Ops []Op `json:"ops,omitempty"`
-	// Edits turn the live zone into the new one. For Ops, they are set on publication.
+	// Edits turn the live zone into the new one. For Ops, they are set on publication. So they are for
+	// a rollback, unless it has more than MaxOps.
 	Edits  []Edit `json:"edits,omitempty"`
 	Add    bool   `json:"add,omitzero"`
 	Remove bool   `json:"remove,omitzero"`
@@ -295,6 +316,14 @@ type ZoneContent struct {
 	// set on publication, with the audit entry that records them.
 	Saves []Edit            `json:"saves,omitempty"`
 	Audit *model.AuditEntry `json:"audit,omitzero"`
+	// Deletes, if set, deletes the saved zone in that transaction.
+	Deletes *Deletion `json:"deletes,omitzero"`
+}
+
+// A Deletion deletes a saved zone, unless it has been edited since the given revision.
+type Deletion struct {
+	Revision int64            `json:"revision"`
+	Audit    model.AuditEntry `json:"audit"`
 }
 
 // Reason explains the state of a change to the members of its workspace. It never mentions a node
@@ -339,6 +368,8 @@ const (
 	CodeNoChanges    = "no_changes"
 	CodeState        = "change_state"
 	CodeGrant        = "outside_grant"
+	CodeHistoryLost  = "history_lost"
+	CodePartlyUndone = "partly_undone"
 )
 
 // LimitError reports that the queue accepts no more changes for now.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -30,6 +31,7 @@ func (c *Change) Describe() (lines []string) {
 			add("~ zone %s: back to version %d", name, z.From)
 		case z.Remove:
 			add("- zone %s", name)
+			continue
 		case z.Add:
 			add("+ zone %s", name)
 		}
@@ -79,4 +81,17 @@ func (v Value) text(prefix string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s ttl %d", v.contents(prefix), v.Records[0].EffectiveTTL())
+}
+
+// ZoneNames names the first zones of the change, and counts the others.
+func (r *Request) ZoneNames() string {
+	const named = 3
+	var names []string
+	for _, z := range r.Zones[:min(len(r.Zones), named)] {
+		names = append(names, z.Name.String())
+	}
+	if more := len(r.Zones) - named; more > 0 {
+		return fmt.Sprintf("%s and %s", strings.Join(names, ", "), plural.Count(more, "other zone"))
+	}
+	return strings.Join(names, ", ")
 }

@@ -261,16 +261,21 @@ func (i Item) ServesAs(a, b Value) bool {
 	if i.IsRecords() || a.Equal(b) {
 		return a.Equal(b)
 	}
-	served := func(v Value) (Value, error) {
-		z := new(zone.Zone)
-		if err := addObject(z, i, v); err != nil {
-			return v, err
-		}
-		return ItemsOf(z.Served()).Get(i)
-	}
-	a, errA := served(a)
-	b, errB := served(b)
+	a, errA := i.served(a)
+	b, errB := i.served(b)
 	return errA == nil && errB == nil && a.Equal(b)
+}
+
+// served returns v without its descriptions and disabled entries.
+func (i Item) served(v Value) (Value, error) {
+	if i.IsRecords() {
+		return v, nil
+	}
+	z := new(zone.Zone)
+	if err := addObject(z, i, v); err != nil {
+		return v, err
+	}
+	return ItemsOf(z.Served()).Get(i)
 }
 
 // Rebase returns the edit that has e's effect on the current value of its item. It fails if

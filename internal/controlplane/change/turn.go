@@ -1,5 +1,11 @@
 package change
 
+import (
+	"time"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+)
+
 // Turn says which process may build the next version. It only prevents wasted work: a publication
 // is safe without it, because the store rejects one that is not based on the live version.
 type Turn struct {
@@ -24,4 +30,17 @@ type Filter struct {
 	Zones   []string
 	Open    bool // only unfinished changes
 	Version uint64
+	// LostIn matches the changes that the recovery to this epoch ended.
+	LostIn uint64
+	// Token matches the changes of a scoped token, and User those that a user made without one.
+	Token, User string
+}
+
+// A Publication is a request that published the whole platform itself, without a change.
+type Publication struct {
+	Epoch, Generation uint64
+	From, To          uint64 // the version that was live, and the one that the request published
+	Rollback          bool
+	Rollout           barrier.RolloutID // empty if it was direct
+	At                time.Time
 }

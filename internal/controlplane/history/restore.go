@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/review"
@@ -240,6 +241,45 @@ func (r *Restoration) loadAll(ctx context.Context, p model.Principal, old, next 
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// Deletion returns what deletes the saved form of a live zone, or nil if that is gone or has drafts.
+func (s *Restorer) Deletion(ctx context.Context, p model.Principal, workspace string, live *zone.Zone) (*change.Deletion, error) {
+	have, err := (&Restoration{Restorer: s}).read(ctx, workspace, live.Name)
+	if err != nil || have.row.ID != live.ID {
+		return nil, err
+	}
+	saved, err := have.zone.Config()
+	if err != nil {
+		return nil, err
+	}
+	drafts, err := change.Between(live, saved.Served())
+	if err != nil || len(drafts) > 0 {
+		return nil, err
+	}
+	p.Workspace = workspace
+	return &change.Deletion{Revision: have.row.Revision, Audit: s.audit.ZoneDeleteEntry(p, have.row)}, nil
+}
+
+// Recreate saves a deleted zone again as it is in a version, with the checks of any new zone. It does
+// nothing if the zone is saved, and returns ErrExists if another zone of the workspace has its name.
+func (s *Restorer) Recreate(ctx context.Context, p model.Principal, workspace string, z *zone.Zone, version uint64) error {
+	r := &Restoration{Restorer: s, action: actionRestore}
+	have, err := r.read(ctx, workspace, z.Name)
+	switch {
+	case err != nil, have.row.ID == z.ID:
+		return err
+	case have.zone != nil:
+		return fmt.Errorf("zone %s has been created again: %w", z.Name, model.ErrExists)
+	}
+	p.Workspace = workspace
+	if err := r.load(ctx, p, z, version); err != nil {
+		return err
+	}
+	if err := s.store.ChangeZones(ctx, workspace, r.Changes); err != nil {
+		return fmt.Errorf("restoring zone %s: %w", z.Name, model.ClashToProblem(err))
 	}
 	return nil
 }

@@ -92,6 +92,14 @@ func Actor(p Principal) string {
 	return "system"
 }
 
+// Republishes reports whether p may consent to repeating an edit that was rolled back.
+func Republishes(p Principal) bool {
+	if p.Scope == nil {
+		return p.Operator
+	}
+	return ScopeAllows(p.Scope, TokenRepublish)
+}
+
 // IsTenant reports whether p can publish only the zones of its workspace, if any, and must learn
 // nothing of the others.
 func IsTenant(p Principal) bool { return p.Scope != nil || !p.Operator }

@@ -81,6 +81,8 @@ type ZoneAttempt struct {
 	Rollout barrier.RolloutID // empty for a rollback
 	Edits   []byte            // opaque fingerprints
 	Reason  string            // why the edits were harmful, if known; shown to the zone's workspace
+	// Values holds opaque fingerprints of the values that the edits gave to their items.
+	Values []byte
 	// Withheld means that automatic publishing left the edits out. Version was live at the time.
 	Withheld bool
 }

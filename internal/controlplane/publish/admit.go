@@ -2,6 +2,7 @@ package publish
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -26,6 +27,7 @@ type terms struct {
 
 	author  change.Author
 	consent change.Consent
+	accept  []string // the effects that the author intends
 	// safe replaces blanket consent with replay, which must predict no harm but accepted effects.
 	safe bool
 	// priority is that of a queued change.
@@ -91,9 +93,11 @@ func admit(d *draft, t terms) *refusal {
 }
 
 // heldByFreeze reports whether a freeze holds a request back. It is asked before the build, so that a
-// frozen platform builds nothing.
-func heldByFreeze(f change.Freeze, kind change.Kind, override string) bool {
-	return f.Active() && kind != change.KindRollback && override == ""
+// frozen platform builds nothing. An incident is the usual reason for a freeze, so an operator can
+// always undo.
+func heldByFreeze(f change.Freeze, r *change.Request, override string) bool {
+	mayUndo := r.Kind == change.KindRollback || (r.Kind == change.KindRevert && r.Author.Operator)
+	return f.Active() && !mayUndo && strings.TrimSpace(override) == ""
 }
 
 // tenantWaitsForOperator refuses a tenant's apply that would complete a recovery or a key rotation,
@@ -183,13 +187,20 @@ func disruptionHasConsent(d *draft, t terms) *refusal {
 	return &refusal{code: change.CodeDisruptive, zones: t.zones}
 }
 
-// repetitionHasConsent keeps a pipeline from publishing again what an operator has rolled back.
-func repetitionHasConsent(d *draft, t terms) *refusal {
-	vetoed := func(z snapshot.ZoneChange) bool { return d.Undone[z.ID].Vetoed }
-	if t.consent.RolledBack || !slices.ContainsFunc(t.zones, vetoed) {
+// repetitionHasConsent keeps a pipeline from publishing again what an operator has rolled back. A
+// dynamic update is exempt, because it states a fact and its client cannot consent.
+func repetitionHasConsent(_ *draft, t terms) *refusal {
+	repeats := evidence.Repetitions(t.zones)
+	if len(repeats) == 0 || t.consent.RolledBack || t.author.Key != nil {
 		return nil
 	}
-	return &refusal{code: change.CodeRolledBack}
+	if !t.author.Republishes {
+		return &refusal{code: change.CodeRolledBack}
+	}
+	if missing := rollout.Unaccepted(repeats, t.accept); len(missing) > 0 {
+		return &refusal{code: change.CodeRolledBack, zones: t.zones, effects: missing}
+	}
+	return nil
 }
 
 // methodIsStrongEnough refuses a request that weakens the cluster's required method without a reason.
@@ -262,9 +273,9 @@ func harmCode(method *rollout.Method, t terms) string {
 	// The author of an immediate change waited for the replay on submission.
 	alreadyReplayed := t.stage == atTurn && t.immediate
 	switch {
-	case t.kind == change.KindRollback, method.AcceptImpact:
+	case t.kind == change.KindRollback && !t.safe, method.AcceptImpact:
 		return ""
-	case t.safe && t.stage == atTurn:
+	case t.safe && t.stage != onSubmission:
 		return change.CodeConsent
 	case t.safe:
 		return ""
@@ -291,7 +302,7 @@ func admitEffects(method *rollout.Method, t terms, harm []evidence.ImpactEffect)
 func admitCoverage(method *rollout.Method, t terms, impact *rollout.Impact) *refusal {
 	required := harmCode(method, t) == change.CodeHarmful
 	if t.safe { // its rollout does not replay again
-		required = method.Policy.RequiresReplay()
+		required = method.Policy.RequiresReplay() && t.kind != change.KindRollback
 	}
 	switch {
 	case required && impact.Nodes == 0 && len(impact.Missing) > 0:

@@ -134,7 +134,7 @@ func (a automating) send(s *scene) string {
 	s.configure(control.ClusterSettingsEdit{Policy: control.PolicyEdit{AutoPublish: new("safe")}})
 	return s.submit(a.waits, func() (bool, *change.Change, error) {
 		ctx := s.t.Context()
-		auto := s.Publish().NewAutoPublisher()
+		auto := s.NewAutoPublisher()
 		for range 2 { // the first step only notices the edit
 			s.check(auto.Step(ctx))
 		}
@@ -159,7 +159,7 @@ func (s *scene) undoEdit() (target uint64, undoing string) {
 func sendRevert(s *scene) string {
 	_, undoing := s.undoEdit()
 	s.arrange()
-	return changeOutcome(s.Publish().Changes.Revert(s.t.Context(), s.operator, undoing, publish.ChangeOptions{AcceptDisruption: s.accepted}))
+	return changeOutcome(s.Undo().Revert(s.t.Context(), s.operator, undoing, publish.ChangeOptions{AcceptDisruption: s.accepted}))
 }
 
 type rollingBack struct{ scoped, waits, emergency bool }
@@ -177,7 +177,7 @@ func (b rollingBack) send(s *scene) string {
 		r.ExpectedGeneration = must(s.service().Rollback(ctx, s.operator, dryRun))(s.platform).Generation
 	}
 	return s.submit(b.waits, func() (bool, *change.Change, error) {
-		res, c, err := s.Publish().Rollbacks.Submit(ctx, s.operator, b.waits, r)
+		res, c, err := s.Publish().Rollbacks.Submit(ctx, s.operator, publish.RollbackOptions{Queue: b.waits}, r)
 		return res.RolloutID != "", c, err
 	})
 }

@@ -211,6 +211,11 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 	if err := s.pipeline.check(ctx, d, r.terms(d, queued)); err != nil {
 		return ApplyResult{}, nil, err
 	}
+	if !model.IsTenant(p) { // a tenant's change waits for the older ones
+		if err := s.scheduler.overtake(ctx, d); err != nil {
+			return ApplyResult{}, nil, err
+		}
+	}
 	switch {
 	case r.DryRun:
 		res.Reason = ReasonDryRun
@@ -226,7 +231,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 // terms returns the terms on which r asks to publish d, or to queue it.
 func (r *Submission) terms(d *draft, queued bool) terms {
 	t := terms{
-		rules: applyRules, kind: change.KindApply, zones: d.Plan.Zones,
+		rules: applyRules, kind: change.KindApply, zones: d.Plan.Zones, author: change.AuthorOf(d.author), accept: r.Accept,
 		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash,
 	}
 	if queued {
@@ -335,7 +340,7 @@ func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *rollout
 	if err != nil {
 		return nil, nil, err
 	}
-	if heldByFreeze(freeze, change.KindApply, method.Override) {
+	if heldByFreeze(freeze, &change.Request{Kind: change.KindApply}, method.Override) {
 		return method, errFrozen(), nil
 	}
 	return method, nil, nil

@@ -46,6 +46,8 @@ type ChangeView struct {
 	WorkspaceName string
 	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
 	Serving, Nodes int
+	// Undone means that a rollback or revert has removed the change, and the live version has none of it.
+	Undone bool
 }
 
 // Served reports whether the change is published and every node serves it.
@@ -101,13 +103,21 @@ func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
 // view describes a change that p may see.
 func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change) (ChangeView, error) {
 	nodes, err := s.expectedNodes(ctx)
-	return s.viewOf(ctx, p, c, nodes), err
+	if err != nil {
+		return ChangeView{}, err
+	}
+	return s.viewOf(ctx, p, c, nodes)
 }
 
-func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) ChangeView {
-	v := ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes)}
+// viewOf returns the stored state of c if it cannot read the live version, together with the error.
+func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) (v ChangeView, err error) {
+	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes), Undone: c.OnceUndone}
+	since := live.Position{Epoch: c.Epoch, Generation: c.Generation}
+	if c.OnceUndone {
+		since, err = s.compareWithLive(ctx, &v)
+	}
 	for ack := range s.presence.LastReports(nodes) {
-		if serves(ack, c) {
+		if v.servedBy(ack, since) {
 			v.Serving++
 		}
 	}
@@ -129,14 +139,37 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		w, _ := s.workspaces.Find(ctx, c.Workspace) // it may have been deleted
 		v.WorkspaceName = w.Name
 	}
-	return v
+	return v, err
 }
 
-func serves(ack *nodeproto.Ack, c *change.Change) bool {
-	if c.State == change.OnTrial {
-		return ack.Version == c.Version
+// compareWithLive finds out how much of a change that was once undone is live now. It returns the
+// activation that a node must have for that part.
+func (s *Changes) compareWithLive(ctx context.Context, v *ChangeView) (since live.Position, err error) {
+	platform, row, err := s.state.ReadLive(ctx)
+	if err != nil {
+		return since, err
 	}
-	return c.State == change.Published && !c.Undone && !live.Newer(c.Epoch, c.Generation, ack.Epoch, ack.Generation)
+	current, err := s.queue.versions.OpenLive(ctx, row)
+	if err != nil || current.Unreadable {
+		return since, err
+	}
+	if err := s.store.LoadContent(ctx, []*change.Change{v.Change}); err != nil {
+		return since, err
+	}
+	has, lacks, err := v.InEffect(current.Snap)
+	v.Undone = has == 0
+	if has > 0 && lacks > 0 {
+		v.Reason = change.Because(change.CodePartlyUndone, "only %d of its %d edits are still live", has, has+lacks)
+	}
+	return live.Position{Epoch: row.Epoch, Generation: platform.Generation}, err
+}
+
+// servedBy reports whether a node serves the change, which is in all activations from since on.
+func (v ChangeView) servedBy(ack *nodeproto.Ack, since live.Position) bool {
+	if v.State == change.OnTrial {
+		return ack.Version == v.Version
+	}
+	return v.State == change.Published && !v.Undone && !live.Newer(since.Epoch, since.Generation, ack.Epoch, ack.Generation)
 }
 
 func mayViewChanges(p model.Principal) error {
@@ -278,8 +311,8 @@ func (s *Changes) Cancel(ctx context.Context, p model.Principal, id string) (Cha
 	if err != nil {
 		return ChangeView{}, err
 	}
-	if !mayCancel(p, c) {
-		return ChangeView{}, fmt.Errorf("%w: only its author, an admin or an operator can cancel this change", model.ErrForbidden)
+	if err := MayWithdraw(p, c); err != nil {
+		return ChangeView{}, err
 	}
 	a := s.audit.Entry(p, c.Workspace, actionCancel, "change "+c.ID)
 	for c.State == change.Queued {
@@ -295,7 +328,7 @@ func (s *Changes) Cancel(ctx context.Context, p model.Principal, id string) (Cha
 	case change.Cancelled:
 		return s.view(ctx, p, c)
 	case change.OnTrial, change.Published:
-		return ChangeView{}, change.Because(change.CodeState, "change %s has left the queue; once it is published, undo it with gdn change revert", c.ID)
+		return ChangeView{}, change.Because(change.CodeState, "change %s has left the queue; undo it with gdn undo %[1]s", c.ID)
 	}
 	return ChangeView{}, change.Because(change.CodeState, "change %s has already ended as %s", c.ID, c.State)
 }

@@ -1,7 +1,9 @@
 package publish
 
 import (
-	"slices"
+	"cmp"
+	"context"
+	"fmt"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -22,10 +24,61 @@ func (v ChangeView) CanCancel(p model.Principal) bool {
 // CanRevert reports whether to offer p to revert the change, whose content must be loaded. A later
 // edit of the same item can still prevent it.
 func (v ChangeView) CanRevert(p model.Principal) bool {
-	irreversible := func(z change.ZoneContent) bool {
-		return z.Add || z.Remove || slices.ContainsFunc(z.Edits, func(e change.Edit) bool { return mayChangeItem(p, e.Item) != nil })
+	return v.State == change.Published && !v.Undone && MayRevert(p, v.Change) == nil
+}
+
+// MayRevert checks that p may undo all that c does. The content of c must be loaded.
+func MayRevert(p model.Principal, c *change.Change) error {
+	if model.RequireOperator(p) == nil {
+		return nil
 	}
-	return v.State == change.Published && !v.Undone && v.Kind != change.KindRollback &&
-		(p.Operator || model.Require(p, model.RoleEditor) == nil) && ChangeOptions{}.check(p) == nil &&
-		!slices.ContainsFunc(v.Content.Zones, irreversible)
+	if err := cmp.Or(model.Require(p, model.RoleEditor), MayChange(p)); err != nil {
+		return err
+	}
+	if c.Kind == change.KindRollback {
+		return change.Because(change.CodeState, "change %s is a rollback, which only an operator can undo", c.ID)
+	}
+	for i, content := range c.Content.Zones {
+		if (content.Add || content.Remove) && model.LimitsRecords(p) {
+			return fmt.Errorf("adding or removing zone %s is %w", c.Zones[i].Name, model.ErrOutOfScope)
+		}
+		for _, e := range content.Edits {
+			if err := mayChangeItem(p, e.Item); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// MayWithdraw checks that p, who may see c, may take it out of the queue or out of its rollout.
+func MayWithdraw(p model.Principal, c *change.Change) error {
+	if !mayCancel(p, c) {
+		return fmt.Errorf("%w: only its author, an admin or an operator can cancel this change", model.ErrForbidden)
+	}
+	return nil
+}
+
+// EndRollout ends the rollout of c, if it is open, and returns its other changes to the queue. It then
+// settles the changes of failed rollouts. The caller must have checked MayWithdraw.
+func (s *Changes) EndRollout(ctx context.Context, p model.Principal, c *change.Change) error {
+	q := s.queue
+	open, _, err := q.rollouts.InProgress(ctx)
+	if err != nil {
+		return err
+	}
+	if open != nil && open.ID == c.Rollout {
+		if err := q.spareExcept(ctx, open, func(other *change.Change) bool { return other.ID == c.ID }); err != nil {
+			return err
+		}
+		reason := fmt.Sprintf("%s undid change %s", model.Actor(p), c.ID)
+		// Only an operator's decision keeps others from repeating the edits.
+		if model.IsTenant(p) {
+			p = model.Principal{}
+		}
+		if _, err := q.rollouts.Supersede(ctx, p, open, reason); err != nil {
+			return err
+		}
+	}
+	return q.settleNow(ctx)
 }

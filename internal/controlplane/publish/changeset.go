@@ -63,59 +63,15 @@ func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set
 	if set.SaveOnly {
 		return ChangeResult{Ops: ops}, s.zones.RunOps(ctx, p, z, ops, set.DryRun)
 	}
-	if err := set.check(p); err != nil {
+	if err := set.Check(p); err != nil {
 		return res, err
 	}
 	c := newChange(s.clock, p, change.KindOps, set.Message, nil)
 	c.Scope = z.Name.String()
 	c.AddZone(change.ZoneRef{ID: z.ID, Name: z.Name, Workspace: z.Workspace}, change.ZoneContent{Ops: ops})
-	res, err = s.send(ctx, p, c, set.ChangeOptions)
+	res, err = s.Send(ctx, p, c, set.ChangeOptions)
 	res.Ops = ops
 	return res, err
-}
-
-// Revert queues a change that undoes a published one in the live and the saved zones, and keeps
-// later changes. Its permissions and results are those of Submit, but an operator needs no role.
-func (s *Changes) Revert(ctx context.Context, p model.Principal, id string, o ChangeOptions) (res ChangeResult, err error) {
-	if model.RequireOperator(p) != nil {
-		if err := model.Require(p, model.RoleEditor); err != nil {
-			return res, err
-		}
-	}
-	old, err := s.find(ctx, p, id)
-	if err == nil {
-		err = o.check(p)
-	}
-	if err == nil {
-		err = s.store.LoadContent(ctx, []*change.Change{old})
-	}
-	if err != nil {
-		return res, err
-	}
-	o.Message = cmp.Or(o.Message, "revert change "+old.ID)
-	c := newChange(s.clock, p, change.KindRevert, o.Message, nil)
-	c.Reverts, c.Scope = old.ID, zoneNames(old)
-	for i, content := range old.Content.Zones {
-		if content.Add || content.Remove || old.Kind == change.KindRollback {
-			return res, change.Because(change.CodeState, "change %s adds, removes or rolls back a zone; undo it with gdn rollback VERSION --zone %s", old.ID, old.Zones[i].Name)
-		}
-		for _, e := range content.Edits {
-			if err := mayChangeItem(p, e.Item); err != nil {
-				return res, err
-			}
-		}
-		c.AddZone(old.Zones[i], change.ZoneContent{Edits: change.Inverse(content.Edits)})
-	}
-	if old.State != change.Published {
-		return res, change.Because(change.CodeState, "change %s is %s; only a published change can be reverted", old.ID, old.State)
-	}
-	if old.Undone {
-		// Only a retry of the request that undid it may continue.
-		if _, err := s.store.ByKey(ctx, p.UserID, o.IdempotencyKey, s.clock.DatabaseNow().Add(-model.ReplayAge)); errors.Is(err, model.ErrNotFound) {
-			return res, change.Because(change.CodeState, "change %s has already been undone", old.ID)
-		}
-	}
-	return s.send(ctx, p, c, o)
 }
 
 // mayChangeItem enforces the record limits of p's token.
@@ -142,14 +98,15 @@ func MayChange(p model.Principal) error {
 	return nil
 }
 
-// check verifies that p may edit and publish with the options, and that they are valid.
-func (o ChangeOptions) check(p model.Principal) error {
+// Check verifies that p may edit and publish with the options, and that they are valid.
+func (o ChangeOptions) Check(p model.Principal) error {
 	consent := change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
 	return cmp.Or(MayChange(p), mayConsent(p, nil, consent), model.JoinProblems(model.CheckMessage(o.Message), rollout.CheckAccepted(o.Accept), checkKey(o.IdempotencyKey)))
 }
 
-// send submits c, or only checks it in a dry run.
-func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change, o ChangeOptions) (res ChangeResult, err error) {
+// Send submits c, or only checks it in a dry run. The caller must have checked the options, and that p
+// may edit the items.
+func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change, o ChangeOptions) (res ChangeResult, err error) {
 	c.Consent = change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
 	c.Safe, c.Accept = !o.AcceptDisruption || len(o.Accept) > 0, o.Accept
 	if o.DryRun {
@@ -180,12 +137,19 @@ func (s *Changes) send(ctx context.Context, p model.Principal, c *change.Change,
 // dryRun returns the plan of c and its impact, which show what needs consent.
 func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Change) (res ChangeResult, err error) {
 	c.Consent = everyConsent
+	c.DryRun = true
 	mg, err := s.queue.merger.preview(ctx, c)
 	if err != nil {
 		return res, err
 	}
 	if res.Plan = mg.Plan; !p.Operator {
 		build.ConcealPlan(res.Plan)
+		build.HideRepeats(res.Plan, p)
+	}
+	if c.Priority() == change.PriorityOperator { // it will not wait for older changes
+		if err := s.queue.overtake(ctx, &mg.draft); err != nil {
+			return res, err
+		}
 	}
 	if res.Impact, err = s.queue.merger.pipeline.previews.ReplayFor(ctx, p, mg.Sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
 		err = nil
@@ -197,7 +161,8 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 // counted, the result only lacks their numbers.
 func (s *Changes) Receipt(ctx context.Context, p model.Principal, c *change.Change) *ChangeView {
 	nodes, _ := s.expectedNodes(ctx)
-	return new(s.viewOf(ctx, p, c, nodes))
+	v, _ := s.viewOf(ctx, p, c, nodes)
+	return &v
 }
 
 // refuseEarly fails a waiting change that could not be published now, unless an earlier change of
@@ -224,6 +189,7 @@ func (s *Changes) refuseEarly(ctx context.Context, c *change.Change, content *ch
 		return c
 	}
 	refuse(&trial, why)
+	trial.Refused = true
 	if n, err := s.store.Update(ctx, []*change.Change{&trial}); n == 0 || err != nil {
 		return c
 	}

@@ -37,17 +37,18 @@ type draft struct {
 	record       model.ZoneRecord // is written in the same transaction
 	detail       map[string]any   // is added to the audit entry
 
-	// changes holds the queued changes that the draft consists of, and commitTo stores them with it.
-	// Without a queue, commitTo is nil.
-	changes  []*change.Change
-	commitTo rollout.Committer
+	// changes holds the queued changes that the draft consists of, and overtaken the older ones that it
+	// ends. commitTo stores both with it, and is nil if there are none or there is no queue.
+	changes   []*change.Change
+	overtaken []*change.Change
+	commitTo  rollout.Committer
 }
 
 // termsOf returns the terms of a queued change at its turn. zones is its part of the plan.
 func termsOf(c *change.Change, rules []rule, zones []snapshot.ZoneChange) terms {
 	return terms{
 		rules: rules, stage: atTurn, kind: c.Kind, zones: zones,
-		author: c.Author, consent: c.Consent, safe: c.Safe, priority: c.Priority(), immediate: c.Immediate,
+		author: c.Author, consent: c.Consent, accept: c.Accept, safe: c.Safe, priority: c.Priority(), immediate: c.Immediate,
 		expectedHash: c.IfContentHash, reviewed: c.Content.Reviewed,
 	}
 }

@@ -26,6 +26,9 @@ func (r RollbackRequest) withDefaults(p model.Principal) (RollbackRequest, error
 		if options.Mode == rollout.RolloutCoordinated {
 			return r, model.Malformed("", "emergency", "emergency_coordinated", "an emergency rollback is always direct: remove --coordinated")
 		}
+		if r.options.Safe {
+			return r, model.Malformed("", "emergency", "safe_conflict", "an emergency rollback does not wait for replay: remove --safe and --accept")
+		}
 		options.Mode, r.AcceptDisruption = rollout.RolloutDirect, true
 	}
 	if t := &options.Trial; t.Stages == nil && t.Canary == nil {
@@ -45,11 +48,10 @@ func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r Rol
 	if open == nil {
 		return t, nil
 	}
-	if t.storedVersion() != t.Live.Version { // otherwise the rollout itself is being undone
-		undone := build.ChangedIDs(t.Old, t.Snap)
-		if err := s.scheduler.spare(ctx, open, func(z change.ZoneRef) bool { return undone[z.ID] }); err != nil {
-			return nil, err
-		}
+	changed := build.ChangedIDs(t.Old, t.Snap)
+	undoesRollout := t.row.Version == t.Live.Version
+	if err := s.scheduler.spare(ctx, open, func(z change.ZoneRef) bool { return undoesRollout || changed[z.ID] }); err != nil {
+		return nil, err
 	}
 	reverted, err := s.rollouts.Supersede(ctx, p, open, emergencyReason)
 	if err != nil {

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -23,9 +22,12 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 		return r, err
 	}
 	open, isRollback, err := s.rollouts.InProgress(ctx)
+	if err != nil {
+		return r, err
+	}
+	onTrial := open != nil && open.OnTrial() && !isRollback && !s.madeByUpdates(ctx, open.Version)
 	undone, what := s.justUndone(ctx, live)
-	switch onTrial := open != nil && open.OnTrial() && !isRollback; {
-	case err != nil:
+	switch {
 	case r.Scope != nil && onTrial:
 		r.undone = open.Version
 	case undone != 0 && !onTrial && !isRollback:
@@ -51,36 +53,71 @@ func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow
 	if err != nil {
 		return 0, nil, err
 	}
-	v, version, parent := current, live.Version, live.ParentVersion
-	for n := 0; n < maxRollbackVersions && parent != 0; n++ {
-		before, err := s.versions.OpenVersion(ctx, parent)
+	v, row := current, *live
+	for n := range maxRollbackVersions {
+		newest, err := s.beforeUpdates(ctx, row)
+		if err == nil && newest.Version != row.Version {
+			v, err = s.versions.OpenVersion(ctx, newest.Version)
+		}
+		if err != nil {
+			return 0, nil, err
+		}
+		if newest.ParentVersion == 0 {
+			break
+		}
+		before, err := s.versions.OpenVersion(ctx, newest.ParentVersion)
 		if err != nil {
 			return 0, nil, err
 		}
 		changed := model.ChangedZones(before.Snap, v.Snap)
 		switch {
-		case len(changed) > 0 && s.isZoneRollback(ctx, changed[0].Zone, version):
-		case version == live.Version:
-			return parent, nil, s.requireTarget(ctx, version)
+		case len(changed) > 0 && s.isZoneRollback(ctx, changed[0].Zone, newest.Version):
+		case n == 0:
+			return newest.ParentVersion, nil, s.requireTarget(ctx, newest.Version)
 		default:
-			ids := map[zone.ID]string{}
-			for _, c := range changed {
-				ids[c.Zone] = ""
-			}
-			for _, c := range model.ChangedZones(v.Snap, current.Snap) {
-				delete(ids, c.Zone)
-			}
-			if len(ids) > 0 {
-				owners, err := s.store.ZoneOwners(ctx, slices.Collect(maps.Keys(ids)))
-				for id := range ids {
-					ids[id] = owners[id]
-				}
-				return parent, build.ScopeOfIDs(ids), cmp.Or(err, s.requireTarget(ctx, version))
+			scope, err := s.stillServed(ctx, changed, v.Snap, current.Snap)
+			if scope != nil || err != nil {
+				return newest.ParentVersion, scope, cmp.Or(err, s.requireTarget(ctx, newest.Version))
 			}
 		}
-		v, version, parent = before, parent, before.Row.ParentVersion
+		v, row = before, before.Row
 	}
 	return 0, nil, &model.TargetError{Code: model.CodeNoParent, Live: live.Version}
+}
+
+// stillServed selects those of the zones that a version changed which only updates have changed since.
+// It returns nil if there are none.
+func (s *Rollbacks) stillServed(ctx context.Context, changed []model.ChangedZone, version, current *snapshot.Snapshot) (*build.Scope, error) {
+	changedSince := build.ChangedIDs(version, current)
+	var ids []zone.ID
+	for _, c := range changed {
+		if changedSince[c.Zone] {
+			last, err := s.builder.LastEditByUser(ctx, []zone.ID{c.Zone}, current.Meta().Version)
+			if err != nil {
+				return nil, err
+			}
+			if last.Version != version.Meta().Version {
+				continue
+			}
+		}
+		ids = append(ids, c.Zone)
+	}
+	if ids == nil {
+		return nil, nil
+	}
+	owners, err := s.store.ZoneOwners(ctx, ids)
+	selected := map[zone.ID]string{}
+	for _, id := range ids {
+		selected[id] = owners[id]
+	}
+	return build.ScopeOfIDs(selected), err
+}
+
+// madeByUpdates reports whether a version consists of dynamic updates. It ignores errors, because this
+// check must not prevent a rollback.
+func (s *Rollbacks) madeByUpdates(ctx context.Context, version uint64) bool {
+	newest, err := s.builder.SkipUpdates(ctx, version)
+	return err == nil && newest != version
 }
 
 // isZoneRollback reports whether a version that changed a zone did so by rolling it back. It

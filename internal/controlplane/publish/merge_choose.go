@@ -190,17 +190,10 @@ func (m *merger) check(ctx context.Context, saved *build.Saved, changes []*chang
 	case isInvalid:
 		more, err = m.isolate(ctx, mg, problems.Problems)
 	case err == nil && len(mg.changes) > 0:
-		more = m.admitEach(mg)
+		more, err = m.admitEach(ctx, mg)
 	}
 	maps.Copy(left, more)
 	return mg, left, err
-}
-
-// blame gives c the verdict why, unless other changes of its zones may be the cause.
-func (mg *merged) blame(left verdicts, c *change.Change, why *change.Reason) {
-	if !mg.sharesZone(left, c) {
-		left[c] = why
-	}
 }
 
 // sharesZone reports whether other changes edit a zone of c. The later half of those then waits for
@@ -253,16 +246,22 @@ func (mg *merged) halve(left verdicts) {
 }
 
 // admitEach admits each change of mg on its own terms.
-func (m *merger) admitEach(mg *merged) verdicts {
+func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 	if mg.changes[0].Kind == change.KindRollback { // it is the only change
 		mg.checkCertificates(m.clock.Now())
 	}
 	left := verdicts{}
 	planned := mg.planned()
 	for _, c := range mg.changes {
-		if why := m.pipeline.admit(&mg.draft, termsOf(c, changeRules, planned[c])); why != nil {
-			mg.blame(left, c, why.asReason(&mg.draft, c))
+		t := termsOf(c, changeRules, planned[c])
+		why := m.pipeline.admit(&mg.draft, t)
+		if why == nil || mg.sharesZone(left, c) { // another change of its zones may be the cause
+			continue
 		}
+		if err := m.pipeline.addHarm(ctx, &mg.draft, t, why); err != nil {
+			return nil, err
+		}
+		left[c] = why.asReason(&mg.draft, c)
 	}
-	return left
+	return left, nil
 }

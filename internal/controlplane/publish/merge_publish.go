@@ -60,7 +60,27 @@ func (m *merger) describe(ctx context.Context, mg *merged) error {
 		return m.describeRollback(ctx, mg)
 	}
 	mg.record.Sources = mg.sources
+	if err := m.planDeletions(ctx, mg); err != nil {
+		return err
+	}
 	return mg.recordReverts()
+}
+
+// planDeletions makes the revert of a zone's addition delete the saved zone too, unless it has drafts.
+func (m *merger) planDeletions(ctx context.Context, mg *merged) (err error) {
+	for _, c := range mg.changes {
+		for i, ref := range c.Zones {
+			content, live := &c.Content.Zones[i], model.ZoneIn(mg.Old, ref.ID)
+			if c.Kind != change.KindRevert || !content.Remove || live == nil {
+				continue
+			}
+			content.Deletes, err = m.restorer.Deletion(ctx, c.Author.Principal(), ref.Workspace, live)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // credit returns the author and the message of the version.
@@ -90,9 +110,9 @@ func (m *merger) savesEntry(c *change.Change, z change.ZoneRef, saves []change.E
 }
 
 // recordReverts marks the edits that an operator reverts as rolled back, so that a pipeline does not
-// publish them again.
+// publish them again. Bringing a change back says nothing against the undo that it removes.
 func (mg *merged) recordReverts() error {
-	byOperator := func(c *change.Change) bool { return c.Kind == change.KindRevert && c.Author.Operator }
+	byOperator := func(c *change.Change) bool { return c.Kind == change.KindRevert && c.Author.Operator && !c.Redo }
 	if !slices.ContainsFunc(mg.changes, byOperator) {
 		return nil
 	}
@@ -116,11 +136,11 @@ func (m *merger) describeRollback(ctx context.Context, mg *merged) (err error) {
 		return err
 	}
 	// A zone that keeps later edits has a source of its own.
-	isMerged := func(s model.ZoneSource) bool { return mg.zones[s.Zone].newSource }
+	isMerged := func(s model.ZoneSource) bool { return mg.zones[s.Zone].NewSource }
 	mg.record.Sources = append(slices.DeleteFunc(mg.record.Sources, isMerged), mg.sources...)
 	for i, a := range mg.record.RolledBack {
 		at := slices.IndexFunc(c.Zones, func(z change.ZoneRef) bool { return z.ID == a.Zone })
 		mg.record.RolledBack[i].Reason = c.Content.Zones[at].Harm
 	}
-	return nil
+	return c.NoteRollback(mg.Old, mg.Snap)
 }

@@ -49,6 +49,9 @@ type pipeline struct {
 // is allocated, so a refusal uses none.
 func (s *pipeline) check(ctx context.Context, d *draft, t terms) error {
 	if why := s.admit(d, t); why != nil {
+		if err := s.addHarm(ctx, d, t, why); err != nil {
+			return err
+		}
 		return why.asError(d)
 	}
 	code := harmCode(d.method, t)
@@ -58,7 +61,7 @@ func (s *pipeline) check(ctx context.Context, d *draft, t terms) error {
 	if err := s.replay(ctx, d, code == change.CodeHarmful); err != nil {
 		return err
 	}
-	why := cmp.Or(admitEffects(d.method, t, rollout.Unaccepted(d.impact.Effects, nil)), admitCoverage(d.method, t, d.impact))
+	why := cmp.Or(admitEffects(d.method, t, rollout.Unaccepted(d.impact.Effects, t.accept)), admitCoverage(d.method, t, d.impact))
 	if why != nil {
 		return why.asError(d)
 	}
@@ -68,6 +71,20 @@ func (s *pipeline) check(ctx context.Context, d *draft, t terms) error {
 func (s *pipeline) admit(d *draft, t terms) *refusal {
 	d.untrusted = s.keys.CheckTrusted()
 	return admit(d, t)
+}
+
+// addHarm adds the harm that replay predicts to a safe request's refusal for a repetition, so that one
+// refusal lists all the consent that is missing.
+func (s *pipeline) addHarm(ctx context.Context, d *draft, t terms, why *refusal) error {
+	if !t.safe || why.code != change.CodeRolledBack || why.effects == nil {
+		return nil
+	}
+	if err := s.replay(ctx, d, false); err != nil {
+		return err
+	}
+	harm := rollout.Unaccepted(rollout.EffectsOf(d.impact.Effects, t.zones), t.accept)
+	why.effects = append(why.effects, d.Sides().Conceal(harm, t.zones)...)
+	return nil
 }
 
 // replay has the nodes replay their recent traffic against d, and sets d.impact. If no preview is

@@ -39,6 +39,7 @@ func (c *candidate) recordZones() (err error) {
 	// Note which edits the version tries, so that they are recognised if it is undone.
 	for _, u := range c.Undone {
 		c.record.Retried = append(c.record.Retried, u.Attempts...)
+		c.record.RolledBack = append(c.record.RolledBack, u.Rest...)
 	}
 	if c.method.Coordinated() {
 		c.record.Proposed, err = build.AttemptsOf(c.Old, c.Snap)

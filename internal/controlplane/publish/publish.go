@@ -42,8 +42,6 @@ type Services struct {
 	Changes   *Changes     // nil without Config.Queue
 	Updates   *UpdateQueue // nil without Config.Queue
 	Admins    *Admins      // nil without Config.Queue or Config.Admins
-
-	auto AutoPublisher // copied by NewAutoPublisher
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -62,8 +60,8 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		s.Queue = immediate{builder: c.Builder, merger: merger, rollouts: r.Rollouts}
 	} else {
 		queue := &Queue{
-			store: c.Queue, clock: c.Clock, log: c.Log, versions: l.Versions, settings: r.Settings, rollouts: r.Rollouts,
-			builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
+			store: c.Queue, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
+			rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
 		}
 		s.Queue = queue
 		s.Changes = &Changes{
@@ -87,14 +85,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 	}
 	s.Recovery = &Recovery{
 		store: c.Store, log: c.Log, audit: a.Audit, state: l.State,
-		settings: r.Settings, builder: c.Builder, restorer: c.Restorer, pipeline: pipe,
-	}
-	s.auto = AutoPublisher{
-		store: c.Store, clock: c.Clock, log: c.Log, audit: a.Audit, workspaces: a.Workspaces,
-		settings: r.Settings, rollouts: r.Rollouts, builder: c.Builder, pipeline: pipe, scheduler: s.Queue,
+		settings: r.Settings, builder: c.Builder, restorer: c.Restorer, pipeline: pipe, scheduler: s.Queue,
 	}
 	return s
 }
-
-// NewAutoPublisher returns an AutoPublisher that has seen no edits yet.
-func (s *Services) NewAutoPublisher() *AutoPublisher { return new(s.auto) }

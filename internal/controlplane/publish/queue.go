@@ -25,6 +25,7 @@ type Queue struct {
 	clock    *model.Clock
 	log      *slog.Logger
 	settings *rollout.Settings
+	state    *live.State
 	versions *live.Versions
 	builder  *build.Builder
 	merger   *merger
@@ -100,7 +101,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	}
 	r := round{queued: map[string]bool{}, moving: len(batch) > 0}
 	if r.moving {
-		if failure := q.publish(ctx, sum.Turn, batch, open, urgent); failure != nil {
+		if failure := q.publish(ctx, sum.Turn, backlog, batch, open, urgent); failure != nil {
 			if err := q.setAside(ctx, batch, failure); err != nil {
 				return round{}, errors.Join(failure, err)
 			}
@@ -130,7 +131,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 	now := q.clock.DatabaseNow()
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
-	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, c.Kind, rollout.RequestOf(c).Override) }
+	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override) }
 	var updated []*change.Change
 	for _, c := range b.Changes {
 		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c)) {
@@ -159,6 +160,9 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 	switch {
 	case c.Revoked:
 		refuse(c, change.Because(change.CodeRevoked, "its author may no longer publish"))
+		return true
+	case c.Overtaken:
+		refuse(c, change.OvertakenIn("the same records or objects"))
 		return true
 	case now.Sub(c.CreatedAt) > change.MaxWait && !c.Urgent:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
@@ -198,7 +202,7 @@ func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
 
 // publish takes the turn and tries to publish a batch. A lost race is not an error: the changes stay
 // in the queue. They also do if urgent is closed before they are ready.
-func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.Change, open *barrier.Rollout, urgent <-chan struct{}) error {
+func (q *Queue) publish(ctx context.Context, seen change.Turn, b *change.Backlog, batch []*change.Change, open *barrier.Rollout, urgent <-chan struct{}) error {
 	id := turn.NewHolder(batch[0].Urgent)
 	t, err := q.turns.Take(ctx, id, seen)
 	if t == nil {
@@ -221,7 +225,10 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, batch []*change.C
 	if held, err := q.store.KeepTurn(ctx, id); !held {
 		return err
 	}
-	err = q.merger.publish(ctx, a, q.store.Committer(a.merged.changes))
+	if err := q.findOvertaken(ctx, &a.merged.draft, b.OlderThan(a.merged.changes)); err != nil {
+		return err
+	}
+	err = q.merger.publish(ctx, a, q.store.Committer(a.merged.changes, a.merged.overtaken))
 	if problems, ok := errors.AsType[*model.ProblemsError](err); ok && len(a.merged.changes) == 1 {
 		refuse(a.merged.changes[0], invalid(a.merged.changes[0], problems.Problems))
 		return q.update(ctx, a.merged.changes)
@@ -286,13 +293,15 @@ func (q *Queue) interrupt(ctx context.Context, open *barrier.Rollout, by *change
 }
 
 // spare makes the changes of a rollout return to the queue when it is ended, unless one of their
-// zones is being undone.
+// zones is being undone. A dynamic update always returns, because no rollback undoes it.
 func (q *Queue) spare(ctx context.Context, open *barrier.Rollout, undone func(change.ZoneRef) bool) error {
+	return q.spareExcept(ctx, open, func(c *change.Change) bool { return c.Author.Key == nil && slices.ContainsFunc(c.Zones, undone) })
+}
+
+func (q *Queue) spareExcept(ctx context.Context, open *barrier.Rollout, ends func(*change.Change) bool) error {
 	b, err := q.store.Backlog(ctx)
 	if err != nil {
 		return err
 	}
-	return q.store.Interrupt(ctx, slices.DeleteFunc(b.Changes, func(c *change.Change) bool {
-		return c.Rollout != open.ID || slices.ContainsFunc(c.Zones, undone)
-	}))
+	return q.store.Interrupt(ctx, slices.DeleteFunc(b.Changes, func(c *change.Change) bool { return c.Rollout != open.ID || ends(c) }))
 }

@@ -23,6 +23,15 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 			ended[c.Rollout] = append(ended[c.Rollout], c)
 		}
 	}
+	if len(ended) == 0 {
+		return false, nil
+	}
+	// The lost history may have confirmed the rollout, so its failure says nothing. Recovery ends its
+	// changes.
+	platform, err := q.state.CheckedPlatform(ctx)
+	if err != nil || platform.Ahead != nil {
+		return false, err
+	}
 	for id, changes := range ended {
 		outcome, err := q.rollouts.Outcome(ctx, id)
 		if err != nil {
@@ -59,6 +68,7 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 func (q *Queue) ending(ctx context.Context, o rollout.Outcome, changes []*change.Change) (change.Ending, error) {
 	e := change.Ending{Reverted: o.State == barrier.Reverted, Blamed: map[zone.ID]string{}, Findings: map[zone.ID][]evidence.ImpactEffect{}}
 	if _, e.ByOperator = o.DecidedByOperator(); e.ByOperator {
+		e.ByAuthor = o.EndedBySystem()
 		return e, nil
 	}
 	if e.NodeFailure = o.ID == "" || o.NodeFailure(); e.NodeFailure {
@@ -91,4 +101,18 @@ func (q *Queue) sidesOf(ctx context.Context, version uint64) (before, after *sna
 		err = nil
 	}
 	return before, after, err
+}
+
+// settleNow settles the failed rollouts without waiting for the queue's next step.
+func (q *Queue) settleNow(ctx context.Context) error {
+	defer q.Wake()
+	b, err := q.store.Backlog(ctx)
+	if err != nil {
+		return err
+	}
+	open, _, err := q.rollouts.InProgress(ctx)
+	if err == nil {
+		_, err = q.settle(ctx, b, open)
+	}
+	return err
 }

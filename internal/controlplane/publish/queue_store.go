@@ -41,8 +41,11 @@ type QueueStore interface {
 	// workspace.
 	Settle(ctx context.Context, id barrier.RolloutID, changes []*change.Change, guilty []string, now time.Time) error
 	// Committer returns a Committer that also stores the content of the changes and moves them to
-	// the version. It fails with ErrConflict unless they are all queued.
-	Committer(changes []*change.Change) rollout.Committer
+	// the version. It fails with ErrConflict unless they are all queued. The same transaction stores the
+	// progress of the overtaken changes, or marks them as Overtaken if they are on trial.
+	Committer(changes, overtaken []*change.Change) rollout.Committer
+	// MarkRefused stores Retry.Refused of a failed change.
+	MarkRefused(ctx context.Context, c *change.Change) error
 
 	SetFreeze(ctx context.Context, f change.Freeze, a model.AuditEntry) error
 	// Prune deletes some of the finished changes that are older than the given time, except those of

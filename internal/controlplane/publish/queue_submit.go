@@ -81,7 +81,12 @@ func (q *Queue) Submit(ctx context.Context, c *change.Change, request model.Repl
 	if c.Urgent {
 		q.urgent.Store(c)
 	}
-	return q.follow(ctx, c)
+	c, err := q.follow(ctx, c)
+	if err == nil && c.State == change.Failed && c.Version == 0 && !c.Immediate {
+		c.Refused = true
+		_ = q.store.MarkRefused(ctx, c) // without the mark, an undo stops at this change
+	}
+	return c, err
 }
 
 // follow drives the queue until c has left it or has to wait, and returns its state. An immediate
@@ -159,10 +164,11 @@ func (q *Queue) whileQueued(ctx context.Context, id string) (_ context.Context, 
 	}
 }
 
-// submitAll adds changes of the control plane itself to the queue, and publishes the next version.
-// It leaves out those for which the queue has no room.
-func (q *Queue) submitAll(ctx context.Context, changes []*change.Change) error {
+// SubmitAutomatic queues changes of the control plane itself on the safe path, and publishes the next
+// version. It leaves out those for which the queue has no room.
+func (q *Queue) SubmitAutomatic(ctx context.Context, changes []*change.Change) error {
 	for _, c := range changes {
+		c.Safe = true
 		err := q.store.Add(ctx, c)
 		if _, full := errors.AsType[*change.LimitError](err); err != nil && !full {
 			return err
@@ -173,8 +179,8 @@ func (q *Queue) submitAll(ctx context.Context, changes []*change.Change) error {
 	return err
 }
 
-// busyZones advances the queue by one step, and returns the zones that still have an open change.
-func (q *Queue) busyZones(ctx context.Context) (map[zone.ID]bool, error) {
+// BusyZones advances the queue by one step, and returns the zones that still have an open change.
+func (q *Queue) BusyZones(ctx context.Context) (map[zone.ID]bool, error) {
 	if _, err := q.rounds.Do(ctx, q.step); err != nil {
 		return nil, err
 	}

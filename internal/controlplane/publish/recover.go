@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -41,20 +42,21 @@ const actionRecover = "config.recover"
 
 // Recovery lets publishing resume after the database has lost history.
 type Recovery struct {
-	store    Store
-	log      *slog.Logger
-	audit    *access.AuditLog
-	state    *live.State
-	settings *rollout.Settings
-	builder  *build.Builder
-	pipeline *pipeline
-	restorer *history.Restorer
+	store     Store
+	log       *slog.Logger
+	audit     *access.AuditLog
+	state     *live.State
+	settings  *rollout.Settings
+	builder   *build.Builder
+	pipeline  *pipeline
+	scheduler Scheduler
+	restorer  *history.Restorer
 }
 
 // Recover raises the epoch after the database is restored from an old backup, which clears
 // AheadNodeError. Later activations supersede all those of earlier epochs, and version numbers that
 // a node proved are not reused. Nodes move to the new epoch at the next apply, which publishes even
-// if nothing else changed.
+// if nothing else changed. The changes that were unfinished in the restored database end.
 //
 // The caller must be an operator. Recover returns ErrConflict if a concurrent recovery commits
 // first, and a *RolloutOpenError while a rollout is open.
@@ -85,6 +87,19 @@ func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequ
 		s.log.Warn("could not reload the live snapshot after recovery", "error", err)
 	}
 	return res, nil
+}
+
+// RecoverAndList is like Recover, and also returns up to a page of the changes that it has ended.
+func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r RecoverRequest) (_ RecoverResult, ended []*change.Change, _ error) {
+	res, err := s.Recover(ctx, p, r)
+	if err != nil || res.Epoch == res.EpochBefore {
+		return res, nil, err
+	}
+	ended, err = s.scheduler.recent(ctx, change.Filter{LostIn: res.Epoch})
+	if err != nil { // the recovery stands
+		s.log.Warn("could not list the changes that the recovery ended; see gdn change list", "error", err)
+	}
+	return res, ended, nil
 }
 
 func (s *Recovery) recoverEpoch(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {

@@ -40,7 +40,9 @@ func (r *refusal) asError(d *draft) error {
 	case r.code == change.CodePlanChanged:
 		return &model.PlanChangedError{Plan: d.Plan}
 	case r.code == change.CodeRolledBack:
-		return errRolledBack()
+		return errRolledBack(r.effects)
+	case r.code == change.CodeConsent:
+		return harmReason(r.code, r.effects)
 	case r.code == change.CodeHarmful:
 		return model.Malformed("", "impact", build.CodeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
 			"see gdn plan --impact, and use --accept-impact if this is intended", d.impact.Harm())
@@ -65,7 +67,7 @@ func (r *refusal) asReason(d *draft, c *change.Change) *change.Reason {
 	case r.code == change.CodePlanChanged:
 		return change.Because(r.code, "its plan changed while it was waiting; review the plan and try again")
 	case r.code == change.CodeRolledBack:
-		return errRolledBack()
+		return errRolledBack(r.effects)
 	case r.effects != nil:
 		return harmReason(r.code, d.Sides().Conceal(r.effects, r.zones))
 	}
@@ -74,9 +76,16 @@ func (r *refusal) asReason(d *draft, c *change.Change) *change.Reason {
 	return why
 }
 
-func errRolledBack() *change.Reason {
-	return change.Because(change.CodeRolledBack, "the change repeats an edit that was rolled back; that needs accept_rolled_back, "+
-		"from an operator or a token with the action republish")
+// errRolledBack returns the reason for refusing a repetition. missing holds all the effects that the
+// author has to accept, and is nil if the author may not.
+func errRolledBack(missing []evidence.ImpactEffect) *change.Reason {
+	const text = "the change repeats an edit that was rolled back; "
+	if missing == nil {
+		return change.Because(change.CodeRolledBack, text+"publish a different value, or ask an operator, or use a token with the action republish")
+	}
+	why := change.Because(change.CodeRolledBack, text+"publish a different value, or accept the listed effects")
+	why.Effects = missing
+	return why
 }
 
 func errFrozen() *change.Reason {

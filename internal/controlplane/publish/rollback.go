@@ -56,9 +56,19 @@ type RollbackRequest struct {
 	// Operators only.
 	Emergency bool `json:",omitzero"`
 
-	waits         bool   // see Submit
+	options       *RollbackOptions
 	undone        uint64 // the version that an emergency rollback of single zones undoes, or 0
 	alreadyUndone string // explains an empty plan; see afterUndo
+}
+
+// RollbackOptions holds the options that RollbackRequest lacks.
+type RollbackOptions struct {
+	// Queue makes a rollback of single zones wait for an open rollout.
+	Queue bool `json:"-"`
+	// Safe replaces AcceptDisruption with replay, which must predict no harm but the effects in Accept.
+	// Accept implies Safe.
+	Safe   bool     `json:",omitzero"`
+	Accept []string `json:",omitempty"`
 }
 
 // RollbackResult describes the outcome of a rollback or its dry run.
@@ -81,7 +91,12 @@ type RollbackResult struct {
 	// RestoredFrom is the version that a rollback of single zones returns to, or 0 if the zones
 	// return to different versions.
 	RestoredFrom uint64 `json:",omitzero"`
+
+	impact *rollout.Impact
 }
+
+// ImpactOf returns what replay predicted for a safe rollback, or nil.
+func ImpactOf(res RollbackResult) *rollout.Impact { return res.impact }
 
 // Rollbacks makes earlier content live again.
 type Rollbacks struct {
@@ -107,23 +122,27 @@ type Rollbacks struct {
 // another key signed it, Rollback signs it again without changing its version or content. The
 // caller must be an operator.
 //
+// Record sets that dynamic updates have written since stay as they are. The result is then a new
+// version.
+//
 // Errors include *TargetError, *PlanChangedError, *DisruptiveError, *StaleError (matches
 // ErrConflict), *AheadNodeError (matches ErrNodeAhead), *RolloutOpenError (matches ErrRolloutOpen),
 // ErrKeyMismatch and ErrKeyReused. An error means that the live version is unchanged, except in the
 // case described for Apply.
 func (s *Rollbacks) Rollback(ctx context.Context, p model.Principal, r RollbackRequest) (RollbackResult, error) {
-	res, _, err := s.Submit(ctx, p, false, r)
+	res, _, err := s.Submit(ctx, p, RollbackOptions{}, r)
 	return res, err
 }
 
-// Submit is like Rollback, and also returns the change of a rollback of single zones. If queue is
-// set, that change waits for an open rollout.
-func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, queue bool, r RollbackRequest) (_ RollbackResult, queued *change.Change, _ error) {
+// Submit is like Rollback, and also returns the change of a rollback of single zones.
+func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, o RollbackOptions, r RollbackRequest) (_ RollbackResult, queued *change.Change, _ error) {
 	if err := model.RequireOperator(p); err != nil {
 		return RollbackResult{}, nil, err
 	}
-	r.waits = s.scheduler.route(route{wait: queue && r.Scope != nil && !r.Emergency}).wait
-	if err := model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey)); err != nil {
+	o.Queue = s.scheduler.route(route{wait: o.Queue && r.Scope != nil && !r.Emergency}).wait
+	o.Safe = o.Safe || len(o.Accept) > 0
+	r.options = &o
+	if err := model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey), rollout.CheckAccepted(o.Accept)); err != nil {
 		return RollbackResult{}, nil, err
 	}
 	identity := r.identity()
@@ -165,8 +184,9 @@ func (r RollbackRequest) identity() any {
 	r.IdempotencyKey, r.Rollout = "", nil
 	return struct {
 		RollbackRequest
+		RollbackOptions
 		How *rollout.RequestIdentity
-	}{r, how}
+	}{r, *r.options, how}
 }
 
 // target returns the audit log target for a refused request.
@@ -180,7 +200,7 @@ func (r RollbackRequest) target() string {
 // aim finds the target of a request and admits it. The caller must hold a build slot.
 func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackRequest) (*target, error) {
 	method, err := s.settings.Resolve(ctx, r.Rollout)
-	passesRollout := r.Emergency || r.waits
+	passesRollout := r.Emergency || r.options.Queue
 	if passesRollout && errors.Is(err, model.ErrRolloutOpen) {
 		err = nil
 	}
@@ -196,13 +216,23 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 	if err := s.excuseMethod(ctx, method, r); err != nil {
 		return nil, err
 	}
-	if t.stored != nil {
+	if r.Scope == nil {
 		t.unsupported, err = s.unsupportedIn(ctx, t.Snap)
 		if err != nil {
 			return nil, err
 		}
 	}
 	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
+		return nil, err
+	}
+	if r.DryRun && r.options.Safe {
+		if err := s.pipeline.replay(ctx, &t.draft, false); err != nil {
+			return nil, err
+		}
+		rollout.MarkHarm(t.Plan, t.impact.Effects)
+	}
+	t.rollback = true
+	if err := s.scheduler.overtake(ctx, &t.draft); err != nil {
 		return nil, err
 	}
 	if r.Discard {
@@ -225,6 +255,7 @@ func (r RollbackRequest) terms(t *target) terms {
 	}
 	return terms{
 		rules: rollbackRules, kind: change.KindRollback, zones: t.Plan.Zones, consent: consent,
+		safe: r.options.Safe && !r.DryRun, accept: r.options.Accept,
 		expectedHash: r.ExpectedContentHash, expectedGeneration: r.ExpectedGeneration,
 	}
 }

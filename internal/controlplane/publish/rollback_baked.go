@@ -19,7 +19,7 @@ const recentRollouts = 100
 // contains no change in its bake period. Each zone that goes further back is marked as disruptive.
 // On an error t keeps the parent, because this check must not prevent a rollback.
 func (s *Rollbacks) skipUnbaked(ctx context.Context, t *target) *target {
-	unbaked, err := s.oldestUnbaked(ctx, t.stored.Row)
+	unbaked, err := s.oldestUnbaked(ctx, t.row)
 	if err == nil && unbaked.ParentVersion == 0 {
 		return t
 	}
@@ -36,7 +36,7 @@ func (s *Rollbacks) skipUnbaked(ctx context.Context, t *target) *target {
 		further[c.Zone] = true
 	}
 	text := fmt.Sprintf("goes back to version %d, because version %d has not finished its bake; to undo only version %d, run gdn rollback %d",
-		baked.storedVersion(), unbaked.Version, t.Live.Version, t.storedVersion())
+		baked.row.Version, unbaked.Version, t.undoes, t.row.Version)
 	for i := range baked.Plan.Zones {
 		if z := &baked.Plan.Zones[i]; further[z.ID] {
 			z.Disruptive, baked.Plan.Disruptive = true, true

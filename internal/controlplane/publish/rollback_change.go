@@ -3,14 +3,11 @@ package publish
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -18,8 +15,9 @@ import (
 // even if they are published again before its turn.
 func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *change.Change {
 	c := newChange(s.clock, p, change.KindRollback, r.Message, r.Rollout)
-	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.waits, r.Emergency, r.Discard, r.Scope.String()
-	c.Consent = change.Consent{Disruption: r.AcceptDisruption, Expired: r.AllowExpired}
+	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.options.Queue, r.Emergency, r.Discard, r.Scope.String()
+	// Replay has already judged a safe rollback, and Base keeps its zones from changing.
+	c.Consent = change.Consent{Disruption: r.AcceptDisruption || r.options.Safe, Expired: r.AllowExpired}
 	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.Snap.ContentHash()) {
 		c.IfContentHash = t.Snap.ContentHash()
 	}
@@ -60,35 +58,18 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 	}
 	foreign := row.CreatedBy == (change.Author{}).String() && row.Kind != seal.KindRollback
 	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: version})
-	changes = slices.DeleteFunc(changes, isIneffective)
+	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.HadEffect() })
 	unattended := len(changes) == 1 && changes[0].Unattended()
 	if !foreign && !unattended && len(changes) < 2 {
 		return nil
 	}
 	recent, _ := s.scheduler.recent(ctx, change.Filter{})
 	why := change.Because(change.CodeTarget, "a pipeline, automatic publishing or several authors made version %d, so it may not be "+
-		"the change that you want to undo; name a version or a zone with --zone, undo one change with gdn change revert ID, "+
-		"or end a trial with gdn rollout revert", version)
-	recent = slices.DeleteFunc(recent, isIneffective)
+		"the change that you want to undo; undo one change with gdn undo ID, or name a version from gdn history, "+
+		"or a zone with --zone", version)
+	recent = slices.DeleteFunc(recent, func(c *change.Change) bool { return !c.HadEffect() || c.Author.Key != nil })
 	for _, c := range recent[:min(len(recent), listedChanges)] {
-		why.Problems = append(why.Problems, *model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author, zoneNames(c)))
+		why.Problems = append(why.Problems, *model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author, c.ZoneNames()))
 	}
 	return why
-}
-
-// isIneffective reports whether c has had no effect on what nodes serve.
-func isIneffective(c *change.Change) bool {
-	return c.State != change.Published && c.State != change.OnTrial || c.Reason != nil
-}
-
-func zoneNames(c *change.Change) string {
-	const named = 3
-	var names []string
-	for _, z := range c.Zones[:min(len(c.Zones), named)] {
-		names = append(names, z.Name.String())
-	}
-	if more := len(c.Zones) - named; more > 0 {
-		return fmt.Sprintf("%s and %s", strings.Join(names, ", "), plural.Count(more, "other zone"))
-	}
-	return strings.Join(names, ", ")
 }

@@ -19,6 +19,10 @@ import (
 // target is the draft of a rollback: a stored version, or the live one with some earlier zones.
 type target struct {
 	draft
+	// row is that of the version that all zones return to, and undoes is the newest version that is
+	// rolled back. Both are zero for a rollback of single zones.
+	row     model.SnapshotRow
+	undoes  uint64
 	reseal  bool               // the stored version needs signing with the current key
 	owners  map[zone.ID]string // the workspaces of the zones in restoredFrom
 	discard *history.Restoration
@@ -27,7 +31,7 @@ type target struct {
 	liveHosts     map[zone.Name]zone.TLSHost // see servesValidCertificate
 }
 
-// storedVersion returns the number of the stored version, or 0 for a rollback of single zones.
+// storedVersion returns the number of the stored version, or 0 if the rollback makes a new one.
 func (t *target) storedVersion() uint64 {
 	if t.stored == nil {
 		return 0
@@ -38,7 +42,7 @@ func (t *target) storedVersion() uint64 {
 func (t *target) result(generation uint64) RollbackResult {
 	res := RollbackResult{
 		Version: t.storedVersion(), Generation: generation, ContentHash: t.Snap.ContentHash(), Zones: t.Snap.Len(),
-		Resealed: t.reseal, Plan: t.Plan, RevertedTrial: t.revertedTrial,
+		Resealed: t.reseal, Plan: t.Plan, RevertedTrial: t.revertedTrial, impact: t.impact,
 	}
 	var versions []uint64
 	for _, z := range t.Plan.Zones {
@@ -75,7 +79,7 @@ func (s *Rollbacks) findTarget(ctx context.Context, r RollbackRequest) (*target,
 		return nil, err
 	}
 	if r.Scope == nil && r.Version == 0 {
-		if err := s.requireTarget(ctx, t.Live.Version); err != nil {
+		if err := s.requireTarget(ctx, t.undoes); err != nil {
 			return nil, err
 		}
 		t = s.skipUnbaked(ctx, t)
@@ -96,9 +100,13 @@ func (s *Rollbacks) versionTarget(ctx context.Context, r RollbackRequest) (*targ
 	if live == nil {
 		return nil, &model.TargetError{Code: model.CodeNoParent, Version: r.Version}
 	}
-	version := r.Version
+	version, undoes := r.Version, live.Version
 	if version == 0 {
-		version = live.ParentVersion
+		newest, err := s.beforeUpdates(ctx, *live)
+		if err != nil {
+			return nil, err
+		}
+		version, undoes = newest.ParentVersion, newest.Version
 	}
 	switch {
 	case version == 0:
@@ -117,21 +125,62 @@ func (s *Rollbacks) versionTarget(ctx context.Context, r RollbackRequest) (*targ
 	if err != nil {
 		return nil, err
 	}
-	plan := snapshot.Diff(old.Snap, v.Snap)
-	if r.Version == 0 && len(plan.Zones) > 0 && s.isZoneRollback(ctx, plan.Zones[0].ID, live.Version) {
-		return nil, &model.TargetError{Code: model.CodeParentUndone, Version: version, Live: live.Version, Zone: plan.Zones[0].Name.String()}
-	}
-	saved := &build.Saved{Platform: platform, Live: live}
-	saved.SetLive(old)
-	if err := s.builder.FindServed(ctx, saved); err != nil {
+	t := &target{row: v.Row, undoes: undoes}
+	warnings, err := s.restoreAll(ctx, t, old, v)
+	if err != nil {
 		return nil, err
 	}
-	if saved.Lost != nil {
-		plan = snapshot.Diff(saved.Baseline(), v.Snap)
+	t.Plan = snapshot.Diff(old.Snap, t.Snap)
+	if zones := t.Plan.Zones; r.Version == 0 && len(zones) > 0 && s.isZoneRollback(ctx, zones[0].ID, undoes) {
+		return nil, &model.TargetError{Code: model.CodeParentUndone, Version: version, Live: live.Version, Zone: zones[0].Name.String()}
 	}
-	pre := build.Preview{Saved: saved, Snap: v.Snap, Plan: plan}
-	pre.MarkUnseenChanges()
-	return &target{draft: draft{Preview: pre, stored: &v}, reseal: s.pipeline.needsResealing(&v)}, nil
+	t.Saved = &build.Saved{Platform: platform, Live: live}
+	t.SetLive(old)
+	if err := s.builder.FindServed(ctx, t.Saved); err != nil {
+		return nil, err
+	}
+	if t.Lost != nil {
+		t.Plan = snapshot.Diff(t.Baseline(), t.Snap)
+	}
+	t.Plan.Warnings = append(t.Plan.Warnings, warnings...)
+	t.MarkUnseenChanges()
+	return t, nil
+}
+
+// restoreAll sets the content of t to that of an earlier version, with what dynamic updates have
+// written since. Only if there is none can that version be activated again.
+func (s *Rollbacks) restoreAll(ctx context.Context, t *target, current, earlier live.Version) (warnings []snapshot.Problem, err error) {
+	t.Snap = earlier.Snap
+	if current.Unverified == nil { // otherwise nothing of the live content can be trusted
+		differing := slices.Collect(maps.Keys(build.ChangedIDs(current.Snap, earlier.Snap)))
+		t.Snap, warnings, err = s.builder.KeepDynamic(ctx, current.Snap, earlier.Snap, differing)
+		if err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case t.Snap == earlier.Snap:
+		t.stored = &earlier
+	case t.Snap.ContentHash() == current.Snap.ContentHash(): // nothing but updates came after it
+		t.stored = &current
+	default:
+		t.restoredFrom = map[zone.ID]uint64{}
+		for id := range build.ChangedIDs(current.Snap, t.Snap) {
+			t.restoredFrom[id] = earlier.Row.Version
+		}
+		return warnings, nil
+	}
+	t.reseal = s.pipeline.needsResealing(t.stored)
+	return warnings, nil
+}
+
+// beforeUpdates returns the newest of a version and its ancestors that updates did not make alone.
+func (s *Rollbacks) beforeUpdates(ctx context.Context, row model.SnapshotRow) (model.SnapshotRow, error) {
+	version, err := s.builder.SkipUpdates(ctx, row.Version)
+	if err != nil || version == row.Version {
+		return row, err
+	}
+	return s.store.SnapshotByVersion(ctx, version)
 }
 
 // maxRollbackVersions limits the earlier versions that one rollback holds in memory.
@@ -155,6 +204,7 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 	t := &target{draft: draft{restoredFrom: map[zone.ID]uint64{}}, owners: sel.Ids}
 	earlier := map[zone.ID]*snapshot.Snapshot{}
 	opened := map[uint64]live.Version{}
+	returning := map[uint64][]zone.ID{}
 	for i, zones := range sel.Named {
 		ids, version := slices.Collect(maps.Keys(zones)), r.Version
 		if version == 0 {
@@ -174,25 +224,39 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 				return nil, err
 			}
 		}
-		for _, id := range ids {
-			earlier[id] = opened[version].Snap
+		returning[version] = append(returning[version], ids...)
+	}
+	var kept []snapshot.Problem
+	for _, version := range slices.Sorted(maps.Keys(returning)) {
+		snap, warnings, err := s.builder.KeepDynamic(ctx, saved.Old, opened[version].Snap, returning[version])
+		if err != nil {
+			return nil, err
+		}
+		kept = append(kept, warnings...)
+		for _, id := range returning[version] {
+			earlier[id] = snap
 			t.restoredFrom[id] = version
 		}
 	}
 	maps.Copy(sel.Ids, saved.Deleted)
 	none := func(*zone.Zone, string) bool { return false }
 	t.Preview, err = s.builder.PreviewFrom(ctx, saved, snapshot.Sources{Saved: none, Earlier: earlier, Owners: sel.Ids})
-	if err == nil && t.Snap.ContentHash() == saved.Live.ContentHash && !r.Emergency {
-		err = &model.TargetError{Code: model.CodeZoneUnchanged, Version: r.Version, Live: saved.Live.Version}
+	if err != nil {
+		return nil, err
 	}
-	return t, err
+	t.Plan.Warnings = append(t.Plan.Warnings, kept...)
+	// If only updates came after the target, the plan explains why it is empty.
+	if t.Snap.ContentHash() == saved.Live.ContentHash && !r.Emergency && kept == nil {
+		return nil, &model.TargetError{Code: model.CodeZoneUnchanged, Version: r.Version, Live: saved.Live.Version}
+	}
+	return t, nil
 }
 
 // previousVersion returns the version before a zone's last change, or 0 if there is none. It skips
-// earlier rollbacks of the zone, so that repeating one goes further back instead of undoing it. If
-// undone is not 0, the changes of that version count too.
+// dynamic updates, and earlier rollbacks of the zone, so that repeating one goes further back instead
+// of undoing it. If undone is not 0, the changes of that version count too.
 func (s *Rollbacks) previousVersion(ctx context.Context, ids []zone.ID, live, undone uint64) (uint64, error) {
-	last, err := build.LastEdit(ctx, s.store, ids, cmp.Or(undone, live))
+	last, err := s.builder.LastEditByUser(ctx, ids, cmp.Or(undone, live))
 	return last.ParentVersion, err
 }
 
@@ -246,8 +310,12 @@ func (t *target) recordRollback(ctx context.Context, store Store, discard, allow
 		t.record.Edits = t.discard.Changes
 		t.discard.Saved = len(t.discard.Changes) > 0
 	}
-	attempts, err := build.AttemptsOf(t.Snap, t.Old)
-	// Moving to a newer version undoes nothing.
-	t.record.RolledBack = slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool { return t.versionOf(a.Zone) > a.Version })
+	t.record.RolledBack, err = build.AttemptsOf(t.Snap, t.Old)
+	for i, a := range t.record.RolledBack {
+		// Moving to a newer version undoes no edit, but can leave the older values in the saved zone.
+		if t.versionOf(a.Zone) > a.Version {
+			t.record.RolledBack[i].Edits = []byte{}
+		}
+	}
 	return err
 }

@@ -30,9 +30,9 @@ type Scheduler interface {
 	// Submit publishes c, or leaves it waiting, and returns its state. If the request was made before,
 	// the result is the change of that attempt, which has another ID.
 	Submit(ctx context.Context, c *change.Change, request model.Replay) (*change.Change, error)
-	// submitAll is like Submit for changes of the control plane itself. It leaves out those for which
-	// there is no room.
-	submitAll(ctx context.Context, changes []*change.Change) error
+	// SubmitAutomatic is like Submit for changes of the control plane itself. It leaves out those for
+	// which there is no room.
+	SubmitAutomatic(ctx context.Context, changes []*change.Change) error
 	// rejoin follows the change that an earlier attempt of a request made. It returns nil if there is
 	// none, and ErrKeyReused if the key belongs to another request.
 	rejoin(ctx context.Context, request model.Replay) (*change.Change, error)
@@ -41,11 +41,13 @@ type Scheduler interface {
 
 	// recent returns the newest changes that match f.
 	recent(ctx context.Context, f change.Filter) ([]*change.Change, error)
-	// busyZones returns the zones that have an unfinished change.
-	busyZones(ctx context.Context) (map[zone.ID]bool, error)
+	// BusyZones returns the zones that have an unfinished change.
+	BusyZones(ctx context.Context) (map[zone.ID]bool, error)
 	// spare makes the changes of a rollout wait again when it is ended, unless one of their zones is
 	// being undone.
 	spare(ctx context.Context, open *barrier.Rollout, undone func(change.ZoneRef) bool) error
+	// overtake makes d end the unfinished changes that would overwrite it, and lists them in its plan.
+	overtake(ctx context.Context, d *draft) error
 }
 
 // A route is the way by which a request reaches the pipeline. With the zero value, the request
@@ -85,12 +87,12 @@ func (s immediate) begin(ctx context.Context, p model.Principal, _, emergency bo
 func (immediate) freeze(context.Context) (change.Freeze, error) { return change.Freeze{}, nil }
 
 func (s immediate) Submit(ctx context.Context, c *change.Change, _ model.Replay) (*change.Change, error) {
-	return c, s.submitAll(ctx, []*change.Change{c})
+	return c, s.SubmitAutomatic(ctx, []*change.Change{c})
 }
 
-// submitAll leaves the changes queued in memory if they cannot be published now. The control plane
+// SubmitAutomatic leaves the changes queued in memory if they cannot be published now. The control plane
 // submits them again later.
-func (s immediate) submitAll(ctx context.Context, changes []*change.Change) error {
+func (s immediate) SubmitAutomatic(ctx context.Context, changes []*change.Change) error {
 	open, _, err := s.rollouts.InProgress(ctx)
 	if err != nil || open != nil {
 		return err
@@ -113,8 +115,10 @@ func (immediate) answerOf(_ context.Context, c *change.Change) ([]byte, error) {
 
 func (immediate) recent(context.Context, change.Filter) ([]*change.Change, error) { return nil, nil }
 
-func (immediate) busyZones(context.Context) (map[zone.ID]bool, error) { return nil, nil }
+func (immediate) BusyZones(context.Context) (map[zone.ID]bool, error) { return nil, nil }
 
 func (immediate) spare(context.Context, *barrier.Rollout, func(change.ZoneRef) bool) error {
 	return nil
 }
+
+func (immediate) overtake(context.Context, *draft) error { return nil }

@@ -23,7 +23,8 @@ import (
 type Store interface {
 	// BumpEpoch raises the epoch, deletes RecordAhead proofs from earlier epochs, and advances the
 	// version sequence to at least b.Version. It returns ErrConflict and changes nothing if the
-	// current epoch is not b.SeenEpoch.
+	// current epoch is not b.SeenEpoch. It ends the changes that were unfinished before the proof was
+	// recorded, or all of them if there is none.
 	BumpEpoch(ctx context.Context, b model.EpochBump) error
 	SnapshotByVersion(ctx context.Context, version uint64) (model.SnapshotRow, error)
 	// NextVersion allocates a version number. Numbers are never reused.
@@ -42,7 +43,6 @@ type Store interface {
 	// r.At.
 	PutReplay(ctx context.Context, r model.Replay) error
 	Append(ctx context.Context, a model.AuditEntry) error
-	ListAudit(ctx context.Context, ws string, p model.Page) ([]model.AuditEntry, error)
 	// ProposeRollout proposes a candidate to the cohort without making it live. The same
 	// transaction stores n.Insert or n.Reseal, n.Row and the results of n.Complete.
 	//
@@ -51,13 +51,6 @@ type Store interface {
 	// barrier.ErrInvalid.
 	ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrier.Rollout, error)
 	RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]model.RolloutRow, error)
-	// AutoPublishOverrides returns the modes other than "inherit", by workspace ID.
-	AutoPublishOverrides(ctx context.Context) (map[string]string, error)
-	SetAutoPublish(ctx context.Context, ws, mode string, a model.AuditEntry) error
-	// ClaimAutoPublish succeeds unless this or a later generation has an unexpired claim.
-	ClaimAutoPublish(ctx context.Context, generation uint64, now, until time.Time) (bool, error)
-	// WithholdZones stores withheld attempts. Each replaces the previous one of its zone.
-	WithholdZones(ctx context.Context, attempts []model.ZoneAttempt) error
 	Observation(ctx context.Context, id string) (rollout.Observation, error)
 	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)
 	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)

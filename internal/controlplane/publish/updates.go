@@ -117,13 +117,13 @@ func (u *UpdateQueue) Refuse(ctx context.Context, z change.ZoneRef, by change.Au
 	return u.changes.store.Add(ctx, c)
 }
 
-// runUpdate is runOps for a dynamic update. Another change may have made it a forbidden one.
-func (z *mergedZone) runUpdate(ref change.ZoneRef, content *change.ZoneContent, key *change.Key) error {
-	before := z.next
+// runUpdate is RunOps for a dynamic update. Another change may have made it a forbidden one.
+func (z *mergedZone) runUpdate(content *change.ZoneContent, key *change.Key) error {
+	before := z.Live
 	if before == nil {
-		return change.Because(change.CodeConflict, "zone %s is not published", ref.Name)
+		return change.Because(change.CodeConflict, "zone %s is not published", z.Ref.Name)
 	}
-	if err := z.runOps(ref, content); err != nil {
+	if err := z.RunOps(content); err != nil {
 		return err
 	}
 	return dnsupdate.MayApply(before, key.Grant, content.Edits)

@@ -75,8 +75,9 @@ func (o Outcome) NodeFailure() bool {
 	return false
 }
 
-// InterruptedByBake reports whether the rollout was ended to make way for a bake's rollback.
-func (o Outcome) InterruptedByBake() bool {
+// EndedBySystem reports whether the control plane ended the rollout, to make way for a bake's rollback
+// or because a tenant undid its change. Neither says anything against the edits.
+func (o Outcome) EndedBySystem() bool {
 	by, ok := o.DecidedByOperator()
 	return ok && by == model.Actor(model.Principal{})
 }

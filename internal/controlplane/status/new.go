@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
@@ -39,7 +39,7 @@ type Config struct {
 }
 
 // New returns a Status. It does not access the store.
-func New(c Config, a access.Services, f fleet.Services, r rollout.Services, builder *build.Builder, auto *publish.AutoPublisher) *Status {
+func New(c Config, a access.Services, f fleet.Services, r rollout.Services, builder *build.Builder, auto *autopublish.Publisher) *Status {
 	return &Status{
 		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,

@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
@@ -67,7 +67,7 @@ type Status struct {
 	presence   *fleet.Presence
 	problems   *fleet.Problems
 	rollouts   *rollout.Rollouts
-	auto       *publish.AutoPublisher // only for its settings
+	auto       *autopublish.Publisher // only for its settings
 
 	rows    model.SharedCall[*build.Saved]
 	backlog model.SharedCall[*change.Backlog]

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // MaxAccepted limits the effects that one change can accept.
@@ -103,4 +105,17 @@ type Consent struct {
 	Predicted []ImpactEffect
 	// Updated holds the names that dynamic updates have changed. Their answers may be lost.
 	Updated []string
+}
+
+// Repetitions returns an effect for each zone of a plan that repeats an edit that was rolled back.
+func Repetitions(zones []plan.ZoneChange) (effects []ImpactEffect) {
+	for _, z := range zones {
+		if z.Repeat != "" {
+			effects = append(effects, ImpactEffect{
+				ID: z.Repeat, Accept: z.Repeat, Kind: KindRepeat, Zone: z.Name.String(), Name: z.Name.String(),
+				Before: "an edit that was rolled back", After: "published again", Harmful: true,
+			})
+		}
+	}
+	return effects
 }

@@ -57,6 +57,7 @@ const (
 	KindCache        = "cache"
 	KindHeader       = "header" // of the response
 	KindTimeout      = "timeout"
+	KindRepeat       = "repeat" // of an edit that was rolled back; replay does not report it
 )
 
 // Causes that are neither a rule nor a name.

@@ -25,50 +25,91 @@ const (
 // Fingerprints identifies the edits from before to after. Either zone may be nil. An edit that
 // replaces a value is identified by the new value alone, so a different replacement does not match.
 func Fingerprints(before, after *zone.Zone) ([]byte, error) {
+	edits, err := compare(before, after)
 	var all [][]byte
-	err := compare(before, after, func(edit [size]byte, replaced bool) {
-		if !replaced {
-			all = append(all, edit[:])
+	for _, e := range edits {
+		if !e.replaced {
+			all = append(all, e.print[:])
 		}
-	})
+	}
 	slices.SortFunc(all, bytes.Compare)
 	return bytes.Join(all[:min(len(all), maxEdits)], nil), err
 }
 
-// Set holds every edit of a change.
+// Set holds every edit of a change. An edit maps to false if it is only a side of giving its item a
+// new value.
 type Set map[string]bool
 
 // Between returns the edits from before to after. Either zone may be nil.
 func Between(before, after *zone.Zone) (Set, error) {
+	edits, err := compare(before, after)
+	gainsMember := map[string]bool{}
+	for _, e := range edits {
+		if e.addsMember {
+			gainsMember[e.item] = true
+		}
+	}
 	s := Set{}
-	return s, compare(before, after, func(edit [size]byte, _ bool) { s[string(edit[:])] = true })
+	for _, e := range edits {
+		// If a set or an object gets a record or an origin, that decides whether its value is new. Its
+		// TTL and other fields may well be those of the value that was undone.
+		incidental := e.givesWay || (e.isField && gainsMember[e.item])
+		s[string(e.print[:])] = !incidental
+	}
+	return s, err
 }
 
-// Repeats reports whether s contains any, and whether it contains all, of the given Fingerprints.
+// Repeats reports whether s repeats any, and whether it contains all, of the given Fingerprints.
 func (s Set) Repeats(fingerprints []byte) (some, all bool) {
 	all = true
 	for edit := range slices.Chunk(fingerprints, size) {
-		some, all = some || s[string(edit)], all && s[string(edit)]
+		repeats, contained := s[string(edit)]
+		some = some || repeats
+		all = all && contained
 	}
 	return some, all
 }
 
-func compare(before, after *zone.Zone, visit func(edit [size]byte, replaced bool)) error {
-	old, err := flatten(before)
-	if err != nil {
-		return err
+// Rest returns those of the given Fingerprints that s does not contain.
+func (s Set) Rest(fingerprints []byte) (rest []byte) {
+	for edit := range slices.Chunk(fingerprints, size) {
+		if _, contained := s[string(edit)]; !contained {
+			rest = append(rest, edit...)
+		}
 	}
-	next, err := flatten(after)
-	if err != nil {
-		return err
-	}
-	emit := func(sign, path string, value any, replaced bool) {
+	return rest
+}
+
+// An edit adds or removes one value at a path, or changes the order of the values.
+type edit struct {
+	print      [size]byte
+	item       string // the record set or object
+	isField    bool   // the path has one value, as opposed to members
+	addsMember bool
+	replaced   bool // the value is removed, and the path gains at least as many as it loses
+	// givesWay means that the value is removed in favour of another. Rules and list entries are
+	// independent of each other, so they never give way.
+	givesWay bool
+}
+
+func compare(before, after *zone.Zone) (edits []edit, _ error) {
+	emit := func(sign, path string, value any, e edit) {
 		sum := blake3.Sum256(fmt.Appendln(nil, sign, path, value))
-		visit([size]byte(sum[:]), replaced)
+		e.print = [size]byte(sum[:])
+		edits = append(edits, e)
 	}
 	if after == nil {
-		emit("-", "", "zone", false)
-		return nil
+		emit("-", "", "zone", edit{})
+		return edits, nil
+	}
+	hasMembers := map[string]bool{}
+	old, err := flatten(before, hasMembers)
+	if err != nil {
+		return nil, err
+	}
+	next, err := flatten(after, hasMembers)
+	if err != nil {
+		return nil, err
 	}
 	for path := range old {
 		if _, ok := next[path]; !ok {
@@ -77,21 +118,34 @@ func compare(before, after *zone.Zone, visit func(edit [size]byte, replaced bool
 	}
 	for path, values := range next {
 		// The TTL of a record set that is added or removed is not an edit of its own.
-		if slices.Equal(old[path], values) || strings.HasPrefix(path, ttlPrefix) && (old[path] == nil || values == nil) {
+		isIncidentalTTL := strings.HasPrefix(path, ttlPrefix) && (old[path] == nil || values == nil)
+		if slices.Equal(old[path], values) || isIncidentalTTL {
 			continue
 		}
+		item, isField := itemAt(path), !hasMembers[path]
+		independent := strings.HasPrefix(path, "/rulesets/") || strings.HasPrefix(path, "/lists/")
 		added, removed := without(values, old[path]), without(old[path], values)
 		for _, v := range added {
-			emit("+", path, v, false)
+			emit("+", path, v, edit{item: item, isField: isField, addsMember: !isField})
 		}
 		for _, v := range removed {
-			emit("-", path, v, len(added) >= len(removed))
+			emit("-", path, v, edit{item: item, isField: isField, replaced: len(added) >= len(removed), givesWay: len(added) > 0 && !independent})
 		}
 		if kept := without(values, added); !slices.Equal(kept, without(old[path], removed)) {
-			emit("order", path, kept, false)
+			emit("order", path, kept, edit{item: item})
 		}
 	}
-	return nil
+	return edits, nil
+}
+
+// itemAt returns the record set or object that a path belongs to. An object's paths start with its
+// kind and its name.
+func itemAt(path string) string {
+	if !strings.HasPrefix(path, "/") {
+		return strings.TrimPrefix(path, ttlPrefix)
+	}
+	parts := strings.SplitN(path, "/", 4)
+	return strings.Join(parts[:min(len(parts), 3)], "/")
 }
 
 func without(values, others []string) []string {
@@ -102,8 +156,9 @@ func without(values, others []string) []string {
 	})
 }
 
-// flatten returns the values of each record set, array and scalar field of z, by path.
-func flatten(z *zone.Zone) (map[string][]string, error) {
+// flatten returns the values of each record set, array and scalar field of z, by path. It adds the
+// paths of record sets and arrays to hasMembers.
+func flatten(z *zone.Zone, hasMembers map[string]bool) (map[string][]string, error) {
 	values := map[string][]string{}
 	if z == nil {
 		return values, nil
@@ -111,6 +166,7 @@ func flatten(z *zone.Zone) (map[string][]string, error) {
 	for _, r := range z.Records {
 		path := r.Label(z.Name)
 		values[path] = append(values[path], fmt.Sprintln(r.Content, r.Proxied))
+		hasMembers[path] = true
 		values[ttlPrefix+path] = []string{fmt.Sprint(r.EffectiveTTL())}
 	}
 	objects := *z
@@ -134,6 +190,7 @@ func flatten(z *zone.Zone) (map[string][]string, error) {
 				walk(path+"/"+key, field)
 			}
 		case []any:
+			hasMembers[path] = true
 			for _, item := range v {
 				values[path] = append(values[path], fmt.Sprint(item)) // prints maps in key order
 			}

@@ -175,7 +175,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	})
 	coordinator := c.newCoordinator()
 	running.Go(func() { coordinator.Run(draining) })
-	running.Go(func() { c.plane.Publish().NewAutoPublisher().Run(draining) })
+	running.Go(func() { c.plane.NewAutoPublisher().Run(draining) })
 	running.Go(func() { c.publishZoneOwners(draining) })
 	if c.issuer != nil {
 		running.Go(func() { c.issuer.Run(draining) })

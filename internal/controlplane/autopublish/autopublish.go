@@ -1,4 +1,5 @@
-package publish
+// Package autopublish queues saved edits that need no review, so that nobody has to apply them.
+package autopublish
 
 import (
 	"cmp"
@@ -15,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -38,9 +40,9 @@ const (
 	autoAbortPause = 5 * time.Minute
 )
 
-// AutoPublisher publishes pending changes that are valid and not disruptive. Every control plane
+// Publisher publishes pending changes that are valid and not disruptive. Every control plane
 // can run one. Run and Step must not be called concurrently.
-type AutoPublisher struct {
+type Publisher struct {
 	store      Store
 	clock      *model.Clock
 	log        *slog.Logger
@@ -49,8 +51,8 @@ type AutoPublisher struct {
 	settings   *rollout.Settings
 	builder    *build.Builder
 	rollouts   *rollout.Rollouts
-	pipeline   *pipeline
-	scheduler  Scheduler
+	previews   *rollout.Previews
+	scheduler  publish.Scheduler
 
 	pending map[zone.ID]pendingZone
 	// Step is idle until recheckAt, unless the newest audit entry is no longer lastAudit.
@@ -63,7 +65,7 @@ type pendingZone struct {
 	since time.Time
 }
 
-func (a *AutoPublisher) workspace(ctx context.Context, p model.Principal, ref string) (model.Workspace, error) {
+func (a *Publisher) workspace(ctx context.Context, p model.Principal, ref string) (model.Workspace, error) {
 	if err := model.RequireOperator(p); err != nil {
 		return model.Workspace{}, err
 	}
@@ -71,7 +73,7 @@ func (a *AutoPublisher) workspace(ctx context.Context, p model.Principal, ref st
 }
 
 // Mode returns a workspace's setting: inherit, off or safe. The caller must be an operator.
-func (a *AutoPublisher) Mode(ctx context.Context, p model.Principal, workspace string) (string, error) {
+func (a *Publisher) Mode(ctx context.Context, p model.Principal, workspace string) (string, error) {
 	w, err := a.workspace(ctx, p, workspace)
 	if err != nil {
 		return "", err
@@ -81,7 +83,7 @@ func (a *AutoPublisher) Mode(ctx context.Context, p model.Principal, workspace s
 }
 
 // SetMode changes a workspace's setting. The caller must be an operator.
-func (a *AutoPublisher) SetMode(ctx context.Context, p model.Principal, workspace, mode string) error {
+func (a *Publisher) SetMode(ctx context.Context, p model.Principal, workspace, mode string) error {
 	w, err := a.workspace(ctx, p, workspace)
 	if err != nil {
 		return err
@@ -95,7 +97,7 @@ func (a *AutoPublisher) SetMode(ctx context.Context, p model.Principal, workspac
 }
 
 // Run calls Step periodically until ctx is done.
-func (a *AutoPublisher) Run(ctx context.Context) {
+func (a *Publisher) Run(ctx context.Context) {
 	for failing := false; wait.Sleep(ctx, autoInterval); {
 		err := a.Step(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
@@ -107,7 +109,7 @@ func (a *AutoPublisher) Run(ctx context.Context) {
 
 // Step queues the safe edits of the zones that have not been edited since the previous Step, as one
 // change for each workspace. It publishes them too, unless they have to wait.
-func (a *AutoPublisher) Step(ctx context.Context) error {
+func (a *Publisher) Step(ctx context.Context) error {
 	enabled, err := a.EnabledZones(ctx)
 	if err != nil || enabled == nil {
 		a.pending = nil
@@ -127,18 +129,17 @@ func (a *AutoPublisher) Step(ctx context.Context) error {
 	changes := map[string]*change.Change{}
 	for z := range pre.Built.Selected() {
 		if changes[z.Workspace] == nil {
-			changes[z.Workspace] = newChange(a.clock, model.Principal{}, change.KindAutomatic, "automatic publishing", nil)
-			changes[z.Workspace].Safe = a.scheduler.route(route{safe: true}).safe
+			changes[z.Workspace] = change.New(now, model.Principal{}, change.KindAutomatic, "automatic publishing")
 		}
-		if err := addPending(changes[z.Workspace], z); err != nil {
+		if err := build.AddPending(changes[z.Workspace], z); err != nil {
 			return err
 		}
 	}
-	return a.scheduler.submitAll(ctx, slices.Collect(maps.Values(changes)))
+	return a.scheduler.SubmitAutomatic(ctx, slices.Collect(maps.Values(changes)))
 }
 
 // EnabledZones returns a filter for the zones that may be published, or nil if there are none.
-func (a *AutoPublisher) EnabledZones(ctx context.Context) (func(*zone.Zone, string) bool, error) {
+func (a *Publisher) EnabledZones(ctx context.Context) (func(*zone.Zone, string) bool, error) {
 	settings, err := a.settings.Cluster(ctx)
 	if err != nil {
 		return nil, err
@@ -155,7 +156,7 @@ func (a *AutoPublisher) EnabledZones(ctx context.Context) (func(*zone.Zone, stri
 }
 
 // due reports whether anything may have changed and the cluster is ready for a publication.
-func (a *AutoPublisher) due(ctx context.Context) (bool, error) {
+func (a *Publisher) due(ctx context.Context) (bool, error) {
 	now := a.clock.Now()
 	newest, err := a.store.ListAudit(ctx, "", model.Page{Limit: 1})
 	if err != nil || len(newest) == 0 || newest[0].ID == a.lastAudit && now.Before(a.recheckAt) {
@@ -174,8 +175,8 @@ func (a *AutoPublisher) due(ctx context.Context) (bool, error) {
 }
 
 // choose returns a preview of the zones to publish, or nil if there are none.
-func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *build.Preview, err error) {
-	busy, err := a.scheduler.busyZones(ctx)
+func (a *Publisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *build.Preview, err error) {
+	busy, err := a.scheduler.BusyZones(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +209,7 @@ func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, str
 			delete(sel.Ids, held.ID)
 		}
 		for _, z := range pre.Plan.Zones {
-			if ReviewReason(&pre, z) != nil || pre.Undone[z.ID].OnTrial {
+			if publish.ReviewReason(&pre, z) != nil || pre.Undone[z.ID].OnTrial {
 				delete(sel.Ids, z.ID)
 			}
 		}
@@ -226,16 +227,14 @@ func (a *AutoPublisher) choose(ctx context.Context, enabled func(*zone.Zone, str
 
 // withholdHarmful removes from sel the zones for which replay would refuse the whole batch. Harmful
 // edits are recorded, so that their workspace sees the reason and they are not replayed again.
-func (a *AutoPublisher) withholdHarmful(ctx context.Context, pre *build.Preview, sel *build.Selection) error {
+func (a *Publisher) withholdHarmful(ctx context.Context, pre *build.Preview, sel *build.Selection) error {
 	if pre.Plan.Disruptive {
 		return nil
 	}
-	d := &draft{Preview: *pre}
-	err := a.pipeline.replay(ctx, d, false)
+	impact, err := a.previews.ReplayIfPossible(ctx, pre.Sides())
 	if err != nil {
 		return err
 	}
-	impact := d.impact
 	var withheld []model.ZoneAttempt
 	for _, z := range pre.Plan.Zones {
 		live, next := model.ZoneIn(pre.Old, z.ID), pre.Snap.Zone(z.ID)
@@ -259,7 +258,7 @@ func (a *AutoPublisher) withholdHarmful(ctx context.Context, pre *build.Preview,
 }
 
 // settled returns the pending zones that are no longer being edited, or have waited long enough.
-func (a *AutoPublisher) settled(c *snapshot.Composition) map[zone.ID]string {
+func (a *Publisher) settled(c *snapshot.Composition) map[zone.ID]string {
 	now, ids, pending := a.clock.Now(), map[zone.ID]string{}, map[zone.ID]pendingZone{}
 	for z := range c.Selected() {
 		if !z.Pending {

@@ -1,0 +1,190 @@
+package change
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Zone is the live and the saved form of one zone, while changes are applied to them. Its methods
+// return a *Reason for a change that does not fit, and never modify a *zone.Zone.
+type Zone struct {
+	Ref   ZoneRef
+	Live  *zone.Zone // nil if the zone is not published, or is removed
+	Saved *zone.Zone // nil if the zone is deleted
+	// NewSource means that the descriptions and disabled objects must be recorded from Saved.
+	NewSource bool
+	// Leftovers reads what rollbacks have left in Saved. It is called only if Saved is in the way.
+	Leftovers func() (Leftovers, error)
+}
+
+// liveItems returns the items of z.Live. A new zone starts empty.
+func (z *Zone) liveItems() *Items {
+	return ItemsOf(cmp.Or(z.Live, &zone.Zone{ID: z.Ref.ID, Name: z.Ref.Name}))
+}
+
+// Discarded reports whether the saved zone is back at the old value of an edit.
+func (z *Zone) Discarded(edits []Edit) bool {
+	saved := ItemsOf(z.Saved)
+	return slices.ContainsFunc(edits, func(e Edit) bool {
+		current, err := saved.Get(e.Item)
+		return err == nil && e.ServesAs(current, e.Before)
+	})
+}
+
+// ApplyEdits applies the edits that were pending when an apply was requested. It drops from content
+// those that are already live, so that undoing the apply leaves them.
+func (z *Zone) ApplyEdits(content *ZoneContent) error {
+	if z.Live == nil && !content.Add {
+		return Because(CodeConflict, "zone %s was removed while the change was waiting", z.Ref.Name)
+	}
+	live := z.liveItems()
+	edits, conflict, err := Fit(content.Edits, live, Edit.Rebase)
+	if err != nil {
+		return err
+	}
+	if conflict != nil {
+		return Because(CodeConflict, "%s was changed while this change was waiting; review the plan and apply again", conflict)
+	}
+	content.Add = z.Live == nil
+	content.Edits = edits
+	z.Live, err = live.With(edits)
+	if err != nil || z.Saved == nil {
+		return err
+	}
+	// Usually the result is the saved zone, whose validation is cached.
+	rest, err := Between(z.Live.Served(), z.Saved.Served())
+	if len(rest) == 0 {
+		z.Live = z.Saved
+	}
+	return err
+}
+
+// RunOps runs operations on the live zone, and on the saved zone unless that would lose a draft.
+func (z *Zone) RunOps(content *ZoneContent) error {
+	live := z.liveItems()
+	edits, err := Resolve(content.Ops, live)
+	if err != nil {
+		return err
+	}
+	saves, conflict, err := z.fitSaved(edits, Edit.Rebase)
+	if err != nil {
+		return err
+	}
+	if conflict != nil {
+		return Because(CodeDraft, "%s has a saved edit that is unpublished; "+
+			"publish it with gdn apply --safe, or drop it with gdn discard %s", conflict, z.Ref.Name)
+	}
+	content.Add = z.Live == nil
+	content.Saves = saves
+	content.Edits = slices.DeleteFunc(edits, func(e Edit) bool { return e.Before.Equal(e.After) })
+	return z.advance(live, content)
+}
+
+// Revert applies the inverse of an earlier change to the live zone, and to the items of the saved zone
+// that have no conflicting draft. savedForm gives a zone its descriptions and disabled objects back.
+func (z *Zone) Revert(content *ZoneContent, savedForm func(*zone.Zone) (*zone.Zone, error)) error {
+	if z.Live == nil {
+		return Because(CodeConflict, "zone %s is not published", z.Ref.Name)
+	}
+	live := z.liveItems()
+	edits, err := fitRevert(content.Edits, live)
+	if err != nil {
+		return err
+	}
+	reverted, err := live.With(edits)
+	if err != nil {
+		return err
+	}
+	reverted, err = savedForm(reverted.Served())
+	if err != nil {
+		return err
+	}
+	restored := ItemsOf(reverted)
+	saves := slices.Clone(edits)
+	for i := range saves {
+		saves[i].After, err = restored.Get(saves[i].Item)
+		if err != nil {
+			return err
+		}
+	}
+	content.Edits = edits
+	content.Saves = nil
+	if z.Saved != nil { // otherwise the zone's deletion is a draft
+		content.Saves, _, err = z.fitSaved(saves, Edit.Merge)
+		if err != nil {
+			return err
+		}
+	}
+	return z.advance(live, content)
+}
+
+// RevertAddition removes a zone that an earlier change added. content holds the inverse of that
+// change's edits, which must leave nothing of the zone.
+func (z *Zone) RevertAddition(content *ZoneContent) error {
+	if z.Live == nil {
+		content.Edits = nil
+		return nil
+	}
+	live := z.liveItems()
+	edits, err := fitRevert(content.Edits, live)
+	if err != nil {
+		return err
+	}
+	emptied, err := live.With(edits)
+	if err != nil {
+		return err
+	}
+	later, err := Between(nil, emptied)
+	if err != nil {
+		return err
+	}
+	if len(later) > 0 {
+		return Because(CodeConflict, "a later change has added %s; undo that change first", later[0].Item)
+	}
+	content.Edits = edits
+	z.Live = nil
+	return nil
+}
+
+func fitRevert(inverse []Edit, live *Items) ([]Edit, error) {
+	edits, conflict, err := Fit(inverse, live, Edit.Merge)
+	if conflict != nil {
+		return nil, Because(CodeConflict, "a later change has replaced %s; undo that change first, or edit the zone", conflict)
+	}
+	return edits, err
+}
+
+// UndoBetween reverses in the live zone those edits from before to after that nothing has replaced.
+// Either may be nil.
+func (z *Zone) UndoBetween(before, after *zone.Zone) error {
+	if z.Live == nil {
+		return nil // the zone has been removed since
+	}
+	inverse, err := Between(after, before)
+	if err != nil {
+		return err
+	}
+	live := z.liveItems()
+	edits, _, err := Fit(inverse, live, Edit.Merge)
+	if err != nil {
+		return err
+	}
+	z.NewSource = z.Saved != nil
+	z.Live, err = live.With(edits)
+	return err
+}
+
+// advance applies the edits of content to the live zone, and its saves to the saved zone.
+func (z *Zone) advance(live *Items, content *ZoneContent) (err error) {
+	editsObject := slices.ContainsFunc(content.Edits, func(e Edit) bool { return !e.IsRecords() })
+	isNew := z.Live == nil
+	z.Live, err = live.With(content.Edits)
+	if err != nil || z.Saved == nil {
+		return err
+	}
+	z.NewSource = z.NewSource || isNew || editsObject
+	z.Saved, err = ItemsOf(z.Saved).With(content.Saves)
+	return err
+}

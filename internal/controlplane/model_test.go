@@ -1,0 +1,123 @@
+package controlplane_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// The model test runs histories that mix every way to publish and to undo, and compares the platform
+// with a reference after each step:
+//
+//   - model_steps_test.go has the steps, and model_platform_test.go the platform that they act on.
+//   - model_reference_test.go says what each publication must do.
+//   - model_check_test.go compares the two.
+
+var (
+	modelHistories = flag.Int("model.histories", 16, "the number of histories in TestHistories")
+	modelFirst     = flag.Int("model.first", 0, "the number of its first history")
+	modelReplay    = flag.String("model.replay", "", "a history that TestHistories printed, to run instead")
+)
+
+const historyLength = 24
+
+// A move is a step with its choices. Steps reduce a choice to the range that they need, so that any
+// part of a history is a history too.
+type move struct {
+	step    string
+	a, b, c int
+}
+
+func (m move) String() string { return fmt.Sprintf("%s:%d:%d:%d", m.step, m.a, m.b, m.c) }
+
+func parseHistory(t *testing.T, text string) (history []move) {
+	for word := range strings.FieldsSeq(text) {
+		var m move
+		_, err := fmt.Sscanf(strings.ReplaceAll(word, ":", " "), "%s %d %d %d", &m.step, &m.a, &m.b, &m.c)
+		if err != nil || steps[m.step].run == nil {
+			t.Fatalf("%q is not a step", word)
+		}
+		history = append(history, m)
+	}
+	return history
+}
+
+// randomHistory leaves out a random part of the steps, which makes the others meet more often.
+func randomHistory(n int) (history []move) {
+	r := rand.New(rand.NewPCG(uint64(n), 0))
+	var bag []string
+	for _, name := range stepNames() {
+		if step := steps[name]; step.weight >= essential || r.IntN(3) > 0 {
+			bag = append(bag, slices.Repeat([]string{name}, step.weight)...)
+		}
+	}
+	for range historyLength {
+		history = append(history, move{bag[r.IntN(len(bag))], r.IntN(12), r.IntN(12), r.IntN(12)})
+	}
+	return history
+}
+
+// A violation ends a history. It is a panic, so that a history can be run again to shorten it.
+type violation string
+
+// play returns what the steps of a history did, and the first violation, if any.
+func play(t *testing.T, history []move) (log []string, found violation) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulation(t)
+		defer func() {
+			log = s.log
+			switch v := recover().(type) {
+			case nil:
+			case violation:
+				found = v
+			default:
+				panic(v)
+			}
+		}()
+		for _, m := range history {
+			s.take(m)
+		}
+		s.finish()
+	})
+	return log, found
+}
+
+// shorten removes the steps without which a history still fails.
+func shorten(t *testing.T, history []move) []move {
+	for i := len(history) - 1; i >= 0; i-- {
+		shorter := slices.Delete(slices.Clone(history), i, i+1)
+		if _, found := play(t, shorter); found != "" {
+			history = shorter
+		}
+	}
+	return history
+}
+
+func checkHistory(t *testing.T, history []move) {
+	log, found := play(t, history)
+	if found == "" {
+		return
+	}
+	short := shorten(t, history)
+	if shortLog, shortFound := play(t, short); shortFound != "" {
+		history, log, found = short, shortLog, shortFound
+	}
+	t.Errorf("%s\n\t%s\nreplay it with -model.replay '%s'", found, strings.Join(log, "\n\t"), strings.Trim(fmt.Sprint(history), "[]"))
+}
+
+func TestHistories(t *testing.T) {
+	if *modelReplay != "" {
+		checkHistory(t, parseHistory(t, *modelReplay))
+		return
+	}
+	for n := *modelFirst; n < *modelFirst+*modelHistories; n++ {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			t.Parallel()
+			checkHistory(t, randomHistory(n))
+		})
+	}
+}

@@ -1,0 +1,85 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// Operators' requests do not wait for older changes. One of those that writes the same items would
+// undo the hotfix or the rollback at its turn, so the publication that overtakes it also ends it.
+
+// CodeOvertakes is the code of a plan's warning about a waiting change that it ends.
+const CodeOvertakes = "ends_change"
+
+// maxOvertakenListed limits the overtaken changes that a plan names.
+const maxOvertakenListed = 100
+
+func (q *Queue) overtake(ctx context.Context, d *draft) error {
+	b, err := q.store.Backlog(ctx)
+	if err != nil {
+		return err
+	}
+	if err := q.findOvertaken(ctx, d, b.Changes); err != nil {
+		return err
+	}
+	if len(d.overtaken) > 0 {
+		d.commitTo = q.store.Committer(nil, d.overtaken)
+	}
+	return nil
+}
+
+// findOvertaken sets d.overtaken to the failed form of those older changes that would overwrite d.
+func (q *Queue) findOvertaken(ctx context.Context, d *draft, older []*change.Change) error {
+	if len(older) == 0 {
+		return nil
+	}
+	changed := build.ChangedIDs(d.Old, d.Snap)
+	undoes := d.rollback || slices.ContainsFunc(d.changes, func(c *change.Change) bool { return c.IsUndo() })
+	var suspects []*change.Change
+	for _, c := range older {
+		// A rollback checks at its turn that its zones are unchanged, and an update outlasts any undo.
+		exempt := c.Kind == change.KindRollback || (undoes && c.Author.Key != nil)
+		if !exempt && slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return changed[z.ID] }) {
+			suspects = append(suspects, new(*c))
+		}
+	}
+	if suspects == nil {
+		return nil
+	}
+	if err := q.store.LoadContent(ctx, suspects); err != nil {
+		return err
+	}
+	for _, c := range suspects {
+		why, err := c.Overwrites(d.Old, d.Snap)
+		if err != nil {
+			return err
+		}
+		if why != nil {
+			c.UpdatedAt = q.clock.DatabaseNow()
+			refuse(c, why)
+			d.overtaken = append(d.overtaken, c)
+		}
+	}
+	d.listOvertaken()
+	return nil
+}
+
+func (d *draft) listOvertaken() {
+	for i, c := range d.overtaken {
+		w := snapshot.Problem{
+			Zone: c.Zones[0].Name, ID: c.Zones[0].ID, Object: "change " + c.ID, Code: CodeOvertakes,
+			Message: fmt.Sprintf("This ends the older change by %s, which has not been published and would overwrite it.", c.Author),
+		}
+		if i == maxOvertakenListed {
+			more := fmt.Sprintf("This ends %d more changes; gdn change list shows them.", len(d.overtaken)-i)
+			d.Plan.Warnings = append(d.Plan.Warnings, snapshot.Problem{Code: CodeOvertakes, Message: more})
+			return
+		}
+		d.Plan.Warnings = append(d.Plan.Warnings, w)
+	}
+}

@@ -1,0 +1,195 @@
+// Package undo undoes a change in whatever state it is, by choosing among the operations of package
+// publish: it cancels a waiting change, ends its rollout, or sends its inverse.
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Store reads the history of versions.
+//
+// A method without a comment is described in the first package that uses it.
+type Store interface {
+	SnapshotByVersion(ctx context.Context, version uint64) (model.SnapshotRow, error)
+	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)
+	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)
+}
+
+// QueueReader reads changes, and the publications that had none.
+type QueueReader interface {
+	rollout.ChangeReader
+	ByKey(ctx context.Context, userID, key string, since time.Time) (*change.Change, error)
+	// LastPublication returns the actor's last request that published without a change, or ErrNotFound.
+	LastPublication(ctx context.Context, actor string) (change.Publication, error)
+	// WasReplaced reports whether version to has ever been activated directly after version from.
+	WasReplaced(ctx context.Context, from, to uint64) (bool, error)
+}
+
+// Config holds what this package needs.
+type Config struct {
+	Store    Store
+	Queue    QueueReader
+	Clock    *model.Clock
+	Changes  *publish.Changes
+	Restorer *history.Restorer
+}
+
+// Undo undoes changes.
+type Undo struct {
+	store    Store
+	queue    QueueReader
+	clock    *model.Clock
+	changes  *publish.Changes
+	restorer *history.Restorer
+	state    *live.State
+	versions *live.Versions
+	rollouts *rollout.Rollouts
+}
+
+// New returns an Undo. It does not access the store.
+func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
+	return &Undo{
+		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer,
+		state: l.State, versions: l.Versions, rollouts: rollouts,
+	}
+}
+
+// Request is a request to undo a change.
+type Request struct {
+	// Change is the ID of a change, or empty for the caller's last one. An operator can also name a
+	// version as v12, or a rollback from one version to another as v12-v10.
+	Change         string
+	Message        string
+	Accept         []string
+	DryRun         bool
+	IdempotencyKey string
+}
+
+// An Action is what undoes a change in its present state.
+type Action string
+
+// The actions.
+const (
+	Cancel   Action = "cancel"
+	EndTrial Action = "end_trial"
+	Revert   Action = "revert"
+	Nothing  Action = "nothing"
+)
+
+// Result is the outcome of a Request. The embedded result is zero unless the action is Revert.
+type Result struct {
+	publish.ChangeResult
+	Target publish.ChangeView // with its content, as it was before the request
+	Action Action
+	Detail string
+}
+
+// A change whose rollout has failed stays on trial until the nodes' last reports are in. Undo checks
+// every settlePoll whether it has returned to the queue, for up to settleWait.
+const (
+	settlePoll = 100 * time.Millisecond
+	settleWait = rollout.LateReports + 5*time.Second
+)
+
+// Undo undoes one change and leaves all others alone. It needs the permissions of the action.
+func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Result, err error) {
+	o := publish.ChangeOptions{Message: r.Message, Accept: r.Accept, DryRun: r.DryRun, IdempotencyKey: r.IdempotencyKey}
+	if err := o.Check(p); err != nil {
+		return res, err
+	}
+	// An operator who asks for the earlier content back needs no reminder that it was once rolled back.
+	o.AcceptRolledBack = model.RequireOperator(p) == nil
+	id, err := s.choose(ctx, p, r)
+	if err != nil {
+		return res, err
+	}
+	t, err := s.find(ctx, p, id)
+	if err != nil {
+		return res, err
+	}
+	res.Target = t.ChangeView
+	// The change can move on at any moment, so each step is followed by a look at its new state.
+	for end := time.Now().Add(settleWait); !t.State.Final(); {
+		res.Action, err = s.withdraw(ctx, p, t, r.DryRun)
+		if err != nil || r.DryRun {
+			return res, err
+		}
+		t, err = s.find(ctx, p, id)
+		if err != nil {
+			return res, err
+		}
+		if t.State == change.OnTrial && (time.Now().After(end) || !wait.Sleep(ctx, settlePoll)) {
+			return res, change.Because(change.CodeState, "the rollout of change %s has not been settled yet, so it may be tried again; repeat the command", id)
+		}
+	}
+	switch {
+	case res.Action != "" && !t.isLive():
+		res.Detail = savedEditsNote(t)
+		return res, nil
+	case t.isLive() || (t.Undone && s.isRetry(ctx, p, o)):
+		res.Action = Revert
+		res.ChangeResult, err = s.revert(ctx, p, t, o)
+		return res, err
+	}
+	res.Action = Nothing
+	res.Detail = whyNotLive(t)
+	return res, nil
+}
+
+// withdraw takes an unfinished change out of the queue or out of its rollout. It is not an error if
+// the change has moved on.
+func (s *Undo) withdraw(ctx context.Context, p model.Principal, t *target, dryRun bool) (Action, error) {
+	action := EndTrial
+	if t.State == change.Queued {
+		action = Cancel
+	}
+	if err := publish.MayWithdraw(p, t.Change); err != nil || dryRun {
+		return action, err
+	}
+	var err error
+	switch {
+	case t.open != nil:
+		_, err = s.rollouts.Supersede(ctx, p, t.open, model.Actor(p)+" undid "+t.ID)
+	case action == EndTrial:
+		err = s.changes.EndRollout(ctx, p, t.Change)
+	default:
+		_, err = s.changes.Cancel(ctx, p, t.ID)
+		if why, refused := errors.AsType[*change.Reason](err); refused && why.Code == change.CodeState {
+			err = nil
+		}
+	}
+	return action, err
+}
+
+// savedEditsNote says what remains of a change that was withdrawn, if anything.
+func savedEditsNote(t *target) string {
+	if t.Kind != change.KindApply && t.Kind != change.KindAutomatic {
+		return ""
+	}
+	return "its edits are still saved; correct them, or drop them with gdn discard ZONE"
+}
+
+// whyNotLive explains why there is nothing to undo.
+func whyNotLive(t *target) string {
+	switch {
+	case t.Undone:
+		return "it has already been undone"
+	case t.State == change.Published:
+		return "it changed nothing"
+	case t.Reason != nil:
+		return fmt.Sprintf("it ended as %s: %s", t.State, t.Reason.Message)
+	}
+	return "it never went live"
+}
