@@ -147,7 +147,8 @@ func TestRecordLimits(t *testing.T) {
 		target := strings.NewReplacer("{zone}", "example.com", "{phase}", "custom", "{version}", "1", "{", "", "}", "").Replace(pattern)
 		a := p.request("acme", method, target+row.query, row.body)
 		admitted := a.status != 403 && !strings.Contains(a.body, httpapi.NothingHere)
-		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record") || strings.Contains(pattern, "/changes")
+		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record") || strings.Contains(pattern, "/changes") ||
+			pattern == "/v1/undo"
 		if admitted != want {
 			t.Errorf("%s: %d %s, want admitted=%t", route, a.status, a.body, want)
 		}

@@ -42,11 +42,11 @@ type tenant struct {
 type simulation struct {
 	*fleet
 	*reference
-	plane   *controlplane.Plane
-	stop    func()
-	dice    *dice
-	calm    atomic.Bool
-	tenants map[string]tenant
+	plane     *controlplane.Plane
+	stop      func()
+	dice      *dice
+	calm      atomic.Bool
+	tenants   map[string]tenant
 	recipient string // of the keys' secrets
 
 	frozen, trials bool
@@ -65,9 +65,9 @@ type simulation struct {
 // a little more time than that.
 const modelRefresh = 2500 * time.Millisecond
 
-func newSimulation(t *testing.T) *simulation {
+func simulationOf(t *testing.T, w *world) *simulation {
 	s := &simulation{
-		fleet: newFleet(t, newWorld(t), 1), dice: &dice{rand: rand.New(rand.NewPCG(0, 0))}, stop: func() {},
+		fleet: newFleet(t, w, 1), dice: &dice{rand: rand.New(rand.NewPCG(0, 0))}, stop: func() {},
 		tenants: map[string]tenant{}, updated: map[item][]string{},
 	}
 	s.calm.Store(true)

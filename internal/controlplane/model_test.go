@@ -67,7 +67,7 @@ type violation string
 // play returns what the steps of a history did, and the first violation, if any.
 func play(t *testing.T, history []move) (log []string, found violation) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t)
+		s := simulationOf(t, newWorld(t))
 		defer func() {
 			log = s.log
 			switch v := recover().(type) {

@@ -53,7 +53,7 @@ func TestIntegrationReleasedNodeNeverServesASignedZone(t *testing.T) {
 }
 
 func TestIntegrationMigrationWaitsForOlderPlanes(t *testing.T) {
-	each(t, earlyReleases, func(t *testing.T, r release) {
+	each(t, releases, func(t *testing.T, r release) {
 		for name, database := range map[string]string{"SQLite": sqliteURL, "PostgreSQL": testpg.URL(t)} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

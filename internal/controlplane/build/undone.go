@@ -64,7 +64,7 @@ func (u Undone) Problem() string {
 	if u.reason != "" {
 		text += " (" + u.reason + ")"
 	}
-	return text + "; publish a different value, discard it, or run gdn apply --safe to see how to publish it again"
+	return text + "; fix the change or discard it, or accept the repetition when you apply it"
 }
 
 // AttemptsOf returns an attempt for each zone that differs between before and after.

@@ -218,6 +218,8 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 				continue
 			case z.Live == nil && c.Kind == change.KindRollback:
 				continue
+			case z.Live == nil && isSaved: // a revert removes it, and only then deletes the rows
+				rows.Zones = slices.Delete(rows.Zones, at, at+1)
 			case z.Live == nil:
 			case !isSaved:
 				rows.Zones = slices.Insert(rows.Zones, at, snapshot.ZoneInput{Workspace: ref.Workspace, Zone: z.Live})

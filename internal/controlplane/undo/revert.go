@@ -17,10 +17,8 @@ import (
 // changes. Its permissions and results are those of [publish.Changes.Submit], but an operator needs no
 // role.
 func (s *Undo) Revert(ctx context.Context, p model.Principal, id string, o publish.ChangeOptions) (none publish.ChangeResult, err error) {
-	if model.RequireOperator(p) != nil {
-		if err := model.Require(p, model.RoleEditor); err != nil {
-			return none, err
-		}
+	if err := mayUndo(p); err != nil {
+		return none, err
 	}
 	v, err := s.changes.Await(ctx, p, id, "", 0, nil)
 	if err != nil {
@@ -40,7 +38,7 @@ func (s *Undo) Revert(ctx context.Context, p model.Principal, id string, o publi
 
 // revert sends the inverse of a published target.
 func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publish.ChangeOptions) (none publish.ChangeResult, err error) {
-	if err := publish.MayRevert(p, t.Change); err != nil {
+	if err := cmp.Or(o.Check(p), publish.MayRevert(p, t.Change)); err != nil {
 		return none, err
 	}
 	c := change.New(s.clock.DatabaseNow(), p, change.KindRevert, cmp.Or(o.Message, "revert change "+t.ID))

@@ -105,10 +105,10 @@ const (
 
 // Undo undoes one change and leaves all others alone. It needs the permissions of the action.
 func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Result, err error) {
-	o := publish.ChangeOptions{Message: r.Message, Accept: r.Accept, DryRun: r.DryRun, IdempotencyKey: r.IdempotencyKey}
-	if err := o.Check(p); err != nil {
+	if err := mayUndo(p); err != nil {
 		return res, err
 	}
+	o := publish.ChangeOptions{Message: r.Message, Accept: r.Accept, DryRun: r.DryRun, IdempotencyKey: r.IdempotencyKey}
 	// An operator who asks for the earlier content back needs no reminder that it was once rolled back.
 	o.AcceptRolledBack = model.RequireOperator(p) == nil
 	id, err := s.choose(ctx, p, r)
@@ -146,6 +146,14 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	res.Action = Nothing
 	res.Detail = whyNotLive(t)
 	return res, nil
+}
+
+// mayUndo checks the role that undoing anything needs. An operator needs none.
+func mayUndo(p model.Principal) error {
+	if model.RequireOperator(p) == nil {
+		return nil
+	}
+	return model.Require(p, model.RoleEditor)
 }
 
 // withdraw takes an unfinished change out of the queue or out of its rollout. It is not an error if

@@ -285,7 +285,7 @@ func TestFleetWithoutCohortIsWatched(t *testing.T) {
 		f.answers("later.example.com", dns.TypeTXT, "kept")
 		failing.Store(false)
 		elapse(time.Minute)
-		f.rejects([]string{"apply", "--safe"}, "--accept-rolled-back")
+		f.rejects([]string{"apply", "--safe"}, "rolled back", "--accept=")
 		f.gdn(exitGood, "apply", "--safe", "--accept-rolled-back")
 	})
 }

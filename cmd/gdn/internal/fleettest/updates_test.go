@@ -162,8 +162,10 @@ func TestUpdateIsAChange(t *testing.T) {
 
 		// A set that returns to an earlier value of the key is still the key's.
 		u.want("NOERROR", "add restored TXT first")
+		first := u.last().Version
 		u.want("NOERROR", "add restored TXT second")
-		f.gdn(exitGood, "rollback", "--zone", u.zone, "--discard", "--accept-disruption", "--wait")
+		f.gdn(exitGood, "zone", "restore", u.zone, "--version", fmt.Sprint(first))
+		f.gdn(exitGood, "apply", "--zone", u.zone, "--safe")
 
 		// Files leave the key's sets alone, unless they name them or someone else has edited them.
 		u.want("NOERROR", "add named TXT key", "add edited TXT key", "add reverted TXT first")
