@@ -16,5 +16,5 @@ soak -v ./test/e2e -run 'Renewals|Renewing|Certificate'
 soak -v ./test/e2e -run BridgeLosesNothing
 hack/need.sh rabbitmq
 soak -v -parallel 8 ./test/delivery -run IntegrationBrokers
-go test -count=1 -timeout 0 ./internal/controlplane -run TestHistories -model.histories 2000
+go test -count=1 -timeout 0 ./internal/controlplane -run TestNoRaceHistories -model.histories 2000
 go test -count=1 -timeout 0 -p 1 ./...

@@ -201,10 +201,10 @@ func (s *simulation) drain() {
 func (s *simulation) finish() {
 	s.begin()
 	if s.frozen {
-		s.toggleFreeze(move{})
+		s.toggleFreeze(choice{})
 	}
 	if s.trials {
-		s.toggleTrials(move{})
+		s.toggleTrials(choice{})
 	}
 	s.drain()
 	for n, i := range modelItems {

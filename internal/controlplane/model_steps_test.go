@@ -20,7 +20,7 @@ import (
 
 type step struct {
 	weight int
-	run    func(*simulation, move)
+	run    func(*simulation, choice)
 }
 
 // Steps of at least this weight occur in every history.
@@ -47,7 +47,7 @@ var steps = map[string]step{
 func stepNames() []string { return slices.Sorted(maps.Keys(steps)) }
 
 // take takes a step, lets the control plane work, and checks the result.
-func (s *simulation) take(m move) {
+func (s *simulation) take(m choice) {
 	s.begin()
 	steps[m.step].run(s, m)
 	s.check()
@@ -57,7 +57,7 @@ func (s *simulation) take(m move) {
 func chooseItem(n int) item { return modelItems[max(n%6-2, 0)] }
 
 // set sends a change set. Its author is the zone's pipeline, or the operator in its own workspace.
-func (s *simulation) set(m move) {
+func (s *simulation) set(m choice) {
 	i, value := chooseItem(m.a), s.newValue()
 	if m.b%6 == 5 {
 		value = ""
@@ -79,7 +79,7 @@ func (s *simulation) sendSet(by control.Principal, i item, value string) error {
 }
 
 // crash sends a change set to a control plane whose writes fail, and again to its replacement.
-func (s *simulation) crash(m move) {
+func (s *simulation) crash(m choice) {
 	i, value := chooseItem(m.a), s.newValue()
 	s.dice.rand = rand.New(rand.NewPCG(uint64(m.b), uint64(m.c)))
 	s.calm.Store(false)
@@ -93,7 +93,7 @@ func (s *simulation) crash(m move) {
 }
 
 // update sends a dynamic update with a new value, one that it has sent before, or a deletion.
-func (s *simulation) update(m move) {
+func (s *simulation) update(m choice) {
 	i, value := modelItems[m.a%3], s.newValue()
 	switch sent := s.updated[i]; {
 	case m.b%4 == 3:
@@ -116,7 +116,7 @@ func (s *simulation) sendUpdate(i item, value string) {
 	updates.Follow(ctx, c)
 }
 
-func (s *simulation) draft(m move) {
+func (s *simulation) draft(m choice) {
 	i, value := chooseItem(m.a), s.newValue()
 	s.logf("a person saves %s as %q", i, value)
 	_, err := s.plane.Publish().Changes.Submit(s.t.Context(), s.tenants[i.zone].person, i.zone, publish.ChangeSet{Ops: operation(i, value), SaveOnly: true})
@@ -126,7 +126,7 @@ func (s *simulation) draft(m move) {
 }
 
 // applyDraft saves a draft, and has the operator publish its zone or all zones in one of several ways.
-func (s *simulation) applyDraft(m move) {
+func (s *simulation) applyDraft(m choice) {
 	s.draft(m)
 	r := publish.Submission{Queue: true, AcceptRolledBack: true}
 	r.AcceptDisruption = true
@@ -152,7 +152,7 @@ func (s *simulation) sendApply(r publish.Submission) error {
 }
 
 // automatic saves a draft, and turns automatic publishing on for a moment.
-func (s *simulation) automatic(m move) {
+func (s *simulation) automatic(m choice) {
 	s.draft(m)
 	ctx, auto := s.t.Context(), s.plane.NewAutoPublisher()
 	workspace := s.tenants[chooseItem(m.a).zone].person.Workspace
@@ -165,7 +165,7 @@ func (s *simulation) automatic(m move) {
 }
 
 // rollBack returns all zones, or one, to a recent version.
-func (s *simulation) rollBack(m move) {
+func (s *simulation) rollBack(m choice) {
 	versions := slices.Sorted(maps.Keys(s.versions))
 	r := control.RollbackRequest{Version: versions[max(len(versions)-1-m.a%4, 0)], AcceptDisruption: true, Emergency: m.c%2 == 0, Discard: m.c == 11}
 	if m.b%3 == 2 {
@@ -184,7 +184,7 @@ func (s *simulation) rollBack(m move) {
 }
 
 // undo undoes a recent request by its ID, or the last one of the operator or of a pipeline.
-func (s *simulation) undo(m move) {
+func (s *simulation) undo(m choice) {
 	if len(s.requests) == 0 {
 		return
 	}
@@ -230,7 +230,7 @@ func (s *simulation) undo(m move) {
 	}
 }
 
-func (s *simulation) toggleFreeze(move) {
+func (s *simulation) toggleFreeze(choice) {
 	s.frozen = !s.frozen
 	s.logf("frozen: %t", s.frozen)
 	_, err := s.plane.Publish().Changes.SetFreeze(s.t.Context(), s.operator, s.frozen, "")
@@ -238,14 +238,14 @@ func (s *simulation) toggleFreeze(move) {
 }
 
 // toggleTrials makes every publication a trial with a bake, or ends that.
-func (s *simulation) toggleTrials(move) {
+func (s *simulation) toggleTrials(choice) {
 	s.trials = !s.trials
 	s.logf("trials: %t", s.trials)
 	s.configure()
 }
 
 // decide takes the open rollout to its trial or to one of its outcomes.
-func (s *simulation) decide(m move) {
+func (s *simulation) decide(m choice) {
 	ctx, ro := s.t.Context(), s.openRollout()
 	if ro == nil {
 		return
@@ -271,7 +271,7 @@ func (s *simulation) decide(m move) {
 }
 
 // failBake has the node report that the last confirmed rollout harms a zone.
-func (s *simulation) failBake(m move) {
+func (s *simulation) failBake(m choice) {
 	if s.confirmed == "" {
 		return
 	}
@@ -287,7 +287,7 @@ func (s *simulation) failBake(m move) {
 	s.pause()
 }
 
-func (s *simulation) prune(m move) {
+func (s *simulation) prune(m choice) {
 	s.logf("the history is pruned")
 	_, err := s.plane.History().History.Prune(s.t.Context(), s.operator, control.PruneRequest{Keep: 1 + m.a%2})
 	s.must("pruning", err)
@@ -299,7 +299,7 @@ type modelBackup struct {
 	frozen, trials bool
 }
 
-func (s *simulation) backUp(move) {
+func (s *simulation) backUp(choice) {
 	s.logf("the database is backed up")
 	path := filepath.Join(s.t.TempDir(), "backup.db")
 	s.ok(store.Backup(s.t.Context(), s.url, path))
@@ -307,7 +307,7 @@ func (s *simulation) backUp(move) {
 }
 
 // restore restores the backup, and recovers by adopting what the nodes serve or by publishing again.
-func (s *simulation) restore(m move) {
+func (s *simulation) restore(m choice) {
 	if s.backup == nil {
 		return
 	}

@@ -18,25 +18,25 @@ import (
 //   - model_check_test.go compares the two.
 
 var (
-	modelHistories = flag.Int("model.histories", 16, "the number of histories in TestHistories")
+	modelHistories = flag.Int("model.histories", 16, "the number of histories in TestNoRaceHistories")
 	modelFirst     = flag.Int("model.first", 0, "the number of its first history")
-	modelReplay    = flag.String("model.replay", "", "a history that TestHistories printed, to run instead")
+	modelReplay    = flag.String("model.replay", "", "a history that TestNoRaceHistories printed, to run instead")
 )
 
 const historyLength = 24
 
-// A move is a step with its choices. Steps reduce a choice to the range that they need, so that any
+// A choice is a step with its arguments. Steps reduce an argument to the range that they need, so that any
 // part of a history is a history too.
-type move struct {
+type choice struct {
 	step    string
 	a, b, c int
 }
 
-func (m move) String() string { return fmt.Sprintf("%s:%d:%d:%d", m.step, m.a, m.b, m.c) }
+func (m choice) String() string { return fmt.Sprintf("%s:%d:%d:%d", m.step, m.a, m.b, m.c) }
 
-func parseHistory(t *testing.T, text string) (history []move) {
+func parseHistory(t *testing.T, text string) (history []choice) {
 	for word := range strings.FieldsSeq(text) {
-		var m move
+		var m choice
 		_, err := fmt.Sscanf(strings.ReplaceAll(word, ":", " "), "%s %d %d %d", &m.step, &m.a, &m.b, &m.c)
 		if err != nil || steps[m.step].run == nil {
 			t.Fatalf("%q is not a step", word)
@@ -47,7 +47,7 @@ func parseHistory(t *testing.T, text string) (history []move) {
 }
 
 // randomHistory leaves out a random part of the steps, which makes the others meet more often.
-func randomHistory(n int) (history []move) {
+func randomHistory(n int) (history []choice) {
 	r := rand.New(rand.NewPCG(uint64(n), 0))
 	var bag []string
 	for _, name := range stepNames() {
@@ -56,7 +56,7 @@ func randomHistory(n int) (history []move) {
 		}
 	}
 	for range historyLength {
-		history = append(history, move{bag[r.IntN(len(bag))], r.IntN(12), r.IntN(12), r.IntN(12)})
+		history = append(history, choice{bag[r.IntN(len(bag))], r.IntN(12), r.IntN(12), r.IntN(12)})
 	}
 	return history
 }
@@ -65,7 +65,7 @@ func randomHistory(n int) (history []move) {
 type violation string
 
 // play returns what the steps of a history did, and the first violation, if any.
-func play(t *testing.T, history []move) (log []string, found violation) {
+func play(t *testing.T, history []choice) (log []string, found violation) {
 	synctest.Test(t, func(t *testing.T) {
 		s := simulationOf(t, newWorld(t))
 		defer func() {
@@ -87,7 +87,7 @@ func play(t *testing.T, history []move) (log []string, found violation) {
 }
 
 // shorten removes the steps without which a history still fails.
-func shorten(t *testing.T, history []move) []move {
+func shorten(t *testing.T, history []choice) []choice {
 	for i := len(history) - 1; i >= 0; i-- {
 		shorter := slices.Delete(slices.Clone(history), i, i+1)
 		if _, found := play(t, shorter); found != "" {
@@ -97,7 +97,7 @@ func shorten(t *testing.T, history []move) []move {
 	return history
 }
 
-func checkHistory(t *testing.T, history []move) {
+func checkHistory(t *testing.T, history []choice) {
 	log, found := play(t, history)
 	if found == "" {
 		return
@@ -109,7 +109,7 @@ func checkHistory(t *testing.T, history []move) {
 	t.Errorf("%s\n\t%s\nreplay it with -model.replay '%s'", found, strings.Join(log, "\n\t"), strings.Trim(fmt.Sprint(history), "[]"))
 }
 
-func TestHistories(t *testing.T) {
+func TestNoRaceHistories(t *testing.T) {
 	if *modelReplay != "" {
 		checkHistory(t, parseHistory(t, *modelReplay))
 		return
