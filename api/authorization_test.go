@@ -59,6 +59,7 @@ func routeTable() map[string]routeRow {
 
 		"POST /v1/zones/{zone}/changes":    {who: "editor", body: `{"operations":[]}`},
 		"GET /v1/changes":                  {who: "viewer"},
+		"GET /v1/timeline":                 {who: "viewer"},
 		"GET /v1/changes/{change}":         {who: "viewer"},
 		"POST /v1/changes/{change}/cancel": {who: "viewer"},
 		"POST /v1/changes/{change}/revert": {who: "editor", body: `{}`},

@@ -57,6 +57,7 @@ func queryParameters() map[string]parameter {
 			"has changed since that response.", text},
 		"changed":      {"Include the zones that each version changed.", yes},
 		"open":         {"Only the changes that are queued or on trial.", yes},
+		"entry":        {"Only the entry with this ID, and with its differences.", text},
 		"member":       {"The node's id.", text},
 		"zone":         {"Only this zone, by name. For a new site, the zone to use or create.", text},
 		"search":       {"Only items with this text in their name or, for records, their content. ASCII case is ignored. Records also match by the Unicode form of their names.", text},

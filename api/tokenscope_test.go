@@ -17,7 +17,7 @@ func scopeRow(route string, row routeRow) string {
 	case row.who == "public", route == "GET /v1/whoami", route == "POST /v1/tokens", path == "/v1/console/links":
 		return "read edit purge plan publish"
 	case path == "/v1/config", path == "/v1/zone-states", path == "/v1/problems", path == "/v1/zones/{zone}/status",
-		strings.HasPrefix(route, "GET /v1/changes"), route == "GET /v1/freeze":
+		strings.HasPrefix(route, "GET /v1/changes"), route == "GET /v1/freeze", route == "GET /v1/timeline":
 		return "read edit plan publish"
 	case strings.HasPrefix(route, "POST /v1/changes"), row.who == "publisher":
 		return "publish"

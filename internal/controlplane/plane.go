@@ -14,6 +14,7 @@
 //	turn       the turn to publish
 //	publish    the pipeline, its requests and the queue
 //	status     the state of each zone
+//	timeline   what happened to each zone
 //	authority  serials, DNSSEC and TSIG keys
 //
 // None of them contains SQL or HTTP code, and all their services are safe for concurrent use.
@@ -47,6 +48,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/zoneowners"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
@@ -124,6 +126,8 @@ type Tables struct {
 	RequestKeys idempotency.Store
 	// DNS may be nil. Zones can then be neither signed, transferred nor updated over DNS.
 	DNS authority.Store
+	// Timeline may be nil, and needs Queue. Zones then have only their list of versions.
+	Timeline timeline.Store
 }
 
 // Index reads pages by sort key, and single rows without their collection.
@@ -171,6 +175,7 @@ type Plane struct {
 	status    *status.Status
 	auto      autopublish.Config
 	undo      *undo.Undo // may be nil
+	timeline  *timeline.Timeline
 	authority *authority.Services
 
 	importer *edit.Importer
@@ -254,7 +259,7 @@ func New(cfg Config) (*Plane, error) {
 	return p, nil
 }
 
-// connectPublishing creates the packages from rollout to status.
+// connectPublishing creates the packages from rollout to timeline.
 func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
@@ -281,6 +286,11 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	p.status = status.New(status.Config{
 		Store: store, Cohort: cfg.Cohort, Queue: queue, Clock: clock,
 	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
+	if cfg.Tables.Timeline != nil && queue != nil {
+		p.timeline = timeline.New(timeline.Config{
+			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes,
+		}, p.access, p.live)
+	}
 }
 
 // Access returns the services for accounts and the audit log.
@@ -300,6 +310,9 @@ func (p *Plane) History() *history.Services { return &p.history }
 
 // Status returns the service that reports the state of zones.
 func (p *Plane) Status() *status.Status { return p.status }
+
+// Timeline returns the service that lists what happened to zones, or nil if the database has no queue.
+func (p *Plane) Timeline() *timeline.Timeline { return p.timeline }
 
 // Publish returns the services that publish changes.
 func (p *Plane) Publish() *publish.Services { return &p.publish }

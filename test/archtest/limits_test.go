@@ -307,6 +307,7 @@ var inOrder = []struct {
 	{"Zones per scoped token", limit{"internal/controlplane/access maxTokenZones", "n", "api TestAccountAndReviewLimits"}},
 	{"Record names, and record types, per token", limit{"internal/controlplane/model maxRecordLimits", "n", "api TestRecordLimitsOfNewTokens"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/history maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
+	{"Content read for the summaries of a timeline page", limit{"internal/controlplane/timeline maxSummaryBytes", "b", "internal/controlplane TestTimelineLimitsTheContentThatAPageReads"}},
 	{"Each side of a change in an audit entry", limit{"internal/controlplane/edit maxAuditBytes", "b", "api TestAuditChangesAndFilters TestAccountAndReviewLimits"}},
 	// Managed certificates.
 	{"Concurrent certificate orders", limit{"internal/controlplane/issuer maxAttempts", "n", "internal/controlplane/issuer TestAttemptsAreLimited"}},

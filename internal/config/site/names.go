@@ -64,6 +64,16 @@ func PoolName(apex, host zone.Name) string {
 	return hashedName(strings.NewReplacer(".", "-", "*", "wildcard").Replace(relative), relative)
 }
 
+// HostOfPool returns the site whose own pool has this name. It reports false for other pools, and for
+// the hosts whose pool has a hash in its name.
+func HostOfPool(apex zone.Name, pool string) (zone.Name, bool) {
+	if pool == PoolName(apex, apex) {
+		return apex, true
+	}
+	host, err := zone.ParseName(strings.TrimPrefix(pool, "site-") + "." + apex.String())
+	return host, err == nil && PoolName(apex, host) == pool
+}
+
 // The roles of a site's other pools.
 const (
 	rolePath = ""

@@ -1,41 +1,50 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-
-	"github.com/guardyn-edge/guardyn/api"
 )
 
 func (a *app) historyCommand() *cobra.Command {
 	var limit int
-	var zone string
+	var zone, show string
+	var entries bool
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "history",
-		Short: "List published versions, newest first; * marks the live one",
-		Args:  args(0, 0),
+		Short: "List the timeline of a zone, or all published versions",
+		Long: "With --zone, list what happened to a zone, newest first: who changed what, and the outcome.\n" +
+			"Each entry has an ID for --show and for gdn undo.\n\n" +
+			"Without --zone, list the versions of the platform, which requires an operator.\n" +
+			"* marks the live version.",
+		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
 				return usagef(cmd, "--limit %d: use a positive number, or 0 for no limit", limit)
+			}
+			if entries && zone == "" {
+				return usagef(cmd, "--entries needs --zone ZONE")
 			}
 			c, err := a.client()
 			if err != nil {
 				return err
 			}
-			if zone != "" {
-				return a.zoneHistory(cmd.Context(), c, zone, limit)
+			switch {
+			case show != "":
+				return a.showEntry(cmd.Context(), c, zone, show)
+			case zone != "" && a.json && !entries:
+				return a.zoneVersions(cmd.Context(), c, zone, limit)
+			case zone != "":
+				return a.timeline(cmd.Context(), c, zone, limit)
 			}
-			entries, err := collect(cmd.Context(), limit, c.History)
+			versions, err := collect(cmd.Context(), limit, c.History)
 			if err != nil {
 				return err
 			}
 			t := &table{head: []string{"VERSION", "PARENT", "GENERATIONS", "CREATED", "ZONES", "BYTES", "KEY", "HASH", "BY", "MESSAGE"}}
-			for _, e := range entries {
+			for _, e := range versions {
 				version := versionCell(e.Version, !e.ActivatedAt.IsZero(), !e.PrunedAt.IsZero())
 				parent := ""
 				if e.ParentVersion > 0 {
@@ -48,38 +57,15 @@ func (a *app) historyCommand() *cobra.Command {
 				t.row(version, parent, strings.Join(generations, ","), moment(e.CreatedAt), strconv.Itoa(e.Zones),
 					strconv.FormatInt(e.Bytes, 10), string(e.KeyID), fmt.Sprintf("%.12s", e.ContentHash), e.CreatedBy, e.Message)
 			}
-			return a.printTable(t, entries)
+			return a.printTable(t, versions)
 		},
 	})
-	cmd.Flags().IntVar(&limit, "limit", 20, "list at most `N` versions, or 0 for all")
-	cmd.Flags().StringVar(&zone, "zone", "", "list only the versions that changed this `ZONE`")
+	cmd.Flags().IntVar(&limit, "limit", 20, "list at most `N` entries, or 0 for all")
+	cmd.Flags().StringVar(&zone, "zone", "", "list the timeline of this `ZONE`")
+	cmd.Flags().StringVar(&show, "show", "", "print the entry with this `ID`, and its diff")
+	cmd.Flags().BoolVar(&entries, "entries", false, "with --zone and --json, print the timeline instead of the zone's versions")
 	cmd.AddCommand(a.pruneCommand(), a.verifyHistoryCommand())
 	return cmd
-}
-
-func (a *app) zoneHistory(ctx context.Context, c *api.Client, zone string, limit int) error {
-	who, err := c.Whoami(ctx)
-	if err != nil {
-		return err
-	}
-	versions, err := collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.ZoneVersion], error) {
-		return c.ZoneHistory(ctx, zone, who.Operator, o)
-	})
-	if err != nil {
-		return err
-	}
-	t := &table{head: []string{"VERSION", "CREATED", "CHANGE", "BY", "MESSAGE"}}
-	for _, v := range versions {
-		change := v.Action
-		if v.RestoredFrom != 0 {
-			change = fmt.Sprintf("rollback to v%d", cmp.Or(v.ContentFrom, v.RestoredFrom))
-		}
-		if !v.Activated {
-			change += " (never live)"
-		}
-		t.row(versionCell(v.Version, v.Live, v.Pruned), moment(v.CreatedAt), change, v.CreatedBy, v.Message)
-	}
-	return a.printTable(t, versions)
 }
 
 func versionCell(version uint64, live, pruned bool) string {

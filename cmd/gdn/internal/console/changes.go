@@ -35,17 +35,17 @@ func listChanges(r *request) error {
 	if r.act("resume", set(false)) {
 		return r.redirect(r.self(), "Publishing has resumed.")
 	}
-	open, err := r.api.Changes(r.ctx, client.ChangeOptions{Open: true, PageOptions: client.PageOptions{Limit: pageSize}})
+	open, err := r.api.Timeline(r.ctx, client.TimelineOptions{Open: true, PageOptions: client.PageOptions{Limit: pageSize}})
 	if err != nil {
 		return err
 	}
-	recent, err := r.api.Changes(r.ctx, client.ChangeOptions{PageOptions: r.pageOptions()})
+	recent, err := r.api.Timeline(r.ctx, client.TimelineOptions{PageOptions: r.pageOptions()})
 	if err != nil {
 		return err
 	}
 	if r.param("after") == "" {
-		recent.Items = slices.DeleteFunc(recent.Items, func(c client.Change) bool {
-			return slices.ContainsFunc(open.Items, func(o client.Change) bool { return o.ID == c.ID })
+		recent.Items = slices.DeleteFunc(recent.Items, func(c client.TimelineEntry) bool {
+			return slices.ContainsFunc(open.Items, func(o client.TimelineEntry) bool { return o.ID == c.ID })
 		})
 	}
 	return r.page("Changes", changesPage(r, open, recent))
@@ -56,11 +56,18 @@ func showChange(r *request) error {
 	if r.act("cancel", func() error { return errorOf(r.api.CancelChange(r.ctx, id)) }) {
 		return r.redirect(r.self(), "The change is cancelled.")
 	}
-	c, err := r.api.Change(r.ctx, id)
+	e, err := r.entry()
 	if err != nil {
 		return err
 	}
-	return r.page(changeTitle(c), changePage(r, c))
+	// The timeline omits the edits that stand in for a missing diff.
+	if e.Change != nil {
+		e.Change, err = r.api.Change(r.ctx, e.ID)
+		if err != nil {
+			return err
+		}
+	}
+	return r.page(r.entryTitle(e), changePage(r, e))
 }
 
 func revertChange(r *request) error {
@@ -125,21 +132,15 @@ func changeTitle(c *client.Change) string {
 	return noun + " of " + count(len(c.Zones), "zone")
 }
 
-func changeState(c *client.Change) string { return pick(c.Undone, "undone", c.State) }
-
 // isServable reports whether the node counts of a change mean anything.
 func isServable(c *client.Change) bool {
 	return !c.Undone && c.State != client.ChangeQueued && (!c.Done() || c.State == client.ChangeServed)
 }
 
-func anyUnfinished(changes []client.Change) bool {
-	return slices.ContainsFunc(changes, func(c client.Change) bool { return !c.Done() })
-}
-
-// changeLines returns the edits of a change, each of which starts with a sign.
-func changeLines(c *client.Change) (lines []diff.Line) {
+// editedLines returns the edits of a change as a diff. Most of them start with a sign.
+func editedLines(edits []string) (lines []diff.Line) {
 	kinds := map[string]diff.Kind{"+": diff.Added, "-": diff.Removed, "~": diff.Changed}
-	for _, edit := range c.Edits {
+	for _, edit := range edits {
 		line := diff.Line{Kind: diff.Context, Text: excerpt(edit)}
 		if sign, rest, _ := strings.Cut(line.Text, " "); kinds[sign] != "" {
 			line = diff.Line{Kind: kinds[sign], Text: rest}

@@ -65,7 +65,7 @@ func TestFreezeCancelAndRevert(t *testing.T) {
 	check(p.client.SetMembership(ctx, "admin@example.com", client.Membership{Workspace: "Other", Role: "admin"}))
 	p.tokens["other"] = must(p.client.CreateToken(ctx, client.NewToken{Name: "other", User: "admin@example.com", Workspace: "Other"})).Secret
 	other := p.signIn("other")
-	other.get("/changes").want(200, "!Change of")
+	other.get("/changes").want(200, "!example.com/history")
 	other.get(kept).want(404)
 	other.get(kept + "/revert").want(404)
 }

@@ -17,15 +17,15 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// version is an entry of a timeline.
+// version is an entry of the platform's history.
 type version struct {
 	number, previous        uint64
 	message, author         string
 	at                      time.Time
 	live, activated, pruned bool
-	zones                   []client.ChangedZone // some of those that it changed; set only for all zones
+	zones                   []client.ChangedZone // some of those that it changed
 	zoneCount               int
-	rollout                 *client.Rollout // if the version was never activated and the viewer is an operator
+	rollout                 *client.Rollout // if the version was never activated
 }
 
 // state returns the badge of a version that is live, pruned or was never activated.
@@ -41,27 +41,6 @@ func (v version) state() string {
 	return "not_published"
 }
 
-// showHistory renders a timeline. It tells operators what became of the versions that were never
-// activated, as far as the latest page of rollouts covers them.
-func showHistory(r *request, versions []version, next string) error {
-	if r.can(operator) && slices.ContainsFunc(versions, func(v version) bool { return !v.activated }) {
-		rollouts, err := r.api.Rollouts(r.ctx, client.PageOptions{Limit: control.MaxPage})
-		if err != nil {
-			return err
-		}
-		shown := slices.DeleteFunc(rollouts.Items, func(ro client.Rollout) bool {
-			return !slices.ContainsFunc(versions, func(v version) bool { return v.number == ro.Version && !v.activated })
-		})
-		labelRemovedNodesInReasons(r, shown)
-		for i, v := range versions {
-			if j := slices.IndexFunc(shown, func(ro client.Rollout) bool { return ro.Version == v.number }); j >= 0 {
-				versions[i].rollout = &shown[j]
-			}
-		}
-	}
-	return r.page("History", historyPage(r, versions, next, r.filteredZoneOwners()))
-}
-
 func platformHistory(r *request) error {
 	if r.param("zone") != "" {
 		return zoneHistory(r)
@@ -75,15 +54,25 @@ func platformHistory(r *request) error {
 	} else if err != nil {
 		return err
 	}
+	var unpublished []uint64
+	for _, e := range page.Items {
+		if len(e.Generations) == 0 {
+			unpublished = append(unpublished, e.Version)
+		}
+	}
+	rollouts, err := r.rolloutsOf(unpublished)
+	if err != nil {
+		return err
+	}
 	var versions []version
 	for _, e := range page.Items {
 		versions = append(versions, version{
 			number: e.Version, previous: e.ParentVersion, message: cmp.Or(e.Message, "No message"), author: e.CreatedBy, at: e.CreatedAt,
 			live: !e.ActivatedAt.IsZero(), activated: len(e.Generations) > 0, pruned: !e.PrunedAt.IsZero(),
-			zones: e.Changed, zoneCount: e.ChangedCount,
+			zones: e.Changed, zoneCount: e.ChangedCount, rollout: rollouts[e.Version],
 		})
 	}
-	return showHistory(r, versions, page.Next)
+	return r.page("History", historyPage(r, versions, page.Next))
 }
 
 // filteredZoneOwners returns the workspaces that have the zone by which History is filtered. A failure
@@ -123,26 +112,6 @@ func (v version) changedText() string {
 		parts = append(parts, "and "+count(more, "more zone"))
 	}
 	return strings.Join(parts, " · ")
-}
-
-func zoneHistory(r *request) error {
-	page, err := r.api.ZoneHistory(r.ctx, r.historyZone(), r.can(operator) && r.viewed == nil, r.pageOptions())
-	if err != nil && r.zone == "" {
-		page, r.failed = new(client.Page[client.ZoneVersion]), r.explain(err)
-	} else if err != nil {
-		return err
-	}
-	var versions []version
-	for i, e := range page.Items {
-		action := pick(e.RestoredFrom != 0, fmt.Sprint("Rolled back to version ", cmp.Or(e.ContentFrom, e.RestoredFrom)), pastTense(e.Action)+" the zone")
-		v := version{number: e.Version, message: cmp.Or(e.Message, action), author: e.CreatedBy, at: e.CreatedAt, live: e.Live, activated: e.Activated, pruned: e.Pruned}
-		older := page.Items[i+1:]
-		if j := slices.IndexFunc(older, func(o client.ZoneVersion) bool { return o.Activated }); j >= 0 {
-			v.previous = older[j].Version
-		}
-		versions = append(versions, v)
-	}
-	return showHistory(r, versions, page.Next)
 }
 
 // pastTense returns Added, Changed or Removed for the action of a plan.

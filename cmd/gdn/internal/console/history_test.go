@@ -18,6 +18,7 @@ func TestAbortedRolloutWithRemovedNode(t *testing.T) {
 	started := v.get("/review").submit("publish", "method", "coordinated", "deadline", "1h").want(303)
 	rollout := strings.TrimPrefix(started.Header.Get("Location"), "/console")
 	v.get("/history").want(200, ">Voting<")
+	p.signIn("viewer").get(example+"/history").want(200, ">On trial<", "/changes/v2?zone=", "hx-trigger=\"every 3s")
 	v.get(rollout).submit("stop", "reason", "no vote from "+removed.ID).want(303)
 	check(p.client.DeleteNode(t.Context(), "fra-1"))
 
@@ -26,7 +27,7 @@ func TestAbortedRolloutWithRemovedNode(t *testing.T) {
 	v.get("/rollouts").want(200, "!"+removed.ID, "no vote from "+name)
 	v.get("/history").want(200, ">Aborted<", rollout, "no vote from "+name)
 	v.get(example+"/history").want(200, ">Aborted<", rollout, "no vote from "+name)
-	p.signIn("viewer").get(example+"/history").want(200, ">Not published<", "!"+rollout, "!no vote")
+	p.signIn("viewer").get(example+"/history").want(200, ">Failed<", "!"+rollout, "!no vote")
 }
 
 func TestRollbackNamesVersionsThatChangedTheZone(t *testing.T) {
@@ -54,4 +55,30 @@ func TestChangedWordsAreMarkedAsText(t *testing.T) {
 	v.get("/review").want(200, want...)
 	p.apply()
 	v.get("/history/compare?from=1&to=2").want(200, want...)
+}
+
+func TestTimelineTellsChangesApart(t *testing.T) {
+	p, ctx := newPlane(t), t.Context()
+	setOrigin := func(origin string) {
+		must(p.client.PutSite(ctx, "www.example.com", client.SiteConfig{Origins: []string{origin}, TLS: "none"}, client.SiteWriteOptions{}))
+		must(p.client.Apply(ctx, client.ApplyRequest{Message: "for the platform", AcceptDisruption: true}))
+	}
+	p.addZone("example.com", "mail 300 A 192.0.2.1")
+	setOrigin("127.0.0.1:1")
+	setOrigin("127.0.0.1:2")
+	note := must(p.client.ChangeZone(ctx, "example.com", addText("note", markup))).Change.ID
+	p.awaitTurn(note)
+	must(p.client.Rollback(ctx, client.RollbackRequest{Version: 2, AcceptDisruption: true}))
+
+	const moved = "www: origin 127.0.0.1:1 → 127.0.0.1:2"
+	viewer, operator := p.signIn("viewer"), p.signIn("operator")
+	viewer.get(example+"/history").want(200, moved, "note: added TXT", "note: removed TXT", "Rolled back to version 2", ">Undone<", ">Live<",
+		"/changes/"+note, "/changes/v2?zone=example.com", "/changes/v3-v2?zone=example.com", "operator@example.com", "!"+markup, "!for the platform")
+	viewer.get("/changes").want(200, "note: added TXT", example+"/history")
+	viewer.get("/changes/"+note).want(200, "note: added TXT", "<ins>", example+"/history", "!"+markup)
+	viewer.get("/changes/v2?zone=example.com").want(200, moved, "<del>", "<ins>", "!for the platform")
+	viewer.get("/changes/v3-v2?zone=example.com").want(200, "Rollback from version 3 to 2", "<del>")
+	viewer.get("/changes/v2").want(404)
+	viewer.get("/changes/v9?zone=example.com").want(404)
+	operator.get("/history?zone=example.com").want(200, moved, "for the platform", "/changes/v2?zone=example.com")
 }

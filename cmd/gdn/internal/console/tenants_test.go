@@ -149,7 +149,7 @@ func TestZonesWithTheSameNameStayApart(t *testing.T) {
 	v.get("/all-zones?q=example.com&workspace=Hillside").want(200, ">Unverified<", "has verified this zone")
 	v.get("/workspaces/Riverside"+example+"/dns").want(200, "of-Riverside", "!of-Hillside", ">Live<")
 	v.get("/workspaces/Hillside"+example+"/dns").want(200, "!of-Riverside", "of-Hillside", ">Held<")
-	v.get("/workspaces/Hillside"+example+"/history").want(200, "No versions")
+	v.get("/workspaces/Hillside"+example+"/history").want(200, "No changes")
 
 	must(p.client.PutAdminPublish(ctx, "Hillside", client.AdminPublish{Enabled: true}))
 	p.signIn("Hillside").get("/review").want(200, "the zone is unverified", "Nothing to publish", "!Riverside")

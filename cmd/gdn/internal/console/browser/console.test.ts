@@ -244,7 +244,7 @@ step("a tenant follows a queued change, and an operator reverts it", async () =>
   await tenant.sees("Publishing is frozen");
   await tenant.sees("A change is queued");
   await tenant.inspect("zone-queued");
-  await operator.click("Change of example.com");
+  await operator.page.getByRole("link", { name: "queued: add TXT" }).click();
   await operator.inspect("change");
   const change = operator.page.url();
   await operator.open("/changes");

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+)
+
+func (h *Handler) timelineRoutes() []*route {
+	if h.plane.Timeline() == nil {
+		return nil
+	}
+	return []*route{
+		read(route{
+			pattern: "/v1/timeline", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,
+			query:   []string{"zone", "open", "entry", "limit", "cursor"},
+			summary: "List the changes, versions and rollbacks of a zone, or the changes of all zones, newest first",
+		}, h.timeline),
+	}
+}
+
+func (h *Handler) timeline(c *call) (none Page[client.TimelineEntry], _ error) {
+	page, err := c.page()
+	if err != nil {
+		return none, err
+	}
+	open, err := c.flag("open")
+	if err != nil {
+		return none, err
+	}
+	if id, ok := c.args["entry"]; ok {
+		e, err := h.plane.Timeline().Entry(c.r.Context(), c.principal, c.args["zone"], id)
+		if err != nil {
+			return none, err
+		}
+		return Page[client.TimelineEntry]{Items: []client.TimelineEntry{timelineEntryOf(e)}}, nil
+	}
+	l, err := h.plane.Timeline().List(c.r.Context(), c.principal, timeline.Query{Zone: c.args["zone"], Open: open}, page)
+	return pageOf(l, timelineEntryOf), err
+}
+
+func timelineEntryOf(e *timeline.Entry) client.TimelineEntry {
+	out := client.TimelineEntry{
+		ID: e.ID, Source: string(e.Source), Action: e.Action, Summary: e.Summary, Author: e.Author, Message: e.Message, At: e.At.UTC(),
+		State: string(e.State), Undone: e.Undone, CanUndo: e.CanUndo, Rollout: string(e.Rollout), Change: changeOf(e.Change),
+		Version: e.Version, Previous: e.Previous, Restores: e.Restores, Live: e.Live, Pruned: e.Pruned, Diff: e.Zones, NoDiff: e.NoDiff,
+	}
+	if out.Change != nil {
+		out.State = out.Change.State
+	}
+	return out
+}

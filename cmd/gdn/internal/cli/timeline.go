@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+)
+
+func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit int) error {
+	entries, err := collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[client.TimelineEntry], error) {
+		// The control plane generates a summary for each entry, so request no more than are printed.
+		if limit > 0 {
+			o.Limit = min(limit, o.Limit)
+		}
+		return c.Timeline(ctx, client.TimelineOptions{PageOptions: o, Zone: zone})
+	})
+	// A control plane of an earlier release has no timeline.
+	if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() && !a.json {
+		return a.zoneVersions(ctx, c, zone, limit)
+	}
+	if err != nil {
+		return err
+	}
+	t := &table{head: []string{"VERSION", "CREATED", "CHANGE", "STATE", "ID", "BY", "SUMMARY"}}
+	for _, e := range entries {
+		version := ""
+		if e.Version != 0 {
+			version = versionCell(e.Version, e.Live, e.Pruned)
+		}
+		summary := e.Summary
+		if e.Message != "" {
+			summary += " (" + e.Message + ")"
+		}
+		t.row(version, moment(e.At), entryAction(e), entryState(e), e.ID, e.Author, summary)
+	}
+	return a.printTable(t, entries)
+}
+
+func entryAction(e client.TimelineEntry) string {
+	switch {
+	case e.Restores != 0:
+		return fmt.Sprintf("rollback to v%d", e.Restores)
+	case e.Change != nil && e.Change.Reverts != "":
+		return "undo"
+	}
+	return e.Action
+}
+
+func entryState(e client.TimelineEntry) string {
+	if e.Undone {
+		return "undone"
+	}
+	return strings.ReplaceAll(e.State, "_", " ")
+}
+
+// showEntry prints one entry of a timeline. zone may be empty for a change.
+func (a *app) showEntry(ctx context.Context, c *api.Client, zone, id string) error {
+	page, err := c.Timeline(ctx, client.TimelineOptions{Zone: zone, Entry: id})
+	if err != nil {
+		return err
+	}
+	if len(page.Items) != 1 {
+		return fmt.Errorf("the control plane returned %d entries for %s", len(page.Items), id)
+	}
+	e := page.Items[0]
+	if a.json {
+		return a.printJSON(e)
+	}
+	fact := func(name, value string) {
+		if value != "" {
+			a.write(fmt.Sprintf("%-9s%s\n", name, safetext.Terminal(value)))
+		}
+	}
+	fact("summary", e.Summary)
+	fact("state", entryState(e))
+	if e.Change != nil && e.Change.Reason != nil {
+		fact("reason", e.Change.Reason.Message)
+	}
+	fact("by", e.Author)
+	fact("message", e.Message)
+	fact("created", moment(e.At))
+	if e.Version != 0 {
+		fact("version", versionCell(e.Version, e.Live, e.Pruned))
+	}
+	fact("no diff", e.NoDiff)
+	if e.CanUndo {
+		fact("undo", "gdn undo "+e.ID)
+	}
+	if len(e.Diff) == 0 {
+		return nil
+	}
+	a.write("\n")
+	var p api.Plan
+	p.Zones = e.Diff
+	return a.printDetails(&p)
+}
+
+// zoneVersions lists the versions that changed a zone. Scripts rely on its JSON.
+func (a *app) zoneVersions(ctx context.Context, c *api.Client, zone string, limit int) error {
+	who, err := c.Whoami(ctx)
+	if err != nil {
+		return err
+	}
+	versions, err := collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.ZoneVersion], error) {
+		return c.ZoneHistory(ctx, zone, who.Operator, o)
+	})
+	if err != nil {
+		return err
+	}
+	t := &table{head: []string{"VERSION", "CREATED", "CHANGE", "BY", "MESSAGE"}}
+	for _, v := range versions {
+		change := v.Action
+		if v.RestoredFrom != 0 {
+			change = fmt.Sprintf("rollback to v%d", cmp.Or(v.ContentFrom, v.RestoredFrom))
+		}
+		if !v.Activated {
+			change += " (never live)"
+		}
+		t.row(versionCell(v.Version, v.Live, v.Pruned), moment(v.CreatedAt), change, v.CreatedBy, v.Message)
+	}
+	return a.printTable(t, versions)
+}
