@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 )
 
 func (w *world) timeline() *timeline.Timeline { return (*controlplane.Plane)(w.svc).Timeline() }
@@ -138,6 +139,32 @@ func TestTimelineOutlivesPruning(t *testing.T) {
 		succeeds(t, w.store.Tables().Queue.Prune(ctx, w.clock.now()))
 		want[5] = `v2|published|operator||change of the zone`
 		w.wantTimeline(t, w.viewer, "example.com", want...)
+	})
+}
+
+func TestTimelineKnowsWhichVersionsAreUndone(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		ctx := t.Context()
+		undoIt := func(id string) {
+			res := got((*controlplane.Plane)(w.svc).Undo().Undo(ctx, w.operator, undo.Request{Change: id, Message: "back"}))(t)
+			w.awaitChange(t, res.Change.ID, change.Published)
+		}
+		w.published(t)
+		for _, name := range []string{"b", "c", "d"} {
+			w.record(t, w.editor, "example.com", name, "A", "192.0.2.2")
+			w.apply(t, control.ApplyRequest{})
+		}
+		w.rollback(t, control.RollbackRequest{AcceptDisruption: true})
+		undoIt("v4-v3")
+		undoIt("v2")
+		w.wantTimeline(t, w.operator, "example.com",
+			`change|live|you@example.com|back|b: removed A 192.0.2.2`,
+			`change|published|you@example.com|back|d: added A 192.0.2.2`,
+			`v4-v3|undone|you@example.com||d: removed A 192.0.2.2`,
+			`v4|published|you@example.com||d: added A 192.0.2.2`,
+			`v3|published|you@example.com||c: added A 192.0.2.2`,
+			`v2|undone|you@example.com||b: added A 192.0.2.2`,
+			`v1|published|you@example.com|first|added zone example.com with 1 record set`)
 	})
 }
 

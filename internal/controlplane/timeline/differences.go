@@ -39,7 +39,7 @@ func (r *reader) differences(ctx context.Context, e *Entry) (zones []plan.ZoneCh
 		}
 	}
 	if zones == nil && e.Previous != 0 && e.Change.Kind != change.KindOps {
-		return r.compareVersions(ctx, e.Previous, e.Version) // as for a rollback by an earlier release
+		return r.compareVersions(ctx, e.Previous, e.Version) // a large rollback does not store its edits
 	}
 	return zones, "", nil
 }
@@ -139,8 +139,14 @@ func (r *reader) zoneIn(ctx context.Context, version uint64) (*zone.Zone, error)
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range r.ids {
-		r.zones[version] = cmp.Or(r.zones[version], v.Snap.Zone(id))
-	}
+	r.zones[version] = r.zoneOf(v.Snap)
 	return r.zones[version], nil
+}
+
+// zoneOf returns the zone of the timeline in s, or nil.
+func (r *reader) zoneOf(s *snapshot.Snapshot) (z *zone.Zone) {
+	for _, id := range r.ids {
+		z = cmp.Or(z, s.Zone(id))
+	}
+	return z
 }

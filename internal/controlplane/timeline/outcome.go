@@ -2,9 +2,7 @@ package timeline
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -13,18 +11,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// complete adds what has become of the entries of a page, and removes what the caller must not see.
+// complete adds what has become of the versions of a page, and removes what the caller must not see.
 func (r *reader) complete(ctx context.Context, entries []*Entry) error {
-	if r.ids != nil && len(entries) > 0 {
-		steps := []func(context.Context, []*Entry) error{r.addVersions, r.notePruning, r.noteOpenRollout, r.compareWithLive, r.conceal}
-		for _, step := range steps {
-			if err := step(ctx, entries); err != nil {
-				return err
-			}
-		}
+	if r.ids == nil || len(entries) == 0 {
+		return nil
 	}
-	for _, e := range entries {
-		e.CanUndo = r.canUndo(e)
+	steps := []func(context.Context, []*Entry) error{r.addVersions, r.notePruning, r.noteOpenRollout, r.conceal}
+	for _, step := range steps {
+		if err := step(ctx, entries); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -98,58 +94,6 @@ func (r *reader) noteOpenRollout(ctx context.Context, entries []*Entry) error {
 	return nil
 }
 
-// compareWithLive sets Live, and Undone for the entries that are not changes.
-func (r *reader) compareWithLive(ctx context.Context, entries []*Entry) error {
-	_, live, err := r.state.ReadLive(ctx)
-	if err != nil || live == nil {
-		return err
-	}
-	current, err := r.store.LastZoneVersion(ctx, r.ids, live.Version)
-	if err != nil && !errors.Is(err, model.ErrNotFound) {
-		return err
-	}
-	oldest := live.Version
-	for _, e := range entries {
-		if e.Source != FromChange {
-			oldest = min(oldest, e.Version)
-		}
-	}
-	branches, err := r.store.Branches(ctx, oldest)
-	if err != nil {
-		return err
-	}
-	inLive := ancestry(live.Version, branches)
-	for _, e := range entries {
-		switch {
-		case e.State != change.Published:
-		case e.Source == FromRollback && e.Previous > e.Version:
-			e.Undone = inLive(e.Previous)
-		case e.Source != FromChange:
-			e.Undone = !inLive(e.Version)
-		}
-		inEffect := e.State == change.Published && !e.Undone
-		e.Live = inEffect && e.Source != FromRollback && e.Version != 0 && e.Version == current.Version
-	}
-	return nil
-}
-
-// ancestry returns a function that reports whether a version is top or one of its ancestors. branches
-// holds the parents of the versions that do not directly follow them.
-func ancestry(top uint64, branches map[uint64]uint64) func(uint64) bool {
-	type run struct{ oldest, newest uint64 }
-	var runs []run
-	for _, version := range slices.Backward(slices.Sorted(maps.Keys(branches))) {
-		if version <= top {
-			runs = append(runs, run{version, top})
-			top = branches[version]
-		}
-	}
-	runs = append(runs, run{1, top})
-	return func(version uint64) bool {
-		return slices.ContainsFunc(runs, func(r run) bool { return r.oldest <= version && version <= r.newest })
-	}
-}
-
 // conceal hides from a tenant what versions and rollbacks may reveal of other workspaces. Without a
 // change, nothing records for which workspace a message was written.
 func (r *reader) conceal(ctx context.Context, entries []*Entry) error {
@@ -182,18 +126,4 @@ func (r *reader) conceal(ctx context.Context, entries []*Entry) error {
 		}
 	}
 	return nil
-}
-
-// canUndo reports whether to offer an undo. The undo checks the caller's rights itself, and a later
-// edit of the same item can prevent it.
-func (r *reader) canUndo(e *Entry) bool {
-	if e.Change != nil && e.State == change.Queued {
-		return e.Change.CanCancel(r.p)
-	}
-	published := e.State == change.Published && !e.Undone && e.Version != 0
-	inEffect := published || e.State == change.OnTrial
-	if e.Change == nil {
-		return inEffect && r.p.Operator && !e.incomparable
-	}
-	return inEffect && model.MayPublish(r.p, model.TokenPublishRecords) == nil
 }

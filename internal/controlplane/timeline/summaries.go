@@ -23,7 +23,10 @@ const (
 )
 
 // summary describes an entry. An empty field leaves the entry's default.
-type summary struct{ text, action string }
+type summary struct {
+	text, action string
+	traces       []trace
+}
 
 // summaryCache holds summaries by reader.cacheKey. It starts again when it is full.
 type summaryCache struct {
@@ -57,11 +60,11 @@ func (r *reader) summarize(ctx context.Context, entries []*Entry) error {
 	var missing []*Entry
 	for _, e := range entries {
 		if !r.readsContent() {
-			e.describe(summary{})
+			e.setSummary(summary{})
 			continue
 		}
 		s, cached := r.summaries.get(r.cacheKey(e))
-		e.describe(s)
+		e.setSummary(s)
 		if !cached {
 			missing = append(missing, e)
 		}
@@ -78,13 +81,28 @@ func (r *reader) summarize(ctx context.Context, entries []*Entry) error {
 		if err != nil {
 			return err
 		}
-		s := r.summaryOf(e, zones)
-		e.describe(s)
-		// A version that cannot be read may be repaired.
-		if unknown == "" {
-			r.summaries.put(r.cacheKey(e), s)
+		if err := r.describe(e, zones, unknown); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// describe gives an entry the summary of what reader.differences returned for it, and caches that.
+func (r *reader) describe(e *Entry, zones []plan.ZoneChange, unknown string) (err error) {
+	s := r.summaryOf(e, zones)
+	if unknown != "" { // a version that cannot be read may be repaired, and another caller may read more
+		e.setSummary(s)
+		return nil
+	}
+	if e.Change == nil {
+		s.traces, err = tracesOf(r.zones[e.Previous], r.zones[e.Version])
+		if err != nil {
+			return fmt.Errorf("comparing the versions of %s: %w", e.ID, err)
+		}
+	}
+	e.setSummary(s)
+	r.summaries.put(r.cacheKey(e), s)
 	return nil
 }
 
@@ -124,7 +142,7 @@ func (r *reader) withinBudget(ctx context.Context, entries []*Entry) (chosen []*
 // are published, so it describes what they ask for.
 func (r *reader) summaryOf(e *Entry, zones []plan.ZoneChange) summary {
 	if len(zones) == 1 {
-		return summary{describeZone(zones[0]), zones[0].Action}
+		return summary{text: describeZone(zones[0]), action: zones[0].Action}
 	}
 	if len(zones) > 1 {
 		return summary{text: fmt.Sprintf("%s; and %s", describeZone(zones[0]), plural.Count(len(zones)-1, "more zone"))}
@@ -143,9 +161,9 @@ func (r *reader) summaryOf(e *Entry, zones []plan.ZoneChange) summary {
 	return summary{}
 }
 
-// describe sets the summary of e. If s has none, it uses what is known without the content.
-func (e *Entry) describe(s summary) {
-	e.Action = cmp.Or(s.action, e.Action)
+// setSummary applies s. If s has no text, it uses what is known without the content.
+func (e *Entry) setSummary(s summary) {
+	e.Action, e.traces = cmp.Or(s.action, e.Action), s.traces
 	switch {
 	case s.text != "":
 		e.Summary = s.text

@@ -58,8 +58,9 @@ type Entry struct {
 	Zones  []plan.ZoneChange
 	NoDiff string
 
-	incomparable bool  // Version or Previous was pruned
-	versionBytes int64 // the size of both
+	incomparable bool    // Version or Previous was pruned
+	versionBytes int64   // the size of both
+	traces       []trace // nil for a change, and if they are unknown
 }
 
 // Config holds what this package needs.
@@ -159,7 +160,10 @@ func (t *Timeline) List(ctx context.Context, p model.Principal, q Query, page mo
 	if err := r.complete(ctx, l.Items); err != nil {
 		return none, err
 	}
-	return l, r.summarize(ctx, l.Items)
+	if err := r.summarize(ctx, l.Items); err != nil {
+		return none, err
+	}
+	return l, r.judge(ctx, l.Items)
 }
 
 // Entry returns one entry with its differences. If ref names a zone, they are limited to it. Only a
@@ -183,6 +187,8 @@ func (t *Timeline) Entry(ctx context.Context, p model.Principal, ref, id string)
 	if err != nil {
 		return nil, err
 	}
-	e.describe(r.summaryOf(e, e.Zones))
-	return e, nil
+	if err := r.describe(e, e.Zones, e.NoDiff); err != nil {
+		return nil, err
+	}
+	return e, r.judge(ctx, []*Entry{e})
 }
