@@ -47,6 +47,9 @@ func (i Item) printOf(v Value) (valuePrint, error) {
 	if err != nil {
 		return valuePrint{}, err
 	}
+	if !served.Exists() {
+		served = Value{} // an empty list of records would be encoded differently
+	}
 	text, err := model.Encode(Edit{Item: i, After: served})
 	sum := blake3.Sum256(text)
 	return valuePrint(sum[:]), err

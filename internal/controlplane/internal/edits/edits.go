@@ -87,9 +87,7 @@ type edit struct {
 	isField    bool   // the path has one value, as opposed to members
 	addsMember bool
 	replaced   bool // the value is removed, and the path gains at least as many as it loses
-	// givesWay means that the value is removed in favour of another. Rules and list entries are
-	// independent of each other, so they never give way.
-	givesWay bool
+	givesWay   bool // the value is removed, and the path gains another
 }
 
 func compare(before, after *zone.Zone) (edits []edit, _ error) {
@@ -123,13 +121,12 @@ func compare(before, after *zone.Zone) (edits []edit, _ error) {
 			continue
 		}
 		item, isField := itemAt(path), !hasMembers[path]
-		independent := strings.HasPrefix(path, "/rulesets/") || strings.HasPrefix(path, "/lists/")
 		added, removed := without(values, old[path]), without(old[path], values)
 		for _, v := range added {
 			emit("+", path, v, edit{item: item, isField: isField, addsMember: !isField})
 		}
 		for _, v := range removed {
-			emit("-", path, v, edit{item: item, isField: isField, replaced: len(added) >= len(removed), givesWay: len(added) > 0 && !independent})
+			emit("-", path, v, edit{item: item, isField: isField, replaced: len(added) >= len(removed), givesWay: len(added) > 0})
 		}
 		if kept := without(values, added); !slices.Equal(kept, without(old[path], removed)) {
 			emit("order", path, kept, edit{item: item})
