@@ -65,6 +65,11 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 		}
 	}
 	res, err := s.changes.Send(ctx, p, c, o)
+	if res.Plan != nil && o.AcceptRolledBack { // clients would ask for consent that has been given
+		for i := range res.Plan.Zones {
+			res.Plan.Zones[i].Repeat = ""
+		}
+	}
 	if why, refused := errors.AsType[*change.Reason](err); refused && why.Code == change.CodeConflict {
 		return res, cmp.Or(s.explainConflict(ctx, p, t, c), why)
 	}

@@ -22,6 +22,14 @@ type applyFlags struct {
 	dryRun bool
 	// waitGiven means that the command line has --wait, which may be false.
 	waitGiven bool
+	// safeByDefault means that only the terminal has made the apply a safe one.
+	safeByDefault bool
+}
+
+// choosesMethod reports whether a flag says how to publish. --override alone only passes a freeze.
+func (f *applyFlags) choosesMethod() bool {
+	setsRollout := f.Rollout != nil && *f.Rollout != api.RolloutOptions{Override: f.Rollout.Override}
+	return setsRollout || f.AcceptDisruption || len(f.accept) > 0
 }
 
 // takeSafePath makes the apply a safe one, which waits by default.
@@ -40,13 +48,13 @@ func (a *app) applyCommand() *cobra.Command {
 The command prints the plan and has the nodes replay recent traffic against it. Then it publishes
 exactly that plan. If one of its zones changes in between, nothing is published.
 
-A plan with lines marked ! can interrupt traffic. Publish it with --safe, which refuses each harmful
-effect that --accept does not name. It publishes directly if replay can judge the change, and
-otherwise with a staged trial and a bake. The cluster's settings are the minimum. --safe implies
---wait. On a terminal, the command asks about each effect.
+With --safe, the command refuses each harmful effect that --accept does not name, and prints the
+command that accepts them. It publishes directly if replay can judge the change, and otherwise with a
+staged trial and a bake. Then it waits until the nodes serve the change. gdn undo takes it back.
 
-For a workspace's admin whom an operator lets publish, every apply is safe and selects only the
-zones of that workspace.
+On a terminal, --safe is the default unless an advanced flag chooses another method, and the command
+asks about each effect. Scripts should always pass --safe. For a workspace's admin whom an operator
+lets publish, every apply is safe and selects only the zones of that workspace.
 
 With --zone or --workspace, all other zones stay as they are published. With --expect, the command
 publishes only the plan whose plan_hash an earlier gdn plan --json printed.
@@ -56,23 +64,31 @@ invalid zone keeps its published content, or is omitted if it has none. The plan
 zone and the reason.
 
 With --dry-run, the command prints the plan without publishing. It fails if a zone or a flag is
-invalid, or if a rollout is in progress and --wait is not given. A plan that can interrupt traffic is
-reported, but does not fail the dry run.
+invalid, or if a rollout is in progress and the apply would not wait for it. A plan that can interrupt
+traffic is reported, but does not fail the dry run.
 
-Without --wait, the command fails while a rollout is in progress or publishing is frozen. With it,
-the change waits for its turn in the queue. It stays there after a timeout; see gdn change.
+Advanced use:
 
-With --wait, the command returns once the nodes serve the new version. It fails if a node rejects
-the version or the timeout expires. A coordinated rollout waits for its members. A direct apply
-waits for every node that has ever connected, except unresponsive nodes outside the cohort.
-Progress is shown on a terminal.` + rolloutHelp,
+An apply that is not safe refuses a plan with lines marked !, unless --accept-disruption is given. It
+waits only with --wait. The cluster's rollout settings are the minimum for a safe apply.
+
+An apply that does not wait fails while a rollout is in progress or publishing is frozen. One that
+waits joins the queue. It stays there after a timeout, until gdn undo cancels it.
+
+A wait fails if a node rejects the version or the timeout expires. A coordinated rollout waits for
+its members. A direct apply waits for every node that has ever connected, except unresponsive nodes
+outside the cohort.` + rolloutHelp,
+		Example: `  gdn apply --safe -m "move the shop"
+  gdn apply --safe --zone example.com
+  gdn apply --safe --accept=3f9a2c1b`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
 			}
 			f.Queue, f.waitGiven = f.how.wait, cmd.Flags().Changed("wait")
-			if f.Safe || len(f.accept) > 0 {
+			f.safeByDefault = a.interactive() && !cmd.Flags().Changed("safe") && !f.choosesMethod()
+			if f.Safe || f.safeByDefault || len(f.accept) > 0 {
 				f.takeSafePath()
 			}
 			c, err := a.client()
@@ -84,8 +100,8 @@ Progress is shown on a terminal.` + rolloutHelp,
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
-	flags.BoolVar(&f.Safe, "safe", false, "check the change against real traffic, pick the rollout method, and wait")
-	acceptFlag(cmd, &f.accept, "accept the harmful effect with this `ID`, as the hint prints it; can be repeated, and implies --safe")
+	flags.BoolVar(&f.Safe, "safe", false, "check the change against real traffic, pick the rollout method, and wait (default on a terminal)")
+	acceptFlag(cmd, &f.accept, acceptHelp+", and implies --safe")
 	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic, whatever replay predicts")
 	flags.BoolVar(&f.AcceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
@@ -100,6 +116,8 @@ Progress is shown on a terminal.` + rolloutHelp,
 	})
 	publishScopeFlags(cmd, &f.Scope)
 	f.how.add(cmd)
+	a.verboseFlag(cmd)
+	markAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal")
 	return cmd
 }
 
@@ -112,12 +130,14 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	if safeOnly {
 		f.takeSafePath()
 	}
-	var refusal error // error from the dry run
+	var checked *api.ApplyResult // result of the dry run
+	var refusal error            // error from the dry run
 	if f.dryRun || safeOnly && f.AcceptDisruption || f.Rollout != nil && (f.Safe || hasProblems(err)) {
 		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
 		trial.DryRun = true
-		if _, refusal = sendApply(ctx, c, trial); hasProblems(refusal) || refusalOf(refusal).Code == codeSafeOnly {
+		checked, refusal = f.send(ctx, c, trial)
+		if hasProblems(refusal) || refusalOf(refusal).Code == codeSafeOnly {
 			return refusal
 		}
 	}
@@ -132,7 +152,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	}
 	// While a node is ahead, consent would not help. The control plane explains what does.
 	disruptive := plan.Disruptive && plan.Ahead == nil
-	if disruptive && f.Rollout != nil && f.Rollout.AcceptImpact && len(harmOf(plan, nil)) > 0 {
+	if disruptive && f.Rollout != nil && f.Rollout.AcceptImpact && len(harmOf(plan)) > 0 {
 		unmarked, err := c.Plan(ctx, options) // --accept-impact covers the marks that replay has added
 		if err != nil {
 			return err
@@ -151,6 +171,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		if a.json {
 			return errors.Join(a.printJSON(plan), refusal)
 		}
+		a.printEndedChanges(checked)
 		return refusal
 	}
 	if err := a.consent(ctx, plan, disruptive, &f); err != nil {
@@ -181,11 +202,11 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, plan *ap
 	w := a.newChangeWait(c, waitLimit(f.how.rollout))
 	var result *api.ApplyResult
 	err := w.submit(ctx, f.how.wait, func() (err error) {
-		result, err = sendApply(ctx, c, f.ApplyRequest)
+		result, err = f.send(ctx, c, f.ApplyRequest)
 		return err
 	})
 	if blocking := refusalOf(err).Rollout; blocking != nil && blocking.Open && !f.how.wait && !f.LiveOnly {
-		return hint(err, "pass --wait to wait for your turn, or run %s", endVerb(blocking))
+		return hint(err, "pass --wait to wait for your turn, or run %s", endVerb(blocking, ""))
 	}
 	if f.Safe && hasUnknownField(err) {
 		return hint(err, "this control plane has no safe path; upgrade it, or use --accept-disruption")
@@ -193,6 +214,8 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, plan *ap
 	if err != nil {
 		return a.applyError(err)
 	}
+	a.undoID = undoIDOfApply(result)
+	a.printEndedChanges(result)
 	if plan != nil && result.Plan != nil {
 		result.Plan.Impact = plan.Impact
 	}
@@ -227,13 +250,31 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, plan *ap
 	return nil
 }
 
-func (a *app) printApplied(result *api.ApplyResult) {
+// printEndedChanges prints the older waiting changes that an apply ends. Only the plan of its result
+// lists them. result may be nil.
+func (a *app) printEndedChanges(result *api.ApplyResult) {
+	if a.json || result == nil || result.Plan == nil {
+		return
+	}
+	for _, w := range result.Plan.Warnings {
+		if w.Code == "ends_change" {
+			a.printf("warning: %s\n", w.String())
+		}
+	}
+}
+
+func (a *app) printAppliedVersion(result *api.ApplyResult) {
 	a.printf("\n✓ applied v%d — %d zone(s)\n", result.Version, result.Zones)
+}
+
+func (a *app) printApplied(result *api.ApplyResult) {
+	a.printAppliedVersion(result)
 	if ch := result.Change; ch != nil && methodText(ch) != "" {
 		a.printf("  %s\n", methodText(ch))
 	} else {
 		a.printf("  edge nodes pick it up on their next poll\n")
 	}
+	a.printHowToUndo()
 }
 
 func (a *app) printUnchanged(result *api.ApplyResult) {

@@ -11,9 +11,14 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
-// sendApply sends r. A control plane without the queue rejects its options, so it gets r without them.
-func sendApply(ctx context.Context, c *api.Client, r api.ApplyRequest) (*api.ApplyResult, error) {
+// send sends r. An earlier control plane rejects the options that it lacks, so it gets r without those
+// that the command can do without.
+func (f *applyFlags) send(ctx context.Context, c *api.Client, r api.ApplyRequest) (*api.ApplyResult, error) {
 	result, err := c.Apply(ctx, r)
+	if f.safeByDefault && hasUnknownField(err) {
+		r.Safe = false
+		result, err = c.Apply(ctx, r)
+	}
 	if (r.Queue || r.AcceptRolledBack) && hasUnknownField(err) {
 		r.Queue, r.AcceptRolledBack = false, false
 		return c.Apply(ctx, r)
@@ -33,7 +38,7 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 	w.change = result.Change
 	if who, err := w.c.Whoami(ctx); err != nil || !who.Operator {
 		if !a.json && result.Applied {
-			a.printApplied(result)
+			a.printAppliedVersion(result) // finish prints the rest
 		}
 		a.announce(w.change)
 		err := w.untilServed(ctx, w.change.ID)
@@ -56,7 +61,7 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 	case !result.Applied:
 		a.printUnchanged(result)
 	case r != nil:
-		a.printWentLive(r)
+		a.printOutcome(r)
 	default:
 		a.printApplied(result)
 	}
@@ -78,14 +83,12 @@ func (w *changeWait) followRollouts(ctx context.Context, first *api.Rollout) (r 
 			if r, followed = first, ch.Rollout; r == nil || r.ID != followed {
 				r, _ = w.c.AwaitRollout(ctx, followed, "", 0) // follow retries, and reports a lasting error
 			}
-			if r != nil && !w.a.json {
-				w.a.printProposed(r, true)
-			}
+			view := w.a.introduce(r)
 			var left time.Duration
 			if !w.deadline.IsZero() {
 				left = max(time.Until(w.deadline), followPace)
 			}
-			last, err := w.a.follow(ctx, w.c, followed, left, w.a.progressView())
+			last, err := w.a.follow(ctx, w.c, followed, left, view)
 			if r = cmp.Or(last, r); err != nil {
 				return r, err
 			}
@@ -95,7 +98,7 @@ func (w *changeWait) followRollouts(ctx context.Context, first *api.Rollout) (r 
 			}
 		case ended(ch) && r != nil && (wentLive(r) || endedWithRollout(ch)):
 			if effects := reasonOf(ch).Effects; effects != nil {
-				return r, &effectsError{error: outcome(r), effects: effects}
+				return r, stoppedBy(outcome(r), effects)
 			}
 			return r, outcome(r)
 		case ended(ch):

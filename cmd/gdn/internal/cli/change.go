@@ -137,6 +137,7 @@ func (a *app) changeWaitCommand() *cobra.Command {
 	})
 	cmd.Long = "Wait until the nodes serve a change. Progress goes to standard error." + changeExitHelp
 	limit.add(cmd)
+	a.verboseFlag(cmd)
 	return cmd
 }
 
@@ -181,7 +182,7 @@ func (a *app) changeRevertCommand() *cobra.Command {
 	cmd.Long = `Undo one published change in the live and the saved zones, and keep later changes.
 
 The command prints the plan, then adds a new change to the queue. It fails if a later change has
-replaced the same record set or object.` + changeExitHelp
+replaced the same record set or object. gdn undo does the same for a change in any state, and waits.` + changeExitHelp
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the plan without publishing")
 	f.add(cmd)
 	return cmd
@@ -189,29 +190,25 @@ replaced the same record set or object.` + changeExitHelp
 
 func (a *app) freezeCommand() *cobra.Command {
 	f := client.Freeze{Frozen: true}
-	cmd := a.setFreezeCommand("freeze", "Stop publishing, except rollbacks (requires an operator token)", &f)
+	cmd := a.jsonFlag(a.apiCommand("freeze", "Stop publishing, except undos and rollbacks (requires an operator token)", 0,
+		func(ctx context.Context, c *api.Client, _ []string) error { return a.setFreeze(ctx, c, f) }))
 	cmd.Long = `Stop publishing until gdn change resume. Changes wait in the queue, and a rollout in progress
-continues. Rollbacks are still published, and so is gdn apply --override REASON.`
+continues. An operator's gdn undo and gdn rollback are still published, and so is
+gdn apply --safe --override REASON.`
 	cmd.Flags().StringVarP(&f.Reason, "message", "m", "", "`REASON` to show to operators and record in the audit log")
 	return cmd
 }
 
-func (a *app) resumeCommand() *cobra.Command {
-	return a.setFreezeCommand("resume", "Resume publishing after a freeze (requires an operator token)", new(client.Freeze))
-}
-
-func (a *app) setFreezeCommand(use, short string, want *client.Freeze) *cobra.Command {
-	return a.jsonFlag(a.apiCommand(use, short, 0, func(ctx context.Context, c *api.Client, _ []string) error {
-		f, err := c.SetFreeze(ctx, *want)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return a.printJSON(f)
-		}
-		a.printf("%s\n", freezeLine(f))
-		return nil
-	}))
+func (a *app) setFreeze(ctx context.Context, c *api.Client, want client.Freeze) error {
+	f, err := c.SetFreeze(ctx, want)
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(f)
+	}
+	a.printf("%s\n", freezeLine(f))
+	return nil
 }
 
 func freezeLine(f *client.Freeze) string {

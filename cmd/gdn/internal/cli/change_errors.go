@@ -73,11 +73,11 @@ func changeUnfinished(ch *client.Change, after time.Duration) error {
 func stillWaitingHint(ch *client.Change) string {
 	switch ch.State {
 	case client.ChangeQueued:
-		return fmt.Sprintf("the change stays queued; run gdn change wait %s to follow it, or gdn change cancel %[1]s to cancel it", ch.ID)
+		return fmt.Sprintf("the change stays queued; run gdn change wait %s to follow it, or gdn undo %[1]s to cancel it", ch.ID)
 	case client.ChangePublished:
 		return fmt.Sprintf("run gdn change wait %s to follow it; an operator can see each node with gdn node list", ch.ID)
 	}
-	return fmt.Sprintf("its rollout continues; run gdn change wait %s to follow it", ch.ID)
+	return fmt.Sprintf("its rollout continues; run gdn change wait %s to follow it, or gdn undo %[1]s to end it", ch.ID)
 }
 
 // codeSafeOnly refuses an option with which an admin would bypass the safe path.
@@ -91,11 +91,11 @@ func refusalHint(code string) string {
 	case codeSafeOnly:
 		return "omit that flag and accept single effects with --accept=ID, or ask an operator to publish"
 	case "rolled_back":
-		return "to publish it again, pass --accept-rolled-back; that needs an operator, or a token with the action republish"
+		return "publish a different value; repeating this one needs an operator, or a token with the action republish"
 	case "draft_conflict":
-		return "gdn plan shows the saved edit; publish it with gdn apply, or drop it with gdn discard, then run the command again"
+		return "gdn plan shows the saved edit; publish it with gdn apply --safe, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":
-		return "gdn apply --wait waits until publishing resumes; an operator can pass --override REASON to publish now"
+		return "gdn apply --safe waits until publishing resumes; an operator can pass --override REASON to publish now"
 	case "queue_full", "change_rate", "zone_busy", "workspace_failing":
 		return "try again later, or let an apply or change wait with --wait; gdn change list --open shows the waiting changes"
 	}

@@ -21,11 +21,12 @@ const acceptRolledBackHelp = "publish edits that were rolled back before; a scop
 func (f *changeFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVarP(&f.message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
-	acceptFlag(cmd, &f.accept, "accept the harmful effect with this `ID`, as the hint prints it; can be repeated")
+	acceptFlag(cmd, &f.accept, acceptHelp)
 	flags.BoolVar(&f.acceptDisruption, "accept-disruption", false, "publish with the cluster's settings, whatever replay predicts")
 	flags.BoolVar(&f.acceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the change")
 	f.limit.add(cmd)
+	markAdvanced(cmd, "accept-disruption", "accept-rolled-back")
 }
 
 // waitLimit is the value of --timeout for a change. Zero means that it was not given.

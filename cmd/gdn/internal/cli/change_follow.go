@@ -30,6 +30,7 @@ type changeWait struct {
 
 	change *client.Change // the last known state; nil until there is one
 	shown  string         // the last progress line
+	tried  uint64         // the version whose trial has had its line of progress
 }
 
 func (a *app) newChangeWait(c *api.Client, limit waitLimit) *changeWait {
@@ -67,6 +68,18 @@ func (w *changeWait) progress(line string) {
 	}
 }
 
+// showState prints the state of a change. Without -v, a trial gets one line however many nodes join it.
+func (w *changeWait) showState(ch *client.Change) {
+	sameTrial := w.tried != 0 && w.tried == ch.Version && ch.State != client.ChangeQueued
+	if sameTrial && !w.a.verbose {
+		return
+	}
+	if ch.State == client.ChangeOnTrial {
+		w.tried = ch.Version
+	}
+	w.progress(changeState(ch))
+}
+
 // until polls a change and shows its progress until stop accepts its state. Network and server errors
 // are retried, because the queue continues regardless.
 func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Change) bool) error {
@@ -87,7 +100,7 @@ func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Cha
 			if w.change, seen, heard = ch, ch.Seen, time.Now(); stop(ch) {
 				return nil
 			}
-			w.progress(changeState(ch))
+			w.showState(ch)
 		case expired:
 		case status != 0 && status < http.StatusInternalServerError && status != http.StatusTooManyRequests:
 			return err
@@ -128,6 +141,7 @@ func (w *changeWait) untilServed(ctx context.Context, id string) error {
 // conclude follows a new change if follow is set, and prints result, of which ch is a field.
 func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Change, result any) error {
 	w.change = *ch
+	w.a.undoID = w.change.ID
 	err := changeOutcome(w.change)
 	if follow && err == nil {
 		w.a.announce(w.change)
@@ -162,10 +176,14 @@ func (a *app) finishChange(ch *client.Change, result any, err error) error {
 	case err != nil:
 	case ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial:
 		a.printf("change %s is %s\n  gdn change wait %[1]s follows it\n", ch.ID, changeState(ch))
+		a.printHowToUndo()
 	default:
 		a.printf("✓ change %s is %s\n", ch.ID, changeState(ch))
 		if methodText(ch) != "" {
 			a.printf("  %s\n", methodText(ch))
+		}
+		if reasonOf(ch).Code != "no_changes" {
+			a.printHowToUndo()
 		}
 	}
 	return err

@@ -82,10 +82,24 @@ type app struct {
 	context   string
 	process   *restart.Process
 	json      bool
+	verbose   bool
+
+	command *cobra.Command // nil until it runs
+	// impliedArgs holds the arguments that the command has chosen itself, for repeating it.
+	impliedArgs []string
+	// undoID is what gdn undo takes to undo the command's publication. It is empty until there is one.
+	undoID string
 }
 
 func (a *app) root() *cobra.Command {
 	root := group("gdn", "Configure and run a fleet of DNS and HTTP edge nodes")
+	root.Long = root.Short + `.
+
+Edits are saved first. Three commands publish them and take them back:
+
+  gdn apply --safe        check the saved edits against real traffic, and publish them
+  gdn apply --accept=ID   publish them although they have the effect with this ID
+  gdn undo                undo your last change, in whatever state it is`
 	section := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, cmd := range commands {
@@ -98,11 +112,12 @@ func (a *app) root() *cobra.Command {
 	section("Configure the proxy", a.siteCommand(), a.rulesCommand(), a.listCommand(), a.poolCommand(), a.balancerCommand(),
 		a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand(), a.eventsCommand())
 	section("Review and publish", a.consoleCommand(), a.statusCommand(), a.doctorCommand(), a.planCommand(), a.diffCommand(), a.applyCommand(),
-		a.changeCommand(), a.rolloutCommand(), a.rollbackCommand(), a.discardCommand(), a.historyCommand())
+		a.undoCommand(), a.historyCommand())
 	section("Manage the fleet", a.nodeCommand(), a.clusterCommand(), a.keysCommand())
 	section("Choose a control plane", a.loginCommand(), a.logoutCommand(), a.contextCommand())
 	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.originGrantCommand(), a.auditCommand())
 	section("Maintain the database", a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.recoverCommand())
+	section("Advanced publishing and other ways to undo", a.changeCommand(), a.rolloutCommand(), a.rollbackCommand(), a.discardCommand())
 	root.AddCommand(a.versionCommand())
 	addSynonyms(root)
 	root.SilenceErrors = true
@@ -111,11 +126,13 @@ func (a *app) root() *cobra.Command {
 	root.SetHelpCommand(helpCommand())
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "{{if .HasAvailableSubCommands}}\n  {{.CommandPath}} [command]{{end}}",
 		"{{if and .HasAvailableSubCommands (not .Annotations."+onlyGroups+")}}\n  {{.CommandPath}} COMMAND{{end}}", 1))
+	listAdvancedFlagsLast(root)
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.apiURL, "api-url", "", "control plane's `URL` (default $GUARDYN_API_URL, the context, or "+defaultAPIURL+")")
 	flags.StringVar(&a.tokenFile, "token-file", "", "`FILE` that holds the token (default: the token in $GUARDYN_TOKEN)")
 	flags.StringVar(&a.context, "context", "", "`NAME` of a context from gdn login (default $GUARDYN_CONTEXT, or the current context)")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		a.command = cmd
 		if cmd.Name() == "completion" || cmd.Name() == "help" || cmd.HasParent() && cmd.Parent().Name() == "completion" || strings.HasPrefix(cmd.Name(), "__") {
 			return nil
 		}

@@ -98,9 +98,9 @@ func explainAPI(err error) (message, next string) {
 	case e.Code == "conflict":
 		return "", "another change was published concurrently; see gdn history, then run gdn plan for the remaining changes"
 	case e.Rollout != nil && e.Rollout.Open:
-		return "", fmt.Sprintf("run gdn rollout wait %s to wait for the rollout to finish, or %s", e.Rollout.ID, endVerb(e.Rollout))
+		return "", fmt.Sprintf("run gdn rollout wait %s to wait for the rollout to finish, or %s", e.Rollout.ID, endVerb(e.Rollout, ""))
 	case e.Code == "rollout_state":
-		return "", "gdn rollout history lists rollout outcomes; gdn rollback restores an earlier version"
+		return "", "gdn rollout history lists rollout outcomes; gdn undo takes back a change that is live"
 	case e.Code == "no_rollout":
 		return "", "gdn apply --coordinated starts a rollout"
 	case e.Code == "no_parent", e.Code == "version_unknown", e.Code == "version_live":

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -81,13 +80,10 @@ func (a *app) report(err error) int {
 	if text != "" {
 		message = text
 	}
-	effects, shown := stoppingEffects(err)
-	if len(effects) > 0 && !shown {
-		if next = acceptHint(effects); !a.json {
-			message += "\n" + strings.TrimSuffix(effectLines(effects), "\n")
-		}
-		if slices.ContainsFunc(a.args, func(arg string) bool { return arg == "--accept" || strings.HasPrefix(arg, "--accept=") }) {
-			next += " as well"
+	if stop := stoppingEffects(err); len(stop.effects) > 0 {
+		next = a.acceptHint(stop.accept)
+		if !stop.shown && !a.json {
+			message += "\n" + strings.TrimSuffix(effectLines(stop.effects), "\n")
 		}
 	}
 	exit := exitError
@@ -144,7 +140,7 @@ func (a *app) explain(err error) (message, next string) {
 	case errors.As(err, &lines):
 		return "", lines.hint
 	case errors.As(err, &ended):
-		return "", ended.hint()
+		return "", ended.hint(a.undoID)
 	case errors.As(err, &served):
 		return "", served.hint
 	case errors.As(err, &change):

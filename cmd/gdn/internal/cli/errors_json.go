@@ -61,7 +61,7 @@ func (a *app) wantsJSON(err error) bool {
 // printJSONError prints err on one line.
 func (a *app) printJSONError(err error, message, next string, exit int) {
 	out := jsonError{Error: message, Hint: next, Exit: exit, Problems: problemsOf(err)}
-	out.Effects, _ = stoppingEffects(err)
+	out.Effects = stoppingEffects(err).effects
 	var problem *api.Error
 	if errors.As(err, &problem) {
 		out.Code, out.Status, out.Plan, out.Rollout = problem.Code, problem.Status, problem.Plan, problem.Rollout

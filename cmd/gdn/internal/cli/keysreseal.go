@@ -30,5 +30,6 @@ change the signing key and before you remove the old public key from the nodes.`
 	})
 	cmd.Flags().StringVarP(&f.Message, "message", "m", "reseal", "record `TEXT` in the history")
 	f.how.add(cmd)
+	a.verboseFlag(cmd)
 	return cmd
 }

@@ -75,7 +75,8 @@ func (a *app) printPlan(p *api.Plan, advice bool) error {
 		text += impactText(p.Impact)
 	}
 	if advice && p.Disruptive {
-		text += "Pass " + strings.TrimSpace("--safe "+safetext.Terminal(acceptFlags(harmOf(p, nil)))) + " to apply this.\n"
+		flags := strings.Join(acceptFlags(neededConsent(p, false)), " ")
+		text += "Pass " + strings.TrimSpace("--safe "+safetext.Terminal(flags)) + " to apply this.\n"
 	}
 	_, err := io.WriteString(a.Stdout, a.paintPlan(text))
 	return err

@@ -45,7 +45,12 @@ func writeCommands(b *strings.Builder, parent *cobra.Command) {
 		if cmd.Example != "" {
 			fmt.Fprintf(b, "\nFor example:\n\n%s\n", indent(cmd.Example, "  "))
 		}
-		writeFlags(b, cmd.NonInheritedFlags())
+		everyday, advanced := splitFlags(cmd.NonInheritedFlags())
+		writeFlags(b, everyday)
+		if advanced.HasFlags() {
+			b.WriteString("\nAdvanced flags:\n")
+			writeFlags(b, advanced)
+		}
 		writeCommands(b, cmd) // runnable commands can have subcommands too
 	}
 }

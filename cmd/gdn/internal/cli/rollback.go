@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,8 @@ import (
 // rollbackFlags are the flags of gdn rollback.
 type rollbackFlags struct {
 	api.RollbackRequest
-	how publishFlags
+	how    publishFlags
+	accept []string
 }
 
 func (a *app) rollbackCommand() *cobra.Command {
@@ -23,20 +25,25 @@ func (a *app) rollbackCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "rollback [VERSION]",
 		Short: "Make an older snapshot live again",
-		Long: `Make an older snapshot live again. VERSION may be written as 42 or v42, and defaults to the parent
+		Long: `Make an older snapshot live again, which undoes everyone's later changes. To undo one change and
+keep the others, use gdn undo. VERSION may be written as 42 or v42, and defaults to the parent
 of the live version. If the parent contains a change that has not finished its bake, the default is
 the version before that change.
 
 The command prints the changes from the live version to VERSION, then activates exactly those
 changes. The undone edits stay saved, and gdn plan marks them as disruptive. With --discard, the saved
-configuration of each zone that changes is reset too, including its unpublished edits.
+configuration of each zone that changes is reset too, including its unpublished edits. Record sets that
+dynamic updates have written since stay as they are, and the result is then a new version.
+
+With --safe, nodes first replay recent traffic against the rollback. The command refuses each harmful
+effect that --accept does not name, and otherwise waits until the nodes serve the result.
 
 With --zone, only the named zones change, and the result is published as a new version. Without
 VERSION, each returns to the content that it had before its last change. With --wait, it waits for
 its turn if a rollout is in progress.
 
 If a pipeline, automatic publishing or several authors made the live version, the command needs a
-VERSION or --zone. To undo one change and keep later ones, use gdn change revert.
+VERSION or --zone.
 
 With --emergency and no VERSION, only the newest change that nodes serve is undone. During a trial,
 that is the trial, and the live version stays. It also stays if a trial or bake undid a change in the
@@ -44,13 +51,17 @@ last two minutes; repeat the command to go further back.
 
 With --dry-run, the command prints and validates the plan without publishing, like gdn apply --dry-run.` + rolloutHelp,
 		Example: `  gdn rollback --dry-run
-  gdn rollback -m "the new rules block the shop" --accept-disruption
-  gdn rollback --zone example.com --discard
-  gdn rollback v42`,
+  gdn rollback -m "the new rules block the shop" --safe
+  gdn rollback --zone example.com --discard --safe
+  gdn rollback v42 --safe`,
 		Args: args(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
+			}
+			f.Safe = f.Safe || len(f.accept) > 0
+			if f.Safe && !cmd.Flags().Changed("wait") {
+				f.how.wait = true
 			}
 			if len(args) == 1 {
 				n, err := strconv.ParseUint(strings.TrimPrefix(args[0], "v"), 10, 64)
@@ -74,6 +85,8 @@ With --dry-run, the command prints and validates the plan without publishing, li
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the audit log as the reason")
+	flags.BoolVar(&f.Safe, "safe", false, "check the rollback against real traffic, and wait")
+	acceptFlag(cmd, &f.accept, acceptHelp+", and implies --safe")
 	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "roll back even if that can interrupt traffic")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "print and validate the plan without publishing")
 	flags.BoolVar(&f.Discard, "discard", false, "also reset the saved configuration of the zones that change")
@@ -81,6 +94,8 @@ With --dry-run, the command prints and validates the plan without publishing, li
 	flags.BoolVar(&f.Emergency, "emergency", false, "end any rollout in progress, accept disruption and roll back directly")
 	zoneFlag(cmd, &f.Scope, "roll back only this `ZONE`")
 	f.how.add(cmd)
+	a.verboseFlag(cmd)
+	markAdvanced(cmd, "accept-disruption")
 	return cmd
 }
 
@@ -90,16 +105,19 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	trial := f.RollbackRequest
 	trial.DryRun = true
 	target, err := c.Rollback(ctx, trial)
+	if f.Safe && hasUnknownField(err) && !f.Queue {
+		return hint(err, "this control plane has no safe rollback; upgrade it, or use --accept-disruption")
+	}
 	if err != nil {
 		return err
 	}
-	refused := target.Plan.Disruptive && !f.AcceptDisruption && !f.Emergency
+	refused := target.Plan.Disruptive && !f.Safe && !f.AcceptDisruption && !f.Emergency
 	if !a.json {
 		if err := a.printPlan(target.Plan, false); err != nil {
 			return err
 		}
 		if refused {
-			a.printf("Pass --accept-disruption to apply this.\n")
+			a.printf("Pass --safe to apply this.\n")
 		}
 		if d := target.Discarded; d != nil && len(d.Zones) > 0 {
 			a.printf("\nEdits to the saved configuration:\n")
@@ -117,13 +135,18 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		}
 		return nil
 	case refused:
-		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"),
-			"%s", consentHint("gdn rollback", f.Scope != nil || f.Version != 0))
+		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.disruptiveHint(nil))
+	}
+	if f.Safe {
+		if err := a.consentToRollback(ctx, target, &f); err != nil {
+			return err
+		}
 	}
 	result, err := rollBackTo(ctx, c, f.RollbackRequest, target)
 	if err != nil {
 		return a.applyError(err)
 	}
+	a.undoID = undoIDOfRollback(result)
 	if f.Queue && result.Change != nil {
 		return a.followRollback(ctx, c, target, result, f)
 	}
@@ -144,6 +167,25 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		err = a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.how.timeout)
 	}
 	return err
+}
+
+// consentToRollback completes the consent of a safe rollback whose dry run returned target.
+func (a *app) consentToRollback(ctx context.Context, target *api.RollbackResult, f *rollbackFlags) error {
+	accepted, err := a.consentTo(ctx, "rollback", harmOf(target.Plan), f.accept)
+	if err != nil && a.json {
+		return cmp.Or(a.printJSON(target), err)
+	}
+	if err != nil {
+		return err
+	}
+	if len(accepted) > 0 {
+		f.Accept = &accepted
+	}
+	replayed := target.Plan.Impact != nil && target.Plan.Impact.Nodes > 0
+	if !replayed && !leavesLive(target) && !a.json {
+		a.notef("warning: no node has replayed this rollback, so its effect on traffic is unknown\n")
+	}
+	return nil
 }
 
 // followRollback waits for the turn of a queued rollback, and then until the nodes serve it.
@@ -190,6 +232,16 @@ func leavesLive(target *api.RollbackResult) bool {
 	return target.Plan.Changes == 0 && (target.Version == 0 || target.Version == target.Plan.LiveVersion)
 }
 
+// keepsDynamic reports whether a rollback leaves record sets as dynamic updates wrote them.
+func keepsDynamic(target *api.RollbackResult) bool {
+	for _, w := range target.Plan.Warnings {
+		if w.Code == "dynamic_kept" {
+			return true
+		}
+	}
+	return false
+}
+
 // rollbackEffect describes the result of a dry run as a verb phrase.
 func rollbackEffect(target *api.RollbackResult) (effect string) {
 	if target.RevertedTrial != 0 {
@@ -217,10 +269,13 @@ func (a *app) printRolledBack(target, result *api.RollbackResult, f rollbackFlag
 	switch {
 	case leavesLive(target) && result.RevertedTrial != 0:
 		a.printf("✓ v%d is live (generation %d)\n", result.Version, result.Generation)
-	case leavesLive(target) && f.Emergency:
+	case leavesLive(target) && (f.Emergency || keepsDynamic(target)):
 		a.printf("nothing was rolled back: v%d is live (generation %d)\n", result.Version, result.Generation)
 	case f.Scope != nil:
 		a.printf("✓ rolled back %s as v%d (generation %d)\n", join(f.Scope.Zones), result.Version, result.Generation)
+	case target.RestoredFrom != 0 && keepsDynamic(target):
+		a.printf("✓ rolled back to v%d as v%d (generation %d), keeping the records of dynamic updates\n",
+			target.RestoredFrom, result.Version, result.Generation)
 	case target.Version == 0:
 		a.printf("✓ rolled back %s as v%d (generation %d)\n", count(len(result.Plan.Zones), "zone"), result.Version, result.Generation)
 	default:
@@ -229,6 +284,7 @@ func (a *app) printRolledBack(target, result *api.RollbackResult, f rollbackFlag
 	if result.Resealed {
 		a.printf("  re-signed with the current key\n")
 	}
+	a.printHowToUndo()
 }
 
 func (a *app) recoverCommand() *cobra.Command {
@@ -266,6 +322,10 @@ Then run gdn apply, even if the configuration is unchanged.`,
 			}
 			if n := res.Ahead; n != nil {
 				a.printf("%s\n", lostActivation(n))
+			}
+			if res.Ended != nil {
+				a.printf("The recovery has ended the changes that were unfinished in the restored database:\n")
+				a.printChanges(*res.Ended)
 			}
 			if adopted := res.Adopted; adopted != nil {
 				a.printEdits(adopted)

@@ -218,16 +218,14 @@ func (a *app) printProposed(r *api.Rollout, waits bool) {
 		r.Version, count(r.EpochSize, "node"), r.ID, r.Generation, r.Deadline.Sub(r.ProposedAt).Round(time.Millisecond), trial)
 	if !waits {
 		a.printf("  gdn rollout status --watch shows its progress\n")
+		a.printHowToUndo()
 	}
 }
 
 // waitForRollout waits for a rollout to finish and for its members to serve it. With --json it
 // calls answer to print the result with the rollout's last known state.
 func (a *app) waitForRollout(ctx context.Context, c *api.Client, proposed *api.Rollout, how publishFlags, answer func(*api.Rollout) error) error {
-	if !a.json {
-		a.printProposed(proposed, true)
-	}
-	r, err := a.follow(ctx, c, proposed.ID, how.rollout, a.progressView())
+	r, err := a.follow(ctx, c, proposed.ID, how.rollout, a.introduce(proposed))
 	if r == nil {
 		r = proposed
 	}
@@ -241,7 +239,7 @@ func (a *app) waitForRollout(ctx context.Context, c *api.Client, proposed *api.R
 		return err
 	}
 	if !a.json {
-		a.printWentLive(r)
+		a.printOutcome(r)
 	}
 	return a.waitForNodes(ctx, c, published{r.Version, r.Generation}, r, how.timeout)
 }

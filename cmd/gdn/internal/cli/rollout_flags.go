@@ -45,8 +45,10 @@ func (f *publishFlags) add(cmd *cobra.Command) {
 	for _, k := range policy.Keys() {
 		if k.Trial {
 			flags.Var(textValue{new(string), k.Argument}, policyFlag(k), k.Help+" (needs a confirm window)")
+			markAdvanced(cmd, policyFlag(k))
 		}
 	}
+	markAdvanced(cmd, "coordinated", "direct", "confirm-window", "deadline", "soak", "margin", "override", "accept-impact")
 }
 
 func policyFlag(k policy.Key) string { return strings.ReplaceAll(k.Name, "_", "-") }

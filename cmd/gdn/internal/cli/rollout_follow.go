@@ -59,7 +59,7 @@ func (a *app) follow(ctx context.Context, c *api.Client, id string, timeout time
 				until = time.Now().Add(timeLeft(r) + followSlack)
 			}
 		case ctx.Err() != nil:
-			return last, interrupted(ctx.Err(), last)
+			return last, a.interrupted(ctx.Err(), last)
 		case errors.As(err, &problem) && problem.Status < http.StatusInternalServerError:
 			return last, err
 		case !errors.Is(err, context.DeadlineExceeded):
@@ -76,7 +76,7 @@ func (a *app) follow(ctx context.Context, c *api.Client, id string, timeout time
 			return last, &endedError{rollout: last, exit: exitOpen, after: waited(time.Since(began))}
 		}
 		if !wait.Sleep(ctx, min(followPace-time.Since(asked), time.Until(until))) {
-			return last, interrupted(ctx.Err(), last)
+			return last, a.interrupted(ctx.Err(), last)
 		}
 	}
 }
@@ -97,16 +97,20 @@ func timeLeft(r *api.Rollout) time.Duration {
 	return r.Deadline.Sub(r.Now) + time.Duration(r.ConfirmWindow)
 }
 
-func interrupted(err error, r *api.Rollout) error {
+func (a *app) interrupted(err error, r *api.Rollout) error {
 	if r == nil {
 		return err
 	}
 	return hint(fmt.Errorf("interrupted; rollout %s continues", r.ID), "run gdn rollout wait %s to wait for the rollout to finish, or %s",
-		r.ID, endVerb(r))
+		r.ID, endVerb(r, a.undoID))
 }
 
-// endVerb returns a hint naming the command that stops r: revert for a trial, otherwise abort.
-func endVerb(r *api.Rollout) string {
+// endVerb returns a hint naming the command that stops r. undoID is empty unless r publishes the
+// caller's own change.
+func endVerb(r *api.Rollout, undoID string) string {
+	if undoID != "" {
+		return fmt.Sprintf("gdn undo %s to undo it", undoID)
+	}
 	if r.OnTrial {
 		return fmt.Sprintf("gdn rollout revert %s to undo it", r.ID)
 	}
@@ -155,18 +159,19 @@ func (e *endedError) Error() string {
 	return fmt.Sprintf("%s is still %s after %s", what, stateWord(r), e.after)
 }
 
-func (e *endedError) hint() string {
+// hint returns the advice for e. undoID is as for endVerb.
+func (e *endedError) hint(undoID string) string {
 	r := e.rollout
 	switch e.exit {
 	case exitAborted:
 		if stoppedByReplay(r) {
-			return "no node served the change; gdn plan --impact shows its effects, and --accept-impact accepts them"
+			return "no node served the change; gdn apply --safe shows its effects and how to accept them"
 		}
 		return fmt.Sprintf("nothing changed on any node; gdn rollout status %s shows each node's vote", r.ID)
 	case exitReverted:
 		return fmt.Sprintf("every node returns to the live version; gdn rollout status %s shows each node's health checks", r.ID)
 	}
-	return fmt.Sprintf("run gdn rollout wait %s to keep waiting, or %s", r.ID, endVerb(r))
+	return fmt.Sprintf("run gdn rollout wait %s to keep waiting, or %s", r.ID, endVerb(r, undoID))
 }
 
 // code returns the error code for JSON output.

@@ -42,15 +42,6 @@ func scopeFlag(cmd *cobra.Command, scope **api.Scope, name, usage string, set fu
 	})
 }
 
-// consentHint returns the advice for a disruptive rollback. If the command selected zones or a version,
-// it must not suggest one that would select others.
-func consentHint(command string, selective bool) string {
-	if selective {
-		command = "the command again with"
-	}
-	return "review the lines marked !, then run " + command + " --accept-disruption"
-}
-
 // versionFlag adds a --version flag that accepts 42 or v42.
 func versionFlag(cmd *cobra.Command, version *uint64, usage string) {
 	cmd.Flags().Func("version", usage, func(v string) (err error) {

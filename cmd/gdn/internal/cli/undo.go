@@ -1,105 +1,250 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
-func (a *app) discardCommand() *cobra.Command {
-	var r api.DiscardRequest
-	cmd := a.jsonFlag(&cobra.Command{
-		Use:   "discard ZONE",
-		Short: "Reset a zone's saved configuration to the live version",
-		Long: `Reset a zone's saved configuration to the live version, and print the edits. This also brings
-back a deleted zone that is still live. The discarded edits cannot be recovered.`,
-		Args: args(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.restoreZone(args[0], "", func(c *api.Client) (*api.RestoreResult, error) {
-				return c.Discard(cmd.Context(), args[0], r)
-			})
-		},
-	})
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "print the edits without saving them")
-	return cmd
+// undoFlags are the flags of gdn undo.
+type undoFlags struct {
+	client.UndoRequest
+	wait  bool
+	limit waitLimit
 }
 
-func (a *app) zoneRestoreCommand() *cobra.Command {
-	var r api.RestoreRequest
+func (a *app) undoCommand() *cobra.Command {
+	var f undoFlags
 	cmd := a.jsonFlag(&cobra.Command{
-		Use:   "restore NAME --version N",
-		Short: "Load a zone from an earlier version",
-		Long: `Replace a zone's saved configuration with an earlier version, and print the edits. A deleted zone
-is created again. Nothing is published until the next apply.`,
-		Args: args(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.Version == 0 {
-				return usagef(cmd, "%s needs --version N; gdn history --zone NAME lists the versions", cmd.CommandPath())
+		Use:   "undo [CHANGE]",
+		Short: "Undo your last change, or the named one, and leave the others alone",
+		Long: `Undo your last change, or the named one, and leave all other changes alone.
+
+The command cancels a waiting change, ends a trial, or reverts a published change in the live and the
+saved zones. It prints the change and the plan, and waits until the nodes serve the result. A revert
+is a change too, so running gdn undo twice restores the original change.
+
+CHANGE is printed after each publication, and gdn history --zone ZONE lists it. It is the ID of a
+change. An operator can also name a version as v12, or a rollback from v12 to v10 as v12-v10.
+
+Nodes first replay recent traffic against a revert. Each harmful effect needs --accept, or your answer
+on a terminal. If a later change has replaced the same record set or object, the error names it.
+
+If there is nothing to undo, the command says why and exits with 0. Otherwise its exit codes are those
+of gdn change wait for the revert.`,
+		Example: `  gdn undo
+  gdn undo --dry-run
+  gdn undo v12 -m "the new rules block the shop"`,
+		Args: func(cmd *cobra.Command, given []string) error {
+			// An unset shell variable must not select the last change.
+			if len(given) == 1 && given[0] == "" {
+				return usagef(cmd, "CHANGE is empty; omit it to undo your last change")
 			}
-			return a.restoreZone(args[0], "; "+nextApply, func(c *api.Client) (*api.RestoreResult, error) {
-				return c.RestoreZone(cmd.Context(), args[0], r)
-			})
+			return args(0, 1)(cmd, given)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				f.Change = args[0]
+			}
+			c, err := a.client()
+			if err != nil {
+				return err
+			}
+			return a.undo(cmd.Context(), c, f)
 		},
 	})
-	versionFlag(cmd, &r.Version, "load version `N`")
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "print the edits without saving them")
+	flags := cmd.Flags()
+	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason")
+	acceptFlag(cmd, &f.Accept, acceptHelp)
+	flags.BoolVar(&f.DryRun, "dry-run", false, "print the change and the plan without undoing anything")
+	flags.BoolVar(&f.wait, "wait", true, "wait until the nodes serve the result")
+	f.limit.add(cmd)
 	return cmd
 }
 
-func (a *app) restoreZone(name, advice string, send func(*api.Client) (*api.RestoreResult, error)) error {
-	c, err := a.client()
+// undo prints what a request would undo, and then undoes exactly that change.
+func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
+	dryRun := f.UndoRequest
+	dryRun.DryRun = true
+	preview, err := c.Undo(ctx, dryRun)
 	if err != nil {
+		return explainUndo(err)
+	}
+	if !a.json {
+		if err := a.printUndoPlan(preview); err != nil {
+			return err
+		}
+	}
+	if f.DryRun || preview.Action == client.UndoNothing {
+		return a.printNotUndone(preview)
+	}
+	// The caller's last change can be another one by the time that a hint's command is run.
+	if f.Change == "" {
+		f.Change = preview.Target.ID
+		a.impliedArgs = []string{f.Change}
+	}
+	if preview.Plan != nil {
+		f.Accept, err = a.consentTo(ctx, "undo", neededConsent(preview.Plan, false), f.Accept)
+		if err != nil {
+			return err
+		}
+	}
+	w := a.newChangeWait(c, f.limit)
+	var result *client.UndoResult
+	err = w.submit(ctx, f.wait, func() (err error) {
+		result, err = c.Undo(ctx, f.UndoRequest)
+		return err
+	})
+	if err != nil {
+		return explainUndo(err)
+	}
+	// The change may have moved on since the dry run, so only the result's action counts.
+	switch result.Action {
+	case client.UndoRevert:
+		return w.conclude(ctx, f.wait, &result.Change, result)
+	case client.UndoNothing:
+		return a.printNotUndone(result)
+	}
+	err = a.printWithdrawn(result)
+	if err != nil || result.Action == client.UndoCancel || !f.wait {
 		return err
 	}
-	res, err := send(c)
-	if err != nil {
-		return err
+	return a.waitForLive(ctx, c, cmp.Or(time.Duration(f.limit), nodesTimeout))
+}
+
+// printUndoPlan prints the change that a dry run has selected, and what undoes it.
+func (a *app) printUndoPlan(preview *client.UndoResult) error {
+	ch := preview.Target
+	a.printf("%s\n", changeHeading(ch))
+	for _, line := range ch.Edits {
+		a.printf("  %s\n", line)
 	}
-	if a.json {
-		return a.printJSON(res)
+	switch preview.Action {
+	case client.UndoCancel:
+		a.printf("\nIt is still queued, so undoing it cancels it.\n")
+	case client.UndoEndTrial:
+		a.printf("\nIt is still in its rollout, so undoing it returns the nodes to the live version.\n")
+	case client.UndoRevert:
+		a.printf("\nPlan to undo it:\n")
+		return a.printPlan(preview.Plan, false)
 	}
-	switch a.printEdits(res); {
-	case len(res.Zones) == 0:
-		a.printf("No edits. The saved zone matches version %d.\n", res.Version)
-	case res.Saved:
-		a.printf("\n✓ reset %s to version %d%s\n", name, res.Version, advice)
+	return nil
+}
+
+// changeHeading identifies a change by its ID, author, age and message.
+func changeHeading(ch *client.Change) string {
+	text := fmt.Sprintf("change %s by %s", ch.ID, ch.Author)
+	if !ch.CreatedAt.IsZero() { // the time of another operator's rollback is unknown
+		text += fmt.Sprintf(", %s ago", roughly(time.Since(ch.CreatedAt)))
+	}
+	if ch.Message != "" {
+		text += ": " + ch.Message
+	}
+	return text
+}
+
+// roughly formats a duration in its largest unit.
+func roughly(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return count(int(d/day), "day")
+	case d >= 2*time.Hour:
+		return count(int(d/time.Hour), "hour")
+	case d >= 2*time.Minute:
+		return count(int(d/time.Minute), "minute")
+	}
+	return count(max(int(d/time.Second), 1), "second")
+}
+
+// printNotUndone prints the outcome of a dry run, or of an undo that had nothing to do.
+func (a *app) printNotUndone(result *client.UndoResult) error {
+	switch {
+	case a.json:
+		return a.printJSON(result)
+	case result.Action == client.UndoNothing:
+		a.printf("\nNothing to undo: %s.\n", result.Detail)
 	default:
 		a.notef("dry run: nothing was changed\n")
 	}
 	return nil
 }
 
-func (a *app) printEdits(res *api.RestoreResult) {
-	for _, z := range res.Zones {
-		a.write(a.paintPlan(safetext.TerminalLines(formatEdits(z))))
+// printWithdrawn prints the outcome of an undo that needed no new change.
+func (a *app) printWithdrawn(result *client.UndoResult) error {
+	if a.json {
+		return a.printJSON(result)
 	}
-	for _, note := range res.Notes {
-		a.notef("note: %s\n", note)
+	done := "cancelled"
+	if result.Action == client.UndoEndTrial {
+		done = "ended the rollout of"
+	}
+	a.printf("✓ %s change %s\n", done, result.Target.ID)
+	if result.Detail != "" {
+		a.printf("  %s\n", result.Detail)
+	}
+	a.printf("  to make the change after all, publish it again\n")
+	return nil
+}
+
+// waitForLive waits until the nodes serve the live version. The end of a trial activates it again.
+func (a *app) waitForLive(ctx context.Context, c *api.Client, timeout time.Duration) error {
+	status, err := c.Config(ctx)
+	if err != nil {
+		return fmt.Errorf("the rollout has ended, but reading the live version failed: %w", err)
+	}
+	if status.Live == nil {
+		return errors.New("the rollout has ended, but the control plane reports no live version")
+	}
+	return a.waitForNodes(ctx, c, published{status.Live.Version, status.Live.Generation}, nil, timeout)
+}
+
+// explainUndo replaces the hints that are written for other commands.
+func explainUndo(err error) error {
+	switch e := refusalOf(err); {
+	case e.NothingHere():
+		return hint(err, "this control plane has no undo; upgrade it, or use gdn change revert or gdn rollback")
+	case e.Code == "not_found":
+		return hint(err, "gdn history --zone ZONE lists the changes of a zone")
+	case e.Code == "disruptive":
+		return hint(err, "replay cannot judge this undo; an operator can use gdn rollback --accept-disruption")
+	}
+	return explainChange(err)
+}
+
+// printHowToUndo says how to undo what this command has published, if it has published anything.
+func (a *app) printHowToUndo() {
+	if a.undoID != "" && !a.json {
+		a.printf("  to undo it: gdn undo %s\n", a.undoID)
 	}
 }
 
-// readZoneAt returns a zone of a published version, or the saved zone if version is 0.
-func (a *app) readZoneAt(ctx context.Context, c *api.Client, name string, version uint64) (*gitops.Zone, error) {
-	if version == 0 {
-		return a.readZone(ctx, c, name)
+// undoIDOfApply returns what gdn undo takes to undo an apply, or "" if it changed no zone. A version
+// can contain the changes of other authors too, so the apply's own change is preferred.
+func undoIDOfApply(result *api.ApplyResult) string {
+	switch {
+	case result.Plan == nil || len(result.Plan.Zones) == 0:
+		return ""
+	case result.Change != nil:
+		return result.Change.ID
 	}
-	published, err := c.ZoneAt(ctx, name, version)
-	if err != nil {
-		return nil, err
+	return fmt.Sprintf("v%d", result.Version)
+}
+
+// undoIDOfRollback is like undoIDOfApply for a rollback.
+func undoIDOfRollback(result *api.RollbackResult) string {
+	switch {
+	case result.Plan == nil || len(result.Plan.Zones) == 0:
+		return ""
+	case result.Change != nil:
+		return result.Change.ID
 	}
-	if published.Note != "" {
-		a.notef("note: %s\n", published.Note)
-	}
-	var r gitops.Reader
-	r.AddJSON(name, published.Document)
-	zones, problems := r.Zones()
-	if len(problems) > 0 {
-		return nil, fmt.Errorf("invalid zone from the control plane: %s", problems[0].Message)
-	}
-	return zones[0], nil
+	return fmt.Sprintf("v%d-v%d", result.Plan.LiveVersion, result.Version)
 }

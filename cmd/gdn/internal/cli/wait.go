@@ -100,7 +100,9 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 			}
 			if len(behind) == 0 {
 				a.waitProgress("")
-				a.notef("✓ %s on version %d\n", count(len(nodes)-len(others), "node"), p.version)
+				if !a.isBrief(ro) { // the result of a trial has counted the nodes
+					a.notef("✓ %s on version %d\n", count(len(nodes)-len(others), "node"), p.version)
+				}
 				a.warnDuplicated(nodes)
 				if len(others) > 0 {
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",

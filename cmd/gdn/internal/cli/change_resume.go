@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+)
+
+func (a *app) resumeCommand() *cobra.Command {
+	var dryRun bool
+	cmd := a.jsonFlag(a.apiCommand("resume", "Resume publishing after a freeze (requires an operator token)", 0,
+		func(ctx context.Context, c *api.Client, _ []string) error {
+			if a.json && !dryRun {
+				return a.setFreeze(ctx, c, client.Freeze{})
+			}
+			waiting, err := waitingChanges(ctx, c)
+			if err != nil {
+				return fmt.Errorf("listing the waiting changes: %w", err)
+			}
+			if a.json {
+				return a.printJSON(waiting)
+			}
+			a.printWaiting(waiting)
+			if dryRun {
+				a.notef("dry run: nothing was changed\n")
+				return nil
+			}
+			return a.setFreeze(ctx, c, client.Freeze{})
+		}))
+	cmd.Long = `List the waiting changes, and resume publishing after a freeze. Each change is checked again at
+its turn. Look first with --dry-run, and cancel any that you do not want with gdn undo CHANGE.`
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the waiting changes without resuming")
+	return cmd
+}
+
+// maxDetailedChanges limits the waiting changes whose edits are read, because each takes a request.
+const maxDetailedChanges = 50
+
+// waitingChanges returns the queued changes, oldest first. The first ones have their edits.
+func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error) {
+	changes, err := collect(ctx, 0, func(ctx context.Context, page api.PageOptions) (*api.Page[client.Change], error) {
+		return c.Changes(ctx, client.ChangeOptions{PageOptions: page, Open: true})
+	})
+	if err != nil {
+		return nil, err
+	}
+	changes = slices.DeleteFunc(changes, func(ch client.Change) bool { return ch.State != client.ChangeQueued })
+	slices.Reverse(changes)
+	for i := range min(len(changes), maxDetailedChanges) {
+		detailed, err := c.Change(ctx, changes[i].ID)
+		if err != nil {
+			return nil, err
+		}
+		changes[i] = *detailed
+	}
+	return changes, nil
+}
+
+func (a *app) printWaiting(changes []client.Change) {
+	if len(changes) == 0 {
+		a.printf("No change is waiting.\n")
+		return
+	}
+	a.printf("Resuming publishes %s:\n", count(len(changes), "waiting change"))
+	a.printChanges(changes)
+}
+
+// printChanges lists changes with their edits, or with their zones if the edits are unknown.
+func (a *app) printChanges(changes []client.Change) {
+	for _, ch := range changes {
+		a.printf("  %s\n", changeHeading(&ch))
+		if len(ch.Edits) == 0 {
+			a.printf("    in %s\n", firstNames(ch.Zones))
+		}
+		for _, line := range ch.Edits {
+			a.printf("    %s\n", line)
+		}
+	}
+}

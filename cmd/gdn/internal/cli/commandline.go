@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+)
+
+// commandWith returns this invocation as a command to copy into a shell, with more flags and without
+// the named ones.
+func (a *app) commandWith(more, without []string) string {
+	words := []string{"gdn"}
+	rest := a.args
+	for len(rest) > 0 && rest[0] != "--" {
+		flag, length := flagAt(a.command.Flags(), rest)
+		given := slices.Clone(rest[:length])
+		rest = rest[length:]
+		if flag != nil && slices.Contains(without, flag.Name) {
+			continue
+		}
+		if flag != nil && flag.Name == "api-url" {
+			given = []string{"--api-url", withoutCredentials(a.apiURL)}
+		}
+		words = append(words, given...)
+	}
+	words = slices.Concat(words, a.impliedArgs, more, rest)
+	for i, word := range words {
+		words[i] = shellWord(word)
+	}
+	return strings.Join(words, " ")
+}
+
+// flagAt returns the flag with which valid arguments start, or nil, and how many of them it takes up.
+func flagAt(flags *pflag.FlagSet, args []string) (flag *pflag.Flag, length int) {
+	hasValue := false
+	if long, ok := strings.CutPrefix(args[0], "--"); ok {
+		long, _, hasValue = strings.Cut(long, "=")
+		flag = flags.Lookup(long)
+	} else if letters, ok := strings.CutPrefix(args[0], "-"); ok {
+		// In -vm or -vmTEXT, the first letter that takes a value ends the group.
+		for i := range len(letters) {
+			flag, hasValue = flags.ShorthandLookup(letters[i:i+1]), i+1 < len(letters)
+			if flag == nil || flag.NoOptDefVal == "" {
+				break
+			}
+		}
+	}
+	takesNext := flag != nil && flag.NoOptDefVal == "" && !hasValue
+	if takesNext && len(args) > 1 {
+		return flag, 2
+	}
+	return flag, 1
+}
+
+// withoutCredentials removes the parts of a URL that can hold a secret.
+func withoutCredentials(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	u.User, u.RawQuery, u.Fragment = nil, "", ""
+	return u.String()
+}
+
+// shellWord quotes a word for a POSIX shell. The result has no control characters, so that printing it
+// does not alter it.
+func shellWord(word string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=.,:/"
+	switch {
+	case word != "" && strings.Trim(word, plain) == "" && word[0] != '=': // zsh expands a leading =
+		return word
+	case safetext.Terminal(word) == word:
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	var b strings.Builder
+	for _, c := range []byte(word) {
+		if c == ' ' || strings.IndexByte(plain, c) >= 0 {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, `\%03o`, c)
+		}
+	}
+	return "$'" + b.String() + "'"
+}

@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+)
+
+const acceptHelp = "accept the effect with this `ID`, as the hint prints it; can be repeated"
+
+// acceptFlag adds --accept, which can be repeated.
+func acceptFlag(cmd *cobra.Command, accepted *[]string, usage string) {
+	cmd.Flags().Func("accept", usage, func(list string) error {
+		for text := range strings.SplitSeq(list, ",") {
+			if _, err := evidence.ParseAcceptance(text); err != nil {
+				return err
+			}
+			*accepted = append(*accepted, strings.TrimSpace(text))
+		}
+		return nil
+	})
+}
+
+// effectsError reports the effects that have stopped a change.
+type effectsError struct {
+	error
+	effects []client.ImpactEffect
+	accept  []client.ImpactEffect // the effects that the command line lacks flags for
+	shown   bool                  // the printed plan already lists the effects
+}
+
+func (e *effectsError) Unwrap() error { return e.error }
+
+// stoppedBy returns the error for effects that the control plane has reported.
+func stoppedBy(err error, effects []client.ImpactEffect) *effectsError {
+	return &effectsError{error: err, effects: effects, accept: effects}
+}
+
+// stoppingEffects returns the effects for which err says that a change was stopped. There may be none.
+func stoppingEffects(err error) *effectsError {
+	if e, ok := errors.AsType[*effectsError](err); ok {
+		return e
+	}
+	if e, ok := errors.AsType[*changeError](err); ok {
+		return stoppedBy(err, reasonOf(e.change).Effects)
+	}
+	return stoppedBy(err, refusalOf(err).Effects)
+}
+
+// harmOf returns the harmful effects that replay predicts for a plan.
+func harmOf(plan *api.Plan) []client.ImpactEffect {
+	if plan.Impact == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(plan.Impact.Effects), func(e client.ImpactEffect) bool { return !e.Harmful })
+}
+
+// neededConsent returns the effects that the author of a plan has to accept. mayRepeat means that a
+// flag already accepts every edit that was rolled back.
+func neededConsent(plan *api.Plan, mayRepeat bool) []client.ImpactEffect {
+	if mayRepeat {
+		return harmOf(plan)
+	}
+	return append(harmOf(plan), evidence.Repetitions(plan.Zones)...)
+}
+
+func isRepetition(e client.ImpactEffect) bool { return e.Kind == evidence.KindRepeat }
+
+// unaccepted returns the effects that accepted does not cover.
+func unaccepted(effects []client.ImpactEffect, accepted []string) []client.ImpactEffect {
+	return slices.DeleteFunc(slices.Clone(effects), func(e client.ImpactEffect) bool { return evidence.Accepts(accepted, &e) })
+}
+
+// consentTo returns accepted with the needed effects that the user accepts at a terminal, or an error
+// that lists all those that remain. The control plane checks the same again.
+func (a *app) consentTo(ctx context.Context, operation string, needed []client.ImpactEffect, accepted []string) ([]string, error) {
+	ask := a.prompter(ctx)
+	notInFlags := unaccepted(needed, accepted)
+	for _, e := range notInFlags {
+		if !ask("\n" + effectLines([]client.ImpactEffect{e}) + "Is this effect intended?") {
+			break
+		}
+		accepted = append(accepted, e.Accept)
+	}
+	missing := unaccepted(needed, accepted)
+	if len(missing) == 0 {
+		return accepted, nil
+	}
+	return nil, &effectsError{
+		error:   consentRefusal(operation, needed, missing, accepted),
+		effects: missing,
+		accept:  notInFlags, // answers at the terminal do not carry over to the next command
+		shown:   !slices.ContainsFunc(missing, isRepetition),
+	}
+}
+
+// consentRefusal returns the error with which the control plane would refuse the missing effects.
+func consentRefusal(operation string, needed, missing []client.ImpactEffect, accepted []string) *api.Error {
+	harm := slices.DeleteFunc(slices.Clone(missing), isRepetition)
+	if len(harm) == 0 {
+		detail := fmt.Sprintf("This %s repeats an edit that was rolled back; nothing was published.", operation)
+		return &api.Error{Status: http.StatusConflict, Code: "rolled_back", Detail: detail}
+	}
+	detail := fmt.Sprintf("Replay predicts %s that this %s does not accept; nothing was published.", count(len(harm), "harmful effect"), operation)
+	for _, e := range harm {
+		if slices.ContainsFunc(accepted, func(text string) bool { return strings.HasPrefix(text, e.ID) }) {
+			detail += fmt.Sprintf(" Effect %s is much larger than accepted.", e.ID)
+		} else if len(missing) < len(needed) {
+			detail += fmt.Sprintf(" Effect %s is not accepted.", e.ID)
+		}
+	}
+	if len(harm) < len(missing) {
+		detail += " It also repeats an edit that was rolled back."
+	}
+	return &api.Error{Status: http.StatusConflict, Code: "consent_required", Detail: detail}
+}
+
+// acceptFlags returns the flags that accept the harmful effects.
+func acceptFlags(effects []client.ImpactEffect) (flags []string) {
+	for _, e := range effects {
+		if e.Harmful && e.Accept != "" {
+			flags = append(flags, "--accept="+e.Accept)
+		}
+	}
+	return flags
+}
+
+// acceptHint is the advice for a change that the effects have stopped.
+func (a *app) acceptHint(effects []client.ImpactEffect) string {
+	condition := "if these effects are intended"
+	if len(effects) == 1 {
+		condition = "if this effect is intended"
+	}
+	flags := acceptFlags(effects)
+	if a.command == nil || a.command.Flags().Lookup("accept") == nil { // it only followed the change
+		return fmt.Sprintf("%s, repeat the command that made the change with %s", condition, strings.Join(flags, " "))
+	}
+	// --accept selects the safe path, where replay could then ask for more than this refusal lists.
+	onlyRepeats := len(slices.DeleteFunc(slices.Clone(effects), isRepetition)) == 0
+	blanket := a.command.Flags().Changed("accept-disruption") && !a.command.Flags().Changed("accept")
+	if onlyRepeats && blanket {
+		return fmt.Sprintf("%s, run: %s", condition, a.commandWith([]string{"--accept-rolled-back"}, nil))
+	}
+	return fmt.Sprintf("%s, run: %s", condition, a.safeCommand(flags...))
+}
+
+// safeCommand returns this invocation with more flags, and without those that the safe path refuses.
+func (a *app) safeCommand(flags ...string) string {
+	if a.command.Name() != "apply" {
+		return a.commandWith(flags, nil)
+	}
+	refused := []string{"direct", "coordinated", "accept-impact"}
+	if window := a.command.Flags().Lookup("confirm-window"); window.Value.String() == window.DefValue {
+		refused = append(refused, window.Name) // a window of 0 forbids a trial
+	}
+	return a.commandWith(flags, refused)
+}

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+)
+
+// verboseFlag adds -v to a command that can wait for the trial of its own change.
+func (a *app) verboseFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&a.verbose, "verbose", "v", false, "show each step of a trial, and its evidence")
+}
+
+// isBrief reports whether r gets only one line of progress and one of result. r may be nil.
+func (a *app) isBrief(r *api.Rollout) bool {
+	return r != nil && r.ConfirmWindow > 0 && !a.verbose && !a.json
+}
+
+// introduce starts the display of a rollout that this command has caused. r may be nil.
+func (a *app) introduce(r *api.Rollout) rolloutView {
+	if a.isBrief(r) {
+		return &briefView{a: a, lineView: lineView{w: a.Stderr}}
+	}
+	if r != nil && !a.json {
+		a.printProposed(r, true)
+	}
+	return a.progressView()
+}
+
+// briefView shows a trial in one line, which it updates on a terminal.
+type briefView struct {
+	lineView // reports outages
+	a        *app
+	started  bool
+}
+
+func (v *briefView) show(now *api.Rollout) {
+	v.silence = false
+	if v.a.StderrIsTerminal {
+		columns, _ := v.a.screen()
+		v.a.waitProgress(clipLine(safetext.Terminal(fmt.Sprintf("v%d: %s", now.Version, stateLine(now))), columns-1))
+	} else if !v.started {
+		v.a.notef("trying v%d on %s, for up to %s\n", now.Version, count(now.EpochSize, "node"), now.ConfirmWindow)
+	}
+	v.started = true
+}
+
+func (v *briefView) lost(err error) {
+	v.end()
+	v.lineView.lost(err)
+}
+
+func (v *briefView) end() { v.a.waitProgress("") }
+
+// printOutcome prints the result of a successful rollout that this command has caused.
+func (a *app) printOutcome(r *api.Rollout) {
+	if !a.isBrief(r) {
+		a.printWentLive(r)
+		a.printHowToUndo()
+		return
+	}
+	line := fmt.Sprintf("✓ confirmed v%d on %s", r.Version, count(r.EpochSize, "node"))
+	// A trial can pass without evidence that the change is healthy.
+	if e := r.Evidence; e != nil && e.Trial != nil && e.Trial.Verdict == verdict.Inconclusive {
+		line += ", with too little traffic for a verdict"
+	}
+	if a.undoID != "" {
+		line += "; to undo it: gdn undo " + a.undoID
+	}
+	a.printf("%s\n", line)
+}
