@@ -38,7 +38,7 @@ run gdn list set $zone office examples/office.yaml
 
 say 'gdn plan shows the pending changes, and gdn apply publishes them as one signed snapshot'
 run gdn plan
-run gdn apply -m 'first zone' --wait
+run gdn apply -m 'first zone' --safe
 want '2 nodes on version 1'
 
 for dns in "$GUARDYN_NODE1_DNS" "$GUARDYN_NODE2_DNS"; do
@@ -76,10 +76,7 @@ run gdn rules set $zone custom examples/rules.yaml
 run gdn rules test $zone --request examples/request.yaml
 want 'answered 403'
 run gdn rules set $zone ratelimit examples/ratelimit.yaml
-say 'A change that can interrupt traffic needs --safe, which checks it against recent traffic'
-try gdn apply -m 'scanners, and guessing of passwords'
-want_code 1
-want 'run the command again with --safe'
+say 'This change can interrupt traffic, so --safe checks it against recent traffic first'
 run gdn apply -m 'scanners, and guessing of passwords' --safe
 for node in "$node1" "$node2"; do
 	run curl -o /dev/null -w '%{http_code}\n' -H "Host: $www" "http://$node/wp-login.php"
@@ -183,7 +180,7 @@ say 'What to try next, in another terminal'
 cat <<TEXT
   . $data/fleet/dev.env           # point bin/gdn at this demo
   bin/gdn pool status $zone --watch
-  bin/gdn record add $zone hello A 192.0.2.99 && bin/gdn plan && bin/gdn apply -m hello
+  bin/gdn record add $zone hello A 192.0.2.99 && bin/gdn plan && bin/gdn apply --safe -m hello
   bin/gdn zone export $zone
   bin/gdn dev --help              # list the demo origin endpoints
   bin/gdn --help

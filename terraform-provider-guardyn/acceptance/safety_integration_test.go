@@ -107,7 +107,7 @@ func TestIntegrationDraftsAndRollbacks(t *testing.T) {
 	f.gdn("rollback", "--zone", "example.com", "--accept-disruption", "--wait")
 	m.run(1, apply, `- "192.0.2.1", + "192.0.2.2"`, "gdn discard example.com")
 	f.gdn("discard", "example.com")
-	m.run(1, apply, "accept_rolled_back = true")
+	m.run(1, apply, "rolled back", "GUARDYN_ACCEPT=")
 	m.with("GUARDYN_ACCEPT_ROLLED_BACK=true").run(0, apply, "guardyn_record_set.db: Modifications complete")
 
 	// Another state does not overwrite what exists.
@@ -118,6 +118,36 @@ func TestIntegrationDraftsAndRollbacks(t *testing.T) {
 	f.gdn("change", "freeze", "-m", "test")
 	m.write("main.tf", siteConfig+rule("", "1 == 2")+`provider "guardyn" { timeout = "3s" }`)
 	m.run(1, apply, "was cancelled while it was queued", "frozen")
+}
+
+func TestIntegrationRollbackNeverBlocksTheFix(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t)
+	m := f.module(siteConfig + record("db", "192.0.2.1"))
+	m.run(0, apply)
+	publish := func(address string) {
+		t.Helper()
+		m.write("main.tf", siteConfig+record("db", address))
+		m.run(0, apply, "1 changed")
+		m.run(0, plan) // the live zone has the value
+	}
+
+	publish("192.0.2.66")
+	f.gdn("rollback", "--zone", "example.com", "--safe")
+	publish("192.0.2.2")
+
+	// Only the same value needs consent, and the plan says so already.
+	publish("192.0.2.77")
+	f.gdn("rollback", "--safe")
+	accept := acceptance.FindString(m.run(2, plan, "repeats an edit that was rolled back"))
+	m.run(1, apply, accept)
+	m.with(accept).run(0, apply, "1 changed")
+
+	f.gdn("undo")
+	publish("192.0.2.3")
+	if status, err := f.api.Config(t.Context()); err != nil || status.HasUnpublishedChanges {
+		t.Errorf("after the fix: %+v, %v", status, err)
+	}
 }
 
 func TestIntegrationZoneOfAColleagueIsNotAdopted(t *testing.T) {

@@ -51,6 +51,31 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	}
 	f.wantOutput(f.gdn("record", "list", "example.com"), "ddns")
 	f.wantOutput(nsupdate(false, claim, "-v"), "YXDOMAIN")
+
+	// Neither a rollback nor an undo locks the client out.
+	replace := func(text string) {
+		t.Helper()
+		nsupdate(true, "update delete host.example.com TXT\nupdate add host.example.com 60 TXT "+text)
+	}
+	wantServed := func(text string) {
+		t.Helper()
+		if got := f.txt("host.example.com."); !slices.Equal(got, []string{text}) {
+			t.Errorf("the node serves %q, want %q", got, text)
+		}
+	}
+	f.gdn("record", "add", "example.com", "mistake", "TXT", "wrong", "--publish", "--wait")
+	replace("second")
+	f.wantOutput(f.gdn("rollback", "--safe"), "keeping the records of dynamic updates")
+	wantServed("second")
+	replace("third")
+	wantServed("third")
+	changes := strings.Split(f.gdn("change", "list", "--limit", "1"), "\n")
+	f.gdn("undo", strings.Fields(changes[1])[0])
+	wantServed("second")
+	replace("fourth")
+	wantServed("fourth")
+	f.gdn("discard", "example.com") // the rolled-back mistake
+
 	f.wantOutput(nsupdate(false, "update delete www.example.com A"), "REFUSED")
 	f.gdn("tsig", "rm", "example.com", "ddns")
 	f.wantOutput(nsupdate(false, "zone example.com\nupdate delete host.example.com"), "BADKEY")

@@ -88,7 +88,7 @@ func (s *States) change(ctx context.Context, z model.ZoneRow, limit int, f func(
 			r.Follow(served, now)
 		}
 		if r.Zone != z.ID {
-			return model.Malformed(z.Name.String(), "", "zone_unpublished", "the zone is not published yet; run gdn apply first")
+			return model.Malformed(z.Name.String(), "", "zone_unpublished", "the zone is not published yet; run gdn apply --safe first")
 		}
 		r.SetOwner(z.Workspace, now)
 		if err := f(r, now); err != nil {

@@ -110,7 +110,7 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 	case r.LiveOnly && sel != nil:
 		return Preview{}, model.Malformed("", "scope", "scope_invalid", "live_only publishes no edits; omit it or the scope")
 	case r.LiveOnly && saved.Live == nil:
-		return Preview{}, model.Malformed("", "", "nothing_live", "there is no live snapshot to sign; publish one with gdn apply")
+		return Preview{}, model.Malformed("", "", "nothing_live", "there is no live snapshot to sign; publish one with gdn apply --safe")
 	case r.LiveOnly && saved.Unverified != nil:
 		return Preview{}, saved.Unverified
 	case r.LiveOnly:

@@ -56,7 +56,7 @@ func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
 	text := evidence.HarmTo(zoneName, findings)
 	for i, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
 		if i == 0 {
-			text += "; if that is intended, pass --accept-rolled-back"
+			text += "; if that is intended, publish it again with"
 		}
 		text += " --accept=" + e.Accept
 	}

@@ -56,9 +56,9 @@ func (guardyn) Schema(_ context.Context, _ provider.SchemaRequest, resp *provide
 			"message": schema.StringAttribute{Optional: true, Description: "The reason to record in the history. The default is `terraform`."},
 			"accept": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				Description: "The IDs of harmful effects that are intended. `GUARDYN_ACCEPT` adds more, separated by commas.",
+				Description: "The IDs of the effects that are intended, such as harm to traffic or repeating an edit that was rolled back. `GUARDYN_ACCEPT` adds more, separated by commas.",
 			},
-			"accept_rolled_back": schema.BoolAttribute{Optional: true, Description: "Whether to publish an edit again that was rolled back. The default is `GUARDYN_ACCEPT_ROLLED_BACK`, or else false."},
+			"accept_rolled_back": schema.BoolAttribute{Optional: true, Description: "Whether to publish any edit again that was rolled back. Prefer `accept`, which covers one rollback. The default is `GUARDYN_ACCEPT_ROLLED_BACK`, or else false."},
 			"timeout":            schema.StringAttribute{Optional: true, Description: "How long to wait for one change. The default is `20m`."},
 		},
 	}

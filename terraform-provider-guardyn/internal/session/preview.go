@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -66,6 +68,7 @@ func (z *Zone) preview(ctx context.Context, ops []client.Operation, shared bool)
 	return &outcome{warnings: describeImpact(impact, z.session.Accept)}
 }
 
+// dryRun returns the effects of operations, which include repeating an edit that was rolled back.
 func (z *Zone) dryRun(ctx context.Context, ops []client.Operation) (*client.Impact, error) {
 	res, err := whenAdmitted(ctx, func() (*client.ChangeSetResult, error) {
 		return z.session.API.ChangeZone(ctx, z.Name.String(), client.ChangeSet{Operations: ops, DryRun: true})
@@ -73,7 +76,12 @@ func (z *Zone) dryRun(ctx context.Context, ops []client.Operation) (*client.Impa
 	if err != nil || res.Plan == nil {
 		return nil, err
 	}
-	return res.Plan.Impact, nil
+	impact := res.Plan.Impact
+	if repeats := evidence.Repetitions(res.Plan.Zones); repeats != nil && !z.session.AcceptRolledBack {
+		impact = cmp.Or(impact, new(client.Impact))
+		impact.Effects = append(impact.Effects, repeats...)
+	}
+	return impact, nil
 }
 
 func describeImpact(impact *client.Impact, accept []string) (warnings []Warning) {
@@ -93,7 +101,11 @@ func describeImpact(impact *client.Impact, accept []string) (warnings []Warning)
 		}
 	}
 	if harmful != nil {
-		warnings = append(warnings, Warning{"This change would harm traffic", "Replay of recent traffic predicts harm, so the apply will be refused.\n\n" + describeHarm(harmful)})
+		summary, cause := "This change repeats an edit that was rolled back", "That needs consent"
+		if slices.ContainsFunc(harmful, func(e client.ImpactEffect) bool { return e.Kind != evidence.KindRepeat }) {
+			summary, cause = "This change would harm traffic", "Replay of recent traffic predicts harm"
+		}
+		warnings = append(warnings, Warning{summary, cause + ", so the apply will be refused.\n\n" + describeHarm(harmful, accept)})
 	}
 	if other != nil {
 		warnings = append(warnings, Warning{"This change affects traffic", "Replay of recent traffic predicts these harmless or accepted effects.\n\n" + describeEffects(other)})
@@ -108,6 +120,10 @@ func describeImpact(impact *client.Impact, accept []string) (warnings []Warning)
 func describeEffects(effects []client.ImpactEffect) string {
 	lines := make([]string, len(effects))
 	for i, e := range effects {
+		if e.Kind == evidence.KindRepeat { // it does not depend on traffic
+			lines[i] = "  " + safetext.Terminal(e.Name+": "+e.Text())
+			continue
+		}
 		unit := "sampled request"
 		if e.Type != "" {
 			unit = "sampled " + e.Type + " lookup"

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -51,7 +52,7 @@ func (z *Zone) publish(ctx context.Context, ops []client.Operation, shared bool)
 	if shared && refusedForContent(err) {
 		return nil
 	}
-	return &outcome{warnings, explain(err)}
+	return &outcome{warnings, s.explain(err)}
 }
 
 // refusedForContent reports whether some operation was refused before any node served it. The others
@@ -125,33 +126,39 @@ func (s *Session) abandon(ctx context.Context, c *client.Change, cause error) (*
 }
 
 // explain adds the effects that stopped a change, and the provider's way to proceed.
-func explain(err error) error {
+func (s *Session) explain(err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	switch {
 	case !ok:
 		return err
 	case len(e.Effects) > 0:
-		return fmt.Errorf("%w\n\n%s", err, describeHarm(e.Effects))
+		return fmt.Errorf("%w\n\n%s", err, describeHarm(e.Effects, s.Accept))
 	case e.Code == "rolled_back":
-		return fmt.Errorf("%w\n\nTo publish it again, set accept_rolled_back = true in the provider block, or GUARDYN_ACCEPT_ROLLED_BACK=true", err)
+		return fmt.Errorf("%w\n\nA different value needs no consent. With a token that may repeat this one, "+
+			"set accept_rolled_back = true in the provider block, or GUARDYN_ACCEPT_ROLLED_BACK=true", err)
 	case e.Code == "precondition_failed":
 		return fmt.Errorf("%w\n\nTerraform does not overwrite what it has not created. Import the resource to manage it", err)
 	}
 	return err
 }
 
-// describeHarm lists harmful effects and says how to accept them.
-func describeHarm(effects []client.ImpactEffect) string {
-	var ids, quoted []string
+// describeHarm lists harmful effects and says how to accept them. The advice replaces the present
+// setting, so it includes what that has accepted.
+func describeHarm(effects []client.ImpactEffect, accepted []string) string {
+	ids := slices.Clone(accepted)
 	for _, e := range effects {
 		if e.Accept != "" {
-			ids, quoted = append(ids, e.Accept), append(quoted, fmt.Sprintf("%q", e.Accept))
+			ids = append(ids, e.Accept)
 		}
 	}
-	if len(ids) == 0 {
+	if len(ids) == len(accepted) {
 		return describeEffects(effects)
 	}
-	return fmt.Sprintf("%s\n\nIf this is intended, add this to the provider block:\n  accept = [%s]\nor set it for one command:\n  GUARDYN_ACCEPT=%s",
+	var quoted []string
+	for _, id := range ids {
+		quoted = append(quoted, strconv.Quote(id))
+	}
+	return fmt.Sprintf("%s\n\nIf this is intended, set this in the provider block:\n  accept = [%s]\nor set it for one command:\n  GUARDYN_ACCEPT=%s",
 		describeEffects(effects), strings.Join(quoted, ", "), strings.Join(ids, ","))
 }
 
@@ -218,7 +225,7 @@ func (z *Zone) Delete(ctx context.Context) ([]Warning, error) {
 	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()
 	if _, undo := s.API.Discard(ctx, name, client.DiscardRequest{}); undo != nil {
-		return nil, fmt.Errorf("%w\n\nThe removal is still saved; drop it with gdn discard %s: %w", explain(err), name, undo)
+		return nil, fmt.Errorf("%w\n\nThe removal is still saved; drop it with gdn discard %s: %w", s.explain(err), name, undo)
 	}
-	return nil, explain(err)
+	return nil, s.explain(err)
 }

@@ -91,7 +91,7 @@ func refusalHint(code string) string {
 	case codeSafeOnly:
 		return "omit that flag and accept single effects with --accept=ID, or ask an operator to publish"
 	case "rolled_back":
-		return "publish a different value; repeating this one needs an operator, or a token with the action republish"
+		return "publish a different value; --accept-rolled-back repeats this one, but needs an operator or a token with the action republish"
 	case "draft_conflict":
 		return "gdn plan shows the saved edit; publish it with gdn apply --safe, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":

@@ -84,7 +84,7 @@ func TestChangeWait(t *testing.T) {
 		{"a long queue and an outage", "", []string{queued, queued, down, trial, queued, behind, served}, 0, "on trial in v4, on 1 of 2 nodes"},
 		{"a lasting outage", "", []string{queued, down}, 1, "the outcome of change c is unknown"},
 		{"a node stays behind", "", []string{behind}, 1, "reached only 1 of 2 nodes"},
-		{"timeout in the queue", "--timeout 1m", []string{queued}, 5, "gdn change cancel c"},
+		{"timeout in the queue", "--timeout 1m", []string{queued}, 5, "gdn undo c"},
 		{"timeout on trial", "--timeout 1m", []string{trial}, 5, "its rollout continues"},
 		{"reverted", "", []string{trial, `"state":"reverted","version":4,"reason":{"code":"harmful","message":"502s"}`}, 4, "was reverted: 502s"},
 		{"refused at its turn", "", []string{queued, `"state":"failed","reason":{"code":"rolled_back"}`}, 1, "--accept-rolled-back"},

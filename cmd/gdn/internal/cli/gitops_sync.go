@@ -47,7 +47,7 @@ With --dry-run, the command prints the changes without saving them. It still fai
 All zones are saved in one transaction, so a sync saves everything or nothing. It fails if someone
 else edits a zone after the changes were printed.
 
-Saved changes are not live until you publish them with gdn apply. Review them with gdn plan.`,
+Saved changes are not live until you publish them with gdn apply --safe. Review them with gdn plan.`,
 		Example: `  gdn sync -f zones --dry-run
   gdn sync -f zones --prune`,
 		Args: args(0, 0),

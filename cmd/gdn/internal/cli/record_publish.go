@@ -20,8 +20,8 @@ func (f *recordPublishFlags) add(cmd *cobra.Command) {
 	f.changeFlags.add(cmd)
 	cmd.Long = cmd.Short + `.
 
-The edit is saved, and gdn apply publishes it. With --publish, it joins the queue of changes instead,
-is checked as by gdn apply --safe, and is saved when it goes live. That needs an operator, an admin
+The edit is saved, and gdn apply --safe publishes it. With --publish, it joins the queue of changes
+instead, is checked in the same way, and is saved when it goes live. That needs an operator, an admin
 who may publish, or a token with the actions edit and publish. With --wait, the exit codes are those
 of gdn change wait.`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {

@@ -32,7 +32,7 @@ func (a *app) siteAddCommand() *cobra.Command {
 		Use:   "add HOST --origin URL",
 		Short: "Proxy a host to its origins, with an automatic certificate",
 		Long: `Proxy a host to its origins, with an automatic certificate. This saves a proxied record, a pool, a
-load balancer and a managed TLS host in one transaction. Run gdn apply to publish them.
+load balancer and a managed TLS host in one transaction. Run gdn apply --safe to publish them.
 
 A new site is not cached unless you pass --cache, and buffers bodies unless you pass --stream. A host
 that is already proxied keeps its behaviour, and an existing site keeps its other options.
@@ -115,7 +115,7 @@ func (a *app) siteSetCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "set HOST OPTION...",
 		Short: "Change a site's origins, redirects, protection and other options",
-		Long: `Change some options of a site in one transaction. Run gdn apply to publish them.
+		Long: `Change some options of a site in one transaction. Run gdn apply --safe to publish them.
 
 Everything else is kept, including health checks, weights, further pools and sticky sessions.
 
@@ -239,7 +239,7 @@ func (a *app) printNotLive(dryRun bool) {
 	if dryRun {
 		a.notef("dry run: nothing was changed\n")
 	} else {
-		a.printf("not live yet: gdn apply publishes it, if your token may publish\n")
+		a.printf("not live yet: gdn apply --safe publishes it, if your token may publish\n")
 	}
 }
 

@@ -23,7 +23,7 @@ func (a *app) siteRemoveCommand() *cobra.Command {
 			return a.printSiteRemoval(removal, o.DryRun)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
-hosts of the host and of the names that redirect to it. Run gdn apply to publish the removal.
+hosts of the host and of the names that redirect to it. gdn apply --safe publishes the removal.
 
 The parts are found by name, even if you created them yourself: the pool of www.example.com is site-www.
 The command lists what it keeps: a pool with another name, a pool or wildcard certificate that is still

@@ -136,9 +136,9 @@ func TestApplyAsksOnATerminal(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
 		f.block("true")
-		terminal := func(ctx context.Context, stdin io.Reader) (exit int, output string) {
+		terminal := func(ctx context.Context, stdin io.Reader, flags ...string) (exit int, output string) {
 			var out strings.Builder
-			exit = cli.Run(ctx, []string{"apply"}, cli.Env{
+			exit = cli.Run(ctx, append([]string{"apply"}, flags...), cli.Env{
 				Stdin: stdin, Stdout: &out, Stderr: &out, Transport: f.HTTP.Transport, StdoutIsTerminal: true,
 				ReadSecret: func(context.Context) (string, error) { return "", io.EOF },
 				Environ:    []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + f.Token},
@@ -156,9 +156,16 @@ func TestApplyAsksOnATerminal(t *testing.T) {
 			answers   string
 			questions int
 			exit      int
-		}{{"", 1, exitError}, {"y\nn\n", 2, exitError}, {"y\nYes\n", 2, exitGood}} {
+		}{{"", 1, exitError}, {"n\n", 1, exitError}, {"Yes\n", 1, exitGood}} {
 			if exit, out := terminal(t.Context(), strings.NewReader(c.answers)); exit != c.exit || strings.Count(out, "[y/N]") != c.questions {
 				t.Errorf("answers %q: exit code %d:\n%s", c.answers, exit, out)
+			}
+		}
+		for flag, wantSafe := range map[string]bool{"--message=plain": true, "--safe=false": false, "--direct": false, "--accept-disruption": false} {
+			f.gdn(exitGood, "record", "add", rig.Zone, "n", "TXT", "with"+flag)
+			exit, out := terminal(t.Context(), strings.NewReader(""), flag)
+			if exit != exitGood || strings.Contains(out, "published directly") != wantSafe {
+				t.Errorf("%s: exit code %d:\n%s", flag, exit, out)
 			}
 		}
 	})
@@ -285,7 +292,7 @@ func TestFleetWithoutCohortIsWatched(t *testing.T) {
 		f.answers("later.example.com", dns.TypeTXT, "kept")
 		failing.Store(false)
 		elapse(time.Minute)
-		f.rejects([]string{"apply", "--safe"}, "rolled back", "--accept=")
+		f.rejects([]string{"apply", "--safe"}, "rolled back", "gdn apply --safe --accept=")
 		f.gdn(exitGood, "apply", "--safe", "--accept-rolled-back")
 	})
 }

@@ -110,7 +110,7 @@ Ready. In another terminal:
   gdn record add example.com www A 192.0.2.10 --proxied
   gdn pool set example.com default %s
   gdn plan
-  gdn apply -m "first zone" --wait
+  gdn apply --safe -m "first zone"
   dig @%s +short www.example.com A
   curl -H "Host: www.example.com" http://%s/
 
