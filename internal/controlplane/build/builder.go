@@ -85,8 +85,9 @@ func (pre *Preview) Sides() rollout.Sides { return rollout.Sides{Live: pre.Basel
 // BeyondReplay reports whether the zones are disruptive in a way that no traffic can show, so that
 // even a safe change needs blanket consent.
 func (pre *Preview) BeyondReplay(zones []snapshot.ZoneChange) bool {
-	return !pre.ForTenant && pre.Plan.Disruptive && (pre.Unknown != "" || pre.Lost != nil) ||
-		slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return slices.Contains(pre.takeovers, z.ID) })
+	undoesLostVersion := !pre.ForTenant && pre.Plan.Disruptive && (pre.Unknown != "" || pre.Lost != nil)
+	takesName := slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return slices.Contains(pre.takeovers, z.ID) })
+	return undoesLostVersion || takesName
 }
 
 // Options selects the content of a build. The zero value selects all saved zones.

@@ -30,7 +30,8 @@ func (s *Builder) markTakeovers(ctx context.Context, pre *Preview) error {
 			return err
 		}
 		for id, owner := range owners {
-			if (model.ZoneIn(pre.Baseline(), id) != nil || revived && pre.Find(id).Zone != nil) && owner != owners[z.ID] {
+			holdsName := model.ZoneIn(pre.Baseline(), id) != nil || (revived && pre.Find(id).Zone != nil)
+			if holdsName && owner != owners[z.ID] {
 				z.Lines = append(z.Lines, snapshot.Line{Kind: "zone", Text: "takes this name from another workspace", Disruptive: true})
 				z.Disruptive, pre.Plan.Disruptive = true, true
 				pre.Plan.Changes++

@@ -139,7 +139,8 @@ func (r *Saved) Index(id zone.ID) (i int, found bool) {
 // NeedsOperator reports whether the next publication completes a recovery, a repair or a key
 // rotation.
 func (s *Builder) NeedsOperator(r *Saved) bool {
-	return r.Recovering() || r.unreadable || r.Live != nil && r.Live.KeyID != s.keys.Signing.ID()
+	keyChanges := r.Live != nil && r.Live.KeyID != s.keys.Signing.ID()
+	return r.Recovering() || r.unreadable || keyChanges
 }
 
 // ParentOf returns the nearest verified zone above name. Zone is nil if there is none.
@@ -183,7 +184,9 @@ const maxNamedEditors = 1000
 
 // snapshotOf returns c as a snapshot with the live metadata. Its problems name their workspaces.
 func (s *Builder) snapshotOf(ctx context.Context, r *Saved, c *snapshot.Composition) (*snapshot.Snapshot, error) {
-	if r.Unverified != nil && c.UsesLive() || r.unreadable && len(c.Held()) > 0 {
+	copiesUnverified := r.Unverified != nil && c.UsesLive()
+	holdsUnreadable := r.unreadable && len(c.Held()) > 0
+	if copiesUnverified || holdsUnreadable {
 		return nil, r.Unverified
 	}
 	var meta snapshot.Meta

@@ -86,7 +86,8 @@ func (s *Builder) ResolveScope(ctx context.Context, sc *Scope) (*Selection, erro
 		if err != nil {
 			return nil, err
 		}
-		if maps.Copy(sel.Ids, owners); sc.optional {
+		maps.Copy(sel.Ids, owners)
+		if sc.optional {
 			continue
 		}
 		if len(owners) == 0 {

@@ -107,7 +107,8 @@ func IsTenant(p Principal) bool { return p.Scope != nil || !p.Operator }
 // MayPublish checks that p is an operator, an admin whom an operator lets publish, or has a scoped
 // token that an operator granted action.
 func MayPublish(p Principal, action TokenAction) error {
-	if p.Scope != nil && p.InScope && ScopeAllows(p.Scope, action) || PublishesAsAdmin(p) {
+	tokenAllows := p.Scope != nil && p.InScope && ScopeAllows(p.Scope, action)
+	if tokenAllows || PublishesAsAdmin(p) {
 		return nil
 	}
 	return RequireOperator(p)

@@ -222,7 +222,8 @@ func (s *Changes) List(ctx context.Context, p model.Principal, q ChangeQuery, pa
 	}
 	l.Next = model.NewListing(changes, page, func(c *change.Change) string { return c.ID }).Next
 	for _, c := range changes {
-		if !c.VisibleTo(p) || refs != nil && !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return wanted[z.ID] }) {
+		selected := refs == nil || slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return wanted[z.ID] })
+		if !selected || !c.VisibleTo(p) {
 			continue
 		}
 		v, err := s.view(ctx, p, c)

@@ -142,7 +142,8 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	if err != nil {
 		return res, err
 	}
-	if res.Plan = mg.Plan; !p.Operator {
+	res.Plan = mg.Plan
+	if !p.Operator {
 		build.ConcealPlan(res.Plan)
 		build.HideRepeats(res.Plan, p)
 	}

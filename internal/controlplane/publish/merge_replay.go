@@ -111,7 +111,8 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 		for _, z := range planned[c] {
 			own = max(own, mg.Sides().ScrutinyOf(z, mg.impact))
 		}
-		if need = max(need, own); own == rollout.NeedsTrial {
+		need = max(need, own)
+		if own == rollout.NeedsTrial {
 			apart = append(apart, c)
 		}
 	}

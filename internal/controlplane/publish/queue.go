@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -146,8 +147,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 		return nil, nil, err
 	}
 	coordinated := func(c *change.Change) bool {
-		mode := rollout.RequestOf(c).Mode
-		return mode == rollout.RolloutCoordinated || mode == "" && settings.Rollout == rollout.RolloutCoordinated
+		return cmp.Or(rollout.RequestOf(c).Mode, settings.Rollout) == rollout.RolloutCoordinated
 	}
 	held := func(c *change.Change) bool { return blocked(c) || frozen(c) || settling && !c.Urgent && !awaited(c) }
 	return b.Next(now, held, coordinated), open, nil

@@ -60,8 +60,9 @@ func (s *Rollouts) Outcome(ctx context.Context, id barrier.RolloutID) (out Outco
 // The same change can then be tried again without new consent. It is false if an operator ended the
 // rollout, or if the change may be the cause, as when a node crashes while it serves the change.
 func (o Outcome) NodeFailure() bool {
-	if o.Harm != nil || o.State == barrier.Aborted && len(o.Blame) > 0 ||
-		o.State == barrier.Reverted && (o.Trial == nil || o.Trial.Verdict == verdict.Harmful) {
+	zoneRefused := o.State == barrier.Aborted && len(o.Blame) > 0
+	trialMayBlameIt := o.State == barrier.Reverted && (o.Trial == nil || o.Trial.Verdict == verdict.Harmful)
+	if o.Harm != nil || zoneRefused || trialMayBlameIt {
 		return false
 	}
 	switch o.Resolution().Reason {

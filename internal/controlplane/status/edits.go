@@ -51,7 +51,8 @@ func (s *Status) StatesAfterSync(ctx context.Context, p model.Principal, wanted 
 	inFiles := &build.Selection{Ids: map[zone.ID]string{}}
 	for _, file := range wanted {
 		id := cmp.Or(ids[file.Name], zone.ID(model.NewID()))
-		if inFiles.Ids[id] = p.Workspace; !changed[file.Name.String()] {
+		inFiles.Ids[id] = p.Workspace
+		if !changed[file.Name.String()] {
 			continue
 		}
 		z, err := file.Config()

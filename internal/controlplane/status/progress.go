@@ -145,7 +145,9 @@ func (s *Status) reviewReasons(ctx context.Context, p model.Principal, saved *bu
 	rows, own := *saved, &build.Selection{Workspace: p.Workspace}
 	rows.ForTenant = true
 	pre, err := s.builder.PreviewFrom(ctx, &rows, snapshot.Sources{Saved: own.Includes, HoldBroken: true})
-	if _, invalid := errors.AsType[*model.ProblemsError](err); invalid || err != nil && saved.Unverified != nil {
+	_, invalid := errors.AsType[*model.ProblemsError](err)
+	liveIsUnusable := err != nil && saved.Unverified != nil
+	if invalid || liveIsUnusable {
 		return nil, blocked, nil
 	}
 	if err != nil {

@@ -103,7 +103,8 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	}
 	defer done()
 	st := StatusReport{ConfigStatus: ConfigStatus{Live: saved.Live, Workspace: p.WorkspaceName}}
-	if p.Scope != nil || model.RequireOperator(p) != nil && saved.HasOtherThan(p.Workspace) {
+	sharesPlatform := model.RequireOperator(p) != nil && saved.HasOtherThan(p.Workspace)
+	if p.Scope != nil || sharesPlatform {
 		st.Live = build.ConcealLive(st.Live)
 	}
 	if st.Zones, err = s.zoneStates(ctx, p, saved, only); err != nil {

@@ -64,7 +64,7 @@ func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 	}
 	err = r.search(ctx, p, own, q, func(saved *build.Saved, found FoundZones, drafts map[zone.ID]zoneDraft) error {
 		for _, z := range found.Items {
-			unverified := saved.Find(z.ID).Unverified || saved.Excluded[z.ID] != nil && saved.Excluded[z.ID].Unverified
+			unverified := saved.Find(z.ID).Unverified || (saved.Excluded[z.ID] != nil && saved.Excluded[z.ID].Unverified)
 			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace, Unverified: unverified})
 		}
 		return nil
