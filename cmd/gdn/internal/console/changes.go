@@ -8,7 +8,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 )
 
 func changeURL(id string) string { return link("/changes/" + url.PathEscape(id)) }
@@ -52,54 +51,20 @@ func listChanges(r *request) error {
 }
 
 func showChange(r *request) error {
-	id := r.PathValue("change")
-	if r.act("cancel", func() error { return errorOf(r.api.CancelChange(r.ctx, id)) }) {
-		return r.redirect(r.self(), "The change is cancelled.")
-	}
 	e, err := r.entry()
 	if err != nil {
 		return err
 	}
-	// The timeline omits the edits that stand in for a missing diff.
-	if e.Change != nil {
-		e.Change, err = r.api.Change(r.ctx, e.ID)
-		if err != nil {
-			return err
-		}
-	}
 	return r.page(r.entryTitle(e), changePage(r, e))
 }
 
-func revertChange(r *request) error {
-	c, err := r.api.Change(r.ctx, r.PathValue("change"))
-	if err != nil {
-		return err
+// undoneURL returns the page of the entry that c undoes, or a page below it. A version or a rollback
+// is found through one of its zones.
+func undoneURL(c *client.Change, below string, pairs ...any) string {
+	if strings.HasPrefix(c.Reverts, "v") && len(c.Zones) > 0 {
+		pairs = append(pairs, "zone", c.Zones[0])
 	}
-	const title = "Revert a change"
-	preview, err := r.api.RevertChange(r.ctx, c.ID, client.RevertRequest{DryRun: true})
-	if err != nil {
-		return r.page(title, revertPage(r, c, nil, nil, r.explain(err)))
-	}
-	agreed := &consent{r: r, plan: preview.Plan, run: func() (*client.Impact, error) { return preview.Plan.Impact, nil }}
-	agreed.replay()
-	if err := agreed.loadFindings(); err != nil {
-		return err
-	}
-	var in client.RevertRequest
-	f := form.New("revert", "Revert", form.Bind("message", "Message", &in.Message).Stretch().Example("Why this is reverted"))
-	f.Danger, f.Cancel = true, changeURL(c.ID)
-	var result *client.RevertResult
-	if r.submitPlan(f, preview.Plan.PlanHash, func() error {
-		return agreed.publish(true, func(g grant) (err error) {
-			in.Accept, in.AcceptDisruption, in.AcceptRolledBack = g.effects, g.disruption, g.rolledBack
-			result, err = r.api.RevertChange(r.ctx, c.ID, in)
-			return err
-		})
-	}) {
-		return r.redirect(changeURL(result.Change.ID), "")
-	}
-	agreed.addBoxes(f)
-	return r.page(title, revertPage(r, c, agreed, f, nil))
+	return link("/changes/"+url.PathEscape(c.Reverts)+below, pairs...)
 }
 
 // retryURL returns the page on which the user can accept the effects that stopped a change, or "".
@@ -107,7 +72,7 @@ func revertChange(r *request) error {
 func retryURL(r *request, c *client.Change) string {
 	switch {
 	case c.Kind == "revert":
-		return withQuery(changeURL(c.Reverts)+"/revert", url.Values{}, []any{"stopped", c.ID})
+		return undoneURL(c, "/undo", "stopped", c.ID)
 	case (c.Kind == "apply" || c.Kind == "automatic") && r.can(publisher):
 		// A longer selection might not fit in a URL.
 		return withQuery(link("/review"), url.Values{"zone": first(c.Zones, maxChoices)}, []any{"stopped", c.ID})
@@ -125,7 +90,7 @@ func methodText(c *client.Change) string {
 }
 
 func changeTitle(c *client.Change) string {
-	noun := cmp.Or(map[string]string{"rollback": "Rollback", "revert": "Revert"}[c.Kind], "Change")
+	noun := cmp.Or(map[string]string{"rollback": "Rollback", "revert": "Undo"}[c.Kind], "Change")
 	if len(c.Zones) == 1 {
 		return noun + " of " + c.Zones[0]
 	}

@@ -30,7 +30,7 @@ func (p *plane) decided(submitted *page) *page {
 	return submitted.follow()
 }
 
-func TestFreezeCancelAndRevert(t *testing.T) {
+func TestFreezeAndUndo(t *testing.T) {
 	p, ctx := newPlane(t), t.Context()
 	p.addZone("example.com", "www 300 A 192.0.2.1")
 	p.apply()
@@ -48,18 +48,22 @@ func TestFreezeCancelAndRevert(t *testing.T) {
 	admin.get("/changes").want(200, ">Queued<", dropped, escaped, "!"+markup, "hx-trigger")
 	admin.get("/zones").want(200, ">Queued<", "until an operator resumes it")
 	admin.get(example+"/dns").want(200, ">Queued<", "until an operator resumes it", dropped, "/state?tab=dns")
-	admin.get(dropped).want(200, "add record a.example.com", escaped, "!"+markup, "until an operator resumes it", "!Cancel change", "!Revert…")
-	admin.send("POST", dropped, "do=cancel&csrf="+admin.get("/zones").values("sign-out").Get("csrf")).want(200, ">Queued<", `role="alert" tabindex`)
-	operator.get(dropped).submit("cancel").follow().want(200, ">Cancelled<", "!hx-trigger", "!Cancel change")
+	admin.get(dropped).want(200, "add record a.example.com", escaped, "!"+markup, "until an operator resumes it", "!Undo…")
+	admin.send("POST", dropped+"/undo", "do=undo&reviewed=cancel&csrf="+admin.get("/zones").values("sign-out").Get("csrf")).want(200, `role="alert" tabindex`, `!value="undo"`)
+	operator.get(example+"/history").want(200, dropped+"/undo", "a: add TXT", "!"+markup)
+	operator.get(dropped+"/undo").want(200, "out of the queue").submit("undo").follow().want(200, ">Cancelled<", "!hx-trigger", "!Undo…")
+	operator.get(dropped+"/undo").want(200, "There is nothing to undo", `!value="undo"`)
+	whileQueued := operator.get(kept + "/undo")
 
 	operator.get("/changes").submit("resume").follow().want(200, "!Publishing is frozen")
 	p.awaitTurn(kept)
 	admin.get(example+"/state?tab=dns").want(200, ">Live<", "no node is connected", `aria-current="page">DNS`)
-	admin.get(kept).want(200, ">Published<", "0 of 0 nodes", "!Revert…")
-	admin.get(kept+"/revert").want(200, "operator or a token", `!value="revert"`)
-	operator.get(kept).want(200, "Revert…")
-	p.decided(operator.get(kept+"/revert").submit("revert")).want(200, "Revert of example.com", "<del>")
-	operator.get(kept).want(200, ">Undone<", "!Revert…")
+	admin.get(kept).want(200, ">Published<", "0 of 0 nodes", "!Undo…")
+	admin.get(kept+"/undo").want(200, "operator or a token", `!value="undo"`)
+	whileQueued.submit("undo").want(200, "nothing was published", "What the undo publishes")
+	operator.get(kept).want(200, ">Published<", "Undo…")
+	p.decided(operator.get(kept+"/revert").want(200, "<ins>", "!Only a summary").submit("undo")).want(200, "Undo of example.com", "<del>", kept)
+	operator.get(kept).want(200, ">Undone<", "!Undo…")
 
 	must(p.client.CreateWorkspace(ctx, client.NewWorkspace{Name: "Other", Plan: "standard"}))
 	check(p.client.SetMembership(ctx, "admin@example.com", client.Membership{Workspace: "Other", Role: "admin"}))
@@ -67,7 +71,45 @@ func TestFreezeCancelAndRevert(t *testing.T) {
 	other := p.signIn("other")
 	other.get("/changes").want(200, "!example.com/history")
 	other.get(kept).want(404)
-	other.get(kept + "/revert").want(404)
+	other.get(kept + "/undo").want(404)
+}
+
+func TestAdminWhoCannotPublishUndoesAWaitingChange(t *testing.T) {
+	p, ctx := newPlane(t), t.Context()
+	p.addZone("example.com", "www 300 A 192.0.2.1")
+	p.apply()
+	must(p.client.SetFreeze(ctx, client.Freeze{Frozen: true}))
+	token := must(p.client.CreateToken(ctx, client.NewToken{Name: "ci", Scope: &client.TokenScope{Actions: []string{"edit", "publish"}}}))
+	pipeline := must(client.New(p.url, token.Secret, nil))
+	queued := "/changes/" + must(pipeline.ChangeZone(ctx, "example.com", addText("a", "text"))).Change.ID
+	p.signIn("editor").get(queued+"/undo").want(200, `!value="undo"`)
+	p.signIn("admin").get(queued+"/undo").submit("undo").follow().want(200, ">Cancelled<")
+}
+
+func TestUndoOfVersionsAndRollbacks(t *testing.T) {
+	p, ctx := newPlane(t), t.Context()
+	p.addZone("example.com", "www 300 A 192.0.2.1")
+	p.addZone("example.org", "www 300 A 192.0.2.1")
+	p.apply()
+	for _, zone := range []string{"example.com", "example.org"} {
+		must(p.client.AddRecord(ctx, zone, client.RecordEdit{Name: "note", Type: "TXT", Content: "text"}))
+	}
+	p.apply()
+	must(p.client.Rollback(ctx, client.RollbackRequest{Version: 1, AcceptDisruption: true}))
+	v, admin := p.signIn("operator"), p.signIn("admin")
+	const rollback, version = "/changes/v2-v1/undo?zone=example.com", "/changes/v2/undo?zone=example.com"
+	admin.get(example+"/history").want(200, "!Undo…")
+	admin.get(rollback).want(200, `!value="undo"`, "!example.org")
+	v.get(example+"/history").want(200, rollback, "!"+version)
+	p.decided(v.get(rollback).wantBoxes("undo", 0, 0).submit("undo")).want(200, "Undo of 2 zones", "/changes/v2-v1?zone=example.com")
+	v.get(example+"/history").want(200, version, "!"+rollback)
+	p.decided(v.get(version).want(200, "changes to 2 zones", "example.org").submit("undo")).want(200, ">Published<", "note: removed TXT")
+
+	// The node never votes, so the rollout stays open.
+	must(p.client.CreateNode(ctx, client.NewNode{Name: "fra-1", Cohort: true}))
+	must(p.client.AddRecord(ctx, "example.com", client.RecordEdit{Name: "tried", Type: "TXT", Content: "text"}))
+	v.get("/review").submit("publish", "method", "trial", "deadline", "1h").want(303)
+	v.get("/changes/v5/undo?zone=example.com").want(200, "is in a rollout").submit("undo").follow().want(200, ">Failed<", "!Undo…")
 }
 
 func TestReviewBesideOtherPublications(t *testing.T) {

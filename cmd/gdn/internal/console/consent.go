@@ -19,15 +19,13 @@ const (
 	fieldShown      = "shown"  // the ID of each effect that the form listed
 	fieldAsked      = "asked"  // the names of the boxes that a refusal has added
 	fieldDisruption = "accept_disruption"
-	fieldRolledBack = "accept_rolled_back"
 	fieldUnlisted   = "accept_unlisted"
 )
 
-var consentFields = []string{fieldAccept, fieldShown, fieldAsked, fieldDisruption, fieldRolledBack, fieldUnlisted}
+var consentFields = []string{fieldAccept, fieldShown, fieldAsked, fieldDisruption, fieldUnlisted}
 
 var boxLabels = map[string]string{
 	fieldDisruption: "I accept that this can interrupt traffic",
-	fieldRolledBack: "I accept that this repeats an edit that was rolled back",
 	fieldUnlisted:   "I accept any harm that replay could not list",
 }
 
@@ -58,8 +56,8 @@ type consent struct {
 
 // grant is consent in the terms of the API.
 type grant struct {
-	effects                        []string
-	disruption, rolledBack, impact bool
+	effects            []string
+	disruption, impact bool
 }
 
 // replay runs the replay once. The result is empty if it failed.
@@ -109,7 +107,7 @@ func trialFindings(c *client.Change) []client.ImpactEffect {
 // effects returns the known harmful effects, each of which needs its own box.
 func (c *consent) effects() (all []client.ImpactEffect) {
 	var listed []string
-	for _, e := range slices.Concat(c.refused, c.findings, cmp.Or(c.impact, new(client.Impact)).Effects) {
+	for _, e := range slices.Concat(c.refused, evidence.Repetitions(c.plan.Zones), c.findings, cmp.Or(c.impact, new(client.Impact)).Effects) {
 		if e.Harmful && !evidence.Accepts(listed, &e) {
 			all, listed = append(all, e), append(listed, e.Accept)
 		}
@@ -148,11 +146,8 @@ func (c *consent) needs(box string, safe bool) bool {
 	if model.PublishesAsAdmin(c.r.user) {
 		return false // an admin can accept only single effects
 	}
-	switch box {
-	case fieldDisruption:
+	if box == fieldDisruption {
 		return c.asked(box) || !safe && c.plan.Disruptive
-	case fieldRolledBack:
-		return safe && (c.asked(box) || slices.ContainsFunc(c.plan.Zones, func(z plan.ZoneChange) bool { return z.Undone == "rolled_back" }))
 	}
 	return !safe && c.replayed && c.incomplete()
 }
@@ -186,9 +181,13 @@ func (c *consent) publish(safe bool, send func(grant) error) error {
 		return pick(len(c.missing) > 0, error(errUnaccepted), err)
 	}
 	if safe {
-		return c.noteRefusal(safe, send(grant{effects: c.accepted(), disruption: granted[fieldDisruption], rolledBack: granted[fieldRolledBack]}))
+		return c.noteRefusal(safe, send(grant{effects: c.accepted(), disruption: granted[fieldDisruption]}))
 	}
-	harm := len(c.accepted()) > 0 || granted[fieldUnlisted]
+	// Consent to a repetition accepts no harm to traffic.
+	isHarm := func(text string) bool {
+		return !slices.ContainsFunc(c.plan.Zones, func(z plan.ZoneChange) bool { return z.Repeat == text })
+	}
+	harm := slices.ContainsFunc(c.accepted(), isHarm) || granted[fieldUnlisted]
 	return c.noteRefusal(safe, send(grant{disruption: harm || granted[fieldDisruption], impact: harm}))
 }
 
@@ -217,20 +216,20 @@ func (c *consent) noteRefusal(safe bool, err error) error {
 	if !ok {
 		return err
 	}
-	box := ""
-	switch c.refused = e.Effects; {
-	case e.Code == "rolled_back":
-		box = fieldRolledBack
-	case e.Code == "disruptive" && (safe || len(e.Effects) == 0):
-		box = fieldDisruption
+	c.refused = e.Effects
+	disruptive := e.Code == "disruptive" && (safe || len(e.Effects) == 0)
+	if model.PublishesAsAdmin(c.r.user) {
+		switch {
+		case e.Code == "rolled_back":
+			return errRepeatNeedsOperator
+		case disruptive:
+			return errNeedsOperator
+		}
 	}
-	if box != "" && model.PublishesAsAdmin(c.r.user) {
-		return pick(box == fieldRolledBack, errRepeatNeedsOperator, errNeedsOperator)
-	}
-	if box != "" && !c.asked(box) {
-		c.r.PostForm.Add(fieldAsked, box)
-		c.r.PostForm.Del(box) // it may have been ticked for another method
-		c.missing = append(c.missing, box)
+	if disruptive && !c.asked(fieldDisruption) {
+		c.r.PostForm.Add(fieldAsked, fieldDisruption)
+		c.r.PostForm.Del(fieldDisruption) // it may have been ticked for another method
+		c.missing = append(c.missing, fieldDisruption)
 	}
 	return pick(len(c.missing)+len(c.refused) > 0, error(errUnaccepted), err)
 }
@@ -239,7 +238,7 @@ func (c *consent) noteRefusal(safe bool, err error) error {
 // methods is safe.
 func (c *consent) addBoxes(f *form.Form) {
 	f.Section("", "")
-	for _, box := range []string{fieldDisruption, fieldRolledBack, fieldUnlisted} {
+	for _, box := range []string{fieldDisruption, fieldUnlisted} {
 		chooses := f.Field("method") != nil
 		forSafe, forOthers := c.needs(box, true), chooses && c.needs(box, false)
 		if !forSafe && !forOthers {

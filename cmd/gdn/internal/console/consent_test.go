@@ -261,7 +261,8 @@ func TestReviewWithoutANodeToReplay(t *testing.T) {
 
 		s.get("/policy").submit("policy", "require_replay", "on").want(303)
 		s.Edit("www A 192.0.2.1 ; proxied", "a TXT text", "b TXT text")
-		s.get("/review").submit("publish").follow().want(200, ">Queued<", "No node could replay the change").submit("cancel").want(303)
+		queued := s.get("/review").submit("publish").follow().want(200, ">Queued<", "No node could replay the change")
+		s.get(queued.path + "/undo").submit("undo").want(303)
 		s.get("/review").submit("publish", "method", "direct").want(200, `id="publish-accept_unlisted-note"`).
 			submit("publish", "accept_unlisted", "on").follow().want(200, "Version 3 is live")
 	})
@@ -278,10 +279,10 @@ func TestRefusalsAddTheirConsentToTheForm(t *testing.T) {
 		s.refuse("/v1/config/apply", 1, 409, `{"status":409,"code":"disruptive"}`)
 		review = review.accept("publish", 1, "method", "safe", "accept_disruption", "on").want(200, "Effect 0123abcd:5%", `id="publish-accept_disruption-note"`)
 		review.submit("publish").want(200, "Nothing was published")
-		s.refuse("/v1/config/apply", 1, 409, `{"status":409,"code":"rolled_back"}`)
-		review = review.submit("publish", "accept_disruption", "on").want(200, `id="publish-accept_rolled_back-note"`)
+		s.refuse("/v1/config/apply", 1, 409, `{"status":409,"code":"rolled_back","effects":[{"id":"4567abcd","accept":"4567abcd","kind":"repeat","harmful":true}]}`)
+		review = review.submit("publish", "accept_disruption", "on").want(200, "Nothing was published").wantBoxes("publish", 2, 1)
 		s.wantLive(1)
-		s.outcome(review.submit("publish", "accept_rolled_back", "on")).want(200, ">Served<", "0123abcd:5%", ">Disruption<", ">Rolled-back edit<")
+		s.outcome(review.accept("publish", 2)).want(200, ">Served<", "0123abcd:5%", "4567abcd", ">Disruption<")
 	})
 }
 
@@ -325,20 +326,34 @@ func TestTrialFindingCanBeAccepted(t *testing.T) {
 	})
 }
 
-func TestRevertTakesTheSafePath(t *testing.T) {
+func TestUndoTakesTheSafePath(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		s.Edit("www A 192.0.2.1 ; proxied", "api A 192.0.2.2")
 		added := s.outcome(s.get("/review").submit("publish"))
-		unused := s.get(added.path+"/revert").wantBoxes("revert", 0, 0)
+		unused := s.get(added.path+"/undo").wantBoxes("undo", 0, 0)
 		for range 5 {
 			must(s.Nodes[0].Lookup("api.example.com", dns.TypeA))
 		}
-		refused := unused.submit("revert", "message", "kept").want(200, "Nothing was published", "Harm predicted", `value="kept"`, "!I accept that").wantBoxes("revert", 1, 0)
+		refused := unused.submit("undo", "message", "kept").want(200, "Nothing was published", "Harm predicted", `value="kept"`, "!I accept that").wantBoxes("undo", 1, 0)
 		s.wantLive(2)
-		s.outcome(refused.accept("revert", 1)).want(200, "Revert of example.com", ">Served<", "Safe: direct", "Accepted effects")
+		s.outcome(refused.accept("undo", 1)).want(200, "Undo of example.com", ">Served<", "Safe: direct", "Accepted effects")
 
 		s.Edit("www A 192.0.2.1 ; proxied", "api A 192.0.2.2")
-		again := s.get("/review").submit("publish").want(200, `id="publish-accept_rolled_back-note"`)
-		s.outcome(again.submit("publish", "accept_rolled_back", "on")).want(200, ">Served<", ">Rolled-back edit<")
+		again := s.get("/review").replayed().wantBoxes("publish", 1, 0).submit("publish").want(200, "Nothing was published", "edit that was rolled back")
+		s.outcome(again.accept("publish", 1)).want(200, ">Served<", "Accepted effects")
+	})
+}
+
+func TestTimelineListsARollbackThatATrialConfirmed(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.Edit("www A 192.0.2.1 ; proxied", "a TXT text")
+		s.outcome(s.get("/review").submit("publish"))
+		trial := &client.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(client.Duration(time.Minute))}
+		started := must(s.API.Rollback(t.Context(), client.RollbackRequest{Version: 1, Message: "tried first", AcceptDisruption: true, Rollout: trial}))
+		time.Sleep(2 * time.Minute)
+		if ro := must(s.API.Rollout(t.Context(), started.Rollout.ID)); ro.State != "confirmed" {
+			t.Fatalf("the rollback is %s", ro.State)
+		}
+		s.get(example+"/history").want(200, "/changes/v2-v1?", "a: removed TXT", "tried first", ">Undone<")
 	})
 }

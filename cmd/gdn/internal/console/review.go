@@ -107,7 +107,8 @@ func review(r *request) error {
 	if err != nil {
 		return err
 	}
-	c := &consent{r: r, plan: p, run: r.replayOf(p.PlanHash), requireReplay: cluster.RequireReplay != ""}
+	c := &consent{r: r, plan: p, requireReplay: cluster.RequireReplay != ""}
+	c.run = func() (*client.Impact, error) { return c.replaySelected(p.PlanHash) }
 	if err := c.loadFindings(); err != nil {
 		return err
 	}
@@ -150,7 +151,7 @@ func review(r *request) error {
 
 // apply sends in with the user's consent. It sets in.Queue if a rollout has only just started.
 func (r *request) apply(in *client.ApplyRequest, g grant) (*client.ApplyResult, error) {
-	in.Accept, in.AcceptDisruption, in.AcceptRolledBack = pick(len(g.effects) > 0, &g.effects, nil), g.disruption, g.rolledBack
+	in.Accept, in.AcceptDisruption = pick(len(g.effects) > 0, &g.effects, nil), g.disruption
 	if in.Rollout != nil {
 		in.Rollout.AcceptImpact = g.impact
 	}
@@ -219,24 +220,26 @@ const codePlanChanged = "plan_changed"
 
 var errPlanChanged = &client.Error{Status: http.StatusConflict, Code: codePlanChanged, Detail: "The configuration has changed. Reload the page to review it."}
 
-// replayOf returns a function that replays the selected zones, whose plan must still have this hash.
-func (r *request) replayOf(hash string) func() (*client.Impact, error) {
-	return func() (*client.Impact, error) {
-		p, err := r.api.PlanImpact(r.ctx, r.planOptions())
-		switch {
-		case err != nil:
-			return nil, err
-		case p.PlanHash != hash:
-			return nil, errPlanChanged
-		}
-		return p.Impact, nil
+// replaySelected replays the selected zones, whose plan must still have this hash. It sets c.plan if
+// the request has none.
+func (c *consent) replaySelected(hash string) (*client.Impact, error) {
+	p, err := c.r.api.PlanImpact(c.r.ctx, c.r.planOptions())
+	switch {
+	case err != nil:
+		return nil, err
+	case p.PlanHash != hash:
+		return nil, errPlanChanged
 	}
+	c.plan = cmp.Or(c.plan, p)
+	return p.Impact, nil
 }
 
 // replay responds with the impact of the reviewed plan, and with the boxes for the page's form.
 func replay(r *request) error {
-	c := &consent{r: r, run: r.replayOf(r.PostForm.Get("hash"))}
+	c := &consent{r: r}
+	c.run = func() (*client.Impact, error) { return c.replaySelected(r.PostForm.Get("hash")) }
 	c.replay()
+	c.plan = cmp.Or(c.plan, new(client.Plan))
 	return r.render(http.StatusOK, templ.Join(replayView(c), effectBoxes(c, templ.Attributes{"hx-swap-oob": "true"})))
 }
 

@@ -77,8 +77,9 @@ func routes() []route {
 		{"/zones/{zone}/settings", viewer, editor, editSettings},
 
 		{"/changes", signedIn, operator, listChanges},
-		{"/changes/{change}", signedIn, signedIn, showChange},
-		{"/changes/{change}/revert", signedIn, signedIn, revertChange},
+		{"/changes/{change}", signedIn, nobody, showChange},
+		{"/changes/{change}/undo", signedIn, signedIn, undoEntry},
+		{"/changes/{change}/revert", signedIn, signedIn, undoEntry}, // its URL in earlier releases
 
 		{"/members", admin, admin, listMembers},
 		{"/invitations", signedIn, signedIn, listInvitations},

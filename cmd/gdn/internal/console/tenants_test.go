@@ -173,15 +173,15 @@ func TestAdminPublishesFromTheConsole(t *testing.T) {
 		refused := review.submit("publish", "method", "direct", "accept_disruption", "on", "asked", "accept_disruption").want(200, "Nothing was published", "!edge-1")
 		s.wantLive(1)
 		accept := regexp.MustCompile(`name="accept" value="([^"]+)"`).FindStringSubmatch(refused.body)[1]
-		published := s.outcome(refused.submit("publish", "accept", html.UnescapeString(accept))).want(200, "Safe: direct", "Revert…", "!Open the rollout")
+		published := s.outcome(refused.submit("publish", "accept", html.UnescapeString(accept))).want(200, "Safe: direct", "Undo…", "!Open the rollout")
 		s.wantLive(2)
-		s.outcome(admin.get(published.path+"/revert").submit("revert")).want(200, "Revert of example.com")
+		s.outcome(admin.get(published.path+"/undo").submit("undo")).want(200, "Undo of example.com")
 		s.wantLive(3)
 
 		s.block(`http.path == "/unused"`)
 		s.outcome(admin.get("/review").submit("publish"))
 		must(s.API.Rollback(ctx, client.RollbackRequest{Version: 3, AcceptDisruption: true}))
-		admin.get("/review").want(200, "!I accept that this repeats").submit("publish").want(200, "Only an operator can repeat")
+		admin.get("/review").want(200, "!published again").submit("publish").want(200, "Only an operator can repeat")
 		operator.get("/workspaces/"+workspace).submit("workspace", "admin_publish", "").want(303)
 		admin.get("/review").want(403, "An operator can turn that on")
 	})

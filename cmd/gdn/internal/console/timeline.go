@@ -61,7 +61,12 @@ func (r *request) entry() (*client.TimelineEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &page.Items[0], nil
+	e := &page.Items[0]
+	// Only the change itself has the edits that stand in for a missing diff.
+	if e.Change != nil && len(e.Diff) == 0 {
+		e.Change, err = r.api.Change(r.ctx, e.ID)
+	}
+	return e, err
 }
 
 // entryURL returns the page of an entry that the request has read, or a page below it.

@@ -232,7 +232,7 @@ step("an operator reverts a trial, and rolls back a zone", async () => {
   await resolves("example.org", "192.0.2.41");
 });
 
-step("a tenant follows a queued change, and an operator reverts it", async () => {
+step("a tenant follows a queued change, and an operator undoes it", async () => {
   await operator.open("/changes");
   await operator.fill({ Reason: markup });
   await operator.click("Freeze publishing");
@@ -252,10 +252,13 @@ step("a tenant follows a queued change, and an operator reverts it", async () =>
   await tenant.page.getByText("A change is").waitFor({ state: "detached" });
   await operator.page.goto(change);
   await operator.sees("6 of 6 nodes");
-  await operator.click("Revert…");
+  await operator.open(`${new URL(change).pathname.replace("/console", "")}/revert`);
   await operator.inspect("revert");
-  await operator.click("Revert");
-  await operator.sees("Revert of example.com");
+  await operator.click("Back to the change");
+  await operator.click("Undo…");
+  await operator.inspect("undo");
+  await operator.click("Undo");
+  await operator.sees("Undo of example.com");
   await operator.sees("Served", "#state");
 });
 
@@ -265,7 +268,7 @@ step("an operator accepts an effect and publishes safely", async () => {
   await visit("/search");
   await operator.open("/review?zone=example.com");
   await operator.page.getByRole("checkbox", { name: "blocked by custom rule 1" }).check();
-  for (const box of await operator.field("I accept that this repeats an edit that was rolled back").all()) await box.check();
+  for (const box of await operator.page.getByRole("checkbox", { name: "an edit that was rolled back" }).all()) await box.check();
   await operator.click("Publish 1 zone");
   await operator.sees("Served", "#state");
   await operator.sees("Accepted effects");
