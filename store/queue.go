@@ -100,7 +100,7 @@ func (q querier) checkQueueLimits(ctx context.Context, c *change.Change) error {
 	switch {
 	case err != nil:
 		return err
-	case c.Priority() == change.PriorityOperator: // tenants must not be able to lock an operator out
+	case c.Priority() >= change.PriorityOperator: // tenants must not be able to lock an operator out
 		return nil
 	case own >= change.MaxOpenWorkspace:
 		return &change.LimitError{Code: "queue_full", RetryAfter: 10 * time.Second, Message: fmt.Sprintf(

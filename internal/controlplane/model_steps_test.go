@@ -139,16 +139,19 @@ func (s *simulation) applyDraft(m choice) {
 	case 1:
 		r.Safe = true
 	}
-	s.sendApply(r)
+	idle := s.openRollout() == nil
+	if c, _ := s.sendApply(r); r.Rollout != nil && idle && s.openRollout() == nil && c != nil && c.State == change.Queued {
+		s.failf("the hotfix waits, although no rollout is open: %v", c.Reason)
+	}
 }
 
-func (s *simulation) sendApply(r publish.Submission) error {
+func (s *simulation) sendApply(r publish.Submission) (*change.Change, error) {
 	res, c, err := s.plane.Publish().Applier.Submit(s.t.Context(), s.operator, r)
 	s.logf("the operator applies %v, safe %t, override %t: v%d %s %v", r.Scope, r.Safe, r.Rollout != nil, res.Version, res.Reason, err)
 	if err == nil && c == nil && res.Reason != publish.ReasonNoChanges {
 		s.add(&request{id: fmt.Sprint("v", res.Version), zones: modelZones, writes: s.pendingIn(modelZones), version: res.Version, generation: res.Generation})
 	}
-	return err
+	return c, err
 }
 
 // automatic saves a draft, and turns automatic publishing on for a moment.
@@ -225,8 +228,8 @@ func (s *simulation) undo(m choice) {
 	if res.Action != undo.Revert {
 		s.failf("%s is live, but its undo did %s", target.id, res.Action)
 	}
-	if why := res.Change.Reason; idle && why != nil && why.Code == change.CodeFrozen {
-		s.failf("the operator's undo waits: %v", why)
+	if res.Change.State == change.Queued && idle && s.openRollout() == nil {
+		s.failf("the operator's undo waits, although no rollout is open: %v", res.Change.Reason)
 	}
 }
 
@@ -351,5 +354,6 @@ func (s *simulation) restore(m choice) {
 	}
 	var r publish.Submission
 	r.AcceptDisruption, r.Rollout = true, &control.RolloutRequest{Mode: control.RolloutDirect, Override: "recovery"}
-	s.must("the apply after a recovery", s.sendApply(r))
+	_, err = s.sendApply(r)
+	s.must("the apply after a recovery", err)
 }

@@ -56,7 +56,8 @@ func (s Standing) PausedUntil() time.Time {
 const (
 	PriorityNormal   = iota
 	PriorityRetry    // it has already waited for its turn once
-	PriorityOperator // an operator's apply or rollback
+	PriorityOperator // an operator's apply
+	PriorityUndo     // an operator's rollback or revert
 	PriorityUrgent
 )
 
@@ -65,6 +66,8 @@ func (c *Change) Priority() int {
 	switch {
 	case c.Urgent:
 		return PriorityUrgent
+	case c.Author.Operator && c.IsUndo():
+		return PriorityUndo
 	case c.Author.Operator && c.Kind != KindOps:
 		return PriorityOperator
 	case c.Group != "":

@@ -147,7 +147,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 		build.ConcealPlan(res.Plan)
 		build.HideRepeats(res.Plan, p)
 	}
-	if c.Priority() == change.PriorityOperator { // it will not wait for older changes
+	if c.Priority() >= change.PriorityOperator { // it will not wait for older changes
 		if err := s.queue.overtake(ctx, &mg.draft); err != nil {
 			return res, err
 		}

@@ -149,8 +149,14 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 	coordinated := func(c *change.Change) bool {
 		return cmp.Or(rollout.RequestOf(c).Mode, settings.Rollout) == rollout.RolloutCoordinated
 	}
-	held := func(c *change.Change) bool { return blocked(c) || frozen(c) || settling && !c.Urgent && !awaited(c) }
-	return b.Next(now, held, coordinated), open, nil
+	held := func(c *change.Change) bool {
+		waitsForVerdict := settling && !c.Urgent && !awaited(c)
+		return blocked(c) || waitsForVerdict
+	}
+	// A frozen change does not hold back the later ones of its zone that may pass the freeze.
+	thawed := *b
+	thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), frozen)
+	return thawed.Next(now, held, coordinated), open, nil
 }
 
 // reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it
