@@ -68,6 +68,8 @@ var sentinels = []struct {
 	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy; try again."},
 	{dberr.ErrReadOnly, http.StatusServiceUnavailable, "database_read_only", "The database is a standby or is read-only; try again when its primary is available."},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout", "The request took too long; try again."},
+	{dberr.ErrUnavailable, http.StatusServiceUnavailable, "database_unavailable", "The connection to the database failed; try again. " +
+		"A write may have taken effect, so repeat it with the same Idempotency-Key, or check its result first."},
 }
 
 // failure converts err to a problem document. An unrecognized error becomes a generic 500 that does

@@ -43,6 +43,14 @@ func newConnector(cfg *pgx.ConnConfig, idle time.Duration, options []stdlib.Opti
 func (c *connector) Driver() driver.Driver { return c.direct.Driver() }
 
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.connect(ctx)
+	if err != nil {
+		return nil, unavailable(err)
+	}
+	return markingConn{conn}, nil
+}
+
+func (c *connector) connect(ctx context.Context) (postgresConn, error) {
 	if c.sawPooler.Load() {
 		return c.connectPooled(ctx)
 	}
@@ -63,10 +71,10 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return conn, nil
+	return conn.(*stdlib.Conn), nil
 }
 
-func (c *connector) connectPooled(ctx context.Context) (driver.Conn, error) {
+func (c *connector) connectPooled(ctx context.Context) (postgresConn, error) {
 	conn, err := c.pooled.Connect(ctx)
 	if err != nil {
 		return nil, err
