@@ -73,7 +73,7 @@ func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 	cfg.Logger = slog.New(c.rollouts.Logs(cfg.Logger.Handler()))
 	c.cfg = cfg
 	if cfg.Migrate || strings.HasPrefix(cfg.DatabaseURL, "sqlite:") {
-		if err := MigrateAlone(ctx, cfg.DatabaseURL); err != nil {
+		if err := migrateAtStart(ctx, cfg.DatabaseURL); err != nil {
 			return nil, err
 		}
 	}

@@ -3,6 +3,7 @@ package controlhost
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -24,48 +25,83 @@ func Migrate(ctx context.Context, rawURL string) error {
 var ErrOlderPlane = errors.New("an older control plane is running on this database, and a migration would make it serve wrong data; " +
 	"stop every control plane and try again, nodes keep serving meanwhile")
 
-// leaseWait is longer than the lease that a crashed control plane leaves behind.
-const leaseWait = DefaultLease + 2*time.Second
+const (
+	// leaseWait is longer than the lease that a crashed control plane leaves behind.
+	leaseWait = DefaultLease + 2*time.Second
+	// takeoverWait is how long the lease must stay free. When its holder stops, another control plane
+	// takes it at its next attempt. Every release tries once a second, with a timeout of 2 s.
+	takeoverWait = 4 * time.Second
+	leaseProbe   = 500 * time.Millisecond
+)
 
 // MigrateAlone is like Migrate, but returns ErrOlderPlane instead of changing the schema under a
 // running control plane.
 func MigrateAlone(ctx context.Context, rawURL string) error {
-	for deadline := time.Now().Add(leaseWait); ; {
-		running, err := olderPlaneRuns(ctx, rawURL)
-		switch {
-		case err != nil:
+	return migrateAlone(ctx, rawURL, takeoverWait)
+}
+
+// migrateAtStart is MigrateAlone for a control plane that is starting.
+func migrateAtStart(ctx context.Context, rawURL string) error {
+	if strings.HasPrefix(rawURL, "sqlite:") { // waiting would prolong the outage of a standalone server
+		return migrateAlone(ctx, rawURL, 0)
+	}
+	return MigrateAlone(ctx, rawURL)
+}
+
+func migrateAlone(ctx context.Context, rawURL string, mustStayFree time.Duration) error {
+	began := time.Now()
+	for freeSince := (time.Time{}); ; {
+		use, err := probeOlderPlanes(ctx, rawURL)
+		if err != nil {
 			return err
-		case !running:
+		}
+		switch {
+		case use == leaseHeld:
+			freeSince = time.Time{}
+		case freeSince.IsZero():
+			freeSince = time.Now()
+		}
+		switch {
+		case use == schemaNotShared, use == leaseFree && time.Since(freeSince) >= mustStayFree:
 			return Migrate(ctx, rawURL)
-		case time.Now().After(deadline):
+		case use == leaseHeld && time.Since(began) > leaseWait:
 			return ErrOlderPlane
-		case !wait.Sleep(ctx, time.Second):
+		case !wait.Sleep(ctx, leaseProbe):
 			return ctx.Err()
 		}
 	}
 }
 
-// olderPlaneRuns reports whether the schema is outdated while a process holds the coordinator's lease.
-// The control planes of every release compete for that lease, also on SQLite and behind a pooler.
-func olderPlaneRuns(ctx context.Context, rawURL string) (bool, error) {
+// databaseUse is what a probe shows about older control planes.
+type databaseUse int
+
+const (
+	schemaNotShared databaseUse = iota // no older control plane can run on this schema
+	leaseFree
+	leaseHeld
+)
+
+// probeOlderPlanes checks whether a process holds the coordinator's lease of an outdated schema. The
+// control planes of every release compete for that lease, also on SQLite and behind a pooler.
+func probeOlderPlanes(ctx context.Context, rawURL string) (databaseUse, error) {
 	db, err := store.Open(ctx, rawURL)
 	if err == nil {
-		return false, db.Close()
+		return schemaNotShared, db.Close()
 	}
 	if schema, ok := errors.AsType[*store.SchemaError](err); !ok || schema.Have == 0 || schema.Have > schema.Want {
-		return false, nil // Migrate reports a failure
+		return schemaNotShared, nil // Migrate reports a failure
 	}
 	cohort, err := sqlstore.Open(ctx, rawURL, cohortName)
 	if _, ok := errors.AsType[*sqlstore.SchemaError](err); ok {
-		return false, nil
+		return schemaNotShared, nil
 	}
 	if err != nil {
-		return false, err
+		return leaseHeld, err
 	}
 	defer cohort.Close()
 	lease, err := cohort.Acquire(ctx, "gdn migrate", barrier.MinLease)
 	if _, held := errors.AsType[*barrier.HeldError](err); held {
-		return true, nil
+		return leaseHeld, nil
 	}
 	if err == nil {
 		err = cohort.Release(ctx, lease)
@@ -73,5 +109,5 @@ func olderPlaneRuns(ctx context.Context, rawURL string) (bool, error) {
 	if errors.Is(err, barrier.ErrLost) { // another migration has released it
 		err = nil
 	}
-	return false, err
+	return leaseFree, err
 }
