@@ -27,7 +27,8 @@ const (
 var errNudged = errors.New("poll interrupted by a local state change")
 
 // Run polls the control plane until ctx is done, then returns nil. Failed polls are retried. Before it
-// returns, it converts the stored snapshots to the form that earlier releases read.
+// returns, it tells the control plane that the node is stopping, and converts the stored snapshots to
+// the form that earlier releases read.
 func (a *Agent) Run(ctx context.Context) error {
 	defer a.leaveWhole()
 	if a.cfg.Build != nil {
@@ -68,7 +69,30 @@ func (a *Agent) Run(ctx context.Context) error {
 		}
 		timer.Stop()
 	}
+	a.announceStop(ctx)
 	return nil
+}
+
+// stopAckTimeout limits how long an unreachable control plane delays a stop.
+const stopAckTimeout = time.Second
+
+// announceStop sends a last acknowledgement, so that publishers do not wait for this node's replay.
+func (a *Agent) announceStop(ctx context.Context) {
+	a.work.Lock()
+	// Only a control plane that has announced a format asks nodes to replay.
+	mayBeAwaited := a.cfg.Build != nil && a.ackFormat != 0
+	if mayBeAwaited {
+		a.reportAgain()
+	}
+	a.work.Unlock()
+	if !mayBeAwaited {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopAckTimeout)
+	defer cancel()
+	if err := a.deliverAck(ctx, true); err != nil {
+		a.log.Info("could not tell the control plane that this node is stopping", "error", err)
+	}
 }
 
 // tellStale updates the status and queues an acknowledgement if the node became stale or fresh.
@@ -272,17 +296,25 @@ func (a *Agent) reportAgain() {
 }
 
 func (a *Agent) sendAck(ctx context.Context) {
+	if err := a.deliverAck(ctx, false); err != nil {
+		a.log.Warn("could not send acknowledgement to the control plane; will retry", "error", err)
+	}
+}
+
+// deliverAck sends the pending acknowledgement, if any.
+func (a *Agent) deliverAck(ctx context.Context, stopping bool) error {
 	a.work.Lock()
 	defer a.work.Unlock()
 	pending := a.pending
 	if pending == nil {
-		return
+		return nil
 	}
 	ack := *pending
 	a.acks++
 	ack.Sequence = a.acks
 	ack.Freshness = a.fresh.word(a.cfg.Now())
 	ack.Purged = a.purged()
+	ack.Stopping = stopping
 	a.work.Unlock()
 	if a.cfg.Pools != nil {
 		ack.Pools = a.cfg.Pools()
@@ -290,11 +322,11 @@ func (a *Agent) sendAck(ctx context.Context) {
 	err := a.cfg.Source.Ack(ctx, ack)
 	a.work.Lock()
 	if err != nil {
-		a.log.Warn("could not send acknowledgement to the control plane; will retry", "error", err)
-		return
+		return err
 	}
 	if a.pending == pending {
 		a.pending = nil
 	}
 	a.toldStale = ack.Freshness == "stale"
+	return nil
 }

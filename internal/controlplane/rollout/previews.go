@@ -30,6 +30,7 @@ const (
 	previewTimeout  = 6 * time.Second
 	previewLifetime = 2 * time.Minute
 	previewPoll     = 50 * time.Millisecond
+	stoppedPoll     = 500 * time.Millisecond
 )
 
 // Previews has nodes replay recent traffic against a change that is not published.
@@ -211,6 +212,9 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 			members[i].Missing = fmt.Sprintf("was not asked: the limit is %d nodes", limit)
 		default:
 			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
+			if n.Acked.Stopping {
+				members[i].Missing = "has stopped"
+			}
 		}
 	}
 	preview := seal.Preview{ID: o.ID, IssuedAt: s.clock.Now()}
@@ -219,7 +223,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 	if err != nil {
 		return nil, err
 	}
-	reports, err := s.collect(ctx, o, signed)
+	reports, err := s.collect(ctx, o, signed, nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +236,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 }
 
 // collect stores a preview until its nodes have reported or time runs out. One with a bake stays.
-func (s *Previews) collect(ctx context.Context, o Observation, signed string) (map[string]EvidenceReport, error) {
+func (s *Previews) collect(ctx context.Context, o Observation, signed string, nodes []model.Node) (map[string]EvidenceReport, error) {
 	if err := s.store.AddPreview(ctx, o, signed); err != nil {
 		return nil, err
 	}
@@ -247,12 +251,20 @@ func (s *Previews) collect(ctx context.Context, o Observation, signed string) (m
 		return nil, err
 	}
 	began, limit := time.Now(), previewTimeout+time.Duration(len(signed)>>20)*time.Second
+	stopped, stoppedAt := stoppedNodes(nodes), began
 	for pause := previewPoll / 8; wait.Sleep(ctx, pause); pause = min(pause*3/2, previewPoll) {
 		_, reports, err := s.store.ObservedEvidence(ctx, o.ID)
 		if err != nil {
 			return nil, err
 		}
-		if s.laggards.enough(o.Nodes, reports, time.Since(began), limit) {
+		if time.Since(stoppedAt) >= stoppedPoll { // a node may stop after it was asked
+			nodes, err = s.nodes.Active(ctx)
+			if err != nil {
+				return nil, err
+			}
+			stopped, stoppedAt = stoppedNodes(nodes), time.Now()
+		}
+		if s.laggards.enough(o.Nodes, stopped, reports, time.Since(began), limit) {
 			return reports, nil
 		}
 	}

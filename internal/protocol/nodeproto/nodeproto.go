@@ -100,6 +100,8 @@ type Ack struct {
 	Build *Build `json:"build,omitempty"`
 	// FailedHosts is nil if every TLS host of the served snapshot is loaded.
 	FailedHosts *FailedHosts `json:"failed_hosts,omitempty"`
+	// Stopping is set in the last acknowledgement of a process that stops or hands over.
+	Stopping bool `json:"stopping,omitzero" doc:"Whether the process is stopping. Previews then do not wait for the node."`
 }
 
 // Fingerprint identifies an artefact by its envelope, without reading the payload.

@@ -243,3 +243,30 @@ func TestOneFailedRequestDoesNotHoldTheTrialForItsWindow(t *testing.T) {
 		}
 	})
 }
+
+func TestStoppedNodeDoesNotDelayChanges(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 2)
+		p := f.pipelines(1)[0]
+		send := func(name string) time.Duration {
+			began := time.Now()
+			if c := p.send(changeSet(op("add", name, "TXT", "text"))); c.Version == 0 {
+				t.Fatalf("the change is not published: %+v", c)
+			}
+			return time.Since(began)
+		}
+		p.publish(changeSet(op("add", "a", "TXT", "text")))
+		f.Nodes[1].Stop()
+		if took := send("b"); took > time.Second {
+			t.Errorf("beside a stopped node, a change took %s of virtual time", took)
+		}
+
+		// After its restart, the node's replay counts again.
+		f.Nodes[1].Start()
+		p.publish(changeSet(op("add", "c", "TXT", "text")))
+		f.Disconnect("edge-2")
+		if took := send("d"); took < 5*time.Second {
+			t.Errorf("a change waited only %s for a running node", took)
+		}
+	})
+}
