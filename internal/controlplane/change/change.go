@@ -73,6 +73,8 @@ type Change struct {
 	// Only a Backlog sets these fields.
 	Revoked bool // the author may no longer publish
 	Size    int  // of the content, in bytes
+	// Waived marks a copy that is evaluated without its author's blanket consent; see Backlog.Waiving.
+	Waived bool
 }
 
 // New returns a queued change without zones.

@@ -151,3 +151,23 @@ func (b *Backlog) fitTogether(first, c *Change) bool {
 func (c *Change) sharesZoneWith(other *Change) bool {
 	return other == nil || c.Kind == KindOps && other.Kind == KindOps && c.Consent == other.Consent && slices.Equal(c.Accept, other.Accept)
 }
+
+// Waiving returns a copy of the backlog whose change sets with blanket consent are safe changes
+// instead. They can then share a version and a zone with safe ones, because no consent is left that
+// could cover another author's change. It returns nil unless both kinds are queued.
+func (b *Backlog) Waiving() *Backlog {
+	isSafe := func(c *Change) bool { return c.State == Queued && c.Safe }
+	canWaive := func(c *Change) bool { return c.State == Queued && c.Kind == KindOps && !c.Safe }
+	if !slices.ContainsFunc(b.Changes, isSafe) || !slices.ContainsFunc(b.Changes, canWaive) {
+		return nil
+	}
+	waiving := &Backlog{Workspaces: b.Workspaces, Freeze: b.Freeze}
+	for _, original := range b.Changes {
+		c := new(*original)
+		if canWaive(c) {
+			c.Waived, c.Safe, c.Consent.Disruption = true, true, false
+		}
+		waiving.Changes = append(waiving.Changes, c)
+	}
+	return waiving
+}

@@ -72,13 +72,18 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 		if err == nil && slices.Equal(without(batch, left), mg.changes) {
 			var more verdicts
 			more, err = m.replay(ctx, a.method, mg)
+			if err == nil && len(more) == 0 {
+				mg.spareWaived(left)
+			}
 			maps.Copy(left, more)
 		}
 		if err != nil {
 			return nil, err
 		}
 		for c, why := range left {
-			if why != nil {
+			if c.Waived { // its own consent may be enough
+				left[c] = nil
+			} else if why != nil {
 				decide(c, why, why.Code == rollout.CodeImpactUnknown)
 			}
 		}

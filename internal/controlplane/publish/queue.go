@@ -96,13 +96,14 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	if err != nil {
 		return round{}, err
 	}
-	batch, open, err := q.nextBatch(ctx, backlog)
+	next, open, err := q.nextBatch(ctx, backlog)
 	if err != nil {
 		return round{}, err
 	}
+	batch := next.batch
 	r := round{queued: map[string]bool{}, moving: len(batch) > 0}
 	if r.moving {
-		if failure := q.publish(ctx, sum.Turn, backlog, batch, open, urgent); failure != nil {
+		if failure := q.publish(ctx, sum.Turn, next, open, urgent); failure != nil {
 			if err := q.setAside(ctx, batch, failure); err != nil {
 				return round{}, errors.Join(failure, err)
 			}
@@ -111,7 +112,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 			}
 		}
 	}
-	for _, c := range backlog.Changes {
+	for _, c := range next.backlog.Changes {
 		r.queued[c.ID] = c.State == change.Queued
 	}
 	return r, nil
@@ -119,7 +120,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 
 // nextBatch brings the backlog up to date and chooses the changes for the next version. It also
 // returns the open rollout, if any.
-func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*change.Change, open *barrier.Rollout, err error) {
+func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice, open *barrier.Rollout, err error) {
 	// The backlog is older than this read, so any other rollout that it mentions has ended.
 	open, isRollback, err := q.rollouts.InProgress(ctx)
 	if err != nil {
@@ -153,10 +154,23 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (batch []*chan
 		waitsForVerdict := settling && !c.Urgent && !awaited(c)
 		return blocked(c) || waitsForVerdict
 	}
-	// A frozen change does not hold back the later ones of its zone that may pass the freeze.
-	thawed := *b
-	thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), frozen)
-	return thawed.Next(now, held, coordinated), open, nil
+	choose := func(b *change.Backlog) *choice {
+		// A frozen change does not hold back the later ones of its zone that may pass the freeze.
+		thawed := *b
+		thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), frozen)
+		return &choice{backlog: b, batch: thawed.Next(now, held, coordinated)}
+	}
+	next = choose(b)
+	everyVersionHasTrial := settings.Rollout == rollout.RolloutCoordinated && settings.ConfirmWindow > 0
+	if !everyVersionHasTrial || len(next.batch) == 0 {
+		return next, open, nil
+	}
+	if waiving := b.Waiving(); waiving != nil {
+		if wider := choose(waiving); len(wider.batch) > len(next.batch) {
+			next.wider = wider
+		}
+	}
+	return next, open, nil
 }
 
 // reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it
@@ -208,17 +222,14 @@ func (q *Queue) update(ctx context.Context, changes []*change.Change) error {
 
 // publish takes the turn and tries to publish a batch. A lost race is not an error: the changes stay
 // in the queue. They also do if urgent is closed before they are ready.
-func (q *Queue) publish(ctx context.Context, seen change.Turn, b *change.Backlog, batch []*change.Change, open *barrier.Rollout, urgent <-chan struct{}) error {
-	id := turn.NewHolder(batch[0].Urgent)
+func (q *Queue) publish(ctx context.Context, seen change.Turn, next *choice, open *barrier.Rollout, urgent <-chan struct{}) error {
+	id := turn.NewHolder(next.batch[0].Urgent)
 	t, err := q.turns.Take(ctx, id, seen)
 	if t == nil {
 		return err
 	}
 	defer t.End()
-	if err := q.store.LoadContent(ctx, batch); err != nil {
-		return err
-	}
-	a, err := q.prepareUntil(ctx, urgent, batch)
+	a, err := q.prepareChoice(ctx, urgent, next)
 	if a == nil || err != nil {
 		return err
 	}
@@ -231,7 +242,7 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, b *change.Backlog
 	if held, err := q.store.KeepTurn(ctx, id); !held {
 		return err
 	}
-	if err := q.findOvertaken(ctx, &a.merged.draft, b.OlderThan(a.merged.changes)); err != nil {
+	if err := q.findOvertaken(ctx, &a.merged.draft, next.backlog.OlderThan(a.merged.changes)); err != nil {
 		return err
 	}
 	err = q.merger.publish(ctx, a, q.store.Committer(a.merged.changes, a.merged.overtaken))
@@ -245,8 +256,11 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, b *change.Backlog
 	return err
 }
 
-// prepareUntil prepares a batch. It returns nil if it gives way to an urgent change.
+// prepareUntil loads and prepares a batch. It returns nil if it gives way to an urgent change.
 func (q *Queue) prepareUntil(ctx context.Context, urgent <-chan struct{}, batch []*change.Change) (*attempt, error) {
+	if err := q.store.LoadContent(ctx, batch); err != nil {
+		return nil, err
+	}
 	if batch[0].Urgent {
 		return q.merger.prepare(ctx, batch)
 	}
