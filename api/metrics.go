@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -23,6 +24,9 @@ import (
 // able to overload the database.
 const fleetAge = 10 * time.Second
 
+// scraper reads for the collectors, because scrapes are unauthenticated.
+var scraper = control.Principal{UserID: "metrics", Operator: true}
+
 // metrics holds a handler's Prometheus collectors.
 type metrics struct {
 	handler   http.Handler
@@ -35,7 +39,7 @@ type metrics struct {
 	polls     [4]prometheus.Counter // current, artefact, ahead, refused
 }
 
-func newMetrics(reg *prometheus.Registry, plane *controlplane.Plane, now func() time.Time) (*metrics, error) {
+func newMetrics(reg *prometheus.Registry, plane *controlplane.Plane, now func() time.Time, log *slog.Logger) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "guardyn_http_requests_total", Help: "Requests other than polls, by route and status.",
@@ -72,6 +76,7 @@ func newMetrics(reg *prometheus.Registry, plane *controlplane.Plane, now func() 
 	}
 	for _, c := range []prometheus.Collector{
 		m.requests, m.seconds, m.applies, m.rollbacks, m.refusals, m.updates, polls, &stats{plane: plane, now: now},
+		&queueStats{status: plane.Status(), now: now, log: log},
 	} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("metrics: %w", err)
@@ -197,8 +202,7 @@ func (s *stats) nodes() (fleet, behind float64, err error) {
 	if now := s.now(); s.at.IsZero() || now.Sub(s.at) >= fleetAge {
 		ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 		defer cancel()
-		// Scrapes are unauthenticated, so use an internal operator principal.
-		nodes, err := s.plane.Fleet().Nodes.ListNodes(ctx, control.Principal{UserID: "metrics", Operator: true})
+		nodes, err := s.plane.Fleet().Nodes.ListNodes(ctx, scraper)
 		s.at, s.err, s.fleet, s.behind = now, err, float64(len(nodes)), 0
 		for _, n := range nodes {
 			if n.GenerationsBehind == nil || *n.GenerationsBehind > 0 {

@@ -118,6 +118,9 @@ func configStatusOf(st status.StatusReport, err error) (ConfigStatus, error) {
 		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress, st.Problems),
 		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving}, Problems: runtimeProblemsOf(st.Problems),
 	}
+	if r := st.Reactivation; r != nil {
+		out.Live.Reactivated, out.Live.ReactivatedBy = true, r.By
+	}
 	if st.NotServed != nil {
 		out.NotServed = &NotServed{Problems: problemsOf(st.NotServed.Problems)}
 	}
@@ -142,7 +145,10 @@ func (c *call) plan(build func(context.Context, control.Principal, control.PlanR
 	}
 	out := planOf(report.Plan, report.Live)
 	out.Ahead, out.Impact, out.SafeOnly = aheadOf(report.Ahead), report.Impact, model.PublishesAsAdmin(c.principal)
-	return out, nil
+	if report.Ahead != nil {
+		out.Ahead.UnfinishedChanges, err = c.h.plane.Status().LostChanges(c.r.Context(), report.Ahead)
+	}
+	return out, err
 }
 
 func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -20,7 +22,7 @@ func (h *Handler) doctorRoutes() []*route {
 		}, h.zoneEndpoints),
 		read(route{
 			pattern: "/v1/installation", access: forOperators,
-			summary: "Check the control plane's readiness, clocks and ACME account",
+			summary: "Check the control plane's readiness, clocks, queue and ACME account",
 		}, h.installation),
 	}
 }
@@ -56,6 +58,7 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 		out.Nodes = append(out.Nodes, client.InstallationNode(n))
 	}
 	out.Problems = h.readiness(ctx)
+	out.Queue = h.installationQueue(ctx, c.principal)
 	if h.checkACME != nil {
 		ctx, cancel := context.WithTimeout(ctx, acmeCheckTimeout)
 		defer cancel()
@@ -63,4 +66,27 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 	}
 	out.Time, out.DatabaseTime = diagnosis.Clocks()
 	return out, nil
+}
+
+// installationQueue returns nil if the store has no queue.
+func (h *Handler) installationQueue(ctx context.Context, p control.Principal) *client.InstallationQueue {
+	q, err := h.plane.Status().Queue(ctx, p)
+	if errors.Is(err, control.ErrStoreUnsupported) {
+		return nil
+	}
+	if err != nil {
+		h.log.Error("could not read the queue of changes", "error", err)
+		return &client.InstallationQueue{Unreadable: true}
+	}
+	out := &client.InstallationQueue{
+		Freeze:     client.Freeze{Frozen: q.Freeze.Active(), Reason: q.Freeze.Reason, By: q.Freeze.By, Since: q.Freeze.Since},
+		Unfinished: q.Unfinished, Updates: len(q.Updates),
+	}
+	if len(q.Queued) > 0 {
+		out.WaitingSince = q.Queued[0].CreatedAt
+	}
+	if len(q.Updates) > 0 {
+		out.UpdatesExpireAt = q.Updates[0].CreatedAt.Add(change.MaxWait)
+	}
+	return out
 }

@@ -134,7 +134,7 @@ func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 		reg = prometheus.NewRegistry()
 	}
 	var err error
-	if h.metrics, err = newMetrics(reg, h.plane, h.now); err != nil {
+	if h.metrics, err = newMetrics(reg, h.plane, h.now, h.log); err != nil {
 		return nil, err
 	}
 	all := h.allRoutes()

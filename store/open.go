@@ -36,6 +36,7 @@ type DB struct {
 	// lastRead caches the zones from the last ReadConfiguration call.
 	lastRead   atomic.Pointer[zonesRead]
 	lastChunks chunkMemo
+	outcomes   outcomes
 	// lastAcks caches the status reports from the last ListNodes call, by node ID.
 	lastAcks atomic.Pointer[map[string]*decodedAck]
 }

@@ -87,6 +87,7 @@ func (q querier) addChange(ctx context.Context, c *change.Change) error {
 		VALUES (`+places(16, 1)+`)`,
 		c.ID, c.Workspace, zoneID, c.Author.UserID, c.Author.TokenID, c.Author.Operator, c.Urgent, textArg(c.Key), c.Digest[:],
 		timeArg(c.CreatedAt), jsonColumn{&c.Request}, string(c.State), timeArg(c.UpdatedAt), jsonColumn{c.Content}, c.Author.Admin, jsonColumn{&c.Retry})
+	q.noteEnded(&c.Progress, 1)
 	return q.identity(err)
 }
 
@@ -266,10 +267,17 @@ func (s queue) Update(ctx context.Context, changes []*change.Change, audit ...co
 	return updated, during("update changes", err)
 }
 
-// setProgress stores the progress of c if its row meets a condition. A request that failed without
+// setProgress is writeProgress for a change that the condition requires to be unfinished.
+func (q querier) setProgress(ctx context.Context, c *change.Change, condition string) (int64, error) {
+	n, err := q.writeProgress(ctx, c, condition)
+	q.noteEnded(&c.Progress, n)
+	return n, err
+}
+
+// writeProgress stores the progress of c if its row meets a condition. A request that failed without
 // a trace gives up its idempotency key, so that a retry is evaluated again. Large operations that
 // were not published are dropped, because no ceiling has limited them.
-func (q querier) setProgress(ctx context.Context, c *change.Change, condition string) (int64, error) {
+func (q querier) writeProgress(ctx context.Context, c *change.Change, condition string) (int64, error) {
 	key := c.Key
 	if c.Immediate && c.State.Final() && c.Version == 0 {
 		key = ""

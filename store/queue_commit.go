@@ -46,6 +46,7 @@ func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
 			return fmt.Errorf("%w: a change has left the queue", control.ErrConflict)
 		}
 	}
+	q.noteEnded(&to, int64(len(b.changes)))
 	if err := b.creditAuthors(ctx, q, to.Version); err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func (s queue) WasReplaced(ctx context.Context, from, to uint64) (replaced bool,
 
 func (s queue) MarkRefused(ctx context.Context, c *change.Change) error {
 	return during("update a change", s.db.write(ctx, func(q querier) error {
-		_, err := q.setProgress(ctx, c, `state = 'failed'`)
+		_, err := q.writeProgress(ctx, c, `state = 'failed'`)
 		return err
 	}))
 }
@@ -116,10 +116,11 @@ func (s queue) MarkRefused(ctx context.Context, c *change.Change) error {
 func (q querier) endLostChanges(ctx context.Context, b control.EpochBump) error {
 	why := change.Because(change.CodeHistoryLost, "the database was restored to a time when it was unfinished, so its outcome is unknown; "+
 		"check the zone, and send it again if it is missing and still wanted")
-	_, err := q.exec(bulk(ctx), `
+	n, err := q.exec(bulk(ctx), `
 		UPDATE edge.change SET state = 'failed', interrupted = FALSE, retry = $1, updated_at = $2, epoch = $3, generation = 0
 		WHERE `+isOpen+` AND NOT EXISTS (SELECT 1 FROM edge.ahead WHERE seen_at < created_at)`,
 		jsonColumn{&change.Retry{Reason: why}}, timeArg(b.Audit.At), int64(b.Epoch))
+	q.noteEnded(&change.Progress{State: change.Failed}, n)
 	return err
 }
 

@@ -224,7 +224,7 @@ func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.He
 	if ro == nil || old == nil || old.ID != ro.ID || old.State == ro.State {
 		return nil
 	}
-	q := querier{dialect: db.dialect, conn: tx}
+	q := querier{dialect: db.dialect, ended: new(endings), conn: tx}
 	err := failpoint.Hit(failpoint.DecideBegin)
 	if err == nil {
 		err = q.decide(ctx, before, after, decide)
@@ -232,6 +232,7 @@ func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.He
 	if err != nil {
 		return fmt.Errorf("move rollout %s to state %s: %w", ro.ID, ro.State, err)
 	}
+	db.outcomes.expect(q.ended.confirmed)
 	return nil
 }
 
@@ -270,6 +271,7 @@ func (q querier) decide(ctx context.Context, before, after barrier.Head,
 			if err := q.confirmChanges(ctx, d.Rollout, act.Version, d.Publish.At); err != nil {
 				return err
 			}
+			q.ended.confirmed = &confirmation{version: act.Version, at: d.Publish.At, noted: time.Now()}
 		}
 		if err := failpoint.Hit(failpoint.DecidePublished); err != nil {
 			return err

@@ -30,6 +30,7 @@ type querier struct {
 	touched *bool           // set when Revisions changes; nil outside write
 	cohort  func() CohortTx // binds the cohort to this transaction; may be nil
 	chunks  *chunkMemo      // nil outside write
+	ended   *endings        // nil outside write and DecideIn
 	conn    interface {
 		ExecContext(context.Context, string, ...any) (sql.Result, error)
 		QueryContext(context.Context, string, ...any) (*sql.Rows, error)
@@ -153,7 +154,7 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 	if err != nil {
 		return err
 	}
-	q := querier{dialect: db.dialect, touched: new(bool), chunks: &db.lastChunks, conn: tx}
+	q := querier{dialect: db.dialect, touched: new(bool), chunks: &db.lastChunks, ended: new(endings), conn: tx}
 	if db.cohort != nil {
 		q.cohort = func() CohortTx { return db.cohort(tx) }
 	}
@@ -168,8 +169,11 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 		_ = tx.Rollback() // err is more informative than a rollback failure
 		return err
 	}
-	if err = tx.Commit(); err == nil && claim != nil {
-		claim.Committed()
+	if err = tx.Commit(); err == nil {
+		db.outcomes.add(q.ended.counts)
+		if claim != nil {
+			claim.Committed()
+		}
 	}
 	if *q.touched {
 		db.hints.tell() // the commit may have succeeded despite an error

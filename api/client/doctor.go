@@ -39,6 +39,18 @@ type Installation struct {
 	Problems     []Problem          `json:"problems" doc:"The readiness checks that fail."`
 	Nodes        []InstallationNode `json:"nodes" doc:"The connected nodes, by name."`
 	ACME         *ACMEAccount       `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
+	Queue        *InstallationQueue `json:"queue,omitzero" doc:"The state of the queue of changes. Absent if the store has none, or the control plane is of an earlier release."`
+}
+
+// InstallationQueue shows whether changes are being published.
+type InstallationQueue struct {
+	Unreadable bool   `json:"unreadable,omitzero" doc:"Whether reading the queue failed. The other fields then have no meaning."`
+	Freeze     Freeze `json:"freeze" doc:"Whether publishing is frozen."`
+	// Unfinished has the same keys as the label of the metric guardyn_queue_changes.
+	Unfinished      map[string]int `json:"unfinished" doc:"The number of unfinished changes, by what they wait for."`
+	WaitingSince    time.Time      `json:"waiting_since,omitzero" doc:"When the oldest change that is not on trial was made."`
+	Updates         int            `json:"updates" doc:"The number of acknowledged dynamic updates that wait and are not on trial."`
+	UpdatesExpireAt time.Time      `json:"updates_expire_at,omitzero" doc:"When the first of those updates expires."`
 }
 
 // InstallationNode is what a connected node has reported about itself.

@@ -51,6 +51,9 @@ type LiveVersion struct {
 	KeyID       KeyID     `json:"key_id"`
 	ActivatedAt time.Time `json:"activated_at"`
 	CreatedAt   time.Time `json:"created_at"`
+	// Only a status has these fields.
+	Reactivated   bool   `json:"reactivated,omitzero" doc:"Whether the version became live after its own publication, as by a rollback or a reverted trial. Only a status reports it."`
+	ReactivatedBy string `json:"reactivated_by,omitempty" doc:"Who requested that. Absent after a reverted trial."`
 }
 
 // SecretRecipient holds the public key for encrypting TLS private keys (GET /v1/secrets/recipient).
@@ -249,6 +252,8 @@ type AheadNode struct {
 	Generation uint64    `json:"generation"`
 	Version    uint64    `json:"version"`
 	SeenAt     time.Time `json:"seen_at"`
+	// UnfinishedChanges is set only in a plan.
+	UnfinishedChanges int `json:"unfinished_changes,omitzero" doc:"The number of changes that were unfinished before the loss was detected. A recovery ends them. Only a plan reports it."`
 }
 
 // KeysReport shows which nodes trust the configured signing key.

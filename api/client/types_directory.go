@@ -92,8 +92,8 @@ type Node struct {
 	Version    uint64 `json:"version"`           // last acknowledged version, or 0
 	Generation uint64 `json:"generation"`
 	// VersionsBehind is the newest version minus the acknowledged version, or nil if the node has
-	// never acknowledged one. It stays above zero after a rollback. GenerationsBehind counts
-	// activations instead.
+	// never acknowledged one or a restore has left its version unknown. It stays above zero after a
+	// rollback. GenerationsBehind counts activations instead. Neither has a meaning if Ahead is set.
 	VersionsBehind    *uint64   `json:"versions_behind"`
 	GenerationsBehind *uint64   `json:"generations_behind"`
 	LastSeen          time.Time `json:"last_seen,omitzero"`

@@ -118,6 +118,8 @@ type Tables struct {
 	Admins publish.AdminStore
 	// Versions may be nil. The history then cannot name or select the zones of a workspace.
 	Versions history.VersionIndex
+	// Activations may be nil. The status then does not say who made an earlier version live again.
+	Activations status.ActivationReader
 	// Finder may be nil. Every status then reads all zones.
 	Finder build.ZoneFinder
 	// Problems may be nil. Runtime problems are then only those that acknowledgements show.
@@ -284,7 +286,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 		}, p.live, p.rollout.Rollouts)
 	}
 	p.status = status.New(status.Config{
-		Store: store, Cohort: cfg.Cohort, Queue: queue, Clock: clock,
+		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock,
 	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{

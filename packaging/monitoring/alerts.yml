@@ -309,6 +309,34 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is losing {{ $value }} trace spans per second."
+      - alert: GuardynQueueStalled
+        expr: max by (job) (guardyn_queue_oldest_seconds) > 1800
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A change in {{ $labels.job }} has waited in the queue for {{ $value | humanizeDuration }}."
+      - alert: GuardynPublishingFrozen
+        expr: max by (job) (guardyn_queue_frozen) == 1
+        for: 4h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Publishing in {{ $labels.job }} has been frozen for four hours."
+      - alert: GuardynUpdatesExpiring
+        expr: max by (job) (guardyn_queue_oldest_update_seconds) > 12 * 3600
+        labels: {severity: page}
+        annotations:
+          summary: "An acknowledged dynamic update has waited for {{ $value | humanizeDuration }}, and is dropped after 24 hours."
+      - alert: GuardynChangesExpired
+        expr: sum by (job) (increase(guardyn_queue_finished_total{outcome="expired"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Changes in {{ $labels.job }} were dropped after waiting for 24 hours."
+      - alert: GuardynQueueUnreadable
+        expr: max by (job) (guardyn_queue_readable) == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "No control plane in {{ $labels.job }} can read the queue of changes."
       - alert: GuardynDatabaseSlow
         expr: histogram_quantile(0.99, sum by (le, operation) (rate(guardyn_database_seconds_bucket[5m]))) > 1
         for: 5m

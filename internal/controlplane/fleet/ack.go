@@ -145,7 +145,7 @@ func (s *Delivery) wasIssued(ctx context.Context, p *model.Principal, a nodeprot
 			}
 		}
 		if never() {
-			s.foundAhead(p, l, a.Epoch, a.Generation)
+			s.foundAhead(p, l, a.Epoch, a.Generation, a.Version)
 			if err := s.believe(ctx, p, l, t, a.Activation); err != nil {
 				return err
 			}
@@ -210,8 +210,8 @@ func (s *Delivery) hostFailed(p *model.Principal, a nodeproto.Ack) {
 // foundAhead logs and audits a node that reports an activation newer than any this control plane
 // issued. Either the database was restored from an older backup or the node belongs to another
 // platform.
-func (s *Delivery) foundAhead(p *model.Principal, l *live.View, epoch, generation uint64) {
-	s.reports.setAhead(p, epoch, generation)
+func (s *Delivery) foundAhead(p *model.Principal, l *live.View, epoch, generation, version uint64) {
+	s.reports.setAhead(p, epoch, generation, version)
 	e := s.audit.Entry(*p, "", actionAhead, fmt.Sprintf("epoch %d generation %d", epoch, generation))
 	e.Outcome = "node_ahead"
 	if s.reports.complain(p, actionAhead+" "+e.Target, s.clock.DatabaseNow(), e) {

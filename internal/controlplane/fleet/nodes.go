@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -26,7 +27,7 @@ type NodeStatus struct {
 	model.Node
 	// VersionsBehind is the newest version minus the node's acknowledged version. GenerationsBehind
 	// is the live generation minus the node's. Both are clamped at zero, and are nil if the node
-	// has never acknowledged a version.
+	// has never acknowledged a version, or if the database has lost history and its version is unknown.
 	VersionsBehind    *uint64
 	GenerationsBehind *uint64
 	Freshness         string // "", "fresh", "stale"
@@ -115,17 +116,11 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 	out := make([]NodeStatus, len(nodes))
 	for i, n := range nodes {
 		n.Cohort = roster.Contains(barrier.MemberID(n.ID))
-		st := NodeStatus{Node: n, TrustedKeys: n.TrustedKeys, Ahead: s.reports.shows(n.ID), Labels: labels[n.ID]}
-		if a := platform.Ahead; a != nil && (a.Node == n.Name || s.reports.polled(n.ID) == live.Position{Epoch: a.Epoch, Generation: a.Generation}) {
-			st.Ahead = &NodeAhead{Epoch: a.Epoch, Generation: a.Generation, Proven: true}
-		}
-		// A node that proved an equivocation is ahead without having a higher generation.
-		witness := platform.Ahead != nil && platform.Ahead.Node == n.Name
-		if a := st.Ahead; a != nil && !witness && !live.Newer(a.Epoch, a.Generation, platform.Epoch, platform.Generation) {
-			st.Ahead = nil // resolved by raising the epoch
-		}
-		if a := n.Acked; a != nil {
-			if a.Version != 0 { // nodes without a snapshot also send acks, for purges
+		st := NodeStatus{Node: n, TrustedKeys: n.TrustedKeys, Labels: labels[n.ID]}
+		s.markAhead(&st, platform)
+		if a := st.Acked; a != nil {
+			// Nodes without a snapshot also send acks, for purges.
+			if a.Version != 0 && !s.mayBeAhead(&st, platform) {
 				st.VersionsBehind = behind(newest, a.Version)
 				st.GenerationsBehind = behind(l.Generation, a.Generation)
 				if a.Epoch < l.Epoch && *st.GenerationsBehind == 0 {
@@ -143,6 +138,41 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 		out[i] = st
 	}
 	return out, nil
+}
+
+// markAhead sets st.Ahead. The acknowledgements of a node that is ahead are rejected, so it also
+// replaces the position in the stored one with the position that the node has proved.
+func (s *Nodes) markAhead(st *NodeStatus, platform model.Platform) {
+	ahead, version := s.reports.shows(st.ID)
+	lost := platform.Ahead
+	// A node that proved an equivocation is ahead without having a higher generation.
+	witness := lost != nil && lost.Node == st.Name
+	servesLost := lost != nil && s.reports.polled(st.ID) == live.Position{Epoch: lost.Epoch, Generation: lost.Generation}
+	if witness || servesLost {
+		ahead, version = &NodeAhead{Epoch: lost.Epoch, Generation: lost.Generation, Proven: true}, lost.Version
+	}
+	if ahead == nil {
+		return
+	}
+	if !witness && !live.Newer(ahead.Epoch, ahead.Generation, platform.Epoch, platform.Generation) {
+		return // resolved by raising the epoch
+	}
+	st.Ahead = ahead
+	if !ahead.Proven {
+		return
+	}
+	ack := model.Given(st.Acked, nodeproto.Ack{})
+	ack.Epoch, ack.Generation, ack.Version, ack.ContentHash = ahead.Epoch, ahead.Generation, version, ""
+	st.Acked = &ack
+}
+
+// mayBeAhead reports whether a node's version is unknown because the database has lost history: its
+// stored acknowledgement is older than the loss, and its polls have not confirmed that.
+func (s *Nodes) mayBeAhead(st *NodeStatus, platform model.Platform) bool {
+	if platform.Ahead == nil || st.Ahead != nil || st.AckedAt.After(platform.Ahead.SeenAt) {
+		return false
+	}
+	return s.reports.polled(st.ID) != live.Position{Epoch: st.Acked.Epoch, Generation: st.Acked.Generation}
 }
 
 // behind returns now minus has, clamped at zero.

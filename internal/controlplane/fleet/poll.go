@@ -77,7 +77,7 @@ func (s *Delivery) Poll(ctx context.Context, p model.Principal, q nodeproto.Poll
 			return PollAnswer{}, err
 		}
 		if place, o = placeOf(l, t, &p, &q); place == nodeAhead {
-			s.foundAhead(&p, l, q.Epoch, q.Generation)
+			s.foundAhead(&p, l, q.Epoch, q.Generation, q.Have)
 		}
 	}
 	if place == nodeAhead {

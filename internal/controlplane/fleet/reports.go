@@ -30,23 +30,24 @@ const (
 
 // heard holds a node's latest reported state. It is guarded by Reports.mu.
 type heard struct {
-	id          string
-	address     string
-	seenAt      time.Time
-	ack         *nodeproto.Ack        // not yet written
-	trusted     []seal.KeyID          // last reported keys, sorted
-	keysAudit   model.AuditEntry      // pending audit entry for a change to trusted
-	freshAt     time.Time             // not yet written
-	believed    seal.SignedActivation // accepted proof that the node is ahead
-	dirty       bool                  // listed in Reports.dirty
-	complaint   string                // last audited event, for deduplication
-	complaintAt time.Time
-	aheadEpoch  uint64 // reported epoch when found to be ahead
-	aheadGen    uint64
-	polled      live.Position // the activation named in the last poll
-	recheck     chan struct{} // holds a pending request for nodeproto.Answer.Recheck
-	boots       []string      // processes that acknowledged since bootsSince
-	bootsSince  time.Time
+	id           string
+	address      string
+	seenAt       time.Time
+	ack          *nodeproto.Ack        // not yet written
+	trusted      []seal.KeyID          // last reported keys, sorted
+	keysAudit    model.AuditEntry      // pending audit entry for a change to trusted
+	freshAt      time.Time             // not yet written
+	believed     seal.SignedActivation // accepted proof that the node is ahead
+	dirty        bool                  // listed in Reports.dirty
+	complaint    string                // last audited event, for deduplication
+	complaintAt  time.Time
+	aheadEpoch   uint64 // reported epoch when found to be ahead
+	aheadGen     uint64
+	aheadVersion uint64
+	polled       live.Position // the activation named in the last poll
+	recheck      chan struct{} // holds a pending request for nodeproto.Answer.Recheck
+	boots        []string      // processes that acknowledged since bootsSince
+	bootsSince   time.Time
 }
 
 // Reports buffers what nodes report, so that many reports can be written in one transaction.
@@ -200,23 +201,23 @@ func (r *Reports) wasAhead(p *model.Principal, epoch, generation uint64) bool {
 	return h != nil && h.aheadEpoch == epoch && h.aheadGen == generation && generation != 0
 }
 
-// shows returns the activation with which a node was found to be ahead, or nil. Acknowledging a
-// known activation clears it.
-func (r *Reports) shows(id string) *NodeAhead {
+// shows returns the activation with which a node was found to be ahead, or nil, and its version.
+// Acknowledging a known activation clears it.
+func (r *Reports) shows(id string) (_ *NodeAhead, version uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h := r.nodes[id]
 	if h == nil || h.aheadGen == 0 {
-		return nil
+		return nil, 0
 	}
-	return &NodeAhead{Epoch: h.aheadEpoch, Generation: h.aheadGen, Proven: h.believed != ""}
+	return &NodeAhead{Epoch: h.aheadEpoch, Generation: h.aheadGen, Proven: h.believed != ""}, h.aheadVersion
 }
 
-func (r *Reports) setAhead(p *model.Principal, epoch, generation uint64) {
+func (r *Reports) setAhead(p *model.Principal, epoch, generation, version uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if h := r.node(p.NodeID); h != nil {
-		h.aheadEpoch, h.aheadGen = epoch, generation
+		h.aheadEpoch, h.aheadGen, h.aheadVersion = epoch, generation, version
 	}
 }
 

@@ -21,7 +21,11 @@ type Store interface {
 
 // QueueReader reads the queue's changes.
 type QueueReader interface {
+	Summary(ctx context.Context) (change.Summary, error)
 	Backlog(ctx context.Context) (*change.Backlog, error)
+	// Outcomes counts the changes that this process has ended. No other process counts the same ones.
+	// With an error, the latest of them may be missing.
+	Outcomes(ctx context.Context) (map[change.Outcome]uint64, error)
 	// ZonesBetween returns the zones of a workspace, including deleted ones, that were changed on the
 	// way from the common ancestor of two versions to either of them.
 	ZonesBetween(ctx context.Context, workspace string, a, b uint64) ([]change.ZoneRef, error)
@@ -36,6 +40,8 @@ type Config struct {
 	Cohort model.Cohort // may be nil
 	Queue  QueueReader  // may be nil
 	Clock  *model.Clock
+
+	Activations ActivationReader // may be nil
 }
 
 // New returns a Status. It does not access the store.
@@ -43,5 +49,6 @@ func New(c Config, a access.Services, f fleet.Services, r rollout.Services, buil
 	return &Status{
 		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
+		activations: c.Activations,
 	}
 }

@@ -52,6 +52,8 @@ type StatusReport struct {
 	Delivery Delivery
 	Progress Progress
 	Problems fleet.ProblemList
+	// Reactivation is nil if the caller may not know who published the live version.
+	Reactivation *Reactivation
 }
 
 // Status reports whether saved zones are valid, published and served.
@@ -68,6 +70,8 @@ type Status struct {
 	problems   *fleet.Problems
 	rollouts   *rollout.Rollouts
 	auto       *autopublish.Publisher // only for its settings
+
+	activations ActivationReader // may be nil
 
 	rows    model.SharedCall[*build.Saved]
 	backlog model.SharedCall[*change.Backlog]
@@ -106,6 +110,8 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	sharesPlatform := model.RequireOperator(p) != nil && saved.HasOtherThan(p.Workspace)
 	if p.Scope != nil || sharesPlatform {
 		st.Live = build.ConcealLive(st.Live)
+	} else if st.Reactivation, err = s.reactivation(ctx, st.Live); err != nil {
+		return StatusReport{}, err
 	}
 	if st.Zones, err = s.zoneStates(ctx, p, saved, only); err != nil {
 		return StatusReport{}, err

@@ -85,7 +85,10 @@ A SQLite file is created if needed. The schema is then migrated to this build's 
 The archive of a standalone server becomes the data directory in --data, which must be missing or
 empty. The server then starts without flags.
 
-If nodes serve a version published after the backup, run gdn recover next.`,
+If nodes serve a version published after the backup, run gdn recover next.
+
+The command reports the changes that were unfinished in the backup. A recovery ends them. Without
+one, they are published as usual.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			url, err := a.restore(cmd.Context(), args[0], data)
@@ -94,6 +97,9 @@ If nodes serve a version published after the backup, run gdn recover next.`,
 			}
 			a.printf("restored %s\n", filepath.Base(args[0]))
 			a.notef("%s\n", restoreNextStep(url))
+			if err := a.warnOfQueue(cmd.Context(), url); err != nil {
+				return err
+			}
 			live, err := a.warnOfDamage(cmd.Context(), url)
 			if live != nil {
 				a.notef("warning: %s\n", live.Error())
@@ -135,6 +141,28 @@ func (a *app) restore(ctx context.Context, file, data string) (url string, err e
 		return "", databaseError(err)
 	}
 	return url, controlhost.Migrate(ctx, url)
+}
+
+// warnOfQueue prints what the queue of the restored and migrated database at url will do.
+func (a *app) warnOfQueue(ctx context.Context, url string) (err error) {
+	db, err := store.Open(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	queue, err := db.Tables().Queue.Summary(ctx)
+	if err != nil {
+		return err
+	}
+	if queue.Open > 0 {
+		a.notef("warning: the backup has %s. If nodes are ahead of it, gdn recover ends and lists such changes. "+
+			"Otherwise they are published as usual, or expire if they have waited for a day.\n",
+			count(queue.Open, "unfinished change"))
+	}
+	if queue.Freeze.Active() {
+		a.notef("warning: publishing was frozen when the backup was taken, and stays frozen until you run gdn change resume\n")
+	}
+	return nil
 }
 
 // databaseError adds a hint when the PostgreSQL client tools are missing or too old.

@@ -24,8 +24,8 @@ func (a *app) doctorCommand() *cobra.Command {
 address and CAA records, the certificate, the rules and the origin. Each site receives a GET request
 for / through a node.
 
-Without an argument, check the database, keys, clocks, nodes and ACME account. That requires an
-operator's token.
+Without an argument, check the database, keys, clocks, nodes, queue of changes and ACME account. That
+requires an operator's token.
 
 Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed. A run takes at most
 %s, and changes nothing.`, doctor.MaxSites, doctor.Timeout),

@@ -32,7 +32,10 @@ func nodeCells(n api.Node) []string {
 		freshness = "UNREACHABLE"
 	}
 	if n.Ahead != nil {
-		generations = "AHEAD"
+		behind, generations = "AHEAD", "AHEAD"
+	}
+	if n.Ahead != nil && !n.Ahead.Proven { // the version is that of an earlier report
+		version = ""
 	}
 	if n.LastError != nil {
 		problem = n.LastError.Code + ": " + n.LastError.Message

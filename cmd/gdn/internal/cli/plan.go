@@ -69,6 +69,10 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 func (a *app) printPlan(p *api.Plan, advice bool) error {
 	if n := p.Ahead; n != nil {
 		a.notef("warning: %s; publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep that version\n", lostActivation(n))
+		if n.UnfinishedChanges > 0 {
+			a.notef("warning: the database has %s that the lost history may have published or cancelled; "+
+				"gdn recover ends such changes, and gdn change list --open shows them\n", count(n.UnfinishedChanges, "unfinished change"))
+		}
 	}
 	text := safetext.TerminalLines(p.Plan.Text(false))
 	if p.Impact != nil && len(p.Zones) > 0 && p.LiveVersion != 0 {

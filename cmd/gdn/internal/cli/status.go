@@ -46,11 +46,7 @@ and fix. A zone that has one is shown as failing; with --json, it is live and ha
 				a.printf("live       version %d\n", l.Version)
 			} else if l != nil {
 				a.printf("live       version %d — %d zone(s), %d bytes, key %s\n", l.Version, l.Zones, l.Bytes, string(l.KeyID))
-				by := l.CreatedBy
-				if l.Message != "" {
-					by += ": " + l.Message
-				}
-				a.printf("           activated %s by %s\n", moment(l.ActivatedAt), by)
+				a.printActivation(l)
 			} else {
 				a.printf("live       nothing was published yet\n")
 			}
@@ -87,6 +83,24 @@ and fix. A zone that has one is shown as failing; with --json, it is live and ha
 	})
 	cmd.Flags().StringVar(&zone, "zone", "", "show only this `ZONE`; operators can name a zone of any workspace")
 	return cmd
+}
+
+// printActivation prints when the live version was activated, and by whom.
+func (a *app) printActivation(l *api.LiveVersion) {
+	author := l.CreatedBy
+	if l.Message != "" {
+		author += ": " + l.Message
+	}
+	if !l.Reactivated {
+		a.printf("           activated %s by %s\n", moment(l.ActivatedAt), author)
+		return
+	}
+	if l.ReactivatedBy == "" {
+		a.printf("           activated again %s\n", moment(l.ActivatedAt))
+	} else {
+		a.printf("           activated %s by %s\n", moment(l.ActivatedAt), l.ReactivatedBy)
+	}
+	a.printf("           created %s by %s\n", moment(l.CreatedAt), author)
 }
 
 // printZoneState prints a zone's state with its problems and warnings.

@@ -2,6 +2,7 @@ package fleettest_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -140,5 +141,33 @@ func TestStatusExplainsAutomaticPublishing(t *testing.T) {
 		if !strings.Contains(s.Message, "review") || z.State != "pending" || z.Progress.State != "review" || !strings.Contains(z.Progress.Reason.Message, "www") {
 			t.Errorf("a disruptive edit: %q, %+v", s.Message, z.Progress)
 		}
+	})
+}
+
+func TestStatusNamesWhoRolledBack(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		p := f.pipelines(1)[0]
+		wantStatus := func(pattern string) {
+			t.Helper()
+			if out, _ := f.gdn(exitGood, "status"); !regexp.MustCompile(pattern).MatchString(out) {
+				t.Errorf("the status does not match %q:\n%s", pattern, out)
+			}
+		}
+		kept := p.publish(changeSet(op("add", "a", "TXT", "text")))
+		p.publish(changeSet(op("add", "b", "TXT", "text")))
+		wantStatus(`activated .* by ci@t0.example.*\n[^ ]`)
+
+		f.gdn(exitGood, "rollback", fmt.Sprint(kept.Version), "--accept-disruption", "--discard", "--wait")
+		wantStatus(`activated .* by operator@example.com\n +created .* by ci@t0.example`)
+		if status, err := p.admin.Config(t.Context()); err != nil || status.Live.ReactivatedBy != "" {
+			t.Errorf("a tenant sees %+v, %v", status, err)
+		}
+
+		f.useTrials()
+		p.send(changeSet(op("add", "c", "TXT", "text")))
+		f.AwaitGeneration(f.Rollout(api.CurrentRollout).Generation, f.Nodes...)
+		f.gdn(exitGood, "rollout", "revert")
+		wantStatus(`activated again [^b]*\n +created .* by ci@t0.example`)
 	})
 }

@@ -48,6 +48,7 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	r.add("secret_key", c.checkSecretKey(ctx))
 	r.add("clocks", clocks)
 	r.add("nodes", c.checkNodes(ctx, state))
+	r.add("queue", checkQueue(state.Queue, state.DatabaseTime))
 	r.add("acme", checkAccount(state.ACME))
 	r.add("problems", c.countProblems(ctx))
 	return r, nil

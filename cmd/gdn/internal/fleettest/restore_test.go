@@ -1,0 +1,82 @@
+package fleettest_test
+
+import (
+	"context"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/store"
+)
+
+// startBehindNodes publishes version 1, takes a backup with a waiting change, publishes version 2 and
+// restores the backup. edge-2 does not reach the restored control plane. It returns what gdn restore
+// printed.
+func startBehindNodes(t *testing.T) (f fleet, restored string) {
+	t.Helper()
+	var cfg controlhost.ControlConfig
+	f = startFleet(t, 2, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
+	p := f.pipelines(1)[0]
+	backup := filepath.Join(t.TempDir(), "backup")
+	var waiting *client.Change
+	f.together(func() {
+		waiting = p.send(changeSet(op("add", "k", "TXT", "text")))
+		f.Must(nil, store.Backup(t.Context(), cfg.DatabaseURL, backup))
+	})
+	p.await(waiting, client.ChangeServed)
+	f.Nodes[1].Stop()
+	cfg.Listen, cfg.DatabaseURL = f.Control.Addr(), "sqlite:"+filepath.Join(t.TempDir(), "restored.db")
+	f.Must(nil, f.Control.Close(t.Context()))
+
+	var out strings.Builder
+	env := cli.Env{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out, Environ: []string{"GUARDYN_DATABASE_URL=" + cfg.DatabaseURL}}
+	if exit := cli.Run(t.Context(), []string{"restore", backup}, env); exit != exitGood {
+		t.Fatalf("gdn restore: exit code %d:\n%s", exit, &out)
+	}
+	plane, err := controlhost.StartControl(t.Context(), cfg)
+	f.Must(plane, err)
+	t.Cleanup(func() { f.Must(nil, plane.Close(context.Background())) })
+	f.Control = plane
+	elapse(time.Minute)
+	return f, out.String()
+}
+
+func TestRestoreAndPlanCountUnfinishedChanges(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, restored := startBehindNodes(t)
+		for _, want := range []string{"the backup has 1 unfinished change", "gdn recover ends", "stays frozen"} {
+			if !strings.Contains(restored, want) {
+				t.Errorf("gdn restore does not print %q:\n%s", want, restored)
+			}
+		}
+		if _, warnings := f.gdn(exitGood, "plan"); !strings.Contains(warnings, "the database has 1 unfinished change") {
+			t.Errorf("gdn plan warns:\n%s", warnings)
+		}
+		f.gdn(exitGood, "recover", "--bump-epoch")
+		if _, warnings := f.gdn(exitGood, "plan"); strings.Contains(warnings, "unfinished") {
+			t.Errorf("after the recovery, gdn plan warns:\n%s", warnings)
+		}
+		f.wantMetrics(`guardyn_queue_finished_total{outcome="failed"} 1`, "guardyn_queue_oldest_seconds 0")
+	})
+}
+
+func TestNodeListShowsWhatNodesAheadServe(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, _ := startBehindNodes(t)
+		list, _ := f.gdn(exitGood, "node", "list")
+		if !regexp.MustCompile(`edge-1 +v2 +AHEAD +AHEAD `).MatchString(list) || strings.Contains(list, " v1 ") {
+			t.Errorf("want edge-1 ahead on v2, and no version for edge-2:\n%s", list)
+		}
+		nodes, err := f.API.Nodes(t.Context(), api.PageOptions{})
+		if f.Must(nodes, err); nodes.Items[0].Version != 2 || nodes.Items[1].GenerationsBehind != nil {
+			t.Errorf("got %+v", nodes.Items)
+		}
+	})
+}
