@@ -18,6 +18,10 @@ func TestIntegrationConcurrentChangesAllTakeEffect(t *testing.T) {
 	TestConcurrentChangesAllTakeEffect(t)
 }
 
+func TestIntegrationControlPlanesCountEachOutcomeOnce(t *testing.T) {
+	TestControlPlanesCountEachOutcomeOnce(t)
+}
+
 func TestIntegrationFreeze(t *testing.T) {
 	TestFreeze(t)
 }

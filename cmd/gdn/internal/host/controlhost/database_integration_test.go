@@ -13,12 +13,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -165,25 +166,32 @@ func TestIntegrationBrokenDatabaseConnectionCanBeRetried(t *testing.T) {
 	}
 }
 
+// When the holder of the lease stops, it is free until another control plane's next attempt.
 func TestIntegrationMigrationWaitsForTheNextLeaseHolder(t *testing.T) {
 	t.Parallel()
-	cfg := controlConfig(t)
-	cfg.DatabaseURL, cfg.Migrate = testpg.URL(t), true
-	holder := startControl(t, cfg)
-	db := connect(t, cfg.DatabaseURL)
-	testwait.Until(t, "the first control plane holds the lease", func() bool {
-		var held bool
-		must(t, db.QueryRow(t.Context(), `SELECT count(*) > 0 FROM barrier.lease WHERE holder <> ''`).Scan(&held))
-		return held
-	})
-	startControl(t, cfg)
-	time.Sleep(200 * time.Millisecond) // its first attempt to take the lease fails, and the next is after a second
+	database := testpg.URL(t)
+	must(t, controlhost.Migrate(t.Context(), database))
+	successor, err := sqlstore.Open(t.Context(), database, "nodes")
+	must(t, err)
+	defer successor.Close()
 
 	// Without its last migration, the schema looks like that of an earlier release.
-	_, err := db.Exec(t.Context(), `DELETE FROM edge.schema_version WHERE version_id = (SELECT max(version_id) FROM edge.schema_version)`)
+	db := connect(t, database)
+	_, err = db.Exec(t.Context(), `DELETE FROM edge.schema_version WHERE version_id = (SELECT max(version_id) FROM edge.schema_version)`)
 	must(t, err)
-	must(t, holder.Close(t.Context()))
-	if err := controlhost.MigrateAlone(t.Context(), cfg.DatabaseURL); !errors.Is(err, controlhost.ErrOlderPlane) {
+	result := make(chan error, 1)
+	go func() { result <- controlhost.MigrateAlone(t.Context(), database) }()
+
+	testwait.Until(t, "the migration has found the lease free", func() bool {
+		var probed bool
+		must(t, db.QueryRow(t.Context(), `SELECT count(*) > 0 FROM barrier.lease WHERE token > 0 AND holder = ''`).Scan(&probed))
+		return probed
+	})
+	testwait.Eventually(t, "the other control plane takes the lease", func() error {
+		_, err := successor.Acquire(t.Context(), "older control plane", barrier.MaxLease)
+		return err
+	})
+	if err := <-result; !errors.Is(err, controlhost.ErrOlderPlane) {
 		t.Errorf("got %v, want ErrOlderPlane", err)
 	}
 }
