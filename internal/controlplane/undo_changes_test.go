@@ -200,6 +200,21 @@ func TestUndoEndsATrialAndKeepsItsOtherChanges(t *testing.T) {
 	})
 }
 
+func TestAdminEndsAPipelinesTrialButNotAnOperators(t *testing.T) {
+	undoTest(t, func(u undoing) {
+		ctx := u.t.Context()
+		u.trials = true
+		u.configure()
+		u.undo(u.stranger, u.put(u.b.pipeline, otherWWW, "pipeline").ID, undo.EndTrial)
+
+		u.save(otherWWW, "operator")
+		_, c, err := u.plane.Publish().Applier.Submit(ctx, u.operator, publish.Submission{Safe: true})
+		u.ok(err)
+		_, err = u.plane.Undo().Undo(ctx, u.stranger, undo.Request{Change: c.ID, DryRun: true})
+		wantError(u.t, "an admin's undo", err, control.ErrForbidden)
+	})
+}
+
 func TestUndoOfAddingAndRemovingAZone(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		ctx := u.t.Context()

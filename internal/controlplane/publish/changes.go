@@ -130,8 +130,9 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 			v.Reason.Effects = nil
 		}
 		if c.Confidential() {
-			if v.Message = ""; c.Author.Operator {
-				v.Author = change.Author{Email: "operator"}
+			v.Message = ""
+			if c.Author.Operator {
+				v.Author = change.Author{Email: "operator", Operator: true}
 			}
 		}
 	}

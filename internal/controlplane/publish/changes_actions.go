@@ -59,9 +59,16 @@ func MayWithdraw(p model.Principal, c *change.Change) error {
 	return nil
 }
 
-// EndRollout ends the rollout of c, if it is open, and returns its other changes to the queue. It then
-// settles the changes of failed rollouts. The caller must have checked MayWithdraw.
-func (s *Changes) EndRollout(ctx context.Context, p model.Principal, c *change.Change) error {
+// EndRollout ends the rollout of a change, if it is open, and returns its other changes to the queue.
+// It then settles the changes of failed rollouts. Its permissions are those of Cancel.
+func (s *Changes) EndRollout(ctx context.Context, p model.Principal, id string) error {
+	c, err := s.find(ctx, p, id)
+	if err != nil {
+		return err
+	}
+	if err := MayWithdraw(p, c); err != nil {
+		return err
+	}
 	q := s.queue
 	open, _, err := q.rollouts.InProgress(ctx)
 	if err != nil {

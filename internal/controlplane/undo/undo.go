@@ -171,7 +171,7 @@ func (s *Undo) withdraw(ctx context.Context, p model.Principal, t *target, dryRu
 	case t.open != nil:
 		_, err = s.rollouts.Supersede(ctx, p, t.open, model.Actor(p)+" undid "+t.ID)
 	case action == EndTrial:
-		err = s.changes.EndRollout(ctx, p, t.Change)
+		err = s.changes.EndRollout(ctx, p, t.ID)
 	default:
 		_, err = s.changes.Cancel(ctx, p, t.ID)
 		if why, refused := errors.AsType[*change.Reason](err); refused && why.Code == change.CodeState {

@@ -20,6 +20,8 @@ ALTER TABLE edge.change ADD COLUMN overtaken boolean NOT NULL DEFAULT false;
 
 CREATE INDEX change_person ON edge.change (user_id, position) WHERE operator OR by_admin;
 
+CREATE INDEX activation_rollback ON edge.activation (epoch, generation) WHERE kind = 'rollback';
+
 -- Each operator's last request that published without a change, such as an apply of all zones.
 CREATE TABLE edge.last_publication (
     actor        edge.bytewise PRIMARY KEY,

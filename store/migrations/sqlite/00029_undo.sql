@@ -20,6 +20,8 @@ ALTER TABLE change ADD COLUMN overtaken INTEGER NOT NULL DEFAULT 0;
 
 CREATE INDEX change_person ON change (user_id, position) WHERE operator OR by_admin;
 
+CREATE INDEX activation_rollback ON activation (epoch, generation) WHERE kind = 'rollback';
+
 -- Each operator's last request that published without a change, such as an apply of all zones.
 CREATE TABLE last_publication (
     actor        TEXT PRIMARY KEY,
