@@ -111,17 +111,18 @@ func checkHistory(t *testing.T, history []choice) {
 
 // knownHistories have each shown a fault, and are too rare to leave to chance.
 var knownHistories = map[string]string{
-	"a new value after a rollback":      "set:1:6:2 rollback:3:9:4",
-	"a waiting change in a backup":      "set:11:2:0 set:9:2:2 backup:11:8:4 restore:1:11:4 set:6:1:6",
-	"a hotfix passes a waiting change":  "freeze:11:6:3 apply:4:11:7 set:10:11:5 apply:9:10:0",
-	"an undo during a freeze":           "update:5:5:6 freeze:4:9:2 undo:0:0:0",
-	"an undone change returns":          "crash:3:3:9 update:3:11:6 undo:7:8:4 rollback:6:3:2",
-	"a rollback past an update":         "update:1:4:11 apply:2:4:7 rollback:3:1:9",
-	"an update repeats what was undone": "update:1:0:0 undo:0:0:0 decide:0:0:0 update:1:2:0",
-	"a rolled-back deletion of a set":   "set:0:4:2 undo:0:0:0 decide:0:0:0 rollback:1:0:0",
-	"a rolled-back deletion of a list":  "apply:11:10:3 apply:10:3:0 apply:4:10:11 rollback:11:8:4 rollback:7:0:11",
-	"a rollback behind a frozen apply":  "apply:3:0:7 freeze:7:8:7 apply:1:11:2 rollback:1:2:3",
-	"an override behind a frozen apply": "freeze:0:0:0 apply:3:1:2 apply:0:1:0",
+	"a new value after a rollback":         "set:1:6:2 rollback:3:9:4",
+	"a waiting change in a backup":         "set:11:2:0 set:9:2:2 backup:11:8:4 restore:1:11:4 set:6:1:6",
+	"a hotfix passes a waiting change":     "freeze:11:6:3 apply:4:11:7 set:10:11:5 apply:9:10:0",
+	"an undo during a freeze":              "update:5:5:6 freeze:4:9:2 undo:0:0:0",
+	"an undone change returns":             "crash:3:3:9 update:3:11:6 undo:7:8:4 rollback:6:3:2",
+	"a rollback past an update":            "update:1:4:11 apply:2:4:7 rollback:3:1:9",
+	"an update repeats what was undone":    "update:1:0:0 undo:0:0:0 decide:0:0:0 update:1:2:0",
+	"a rolled-back deletion of a set":      "set:0:4:2 undo:0:0:0 decide:0:0:0 rollback:1:0:0",
+	"a rolled-back deletion of a list":     "apply:11:10:3 apply:10:3:0 apply:4:10:11 rollback:11:8:4 rollback:7:0:11",
+	"a rollback behind a frozen apply":     "apply:3:0:7 freeze:7:8:7 apply:1:11:2 rollback:1:2:3",
+	"a discard whose rollback is on trial": "set:0:8:0 set:7:1:8 trials:2:6:2 rollback:11:1:6 rollback:1:6:11 set:0:0:0",
+	"an override behind a frozen apply":    "freeze:0:0:0 apply:3:1:2 apply:0:1:0",
 }
 
 func TestNoRaceKnownHistories(t *testing.T) {

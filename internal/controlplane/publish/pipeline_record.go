@@ -34,7 +34,7 @@ func (c *candidate) recordZones() (err error) {
 		}
 	}
 	if c.rollback {
-		return nil
+		return c.recordDiscard()
 	}
 	// Note which edits the version tries, so that they are recognised if it is undone.
 	for _, u := range c.Undone {
@@ -43,6 +43,20 @@ func (c *candidate) recordZones() (err error) {
 	}
 	if c.method.Coordinated() {
 		c.record.Proposed, err = build.AttemptsOf(c.Old, c.Snap)
+	}
+	return err
+}
+
+// recordDiscard notes the values that a coordinated rollback saves when it is proposed. If it then
+// fails, they must not look like drafts.
+func (c *candidate) recordDiscard() error {
+	if !c.method.Coordinated() || len(c.record.Edits) == 0 {
+		return nil
+	}
+	saved, err := build.AttemptsOf(c.Old, c.Snap)
+	for _, a := range saved {
+		a.Edits = []byte{} // publishing them needs no consent
+		c.record.RolledBack = append(c.record.RolledBack, a)
 	}
 	return err
 }
