@@ -172,6 +172,24 @@ func TestUndoEndsATrialAndWaitsForTheNodes(t *testing.T) {
 	})
 }
 
+func TestTenantFollowsAndUndoesItsTrial(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 3)
+		p := f.pipelines(1)[0]
+		f.useTrials()
+		tenant, _ := p.as("deploy", "editor", &client.TokenScope{Actions: []string{"edit", "publish"}})
+		_, progress := tenant.gdn(exitGood, "record", "set", p.zone, "www", "A", "192.0.2.2", "--publish", "--wait")
+		if strings.Count(progress, "\n") != 1 || !strings.Contains(progress, "on trial") {
+			t.Errorf("want one line of progress, got:\n%s", progress)
+		}
+
+		tenant.gdn(exitGood, "record", "set", p.zone, "www", "A", "192.0.2.66", "--publish")
+		elapse(3 * time.Second)
+		tenant.prints([]string{"undo"}, "✓ ended the rollout of change", "only an operator's token can check")
+		f.answers("www."+p.zone, dns.TypeA, "192.0.2.2")
+	})
+}
+
 func TestUndoAndHotfixDuringAFreeze(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
