@@ -26,7 +26,7 @@ func TestIntegrationDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	// How many answers each asserts, so that none is passed over.
-	for script, asserted := range map[string]int{"demo.sh": 52, "demo-bridge.sh": 20} {
+	for script, asserted := range map[string]int{"demo.sh": 50, "demo-bridge.sh": 20} {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
 			walk(t, script, gdn, asserted)

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -64,12 +65,19 @@ func (a *app) printOutcome(r *api.Rollout) {
 		return
 	}
 	line := fmt.Sprintf("✓ confirmed v%d on %s", r.Version, count(r.EpochSize, "node"))
-	// A trial can pass without evidence that the change is healthy.
-	if e := r.Evidence; e != nil && e.Trial != nil && e.Trial.Verdict == verdict.Inconclusive {
-		line += ", with too little traffic for a verdict"
+	var trial evidence.HealthAssessment
+	if r.Evidence != nil && r.Evidence.Trial != nil {
+		trial = *r.Evidence.Trial
+	}
+	// A trial can pass without evidence that the change is healthy, and despite findings.
+	if trial.Verdict == verdict.Inconclusive {
+		line += ", with an inconclusive verdict"
 	}
 	if a.undoID != "" {
 		line += "; to undo it: gdn undo " + a.undoID
 	}
 	a.printf("%s\n", line)
+	for _, finding := range trial.Findings {
+		a.notef("warning: %s\n", finding.Message)
+	}
 }

@@ -164,7 +164,8 @@ func TestUpdateIsAChange(t *testing.T) {
 		u.want("NOERROR", "add restored TXT first")
 		first := u.last().Version
 		u.want("NOERROR", "add restored TXT second")
-		f.gdn(exitGood, "zone", "restore", u.zone, "--version", fmt.Sprint(first))
+		restorer, _ := u.as("restorer", "editor", nil)
+		restorer.gdn(exitGood, "zone", "restore", u.zone, "--version", fmt.Sprint(first))
 		f.gdn(exitGood, "apply", "--zone", u.zone, "--safe")
 
 		// Files leave the key's sets alone, unless they name them or someone else has edited them.
