@@ -93,8 +93,15 @@ func (q querier) saveWriters(ctx context.Context, changes []*change.Change, vers
 	if err != nil {
 		return err
 	}
+	// Deleting a set does not make a key its writer, so neither does the revert of that deletion.
 	err = q.eachWith(ctx, nil, `kept (z, n, t, d)`, kept, `
-		UPDATE edge.record_writer SET digest = d, version = 0, deleted_at = NULL FROM kept
+		DELETE FROM edge.record_writer
+		WHERE deleted_at IS NOT NULL AND (zone_id, name, type) IN (SELECT z, n, CAST(t AS integer) FROM kept)`)
+	if err != nil {
+		return err
+	}
+	err = q.eachWith(ctx, nil, `kept (z, n, t, d)`, kept, `
+		UPDATE edge.record_writer SET digest = d, version = 0 FROM kept
 		WHERE zone_id = z AND name = n AND type = CAST(t AS integer)`)
 	if err != nil {
 		return err
