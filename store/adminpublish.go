@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 )
 
-// adminPublish implements publish.AdminStore.
+// adminPublish implements access.AdminStore.
 type adminPublish struct{ db *DB }
 
 func (s adminPublish) AdminPublish(ctx context.Context, ws string) (on bool, err error) {

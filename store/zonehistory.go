@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -60,10 +61,10 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 func (q querier) recordAttempts(ctx context.Context, rollout barrier.RolloutID, r *control.ZoneRecord) error {
 	var attempts [][]any
 	for _, a := range r.Proposed {
-		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason, a.Values})
+		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason, *model.AttemptValues(&a)})
 	}
 	for _, a := range r.RolledBack {
-		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), "", a.Edits, int64(a.Version), a.Reason, a.Values})
+		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), "", a.Edits, int64(a.Version), a.Reason, *model.AttemptValues(&a)})
 	}
 	return q.insertAll(ctx, `edge.zone_attempt (id, zone_id, version, rollout, edits, cleared_by, reason, item_values)`, attempts)
 }
@@ -236,7 +237,7 @@ func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []con
 func (db *DB) ZoneAttempts(ctx context.Context, ids []zone.ID) (found []control.ZoneAttempt, err error) {
 	err = db.single().eachIn(ctx, func(r *sql.Rows) error {
 		var a control.ZoneAttempt
-		err := r.Scan(&a.ID, &a.Zone, &a.Version, &a.Rollout, &a.Edits, &a.Reason, &a.Withheld, &a.Values)
+		err := r.Scan(&a.ID, &a.Zone, &a.Version, &a.Rollout, &a.Edits, &a.Reason, &a.Withheld, model.AttemptValues(&a))
 		found = append(found, a)
 		return err
 	}, `SELECT id, zone_id, version, rollout, edits, reason, withheld, item_values FROM edge.zone_attempt WHERE zone_id IN (?) ORDER BY version, id`, textArgs(ids))

@@ -325,6 +325,12 @@ func (s *simulation) restore(m choice) {
 			r.barred = "it was unfinished in the backup"
 		}
 	}
+	if s.openRollout() == nil { // the nodes take a while to reconnect
+		stop := run(s.t, s.svc)
+		s.pause()
+		stop()
+		s.connect()
+	}
 	s.acknowledge()
 	ahead := got(s.store.Platform(ctx))(s.t).Ahead != nil
 	if ro := s.openRollout(); ro != nil {

@@ -115,7 +115,7 @@ type Tables struct {
 	// People may be nil. Admins then add any user without an invitation.
 	People access.People
 	// Admins may be nil. Only operators and their tokens can then publish.
-	Admins publish.AdminStore
+	Admins access.AdminStore
 	// Versions may be nil. The history then cannot name or select the zones of a workspace.
 	Versions history.VersionIndex
 	// Activations may be nil. The status then does not say who made an earlier version live again.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
@@ -110,4 +111,22 @@ func ChangedIDs(old, next *snapshot.Snapshot) map[zone.ID]bool {
 		ids[c.Zone] = true
 	}
 	return ids
+}
+
+// reconnectTime is how long nodes may take to reach a control plane that has just started.
+const reconnectTime = 90 * time.Second
+
+// UnconfirmedBefore returns the start of this process, by the database's clock, while the database may
+// have been restored without anyone knowing. That is so until a node that is not ahead has polled, or
+// the nodes have had the time to. Afterwards, or if no node has ever connected, it returns the zero time.
+func (s *Builder) UnconfirmedBefore(ctx context.Context) (time.Time, error) {
+	confirmed := s.count.Polls.Load() > 0 && s.count.Ahead.Load() == 0
+	if confirmed || s.clock.Now().Sub(s.started) > reconnectTime {
+		return time.Time{}, nil
+	}
+	nodes, err := s.nodes.Active(ctx)
+	if err != nil || !slices.ContainsFunc(nodes, func(n model.Node) bool { return !n.LastSeen.IsZero() }) {
+		return time.Time{}, err
+	}
+	return s.clock.ToDatabase(s.started), nil
 }

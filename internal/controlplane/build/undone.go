@@ -74,7 +74,7 @@ func AttemptsOf(before, after *snapshot.Snapshot) (attempts []model.ZoneAttempt,
 		if a.Edits, err = edits.Fingerprints(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
 			return nil, err
 		}
-		if a.Values, err = valuesAfter(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
+		if *model.AttemptValues(&a), err = valuesAfter(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
 			return nil, err
 		}
 		attempts = append(attempts, a)
@@ -103,7 +103,7 @@ func (s *Builder) Leftovers(ctx context.Context, ref change.ZoneRef) (change.Lef
 			return nil, err
 		}
 		if a.Rollout == "" || revertedFor(ro, ref.Name) {
-			leftovers.Add(a.Values)
+			leftovers.Add(*model.AttemptValues(&a))
 		}
 	}
 	return leftovers, nil

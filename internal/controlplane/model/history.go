@@ -81,11 +81,15 @@ type ZoneAttempt struct {
 	Rollout barrier.RolloutID // empty for a rollback
 	Edits   []byte            // opaque fingerprints
 	Reason  string            // why the edits were harmful, if known; shown to the zone's workspace
-	// Values holds opaque fingerprints of the values that the edits gave to their items.
-	Values []byte
 	// Withheld means that automatic publishing left the edits out. Version was live at the time.
 	Withheld bool
+
+	values []byte
 }
+
+// AttemptValues gives access to opaque fingerprints of the values that an attempt's edits gave to their
+// items. They are not a field, because ZoneAttempt is part of the public API.
+func AttemptValues(a *ZoneAttempt) *[]byte { return &a.values }
 
 // VersionZones describes the zones that a version changed.
 type VersionZones struct {

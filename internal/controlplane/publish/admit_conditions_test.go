@@ -153,14 +153,9 @@ func (s *scene) arrange() {
 
 // changeOtherZone publishes an edit of otherZone, ahead of any queued change.
 func (s *scene) changeOtherZone() {
-	wasPaused := s.paused.Swap(false)
-	defer s.paused.Store(wasPaused)
 	s.save(s.stranger, otherZone, set("other", "TXT", "text"))
-	// A freeze holds the queued change back, and the override passes it.
-	must(s.Publish().Changes.SetFreeze(s.t.Context(), s.operator, true, "test"))(s.platform)
-	request := control.ApplyRequest{Scope: &control.Scope{Zones: []string{otherZone}}, Rollout: &control.RolloutRequest{Override: "test"}}
+	request := control.ApplyRequest{Scope: &control.Scope{Zones: []string{otherZone}}}
 	must(s.Publish().Applier.Apply(s.t.Context(), s.operator, request))(s.platform)
-	must(s.Publish().Changes.SetFreeze(s.t.Context(), s.operator, false, ""))(s.platform)
 }
 
 // loseHistory records that the node serves a version that the database does not have.

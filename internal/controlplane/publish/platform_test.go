@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -51,7 +52,7 @@ type platform struct {
 
 	recipient *age.X25519Recipient // of the fleet's secrets
 	features  []string             // those that the node reports
-	paused    atomic.Bool          // the queue looks empty to its publishers
+	paused    atomic.Bool          // the queue's publishers do not see the changes of ownZone
 }
 
 // database adds faults and the node's replay to a real database.
@@ -84,12 +85,12 @@ type pausableQueue struct {
 	paused *atomic.Bool
 }
 
-func (q pausableQueue) Summary(ctx context.Context) (change.Summary, error) {
-	sum, err := q.QueueStore.Summary(ctx)
-	if q.paused.Load() {
-		sum.Open = 0
+func (q pausableQueue) Backlog(ctx context.Context) (*change.Backlog, error) {
+	b, err := q.QueueStore.Backlog(ctx)
+	if err == nil && q.paused.Load() {
+		b.Changes = slices.DeleteFunc(b.Changes, func(c *change.Change) bool { return c.Zones[0].Name.String() == ownZone })
 	}
-	return sum, err
+	return b, err
 }
 
 var migrated = testsqlite.NewTemplate(func(ctx context.Context, url string) error {

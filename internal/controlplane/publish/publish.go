@@ -20,10 +20,10 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store    Store
-	Cohort   model.Cohort    // may be nil
-	Archive  *archive.Keeper // may be nil
-	Queue    QueueStore      // may be nil
-	Admins   AdminStore      // may be nil
+	Cohort   model.Cohort      // may be nil
+	Archive  *archive.Keeper   // may be nil
+	Queue    QueueStore        // may be nil
+	Admins   access.AdminStore // may be nil
 	Clock    *model.Clock
 	Log      *slog.Logger
 	Counters *model.Counters
@@ -39,9 +39,9 @@ type Services struct {
 	Rollbacks *Rollbacks
 	Recovery  *Recovery
 	Queue     Scheduler
-	Changes   *Changes     // nil without Config.Queue
-	Updates   *UpdateQueue // nil without Config.Queue
-	Admins    *Admins      // nil without Config.Queue or Config.Admins
+	Changes   *Changes       // nil without Config.Queue
+	Updates   *UpdateQueue   // nil without Config.Queue
+	Admins    *access.Admins // nil without Config.Queue or Config.Admins
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -70,7 +70,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		}
 		s.Updates = &UpdateQueue{s.Changes}
 		if c.Admins != nil {
-			s.Admins = &Admins{store: c.Admins, audit: a.Audit, auth: a.Auth, workspaces: a.Workspaces, queue: queue}
+			s.Admins = access.NewAdmins(c.Admins, a, queue.Wake)
 		}
 	}
 

@@ -150,9 +150,14 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	coordinated := func(c *change.Change) bool {
 		return cmp.Or(rollout.RequestOf(c).Mode, settings.Rollout) == rollout.RolloutCoordinated
 	}
+	started, err := q.builder.UnconfirmedBefore(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	held := func(c *change.Change) bool {
 		waitsForVerdict := settling && !c.Urgent && !awaited(c)
-		return blocked(c) || waitsForVerdict
+		mayBeFromBackup := c.CreatedAt.Before(started) && !c.Urgent
+		return blocked(c) || waitsForVerdict || mayBeFromBackup
 	}
 	choose := func(b *change.Backlog) *choice {
 		// A frozen change does not hold back the later ones of its zone that may pass the freeze.

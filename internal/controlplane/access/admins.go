@@ -1,9 +1,8 @@
-package publish
+package access
 
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -18,10 +17,15 @@ type AdminStore interface {
 // Admins lets operators decide which workspaces' admins may publish. See model.PublishesAsAdmin.
 type Admins struct {
 	store      AdminStore
-	audit      *access.AuditLog
-	auth       *access.Authenticator
-	workspaces *access.Workspaces
-	queue      *Queue
+	audit      *AuditLog
+	auth       *Authenticator
+	workspaces *Workspaces
+	wakeQueue  func()
+}
+
+// NewAdmins returns an Admins that calls wakeQueue after each change.
+func NewAdmins(store AdminStore, a Services, wakeQueue func()) *Admins {
+	return &Admins{store: store, audit: a.Audit, auth: a.Auth, workspaces: a.Workspaces, wakeQueue: wakeQueue}
 }
 
 // Allowed returns a workspace's setting. The caller must be an operator.
@@ -42,7 +46,7 @@ func (s *Admins) Allow(ctx context.Context, p model.Principal, workspace string,
 	}
 	entry := s.audit.Entry(p, w.ID, "workspace.admin_publish", w.Name)
 	entry.Detail = model.AuditDetail(map[string]any{"admin_publish": on})
-	defer s.queue.Wake()
+	defer s.wakeQueue()
 	defer s.auth.Forget()
 	return s.store.SetAdminPublish(ctx, w.ID, on, entry)
 }
