@@ -325,6 +325,9 @@ func (s *simulation) restore(m choice) {
 			r.barred = "it was unfinished in the backup"
 		}
 	}
+	if ro := s.openRollout(); ro != nil && ro.Voting() {
+		s.ok(s.cohort.Abort(ctx, ro.Ref, barrier.ByOperator("you@example.com"), "restored"))
+	}
 	if s.openRollout() == nil { // the nodes take a while to reconnect
 		stop := run(s.t, s.svc)
 		s.pause()

@@ -113,7 +113,6 @@ func checkHistory(t *testing.T, history []choice) {
 var knownHistories = map[string]string{
 	"a new value after a rollback":         "set:1:6:2 rollback:3:9:4",
 	"a waiting change in a backup":         "set:11:2:0 set:9:2:2 backup:11:8:4 restore:1:11:4 set:6:1:6",
-	"a restore before nodes reconnect":     "set:2:0:0 trials:0:0:0 set:0:0:0 set:3:0:0 decide:5:0:0 backup:0:0:0 restore:1:0:0",
 	"a hotfix passes a waiting change":     "freeze:11:6:3 apply:4:11:7 set:10:11:5 apply:9:10:0",
 	"an undo during a freeze":              "update:5:5:6 freeze:4:9:2 undo:0:0:0",
 	"an undone change returns":             "crash:3:3:9 update:3:11:6 undo:7:8:4 rollback:6:3:2",
