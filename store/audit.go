@@ -97,6 +97,9 @@ func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, 
 	return listing(entries, p, func(control.AuditEntry) int64 { return last })
 }
 
+// notEdits lists the actions on a zone that make no draft.
+const notEdits = `'cache.purge', 'zone.discard', 'zone.verify', 'zone.release', 'zone.transfer'`
+
 // ZoneEditors implements control.AuditSearchStore.
 func (db *DB) ZoneEditors(ctx context.Context, ws string, name zone.Name, since time.Time) (actors []string, err error) {
 	// MATERIALIZED makes both databases search by zone rather than scan the workspace's entries.
@@ -106,7 +109,7 @@ func (db *DB) ZoneEditors(ctx context.Context, ws string, name zone.Name, since 
 	}, `WITH recent AS MATERIALIZED (
 			SELECT position, workspace, actor, action FROM edge.audit WHERE `+db.dialect.auditZone()+` = $1 AND at >= $2 AND `+aboutZone+`)
 		SELECT DISTINCT actor FROM recent
-		WHERE workspace = $3 AND action NOT IN ('cache.purge', 'zone.discard', 'zone.verify', 'zone.release', 'zone.transfer') AND position >= (
+		WHERE workspace = $3 AND action NOT IN (`+notEdits+`) AND position >= (
 			SELECT coalesce(max(position), 0) FROM recent WHERE workspace = $3 AND action IN ('zone.create', 'zone.discard'))
 		ORDER BY actor LIMIT 100`, name.String(), timeArg(cmp.Or(since, time.Unix(0, 0))), ws)
 	return actors, err

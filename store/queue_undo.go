@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -147,4 +148,14 @@ func (q querier) deleteSaved(ctx context.Context, c *change.Change) error {
 		}
 	}
 	return nil
+}
+
+func (s queue) EditedAfter(ctx context.Context, ws string, name zone.Name, actor string, after time.Time) (edited bool, err error) {
+	// MATERIALIZED makes both databases search by zone rather than scan the workspace's entries.
+	err = s.db.single().row(ctx, `
+		WITH recent AS MATERIALIZED (
+			SELECT workspace, actor, action FROM edge.audit WHERE `+s.db.dialect.auditZone()+` = $1 AND at > $2 AND `+aboutZone+`)
+		SELECT EXISTS (SELECT 1 FROM recent WHERE workspace = $3 AND actor = $4 AND action NOT IN ('zone.change', `+notEdits+`))`,
+		name.String(), timeArg(after), ws, actor).Scan(&edited)
+	return edited, during("read the edits of a zone", err)
 }

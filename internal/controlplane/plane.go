@@ -280,14 +280,14 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	}, p.access, p.live, p.fleet, p.rollout)
 	p.rollout.AddBakes(builder, p.publish.Queue)
 	p.auto = autopublish.Config{Store: store, Clock: clock, Log: p.log, Builder: builder, Scheduler: p.publish.Queue}
-	if queue != nil {
-		p.undo = undo.New(undo.Config{
-			Store: store, Queue: queue, Clock: clock, Changes: p.publish.Changes, Restorer: p.history.Restorer,
-		}, p.live, p.rollout.Rollouts)
-	}
 	p.status = status.New(status.Config{
 		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock,
 	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
+	if queue != nil {
+		p.undo = undo.New(undo.Config{
+			Store: store, Queue: queue, Clock: clock, Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status,
+		}, p.live, p.rollout.Rollouts)
+	}
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
 			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes,

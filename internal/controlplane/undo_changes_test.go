@@ -135,6 +135,23 @@ func TestUndoTakesTheCallersLastChange(t *testing.T) {
 	})
 }
 
+func TestUndoStopsAtANewerDraftOfItsCaller(t *testing.T) {
+	undoTest(t, func(u undoing) {
+		good := u.put(u.operator, www, "good")
+		u.pause()
+		u.save(home, "a colleague's")
+		u.put(u.a.pipeline, item{www.zone, "other"}, "pipeline")
+		got(u.plane.Undo().Undo(u.t.Context(), u.operator, undo.Request{DryRun: true}))(u.t)
+
+		u.world.record(u.t, u.operator, "example.com", "refused", "TXT", "mine")
+		_, err := u.plane.Undo().Undo(u.t.Context(), u.operator, undo.Request{})
+		if why := reasonIn(u.t, err, change.CodeTarget); !strings.Contains(why.Message, "gdn discard example.com") || !strings.Contains(why.Message, "gdn undo "+good.ID) {
+			u.t.Errorf("the refusal: %v", why)
+		}
+		u.undo(u.operator, good.ID, undo.Revert)
+	})
+}
+
 func TestUndoStopsAtALastChangeThatIsNotLive(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		u.put(u.a.pipeline, www, "good")
@@ -244,7 +261,13 @@ func TestUndoOfAddingAndRemovingAZone(t *testing.T) {
 		u.undo(u.operator, "", undo.Revert)
 		wantZone(false, true)
 
+		added := u.applyAll()
+		u.world.record(u.t, u.editor, "new.example", "later", "TXT", "theirs")
 		u.applyAll()
+		_, err := u.plane.Undo().Undo(ctx, u.operator, undo.Request{Change: fmt.Sprint("v", added)})
+		if why := reasonIn(u.t, err, change.CodeConflict); !strings.Contains(why.Message, "would remove zone new.example") {
+			u.t.Errorf("the conflict: %v", why)
+		}
 		u.ok(u.svc.DeleteZone(ctx, u.editor, "new.example"))
 		u.apply(u.t, control.ApplyRequest{AcceptDisruption: true, Scope: only("new.example")})
 		u.undo(u.operator, "", undo.Revert)
@@ -276,7 +299,9 @@ func TestUndoOfARollback(t *testing.T) {
 func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		ctx := u.t.Context()
-		first := u.put(u.a.pipeline, www, "first")
+		mail := item{www.zone, "mail"}
+		first := got(u.send(u.a.pipeline, publish.ChangeOptions{}, slices.Concat(operation(www, "first"), operation(mail, "first"))...))(u.t)
+		u.put(u.a.pipeline, mail, "second")
 		u.put(u.a.pipeline, www, "second")
 		u.undo(u.a.pipeline, u.put(u.a.pipeline, www, "dropped").ID, undo.Revert)
 		u.save(www, "third")
@@ -290,7 +315,7 @@ func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 		_, err = u.plane.Undo().Undo(ctx, u.operator, undo.Request{Change: first.ID, DryRun: true})
 		why := reasonIn(u.t, err, change.CodeConflict)
 		commands := regexp.MustCompile(`gdn undo (\S+)`).FindAllStringSubmatch(why.Message, -1)
-		if len(commands) != 3 || commands[0][1] != fmt.Sprint("v", third) {
+		if len(commands) != 4 || commands[0][1] != fmt.Sprint("v", third) {
 			u.t.Fatalf("the conflict: %v", why)
 		}
 		for _, command := range commands {

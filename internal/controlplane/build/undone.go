@@ -209,7 +209,7 @@ func (s *Builder) traceRolledBack(ctx context.Context, ids []zone.ID, found map[
 		if traced++; traced > maxTracedZones {
 			break
 		}
-		edit, err := LastEdit(ctx, s.store, []zone.ID{id}, u.version)
+		edit, err := s.LastEditByUser(ctx, []zone.ID{id}, u.version)
 		if err != nil {
 			return err
 		}

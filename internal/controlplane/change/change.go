@@ -144,6 +144,8 @@ type Request struct {
 	Reverts string `json:"reverts,omitempty"`
 	// RevertsVersion, if set, is a version whose changes a KindRevert all undoes.
 	RevertsVersion uint64 `json:"reverts_version,omitzero"`
+	// TargetVersion is the version that introduced what a KindRevert undoes.
+	TargetVersion uint64 `json:"target_version,omitzero"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`
 	// DryRun means that the change is only checked, and never stored.

@@ -92,26 +92,27 @@ func (e Edit) Fits(current Value) bool {
 	return ok
 }
 
-// Obstacle returns an edit of a revert that does not fit the live zone, and the value of its item. If
-// the revert removes the zone, an item that it does not know is in the way too.
-func (content ZoneContent) Obstacle(live *zone.Zone) (_ Edit, current Value, found bool) {
+// Obstacles returns the edits of a revert that do not fit the live zone. If the revert removes the zone,
+// the items that it does not know are in the way too.
+func (content ZoneContent) Obstacles(live *zone.Zone) []Edit {
 	edits := slices.Clone(content.Edits)
 	if content.Remove {
+		known := map[Item]bool{}
+		for _, e := range edits {
+			known[e.Item] = true
+		}
 		all, _ := Between(nil, live) // the zone has been published, so it can be encoded
 		for _, e := range all {
-			if !slices.ContainsFunc(content.Edits, func(known Edit) bool { return known.Item == e.Item }) {
+			if !known[e.Item] {
 				edits = append(edits, Edit{Item: e.Item})
 			}
 		}
 	}
 	items := ItemsOf(live)
-	for _, e := range edits {
+	return slices.DeleteFunc(edits, func(e Edit) bool {
 		current, err := items.Get(e.Item)
-		if err == nil && !e.Fits(current) {
-			return e, current, true
-		}
-	}
-	return Edit{}, Value{}, false
+		return err != nil || e.Fits(current)
+	})
 }
 
 // EditOf returns the edit that c makes to an item of a zone, if any. Its content must be loaded.

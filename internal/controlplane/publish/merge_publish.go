@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -120,6 +121,9 @@ func (mg *merged) recordReverts() error {
 	mg.record.RolledBack = slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool {
 		return !slices.ContainsFunc(mg.zones[a.Zone].changes, byOperator)
 	})
+	for i, a := range mg.record.RolledBack { // a revert shares its zones with no other change
+		mg.record.RolledBack[i].Version = cmp.Or(mg.zones[a.Zone].changes[0].TargetVersion, a.Version)
+	}
 	return err
 }
 

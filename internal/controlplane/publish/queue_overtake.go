@@ -73,10 +73,10 @@ func (d *draft) listOvertaken() {
 	for i, c := range d.overtaken {
 		w := snapshot.Problem{
 			Zone: c.Zones[0].Name, ID: c.Zones[0].ID, Object: "change " + c.ID, Code: CodeOvertakes,
-			Message: fmt.Sprintf("This ends the older change by %s, which has not been published and would overwrite it.", c.Author),
+			Message: fmt.Sprintf("The change by %s is still waiting and would overwrite this one, so it will not be published.", c.Author),
 		}
 		if i == maxOvertakenListed {
-			more := fmt.Sprintf("This ends %d more changes; gdn change list shows them.", len(d.overtaken)-i)
+			more := fmt.Sprintf("%d more waiting changes will not be published; gdn change list shows them.", len(d.overtaken)-i)
 			d.Plan.Warnings = append(d.Plan.Warnings, snapshot.Problem{Code: CodeOvertakes, Message: more})
 			return
 		}

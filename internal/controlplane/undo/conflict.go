@@ -1,8 +1,10 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -12,8 +14,12 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxNamedChanges limits the later changes that the explanation of a conflict names.
-const maxNamedChanges = 5
+// The explanation of a conflict names up to maxNamedChanges later changes, which it looks for in up to
+// maxTracedItems items.
+const (
+	maxNamedChanges = 5
+	maxTracedItems  = 20
+)
 
 // explainConflict names the later changes that keep the revert c of t from fitting, and the commands
 // that undo them. It returns nil if it cannot tell, and the queue's own reason then stands.
@@ -22,35 +28,77 @@ func (s *Undo) explainConflict(ctx context.Context, p model.Principal, t *target
 	if err != nil || current.Snap == nil {
 		return nil
 	}
+	var k conflict
 	for i, ref := range c.Zones {
 		live := current.Snap.Zone(ref.ID)
 		if live == nil {
 			continue
 		}
-		inverse, value, found := c.Content.Zones[i].Obstacle(live)
-		if !found {
-			continue
+		for _, inverse := range c.Content.Zones[i].Obstacles(live) {
+			if k.items == 0 {
+				k.zone, k.item, k.removesZone = ref.Name, inverse.Item, c.Content.Zones[i].Remove
+			}
+			k.items++
+			if k.incomplete || k.items > maxTracedItems {
+				k.incomplete = true
+				break
+			}
+			value, _ := change.ItemsOf(live).Get(inverse.Item) // Obstacles has read it
+			later, err := s.laterWrites(ctx, p, t, ref, inverse, value)
+			if err != nil {
+				return nil
+			}
+			k.add(later)
 		}
-		later, err := s.laterWrites(ctx, p, t, ref, inverse, value)
-		if err != nil {
-			return nil
-		}
-		return conflictReason(p, t, inverse.Item, later)
 	}
-	return nil
+	if k.items == 0 {
+		return nil
+	}
+	return k.reason(p, t)
 }
 
-func conflictReason(p model.Principal, t *target, item change.Item, later []*target) *change.Reason {
-	const otherwise = "publish the value that you want"
-	if len(later) == 0 {
-		return change.Because(change.CodeConflict, "a later change has replaced %s; find it with gdn history --zone ZONE and undo it first, or %s", item, otherwise)
-	}
-	cause := fmt.Sprintf("change %s by %s has replaced %s", later[0].ID, later[0].Author, item)
-	var commands []string
+// A conflict is what stands in the way of a revert.
+type conflict struct {
+	// These fields describe the first item that does not fit.
+	zone        zone.Name
+	item        change.Item
+	removesZone bool
+
+	items      int
+	later      []*target // the changes to undo first
+	incomplete bool      // undoing them would not be enough
+}
+
+// add adds the later changes of one item, which are nil if they are unknown.
+func (k *conflict) add(later []*target) {
 	for _, l := range later {
+		if !slices.ContainsFunc(k.later, func(known *target) bool { return known.ID == l.ID }) {
+			k.later = append(k.later, l)
+		}
+	}
+	k.incomplete = k.incomplete || later == nil || len(k.later) > maxNamedChanges
+}
+
+func (k *conflict) reason(p model.Principal, t *target) *change.Reason {
+	if k.removesZone {
+		return change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s; "+
+			"to remove the zone all the same, run gdn zone delete %[2]s and publish that", t.ID, k.zone, k.item)
+	}
+	const otherwise = "publish the value that you want"
+	if len(k.later) == 0 {
+		return change.Because(change.CodeConflict, "change %s cannot be undone, because a later change has replaced %s; "+
+			"%s, or find that change with gdn history --zone %s", t.ID, k.item, otherwise, k.zone)
+	}
+	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s has replaced %s", t.ID, k.later[0].ID, k.later[0].Author, k.item)
+	if k.incomplete {
+		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s", cause, otherwise)
+	}
+	slices.SortStableFunc(k.later, func(a, b *target) int { return cmp.Compare(b.Version, a.Version) })
+	var commands []string
+	for _, l := range k.later {
 		isVersion := l.wholeVersion != 0
 		if publish.MayRevert(p, l.Change) != nil || (isVersion && model.IsTenant(p)) {
-			return change.Because(change.CodeConflict, "%s; ask an operator to undo that first, or %s", cause, otherwise)
+			return change.Because(change.CodeConflict, "%s; %s, or ask an operator to undo that first", cause, otherwise)
 		}
 		commands = append(commands, "gdn undo "+l.ID)
 	}
@@ -120,6 +168,7 @@ func (s *Undo) changesOf(ctx context.Context, p model.Principal, ref change.Zone
 		return found, nil
 	}
 	whole := &change.Change{ID: idOf(change.Publication{To: v.Version})}
+	whole.Version = v.Version
 	whole.Author.Email = v.CreatedBy
 	if model.IsTenant(p) {
 		whole.Author.Email = "an operator"

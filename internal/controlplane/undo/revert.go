@@ -43,6 +43,7 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 	}
 	c := change.New(s.clock.DatabaseNow(), p, change.KindRevert, cmp.Or(o.Message, "revert change "+t.ID))
 	c.Reverts, c.RevertsVersion = t.ID, t.wholeVersion
+	c.TargetVersion = t.Version
 	c.Redo = t.IsUndo() && !t.Redo
 	c.Scope = t.ZoneNames()
 	for i, ref := range t.Zones {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -62,6 +63,34 @@ func (s *Undo) choose(ctx context.Context, p model.Principal, r Request) (string
 			"name one from gdn history --zone ZONE, or drop unpublished edits with gdn discard ZONE", change.Retention.Hours()/24)
 	}
 	return last.ID, nil
+}
+
+// checkNoNewerDraft refuses to take t for the caller's last change if the caller has saved edits since
+// that are not published. After a refused apply, those are what the caller wants to be rid of. It ignores
+// errors, because this check must not prevent an undo.
+func (s *Undo) checkNoNewerDraft(ctx context.Context, p model.Principal, t *target) error {
+	since := t.CreatedAt
+	if t.isLive() {
+		since = t.UpdatedAt
+	} else if t.State.Final() {
+		return nil
+	}
+	st, err := s.status.ZoneStatus(ctx, p, "")
+	if err != nil {
+		return nil
+	}
+	for _, z := range st.Zones.Items {
+		if z.State == model.ZoneLive {
+			continue
+		}
+		// The time of a publication is rounded down to a millisecond.
+		edited, _ := s.queue.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since.Add(time.Millisecond))
+		if edited {
+			return change.Because(change.CodeTarget, "your last edits of %s are saved, but not published; to drop the zone's unpublished edits, "+
+				"run gdn discard %[1]s; to undo the change that you made before them, run gdn undo %[2]s", z.Name, t.ID)
+		}
+	}
+	return nil
 }
 
 // firstAttempt returns the change that an earlier request made with an idempotency key, or nil.
@@ -127,13 +156,16 @@ func idOf(p change.Publication) string {
 	return fmt.Sprintf("v%d", p.To)
 }
 
-var versionID = regexp.MustCompile(`^(?:v([1-9][0-9]{0,17})-)?v?([1-9][0-9]{0,17})$`)
+var versionID = regexp.MustCompile(`(?i)^(?:v([1-9][0-9]{0,17})-)?v?([1-9][0-9]{0,17})$`)
 
 // find returns what an ID names, with its content.
 func (s *Undo) find(ctx context.Context, p model.Principal, id string) (*target, error) {
 	m := versionID.FindStringSubmatch(id)
 	if m == nil {
 		v, err := s.changes.Await(ctx, p, id, "", 0, nil)
+		if errors.Is(err, model.ErrNotFound) {
+			err = fmt.Errorf("%w; give the whole ID of a change, or a version such as v12", err)
+		}
 		return &target{ChangeView: v}, err
 	}
 	if model.RequireOperator(p) != nil {
@@ -143,7 +175,7 @@ func (s *Undo) find(ctx context.Context, p model.Principal, id string) (*target,
 	to, _ := strconv.ParseUint(m[2], 10, 64)
 	row, err := s.store.SnapshotByVersion(ctx, to)
 	if err != nil {
-		return nil, fmt.Errorf("version %d: %w", to, err)
+		return nil, err
 	}
 	if from != 0 {
 		return s.findRollback(ctx, p, from, row)

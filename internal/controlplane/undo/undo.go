@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -35,6 +36,8 @@ type QueueReader interface {
 	LastPublication(ctx context.Context, actor string) (change.Publication, error)
 	// WasReplaced reports whether version to has ever been activated directly after version from.
 	WasReplaced(ctx context.Context, from, to uint64) (bool, error)
+	// EditedAfter reports whether an actor has saved an edit of a zone after a time, other than by a change.
+	EditedAfter(ctx context.Context, ws string, name zone.Name, actor string, after time.Time) (bool, error)
 }
 
 // Config holds what this package needs.
@@ -44,6 +47,7 @@ type Config struct {
 	Clock    *model.Clock
 	Changes  *publish.Changes
 	Restorer *history.Restorer
+	Status   *status.Status
 }
 
 // Undo undoes changes.
@@ -53,6 +57,7 @@ type Undo struct {
 	clock    *model.Clock
 	changes  *publish.Changes
 	restorer *history.Restorer
+	status   *status.Status
 	state    *live.State
 	versions *live.Versions
 	rollouts *rollout.Rollouts
@@ -61,7 +66,7 @@ type Undo struct {
 // New returns an Undo. It does not access the store.
 func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
 	return &Undo{
-		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer,
+		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
 		state: l.State, versions: l.Versions, rollouts: rollouts,
 	}
 }
@@ -119,6 +124,11 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	if err != nil {
 		return res, err
 	}
+	if r.Change == "" && !s.isRetry(ctx, p, o) {
+		if err := s.checkNoNewerDraft(ctx, p, t); err != nil {
+			return res, err
+		}
+	}
 	res.Target = t.ChangeView
 	// The change can move on at any moment, so each step is followed by a look at its new state.
 	for end := time.Now().Add(settleWait); !t.State.Final(); {
@@ -145,6 +155,9 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	}
 	res.Action = Nothing
 	res.Detail = whyNotLive(t)
+	if r.Change == "" {
+		res.Detail += "; to undo an earlier change, name one from gdn history --zone ZONE"
+	}
 	return res, nil
 }
 
@@ -196,6 +209,8 @@ func whyNotLive(t *target) string {
 		return "it has already been undone"
 	case t.State == change.Published:
 		return "it changed nothing"
+	case t.State == change.Cancelled && t.Reason != nil:
+		return t.Reason.Message
 	case t.Reason != nil:
 		return fmt.Sprintf("it ended as %s: %s", t.State, t.Reason.Message)
 	}

@@ -91,7 +91,8 @@ func refusalHint(code string) string {
 	case codeSafeOnly:
 		return "omit that flag and accept single effects with --accept=ID, or ask an operator to publish"
 	case "rolled_back":
-		return "publish a different value; --accept-rolled-back repeats this one, but needs an operator or a token with the action republish"
+		return "gdn plan shows what was rolled back and is still saved; correct it, drop it with gdn discard ZONE, " +
+			"or publish only your own records with gdn record set --publish"
 	case "draft_conflict":
 		return "gdn plan shows the saved edit; publish it with gdn apply --safe, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":

@@ -82,6 +82,9 @@ func (a *app) report(err error) int {
 	}
 	if stop := stoppingEffects(err); len(stop.effects) > 0 {
 		next = a.acceptHint(stop.accept)
+		if a.command != nil && a.command.Name() == "apply" { // the edits stay saved, and may be someone else's
+			next += "\n      otherwise correct the saved edits, or drop them with gdn discard ZONE; gdn plan -v shows who made them"
+		}
 		if !stop.shown && !a.json {
 			message += "\n" + strings.TrimSuffix(effectLines(stop.effects), "\n")
 		}

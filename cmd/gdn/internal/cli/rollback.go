@@ -26,9 +26,9 @@ func (a *app) rollbackCommand() *cobra.Command {
 		Use:   "rollback [VERSION]",
 		Short: "Make an older snapshot live again",
 		Long: `Make an older snapshot live again, which undoes everyone's later changes. To undo one change and
-keep the others, use gdn undo. VERSION may be written as 42 or v42, and defaults to the parent
-of the live version. If the parent contains a change that has not finished its bake, the default is
-the version before that change.
+keep the others, use gdn undo. VERSION may be written as 42 or v42, and defaults to the version
+before the last change that is not a dynamic update. If that version contains a change that has not
+finished its bake, the default is the version before that change.
 
 The command prints the changes from the live version to VERSION, then activates exactly those
 changes. The undone edits stay saved, and gdn plan marks them as disruptive. With --discard, the saved
@@ -283,6 +283,9 @@ func (a *app) printRolledBack(target, result *api.RollbackResult, f rollbackFlag
 	}
 	if result.Resealed {
 		a.printf("  re-signed with the current key\n")
+	}
+	if !f.Discard && !leavesLive(target) {
+		a.printf("  the saved zones are unchanged; correct the undone edits there, or drop them with gdn discard\n")
 	}
 	a.printHowToUndo()
 }

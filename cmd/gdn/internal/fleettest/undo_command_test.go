@@ -212,8 +212,8 @@ func TestUndoAndHotfixDuringAFreeze(t *testing.T) {
 		publish("waits", "192.0.2.3")
 		tenant.gdn(exitGood, "record", "set", p.zone, "www", "A", "192.0.2.99")
 		hotfix := []string{"apply", "--safe", "--zone", p.zone, "--override", "hotfix"}
-		f.prints(append(hotfix, "--dry-run"), overtaken[1], "ends the older change")
-		f.prints(hotfix, overtaken[1], "ends the older change")
+		f.prints(append(hotfix, "--dry-run"), overtaken[1], "will not be published")
+		f.prints(hotfix, overtaken[1], "will not be published")
 
 		f.prints([]string{"change", "resume", "--dry-run"}, "publishes 1 waiting change", "waits."+p.zone)
 		f.prints([]string{"change", "resume"}, "waits."+p.zone, "publishing has resumed")

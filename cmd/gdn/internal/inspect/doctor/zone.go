@@ -207,6 +207,8 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 			fix("correct the saved edits, or discard all of them").run("gdn discard %s", z.zone)
 	case d.Nodes == 0:
 		return z.askOperator(Failed.saying("no node is connected"), "start a node")
+	case state.Progress != nil && state.Progress.State == "queued" && state.Progress.Reason != nil:
+		return Warning.saying("a change is waiting: %s", state.Progress.Reason.Message).fix("check the queue").run("gdn change list --open")
 	case state.Progress != nil && state.Progress.State != "review":
 		return Warning.saying("saved edits are being published").fix("wait, and follow their progress").run("gdn status")
 	case state.State == "pending":
