@@ -41,14 +41,20 @@ func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *a
 		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept)
 		return err
 	case disruptive && !f.AcceptDisruption:
-		return hint(errors.New("this plan can interrupt traffic; nothing was published"), "%s", a.disruptiveHint(needed))
+		return hint(errors.New("this plan can interrupt traffic; nothing was published"), "%s", a.disruptiveHint(plan, needed))
 	}
 	a.noteOverrides(plan, f)
 	return nil
 }
 
 // disruptiveHint is the advice for a disruptive plan that did not take the safe path.
-func (a *app) disruptiveHint(needed []client.ImpactEffect) string {
+func (a *app) disruptiveHint(plan *api.Plan, needed []client.ImpactEffect) string {
+	for _, w := range plan.Warnings {
+		// Replay needs the version that nodes serve, so the safe path would refuse the plan too.
+		if w.Code == "version_lost" || w.Code == "served_unknown" || w.Code == "version_damaged" {
+			return "replay cannot judge this plan; if it is intended, run: " + a.commandWith([]string{"--accept-disruption"}, nil)
+		}
+	}
 	if len(needed) == 0 {
 		return "to check it against real traffic first, run: " + a.safeCommand("--safe")
 	}

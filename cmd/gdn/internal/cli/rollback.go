@@ -135,7 +135,7 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		}
 		return nil
 	case refused:
-		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.disruptiveHint(nil))
+		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.disruptiveHint(target.Plan, nil))
 	}
 	if f.Safe {
 		if err := a.consentToRollback(ctx, target, &f); err != nil {
