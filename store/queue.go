@@ -35,7 +35,7 @@ func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {
 		jsonColumn{&c.Request},
 		&c.State,
 		timeColumn{&c.UpdatedAt},
-		&c.Version, &c.Epoch, &c.Generation, &c.Rollout, &c.Interrupted, &c.Overtaken, &c.OnceUndone,
+		&c.Version, &c.Epoch, &c.Generation, &c.Rollout, &c.Interrupted, &c.Overtaken, &c.Undone,
 		jsonColumn{&c.Retry},
 	}, more...)...)
 	copy(c.Digest[:], digest)

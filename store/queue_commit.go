@@ -21,8 +21,16 @@ type batch struct {
 	overtaken []*change.Change
 }
 
-func (s queue) Committer(changes, overtaken []*change.Change) rollout.Committer {
-	return batch{s.db, changes, overtaken}
+func (s queue) Committer(changes []*change.Change) rollout.Committer {
+	b := batch{db: s.db}
+	for _, c := range changes {
+		if c.State == change.Failed {
+			b.overtaken = append(b.overtaken, c)
+		} else {
+			b.changes = append(b.changes, c)
+		}
+	}
+	return b
 }
 
 // move takes the changes out of the queue and into a version.

@@ -12,8 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// This file records what a publication undoes or overtakes. The column change.undone is
-// Progress.OnceUndone, so nothing clears it.
+// This file records what a publication undoes or overtakes. Nothing clears change.undone; see
+// Progress.Undone.
 
 // markUndoneBy marks the changes that c undoes as it goes live in a version.
 func (q querier) markUndoneBy(ctx context.Context, c *change.Change, version uint64) error {

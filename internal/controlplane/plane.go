@@ -85,11 +85,17 @@ type PublishStore interface {
 	undo.Store
 }
 
+// UndoStore holds what undoing needs besides the queue.
+type UndoStore interface {
+	build.UpdateReader
+	publish.RefusalStore
+	undo.PastReader
+}
+
 // QueueStore stores the changes of the queue.
 type QueueStore interface {
 	publish.QueueStore
 	status.QueueReader
-	build.UpdateReader
 	undo.QueueReader
 }
 
@@ -109,6 +115,8 @@ type Tables struct {
 	ZoneOwners zoneowners.Store
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
 	Queue QueueStore
+	// Undo is needed with Queue.
+	Undo  UndoStore
 	Index Index
 	// OriginGrants may be nil. Every workspace can then use all of AllowedOrigins.
 	OriginGrants fleet.GrantStore
@@ -268,14 +276,14 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Clock: clock, Log: p.log, Refresh: p.refresh,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
-		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: queue,
+		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
 		Store: store, Versions: cfg.Tables.Versions, Clock: clock,
 	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
 	p.publish = publish.New(publish.Config{
-		Store: store, Cohort: cfg.Cohort, Archive: p.archive, Queue: queue, Admins: cfg.Tables.Admins,
+		Store: store, Cohort: cfg.Cohort, Archive: p.archive, Queue: queue, Refusals: cfg.Tables.Undo, Admins: cfg.Tables.Admins,
 		Clock: clock, Log: p.log, Counters: &p.count, Zones: p.edit.Zones, Builder: builder, Restorer: p.history.Restorer,
 	}, p.access, p.live, p.fleet, p.rollout)
 	p.rollout.AddBakes(builder, p.publish.Queue)
@@ -285,7 +293,8 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 	if queue != nil {
 		p.undo = undo.New(undo.Config{
-			Store: store, Queue: queue, Clock: clock, Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status,
+			Store: store, Queue: queue, Past: cfg.Tables.Undo, Clock: clock,
+			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status,
 		}, p.live, p.rollout.Rollouts)
 	}
 	if cfg.Tables.Timeline != nil && queue != nil {

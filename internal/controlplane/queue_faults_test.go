@@ -106,8 +106,8 @@ func (q *faultyQueue) EndTurn(ctx context.Context, id string) error {
 	return q.write(func() error { return q.QueueStore.EndTurn(ctx, id) })
 }
 
-func (q *faultyQueue) Committer(changes, overtaken []*change.Change) rollout.Committer {
-	return faultyCommitter{q.QueueStore.Committer(changes, overtaken), q}
+func (q *faultyQueue) Committer(changes []*change.Change) rollout.Committer {
+	return faultyCommitter{q.QueueStore.Committer(changes), q}
 }
 
 type faultyCommitter struct {

@@ -24,8 +24,8 @@ type relayedQueue struct {
 	front rollout.Committer
 }
 
-func (q relayedQueue) Committer(changes, overtaken []*change.Change) rollout.Committer {
-	return relay{front: q.front, queue: q.QueueStore.Committer(changes, overtaken)}
+func (q relayedQueue) Committer(changes []*change.Change) rollout.Committer {
+	return relay{front: q.front, queue: q.QueueStore.Committer(changes)}
 }
 
 type relay struct {

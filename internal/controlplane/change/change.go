@@ -249,9 +249,9 @@ type Progress struct {
 	// Overtaken means that a later change of the same items was published before the change's failed
 	// rollout was settled. It must not be tried again.
 	Overtaken bool
-	// OnceUndone means that a rollback or revert has undone at least a part of the published change. It
+	// Undone means that a rollback or revert has undone at least a part of the published change. It
 	// may have returned since, so only InEffect tells whether it is undone now.
-	OnceUndone bool
+	Undone bool
 	Retry
 }
 

@@ -46,7 +46,8 @@ type ChangeView struct {
 	WorkspaceName string
 	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
 	Serving, Nodes int
-	// Undone means that a rollback or revert has removed the change, and the live version has none of it.
+	// Undone replaces the stored flag. It means that a rollback or revert has removed the change, and that
+	// the live version has none of it.
 	Undone bool
 }
 
@@ -111,9 +112,9 @@ func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change)
 
 // viewOf returns the stored state of c if it cannot read the live version, together with the error.
 func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) (v ChangeView, err error) {
-	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes), Undone: c.OnceUndone}
+	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes), Undone: c.Undone}
 	since := live.Position{Epoch: c.Epoch, Generation: c.Generation}
-	if c.OnceUndone {
+	if c.Undone {
 		since, err = s.compareWithLive(ctx, &v)
 	}
 	for ack := range s.presence.LastReports(nodes) {

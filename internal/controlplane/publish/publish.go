@@ -23,6 +23,7 @@ type Config struct {
 	Cohort   model.Cohort      // may be nil
 	Archive  *archive.Keeper   // may be nil
 	Queue    QueueStore        // may be nil
+	Refusals RefusalStore      // needed with Queue
 	Admins   access.AdminStore // may be nil
 	Clock    *model.Clock
 	Log      *slog.Logger
@@ -60,7 +61,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		s.Queue = immediate{builder: c.Builder, merger: merger, rollouts: r.Rollouts}
 	} else {
 		queue := &Queue{
-			store: c.Queue, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
+			store: c.Queue, refusals: c.Refusals, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
 			rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
 		}
 		s.Queue = queue

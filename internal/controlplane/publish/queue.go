@@ -23,6 +23,7 @@ import (
 // A request that waits for its change drives the queue too.
 type Queue struct {
 	store    QueueStore
+	refusals RefusalStore
 	clock    *model.Clock
 	log      *slog.Logger
 	settings *rollout.Settings
@@ -250,7 +251,7 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, next *choice, ope
 	if err := q.findOvertaken(ctx, &a.merged.draft, next.backlog.OlderThan(a.merged.changes)); err != nil {
 		return err
 	}
-	err = q.merger.publish(ctx, a, q.store.Committer(a.merged.changes, a.merged.overtaken))
+	err = q.merger.publish(ctx, a, q.store.Committer(slices.Concat(a.merged.changes, a.merged.overtaken)))
 	if problems, ok := errors.AsType[*model.ProblemsError](err); ok && len(a.merged.changes) == 1 {
 		refuse(a.merged.changes[0], invalid(a.merged.changes[0], problems.Problems))
 		return q.update(ctx, a.merged.changes)

@@ -28,7 +28,7 @@ func (q *Queue) overtake(ctx context.Context, d *draft) error {
 		return err
 	}
 	if len(d.overtaken) > 0 {
-		d.commitTo = q.store.Committer(nil, d.overtaken)
+		d.commitTo = q.store.Committer(d.overtaken)
 	}
 	return nil
 }

@@ -41,11 +41,10 @@ type QueueStore interface {
 	// workspace.
 	Settle(ctx context.Context, id barrier.RolloutID, changes []*change.Change, guilty []string, now time.Time) error
 	// Committer returns a Committer that also stores the content of the changes and moves them to
-	// the version. It fails with ErrConflict unless they are all queued. The same transaction stores the
-	// progress of the overtaken changes, or marks them as Overtaken if they are on trial.
-	Committer(changes, overtaken []*change.Change) rollout.Committer
-	// MarkRefused stores Retry.Refused of a failed change.
-	MarkRefused(ctx context.Context, c *change.Change) error
+	// the version. It fails with ErrConflict unless they are all queued. Changes that are passed as
+	// Failed are those that the version overtakes. The same transaction stores their progress, or marks
+	// them as Overtaken if they are on trial.
+	Committer(changes []*change.Change) rollout.Committer
 
 	SetFreeze(ctx context.Context, f change.Freeze, a model.AuditEntry) error
 	// Prune deletes some of the finished changes that are older than the given time, except those of
@@ -62,4 +61,10 @@ type UpdateStore interface {
 	// Since returns the changes of a zone that are unfinished or published after a version, with their
 	// content, oldest first.
 	Since(ctx context.Context, id zone.ID, version uint64) ([]*change.Change, error)
+}
+
+// RefusalStore records which changes their authors never saw accepted.
+type RefusalStore interface {
+	// MarkRefused stores Retry.Refused of a failed change.
+	MarkRefused(ctx context.Context, c *change.Change) error
 }

@@ -84,7 +84,7 @@ func (q *Queue) Submit(ctx context.Context, c *change.Change, request model.Repl
 	c, err := q.follow(ctx, c)
 	if err == nil && c.State == change.Failed && c.Version == 0 && !c.Immediate {
 		c.Refused = true
-		_ = q.store.MarkRefused(ctx, c) // without the mark, an undo stops at this change
+		_ = q.refusals.MarkRefused(ctx, c) // without the mark, an undo stops at this change
 	}
 	return c, err
 }

@@ -50,7 +50,7 @@ func (s *Undo) choose(ctx context.Context, p model.Principal, r Request) (string
 		return "", err
 	}
 	if model.RequireOperator(p) == nil {
-		whole, err := s.queue.LastPublication(ctx, model.Actor(p))
+		whole, err := s.past.LastPublication(ctx, model.Actor(p))
 		if err != nil && !errors.Is(err, model.ErrNotFound) {
 			return "", err
 		}
@@ -84,7 +84,7 @@ func (s *Undo) checkNoNewerDraft(ctx context.Context, p model.Principal, t *targ
 			continue
 		}
 		// The time of a publication is rounded down to a millisecond.
-		edited, _ := s.queue.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since.Add(time.Millisecond))
+		edited, _ := s.past.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since.Add(time.Millisecond))
 		if edited {
 			return change.Because(change.CodeTarget, "your last edits of %s are saved, but not published; to drop the zone's unpublished edits, "+
 				"run gdn discard %[1]s; to undo the change that you made before them, run gdn undo %[2]s", z.Name, t.ID)
@@ -199,11 +199,11 @@ func (s *Undo) findRollback(ctx context.Context, p model.Principal, from uint64,
 	wanted := change.Publication{From: from, To: row.Version, Rollback: true}
 	c := &change.Change{ID: idOf(wanted), Request: change.Request{Kind: change.KindRollback, Author: change.Author{Email: "an operator", Operator: true}}}
 	t := &target{ChangeView: publish.ChangeView{Change: c}, replaced: from}
-	wentLive, err := s.queue.WasReplaced(ctx, from, row.Version)
+	wentLive, err := s.past.WasReplaced(ctx, from, row.Version)
 	if err != nil {
 		return nil, err
 	}
-	own, err := s.queue.LastPublication(ctx, model.Actor(p))
+	own, err := s.past.LastPublication(ctx, model.Actor(p))
 	if err != nil && !errors.Is(err, model.ErrNotFound) {
 		return nil, err
 	}

@@ -28,10 +28,14 @@ type Store interface {
 	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)
 }
 
-// QueueReader reads changes, and the publications that had none.
+// QueueReader reads changes.
 type QueueReader interface {
 	rollout.ChangeReader
 	ByKey(ctx context.Context, userID, key string, since time.Time) (*change.Change, error)
+}
+
+// PastReader reads what users have done other than through changes.
+type PastReader interface {
 	// LastPublication returns the actor's last request that published without a change, or ErrNotFound.
 	LastPublication(ctx context.Context, actor string) (change.Publication, error)
 	// WasReplaced reports whether version to has ever been activated directly after version from.
@@ -44,6 +48,7 @@ type QueueReader interface {
 type Config struct {
 	Store    Store
 	Queue    QueueReader
+	Past     PastReader
 	Clock    *model.Clock
 	Changes  *publish.Changes
 	Restorer *history.Restorer
@@ -54,6 +59,7 @@ type Config struct {
 type Undo struct {
 	store    Store
 	queue    QueueReader
+	past     PastReader
 	clock    *model.Clock
 	changes  *publish.Changes
 	restorer *history.Restorer
@@ -66,7 +72,7 @@ type Undo struct {
 // New returns an Undo. It does not access the store.
 func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
 	return &Undo{
-		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
+		store: c.Store, queue: c.Queue, past: c.Past, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
 		state: l.State, versions: l.Versions, rollouts: rollouts,
 	}
 }
