@@ -7,7 +7,7 @@ import "github.com/guardyn-edge/guardyn/internal/controlplane"
 func (db *DB) Tables() controlplane.Tables {
 	return controlplane.Tables{
 		Certificates: certificateStore{db}, Consents: consents{db}, Archive: archiveStore{db}, ZoneOwners: ownerRecords{db: db},
-		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Undo: queue{db}, Problems: problemStore{db},
+		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Undo: queue{db}, Outcomes: queue{db}, Problems: problemStore{db},
 		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db},
 		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db}, DNS: zoneDNS{db}, Finder: zoneFinder{db},
 		Timeline: timelineStore{db}, Activations: activations{db},

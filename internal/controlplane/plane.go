@@ -115,9 +115,10 @@ type Tables struct {
 	ZoneOwners zoneowners.Store
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
 	Queue QueueStore
-	// Undo is needed with Queue.
-	Undo  UndoStore
-	Index Index
+	// Undo and Outcomes are needed with Queue, whose methods are fixed because a release exposed them.
+	Undo     UndoStore
+	Outcomes status.OutcomeCounter
+	Index    Index
 	// OriginGrants may be nil. Every workspace can then use all of AllowedOrigins.
 	OriginGrants fleet.GrantStore
 	// People may be nil. Admins then add any user without an invitation.
@@ -289,7 +290,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	p.rollout.AddBakes(builder, p.publish.Queue)
 	p.auto = autopublish.Config{Store: store, Clock: clock, Log: p.log, Builder: builder, Scheduler: p.publish.Queue}
 	p.status = status.New(status.Config{
-		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock,
+		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
 	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 	if queue != nil {
 		p.undo = undo.New(undo.Config{

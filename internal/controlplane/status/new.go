@@ -23,15 +23,19 @@ type Store interface {
 type QueueReader interface {
 	Summary(ctx context.Context) (change.Summary, error)
 	Backlog(ctx context.Context) (*change.Backlog, error)
-	// Outcomes counts the changes that this process has ended. No other process counts the same ones.
-	// With an error, the latest of them may be missing.
-	Outcomes(ctx context.Context) (map[change.Outcome]uint64, error)
 	// ZonesBetween returns the zones of a workspace, including deleted ones, that were changed on the
 	// way from the common ancestor of two versions to either of them.
 	ZonesBetween(ctx context.Context, workspace string, a, b uint64) ([]change.ZoneRef, error)
 	// FailedUpdates returns each zone's last dynamic update that has failed or was reverted since a time.
 	// An empty workspace selects all.
 	FailedUpdates(ctx context.Context, workspace string, since time.Time) ([]*change.Change, error)
+}
+
+// OutcomeCounter counts how changes end.
+type OutcomeCounter interface {
+	// Outcomes counts the changes that this process has ended. No other process counts the same ones.
+	// With an error, the latest of them may be missing.
+	Outcomes(ctx context.Context) (map[change.Outcome]uint64, error)
 }
 
 // Config holds what a Status needs.
@@ -42,6 +46,7 @@ type Config struct {
 	Clock  *model.Clock
 
 	Activations ActivationReader // may be nil
+	Outcomes    OutcomeCounter   // may be nil
 }
 
 // New returns a Status. It does not access the store.
@@ -49,6 +54,6 @@ func New(c Config, a access.Services, f fleet.Services, r rollout.Services, buil
 	return &Status{
 		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
-		activations: c.Activations,
+		activations: c.Activations, outcomes: c.Outcomes,
 	}
 }

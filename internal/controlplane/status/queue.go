@@ -79,10 +79,10 @@ func waitReason(c *change.Change) string {
 
 // Outcomes counts the changes that this process has ended. With an error, the latest may be missing.
 func (s *Status) Outcomes(ctx context.Context) (map[change.Outcome]uint64, error) {
-	if s.queue == nil {
+	if s.outcomes == nil {
 		return nil, model.ErrStoreUnsupported
 	}
-	return s.queue.Outcomes(ctx)
+	return s.outcomes.Outcomes(ctx)
 }
 
 // LostChanges counts the changes that were unfinished when a loss of history was detected. The lost

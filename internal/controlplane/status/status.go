@@ -65,7 +65,8 @@ type Status struct {
 	workspaces *access.Workspaces
 	builder    *build.Builder
 	bakes      *rollout.Bakes
-	queue      QueueReader // may be nil
+	queue      QueueReader    // may be nil
+	outcomes   OutcomeCounter // may be nil
 	presence   *fleet.Presence
 	problems   *fleet.Problems
 	rollouts   *rollout.Rollouts
