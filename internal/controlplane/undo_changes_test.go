@@ -318,6 +318,9 @@ func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 		if len(commands) != 4 || commands[0][1] != fmt.Sprint("v", third) {
 			u.t.Fatalf("the conflict: %v", why)
 		}
+		if !strings.Contains(why.Message, u.editor.Email+" (scoped token)") {
+			u.t.Errorf("the conflict does not name the pipeline: %v", why)
+		}
 		for _, command := range commands {
 			u.undo(u.operator, command[1], undo.Revert)
 		}

@@ -212,6 +212,15 @@ func (a Author) Principal() model.Principal {
 // String returns the author's name in the audit log.
 func (a Author) String() string { return model.Actor(a.Principal()) }
 
+// Label is like String, but tells a pipeline's token from the person that it belongs to.
+func (a Author) Label() string {
+	isScopedToken := a.UserID != "" && !a.Operator && !a.Admin
+	if isScopedToken {
+		return a.String() + " (scoped token)"
+	}
+	return a.String()
+}
+
 // ZoneRef names a zone of a change.
 type ZoneRef struct {
 	ID        zone.ID   `json:"id"`

@@ -20,7 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// pipeline takes every draft to the nodes. No other code signs or commits a version:
+// pipeline takes every draft to the nodes. No other code signs a new version or commits one:
 //
 //	saved rows      ─┐
 //	stored version  ─┤

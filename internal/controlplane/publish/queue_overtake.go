@@ -73,7 +73,7 @@ func (d *draft) listOvertaken() {
 	for i, c := range d.overtaken {
 		w := snapshot.Problem{
 			Zone: c.Zones[0].Name, ID: c.Zones[0].ID, Object: "change " + c.ID, Code: CodeOvertakes,
-			Message: fmt.Sprintf("The change by %s is still waiting and would overwrite this one, so it will not be published.", c.Author),
+			Message: fmt.Sprintf("The change by %s is still waiting and would overwrite this one, so it will not be published.", c.Author.Label()),
 		}
 		if i == maxOvertakenListed {
 			more := fmt.Sprintf("%d more waiting changes will not be published; gdn change list shows them.", len(d.overtaken)-i)

@@ -69,7 +69,7 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 		"or a zone with --zone", version)
 	recent = slices.DeleteFunc(recent, func(c *change.Change) bool { return !c.HadEffect() || c.Author.Key != nil })
 	for _, c := range recent[:min(len(recent), listedChanges)] {
-		why.Problems = append(why.Problems, *model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author, c.ZoneNames()))
+		why.Problems = append(why.Problems, *model.NewProblem("change "+c.ID, "recent_change", "version %d by %s: %s", c.Version, c.Author.Label(), c.ZoneNames()))
 	}
 	return why
 }

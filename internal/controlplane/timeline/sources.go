@@ -31,7 +31,7 @@ func (r *reader) readChanges(ctx context.Context, after string) (l model.Listing
 
 func changeEntry(v publish.ChangeView) *Entry {
 	e := &Entry{
-		ID: v.ID, Source: FromChange, Change: &v, Action: snapshot.ActionChange, Author: v.Author.String(), Message: v.Message,
+		ID: v.ID, Source: FromChange, Change: &v, Action: snapshot.ActionChange, Author: v.Author.Label(), Message: v.Message,
 		At: v.CreatedAt, State: v.State, Undone: v.Undone, Rollout: v.Rollout,
 	}
 	if madeVersion(v.Change) {

@@ -89,7 +89,7 @@ func (k *conflict) reason(p model.Principal, t *target) *change.Reason {
 		return change.Because(change.CodeConflict, "change %s cannot be undone, because a later change has replaced %s; "+
 			"%s, or find that change with gdn history --zone %s", t.ID, k.item, otherwise, k.zone)
 	}
-	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s has replaced %s", t.ID, k.later[0].ID, k.later[0].Author, k.item)
+	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s has replaced %s", t.ID, k.later[0].ID, k.later[0].Author.Label(), k.item)
 	if k.incomplete {
 		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s", cause, otherwise)
 	}

@@ -116,6 +116,8 @@ func explainChange(err error) error {
 		return hint(err, "this control plane has no queue of changes; upgrade it, or save the edit and run gdn apply")
 	case e.Code == "disruptive", e.Code == codeSafeOnly:
 		return hint(err, "%s", refusalHint(e.Code))
+	case e.Code == "rolled_back":
+		return hint(err, "gdn history --zone ZONE shows what was undone, and by whom")
 	case e.Code == "conflict", e.Code == "change_state":
 		return hint(err, "gdn change list shows the recent changes, and gdn status the unpublished zones")
 	case e.Status == http.StatusForbidden:
