@@ -91,8 +91,8 @@ func refusalHint(code string) string {
 	case codeSafeOnly:
 		return "omit that flag and accept single effects with --accept=ID, or ask an operator to publish"
 	case "rolled_back":
-		return "gdn plan shows what was rolled back and is still saved; correct it, drop it with gdn discard ZONE, " +
-			"or publish only your own records with gdn record set --publish"
+		return "gdn plan shows what was rolled back and is still saved; correct it, or drop it with gdn discard ZONE\n" +
+			"      to publish it again, an operator or a token with the action republish can pass --accept-rolled-back"
 	case "draft_conflict":
 		return "gdn plan shows the saved edit; publish it with gdn apply --safe, or drop it with gdn discard, then run the command again"
 	case "publishing_frozen":
@@ -117,7 +117,7 @@ func explainChange(err error) error {
 	case e.Code == "disruptive", e.Code == codeSafeOnly:
 		return hint(err, "%s", refusalHint(e.Code))
 	case e.Code == "rolled_back":
-		return hint(err, "gdn history --zone ZONE shows what was undone, and by whom")
+		return hint(err, "gdn history --zone ZONE shows what was undone; an operator or a token with the action republish can pass --accept-rolled-back")
 	case e.Code == "conflict", e.Code == "change_state":
 		return hint(err, "gdn change list shows the recent changes, and gdn status the unpublished zones")
 	case e.Status == http.StatusForbidden:
