@@ -304,11 +304,15 @@ func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 		u.put(u.a.pipeline, mail, "second")
 		u.put(u.a.pipeline, www, "second")
 		u.undo(u.a.pipeline, u.put(u.a.pipeline, www, "dropped").ID, undo.Revert)
+		_, err := u.plane.Undo().Undo(ctx, u.operator, undo.Request{Change: first.ID, DryRun: true})
+		if why := reasonIn(u.t, err, change.CodeConflict); !strings.Contains(why.Message, u.a.pipeline.Email+" (scoped token)") {
+			u.t.Errorf("the conflict does not name the pipeline: %v", why)
+		}
 		u.save(www, "third")
 		third := u.applyAll()
 		u.put(u.a.pipeline, home, "unrelated")
 
-		_, err := u.plane.Undo().Undo(ctx, u.a.pipeline, undo.Request{Change: first.ID})
+		_, err = u.plane.Undo().Undo(ctx, u.a.pipeline, undo.Request{Change: first.ID})
 		if why := reasonIn(u.t, err, change.CodeConflict); !strings.Contains(why.Message, "ask an operator") || strings.Contains(why.Message, u.operator.Email) {
 			u.t.Errorf("a tenant is told: %v", why)
 		}
@@ -317,9 +321,6 @@ func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 		commands := regexp.MustCompile(`gdn undo (\S+)`).FindAllStringSubmatch(why.Message, -1)
 		if len(commands) != 4 || commands[0][1] != fmt.Sprint("v", third) {
 			u.t.Fatalf("the conflict: %v", why)
-		}
-		if !strings.Contains(why.Message, u.editor.Email+" (scoped token)") {
-			u.t.Errorf("the conflict does not name the pipeline: %v", why)
 		}
 		for _, command := range commands {
 			u.undo(u.operator, command[1], undo.Revert)
