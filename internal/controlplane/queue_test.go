@@ -134,3 +134,43 @@ func TestChangeExpires(t *testing.T) {
 		w.awaitChange(t, old.ID, change.Failed)
 	})
 }
+
+// slowBacklog returns each backlog some time after it has read it.
+type slowBacklog struct {
+	controlplane.QueueStore
+	delay time.Duration
+}
+
+func (q slowBacklog) Backlog(ctx context.Context) (*change.Backlog, error) {
+	b, err := q.QueueStore.Backlog(ctx)
+	wait.Sleep(ctx, q.delay)
+	return b, err
+}
+
+func TestInterruptionAfterAnotherControlPlaneHasReadTheBacklog(t *testing.T) {
+	undoTest(t, func(u undoing) {
+		const delay = 10 * time.Second
+		u.trials = true
+		u.configure()
+		c := u.put(u.a.pipeline, www, "good")
+		u.awaitChange(u.t, c.ID, change.OnTrial)
+		open := u.openRollout()
+		u.commit(open.Ref)
+		u.stop()
+		other, _, _ := u.process(u.t, func(c *controlplane.Config) {
+			c.Tables.Queue, c.Now, c.Refresh = slowBacklog{c.Tables.Queue, delay}, time.Now, time.Second
+		})
+		stop := run(u.t, other)
+		wait.Sleep(u.t.Context(), delay/2)
+
+		// These are the steps of an emergency rollback of another zone.
+		queue := u.store.Tables().Queue
+		u.ok(queue.Interrupt(u.t.Context(), []*change.Change{c.Change}))
+		got(u.plane.Rollout().Rollouts.Supersede(u.t.Context(), u.operator, open, "emergency"))(u.t)
+		wait.Sleep(u.t.Context(), 3*delay)
+		stop()
+		if after := got(queue.Get(u.t.Context(), c.ID))(u.t); after.State.Final() {
+			u.t.Errorf("the change is %s: %v", after.State, after.Reason)
+		}
+	})
+}

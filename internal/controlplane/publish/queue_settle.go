@@ -32,6 +32,9 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 	if err != nil || platform.Ahead != nil {
 		return false, err
 	}
+	if err := q.rereadInterruptions(ctx, b); err != nil {
+		return false, err
+	}
 	for id, changes := range ended {
 		outcome, err := q.rollouts.Outcome(ctx, id)
 		if err != nil {
@@ -62,6 +65,23 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 		}
 	}
 	return waiting, nil
+}
+
+// rereadInterruptions updates the changes that were spared after b was read, just before their
+// rollout ended.
+func (q *Queue) rereadInterruptions(ctx context.Context, b *change.Backlog) error {
+	current, err := q.store.Backlog(ctx)
+	if err != nil {
+		return err
+	}
+	spared := map[string]bool{}
+	for _, c := range current.Changes {
+		spared[c.ID] = c.Interrupted
+	}
+	for _, c := range b.Changes {
+		c.Interrupted = spared[c.ID]
+	}
+	return nil
 }
 
 // ending attributes the failure of a rollout to the zones of its changes.
