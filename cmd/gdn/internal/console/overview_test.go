@@ -17,6 +17,7 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := rig.NewFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.ServiceAddresses = []netip.Addr{netip.MustParseAddr("127.0.0.9")} }))
+		synctest.Wait() // for the node to connect
 		held, release := context.WithCancel(t.Context())
 		defer synctest.Wait()
 		defer release()
