@@ -8,9 +8,16 @@ import (
 )
 
 func (q querier) queueEvent(ctx context.Context, e control.RolloutEvent) error {
-	_, err := q.exec(ctx, `INSERT INTO edge.rollout_event (id, event, attempts, due_at) VALUES ($1, $2, 0, $3)`,
+	_, err := q.exec(ctx, `INSERT INTO edge.rollout_event (id, event, attempts, due_at) VALUES ($1, $2, 0, $3) ON CONFLICT (id) DO NOTHING`,
 		e.ID, jsonColumn{&e}, timeArg(e.Timestamp))
 	return err
+}
+
+// webhookQueue queues the events that belong to no other transaction.
+type webhookQueue struct{ db *DB }
+
+func (s webhookQueue) QueueEvent(ctx context.Context, e control.RolloutEvent) error {
+	return during("queue a webhook event", s.db.write(ctx, func(q querier) error { return q.queueEvent(ctx, e) }))
 }
 
 // ClaimEvent implements control.EventStore.

@@ -10,7 +10,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Undo: queue{db}, Outcomes: queue{db}, Problems: problemStore{db},
 		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db},
 		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db}, DNS: zoneDNS{db}, Finder: zoneFinder{db},
-		Timeline: timelineStore{db}, Activations: activations{db},
+		Timeline: timelineStore{db}, Activations: activations{db}, Webhook: webhookQueue{db},
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/compare"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -33,6 +34,10 @@ type (
 
 // NewTraffic returns an empty Traffic that reads the time from now.
 func NewTraffic(now func() time.Time) *Traffic { return traffic.NewRecorder(now) }
+
+// CollectRegressions adds to a node's report of problems the requests that used to succeed, and that
+// fail since a change.
+func CollectRegressions(t *Traffic, report *problem.Report) { traffic.CollectRegressions(t, report) }
 
 // Collector pools the evidence of all nodes. api.NodeClient implements it.
 type Collector interface {

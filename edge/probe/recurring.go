@@ -3,6 +3,7 @@ package probe
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -29,6 +30,9 @@ const (
 	// baselineTimeout limits how long probing the old configuration delays a vote.
 	baselineTimeout = 2 * time.Second
 	retryInterval   = 200 * time.Millisecond
+	// hangTime is how long a front page that met baselineTimeout may take in a limited trial. It is
+	// shorter than the shortest default stage.
+	hangTime = 3 * time.Second
 	// bakeRetry replaces retryInterval in a bake, where failures must last for evidence.Persistence.
 	bakeRetry = 2 * time.Second
 	// The pause after a passing probe doubles during a trial, up to bakeInterval.
@@ -338,6 +342,30 @@ func (p *recurring) effect() *evidence.ImpactEffect {
 	}
 }
 
+// overdue is the HealthFinding.Trial of a probe that fails a limited trial unless it passes in time.
+var overdue = verdict.Proportion{Failed: 1, Total: 1}
+
+// unanswered describes a probe that has had no result since the switch.
+func (p *recurring) unanswered(waited time.Duration) evidence.HealthFinding {
+	zone := p.zone.Config.Name.String()
+	f := evidence.HealthFinding{
+		Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: zone, Host: p.host, Shared: p.onlyWarns,
+		Message: fmt.Sprintf("%s: no response after %s", p.name, waited.Truncate(time.Second)),
+	}
+	// The page has responded within baselineTimeout before the change, or the probe would count as passed.
+	hangs := p.kind == "hosts" && !p.isNew && !p.onlyWarns && waited >= hangTime
+	if hangs {
+		f.Trial = overdue
+		f.Effect = &evidence.ImpactEffect{
+			ID: evidence.LatencyID(zone, p.host), Kind: evidence.KindLatency, Zone: zone, Name: p.host, Harmful: true,
+			Example: evidence.FrontPage, LatencyMS: waited.Milliseconds(),
+			Before: fmt.Sprint("under ", baselineTimeout), After: fmt.Sprint("over ", waited.Truncate(time.Second)),
+		}
+		f.Effect.Accept = evidence.AcceptanceOf(f.Effect)
+	}
+	return f
+}
+
 // probeFindings returns the failed probes, followed by those that have begun to fail.
 func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 	s.mu.Lock()
@@ -345,7 +373,12 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 	var failing []evidence.HealthFinding
 	for _, p := range s.probes {
 		warning := p.onlyWarns && p.err != nil
-		if p.failures < 2 && !p.shared && !warning {
+		unsettled := s.terms.LimitMS > 0 && !p.passed && s.watch.Phase() == traffic.OnTrial
+		if unsettled && p.err == nil {
+			failing = append(failing, p.unanswered(s.m.c.Now().Sub(s.switchedAt)))
+			continue
+		}
+		if p.failures < 2 && !p.shared && !warning && !unsettled {
 			continue
 		}
 		text := p.err.Error()
@@ -363,6 +396,9 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 		case p.unvisited && !s.alone:
 			f.Effect = nil // accepting the host would not excuse its pool
 			f.Message += " (it has no earlier visitors, so gdn apply --safe only warns)"
+		}
+		if unsettled && !f.Shared && !p.failed {
+			f.Trial = overdue
 		}
 		if p.failed && !warning {
 			f.Verdict = verdict.Harmful

@@ -293,6 +293,7 @@ func (s *session) status() Status {
 			case p.passed || slices.Contains(s.terms.Excused, p.host):
 				passed++
 			case p.err != nil && p.onlyWarns:
+			case s.terms.LimitMS > 0: // the control plane decides how long to wait for it
 			case p.err != nil:
 				pending = append(pending, p.err.Error())
 			default:

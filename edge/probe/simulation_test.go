@@ -352,7 +352,7 @@ func TestFindingsCanBeAccepted(t *testing.T) {
 			failing(response{status: 501}, func(c call) bool { return checkout(c) || c.path == "/about" }), evidence.ServerErrors,
 		},
 		"removed pages": {
-			movedOrigin, evidence.ClientErrors, "GET /products", failing(response{status: 410}, func(c call) bool { return strings.HasPrefix(c.path, "/products") }),
+			movedOrigin, evidence.ClientErrors, "GET /products/*", failing(response{status: 410}, func(c call) bool { return strings.HasPrefix(c.path, "/products") }),
 			failing(response{status: 410}, func(c call) bool { return strings.HasPrefix(c.path, "/products") || c.path == "/about" }), evidence.ClientErrors,
 		},
 		"new block": {next: blockingSearch, signal: evidence.Blocked, example: "GET /search"},

@@ -59,7 +59,22 @@ func (x *exchange) outcomeStatus() int {
 // endVisit reports the outcome.
 func (x *exchange) endVisit(end time.Time) {
 	x.visit.CacheHit = x.cache.Outcome() == "hit" || x.cache.Outcome() == "stale"
-	x.visit.End(x.outcomeStatus(), end)
+	status := x.outcomeStatus()
+	if traffic.NeedsEnding(&x.visit, status) {
+		traffic.ReportEnding(&x.visit, x.ending(status, end))
+	}
+	x.visit.End(status, end)
+}
+
+func (x *exchange) ending(status int, at time.Time) *traffic.Ending {
+	e := &traffic.Ending{
+		Request: x.r, Scheme: x.rule.Scheme, Client: x.rule.Client, Decision: &x.decision,
+		Status: status, Location: x.w.Header().Get("Location"), At: at,
+	}
+	if e.Scheme == "" { // the request ended before the rules ran
+		e.Scheme, e.Client = x.scheme, x.peerOf()
+	}
+	return e
 }
 
 func (s *Server) beginHandshake(view *edge.View, hello *tls.ClientHelloInfo) {

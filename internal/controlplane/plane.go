@@ -15,6 +15,7 @@
 //	publish    the pipeline, its requests and the queue
 //	status     the state of each zone
 //	timeline   what happened to each zone
+//	regression requests that fail since a change
 //	authority  serials, DNSSEC and TSIG keys
 //
 // None of them contains SQL or HTTP code, and all their services are safe for concurrent use.
@@ -46,6 +47,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/regression"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
@@ -139,6 +141,8 @@ type Tables struct {
 	DNS authority.Store
 	// Timeline may be nil, and needs Queue. Zones then have only their list of versions.
 	Timeline timeline.Store
+	// Webhook is needed with Timeline.
+	Webhook regression.EventQueue
 }
 
 // Index reads pages by sort key, and single rows without their collection.
@@ -270,7 +274,7 @@ func New(cfg Config) (*Plane, error) {
 	return p, nil
 }
 
-// connectPublishing creates the packages from rollout to timeline.
+// connectPublishing creates the packages from rollout to regression.
 func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
@@ -289,19 +293,23 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	}, p.access, p.live, p.fleet, p.rollout)
 	p.rollout.AddBakes(builder, p.publish.Queue)
 	p.auto = autopublish.Config{Store: store, Clock: clock, Log: p.log, Builder: builder, Scheduler: p.publish.Queue}
-	p.status = status.New(status.Config{
+	statusConfig := status.Config{
 		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
-	}, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
-	if queue != nil {
-		p.undo = undo.New(undo.Config{
-			Store: store, Queue: queue, Past: cfg.Tables.Undo, Clock: clock,
-			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status,
-		}, p.live, p.rollout.Rollouts)
 	}
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
 			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes,
 		}, p.access, p.live)
+		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.rollout)
+		statusConfig.Regressions = regressions
+		p.fleet.Problems.OnReport(regressions.Announce)
+	}
+	p.status = status.New(statusConfig, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
+	if queue != nil {
+		p.undo = undo.New(undo.Config{
+			Store: store, Queue: queue, Past: cfg.Tables.Undo, Clock: clock,
+			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status,
+		}, p.live, p.rollout.Rollouts)
 	}
 }
 

@@ -235,6 +235,8 @@ var inOrder = []struct {
 	{"Effects in a replay report", limit{"internal/safeguard/evidence MaxEffects", "n", "internal/safeguard/evidence TestMergeImpact"}},
 	{"Hosts with their own counters, per zone", limit{"edge/internal/safeguard/traffic maxZoneHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
+	{"Hosts and path groups followed after a change, per zone", limit{"edge/internal/safeguard/traffic maxZoneFollowed", "n", "edge/internal/safeguard/traffic TestFollowUpsAreBounded"}},
+	{"Hosts and path groups followed after a change, in all", limit{"edge/internal/safeguard/traffic maxFollowed", "n", "edge/internal/safeguard/traffic TestFollowUpsAreBounded"}},
 	{"Hosts and zones in a trial report", limit{"internal/safeguard/evidence MaxSubjects", "n", "edge/probe TestMonitorBounds"}},
 	// The control plane.
 	{"API connections", limit{"cmd/gdn/internal/host/controlhost DefaultMaxConns", "n", "cmd/gdn/internal/host/controlhost TestControlBoundsConnections"}},

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/miekg/dns"
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -30,6 +31,11 @@ const AnyType zone.RRType = 255
 
 // IsRecords reports whether the item is a record set.
 func (i Item) IsRecords() bool { return i.Kind == "" }
+
+// AffectsHTTP reports whether an edit of i can change a response or the address of an origin.
+func (i Item) AffectsHTTP() bool {
+	return !i.IsRecords() || i.Type.Proxiable() || uint16(i.Type) == dns.TypeNS || uint16(i.Type) == dns.TypeDNAME
+}
 
 func (i Item) String() string {
 	if k, err := kinds.Lookup(i.Kind); err == nil {

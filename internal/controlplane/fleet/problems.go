@@ -40,7 +40,13 @@ type Problems struct {
 	presence *Presence
 	// sources find the problems that all nodes share.
 	sources []ProblemSource
+	// reported, if not nil, is called with each report once it is stored.
+	reported func(context.Context, *problem.Report) error
 }
+
+// OnReport passes each stored report to f. If that fails, the node sends the report again. Call it
+// before any other method.
+func (s *Problems) OnReport(f func(context.Context, *problem.Report) error) { s.reported = f }
 
 // A ProblemSource returns problems of a workspace's zones, or of all zones if it is empty.
 type ProblemSource func(ctx context.Context, workspace string) ([]Problem, error)
@@ -63,7 +69,10 @@ func (s *Problems) Report(ctx context.Context, p model.Principal, r *problem.Rep
 		}
 	}
 	r.Limit(nil)
-	return s.reports.Put(ctx, p.NodeID, s.clock.DatabaseNow(), r)
+	if err := s.reports.Put(ctx, p.NodeID, s.clock.DatabaseNow(), r); err != nil || s.reported == nil {
+		return err
+	}
+	return s.reported(ctx, r)
 }
 
 // NodeReport is what is known about the problems of one connected node.

@@ -32,6 +32,8 @@ type ProblemList struct {
 	Omitted int
 	// ByZone counts the problems of each zone, including omitted ones.
 	ByZone map[zone.ID]int
+	// Regressions holds the regressions of all nodes by zone. They do not count as problems.
+	Regressions map[zone.ID][]problem.Regression
 	// Nodes counts the connected nodes, and Unreported those whose problems are not fully known.
 	Nodes, Unreported int
 	Silent            int // nodes that are no longer connected
@@ -46,6 +48,8 @@ type zoneProblems struct {
 	name    zone.Name // zero until it is known
 	found   map[problemKey]*Problem
 	omitted int
+
+	regressions []problem.Regression
 }
 
 // merger combines the reports of nodes.
@@ -57,17 +61,21 @@ type merger struct {
 	incomplete        bool // a source of shared problems failed
 }
 
-func (m *merger) add(id zone.ID, p problem.Problem) *Problem {
+func (m *merger) zone(id zone.ID) *zoneProblems {
 	if m.zones == nil {
 		m.zones = map[zone.ID]*zoneProblems{}
 	}
 	if m.zones[id] == nil {
 		m.zones[id] = &zoneProblems{found: map[problemKey]*Problem{}}
 	}
+	return m.zones[id]
+}
+
+func (m *merger) add(id zone.ID, p problem.Problem) *Problem {
 	if !m.operator || strings.Contains(p.Cause, p.Detail) {
 		p.Detail = ""
 	}
-	found, k := m.zones[id].found, problemKey{p.Object, p.Code}
+	found, k := m.zone(id).found, problemKey{p.Object, p.Code}
 	if found[k] == nil {
 		found[k] = &Problem{Problem: p, ZoneID: id}
 	} else if p.Since.Before(found[k].Since) {
@@ -92,9 +100,9 @@ func (m *merger) addNode(n *NodeReport) {
 				merged.NodeNames = append(merged.NodeNames, n.Node.Name)
 			}
 		}
-		if z := m.zones[zone.ID(id)]; z != nil {
-			z.omitted = max(z.omitted, share.Omitted)
-		}
+		z := m.zone(zone.ID(id))
+		z.omitted = max(z.omitted, share.Omitted)
+		z.regressions = append(z.regressions, share.Regressions...)
 	}
 }
 
@@ -107,6 +115,7 @@ func (m *merger) addShared(c Problem) {
 // list returns the problems of the selected zones. live may be nil.
 func (m *merger) list(live *snapshot.Snapshot, selects func(zone.ID, zone.Name) bool) ProblemList {
 	out := ProblemList{Nodes: m.nodes, Unreported: m.unreported, Silent: m.silent, ByZone: map[zone.ID]int{}}
+	out.Regressions = map[zone.ID][]problem.Regression{}
 	if m.incomplete {
 		out.Unreported = m.nodes
 	}
@@ -119,6 +128,9 @@ func (m *merger) list(live *snapshot.Snapshot, selects func(zone.ID, zone.Name) 
 			continue
 		}
 		out.Omitted, out.ByZone[id] = out.Omitted+z.omitted, len(z.found)+z.omitted
+		if len(z.regressions) > 0 {
+			out.Regressions[id] = z.regressions
+		}
 		for _, p := range z.found {
 			p.Zone, p.Hosts = z.name, affectedHosts(config, &p.Problem)
 			out.Items = append(out.Items, *p)

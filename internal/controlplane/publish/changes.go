@@ -116,6 +116,8 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 	since := live.Position{Epoch: c.Epoch, Generation: c.Generation}
 	if c.Undone {
 		since, err = s.compareWithLive(ctx, &v)
+	} else {
+		v.Reason, err = s.queue.rollouts.WhyQueued(ctx, c)
 	}
 	for ack := range s.presence.LastReports(nodes) {
 		if v.servedBy(ack, since) {

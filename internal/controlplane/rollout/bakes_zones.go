@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/miekg/dns"
-
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -40,13 +38,8 @@ func (z *bakedZone) follow(live *zone.Zone) {
 	// If the zone cannot be compared, it stays watched.
 	if left, _, err := change.Fit(z.undo, change.ItemsOf(live), change.Edit.Merge); err == nil {
 		z.replaced = live == nil || len(left) == 0
-		z.dnsOnly = slices.ContainsFunc(z.undo, affectsHTTP) && !slices.ContainsFunc(left, affectsHTTP)
+		z.dnsOnly = slices.ContainsFunc(z.undo, change.Edit.AffectsHTTP) && !slices.ContainsFunc(left, change.Edit.AffectsHTTP)
 	}
-}
-
-// affectsHTTP reports whether an edit can change a response or the address of an origin.
-func affectsHTTP(e change.Edit) bool {
-	return !e.IsRecords() || e.Type.Proxiable() || uint16(e.Type) == dns.TypeNS || uint16(e.Type) == dns.TypeDNAME
 }
 
 // follow compares the bake's zones with the live version, and reports whether any has changed.

@@ -15,7 +15,7 @@ import (
 // RolloutEvent reports the outcome of a rollout.
 type RolloutEvent struct {
 	ID        string         `json:"id"`   // the same in every delivery attempt
-	Type      string         `json:"type"` // "rollout." and the outcome
+	Type      string         `json:"type"` // "rollout." and the outcome, or "change.failing"
 	Timestamp time.Time      `json:"timestamp"`
 	Data      RolloutOutcome `json:"data"`
 }
@@ -31,6 +31,10 @@ type RolloutOutcome struct {
 	ProposedBy  string            `json:"proposed_by"`
 	ReasonCode  string            `json:"reason_code,omitempty"`
 	Reason      string            `json:"reason,omitempty"`
+	// These are set for a change after which requests fail. Undo is the command that undoes it.
+	Zone   string `json:"zone,omitempty"`
+	Change string `json:"change,omitempty"`
+	Undo   string `json:"undo,omitempty"`
 }
 
 // EventStore queues events until they are delivered. The store must queue Decision.Event and
@@ -79,6 +83,9 @@ func (n *events) event(r model.RolloutRow, outcome, code, reason string) *Rollou
 		Message: r.Message, ProposedBy: r.By, ReasonCode: code, Reason: reason,
 	}}
 }
+
+// SendsEvents reports whether a Notifier exists to deliver events.
+func (s Services) SendsEvents() bool { return s.Decider.events.enabled }
 
 // Run delivers events until ctx is done.
 func (n *Notifier) Run(ctx context.Context) {

@@ -100,7 +100,10 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 	}
 	o := &Observation{
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
-		Terms:              TrialTerms{Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
+		Terms: TrialTerms{
+			Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback,
+			BakeMS: row.Trial.BakeTime().Milliseconds(), LimitMS: h.limit.Milliseconds(),
+		},
 		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.Safe, Rollback: rollback,
 	}
 	for _, m := range h.roster.Members {

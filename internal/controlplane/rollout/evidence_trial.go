@@ -199,13 +199,16 @@ func (e *Evidence) reviewTrial(ctx context.Context, o *observed, now time.Time, 
 	left := ro.ConfirmDeadline.Sub(now) - laterStages*(ro.Soak+stageDelay)
 	final := next != barrier.Wait && left <= min(lastLook, ro.Window/4)
 	mustConclude := o.RevertInconclusive && laterStages == 0
-	final = final || (next == barrier.StartStage || next == barrier.Confirm) && !mustConclude && o.outOfPatience(now)
+	soaked := next == barrier.StartStage || next == barrier.Confirm
+	if soaked && !mustConclude && !o.awaitsMember() {
+		final = final || o.outOfTime(now, int(laterStages)) || (o.outOfPatience(now) && !o.awaitsProbe())
+	}
 	// After an outage, members do not all reconnect at the same moment.
 	if silent := o.silentMembers(now); e.silence.holds(silent != nil, ro.ID, now, 2*reportLifetime(ro, false)) || now.After(ro.ConfirmDeadline) {
 		o.unreachable = silent
 	}
 	a := o.assessTrial(final)
-	strict := a.Verdict == verdict.Inconclusive && mustConclude
+	strict := a.Verdict == verdict.Inconclusive && mustConclude && !evidence.Tolerable(a)
 	// Waiting for one more report lets nodes on the old configuration report the same failure, which
 	// would show that the change is not the cause.
 	harmPersists := e.harm.holds(a.Verdict == verdict.Harmful, ro.ID, now, evidence.ReportInterval(ro.EpochSize, false))
@@ -243,20 +246,23 @@ func (e *Evidence) reviewTrial(ctx context.Context, o *observed, now time.Time, 
 }
 
 // outOfPatience reports whether the started stages have been healthy for so long that the trial
-// stops waiting for more evidence. It still waits for a member that shows no sign of life, so that
-// the stage of a dead node does not start.
+// stops waiting for more evidence.
 func (o *observed) outOfPatience(now time.Time) bool {
+	return !slices.ContainsFunc(o.seats, func(seat barrier.Seat) bool {
+		since := seat.Ballot.ConvergedSince
+		return o.stages.Admits(seat.Member) && (since.IsZero() || now.Sub(since) < evidence.Patience*o.rollout.Soak)
+	})
+}
+
+// awaitsMember reports whether a member of a later stage shows no sign of life. The trial keeps
+// waiting then, so that the stage of a dead node does not start.
+func (o *observed) awaitsMember() bool {
 	for i, seat := range o.seats {
-		switch since := seat.Ballot.ConvergedSince; {
-		case !o.stages.Admits(seat.Member):
-			if o.members[i].Late {
-				return false
-			}
-		case since.IsZero() || now.Sub(since) < evidence.Patience*o.rollout.Soak:
-			return false
+		if !o.stages.Admits(seat.Member) && o.members[i].Late {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // leftToMembers reports whether every harmful finding is one that makes a member withdraw by

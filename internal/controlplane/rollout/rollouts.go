@@ -34,6 +34,8 @@ type Rollouts struct {
 	nodes    *fleet.Nodes
 	stages   *stages
 	evidence *Evidence
+
+	holdup holdupCache
 }
 
 // Describe combines r with the barrier's state for the same rollout.

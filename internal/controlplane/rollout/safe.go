@@ -66,10 +66,15 @@ func Floor(r *RolloutRequest) *RolloutRequest {
 	return &RolloutRequest{Override: model.Given(r, RolloutRequest{}).Override}
 }
 
+// leavesSoakOpen reports whether no operator has chosen the cluster's soak.
+func (c ClusterSettings) leavesSoakOpen() bool {
+	return c.ConfirmWindow == 0 && c.Soak == barrier.DefaultSoak
+}
+
 // trialFor returns r with the options of a safe trial that neither r nor c sets.
 func (c ClusterSettings) trialFor(r RolloutRequest) *RolloutRequest {
 	r.Mode = RolloutCoordinated
-	if c.ConfirmWindow == 0 && c.Soak == barrier.DefaultSoak {
+	if c.leavesSoakOpen() {
 		r.Soak = cmp.Or(r.Soak, new(safeSoak))
 	}
 	c.Soak = model.Given(r.Soak, c.Soak)
@@ -110,20 +115,27 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 		return nil, err
 	}
 	trial := settings.trialFor(*r)
+	resolveTrial := func(options *RolloutRequest) (*Method, error) {
+		h, err := s.Resolve(ctx, options)
+		if h != nil {
+			h.limitTrial(r.Soak == nil && settings.leavesSoakOpen())
+		}
+		return h, err
+	}
 	switch {
 	case need == ReplayOnly && floor.ConfirmWindow == 0:
 		return floor, nil
 	case need == ReplayOnly:
-		return s.Resolve(ctx, r)
+		return resolveTrial(r)
 	case floor.Coordinated():
-		return s.Resolve(ctx, trial)
+		return resolveTrial(trial)
 	case need == NeedsTrial && s.cohort != nil:
 		row, err := s.cohort.Current(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("reading the cohort: %w", err)
 		}
 		if len(row.Roster.Members) > 0 {
-			return s.Resolve(ctx, trial)
+			return resolveTrial(trial)
 		}
 	}
 	watched := *floor

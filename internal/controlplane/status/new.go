@@ -12,6 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Store names workspaces.
@@ -47,6 +49,12 @@ type Config struct {
 
 	Activations ActivationReader // may be nil
 	Outcomes    OutcomeCounter   // may be nil
+	Regressions RegressionWarner // may be nil
+}
+
+// RegressionWarner describes the requests that fail since a change.
+type RegressionWarner interface {
+	Warnings(ctx context.Context, reported map[zone.ID][]problem.Regression) (map[zone.ID][]model.Problem, error)
 }
 
 // New returns a Status. It does not access the store.
@@ -54,6 +62,6 @@ func New(c Config, a access.Services, f fleet.Services, r rollout.Services, buil
 	return &Status{
 		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
-		activations: c.Activations, outcomes: c.Outcomes,
+		activations: c.Activations, outcomes: c.Outcomes, regressions: c.Regressions,
 	}
 }

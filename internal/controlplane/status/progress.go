@@ -69,9 +69,14 @@ func (s *Status) progress(ctx context.Context, p model.Principal, saved *build.S
 			}
 			next := ZoneProgress{State: string(c.State), Saved: c.Kind == change.KindApply || c.Kind == change.KindAutomatic}
 			if c.VisibleTo(p) {
-				if next.Change = c.ID; c.State == change.Queued {
-					next.Reason = c.Reason
+				next.Change = c.ID
+			}
+			if next.Change != "" && c.State == change.Queued {
+				why, err := s.rollouts.WhyQueued(ctx, c)
+				if err != nil {
+					return nil, err
 				}
+				next.Reason = why
 			}
 			found[z.ID] = next
 		}

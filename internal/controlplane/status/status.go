@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // The messages of ConfigStatus.
@@ -27,6 +28,7 @@ const (
 // The messages that package control does not export.
 const (
 	messageProblems  = "Your saved configuration is published, but some of it does not work."
+	messageFailing   = "Your saved configuration is published, but some requests have been failing since a change."
 	messageEmpty     = "Nothing is saved or published yet."
 	messageAutomatic = "Your saved configuration differs from what is being served. It will be published automatically."
 	messageReview    = "Some of your saved changes need an operator's review, so they are not published automatically."
@@ -54,6 +56,8 @@ type StatusReport struct {
 	Problems fleet.ProblemList
 	// Reactivation is nil if the caller may not know who published the live version.
 	Reactivation *Reactivation
+
+	failing map[zone.ID][]model.Problem // the warnings about requests that fail since a change
 }
 
 // Status reports whether saved zones are valid, published and served.
@@ -73,6 +77,7 @@ type Status struct {
 	auto       *autopublish.Publisher // only for its settings
 
 	activations ActivationReader // may be nil
+	regressions RegressionWarner // may be nil
 
 	rows    model.SharedCall[*build.Saved]
 	backlog model.SharedCall[*change.Backlog]
@@ -102,28 +107,34 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	if err != nil {
 		return StatusReport{}, err
 	}
+	st := StatusReport{ConfigStatus: ConfigStatus{Live: saved.Live, Workspace: p.WorkspaceName}}
+	if st.Problems, err = s.problems.List(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
+		return StatusReport{}, err
+	}
+	// This can need a build slot of its own.
+	if s.regressions != nil {
+		if st.failing, err = s.regressions.Warnings(ctx, st.Problems.Regressions); err != nil {
+			return StatusReport{}, err
+		}
+	}
 	done, err := s.builder.BuildSlotFor(ctx, p)
 	if err != nil {
 		return StatusReport{}, err
 	}
 	defer done()
-	st := StatusReport{ConfigStatus: ConfigStatus{Live: saved.Live, Workspace: p.WorkspaceName}}
 	sharesPlatform := model.RequireOperator(p) != nil && saved.HasOtherThan(p.Workspace)
 	if p.Scope != nil || sharesPlatform {
 		st.Live = build.ConcealLive(st.Live)
 	} else if st.Reactivation, err = s.reactivation(ctx, st.Live); err != nil {
 		return StatusReport{}, err
 	}
-	if st.Zones, err = s.zoneStates(ctx, p, saved, only); err != nil {
+	if st.Zones, err = s.zoneStates(ctx, p, saved, only, st.failing); err != nil {
 		return StatusReport{}, err
 	}
 	if st.Progress, err = s.progress(ctx, p, saved, only, st.Zones.drafts, open); err != nil {
 		return StatusReport{}, err
 	}
 	if st.Delivery, err = s.delivery(ctx, p, saved, only); err != nil {
-		return StatusReport{}, err
-	}
-	if st.Problems, err = s.problems.List(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
 		return StatusReport{}, err
 	}
 	if problems := saved.ServingProblems(p); problems != nil {
@@ -157,6 +168,8 @@ func (st *StatusReport) message() string {
 		return MessageNotServed
 	case len(st.Problems.Items) > 0:
 		return messageProblems
+	case len(st.failing) > 0:
+		return messageFailing
 	case st.Live == nil:
 		return messageEmpty
 	}

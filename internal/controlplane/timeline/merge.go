@@ -107,6 +107,7 @@ func merge(ctx context.Context, reads []readFunc, page model.Page) (l model.List
 				l.Next = cursor()
 				return l, nil
 			}
+			head.entry.Position = head.position
 			l.Items = append(l.Items, head.entry)
 		}
 		newest.rows, newest.after = newest.rows[1:], head.key

@@ -36,6 +36,9 @@ type Entry struct {
 	ID     string
 	Source Source
 	Change *publish.ChangeView // nil unless Source is FromChange
+	// Position is zero for an entry that was never published or tried. Only InEffect sets Zone.
+	Position Position
+	Zone     zone.Name
 
 	Action          string // add, change or remove, of the zone
 	Summary         string

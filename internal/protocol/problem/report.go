@@ -12,7 +12,7 @@ import (
 // The limits of a Report.
 const (
 	MaxPerZone = 20
-	MaxTotal   = 500
+	MaxTotal   = 500 // problems and regressions
 	// MaxBytes is more than MaxTotal problems need in JSON, in which a text can double in size.
 	MaxBytes = MaxTotal * (7*2*MaxText + 300)
 )
@@ -43,6 +43,13 @@ type Listen struct {
 type Share struct {
 	Problems []Problem `json:"problems" doc:"Up to 20 problems."`
 	Omitted  int       `json:"omitted,omitzero" doc:"The number of further problems."`
+	// Regressions are not problems of an object, and so do not make a zone count as failing.
+	Regressions []Regression `json:"regressions,omitempty" doc:"Up to 8 kinds of request that fail since a change."`
+}
+
+// size returns the number of items of s that can be reported.
+func (s Share) size() int {
+	return min(len(s.Problems), MaxPerZone) + min(len(s.Regressions), MaxRegressions)
 }
 
 // Add adds a problem of a zone.
@@ -55,14 +62,24 @@ func (r *Report) Add(zoneID string, p Problem) {
 	r.Zones[zoneID] = s
 }
 
+// AddRegression adds a regression of a zone.
+func (r *Report) AddRegression(zoneID string, found Regression) {
+	if r.Zones == nil {
+		r.Zones = map[string]Share{}
+	}
+	s := r.Zones[zoneID]
+	s.Regressions = append(s.Regressions, found)
+	r.Zones[zoneID] = s
+}
+
 // Limit sorts and cleans the problems, and drops those that exceed the limits. Workspaces take
 // turns, and so do their zones, so that one cannot hide the problems of another. owners may be nil.
 func (r *Report) Limit(owners *fair.Owners) {
 	ids, kept := slices.Sorted(maps.Keys(r.Zones)), map[string]int{}
-	var turns []string // a zone's ID for each of its problems
-	for turn := range MaxPerZone {
+	var turns []string // a zone's ID for each of its items
+	for turn := range MaxPerZone + MaxRegressions {
 		for _, id := range ids {
-			if turn < len(r.Zones[id].Problems) {
+			if turn < r.Zones[id].size() {
 				turns = append(turns, id)
 			}
 		}
@@ -78,22 +95,35 @@ func (r *Report) Limit(owners *fair.Owners) {
 	for _, id := range ids {
 		s, n := r.Zones[id], kept[id]
 		if n == 0 {
-			r.OmittedZones += min(len(s.Problems), 1)
+			r.OmittedZones += min(s.size(), 1)
 			delete(r.Zones, id)
 			continue
 		}
-		slices.SortStableFunc(s.Problems, func(a, b Problem) int { return a.Object.Compare(b.Object) })
-		s = Share{Problems: slices.Clone(s.Problems[:n]), Omitted: max(s.Omitted, 0) + len(s.Problems) - n}
-		for i := range s.Problems {
-			s.Problems[i].clean()
-		}
-		r.Zones[id] = s
+		r.Zones[id] = s.first(n)
 	}
+}
+
+// first returns up to n sorted and cleaned items of s. Problems go before regressions.
+func (s Share) first(n int) Share {
+	slices.SortStableFunc(s.Problems, func(a, b Problem) int { return a.Object.Compare(b.Object) })
+	slices.SortStableFunc(s.Regressions, Regression.Compare)
+	problems := min(n, len(s.Problems), MaxPerZone)
+	out := Share{
+		Problems: slices.Clone(s.Problems[:problems]), Omitted: max(s.Omitted, 0) + len(s.Problems) - problems,
+		Regressions: slices.Clone(s.Regressions[:n-problems]),
+	}
+	for i := range out.Problems {
+		out.Problems[i].clean()
+	}
+	for i := range out.Regressions {
+		out.Regressions[i].clean()
+	}
+	return out
 }
 
 // SameProblems reports whether two limited reports have the same problems.
 func (r *Report) SameProblems(o *Report) bool {
 	return r.OmittedZones == o.OmittedZones && maps.EqualFunc(r.Zones, o.Zones, func(a, b Share) bool {
-		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems)
+		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems) && slices.Equal(a.Regressions, b.Regressions)
 	})
 }

@@ -70,7 +70,11 @@ type assessor struct {
 	// requests in the sample may still block successful ones.
 	followed map[[2]string]bool
 	// gaps describes missing evidence that rules out a healthy verdict.
-	gaps        []string
+	gaps []string
+	// rises describes the failures that have become more frequent, whatever their cause. widespread
+	// means that neither one client nor an accepted effect explains them.
+	rises       []string
+	widespread  bool
 	changesHTTP bool
 	// newest and oldest are the shortest and longest times for which a node has served the change.
 	newest, oldest time.Duration
@@ -110,6 +114,7 @@ func Assess(c Criteria, members []Member) *HealthAssessment {
 	a.test.Comparisons = 2 * (len(measures) + len(decisionPhrases)) * max(c.Assessors, 1)
 	for _, s := range a.subjects {
 		a.evaluate(s)
+		a.observe(s)
 	}
 	a.noteUntestedZones()
 	a.addNodeFindings(members)
@@ -226,7 +231,12 @@ func (a *assessor) addNodeFindings(members []Member) {
 			switch f.Node = m.Name; {
 			case f.Effect != nil && a.acceptsProbe(&f):
 				a.out.accepted = append(a.out.accepted, f.Host)
-			case !slices.Contains(excused, f.Host):
+			case slices.Contains(excused, f.Host):
+			case a.Final && f.Signal == ProbeFailed && f.Trial.Failed > 0:
+				// The probe should have passed by now, and the trial cannot wait for its next result.
+				f.Verdict = verdict.Harmful
+				add(f)
+			default:
 				add(f)
 			}
 		}
@@ -268,17 +278,23 @@ func (a *assessor) conclude() {
 	}
 	out.Findings, out.Subjects = limit(out.Findings, MaxFindings), limit(out.Subjects, MaxSubjects)
 	out.Verdict = verdict.Inconclusive
-	switch traffic := TrafficText(out.Requests, out.Queries); {
-	case len(messages) > 0:
-		if out.Summary = firstFew(messages); out.Findings[0].Verdict == verdict.Harmful {
-			out.Verdict = verdict.Harmful
-		}
+	traffic := TrafficText(out.Requests, out.Queries)
+	tooLittle := out.Requests+out.Queries < minTraffic || (a.changesHTTP && out.Requests < minTraffic)
+	unexercised := a.unexercised()
+	out.tolerable = !tooLittle && len(a.gaps) == 0 && !a.widespread
+	switch {
+	case len(messages) > 0 && out.Findings[0].Verdict == verdict.Harmful:
+		out.Verdict, out.Summary = verdict.Harmful, firstFew(messages)
+	case len(messages)+len(a.rises) > 0:
+		out.Summary = firstFew(slices.Concat(a.rises, messages, a.gaps))
 	case out.Requests+out.Queries == 0:
 		out.Summary = "no traffic evidence"
 	case len(a.gaps) > 0:
 		out.Summary = firstFew(a.gaps)
-	case out.Requests+out.Queries < minTraffic, a.changesHTTP && out.Requests < minTraffic:
+	case tooLittle:
 		out.Summary = "too little traffic evidence (" + traffic + ")"
+	case len(unexercised) > 0:
+		out.Summary = firstFew(unexercised)
 	default:
 		out.Verdict, out.Summary = verdict.Healthy, "no harm found in "+traffic
 	}

@@ -70,7 +70,7 @@ func TestAssess(t *testing.T) {
 		"late report":                 {members: append(one(good, good), Member{Missing: "late", Late: true}), want: "waiting"},
 		"older node":                  {members: append(one(good, good), Member{Missing: "old"}), want: "healthy"},
 		"cannot be the cause": {
-			members: one(good, failing(99, 99), func(_ *NodeEvidence, s *TrafficSubject) { s.HTTPChanged = false }), want: "healthy",
+			members: one(good, failing(99, 99), func(_ *NodeEvidence, s *TrafficSubject) { s.HTTPChanged = false }), want: "inconclusive",
 		},
 		"late outage": {want: "server_errors", members: one(good, failing(300, 1e6), func(r *NodeEvidence, s *TrafficSubject) {
 			r.ElapsedMS, s.Recent = time.Hour.Milliseconds(), failing(300, 2000)
@@ -96,9 +96,9 @@ func TestAssess(t *testing.T) {
 		},
 		"repair":                     {members: one(failing(1000, 1000), slow(200, 200, 4)), want: "healthy"},
 		"new block":                  {members: one(good, blocked), want: "blocked"},
-		"attack on an old rule":      {members: one(good, counts{Requests: 9000, Refused: 8000}), want: "healthy"},
+		"attack on an old rule":      {members: one(good, counts{Requests: 9000, Refused: 8000}), want: "inconclusive"},
 		"block of failing requests":  {members: one(counts{Requests: 1000, ClientErrors: 300}, blocked), want: "healthy"},
-		"accepted on another node":   {accept, append(one(good, blocked), switched(good, counts{}, predicts("custom rule 1"))), "healthy"},
+		"accepted on another node":   {accept, append(one(good, blocked), switched(good, counts{}, predicts("custom rule 1"))), "inconclusive"},
 		"another rule was accepted":  {accept, one(good, blocked, predicts("custom rule 2")), "blocked"},
 		"only the first stage fails": {members: append(one(good, failing(40, 40)), waiting(counts{Requests: 8})), want: "server_errors"},
 		"all stages fail":            {members: append(one(good, failing(40, 80)), waiting(failing(7, 16))), want: "inconclusive"},

@@ -43,7 +43,7 @@ func TestOlderNodesNeedNeitherClientsNorPersistence(t *testing.T) {
 	newer := failing(50, 50)
 	newer.Blame = map[string]Blame{string(ServerErrors): {Examined: 50}}
 	members := []Member{switched(counts{Requests: 1000}, newer)}
-	if a := Assess(Criteria{Margin: 0.01, Bake: true}, members); a.Verdict != verdict.Healthy {
+	if a := Assess(Criteria{Margin: 0.01, Bake: true}, members); len(a.Findings) > 0 {
 		t.Errorf("without blame: %s", a.Summary)
 	}
 	members = append(members, switched(counts{Requests: 1000}, failing(40, 50)))

@@ -57,6 +57,12 @@ type TrafficCounts struct {
 	ServerErrors uint64 `json:"server_errors,omitzero"` // includes truncated responses
 	Abandoned    uint64 `json:"abandoned,omitzero"`     // the client left before the response
 	Refused      uint64 `json:"refused,omitzero"`       // blocked, rate limited or not served
+	// Loops counts the Redirects that were part of a loop.
+	Loops uint64 `json:"loops,omitzero"`
+	// Unaffected counts the Requests that the previous configuration would have handled in the same way.
+	Unaffected uint64 `json:"unaffected,omitzero"`
+	// Failing counts the requests that failed or looped since the switch by client, whatever the cause.
+	Failing ClientCounts `json:"failing,omitzero"`
 	// Slow[i] counts the requests that waited at least LatencyStep(i) for response headers.
 	Slow              [LatencySteps]uint64 `json:"slow,omitzero"`
 	Handshakes        uint64               `json:"handshakes,omitzero"`
@@ -96,7 +102,9 @@ func (c *TrafficCounts) combine(o *TrafficCounts, op func(a, b uint64) uint64) {
 	}
 	c.Requests, c.Redirects = op(c.Requests, o.Requests), op(c.Redirects, o.Redirects)
 	c.ClientErrors, c.ServerErrors = op(c.ClientErrors, o.ClientErrors), op(c.ServerErrors, o.ServerErrors)
-	c.NotFound = op(c.NotFound, o.NotFound)
+	c.NotFound, c.Loops = op(c.NotFound, o.NotFound), op(c.Loops, o.Loops)
+	c.Unaffected = op(c.Unaffected, o.Unaffected)
+	c.Failing.combine(&o.Failing, op)
 	c.Abandoned, c.Refused = op(c.Abandoned, o.Abandoned), op(c.Refused, o.Refused)
 	c.Handshakes, c.HandshakeFailures = op(c.Handshakes, o.Handshakes), op(c.HandshakeFailures, o.HandshakeFailures)
 	for i := 0; i < LatencySteps && o.Slow[i] > 0; i++ {
@@ -127,7 +135,7 @@ func (c *TrafficCounts) combine(o *TrafficCounts, op func(a, b uint64) uint64) {
 
 // totals returns c without its counts by client.
 func (c TrafficCounts) totals() TrafficCounts {
-	c.Blame, c.Changed = nil, slices.Clone(c.Changed)
+	c.Blame, c.Failing, c.Changed = nil, ClientCounts{}, slices.Clone(c.Changed)
 	for i, d := range c.Changed {
 		c.Changed[i] = ChangedDecision{Signal: d.Signal, Cause: d.Cause, Count: d.Count}
 	}

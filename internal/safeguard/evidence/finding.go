@@ -35,7 +35,7 @@ func newEffect(f *HealthFinding, id string, share float64, clients *ClientCounts
 // effect describes a finding of the measure in the counts of a host.
 func (m *measure) effect(f *HealthFinding, trial *TrafficCounts, group, example string, share float64) *ImpactEffect {
 	blame := trial.Blame[m.key]
-	e := newEffect(f, FindingID(f.Zone, f.Host, m.signal, group), share, &blame.Clients, cmp.Or(group, example))
+	e := newEffect(f, FindingID(f.Zone, f.Host, m.signal, group), share, &blame.Clients, cmp.Or(example, group))
 	e.Before, e.After, e.Cause = "succeeded", m.outcome, BackendCause(m.signal, group)
 	if m.signal == Latency {
 		// Report the time that most of the slow requests reached.
@@ -70,8 +70,11 @@ func (a *assessor) acceptsRise(f *HealthFinding) bool {
 	return a.accepts(f.Effect) || a.accepts(&whole)
 }
 
-// acceptsProbe is like acceptsRise for the probe of a front page, which has no size.
+// acceptsProbe is like acceptsRise for the probe of a front page, whose failure has no size.
 func (a *assessor) acceptsProbe(f *HealthFinding) bool {
+	if f.Effect.Kind == KindLatency {
+		return a.accepts(f.Effect)
+	}
 	for _, signal := range []Signal{ServerErrors, ClientErrors} {
 		if f.Effect.ID == FindingID(f.Zone, f.Host, signal, FrontPage) {
 			return a.acceptsRise(&HealthFinding{Zone: f.Zone, Host: f.Host, Signal: signal, Effect: f.Effect})

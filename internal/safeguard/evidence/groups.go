@@ -45,7 +45,7 @@ func (s *pooled) addGroups(groups []TrafficGroup, m *Member) {
 func (s *pooled) groupFinding(m *measure, name string) HealthFinding {
 	g := s.groups[name]
 	f := HealthFinding{Signal: m.signal, Zone: s.Zone, Host: s.Host, Baseline: m.of(&g.before), Trial: m.of(&g.after)}
-	f.Effect = m.effect(&f, &g.after, name, "", verdict.Proportion{Failed: f.Trial.Failed, Total: s.After.Requests}.Rate())
+	f.Effect = m.effect(&f, &g.after, name, g.courses[m.key].example, verdict.Proportion{Failed: f.Trial.Failed, Total: s.After.Requests}.Rate())
 	return f
 }
 

@@ -62,6 +62,13 @@ func (a *assessor) evaluate(s *pooled) {
 			a.evaluateDecisions(s, signal)
 		}
 	}
+	// On a host with few addresses, nodes blame each request as if it had a client of its own.
+	addresses := s.After.Failing.clients()
+	for _, f := range a.out.Findings[first:] {
+		if f.Effect != nil && addresses > 0 {
+			f.Effect.Clients = min(f.Effect.Clients, addresses)
+		}
+	}
 }
 
 // sameEffect reports whether two findings about one host describe the same failures.
@@ -148,7 +155,11 @@ func (a *assessor) compareMeasure(s *pooled, m *measure) (_ HealthFinding, accep
 	}
 	course, blame := s.courses[m.key], trial.Blame[m.key]
 	group, accepted := a.attribute(s, m)
-	f.Effect = m.effect(&f, trial, group, course.example, f.Trial.Rate())
+	example := course.example
+	if g := s.groups[group]; g != nil {
+		example = g.courses[m.key].example
+	}
+	f.Effect = m.effect(&f, trial, group, example, f.Trial.Rate())
 	if accepted = accepted || a.acceptsRise(&f); accepted || level == verdict.None {
 		return HealthFinding{}, accepted
 	}

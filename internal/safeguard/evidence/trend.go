@@ -29,7 +29,7 @@ type Trend struct {
 	// those that failed there too. Repeating means that the result is not known yet.
 	Repeated  verdict.Proportion `json:"repeated,omitzero"`
 	Repeating bool               `json:"repeating,omitzero"`
-	// Example is the method and path group of a failed request.
+	// Example is the method and path of a failed request, as in ImpactEffect.
 	Example string `json:"example,omitempty"`
 }
 

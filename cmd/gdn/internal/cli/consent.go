@@ -164,3 +164,9 @@ func (a *app) safeCommand(flags ...string) string {
 	}
 	return a.commandWith(flags, refused)
 }
+
+// isBackendFailure reports whether an effect is that a backend returns 4xx or 5xx.
+func isBackendFailure(e client.ImpactEffect) bool {
+	signal, _, _ := strings.Cut(e.Cause, " ") // see evidence.BackendCause
+	return signal == string(evidence.ServerErrors) || signal == string(evidence.ClientErrors)
+}

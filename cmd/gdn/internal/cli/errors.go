@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -84,6 +85,9 @@ func (a *app) report(err error) int {
 		next = a.acceptHint(stop.accept)
 		if a.command != nil && a.command.Name() == "apply" { // the edits stay saved, and may be someone else's
 			next += "\n      otherwise correct the saved edits, or drop them with gdn discard ZONE; gdn plan -v shows who made them"
+		}
+		if slices.ContainsFunc(stop.effects, isBackendFailure) {
+			next += "\n      if the backend is at fault, repair it and publish again; gdn events ZONE lists any visitors' failed requests"
 		}
 		if !stop.shown && !a.json {
 			message += "\n" + strings.TrimSuffix(effectLines(stop.effects), "\n")

@@ -174,7 +174,8 @@ func bakeLines(b *evidence.BakeStatus) (lines []string) {
 	case b.State == evidence.BakeWatching:
 		lines = append(lines, "watching until "+moment(b.Until))
 	case (b.State == evidence.BakePassed || b.State == evidence.BakeIncomplete) && b.Health != nil:
-		lines = append(lines, b.State+": "+b.Health.Summary)
+		// A bake passes if it has no reason to roll back, which is less than a healthy verdict.
+		lines = append(lines, fmt.Sprintf("%s, with the verdict %s: %s", b.State, b.Health.Verdict, b.Health.Summary))
 	case b.State == evidence.BakeStopped:
 		lines = append(lines, "stopped early because of later publications")
 	}

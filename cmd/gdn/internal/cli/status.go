@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,10 @@ The configuration counts as being served once every node has reported a version 
 last published edits. Until then, the output gives the number of nodes that have.
 
 Published origins, aliases, certificates and functions that do not work are listed with their cause
-and fix. A zone that has one is shown as failing; with --json, it is live and has runtime_problems.`,
+and fix. A zone that has one is shown as failing; with --json, it is live and has runtime_problems.
+
+A zone is also shown as failing if requests that used to succeed have been failing since a change. Its
+warning has the command that undoes that change. The exit code is 0 in both cases.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -108,7 +112,8 @@ func printZoneState(printf func(string, ...any), z api.ZoneState) {
 	if z.Deleted {
 		z.Name += " (deleted)"
 	}
-	if z.RuntimeProblems > 0 && z.State == "live" {
+	isFailing := z.RuntimeProblems > 0 || slices.ContainsFunc(z.Warnings, describe.IsRegression)
+	if isFailing && z.State == "live" {
 		z.State = "failing"
 	}
 	printf("%-12s %s\n", strings.ReplaceAll(z.State, "_", " "), z.Name)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -71,13 +72,15 @@ func (a *app) printOutcome(r *api.Rollout) {
 	}
 	// A trial can pass without evidence that the change is healthy, and despite findings.
 	if trial.Verdict == verdict.Inconclusive {
-		line += ", with an inconclusive verdict"
+		line += ", with an inconclusive verdict (" + safetext.Terminal(trial.Summary) + ")"
 	}
 	if a.undoID != "" {
 		line += "; to undo it: gdn undo " + a.undoID
 	}
 	a.printf("%s\n", line)
 	for _, finding := range trial.Findings {
-		a.notef("warning: %s\n", finding.Message)
+		if !strings.Contains(trial.Summary, finding.Message) {
+			a.notef("warning: %s\n", finding.Message)
+		}
 	}
 }

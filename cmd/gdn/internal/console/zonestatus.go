@@ -65,9 +65,21 @@ func (z zoneStatus) undelivered() bool {
 	return z.State == control.ZoneLive && d != nil && (d.Nodes == 0 || d.Serving < d.Nodes)
 }
 
-// failing reports whether the zone has runtime problems and no unpublished change.
+// regressions returns the warnings about requests that fail since a change.
+func (z zoneStatus) regressions() []client.Problem {
+	return slices.DeleteFunc(slices.Clone(z.Warnings), func(w client.Problem) bool { return !describe.IsRegression(w) })
+}
+
+// otherWarnings returns the warnings that regressions leaves out.
+func (z zoneStatus) otherWarnings() []client.Problem {
+	return slices.DeleteFunc(slices.Clone(z.Warnings), describe.IsRegression)
+}
+
+func (z zoneStatus) malfunctions() bool { return z.RuntimeProblems > 0 || len(z.regressions()) > 0 }
+
+// failing reports whether the zone malfunctions and has no unpublished change.
 func (z zoneStatus) failing() bool {
-	return z.RuntimeProblems > 0 && z.State == control.ZoneLive && z.Progress == nil
+	return z.malfunctions() && z.State == control.ZoneLive && z.Progress == nil
 }
 
 // badge returns the state to display. A problem of the saved zone takes precedence over progress.
@@ -100,6 +112,8 @@ func (z zoneStatus) reason() string {
 		return z.progress()
 	case z.Deleted && z.State == control.ZonePending:
 		return "The zone is deleted, but nodes serve it until that is published."
+	case z.failing() && z.RuntimeProblems == 0:
+		return "Published, but requests have been failing since a change."
 	case z.failing():
 		return "Published, but with " + count(z.RuntimeProblems, "problem") + "."
 	case z.undelivered() && z.delivery.Nodes == 0:
@@ -129,7 +143,7 @@ func (z zoneStatus) moving() bool {
 
 // refreshEvery returns how often to read the status again, or "" for never.
 func (z zoneStatus) refreshEvery() string {
-	return cmp.Or(pick(z.moving(), "2s", ""), pick(z.hasBanner() && z.State != "deleted" || z.RuntimeProblems > 0, "15s", ""))
+	return cmp.Or(pick(z.moving(), "2s", ""), pick((z.hasBanner() && z.State != "deleted") || z.malfunctions(), "15s", ""))
 }
 
 // unpublished describes a saved edit of the page's zone that is not live.

@@ -88,12 +88,17 @@ func TestStatusFollowsTrialsAndTheQueue(t *testing.T) {
 		all := f.pipelines(3)
 		tried, waiting, quiet := all[0], all[1], all[2]
 		f.useTrials()
+		waited := false
 		reaches := func(p *pipeline, want client.ZoneProgress) {
 			t.Helper()
 			var got *client.ZoneProgress
 			for range 1000 {
 				s := f.status(p.Client)
-				if got = s.Zones.Items[0].Progress; got != nil && *got == want {
+				got = s.Zones.Items[0].Progress
+				if got != nil && got.Reason != nil && got.Reason.Code == "rollout_open" {
+					got.Reason, waited = nil, true
+				}
+				if got != nil && *got == want {
 					if s.Message == control.MessagePublished || s.Message == control.MessageUnpublished {
 						t.Errorf("message at %+v: %s", got, s.Message)
 					}
@@ -111,6 +116,9 @@ func TestStatusFollowsTrialsAndTheQueue(t *testing.T) {
 		c := waiting.send(changeSet(op("add", "k", "TXT", "text")))
 		reaches(tried, client.ZoneProgress{State: "on_trial", Saved: true, Stage: 1, Stages: 2})
 		reaches(waiting, client.ZoneProgress{State: "queued", Change: c.ID})
+		if !waited {
+			t.Error("the status does not say that the change waits for a rollout")
+		}
 		if out, _ := f.gdn(exitGood, "status", "--zone", tried.zone); !strings.Contains(out, "pending      t0.example\n  A change is on trial, in stage 1 of 2.") {
 			t.Error(out)
 		}

@@ -32,6 +32,10 @@ type hostLedger struct {
 	dominant dominance
 	groups   map[string]*groupLedger
 	servedAt time.Time // the last success that did not come from the cache
+	visitors visitors
+	// These are raw counts; see evidence.TrafficCounts.
+	unaffected uint64
+	failing    evidence.ClientCounts
 }
 
 type groupLedger struct {
@@ -65,7 +69,7 @@ func (z *ZoneWatch) learn() {
 	}
 	samples, _ := z.watch.recorder.Samples(z.Before)
 	groups, w := map[[2]string]*groupLedger{}, &z.witnesses
-	hostVolumes := map[string]*volumes{}
+	hostVolumes, hostVisitors := map[string]*volumes{}, map[string]visitors{}
 	var byBucket [evidence.ClientBuckets]float64
 	var volume float64
 	for _, sample := range samples {
@@ -89,6 +93,9 @@ func (z *ZoneWatch) learn() {
 		if hostVolumes[key[0]] == nil {
 			hostVolumes[key[0]] = new(volumes)
 		}
+		if c == succeeded {
+			hostVisitors[key[0]] = hostVisitors[key[0]].with(s.client)
+		}
 		hostVolumes[key[0]].add(bucketOf(s.client), c, sample.Volume)
 		groups[key].before.add(bucketOf(s.client), c, sample.Volume)
 	}
@@ -111,14 +118,21 @@ func (z *ZoneWatch) learn() {
 		}
 	}
 	for host, l := range z.ledgers {
-		l.dominant = hostVolumes[host].dominance()
+		l.dominant, l.visitors = hostVolumes[host].dominance(), hostVisitors[host]
 	}
 }
 
 // finish counts a request that has ended.
 func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.Duration, at time.Time) {
 	r.counts.count(c, waited)
+	if r.looped {
+		r.counts.count(looped, 0)
+	}
 	z.learn()
+	l := z.ledgerOf(r.counts.name)
+	if c == succeeded {
+		l.visitors = l.visitors.with(r.subject.client)
+	}
 	w, s := &z.witnesses, &r.subject
 	success := c == succeeded || c == redirected && !s.reads() && !r.local
 	if w.count(s.client, success && r.active && !r.cached, at); success {
@@ -127,7 +141,7 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 	var o *outcome
 	if r.active {
 		o = z.examine(r, status, c, waited, at)
-		l := z.ledgerOf(r.counts.name)
+		l.observe(r, c)
 		if l.dominant.count(o.bucket, c); success && !r.cached {
 			l.servedAt = at
 		}
@@ -149,6 +163,16 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 	}
 }
 
+// observe adds a request that the change served to the raw counts.
+func (l *hostLedger) observe(r *watchedRequest, c class) {
+	if !r.changed && !r.zone.responses {
+		l.unaffected++
+	}
+	if r.looped || (c != succeeded && c != redirected) {
+		l.failing.Count(bucketOf(r.subject.client))
+	}
+}
+
 // withStatusOnly returns o with the failures by which path groups are evaluated.
 func (o outcome) withStatusOnly() *outcome {
 	o.failures = slices.DeleteFunc(slices.Clone(o.failures), func(f failure) bool {
@@ -166,10 +190,18 @@ func denies(status int) bool {
 func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.Duration, at time.Time) *outcome {
 	w, s := &z.witnesses, &r.subject
 	o := &outcome{began: r.start, bucket: bucketOf(s.client), group: s.group()}
+	// Only a trial does without the rules that keep one client from undoing a change. It lasts for seconds.
+	crowd := r.provisional && z.ledgerOf(r.counts.name).visitors.isCrowd(s.client)
+	if crowd {
+		o.bucket = r.serial % evidence.ClientBuckets
+	}
 	if c == succeeded && stepsReached(waited) < 2 {
 		return o
 	}
 	t, flooded := w.of(s), w.flooded(at)
+	if crowd {
+		t, flooded = t.ofCrowd(), false
+	}
 	add := func(key string, witnessed bool) {
 		o.failures = append(o.failures, failure{key, r.changed && witnessed, t.standing > 0})
 	}
@@ -196,6 +228,9 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	}
 	for step := 1; step < stepsReached(waited); step++ {
 		add(evidence.LatencyKey(step), t.expectsResponse() && !flooded)
+	}
+	if o.blamed() {
+		o.example = Example(s.method, s.path)
 	}
 	// Many pages have always redirected anonymous clients, which says nothing about signed-in ones.
 	if o.blamed() && !r.local && c != redirected && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
@@ -243,7 +278,10 @@ func (z *ZoneWatch) hanging(now time.Time) map[string][]*outcome {
 		if waited := r.waitedUntil(now); r.active && !r.ignored && stepsReached(waited) > 1 {
 			z.learn()
 			// A decision of the node counts when the request ends.
-			pending := watchedRequest{subject: r.subject, start: r.start, original: r.original, changed: r.changed}
+			pending := watchedRequest{
+				counts: r.counts, provisional: r.provisional, serial: r.serial,
+				subject: r.subject, start: r.start, original: r.original, changed: r.changed,
+			}
 			all[r.counts.name] = append(all[r.counts.name], z.examine(&pending, 0, succeeded, waited, now))
 		}
 	}

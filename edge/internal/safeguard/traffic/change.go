@@ -90,6 +90,19 @@ func (c Change) changesTLS() bool {
 		!maps.Equal(a.Config.TLSHosts, b.Config.TLSHosts)
 }
 
+// changesResponses reports whether the change edits the settings or the rules that apply to responses.
+func (c Change) changesResponses() bool {
+	if c.Before == nil || c.After == nil {
+		return true
+	}
+	relevant := func(z *zone.Zone) []any {
+		s := z.Settings
+		s.SOA, s.Checks = zone.SOA{}, nil
+		return []any{s, z.Rulesets[zone.PhaseTransformResponse]}
+	}
+	return !reflect.DeepEqual(relevant(c.Before.Config), relevant(c.After.Config))
+}
+
 func sameZone(a, b *edge.Zone) bool {
 	return a == b || a != nil && b != nil && reflect.DeepEqual(a.Config, b.Config)
 }

@@ -3,6 +3,8 @@ package traffic
 import (
 	"net/netip"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // maxGroupLength limits a path segment that names a group.
@@ -40,4 +42,31 @@ func ClientOf(a netip.Addr) netip.Addr {
 	}
 	p, _ := a.Prefix(48) // valid for every IPv6 address
 	return p.Addr()
+}
+
+// maxExample limits the length of an Example.
+const maxExample = 120
+
+// Example returns a method and a path for a report. Path segments that may be identifiers or secrets
+// are replaced by "*".
+func Example(method, path string) string {
+	path, _, _ = strings.Cut(path, ";")
+	segments := strings.Split(path, "/")
+	for i, s := range segments {
+		if PathGroup("/"+s) == "/*" || randomText(s) {
+			segments[i] = "*"
+		}
+	}
+	return safetext.Shorten(method+" "+strings.Join(segments, "/"), maxExample)
+}
+
+// randomText reports whether a path segment looks generated, although it has few digits.
+func randomText(segment string) bool {
+	capitals := 0
+	for _, c := range segment {
+		if 'A' <= c && c <= 'Z' {
+			capitals++
+		}
+	}
+	return len(segment) >= 8 && capitals > 3 || len(segment) >= 20 && !strings.ContainsAny(segment, "-_.")
 }

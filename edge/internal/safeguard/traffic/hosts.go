@@ -34,6 +34,8 @@ const (
 	refused
 	handshakeDone
 	handshakeFailed
+	// A request is counted in the following classes in addition to one of the above.
+	looped
 	firstSlow
 )
 
@@ -69,7 +71,7 @@ func (h *hostCounts) read() evidence.TrafficCounts {
 		Redirects: h.n[redirected].Load(), ClientErrors: h.n[clientError].Load(), ServerErrors: h.n[serverError].Load(),
 		Abandoned: h.n[abandoned].Load(), Refused: h.n[refused].Load(), HandshakeFailures: h.n[handshakeFailed].Load(),
 	}
-	c.NotFound = h.n[notFound].Load()
+	c.NotFound, c.Loops = h.n[notFound].Load(), h.n[looped].Load()
 	c.ClientErrors += c.NotFound
 	c.Requests = h.n[succeeded].Load() + c.Redirects + c.ClientErrors + c.ServerErrors + c.Abandoned + c.Refused
 	c.Handshakes = h.n[handshakeDone].Load() + c.HandshakeFailures

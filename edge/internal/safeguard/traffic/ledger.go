@@ -52,6 +52,7 @@ type outcome struct {
 	bucket    uint8
 	failures  []failure
 	group     string
+	example   string // the method and path, if a failure is blamed
 	packed    string // the request, if it can be repeated
 }
 
@@ -74,7 +75,8 @@ func (l *ledger) add(o *outcome) {
 		if e.Clients.Count(o.bucket); f.returning {
 			e.returning.Count(o.bucket)
 		}
-		if e.example = o.group; o.packed != "" {
+		e.example = o.example
+		if o.packed != "" {
 			e.failed = append(slices.DeleteFunc(e.failed, func(r failedRequest) bool { return r.bucket == o.bucket }), failedRequest{o.bucket, o.packed})
 			e.failed = slices.Delete(e.failed, 0, max(len(e.failed)-MaxRepeated, 0))
 		}

@@ -12,12 +12,13 @@ import (
 // reach is the traffic that a change can affect.
 type reach struct {
 	http, tls bool
+	responses bool            // responses can differ although their requests are handled as before
 	only      map[string]bool // if not nil, the hosts to which http applies
 }
 
 func (c Change) reach() reach {
 	only, all := c.affectedHosts()
-	return reach{http: all || len(only) > 0, only: only, tls: c.changesTLS()}
+	return reach{http: all || len(only) > 0, only: only, tls: c.changesTLS(), responses: c.changesResponses()}
 }
 
 // covers reports whether the responses of a host can be affected. An empty host is any host.

@@ -39,6 +39,9 @@ type Recorder struct {
 	sampleBytes fair.Budget
 	reservoirs  atomic.Int64 // number of non-empty reservoirs
 	hosts       atomic.Int64
+	followed    atomic.Int64 // the hosts and path groups of all followUps
+	following   sync.Map     // the zoneStates whose followUp has raised an alarm, by zone.ID
+	redirects   redirectChains
 
 	unreportedHTTP atomic.Int64 // zones that have request counters for a summary
 
@@ -56,6 +59,7 @@ type zoneState struct {
 
 	// history counts the requests since the zone's HTTP configuration last changed.
 	history           hostTable
+	followUp          atomic.Pointer[followUp] // nil unless the HTTP configuration has changed recently
 	mu                sync.Mutex
 	requests, queries reservoir
 	open              *Fingerprint // the sampled requests in flight, newest first
@@ -125,6 +129,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 		if c.replacesZone() {
 			r.changeState(Change{Before: was})
 		}
+		r.follow(c, before, after)
 		s := r.changeState(c)
 		for _, w := range watches {
 			if z := w.zones[c.Zone().Apex()]; z != nil && z.replaced(now, s) && s != nil {
@@ -176,6 +181,9 @@ func (r *Recorder) sweep(decay bool) {
 	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
 	r.mu.Unlock()
 	hosts, reservoirs := 0, countReservoirs(states)
+	if decay {
+		r.expireFollowUps(states)
+	}
 	for _, s := range states {
 		s.mu.Lock()
 		if decay {

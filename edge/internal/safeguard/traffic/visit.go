@@ -33,6 +33,9 @@ type Visit struct {
 	Fingerprint *Fingerprint
 
 	local    bool // the node itself generated the response
+	looped   bool // the response is a redirect in a loop
+	host     string
+	path     string // before rules modified it
 	recorder *Recorder
 	state    *zoneState
 	history  *hostCounts
@@ -51,6 +54,7 @@ type watchedRequest struct {
 	counts      *hostCounts
 	active      bool // the request is served by the zone's new configuration
 	provisional bool
+	serial      uint8 // counts the zone's requests
 	start       time.Time
 	waited      atomic.Int64
 
@@ -62,9 +66,9 @@ type watchedRequest struct {
 	crowdedOut bool
 	ignored    bool // a later change is responsible for the request
 
-	local, cached, runsFunction bool
-	decision                    changedKey // has a signal if the previous view would have served the request
-	work                        time.Duration
+	local, cached, looped, runsFunction bool
+	decision                            changedKey // has a signal if the previous view would have served the request
+	work                                time.Duration
 }
 
 func (w *watchedRequest) waitedUntil(now time.Time) time.Duration {
@@ -93,7 +97,7 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	if z == nil {
 		return false
 	}
-	v.state = r.state(z)
+	v.state, v.host, v.path = r.state(z), host, path
 	v.history = v.state.history.of(host, &r.hosts, z, nil)
 	shift, ok := r.admit()
 	if !ok {
@@ -152,6 +156,8 @@ func (v *Visit) watch(w *Watch, view *edge.View, live *edge.Zone, host, path str
 		z.inFlight = map[*watchedRequest]struct{}{}
 	}
 	z.inFlight[r] = struct{}{}
+	z.serial++
+	r.serial = z.serial
 }
 
 // Watched reports whether the request is for a changed zone. If so, the caller must call Identify.
@@ -330,13 +336,17 @@ func (v *Visit) End(status int, at time.Time) {
 	}
 	c, waited := classOf(status, v.local), cmp.Or(v.waited, at.Sub(v.start))
 	v.history.count(c, waited)
+	if v.looped {
+		v.history.count(looped, 0)
+	}
 	if v.state != nil {
 		v.state.unreported.countRequest(&v.recorder.unreportedHTTP, status, waited, v.CacheHit)
 	}
 	for _, w := range v.watched {
 		w.zone.mu.Lock()
 		delete(w.zone.inFlight, w)
-		if w.local, w.cached = v.local, v.CacheHit; !w.ignored {
+		w.local, w.cached, w.looped = v.local, v.CacheHit, v.looped
+		if !w.ignored {
 			w.zone.finish(w, status, c, waited, at)
 		}
 		if w.runsFunction {

@@ -50,15 +50,18 @@ type ZoneWatch struct {
 	handling func() *Handling
 	amended  atomic.Pointer[amendment] // nil unless a later change of the zone is live
 	released atomic.Bool
+	listed   bool // the zone is reported even if it has no traffic
 	// history holds the zone's counters from before the change, so that a revert can restore them.
 	// before holds the values that those counters had at the vote.
 	history        *[]*hostCounts
 	before         []evidence.TrafficCounts
+	followUp       *followUp // of the zone's earlier changes; a revert restores it too
 	waiting, after hostTable
 	queries        atomic.Uint64
 
 	mu        sync.Mutex
 	inFlight  map[*watchedRequest]struct{}
+	serial    uint8 // of the last request
 	changed   map[changedKey]uint64
 	witnesses witnesses
 	ledgers   map[string]*hostLedger // by the name of the counters; nil until learn has run
@@ -72,16 +75,25 @@ type changedKey struct {
 	cause  string
 }
 
+// maxListedZones limits the zones that are reported without traffic. They keep the traffic of other
+// zones from making the whole change look healthy.
+const maxListedZones = 100
+
 // Watch starts counting traffic for the zones that differ between the live view (before) and the
 // candidate (after). Call Unwatch to stop.
 func (r *Recorder) Watch(before, after *edge.View) *Watch {
 	w := &Watch{Before: before, After: after, Switched: make(chan struct{}), recorder: r}
 	w.zones, w.named = map[string]*ZoneWatch{}, map[string]*ZoneWatch{}
 	w.generation.Store(after.Generation())
+	listed := 0
 	for _, c := range Changes(before, after) {
 		z := &ZoneWatch{Change: c, reach: c.reach(), watch: w, handling: sync.OnceValue(func() *Handling { return HandlingOf(c) })}
 		if s := r.existing(cmp.Or(c.Before, c.After)); s != nil {
-			z.history = s.history.hosts.Load()
+			z.history, z.followUp = s.history.hosts.Load(), s.followUp.Load()
+		}
+		if listed < maxListedZones && z.http && c.servesHTTP() {
+			z.listed = true
+			listed++
 		}
 		for _, h := range sliceAt(z.history) {
 			z.before = append(z.before, h.read())
@@ -160,6 +172,7 @@ func (z *ZoneWatch) replaced(now *edge.Zone, s *zoneState) (undoes bool) {
 	case s == nil || !z.http || phase != OnTrial:
 	case sameZone(now, z.Before):
 		s.history.hosts.Store(z.history)
+		s.followUp.Store(z.followUp)
 	default:
 		s.history.hosts.Store(nil)
 	}
@@ -286,7 +299,7 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 	for _, h := range z.after.all() {
 		subject(h).After = h.read()
 	}
-	if n := z.queries.Load(); n > 0 {
+	if n := z.queries.Load(); n > 0 || (z.listed && len(index) == 0) {
 		subject(nil).After.Requests = n
 	}
 	for r := range z.inFlight {
@@ -316,9 +329,13 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 		z.learn()
 		s, l := subject(h), z.ledgerOf(h.name)
 		s.Before = l.dominant.adjust(s.Before)
+		s.After.Unaffected, s.After.Failing = l.unaffected, l.failing
 		s.Trends = l.with(hanging[h.name]).report(&s.After, now)
 		for _, name := range slices.Sorted(maps.Keys(l.groups)) {
 			g := evidence.TrafficGroup{Name: name, Before: l.groups[name].before.weighed(), After: l.groups[name].after.weighed()}
+			if l.visitors.few() { // the heaviest client is all that there is
+				g.After = l.groups[name].after.read()
+			}
 			g.Trends = l.groups[name].report(&g.After, now)
 			s.Groups = append(s.Groups, g)
 		}

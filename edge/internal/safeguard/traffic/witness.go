@@ -182,11 +182,35 @@ func (w *witnesses) flooded(at time.Time) bool {
 	})
 }
 
+// visitors holds the addresses that a host has served, until there are more than a few.
+type visitors []netip.Addr
+
+func (v visitors) few() bool { return len(v) <= evidence.FewClients }
+
+func (v visitors) with(client netip.Addr) visitors {
+	if v.few() && !slices.Contains(v, client) {
+		return append(v, client)
+	}
+	return v
+}
+
+// isCrowd reports whether client is one of the few addresses from which all visitors come, such as a
+// tunnel or a load balancer that is not a trusted proxy.
+func (v visitors) isCrowd(client netip.Addr) bool { return v.few() && slices.Contains(v, client) }
+
 // testimony is what is known about a request's client and page.
 type testimony struct {
 	clientRecord
 	groupWorked, pageWorked, workedSince bool
 	thin                                 bool // too little is known to call a group unknown
+}
+
+// ofCrowd returns t for an address that many visitors share. Its past says nothing about this
+// visitor, so only the page's past counts.
+func (t testimony) ofCrowd() testimony {
+	t.clientRecord = clientRecord{standing: 1, regular: true}
+	t.groupWorked = false
+	return t
 }
 
 func (w *witnesses) of(s *subject) (t testimony) {

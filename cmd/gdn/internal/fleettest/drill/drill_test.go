@@ -120,6 +120,9 @@ type outcome struct {
 	state, reason string
 	effects       []client.ImpactEffect
 	change        *client.Change
+	// warning is the first one in the status about requests that fail since a change.
+	warning  string
+	warnedAt time.Time
 }
 
 func (o outcome) stopped() bool {
@@ -127,7 +130,7 @@ func (o outcome) stopped() bool {
 }
 
 func (o outcome) String() string {
-	text := o.state + ": " + o.reason
+	text := o.state + ": " + cmp.Or(o.reason, o.warning)
 	for _, e := range o.effects {
 		text += fmt.Sprintf("\n  --accept=%s %s", e.Accept, describe(e))
 	}
@@ -190,6 +193,8 @@ func (d *drill) watch(as *api.Client, o outcome, period time.Duration) outcome {
 			o.state, o.reason = broken, err.Error()
 		case c.Undone:
 			o.state, o.reason = rolledBack, d.bakeReason(c)
+		case o.warning == "":
+			o.warning, o.warnedAt = d.statusWarning(), time.Now()
 		}
 	}
 	return o

@@ -48,6 +48,7 @@ type drillCase struct {
 	shows      string // if the change is refused, an effect must mention this
 	warning    string // a warning that mentions this is enough, because no node can observe the harm
 	unnoticed  bool   // no visit may fail
+	named      bool   // it is enough if the status names the change in time
 }
 
 // result is a row of the table.
@@ -65,7 +66,7 @@ func TestDrills(t *testing.T) {
 		name  string
 		cases []drillCase
 		run   func(*drill, drillCase) result
-	}{{"ordinary", ordinary, (*drill).runOrdinary}, {"harmful", harmful, (*drill).runHarmful}} {
+	}{{"ordinary", ordinary, (*drill).runOrdinary}, {"harmful", slices.Concat(harmful, unforeseen), (*drill).runHarmful}} {
 		results := make([]result, len(table.cases))
 		if *allDrills {
 			t.Cleanup(func() { printResults(table.name, results) })
@@ -168,6 +169,9 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 	if d.Must(status, err); r.state != published || status.HasUnpublishedChanges {
 		d.t.Errorf("the change was %s, want it to be live", r.state)
 	}
+	if r.state == published && r.warning != "" {
+		r.state = warned
+	}
 	return r
 }
 
@@ -187,7 +191,7 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 	r.took = time.Since(began)
 	failures := d.finish(c, &r, 5*time.Minute)
 	switch {
-	case r.state == published && warning:
+	case r.state == published && (warning || (c.named && r.namedInTime(failures))):
 		r.state = warned
 	case !r.stopped():
 		d.t.Errorf("the change was %s, want it to be stopped", r.state)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
 // ZoneProgress describes z.Progress, which must not be nil.
@@ -29,3 +30,6 @@ func ZoneProgress(z client.ZoneState) (text string) {
 	}
 	return text + "."
 }
+
+// IsRegression reports whether a zone's warning is about requests that fail since a change.
+func IsRegression(w client.Problem) bool { return w.Code == problem.FailingAfterChange }

@@ -1,0 +1,74 @@
+package traffic
+
+import (
+	"net/http"
+	"net/netip"
+	"net/url"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+)
+
+// Ending holds the details of a finished request that only some requests need to report.
+type Ending struct {
+	Request  *http.Request
+	Scheme   string
+	Client   netip.Addr // behind any trusted proxies
+	Decision *decision.Decision
+	Status   int
+	Location string // of the response
+	At       time.Time
+}
+
+// NeedsEnding reports whether the caller must call ReportEnding before v.End. That is rare for a
+// successful request.
+func NeedsEnding(v *Visit, status int) bool {
+	if v.state == nil {
+		return false
+	}
+	if classOf(status, false) == redirected {
+		return true
+	}
+	f := v.state.followUp.Load()
+	if f == nil {
+		return false
+	}
+	isSampled := v.sample.data != ""
+	return status >= http.StatusBadRequest || isSampled || f.failing.Load() > 0
+}
+
+// ReportEnding looks for a redirect loop, and counts the request if its zone has changed recently.
+func ReportEnding(v *Visit, e *Ending) {
+	s := subject{ClientOf(e.Client), v.host, e.Request.Method, v.path}
+	if s.reads() && classOf(e.Status, false) == redirected && e.Location != "" {
+		v.looped = v.continuesLoop(e)
+	}
+	f := v.state.followUp.Load()
+	// A request that began before the change says nothing about it.
+	if f == nil || v.start.Before(f.change.at) {
+		return
+	}
+	result := ending{subject: s, status: e.Status, loops: v.looped, at: e.At}
+	switch d := e.Decision; {
+	case e.Status < http.StatusBadRequest:
+	case d.Outcome != decision.Forward:
+		result.cause = d.Cause()
+	case v.local && len(d.Auth) == 0: // the host has no backend
+		result.cause = v.host
+	case len(d.Auth) > 0 && denies(e.Status):
+		result.cause = decision.RuleName(d.Auth[0])
+	}
+	if f.count(CountedHost(v), &result) {
+		v.recorder.following.Store(f.zone, v.state)
+	}
+}
+
+func (v *Visit) continuesLoop(e *Ending) bool {
+	from, err := url.ParseRequestURI(e.Request.RequestURI)
+	if err != nil {
+		return false
+	}
+	from.Scheme, from.Host = e.Scheme, v.host
+	header := e.Request.Header
+	return v.recorder.redirects.add(requester{e.Client, header.Get("User-Agent"), header.Get("Cookie")}, from, e.Location, e.At)
+}

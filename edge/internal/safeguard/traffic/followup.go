@@ -1,0 +1,307 @@
+package traffic
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// A node follows every change of a zone's HTTP configuration, however it was published, and reports
+// the requests that used to succeed and now fail. Unlike a Watch, this keeps no earlier view and does
+// not work out whether the change is to blame, so its results only warn.
+
+const (
+	// followTime is how long a change is followed. Requests that have not succeeded since then, such
+	// as those of absent editors, are followed for up to longestFollow.
+	followTime    = 30 * time.Minute
+	longestFollow = 24 * time.Hour
+	// Limits on the hosts and path groups that are followed.
+	maxZoneFollowed = 128
+	maxFollowed     = 50_000
+)
+
+// followUp holds the hosts and path groups of a zone that used to succeed.
+type followUp struct {
+	zone    zone.ID
+	name    string // of the zone
+	change  swap
+	pages   []uint32     // the sorted hashes of the pages that have succeeded
+	failing atomic.Int32 // the streaks that have failures
+
+	mu      sync.Mutex
+	streaks map[streakKey]*streak // the keys never change
+}
+
+// streakKey names a path group of a host, or the whole host if group is empty. host is empty for the
+// hosts that only a wildcard covers.
+type streakKey struct{ host, group string }
+
+// swap is a change as the node has seen it.
+type swap struct {
+	problem.Swap
+	at time.Time
+}
+
+// ending is a finished request.
+type ending struct {
+	subject
+	status int
+	loops  bool
+	cause  string // the rule or setting that turned the request away, if any
+	at     time.Time
+}
+
+// follow starts to follow a zone if c can affect its responses. Call it before the zone's counts are
+// reset.
+func (r *Recorder) follow(c Change, before, after *edge.View) {
+	if c.Before == nil || c.After == nil || c.replacesZone() {
+		return
+	}
+	s := r.existing(c.Before)
+	if s == nil {
+		return
+	}
+	samples, _ := r.Samples(c.Before)
+	hasRequests := len(samples) > 0 || len(s.history.all()) > 0
+	if !hasRequests || !c.reach().http || r.followed.Load() >= maxFollowed {
+		return
+	}
+	f := &followUp{zone: c.After.Config.ID, name: c.Name(), streaks: map[streakKey]*streak{}}
+	f.change = swap{problem.Swap{Epoch: after.Epoch(), From: before.Generation(), To: after.Generation()}, r.now()}
+	earlier := s.followUp.Load()
+	f.learn(c, samples, s.history.all())
+	if earlier != nil {
+		f.inherit(earlier)
+		r.followed.Add(-int64(len(earlier.streaks)))
+	}
+	r.followed.Add(int64(len(f.streaks)))
+	s.followUp.Store(f)
+}
+
+func (s *subject) pageHash() uint32 {
+	_, page := s.hashes()
+	return uint32(page)
+}
+
+// judge reports whether a request has failed, and whether it counts at all. A 4xx for a page that is
+// not known to work does not, because scanners cause those all the time.
+func (f *followUp) judge(e *ending) (failed, counts bool) {
+	switch {
+	case e.loops, e.status >= StatusAbandoned:
+		return true, true
+	case e.status >= http.StatusBadRequest:
+		_, worked := slices.BinarySearch(f.pages, e.pageHash())
+		return true, worked
+	}
+	return false, true
+}
+
+// learn derives the baselines from the samples and counts from before the change.
+func (f *followUp) learn(c Change, samples []Sample, history []*hostCounts) {
+	var endings []ending
+	for _, sample := range samples {
+		if sample.Status == 0 {
+			continue
+		}
+		r := sample.Request()
+		e := ending{subject: subject{host: r.Host, method: r.Method, path: r.Path}, status: sample.Status, at: sample.At}
+		if e.worked() {
+			f.pages = append(f.pages, e.pageHash())
+		}
+		endings = append(endings, e)
+	}
+	slices.Sort(f.pages)
+	f.pages = slices.Clone(slices.Compact(f.pages))
+
+	all := map[streakKey]*streak{}
+	get := func(key streakKey) *streak {
+		if all[key] == nil {
+			all[key] = &streak{changes: []swap{f.change}}
+		}
+		return all[key]
+	}
+	for i := range endings {
+		e := &endings[i]
+		failed, counts := f.judge(e)
+		if !counts {
+			continue
+		}
+		host := ""
+		if configures(c.Before, e.host) {
+			host = strings.Clone(e.host)
+		}
+		get(streakKey{host, ""}).learn(e, failed)
+		get(streakKey{host, e.group()}).learn(e, failed)
+	}
+	// The counts cover every request, so they show rare failures that the samples miss. They are all
+	// that is known of a zone without samples.
+	usual := map[string]float64{}
+	for _, h := range history {
+		counts := h.read()
+		rate := verdict.Proportion{Failed: counts.ServerErrors + counts.Abandoned + counts.Loops, Total: counts.Requests}
+		usual[h.name] = rate.Rate()
+		if s := get(streakKey{h.name, ""}); s.before.Total == 0 {
+			s.before = rate
+		}
+	}
+
+	// Whole hosts go first, and then the rarest groups, whose failures would not stand out in their host.
+	keys := slices.SortedFunc(maps.Keys(all), func(a, b streakKey) int {
+		return cmp.Or(cmp.Compare(min(len(a.group), 1), min(len(b.group), 1)), cmp.Compare(all[a].before.Total, all[b].before.Total),
+			cmp.Compare(a.host, b.host), cmp.Compare(a.group, b.group))
+	})
+	for _, key := range keys {
+		s := all[key]
+		usedToSucceed := s.before.Rate() < 0.5 && (key.group == "" || !s.worked.IsZero())
+		if usedToSucceed && s.before.Total > 0 && len(f.streaks) < maxZoneFollowed {
+			s.test = verdict.NewCUSUM(max(s.before.Rate(), usual[key.host]))
+			f.streaks[key] = s
+		}
+	}
+}
+
+// worked reports whether the request shows that its page exists. A redirect does so only for a write.
+func (e *ending) worked() bool {
+	c := classOf(e.status, false)
+	return c == succeeded || (c == redirected && !e.reads())
+}
+
+// inherit takes over what is still open from the follow-up of an earlier change.
+func (f *followUp) inherit(earlier *followUp) {
+	earlier.mu.Lock()
+	defer earlier.mu.Unlock()
+	for key, old := range earlier.streaks {
+		s := f.streaks[key]
+		switch {
+		case !old.alarmedAt.IsZero():
+			// The samples now show these failures, so a new baseline would make them look usual.
+			if s == nil && len(f.streaks) >= 2*maxZoneFollowed {
+				continue
+			}
+			carried := *old
+			carried.mayBeFixed = true
+			f.streaks[key] = &carried
+			f.failing.Add(1)
+		case s != nil:
+			for _, c := range old.changes {
+				untested := !old.worked.After(c.at) && f.change.at.Sub(c.at) < longestFollow
+				if untested && len(s.changes) < problem.MaxSwaps {
+					s.changes = append(s.changes, c)
+				}
+			}
+		}
+	}
+	if f.failing.Load() > 0 {
+		// Pages that fail now may have left the samples. Each change can at most double the list.
+		pages := slices.Concat(f.pages, earlier.pages[:min(len(earlier.pages), 2*maxZoneSamples)])
+		slices.Sort(pages)
+		f.pages = slices.Compact(pages)
+	}
+}
+
+// count adds a request for a host, and reports whether that has raised an alarm.
+func (f *followUp) count(host string, e *ending) (alarmed bool) {
+	failed, counts := f.judge(e)
+	if !counts {
+		return false
+	}
+	group := e.group()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, key := range [...]streakKey{{host, group}, {host, ""}} {
+		s := f.streaks[key]
+		if s == nil {
+			continue
+		}
+		wasFailing, wasAlarmed := s.now.Failed > 0, !s.alarmedAt.IsZero()
+		if failed {
+			s.fail(e, group)
+		} else {
+			s.succeed(e)
+		}
+		f.noteFailing(wasFailing, s)
+		alarmed = alarmed || (!wasAlarmed && !s.alarmedAt.IsZero())
+	}
+	return alarmed
+}
+
+// noteFailing updates f.failing after a change of s.
+func (f *followUp) noteFailing(wasFailing bool, s *streak) {
+	switch isFailing := s.now.Failed > 0; {
+	case isFailing && !wasFailing:
+		f.failing.Add(1)
+	case wasFailing && !isFailing:
+		f.failing.Add(-1)
+	}
+}
+
+// regressions returns the failures that are due to be reported. A whole host is left out if one of
+// its groups is listed.
+func (f *followUp) regressions(now time.Time) (all []problem.Regression) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	hasGroup := map[string]bool{}
+	for key, s := range f.streaks {
+		wasFailing := s.now.Failed > 0
+		s.expire(now)
+		f.noteFailing(wasFailing, s)
+		if r, due := s.regression(now); due {
+			r.Host, r.WholeHost = cmp.Or(key.host, "*."+f.name), key.group == ""
+			hasGroup[r.Host] = hasGroup[r.Host] || !r.WholeHost
+			all = append(all, r)
+		}
+	}
+	return slices.DeleteFunc(all, func(r problem.Regression) bool { return r.WholeHost && hasGroup[r.Host] })
+}
+
+// CollectRegressions adds to a report the requests that used to succeed, and fail since a change.
+func CollectRegressions(r *Recorder, report *problem.Report) {
+	r.following.Range(func(id, state any) bool {
+		f := state.(*zoneState).followUp.Load()
+		if f == nil {
+			r.following.Delete(id)
+			return true
+		}
+		for _, found := range f.regressions(r.now()) {
+			report.AddRegression(string(f.zone), found)
+		}
+		return true
+	})
+}
+
+// expireFollowUps ends the follow-ups of old changes.
+func (r *Recorder) expireFollowUps(states []*zoneState) {
+	followed := 0
+	for _, s := range states {
+		f := s.followUp.Load()
+		switch {
+		case f == nil:
+		case f.isOver(r.now()):
+			s.followUp.CompareAndSwap(f, nil)
+		default:
+			followed += len(f.streaks)
+		}
+	}
+	r.followed.Store(int64(followed))
+}
+
+func (f *followUp) isOver(now time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.streaks {
+		if s.now.Failed > 0 || s.isFollowed(now) {
+			return now.Sub(f.change.at) > longestFollow
+		}
+	}
+	return true
+}

@@ -1,0 +1,65 @@
+package traffic
+
+import (
+	"fmt"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func TestFollowUpsAreBounded(t *testing.T) {
+	now := time.Now()
+	r := NewRecorder(func() time.Time { return now })
+	first := viewOf(t, nil, 1, 2, nil)
+	for i := range 2 * maxZoneFollowed {
+		path := fmt.Sprintf("/%c%c", 'a'+i/26, 'a'+i%26)
+		r.get(first, "www.z0.example", path, 200)
+	}
+	second := viewOf(t, first, 2, 2, func(z *zone.Zone) { z.Settings.AlwaysHTTPS = true })
+	r.Swapping(first, second)
+	state := r.existing(second.Host("z0.example"))
+	if f := state.followUp.Load(); len(f.streaks) != maxZoneFollowed || f.streaks[streakKey{host: "www.z0.example"}] == nil {
+		t.Errorf("%d hosts and groups are followed", len(f.streaks))
+	}
+
+	r.get(second, "www.z1.example", "/", 200)
+	r.followed.Store(maxFollowed)
+	third := viewOf(t, second, 3, 2, nil)
+	r.Swapping(second, third)
+	if r.existing(third.Host("z1.example")).followUp.Load() != nil {
+		t.Error("a zone is followed beyond the node's limit")
+	}
+
+	now = now.Add(longestFollow + time.Second)
+	r.sweep(true)
+	if state.followUp.Load() != nil || r.followed.Load() != 0 {
+		t.Errorf("%d hosts and groups are still followed", r.followed.Load())
+	}
+}
+
+func TestRedirectChains(t *testing.T) {
+	type hop struct{ from, to, cookie string }
+	for name, c := range map[string]struct {
+		hops  []hop
+		pause time.Duration
+		loops bool
+	}{
+		"to itself":              {hops: []hop{{"/a", "/a", ""}, {"/a", "/a", ""}}, loops: true},
+		"through another page":   {hops: []hop{{"/a/", "/a", ""}, {"/a", "http://WWW.example.com:80/a/", ""}, {"/a/", "/a", ""}}, loops: true},
+		"the same one, repeated": {hops: []hop{{"/a", "/b", ""}, {"/a", "/b", ""}, {"/a", "/b", ""}}},
+		"to HTTPS, repeated":     {hops: []hop{{"/a", "https://www.example.com/a", ""}, {"/a", "https://www.example.com/a", ""}}},
+		"through a sign-in":      {hops: []hop{{"/a", "/login", ""}, {"/login", "/a", ""}, {"/a", "/b", "session=1"}}},
+		"much later":             {hops: []hop{{"/a", "/a", ""}, {"/a", "/a", ""}}, pause: hopTime + time.Second},
+	} {
+		chains, now, loops := new(redirectChains), time.Now(), false
+		for _, h := range c.hops {
+			loops = chains.add(requester{cookie: h.cookie}, &url.URL{Scheme: "http", Host: "www.example.com", Path: h.from}, h.to, now)
+			now = now.Add(c.pause)
+		}
+		if loops != c.loops {
+			t.Errorf("%s: loops is %t", name, loops)
+		}
+	}
+}

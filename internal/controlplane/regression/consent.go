@@ -1,0 +1,56 @@
+package regression
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+)
+
+// accepts reports whether the author of a change has accepted the failures in r. Blanket consent
+// accepts none, because it does not show that the author knew of them.
+func accepts(e *timeline.Entry, r *problem.Regression) bool {
+	if e.Change == nil || e.Change.Content == nil {
+		return false
+	}
+	signal := evidence.ClientErrors
+	if r.Status >= http.StatusInternalServerError {
+		signal = evidence.ServerErrors
+	}
+	for _, group := range []string{r.Group, ""} {
+		finding := &evidence.ImpactEffect{ID: evidence.FindingID(e.Zone.String(), r.Host, signal, group)}
+		if r.Cause == "" && evidence.Accepts(e.Change.Accept, finding) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(e.Change.Content.Effects, func(predicted evidence.ImpactEffect) bool {
+		if !predicted.Harmful || !evidence.Accepts(e.Change.Accept, &predicted) {
+			return false
+		}
+		if r.Cause == "" {
+			return predicted.Name == r.Host && predicted.Cause == evidence.BackendCause(signal, r.Group)
+		}
+		return predicted.Cause == r.Cause && sameAudience(&predicted, r.Group)
+	})
+}
+
+// closesHost is the share of a host's requests from which a rule is taken to be meant for all of them.
+const closesHost = 0.5
+
+// sameAudience reports whether an accepted refusal covers a path group. Consent to turn away readers
+// does not cover a webhook that the sample lacked.
+func sameAudience(predicted *evidence.ImpactEffect, group string) bool {
+	if predicted.Example == "" || predicted.Share >= closesHost {
+		return true
+	}
+	isRead := func(request string) bool {
+		return strings.HasPrefix(request, "GET ") || strings.HasPrefix(request, "HEAD ")
+	}
+	if isRead(group) {
+		return isRead(predicted.Example)
+	}
+	return strings.HasPrefix(predicted.Example+"/", group+"/")
+}

@@ -1,0 +1,208 @@
+// Package regression tells users about requests that used to succeed and fail since a change, and
+// how to undo that change. Nodes find these requests. Nothing here undoes anything.
+package regression
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Limits on the warnings of a zone.
+const (
+	maxWarnings = 3
+	maxSuspects = 3 // changes that one warning names
+	// maxRemembered limits each of the caches.
+	maxRemembered = 10_000
+)
+
+// EventQueue holds the events for the webhook.
+type EventQueue interface {
+	// QueueEvent does nothing if an event with the same ID is waiting.
+	QueueEvent(ctx context.Context, e rollout.RolloutEvent) error
+}
+
+// Regressions turns the reports of nodes into warnings and events.
+type Regressions struct {
+	timeline *timeline.Timeline
+	state    *live.State
+	rollout  rollout.Services
+	clock    *model.Clock
+	events   EventQueue
+
+	mu         sync.Mutex
+	suspects   map[suspectKey][]*timeline.Entry
+	generation uint64          // that was live when suspects was emptied
+	announced  map[string]bool // by event ID
+}
+
+type suspectKey struct {
+	zone  zone.ID
+	swaps [problem.MaxSwaps]problem.Swap
+}
+
+// New returns a Regressions. It does not access the store.
+func New(t *timeline.Timeline, events EventQueue, clock *model.Clock, l live.Services, r rollout.Services) *Regressions {
+	return &Regressions{timeline: t, state: l.State, rollout: r, clock: clock, events: events}
+}
+
+// finding is a regression with the changes that can have caused it, newest first.
+type finding struct {
+	problem.Regression
+	suspects []*timeline.Entry
+}
+
+// find returns the most urgent regressions of a zone. It leaves out those whose changes have been
+// undone, and those that their author has accepted.
+func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.Regression) ([]finding, error) {
+	var found []finding
+	for _, r := range reported {
+		suspects, err := s.suspectsOf(ctx, suspectKey{id, r.Swaps})
+		if err != nil {
+			return nil, err
+		}
+		intended := slices.ContainsFunc(suspects, func(e *timeline.Entry) bool { return accepts(e, &r) })
+		if len(suspects) > 0 && !intended {
+			found = merge(found, finding{r, suspects})
+		}
+	}
+	slices.SortFunc(found, func(a, b finding) int { return a.Compare(b.Regression) })
+	return found[:min(len(found), maxWarnings)], nil
+}
+
+// merge adds f to the findings, or to the one that another node has reported for the same requests.
+func merge(found []finding, f finding) []finding {
+	i := slices.IndexFunc(found, func(known finding) bool {
+		sameRequests := known.WholeHost == f.WholeHost && (f.WholeHost || known.Group == f.Group)
+		return known.Host == f.Host && sameRequests && known.suspects[0].ID == f.suspects[0].ID
+	})
+	if i < 0 {
+		return append(found, f)
+	}
+	sum := &found[i]
+	sum.Failed += f.Failed
+	sum.Requests += f.Requests
+	sum.FailedBefore += f.FailedBefore
+	sum.Before += f.Before
+	sum.OneAddress = false // each node may have seen another
+	if f.Since.Before(sum.Since) {
+		sum.Since = f.Since
+	}
+	return found
+}
+
+// suspectsOf returns the changes that the swaps have brought to a zone, unless they have been undone.
+func (s *Regressions) suspectsOf(ctx context.Context, key suspectKey) ([]*timeline.Entry, error) {
+	var generation uint64
+	if l := s.state.Loaded(); l != nil {
+		generation = l.Generation
+	}
+	s.mu.Lock()
+	if s.suspects == nil || s.generation != generation || len(s.suspects) >= maxRemembered {
+		s.suspects, s.generation = map[suspectKey][]*timeline.Entry{}, generation
+	}
+	cache := s.suspects
+	entries, known := cache[key]
+	s.mu.Unlock()
+	if known {
+		return entries, nil
+	}
+
+	entries, err := s.timeline.InEffect(ctx, key.zone, maxSuspects, func(at timeline.Position) bool {
+		return slices.ContainsFunc(key.swaps[:], func(swap problem.Swap) bool { return swap.Includes(at.Epoch, at.Generation) })
+	})
+	if err != nil {
+		return nil, fmt.Errorf("finding the change after which requests fail: %w", err)
+	}
+	// A trial can end without a new live generation.
+	onTrial := slices.ContainsFunc(entries, func(e *timeline.Entry) bool { return e.State == change.OnTrial })
+	if !onTrial {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		cache[key] = entries
+	}
+	return entries, nil
+}
+
+// Warnings describes the regressions that nodes report, by zone. They name no node and no author.
+func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]problem.Regression) (map[zone.ID][]model.Problem, error) {
+	warnings := map[zone.ID][]model.Problem{}
+	for id, all := range reported {
+		found, err := s.find(ctx, id, all)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range found {
+			warnings[id] = append(warnings[id], model.Problem{Zone: f.suspects[0].Zone.String(), Code: problem.FailingAfterChange, Message: f.text()})
+		}
+	}
+	return warnings, nil
+}
+
+// Announce queues a webhook event for each change that a node's report names for the first time. Other
+// control planes give their event for the same change the same ID.
+func (s *Regressions) Announce(ctx context.Context, report *problem.Report) error {
+	if !s.rollout.SendsEvents() {
+		return nil
+	}
+	for id, share := range report.Zones {
+		found, err := s.find(ctx, zone.ID(id), share.Regressions)
+		if err != nil {
+			return err
+		}
+		for _, f := range found {
+			if err := s.announce(ctx, id, &f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Regressions) announce(ctx context.Context, zoneID string, f *finding) error {
+	suspect := f.suspects[0]
+	// A trial that fails has its own event. If it is confirmed, the node's next counts lead here again.
+	if suspect.State == change.OnTrial {
+		return nil
+	}
+	id := fmt.Sprintf("%.16x", blake3.Sum256(fmt.Appendln(nil, zoneID, suspect.ID, suspect.Position)))
+	s.mu.Lock()
+	known := s.announced[id]
+	s.mu.Unlock()
+	if known {
+		return nil
+	}
+	e := rollout.RolloutEvent{ID: id, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
+		Rollout: suspect.Rollout, Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,
+		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: problem.FailingAfterChange, Reason: f.text(),
+		Zone: suspect.Zone.String(), Change: suspect.ID, Undo: undoCommand(suspect),
+	}}
+	if err := s.events.QueueEvent(ctx, e); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.announced == nil || len(s.announced) >= maxRemembered {
+		s.announced = map[string]bool{}
+	}
+	s.announced[id] = true
+	return nil
+}
+
+func kindOf(e *timeline.Entry) string {
+	if e.Restores != 0 {
+		return "rollback"
+	}
+	return "apply"
+}

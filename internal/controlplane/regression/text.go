@@ -1,0 +1,50 @@
+package regression
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+)
+
+// statusAbandoned is the status of a request whose client left before the response.
+const statusAbandoned = 499
+
+// text describes f, and ends with the command that undoes its newest suspect.
+func (f *finding) text() string {
+	var b strings.Builder
+	requests, example := f.Group+" requests", ""
+	if f.WholeHost {
+		requests, example = "requests", ", such as "+f.Group
+	}
+	fmt.Fprintf(&b, "%s: %d of %d %s %s since %s%s", f.Host, f.Failed, f.Requests, requests, f.outcome(), f.Since.Format(time.RFC3339), example)
+	if f.OneAddress {
+		b.WriteString(", all from one address")
+	}
+	fmt.Fprintf(&b, " (before: %d of %d). That began after change %s", f.FailedBefore, f.Before, f.suspects[0].ID)
+	var others []string
+	for _, e := range f.suspects[1:] {
+		others = append(others, e.ID)
+	}
+	if len(others) > 0 {
+		fmt.Fprintf(&b, ", but %s can be the cause too", strings.Join(others, " or "))
+	}
+	fmt.Fprintf(&b, "; to undo it: %s", undoCommand(f.suspects[0]))
+	return b.String()
+}
+
+func (f *finding) outcome() string {
+	switch {
+	case f.Status == 0:
+		return "have looped in redirects"
+	case f.Status == statusAbandoned:
+		return "have been abandoned by the client"
+	case f.Cause == "" || f.Cause == f.Host:
+		return fmt.Sprintf("have failed with %s", strings.TrimSpace(fmt.Sprint(f.Status, " ", http.StatusText(f.Status))))
+	}
+	return fmt.Sprintf("have been refused with %d by %s", f.Status, f.Cause)
+}
+
+func undoCommand(e *timeline.Entry) string { return "gdn undo " + e.ID }

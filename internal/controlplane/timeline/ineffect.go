@@ -1,0 +1,71 @@
+package timeline
+
+import (
+	"context"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// InEffect returns up to limit entries of a zone that are live or on trial, and whose position is
+// selected. It leaves out the changes that cannot affect HTTP. The entries are among the zone's last
+// model.MaxPage, newest first, and as an operator sees them. Changes have their content.
+func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects func(Position) bool) ([]*Entry, error) {
+	r := &reader{
+		Timeline: t, p: model.Principal{UserID: "system", Operator: true}, query: Query{Zone: string(id)},
+		ids: []zone.ID{id}, zones: map[uint64]*zone.Zone{},
+	}
+	name, err := t.liveName(ctx, id)
+	if err != nil || name.IsZero() {
+		return nil, err
+	}
+	l, err := merge(ctx, []readFunc{r.readChanges, r.readVersions, r.readRollbacks}, model.Page{Limit: model.MaxPage})
+	if err != nil {
+		return nil, err
+	}
+	entries := slices.DeleteFunc(l.Items, func(e *Entry) bool { return e.Version == 0 || !selects(e.Position) })
+	// Of the changes that share a version, some may not affect HTTP at all.
+	if err := r.store.LoadContent(ctx, changesOf(entries)); err != nil {
+		return nil, err
+	}
+	entries = slices.DeleteFunc(entries, editsOnlyDNS)
+	for _, step := range []func(context.Context, []*Entry) error{r.complete, r.summarize, r.judge} {
+		if err := step(ctx, entries); err != nil {
+			return nil, err
+		}
+	}
+	entries = slices.DeleteFunc(entries, func(e *Entry) bool {
+		isServed := e.State == change.Published || e.State == change.OnTrial
+		return !isServed || e.Undone
+	})
+	for _, e := range entries {
+		e.Zone = name
+	}
+	return entries[:min(len(entries), limit)], nil
+}
+
+// liveName returns the name of a live zone, or the zero value.
+func (t *Timeline) liveName(ctx context.Context, id zone.ID) (none zone.Name, _ error) {
+	_, row, err := t.state.ReadLive(ctx)
+	if err != nil || row == nil {
+		return none, err
+	}
+	current, err := t.versions.OpenLive(ctx, row)
+	if z := model.ZoneIn(current.Snap, id); z != nil {
+		return z.Name, err
+	}
+	return none, err
+}
+
+// editsOnlyDNS reports whether e is a change whose edits cannot affect HTTP.
+func editsOnlyDNS(e *Entry) bool {
+	if e.Change == nil || e.Change.Content == nil {
+		return false
+	}
+	return !slices.ContainsFunc(e.Change.Content.Zones, func(z change.ZoneContent) bool {
+		// Without edits, the change takes the whole zone from elsewhere.
+		return len(z.Edits) == 0 || slices.ContainsFunc(z.Edits, change.Edit.AffectsHTTP)
+	})
+}

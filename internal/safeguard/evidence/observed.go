@@ -1,0 +1,141 @@
+package evidence
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+)
+
+// This file decides from the raw counts whether a change may be called healthy. It blames nothing on
+// the change, so none of its results reverts a trial or rolls back a bake.
+
+const (
+	// steepRise is a rise of the failure rate that counts without a statistical test. It needs
+	// steepRequests requests, or steepFailures failures.
+	steepRise     = 0.10
+	steepRequests = 30
+	steepFailures = 3
+	// rounding keeps a rise of exactly steepRise from being lost in floating-point arithmetic.
+	rounding = 1e-9
+)
+
+// failureRate returns the requests that failed or looped, whatever the cause, among all requests.
+func (c *TrafficCounts) failureRate() verdict.Proportion {
+	return verdict.Proportion{Failed: min(c.failures()+c.Loops, c.Requests), Total: c.Requests}
+}
+
+func (c *TrafficCounts) handshakeFailureRate() verdict.Proportion {
+	return verdict.Proportion{Failed: c.HandshakeFailures, Total: c.Handshakes}
+}
+
+// rose reports whether a failure rate has risen steeply, or by more than chance is likely to explain.
+func (a *assessor) rose(before, after verdict.Proportion) bool {
+	enough := after.Total >= steepRequests || after.Failed >= steepFailures
+	steep := after.Rate()-before.Rate() >= steepRise-rounding
+	if enough && steep {
+		return true
+	}
+	return verdict.Test{Margin: a.Margin}.Compare(before.PresumeHealthy(), after) >= verdict.Likely
+}
+
+// observe records a rise in the failures of a host, or else in those of one of its path groups.
+func (a *assessor) observe(s *pooled) {
+	if s.Host == "" {
+		return
+	}
+	// The minutes before the vote and the baseline of the switched nodes can differ. A rise over either counts.
+	before := s.own.failureRate()
+	if earlier := s.Before.failureRate(); earlier.Total > 0 && earlier.Rate() < before.Rate() {
+		before = earlier
+	}
+	for _, period := range []*TrafficCounts{&s.After, &s.Recent} {
+		if a.rose(before, period.failureRate()) {
+			a.rises = append(a.rises, s.Host+": "+riseText(before, period))
+			a.widespread = a.widespread || a.isWidespread(s, before, period)
+			return
+		}
+	}
+	if was, now := s.own.handshakeFailureRate(), s.After.handshakeFailureRate(); a.rose(was, now) {
+		a.rises = append(a.rises, fmt.Sprintf("%s: %s TLS handshakes now fail (%s)", s.Host, share(now), baselineText(was)))
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
+		g := s.groups[name]
+		was := g.before.failureRate()
+		usedToSucceed := was.Total > was.Failed
+		// A group has few requests, so a steep rise is often chance.
+		test := verdict.Test{Margin: max(a.Margin, clientMargin)}
+		if usedToSucceed && test.Compare(was.PresumeHealthy(), g.after.failureRate()) >= verdict.Suspicious {
+			a.rises = append(a.rises, s.Host+": "+name+": "+riseText(was, &g.after))
+		}
+	}
+}
+
+// isWidespread reports whether a host's failures rose without its heaviest client, and without any
+// consent that could explain them.
+func (a *assessor) isWidespread(s *pooled, before verdict.Proportion, after *TrafficCounts) bool {
+	consent := a.Consents[s.Zone]
+	if a.AcceptImpact || a.AcceptDecisions || len(consent.Accepted) > 0 {
+		return false
+	}
+	_, others := after.Failing.Weigh()
+	return a.rose(before, verdict.Proportion{Failed: others, Total: after.Requests})
+}
+
+func riseText(before verdict.Proportion, after *TrafficCounts) string {
+	verb := "fail"
+	if after.Loops > 0 {
+		verb = "fail or loop"
+	}
+	text := fmt.Sprintf("%s requests now %s (%s)", share(after.failureRate()), verb, baselineText(before))
+	if after.Failing.clients() == 1 {
+		text += ", all from one address"
+	}
+	return text
+}
+
+func baselineText(before verdict.Proportion) string {
+	if before.Total == 0 {
+		return "no earlier traffic to compare"
+	}
+	return "before: " + share(before)
+}
+
+// unexercised describes the zones in which the change has affected too few requests to show anything.
+func (a *assessor) unexercised() (lines []string) {
+	type count struct{ all, affected uint64 }
+	zones := map[string]count{}
+	changesHTTP := map[string]bool{}
+	for _, s := range a.subjects {
+		changesHTTP[s.Zone] = changesHTTP[s.Zone] || s.HTTPChanged
+		if s.Host == "" {
+			continue
+		}
+		c := zones[s.Zone]
+		c.all += s.After.Requests
+		if s.HTTPChanged {
+			c.affected += minus(s.After.Requests, s.After.Unaffected)
+		}
+		zones[s.Zone] = c
+	}
+	for _, zone := range slices.Sorted(maps.Keys(changesHTTP)) {
+		switch c := zones[zone]; {
+		case !changesHTTP[zone] || c.affected >= minTraffic:
+		case c.all == 0:
+			lines = append(lines, zone+": no requests were seen")
+		case c.affected == 0:
+			lines = append(lines, fmt.Sprintf("%s: the change affected none of %d requests", zone, c.all))
+		default:
+			lines = append(lines, fmt.Sprintf("%s: the change affected only %d of %d requests", zone, c.affected, c.all))
+		}
+	}
+	return lines
+}
+
+// Tolerable reports whether a trial may be confirmed although on_inconclusive is revert. Apart from
+// a healthy one, that is a trial with enough traffic and no finding, in which the change affected few
+// requests, or in which failures rose only for one client or as accepted. Otherwise one client
+// could force a revert, and a rule that matches no visitor could never be published.
+func Tolerable(a *HealthAssessment) bool { return a.tolerable && len(a.Findings) == 0 }
