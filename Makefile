@@ -111,6 +111,11 @@ bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,.
 drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
 	@hack/drills.sh '$(ONLY)' $(DRILLS)
 
+drills-real: ## the same in front of WordPress, DokuWiki and the Django admin (ONLY=regexp)
+	@hack/need.sh django gunicorn mariadb nginx php-apps php-fpm
+	$(FAST_TMP) go test -C test/realdrills -tags integration,realdrills -vet=off -parallel 12 -timeout 30m \
+		-run 'RealDrills/($(value ONLY))' $(DRILLS)
+
 soak: ## run the load, crash and randomised tests at full size (SOAK=10m for each timed test)
 	@hack/soak.sh $(or $(SOAK),10m)
 

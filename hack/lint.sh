@@ -8,7 +8,7 @@ staticcheck=$PWD/bin/staticcheck
 export GOGC=400 GOMEMLIMIT=3GiB
 
 # These tags exclude no test file, so one pass covers both suites.
-tags=integration,fixtures,dist
+tags=integration,fixtures,dist,realdrills
 
 lint_module() {
 	# Vet reports nothing for a package that it has cached as a dependency, so a flag with its

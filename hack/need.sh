@@ -14,12 +14,14 @@ packages_for() {
 	bind9-utils) echo "$1" ;;
 	clang) echo clang lld wasi-libc libclang-rt-dev-wasm32 ;;
 	dig) echo bind9-dnsutils ;;
+	django) echo python3-django ;;
 	gcc) echo gcc libc6-dev ;;
 	gitweb) echo git libcgi-pm-perl ;;
 	gtlsclient) echo ngtcp2-client ;;
 	h2load) echo nghttp2-client ;;
 	ip) echo iproute2 ;;
 	java) echo default-jre-headless ;;
+	mariadb) echo mariadb-server-core mariadb-client-core ;; # these have no service
 	named) echo bind9 ;;
 	nginx) echo nginx-light ;;
 	php-libraries) echo "$php_libraries" ;;
@@ -37,6 +39,8 @@ installed() {
 	chromium) command -v chromium-headless-shell || command -v chromium ;;
 	bind9-utils) command -v named-checkzone ;;
 	clang) command -v clang && command -v wasm-ld && [ -e /usr/lib/wasm32-wasi/libc.a ] ;;
+	django) /usr/bin/python3 -c 'import django' 2>/dev/null ;;
+	mariadb) command -v mariadbd && command -v mariadb-install-db && command -v my_print_defaults ;;
 	gcc) command -v gcc && [ -e /usr/include/stdlib.h ] ;;
 	gitweb) [ -e /usr/share/gitweb/gitweb.cgi ] && perl -MCGI -e1 2>/dev/null ;;
 	minio) command -v minio || [ -x "$conda_prefix/minio/bin/minio" ] ;;
@@ -70,6 +74,25 @@ unpack() (
 		mkdir -p "$unpacked" && mv usr/*bin/"$1"* "$unpacked/$1"
 )
 
+# Installing these applications would configure and start a web server, so they are unpacked into one
+# tree, with their libraries and PHP extensions.
+php_apps=${XDG_CACHE_HOME:-$HOME/.cache}/guardyn/php-apps
+unpack_php_apps() (
+	php=$(apt-cache depends php-fpm | grep -o 'php[0-9.]\+-fpm')
+	mkdir -p "${php_apps%/*}" && dir=$(mktemp -d "$php_apps.XXXXXX") || exit
+	trap 'rm -rf "$dir"' EXIT
+	cd "$dir" && apt-get download "${php%-fpm}"-{common,mysql,opcache,xml} \
+		wordpress wordpress-theme-twentytwentythree libjs-{cropper,underscore} php-getid3 \
+		dokuwiki libjs-jquery{,-cookie,-ui} libphp-simplepie php-{geshi,phpseclib,random-compat} || exit
+	for package in *.deb; do
+		dpkg -x "$package" tree || exit
+	done
+	# Absolute links must stay in the tree, and links to other packages are not needed.
+	find tree -lname '/*' | while read -r link; do
+		ln -sfnr "tree$(readlink "$link")" "$link" || exit
+	done && find tree -xtype l -delete && mv tree "$php_apps"
+)
+
 packages= servers= missing=
 for program; do
 	case $program in
@@ -90,6 +113,10 @@ for program; do
 			install_from_conda kubernetes kubernetes-server=1.34 kubernetes-helm=4.2 etcd docker-compose
 		continue
 		;;
+	php-apps)
+		[ -d "$php_apps" ] || servers+=" $program"
+		continue
+		;;
 	docker-registry | php-fpm)
 		[ -x "$unpacked/$program" ] && continue
 		servers+=" $program"
@@ -102,7 +129,10 @@ done
 # Unpacking needs no root, unless the package lists are missing or out of date.
 unpack_servers() {
 	for server in $servers; do
-		[ -x "$unpacked/$server" ] || unpack "$server" || return
+		case $server in
+		php-apps) [ -d "$php_apps" ] || unpack_php_apps || return ;;
+		*) [ -x "$unpacked/$server" ] || unpack "$server" || return ;;
+		esac
 	done
 }
 [ -n "$packages" ] || ! unpack_servers >/dev/null 2>&1 || exit 0

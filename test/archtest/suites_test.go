@@ -27,6 +27,8 @@ func suiteProblems(name string, body []byte) (problems []string) {
 		constraint = strings.TrimSuffix(string(m[1]), " && linux")
 		// "make compat" sets the tag allreleases.
 		constraint = strings.TrimSuffix(strings.TrimSuffix(constraint, " && allreleases"), " && !allreleases")
+		// "make drills-real" sets the tag realdrills.
+		constraint = strings.TrimSuffix(constraint, " && realdrills")
 	}
 	if name == "test/compat/generate_test.go" { // a generator, run by "make compat-fixtures"
 		return nil

@@ -1,0 +1,272 @@
+//go:build integration && realdrills
+
+package realdrills
+
+import (
+	"context"
+	"flag"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
+)
+
+var unguarded = flag.Bool("drills.unguarded", false,
+	"check the cases: publish without safeguards, and require that exactly the harmful changes fail visits")
+
+const (
+	// warmUp lets every editor do each of the four tasks.
+	warmUp = 4*editorPause + 2*time.Second
+	// absence is the time between the last visit of earlier editors and the change.
+	absence = 30 * time.Second
+	// round is long enough for the editors to do each of their tasks.
+	round = editorPause + 4*time.Second
+
+	// nameWithin is the time after the third failed visit in which gdn status must name the change.
+	nameWithin = 60 * time.Second
+	// patience limits the wait for a third failed visit, and then for a late warning or rollback.
+	patience = 90 * time.Second
+	// ordinaryWatch is how long an ordinary change is observed after its publication.
+	ordinaryWatch = 60 * time.Second
+	statusPause   = 4 * time.Second
+)
+
+func TestIntegrationRealDrills(t *testing.T) {
+	// The origins have process groups of their own, so only the test's cleanup can stop them.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	t.Cleanup(stop)
+	binary := filepath.Join(t.TempDir(), "gdn")
+	must(t, testbuild.Gdn(binary))
+	origins := startOrigins(t)
+
+	var results []*result
+	began := time.Now()
+	if !*unguarded {
+		t.Cleanup(func() { report(t, results, time.Since(began)) })
+	}
+	// Drills start one by one, because their first visits take the most CPU time.
+	starts := time.Tick(3 * time.Second)
+	harmful := harmfulCases()
+	for i, c := range slices.Concat(harmful, ordinaryCases()) {
+		t.Run(c.name, func(t *testing.T) {
+			r := &result{drillCase: c, harmful: i < len(harmful), outcome: unfinished}
+			results = append(results, r)
+			t.Parallel()
+			must(t, ctx.Err())
+			<-starts
+			d := &drill{ctx: ctx, server: startServer(t, binary, origins), result: r}
+			d.publishSite()
+			if *unguarded {
+				d.checkCase()
+				return
+			}
+			d.run()
+			for _, problem := range r.problems() {
+				t.Error(problem)
+			}
+		})
+	}
+}
+
+// A drill publishes one change on a server of its own, and fills in the result.
+type drill struct {
+	ctx context.Context
+	*server
+	*result
+	traffic *traffic
+	changed time.Time // when the first apply of the change began
+}
+
+func (d *drill) pause(duration time.Duration) {
+	if !wait.Sleep(d.ctx, duration) {
+		d.t.Fatal("interrupted")
+	}
+}
+
+func (d *drill) publishSite() {
+	d.gdn("site", "add", siteHost, "--origin", d.origins.url(d.origin), "--no-tls")
+	addCertificate(siteHost)(d.server)
+	if d.before != nil {
+		d.before(d.server)
+	}
+	d.gdn("apply", "--safe", "--json")
+	d.traffic = startTraffic(d.server, d.drillCase)
+}
+
+// saveChange saves the case's edits, once the site is known to work without them.
+func (d *drill) saveChange() {
+	total, failed := d.traffic.since(time.Time{})
+	if len(failed) > 0 {
+		d.t.Fatalf("%d of %d visits failed before the change; the first: %v", len(failed), total, failed[0].err)
+	}
+	d.change(d.server)
+	d.changed = time.Now()
+}
+
+// checkCase verifies the case's label instead of the safeguards.
+func (d *drill) checkCase() {
+	d.pause(round)
+	d.saveChange()
+	d.gdn("apply", "--direct", "--accept-disruption", "--wait")
+	d.traffic.editing.Store(true)
+	d.pause(2 * round)
+	total, failed := d.traffic.since(d.changed)
+	if d.harmful != (len(failed) > 0) {
+		d.t.Errorf("harmful is %t, but %d of %d visits failed: %v", d.harmful, len(failed), total, failed)
+	}
+}
+
+func (d *drill) run() {
+	d.pause(warmUp)
+	if d.editors == earlier {
+		d.traffic.editing.Store(false)
+		d.pause(absence)
+	}
+	d.saveChange()
+	applied := d.apply()
+	if applied != nil {
+		d.traffic.editing.Store(true)
+		d.watch(applied)
+	}
+	d.visits, d.failed = d.traffic.since(d.changed)
+	if d.outcome == named {
+		d.undo()
+	}
+}
+
+// apply publishes the change, and returns nil if it was stopped. Like the author of an ordinary change,
+// it then accepts the reported effects and tries again.
+func (d *drill) apply() *api.ApplyResult {
+	args := []string{"apply", "--safe", "--json"}
+	for {
+		began := time.Now()
+		out := d.try(args...)
+		d.applyTime = time.Since(began)
+		if out.exit == 0 {
+			applied := decode[api.ApplyResult](d.t, out.stdout)
+			d.outcome = published
+			d.claims = claimsOf(applied)
+			return applied
+		}
+		failure := decode[struct {
+			Code, Error string
+			Effects     []client.ImpactEffect
+		}](d.t, out.stderr)
+		d.reason = failure.Error
+		switch failure.Code {
+		case "consent_required", "rollout_aborted":
+			d.outcome = refused
+		case "rollout_reverted":
+			d.outcome = reverted
+		default:
+			d.t.Fatalf("gdn apply failed: %s", out.stderr)
+		}
+		flags := d.newFlags(failure.Effects, args)
+		if d.harmful || d.outcome == reverted || len(flags) == 0 {
+			return nil
+		}
+		args = append(args, flags...)
+	}
+}
+
+// newFlags records the harmful effects that args does not accept, and returns their flags.
+func (d *drill) newFlags(effects []client.ImpactEffect, args []string) (flags []string) {
+	for _, e := range effects {
+		accept := "--accept=" + e.Accept
+		if e.Accept != "" && !slices.Contains(args, accept) {
+			flags = append(flags, accept)
+			d.effects = append(d.effects, e.Text())
+		}
+	}
+	return flags
+}
+
+// watch polls gdn status until the outcome of a published change is known. It continues after a
+// warning, because a rollback may follow.
+func (d *drill) watch(applied *api.ApplyResult) {
+	live := time.Now()
+	var thirdFailure, warned time.Time
+	for deadline := live.Add(ordinaryWatch); time.Now().Before(deadline); {
+		d.pause(statusPause)
+		status := decode[api.ConfigStatus](d.t, d.gdn("status", "--json"))
+		// Nobody else publishes on this server.
+		if status.Live.Version != applied.Version {
+			d.outcome = rolledBack
+			break
+		}
+		if warning := failingAfterChange(status); warning != "" {
+			d.warning = warning
+			if warned.IsZero() {
+				warned = time.Now()
+			}
+		}
+		if !d.harmful {
+			continue
+		}
+		_, failed := d.traffic.since(d.changed)
+		if len(failed) < 3 {
+			deadline = live.Add(patience)
+			continue
+		}
+		thirdFailure = failed[2].ended
+		deadline = thirdFailure.Add(patience)
+		if !warned.IsZero() {
+			deadline = thirdFailure.Add(nameWithin)
+		}
+	}
+	if !warned.IsZero() && !thirdFailure.IsZero() {
+		delay := max(warned.Sub(thirdFailure), 0)
+		d.warnedAfter = &delay
+	}
+	if d.outcome == rolledBack {
+		return
+	}
+	if d.warnedAfter != nil && *d.warnedAfter <= nameWithin {
+		d.outcome = named
+	}
+	if applied.Rollout != nil {
+		rollout := decode[api.Rollout](d.t, d.gdn("rollout", "status", applied.Rollout.ID, "--json"))
+		d.claims.addBake(rollout)
+	}
+}
+
+// failingAfterChange returns the message of the zone's warning with that code, or "".
+func failingAfterChange(status *api.ConfigStatus) string {
+	for _, zone := range status.Zones.Items {
+		for _, w := range zone.Warnings {
+			if zone.Name == zoneName && w.Code == "failing_after_change" {
+				return w.Message
+			}
+		}
+	}
+	return ""
+}
+
+var undoCommand = regexp.MustCompile(`gdn undo ([\w-]+)`)
+
+// undo copies the command from the warning, as an operator would, and checks that visits succeed again.
+func (d *drill) undo() {
+	match := undoCommand.FindStringSubmatch(d.warning)
+	if match == nil {
+		d.t.Fatalf("the warning has no undo command: %s", d.warning)
+	}
+	d.gdn("undo", match[1], "--json")
+	// An editor whose session the change has ended notices that at the next visit.
+	d.pause(round)
+	start := time.Now()
+	d.pause(round)
+	total, failed := d.traffic.since(start)
+	if total == 0 || len(failed) > 0 {
+		d.t.Fatalf("after %s, %d of %d visits failed: %v", match[0], len(failed), total, failed)
+	}
+	d.repaired = true
+}

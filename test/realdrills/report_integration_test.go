@@ -1,0 +1,143 @@
+//go:build integration && realdrills
+
+package realdrills
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"text/tabwriter"
+	"time"
+)
+
+type outcome string
+
+const (
+	unfinished outcome = "unfinished" // the drill itself failed
+	refused    outcome = "refused"    // no node served the change
+	reverted   outcome = "reverted"   // by its trial
+	rolledBack outcome = "rolled back"
+	named      outcome = "named" // a harmful change is live, and gdn status warned in time
+	published  outcome = "published"
+)
+
+// A result is what happened to one change.
+type result struct {
+	drillCase
+	harmful bool
+
+	outcome   outcome
+	applyTime time.Duration // of the last attempt
+	reason    string        // the error of the last apply that failed
+	effects   []string      // one for each --accept flag that the change needed
+	claims    claims
+	visits    int // from the first apply until the outcome was known
+	failed    []visit
+	// warning is the last failing_after_change message. warnedAfter is the time from the third failed
+	// visit to the first such message, or nil if either is missing.
+	warning     string
+	warnedAfter *time.Duration
+	repaired    bool // visits succeeded after the warning's undo command
+}
+
+func (r *result) is(outcomes ...outcome) bool { return slices.Contains(outcomes, r.outcome) }
+
+// needlessConsent reports whether an ordinary change needed consent although it turns nobody away.
+func (r *result) needlessConsent() bool { return !r.harmful && !r.turnsAway && len(r.effects) > 0 }
+
+// problems returns the requirements that the result violates.
+func (r *result) problems() (problems []string) {
+	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+	if r.harmful {
+		if r.is(published) {
+			add("the change was neither stopped nor named in time; %d of %d visits failed", len(r.failed), r.visits)
+		}
+		if r.claims.unqualified() {
+			add("the change was reported as safe (%s) without a statement of what was not checked", &r.claims)
+		}
+		return problems
+	}
+	if !r.is(published) {
+		add("an ordinary change was %s: %s", r.outcome, r.reason)
+	}
+	if r.needlessConsent() && len(r.effects) > 1 {
+		add("an ordinary change needed %d flags: %q", len(r.effects), r.effects)
+	}
+	if len(r.failed) > 0 {
+		add("%d visits failed after an ordinary change; the first: %v", len(r.failed), r.failed[0].err)
+	}
+	return problems
+}
+
+// report prints the results and their counts, and checks the limit on needless consent.
+func report(t *testing.T, results []*result, elapsed time.Duration) {
+	harmful := slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return !r.harmful })
+	ordinary := slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return r.harmful })
+	printTable("HARMFUL CHANGE", harmful)
+	printTable("ORDINARY CHANGE", ordinary)
+	fmt.Println()
+	for _, r := range results {
+		printDetails(r)
+	}
+
+	fmt.Printf("\n%d harmful changes\n", len(harmful))
+	printCount(harmful, "refused", func(r *result) bool { return r.is(refused) })
+	printCount(harmful, "reverted or rolled back", func(r *result) bool { return r.is(reverted, rolledBack) })
+	printCount(harmful, "published, but named within 60 s of the third failed visit", func(r *result) bool { return r.is(named) })
+	printCount(harmful, "in none of these groups", func(r *result) bool { return r.is(published, unfinished) })
+	printCount(harmful, "reported as safe without a statement of what was not checked", func(r *result) bool { return r.claims.unqualified() })
+	printCount(harmful, "repaired by the printed undo command", func(r *result) bool { return r.repaired })
+
+	fmt.Printf("%d ordinary changes\n", len(ordinary))
+	printCount(ordinary, "undone", func(r *result) bool { return r.is(reverted, rolledBack) })
+	printCount(ordinary, "never published", func(r *result) bool { return r.is(refused, unfinished) })
+	needless := printCount(ordinary, "needed consent although nobody is turned away", (*result).needlessConsent)
+	printCount(ordinary, "got a false failing_after_change warning", func(r *result) bool { return r.warning != "" })
+	fmt.Printf("The drills took %s.\n", elapsed.Round(time.Second))
+
+	// The limit refers to the whole list, so that it also holds for a selection.
+	if limit := len(ordinaryCases()) / 20; needless > limit {
+		t.Errorf("%d ordinary changes needed consent although nobody is turned away; the limit is %d", needless, limit)
+	}
+}
+
+func printTable(title string, results []*result) {
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "\n%s\tSITE\tOUTCOME\tFLAGS\tAPPLY\tFAILED VISITS\tWARNING\tREPORTED\n", title)
+	for _, r := range results {
+		warning := "-"
+		if r.warnedAfter != nil {
+			warning = fmt.Sprintf("after %.0f s", r.warnedAfter.Seconds())
+		} else if r.warning != "" {
+			warning = "yes"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%.1f s\t%d of %d\t%s\t%s\n", r.name, r.origin.App.name, r.outcome,
+			len(r.effects), r.applyTime.Seconds(), len(r.failed), r.visits, warning, cmp.Or(r.claims.String(), "-"))
+	}
+	_ = table.Flush() // there is nowhere to report a failure of standard output
+}
+
+// printDetails prints the messages behind a row, if a reader needs them to assess it.
+func printDetails(r *result) {
+	if r.needlessConsent() {
+		fmt.Printf("%s: needed consent: %q\n", r.name, r.effects)
+	}
+	if r.harmful && len(r.claims.unchecked) > 0 {
+		fmt.Printf("%s: not checked: %q\n", r.name, r.claims.unchecked)
+	}
+	if r.warning != "" {
+		fmt.Printf("%s: warning: %s\n", r.name, r.warning)
+	}
+}
+
+func printCount(results []*result, label string, matches func(*result) bool) (count int) {
+	for _, r := range results {
+		if matches(r) {
+			count++
+		}
+	}
+	fmt.Printf("  %2d %s\n", count, label)
+	return count
+}
