@@ -72,7 +72,7 @@ type traffic struct {
 func startTraffic(s *server, c drillCase) *traffic {
 	tr := &traffic{server: s, app: c.origin.App, oneAddress: c.oneAddress, ctx: s.t.Context()}
 	s.t.Cleanup(tr.running.Wait)
-	tr.editing.Store(c.editors != neverSeen)
+	tr.editing.Store(c.editors == active || c.editors == earlier)
 	tr.running.Go(tr.sendReaders)
 	tr.running.Go(tr.sendBots)
 	// The editors share their cached files. Each would otherwise load megabytes of scripts.
