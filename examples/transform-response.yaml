@@ -2,7 +2,7 @@
 rules:
   - expression: "true"
     action: set_header
-    parameters: {name: X-Frame-Options, value: DENY}
+    parameters: {name: X-Frame-Options, value: SAMEORIGIN}
   - expression: "true"
     action: remove_header
     parameters: {name: Demo-Origin}

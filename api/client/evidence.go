@@ -16,6 +16,12 @@ type (
 	ImpactEffect = evidence.ImpactEffect
 	// ZoneCoverage counts the samples that were replayed for a zone.
 	ZoneCoverage = evidence.ZoneCoverage
+	// CoverageDetails says what was checked of the change to one zone.
+	CoverageDetails = evidence.CoverageDetails
+	// EditCoverage says how much of an edited rule, option or backend was checked.
+	EditCoverage = evidence.EditCoverage
+	// Audience counts page loads and clients.
+	Audience = evidence.Audience
 	// MissingNode is a node that gave no current evidence.
 	MissingNode = evidence.MissingNode
 	// RolloutEvidence holds the results of a rollout's replay, trial and bake.

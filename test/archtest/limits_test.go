@@ -230,9 +230,14 @@ var inOrder = []struct {
 	{"Sampled requests, and queries, per zone", limit{"edge/internal/safeguard/traffic maxZoneSamples", "n", "edge/internal/safeguard/traffic TestSamplesAreFair"}},
 	{"Sampled request size", limit{"edge/internal/safeguard/traffic maxSampleSize", "b", "edge/internal/safeguard/traffic TestSamplesAreBounded"}},
 	{"Sample age", limit{"edge/internal/safeguard/traffic maxSampleAge", "t", "edge/internal/safeguard/traffic TestSamplesAreBounded"}},
+	{"Memory for exemplars, as part of that for samples", limit{"edge/internal/safeguard/traffic maxExemplarMemory", "b", "edge/internal/safeguard/traffic TestExemplarsAreBounded"}},
+	{"Exemplars per zone", limit{"edge/internal/safeguard/traffic maxZoneExemplars", "n", "edge/internal/safeguard/traffic TestExemplarsAreBounded"}},
+	{"Exemplars of one kind", limit{"edge/internal/safeguard/traffic maxKindExemplars", "n", "edge/internal/safeguard/traffic TestExemplarsLastAWeek"}},
+	{"Exemplar age", limit{"edge/internal/safeguard/traffic maxExemplarAge", "t", "edge/internal/safeguard/traffic TestExemplarsLastAWeek"}},
 	{"Replay time", limit{"edge/internal/safeguard/replay timeLimit", "t", "edge/internal/safeguard/replay TestEveryZoneIsReplayedDespiteTheTimeLimit"}},
 	{"Replay time for that minimum", limit{"edge/probe replayTimeout", "t", "edge/probe TestVoteWithoutReplayOfASampledZone"}},
 	{"Effects in a replay report", limit{"internal/safeguard/evidence MaxEffects", "n", "internal/safeguard/evidence TestMergeImpact"}},
+	{"Coverage items in a replay report", limit{"internal/safeguard/evidence maxCoverageItems", "n", "internal/safeguard/evidence TestCoverageIsBoundedForEachZone"}},
 	{"Hosts with their own counters, per zone", limit{"edge/internal/safeguard/traffic maxZoneHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Hosts and path groups followed after a change, per zone", limit{"edge/internal/safeguard/traffic maxZoneFollowed", "n", "edge/internal/safeguard/traffic TestFollowUpsAreBounded"}},
@@ -427,14 +432,13 @@ var elsewhere = map[string]string{
 
 	"edge/internal/safeguard/compare": "maxConnects maxHops", // docs/reference/safeguards.md
 	"edge/internal/h2server":          "maxBudget maxHeaderList maxIdleWorkers",
-	"edge/internal/safeguard/needs":   "maxList",
 	"edge/internal/password":          "maxRest",
 	"edge/internal/safeguard/shape":   "maxDepth maxName",
-	"edge/internal/compress":          "maxBodies maxStreams maxWindow", // docs/reference/limits.md, under Compression
+	"edge/internal/compress":          "maxBodies maxStreams", // docs/reference/limits.md, under Compression
 	"edge/internal/decision":          "maxAliases",
 	"edge/internal/safeguard/replay":  "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
 	"edge/internal/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
-		"maxPressure maxRemembered maxScanned maxScans maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/reference/safeguards.md
+		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/reference/safeguards.md
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }

@@ -48,10 +48,23 @@ func (s Sides) Conceal(effects []evidence.ImpactEffect, zones []snapshot.ZoneCha
 func (s Sides) concealImpact(impact *Impact, zones []snapshot.ZoneChange) *Impact {
 	out := *impact
 	out.Effects, out.Hosts, out.Missing = s.Conceal(impact.Effects, zones), nil, nil
+	out.Zones = coverageIn(impact, zones)
+	for i, z := range out.Zones {
+		if z.Details != nil { // a new zone's hosts may have belonged to another workspace
+			out.Zones[i].Details = &evidence.CoverageDetails{Nodes: z.Details.Nodes, Items: z.Details.Items, OmittedGaps: z.Details.OmittedGaps}
+		}
+	}
 	for range impact.Missing {
 		out.Missing = append(out.Missing, evidence.MissingNode{Node: "a node", Reason: "did not replay"})
 	}
 	return &out
+}
+
+// coverageIn returns the coverage of the given zones.
+func coverageIn(impact *Impact, zones []snapshot.ZoneChange) []evidence.ZoneCoverage {
+	return slices.DeleteFunc(slices.Clone(impact.Zones), func(c evidence.ZoneCoverage) bool {
+		return !slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return z.Name.String() == c.Zone })
+	})
 }
 
 // MarkHarm marks the zones of a plan for which replay predicts harm as disruptive.
@@ -76,11 +89,11 @@ func (s Sides) ScrutinyOf(z snapshot.ZoneChange, impact *Impact) Scrutiny {
 		seen = impact.Zones[n-1]
 	}
 	blind := impact.Nodes == 0 || seen.OptedOut || slices.Contains(impact.Unreplayed, name)
-	beyondDNS := func(l snapshot.Line) bool { return l.Kind != "dns" }
+	beyondDNS := slices.ContainsFunc(z.Lines, func(l snapshot.Line) bool { return l.Kind != "dns" })
 	switch {
-	case seen.NeedsTrial, changesBackends(live, s.Next.Zone(z.ID)), blind && live != nil && (z.Disruptive || slices.ContainsFunc(z.Lines, beyondDNS)):
+	case seen.NeedsTrial, changesBackends(live, s.Next.Zone(z.ID)), blind && live != nil && (z.Disruptive || beyondDNS):
 		return NeedsTrial
-	case z.Disruptive && seen.Samples == 0:
+	case z.Disruptive && seen.Samples == 0, live != nil && beyondDNS && evidence.MayHaveUncheckedEdit(impact, name):
 		return needsBake
 	}
 	return ReplayOnly
@@ -97,23 +110,26 @@ func (s Sides) WithTrials(impact *Impact, zones []snapshot.ZoneChange) *Impact {
 	return impact
 }
 
-// CoverageOf describes how much of a replay concerned the zones. It names no node.
+// CoverageOf describes how much of a replay concerned the zones, and what it did not check. It names
+// no node and no other zone.
 func CoverageOf(impact *Impact, zones []snapshot.ZoneChange) string {
 	if impact.Nodes == 0 {
 		return "no node could replay the change"
 	}
-	var samples uint64
-	listed := 0
-	for _, c := range impact.Zones {
-		if slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool { return z.Name.String() == c.Zone }) {
-			samples, listed = samples+c.Samples, listed+1
-		}
-	}
+	own := &Impact{Nodes: impact.Nodes, Zones: coverageIn(impact, zones)}
 	text := fmt.Sprintf("%d of %s replayed", impact.Nodes, plural.Count(impact.Nodes+len(impact.Missing), "node"))
-	if listed < len(zones) {
-		return text + " the change"
+	if len(own.Zones) < len(zones) {
+		return text + " the change (what was not checked is unknown)"
 	}
-	return text + " " + plural.Count(int(samples), "sample")
+	var samples uint64
+	for _, c := range own.Zones {
+		samples += c.Samples
+	}
+	text += " " + plural.Count(int(samples), "sample")
+	if gaps := evidence.UncheckedSummary(own); gaps != "" {
+		text += " (" + gaps + ")"
+	}
+	return text
 }
 
 // FindingsFor returns the effects with which the author can accept a trial's harmful findings.

@@ -3,6 +3,7 @@ package evidence
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,6 +33,16 @@ type Impact struct {
 	Hosts map[string]float64 `json:"hosts,omitempty"`
 }
 
+// Audience measures recent traffic without the files that each page loads.
+type Audience struct {
+	PageLoads float64 `json:"page_loads" doc:"The estimated requests for pages."`
+	Clients   float64 `json:"clients" doc:"The distinct clients among the recent samples, summed over the nodes."`
+}
+
+func (a Audience) plus(b Audience) Audience {
+	return Audience{a.PageLoads + boundVolume(b.PageLoads), a.Clients + boundVolume(b.Clients)}
+}
+
 // ZoneCoverage counts the samples that were replayed for a changed zone.
 type ZoneCoverage struct {
 	Zone     string `json:"zone"`
@@ -42,6 +53,8 @@ type ZoneCoverage struct {
 	NeedsTrial bool `json:"needs_trial,omitzero"`
 	// Compared counts the URLs that were requested from both the old and the new backend.
 	Compared uint64 `json:"compared,omitzero"`
+	// Details is nil if only older nodes reported. It is a pointer so that the struct stays comparable.
+	Details *CoverageDetails `json:"details,omitzero" doc:"What was checked of each edit. Older versions omit it."`
 }
 
 // Values of ImpactEffect.Kind.
@@ -96,6 +109,10 @@ type ImpactEffect struct {
 	Samples uint64  `json:"samples"`
 	Volume  float64 `json:"volume"`
 	Share   float64 `json:"share,omitzero"`
+	// Audience is the affected part of the host's audience. PageShare and ClientShare relate the two.
+	Audience    Audience `json:"audience,omitzero" doc:"The affected page loads and clients."`
+	PageShare   float64  `json:"page_share,omitzero" doc:"The affected share of the host's page loads, from 0 to 1."`
+	ClientShare float64  `json:"client_share,omitzero" doc:"The affected share of the host's clients, from 0 to 1."`
 	// Clients is the number of distinct clients among the affected samples. For several nodes, it is
 	// the highest number that one of them saw.
 	Clients uint64 `json:"clients,omitzero"`
@@ -134,10 +151,25 @@ func (e *ImpactEffect) Text() string {
 		return fmt.Sprintf("1 %s query: %s", e.Type, change)
 	case e.Kind == KindQuery:
 		return fmt.Sprintf("all %d %s queries: %s", e.Samples, e.Type, change)
-	case e.Share < 0.01:
-		return "under 1% of requests: " + change
 	}
-	return fmt.Sprintf("%.0f%% of requests: %s", e.Share*100, change)
+	return e.size() + ": " + change
+}
+
+// size prefers page loads, unless the effect is mostly on other requests. Older nodes, trials and
+// exemplars give only a share of requests.
+func (e *ImpactEffect) size() string {
+	const requestsPerPage = 10
+	share, of := e.Share, "requests"
+	switch {
+	case e.PageShare > 0 && e.Audience.PageLoads*requestsPerPage >= e.Volume:
+		share, of = e.PageShare, "page loads"
+	case e.ClientShare > 0:
+		share, of = e.ClientShare, "clients"
+	}
+	if share < 0.01 {
+		return "under 1% of " + of
+	}
+	return fmt.Sprintf("%.0f%% of %s", share*100, of)
 }
 
 // Harm describes the first harmful effects in one line.
@@ -194,18 +226,19 @@ func MergeImpact(parts ...*Impact) *Impact {
 			out.Hosts[host] += boundVolume(volume)
 		}
 		for _, z := range p.Zones {
-			if i, ok := zones[z.Zone]; ok {
-				sum := &out.Zones[i]
-				sum.Samples, sum.Compared, sum.NeedsTrial = sum.Samples+z.Samples, sum.Compared+z.Compared, sum.NeedsTrial || z.NeedsTrial
-			} else {
-				zones[z.Zone], out.Zones = len(out.Zones), append(out.Zones, z)
+			if _, known := zones[z.Zone]; !known {
+				zones[z.Zone], out.Zones = len(out.Zones), append(out.Zones, ZoneCoverage{Zone: z.Zone, OptedOut: z.OptedOut})
 			}
+			sum := &out.Zones[zones[z.Zone]]
+			sum.Samples, sum.Compared, sum.NeedsTrial = sum.Samples+z.Samples, sum.Compared+z.Compared, sum.NeedsTrial || z.NeedsTrial
+			sum.addDetails(z.Details)
 		}
 		for _, e := range p.Effects {
 			out.addEffect(effects, e)
 		}
 	}
 	out.finish()
+	out.finishCoverage()
 	return out
 }
 
@@ -213,7 +246,7 @@ func MergeImpact(parts ...*Impact) *Impact {
 func boundVolume(v float64) float64 { return min(max(v, 0), 1e15) }
 
 func (i *Impact) addEffect(index map[[2]string]int, e ImpactEffect) {
-	e.Volume = boundVolume(e.Volume)
+	e.Volume, e.Audience = boundVolume(e.Volume), Audience{}.plus(e.Audience)
 	if e.isMailPolicy() {
 		e.Cause = CauseMailPolicy // an older node omits it
 	}
@@ -235,6 +268,7 @@ func (i *Impact) addEffect(index map[[2]string]int, e ImpactEffect) {
 	sum.Clients, sum.LatencyMS = max(sum.Clients, e.Clients), max(sum.LatencyMS, e.LatencyMS)
 	sum.Samples += e.Samples
 	sum.Volume += e.Volume
+	sum.Audience = sum.Audience.plus(e.Audience)
 	sum.Harmful = sum.Harmful || e.Harmful
 }
 
@@ -245,12 +279,17 @@ func (i *Impact) finish() {
 	})
 	i.OmittedEffects += max(len(i.Effects)-MaxEffects, 0)
 	i.Effects = limit(i.Effects, MaxEffects)
-	affected := map[string]bool{}
+	affected, audiences := map[string]bool{}, map[string]Audience{}
+	for _, z := range i.Zones {
+		maps.Copy(audiences, z.details().Audiences)
+	}
 	for n := range i.Effects {
 		e := &i.Effects[n]
 		if total := i.Hosts[e.Name]; e.Kind != KindQuery && total > 0 {
 			e.Share, affected[e.Name] = min(e.Volume/total, 1), true
 		}
+		host := audiences[e.Name]
+		e.PageShare, e.ClientShare = partOf(e.Audience.PageLoads, host.PageLoads), partOf(e.Audience.Clients, host.Clients)
 		if e.Accept = ""; e.Harmful {
 			e.Accept = AcceptanceOf(e)
 		}
@@ -275,6 +314,13 @@ func (i *Impact) finish() {
 	for _, host := range others[min(len(others), MaxEffects-len(affected)):] {
 		delete(i.Hosts, host)
 	}
+}
+
+func partOf(part, whole float64) float64 {
+	if whole == 0 {
+		return 0
+	}
+	return min(part/whole, 1)
 }
 
 func limit[T any](s []T, n int) []T { return s[:min(len(s), n)] }

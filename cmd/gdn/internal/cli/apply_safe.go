@@ -112,7 +112,7 @@ func methodText(ch *client.Change) string {
 	if !ch.Safe || ch.Method == "" || ch.Replay == "" {
 		return ""
 	}
-	return ch.Replay + "; " + map[string]string{
+	return safetext.Terminal(ch.Replay) + "; " + map[string]string{
 		client.MethodDirect:      "published directly",
 		client.MethodWatched:     "published directly, and nodes roll it back if its bake finds harm",
 		client.MethodCoordinated: "published in a coordinated rollout",

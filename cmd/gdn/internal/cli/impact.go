@@ -64,9 +64,15 @@ func effectLines(effects []evidence.ImpactEffect) string {
 }
 
 func impactNotes(i *evidence.Impact) (notes []string) {
-	if len(i.Effects) == 0 && i.Requests+i.Queries > 0 {
+	gaps := evidence.Unchecked(i)
+	switch {
+	case len(i.Effects) > 0 || i.Requests+i.Queries == 0:
+	case len(gaps) > 0:
+		notes = append(notes, "no effect found, but not everything was checked:")
+	default:
 		notes = append(notes, "no effect found")
 	}
+	notes = slices.Concat(notes, firstLines(gaps), firstLines(evidence.Checked(i)))
 	if i.Nodes == 0 {
 		notes = append(notes, "no node can replay this change")
 	}
@@ -86,7 +92,7 @@ func impactNotes(i *evidence.Impact) (notes []string) {
 		} else if z.Samples == 0 {
 			zones["no traffic seen"] = append(zones["no traffic seen"], z.Zone)
 		}
-		if z.Compared > 0 {
+		if z.Compared > 0 && z.Details == nil { // otherwise the coverage of each host has it
 			notes = append(notes, fmt.Sprintf("%s: compared the old and the new backend on %s", z.Zone, count(int(z.Compared), "URL")))
 		}
 		if z.NeedsTrial {
@@ -95,6 +101,15 @@ func impactNotes(i *evidence.Impact) (notes []string) {
 		}
 	}
 	return slices.Concat(notes, groupedLines(zones), missingLines(i.Missing))
+}
+
+// firstLines shortens a list of coverage.
+func firstLines(lines []string) []string {
+	const shown = 10
+	if len(lines) <= shown {
+		return lines
+	}
+	return append(lines[:shown:shown], fmt.Sprintf("and %d more; --json lists them", len(lines)-shown))
 }
 
 // groupedLines returns one line for each remark, with the first names to which it applies.
@@ -147,6 +162,9 @@ func evidenceLines(r *api.Rollout) (lines []string) {
 			result = "predicted harm accepted"
 		}
 		lines = append(lines, fmt.Sprintf("replay     %s (%s)", result, coverageText(i)))
+		if gaps := evidence.UncheckedSummary(i); gaps != "" {
+			lines = append(lines, "           "+gaps)
+		}
 	}
 	if t := e.Trial; t != nil {
 		line := "verdict    " + string(t.Verdict)

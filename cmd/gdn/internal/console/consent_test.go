@@ -172,8 +172,9 @@ func (p *page) retry() *page {
 func TestSafeIsTheDefault(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		s.block(`http.path == "/unused"`)
-		review := s.get("/review").replayed().want(200, "No harm predicted", "Replayed 5 requests", "adds a trial and a bake").wantBoxes("publish", 0, 0)
-		s.outcome(review.submit("publish")).want(200, ">Served<", "Safe: direct", "1 of 1 node replayed 5 samples", "!Accepted")
+		review := s.get("/review").replayed().want(200, "Not fully checked", "custom rule 1 matched none of 5 samples", "Replayed 5 requests",
+			"adds a trial and a bake").wantBoxes("publish", 0, 0)
+		s.outcome(review.submit("publish")).want(200, ">Served<", "Safe: direct", "1 of 1 node replayed 5 samples", "matched none", "!Accepted")
 
 		s.setOrigin(s.Origin("page"))
 		review = s.get("/review").replayed().want(200, ">Needs a trial<", "Only a trial can evaluate the change to example.com",
@@ -190,7 +191,7 @@ func TestShownHarmNeedsConsentWithEveryMethod(t *testing.T) {
 				s.block(`http.path.startsWith("/old")`, "true")
 				input := []string{"method", method, "message", markup, "accept_disruption", "on", "accept_impact", "on"}
 				unloaded := s.get("/review")
-				loaded := unloaded.replayed().want(200, "Harm predicted", "% of requests", "5 clients", "GET /old/", "!"+markup).wantBoxes("publish", 2, 0)
+				loaded := unloaded.replayed().want(200, "Harm predicted", "% of clients", "5 clients", "GET /old/", "!"+markup).wantBoxes("publish", 2, 0)
 				for _, review := range []*page{unloaded, loaded} {
 					refused := review.submit("publish", input...).want(200, "Nothing was published", "Harm predicted", "!"+markup).wantBoxes("publish", 2, 0)
 					if kept := refused.values("publish"); kept.Get("message") != markup || kept.Get("method") != method {

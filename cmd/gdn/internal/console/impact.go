@@ -30,6 +30,8 @@ func impactBadge(i *client.Impact) (tone, string) {
 		return warning, "Needs a trial"
 	case i.Requests+i.Queries == 0:
 		return neutral, "No traffic seen"
+	case len(evidence.Unchecked(i)) > 0:
+		return warning, "Not fully checked"
 	}
 	return good, "No harm predicted"
 }
@@ -61,7 +63,7 @@ func effectText(e client.ImpactEffect) string {
 	return strings.Join(parts, " · ")
 }
 
-// coverageGaps lists what a replay has not seen.
+// coverageGaps lists what a replay has not seen, and then the edits that it has checked.
 func coverageGaps(i *client.Impact) (gaps []string) {
 	var idle, optedOut []string
 	for _, z := range i.Zones {
@@ -71,13 +73,14 @@ func coverageGaps(i *client.Impact) (gaps []string) {
 			idle = append(idle, z.Zone)
 		}
 	}
-	return slices.DeleteFunc(append(missingNodes(i.Missing),
+	gaps = slices.DeleteFunc(append(missingNodes(i.Missing),
 		pick(idle != nil, "No traffic seen: "+some(idle), ""),
 		pick(optedOut != nil, "Opted out of replay: "+some(optedOut), ""),
 		pick(len(i.Unreplayed) > 0, "Not reached in time: "+some(i.Unreplayed), ""),
 		pick(i.Skipped > 0, "Not replayed in time: "+count(i.Skipped, "sample"), ""),
 		pick(i.OmittedEffects > 0, "Not shown: "+count(i.OmittedEffects, "effect"), ""),
 	), func(s string) bool { return s == "" })
+	return slices.Concat(gaps, evidence.Unchecked(i), evidence.Checked(i))
 }
 
 func missingNodes(missing []client.MissingNode) (lines []string) {

@@ -83,7 +83,7 @@ func TestPlainApplyReplays(t *testing.T) {
 		signOut := zone.Rule{Expression: "true", Action: zone.ActionSetHeader, Parameters: zone.Parameters{Name: "Clear-Site-Data", Value: `"*"`}}
 		_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "transform_response", api.Ruleset{Rules: []zone.Rule{signOut}}, api.WriteOptions{})
 		f.Must(nil, err)
-		f.rejects([]string{"apply"}, "! traffic", "new Clear-Site-Data header", "5 clients", "--safe --accept=")
+		f.rejects([]string{"apply"}, "! traffic", "restrictive Clear-Site-Data", "--safe --accept=")
 		for _, scope := range []*api.Scope{nil, {Zones: []string{rig.Zone}}} {
 			_, err := f.API.Apply(t.Context(), api.ApplyRequest{Scope: scope})
 			if e := wantCode(t, err, "disruptive"); !e.Plan.Disruptive || len(e.Effects) != 1 || e.Effects[0].Accept == "" {
@@ -91,7 +91,7 @@ func TestPlainApplyReplays(t *testing.T) {
 			}
 		}
 		_, notes := f.gdn(exitGood, "apply", "--accept-impact")
-		wantText(t, notes, "--accept-impact overrides www.example.com")
+		wantText(t, notes, "--accept-impact overrides example.com")
 		f.gdn(exitGood, "rollback", "--accept-disruption", "--wait")
 		_, notes = f.gdn(exitGood, "apply", "--accept-disruption")
 		wantText(t, notes, "--accept-disruption overrides the lines marked !, with 1 harmful effect")

@@ -207,8 +207,10 @@ func (b *Backends) remember(p *plan) *evidence.Impact {
 			r.failed[c.url] = true
 		}
 	}
+	harmful := slices.ContainsFunc(result.Effects, func(e evidence.ImpactEffect) bool { return e.Harmful })
+	oldFailed := slices.ContainsFunc(p.cases, func(c *urlCase) bool { return c.gap == gapOldFailed })
 	// If the old backend failed, nothing is known about the new one.
-	if len(result.Effects) > 0 || slices.ContainsFunc(p.cases[:p.urls], func(c *urlCase) bool { return c.oldFailed }) {
+	if harmful || oldFailed {
 		r.expires = now.Add(failureLifetime)
 	}
 	return result

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -94,10 +95,11 @@ type node struct {
 	apps     map[string]http.HandlerFunc
 	mu       sync.Mutex
 	sent     []traffic.Request
+	wait     time.Duration // of the sampled responses
 }
 
 func newNode(zones ...*zone.Zone) *node {
-	n := &node{recorder: traffic.NewRecorder(time.Now), live: compile(nil, zones), apps: map[string]http.HandlerFunc{
+	n := &node{recorder: traffic.NewRecorder(time.Now), wait: time.Millisecond, live: compile(nil, zones), apps: map[string]http.HandlerFunc{
 		"old": oldShop, "copy": oldShop, "release": shop("Tents and ropes", "/app.77b0e1.js"),
 		"welcome": fixed(200, "<html><title>Welcome</title><h1>The server is installed</h1>"), "broken": fixed(500, ""), "missing": fixed(404, ""),
 		"empty": fixed(200, ""), "spa": fixed(200, shell), "slow": after(100 * time.Millisecond), "hanging": after(time.Hour),
@@ -153,6 +155,7 @@ func (n *node) visit(clients int, line string, header ...string) {
 		var visit traffic.Visit
 		if n.recorder.Begin(&visit, n.live, n.live.Host(www), www, r.Path, r.Header, time.Now()) {
 			visit.Capture(&r)
+			visit.Fingerprint.Waited(n.wait)
 		}
 		visit.End(200, time.Now())
 	}
@@ -164,10 +167,15 @@ func (n *node) browse() {
 	}
 }
 
+// previewTime is what a node has for a comparison.
+const previewTime = 4 * time.Second
+
 func (n *node) compare(budget int, zones ...*zone.Zone) *evidence.Impact {
 	n.sent = nil
 	c := &replay.Comparison{Before: n.live, After: compile(n.live, zones)}
-	return n.Compare(context.Background(), c, n.recorder, func() int { return budget })
+	ctx, cancel := context.WithTimeout(context.Background(), previewTime)
+	defer cancel()
+	return n.Compare(ctx, c, n.recorder, func() int { return budget })
 }
 
 func compile(old *edge.View, zones []*zone.Zone) *edge.View {
@@ -238,7 +246,9 @@ func set(name string) edit { return func(z *zone.Zone) { must(0, z.Settings.Set(
 func summary(impact *evidence.Impact) string {
 	var parts []string
 	for _, e := range impact.Effects {
-		parts = append(parts, e.After)
+		if e.Harmful {
+			parts = append(parts, e.After)
+		}
 	}
 	if slices.Sort(parts); parts == nil && len(impact.Zones) > 0 && impact.Zones[0].NeedsTrial {
 		return "trial"
@@ -304,7 +314,7 @@ func TestEffects(t *testing.T) {
 				}
 				c.visits(n)
 				impact := n.compare(100, site(c.after...))
-				if got := summary(impact); got != c.want || impact.Harmful != (len(impact.Effects) > 0) {
+				if got := summary(impact); got != c.want {
 					t.Errorf("got %q, want %q: %+v", got, c.want, impact)
 				}
 				if took := time.Since(began); took > 3*time.Second || !impact.Harmful && took > oldTimeout {
@@ -369,8 +379,11 @@ func TestEffectDependsOnTheBackendAndNotOnTheSamples(t *testing.T) {
 func TestShortFailuresRaiseNoAlarm(t *testing.T) {
 	for name, both := range map[string]bool{"blip of the new backend": false, "outage of both": true} {
 		synctest.Test(t, func(t *testing.T) {
-			n, requests := newNode(site()), 0
-			flaky := unless(func(*http.Request) bool { requests++; return both && requests > 2 || !both && requests == 1 }, n.apps["broken"])
+			n, requests := newNode(site()), new(atomic.Int64)
+			flaky := unless(func(*http.Request) bool {
+				number := requests.Add(1)
+				return both && number > 2 || !both && number == 1
+			}, n.apps["broken"])
 			if n.apps["copy"] = flaky; both {
 				n.apps["old"] = flaky
 			}
@@ -428,7 +441,7 @@ func TestRequestsAreBounded(t *testing.T) {
 		total := uint64(31)
 		for version := range 20 {
 			compared(100, 10+version)
-			total += uint64(len(slices.DeleteFunc(n.sent, func(r traffic.Request) bool { return r.Host != www }))) / 3
+			total += uint64(len(slices.DeleteFunc(n.sent, func(r traffic.Request) bool { return r.Host != www }))) / 2
 		}
 		if total > burstURLs {
 			t.Errorf("repeated plans compared %d URLs", total)

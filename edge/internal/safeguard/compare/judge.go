@@ -22,6 +22,10 @@ const (
 	harmStatus  = "backend status"
 	harmContent = "backend content"
 	harmConnect = "backend connection"
+	harmCheck   = "zone check " // followed by its name
+
+	differentHeaders = "backend headers"
+	splitSessions    = "split sessions"
 )
 
 // harm is a difference between the responses of the old and the new backend.
@@ -30,15 +34,18 @@ type harm struct{ kind, before, after string }
 // judge compares a response of the new backend with those of the old one. judged is false if they do
 // not show what visitors would get.
 func (p *plan) judge(c *urlCase, now *fetched) (found *harm, judged bool) {
-	if now.unknown || p.declared(now) {
-		return nil, !now.unknown
+	if c.check != "" {
+		return p.judgeCheck(c, now)
+	}
+	if p.declared(now) {
+		return nil, true
 	}
 	old := &fetched{shape: new(shape.Shape)}
 	if old.Status = http.StatusOK; c.target == nil {
 		old = c.old[0]
 	}
 	differs := func(kind string) (*harm, bool) { return &harm{kind, old.String(), now.String()}, true }
-	class, retired := old.Status/100, c.group.backend && !c.group.target && versionedAsset.MatchString(c.request.Path)
+	class := old.Status / 100
 	denied := old.Status == http.StatusUnauthorized || old.Status == http.StatusForbidden
 	switch {
 	case slices.ContainsFunc(c.old, func(f *fetched) bool { return f.Status/100 != class }):
@@ -60,9 +67,6 @@ func (p *plan) judge(c *urlCase, now *fetched) (found *harm, judged bool) {
 		if text := shapes(c.old).Lacks(now.shape); text != "" {
 			found = &harm{harmContent, strings.TrimSpace(old.String() + " " + old.shape.Type), now.String() + " with " + text}
 		}
-	}
-	if found != nil && retired {
-		return nil, false
 	}
 	return found, found != nil || c.public
 }
@@ -120,7 +124,9 @@ const minDistinction = 3
 // compareURLsWithEachOther finds URLs that had different pages and now have the same. It also drops
 // the differences for files that never existed, and for which an application sent its fallback page.
 func (p *plan) compareURLsWithEachOther() {
-	cases := slices.DeleteFunc(slices.Clone(p.cases), func(c *urlCase) bool { return c.group.moved || !shapes(c.old).Textual() || len(c.now) == 0 })
+	cases := slices.DeleteFunc(slices.Clone(p.cases), func(c *urlCase) bool {
+		return c.group.moved || c.check != "" || c.gap != "" || !shapes(c.old).Textual() || len(c.now) == 0
+	})
 	distinguished := map[*urlCase]bool{}
 	for _, a := range cases {
 		for _, b := range cases {
@@ -144,7 +150,7 @@ func (p *plan) compareURLsWithEachOther() {
 	}
 	// One URL cannot show whether a query still has its effect.
 	for _, c := range p.cases {
-		c.judged = c.judged && (!c.group.query || c.harm != nil || distinguished[c])
+		c.judged = c.judged && (!c.group.query || c.harm != nil || c.check != "" || distinguished[c])
 	}
 }
 
@@ -214,7 +220,7 @@ func (p *plan) result() *evidence.Impact {
 		}
 		explained := c.origin != nil && unreachable[originText(p.change.After, c.origin)] ||
 			len(c.group.pools) == 0 && slices.ContainsFunc(hostEndpoints(p.change.After, c.request.Host), func(e endpoint) bool { return unreachable[e.text] })
-		if c.harm != nil && (!explained || c.harm.kind != harmFailure) {
+		if c.harm != nil && (!explained || !c.now[0].failed()) {
 			e := p.effect(c.group.host, c.harm, c.group.cause)
 			e.Example, e.Cause = c.example(), c.cause()
 			all.add(e, c.group)
@@ -224,6 +230,9 @@ func (p *plan) result() *evidence.Impact {
 		coverage.NeedsTrial = coverage.NeedsTrial || len(g.samples) > 0 && !judged[g]
 	}
 	coverage.NeedsTrial = p.addLatency(all) || coverage.NeedsTrial
+	p.addHeaders(all)
+	p.addSessions(all)
+	coverage.Details = &evidence.CoverageDetails{Items: p.coverage()}
 	out := &evidence.Impact{Zones: []evidence.ZoneCoverage{coverage}}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		e := all[id].effect
@@ -231,7 +240,11 @@ func (p *plan) result() *evidence.Impact {
 		for g := range all[id].groups {
 			visits, e.Volume = append(visits, g.samples...), e.Volume+g.volume
 		}
-		e.Samples, e.Clients = uint64(len(visits)), uint64(countClients(visits))
+		var audience replay.Tally
+		for _, v := range visits {
+			audience.Add(v.sample, &v.Request, v.sample.Response().Header, v.client)
+		}
+		e.Samples, e.Clients, e.Audience = uint64(len(visits)), uint64(countClients(visits)), audience.Audience
 		out.Effects = append(out.Effects, e)
 	}
 	return out

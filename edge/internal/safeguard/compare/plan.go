@@ -57,16 +57,17 @@ func (k groupKey) String() string {
 
 type group struct {
 	groupKey
-	pools   []string // that serve the requests after the change
-	samples []*visit // the successful ones
-	volume  float64
+	pools          []string // that serve the requests after the change
+	samples        []*visit // the successful ones
+	volume         float64
+	splitsSessions bool // see addSessions
 }
 
 // visit is a sampled request.
 type visit struct {
 	traffic.Request
 	client netip.Addr
-	volume float64
+	sample *traffic.Sample
 }
 
 // route describes the change to one request, after the node's own redirects.
@@ -89,8 +90,9 @@ func (p *plan) build(ctx context.Context) {
 		}
 		r := s.Request()
 		if route := p.routeOf(&r); route != nil {
-			g := p.group(route)
-			g.samples = append(g.samples, &visit{r, traffic.ClientOf(route.before.Request.Client), s.Volume})
+			g, v := p.group(route), &visit{r, traffic.ClientOf(route.before.Request.Client), &s}
+			g.samples = append(g.samples, v)
+			g.splitsSessions = g.splitsSessions || route.splitsSessions() && v.usesCookies()
 			g.volume += s.Volume
 		}
 	}
@@ -109,6 +111,7 @@ func (p *plan) build(ctx context.Context) {
 			p.addFrontPage(host)
 		}
 	}
+	p.addChecks()
 	p.orderCases()
 	p.addConnects(hosts)
 }
@@ -256,7 +259,7 @@ func backendText(f decision.Forwarding) string {
 func (p *plan) orderCases() {
 	slices.SortFunc(p.cases, func(a, b *urlCase) int {
 		return cmp.Or(cmp.Compare(a.turn, b.turn), trueFirst(a.request.Path == "/", b.request.Path == "/"),
-			cmp.Compare(b.group.volume, a.group.volume), cmp.Compare(a.url, b.url))
+			trueFirst(a.check != "", b.check != ""), cmp.Compare(b.group.volume, a.group.volume), cmp.Compare(a.url, b.url))
 	})
 	var all []*urlCase
 	places, assigned := map[string]int{}, map[string]int{}

@@ -2,8 +2,8 @@ package compare
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -20,12 +20,19 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
+// The time limits depend on how long the old backend took for the sampled requests. The preview's
+// deadline also applies.
 const (
-	// concurrentURLs limits the requests in flight to one zone's backends.
+	// A URL without a sampled time is expected to take unknownWait. longestWait caps the others.
+	unknownWait = 600 * time.Millisecond
+	longestWait = 1200 * time.Millisecond
+	// slowPage is the time from which a second round is spent only on confirming a difference.
+	slowPage = 500 * time.Millisecond
+	// concurrentURLs limits the requests in flight to each of a zone's backends. Slow pages get twice that.
 	concurrentURLs = 4
-	// startWithin is the time after which no further URL is started. Slow backends get fewer.
+	// No URL starts after startWithin, or after one and a half times the slowest page if that is longer.
 	startWithin = time.Second
-	// A URL that the old backend does not serve in oldTimeout cannot be compared. The new backend
+	// The old backend gets oldTimeout, or two and a half times the expected time. The new backend
 	// hangs if it needs newTimeout, and three times as long as the old one.
 	oldTimeout = time.Second
 	newTimeout = 1250 * time.Millisecond
@@ -66,70 +73,114 @@ func (p *plan) run(ctx context.Context) {
 	for _, c := range p.connects[:p.origins] {
 		running.Go(func() { p.connect(ctx, c) })
 	}
-	slots, late := make(chan struct{}, concurrentURLs), time.Now().Add(startWithin)
+	var slowest time.Duration
+	for _, c := range p.cases[:p.urls] {
+		slowest, c.gap = max(slowest, c.expected), gapTime
+	}
+	concurrent := concurrentURLs
+	if slowest >= slowPage {
+		concurrent *= 2
+	}
+	slots, late := make(chan struct{}, concurrent), time.Now().Add(max(startWithin, slowest*3/2))
 	for i, c := range p.cases[:p.urls] {
-		if slots <- struct{}{}; i >= concurrentURLs && !time.Now().Before(late) {
+		if slots <- struct{}{}; i >= concurrent && !time.Now().Before(late) {
 			break
 		}
 		running.Go(func() {
 			defer func() { <-slots }()
-			p.compareURL(ctx, c)
+			c.gap = p.compareURL(ctx, c)
+			if c.gap != "" {
+				c.now, c.harm, c.judged = nil, nil, false
+			}
 		})
 	}
 	running.Wait()
+	p.excuseRetiredFiles()
 	p.compareURLsWithEachOther()
 }
 
-// compareURL asks the old backend twice and then the new one. A difference must occur twice, and the
-// old backend must not show it afterwards, so that a short outage is not blamed on the change.
-func (p *plan) compareURL(ctx context.Context, c *urlCase) {
-	timeout := newTimeout
-	askOld := func() bool {
-		if c.target != nil {
-			return true
-		}
-		f := p.fetch(ctx, p.Before, c.request, nil, oldTimeout)
-		c.old, c.oldFailed, timeout = append(c.old, f), f.unknown || f.failed(), max(timeout, 3*f.took)
-		return !c.oldFailed
+// compareURL requests a URL from both backends, in up to two rounds. A difference must occur in both,
+// while the old backend works, so that a short outage is not blamed on the change. It returns why
+// there is no result, or "".
+func (p *plan) compareURL(ctx context.Context, c *urlCase) gap {
+	if why := p.round(ctx, c); why != "" {
+		return why
 	}
-	askNew := func() *fetched {
-		r := &c.request
-		if c.target != nil {
-			r = c.target
-		}
-		c.now = append(c.now, p.fetch(ctx, p.After, *r, c.origin, timeout))
-		return c.now[len(c.now)-1]
-	}
-	for range 2 {
-		if !askOld() {
-			return
-		}
-	}
-	first := askNew()
-	found, judged := p.judge(c, first)
+	first := c.now[0]
+	c.harm, c.judged = p.judge(c, first)
 	switch {
-	case first.unknown:
-		return
-	case found != nil:
+	case c.harm != nil:
 		wait.Sleep(ctx, retryPause)
-	case c.target != nil, !c.slower() && bytes.Equal(first.Body, c.old[1].Body):
-		c.judged = judged
-		return
+	case c.target != nil:
+		return ""
+	case c.slower():
+	case c.old[0].took >= slowPage, bytes.Equal(first.Body, c.old[0].Body):
+		return ""
 	}
-	// Without a difference, the second response shows what varies anyway.
-	second := askNew()
-	again, _ := p.judge(c, second)
-	if (found == nil) != (again == nil) || second.unknown || (found != nil || c.slower()) && !askOld() {
-		c.now = nil
-		return
+	// Without a difference, the second round shows what varies anyway.
+	if why := p.round(ctx, c); why != "" {
+		return why
 	}
-	c.harm, c.judged = p.judge(c, second) // now with the third old response
+	// A third old response rules out more chance differences, if there is time for it.
+	found, _ := p.judge(c, c.now[1])
+	if suspect := found != nil || c.slower(); suspect && c.target == nil && c.old[0].took < slowPage {
+		if why := p.askOld(ctx, c); why != "" {
+			return why
+		}
+	}
+	earlier, _ := p.judge(c, first)
+	c.harm, c.judged = p.judge(c, c.now[1])
+	if (earlier == nil) != (c.harm == nil) {
+		return gapUnsteady
+	}
+	return ""
 }
 
-// fetch sends r and follows redirects within the zone.
-func (p *plan) fetch(ctx context.Context, v *edge.View, r traffic.Request, origin *pool.Origin, timeout time.Duration) *fetched {
-	limited, cancel := context.WithTimeout(ctx, timeout)
+// round requests the URL from both backends at once.
+func (p *plan) round(ctx context.Context, c *urlCase) (why gap) {
+	limited, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	began, response := time.Now(), make(chan *fetched, 1)
+	go func() { response <- p.fetch(limited, p.After, c, c.origin) }()
+	if c.target == nil {
+		why = p.askOld(ctx, c)
+	}
+	patience := max(newTimeout, 3*time.Since(began)) - time.Since(began)
+	if why != "" {
+		patience = 0
+	}
+	defer time.AfterFunc(patience, giveUp).Stop()
+	now := <-response
+	c.now = append(c.now, now)
+	switch {
+	case why != "":
+		return why
+	case ctx.Err() != nil:
+		return gapTime
+	case now.unknown:
+		return gapUnsteady
+	}
+	return ""
+}
+
+func (p *plan) askOld(ctx context.Context, c *urlCase) gap {
+	limited, cancel := context.WithTimeout(ctx, max(oldTimeout, cmp.Or(c.expected, unknownWait)*5/2))
 	defer cancel()
+	f := p.fetch(limited, p.Before, c, nil)
+	c.old = append(c.old, f)
+	switch {
+	case ctx.Err() != nil:
+		return gapTime
+	case f.unknown || f.failed():
+		return gapOldFailed
+	}
+	return ""
+}
+
+// fetch sends the request of c, and follows redirects within the zone unless c is a zone check. The
+// backend hangs if ctx ends first.
+func (p *plan) fetch(ctx context.Context, v *edge.View, c *urlCase, origin *pool.Origin) *fetched {
+	r := *cmp.Or(c.target, &c.request)
 	z, began, f := v.Host(r.Host), time.Now(), new(fetched)
 	var seen []string
 	for cookies, waited := false, time.Duration(0); ; {
@@ -137,14 +188,14 @@ func (p *plan) fetch(ctx context.Context, v *edge.View, r traffic.Request, origi
 		if a := replay.Arrive(v, &r); a != nil && slices.Contains(primaryOrigins(a.Forwarding), origin) {
 			pinned = origin
 		}
-		reply, err := traffic.SendTo(limited, p.recorder, v, &r, pinned)
+		reply, err := traffic.SendTo(ctx, p.recorder, v, &r, pinned)
 		waited += reply.Wait
 		f.Reply, f.request, f.took, f.Wait = reply, r, time.Since(began), waited
-		f.hung = errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
+		f.hung = err != nil && ctx.Err() != nil
 		// An origin may limit the rate of these requests.
 		f.unknown = err != nil && !f.hung || reply.Status == http.StatusTooManyRequests
 		location := reply.Header.Get("Location")
-		if reply.Status/100 != 3 || location == "" {
+		if reply.Status/100 != 3 || location == "" || c.check != "" {
 			break
 		}
 		next, ok := replay.Redirected(v, r, location)

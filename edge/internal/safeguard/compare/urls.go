@@ -6,12 +6,13 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 
@@ -27,13 +28,6 @@ var placeholders = [...]string{"guardyn", "placeholder"}
 // reserved for documentation (RFC 5737), so an origin grants it nothing and blames no visitor.
 var anonymousClient = netip.MustParseAddr("192.0.2.0")
 
-var (
-	// trackingParameter matches the query parameters that only a page's scripts read.
-	trackingParameter = regexp.MustCompile(`^(utm_\w+|\w+clid|mc_[ce]id|_ga|_gl)(=|$)`)
-	// versionedAsset matches files that a new release replaces with others, such as app.3f9a2c.js.
-	versionedAsset = regexp.MustCompile(`[0-9A-Z].*\.(m?js|css|map|wasm|woff2?|ttf|svg|png|jpe?g|webp|avif|gif)$|[0-9a-f]{8}.*\.\w+$|^/_next/`)
-)
-
 type page struct{ method, host, path, query string }
 
 func pageOf(r *traffic.Request) page { return page{r.Method, r.Host, r.Path, r.Query} }
@@ -48,14 +42,17 @@ type urlCase struct {
 	// target, if not nil, is the configured target of a redirect from a page that is known to work.
 	// It is requested instead, and only from the new backend.
 	target      *traffic.Request
+	check       string        // the name of the zone check, if the case is one
+	expected    time.Duration // the old backend's sampled response time, or 0
+	rules       []*rules.Rule // that match before or after the change
 	fresh       []*pool.Origin
 	origin      *pool.Origin // the new origin that gets the request; nil leaves the choice to the proxy
 	turn, place int          // the position in the group and in the host
 
-	old, now  []*fetched
-	oldFailed bool
-	judged    bool // the responses show what visitors would get
-	harm      *harm
+	old, now []*fetched
+	gap      gap
+	judged   bool // the responses show what visitors would get
+	harm     *harm
 }
 
 func countClients(visits []*visit) int {
@@ -75,8 +72,14 @@ func (v *visit) repeatable() bool {
 }
 
 func (v *visit) parameters() []string {
-	return slices.DeleteFunc(strings.Split(v.Query, "&"), func(p string) bool { return p == "" || trackingParameter.MatchString(p) })
+	return slices.DeleteFunc(strings.Split(v.Query, "&"), func(p string) bool {
+		name, _, _ := strings.Cut(p, "=")
+		return p == "" || traffic.Tracking(name)
+	})
 }
+
+// page returns the URL of v without tracking parameters.
+func (v *visit) page() page { return page{v.Method, v.Host, v.Path, strings.Join(v.parameters(), "&")} }
 
 // queryForm returns the query of v with value in place of each parameter's value.
 func (v *visit) queryForm(value string) string {
@@ -94,12 +97,12 @@ func (v *visit) queryForm(value string) string {
 func (p *plan) addSampled(g *group) {
 	urls, forms := map[page][]*visit{}, map[page][]*visit{}
 	for _, v := range g.samples {
-		if v.repeatable() {
-			url, form := page{v.Method, v.Host, v.Path, strings.Join(v.parameters(), "&")}, page{v.Method, v.Host, v.Path, v.queryForm("")}
+		if v.repeatable() && !v.sample.Exemplar { // its URL may be redacted
+			url, form := v.page(), page{v.Method, v.Host, v.Path, v.queryForm("")}
 			urls[url], forms[form] = append(urls[url], v), append(forms[form], v)
 		}
 	}
-	turn := 0
+	turns := map[string]int{} // by folder
 	for _, form := range popular(forms) {
 		visits := forms[form]
 		if !slices.ContainsFunc(visits, func(v *visit) bool { return !slices.Equal(v.parameters(), visits[0].parameters()) }) {
@@ -114,20 +117,21 @@ func (p *plan) addSampled(g *group) {
 	}
 	for _, url := range popular(urls) {
 		if c := p.addURL(g, urls[url], url.query); c != nil {
-			c.visited, c.turn, turn = true, turn, turn+1
+			folder := folderOf(url.path)
+			c.visited, c.turn = true, turns[folder]
+			turns[folder]++
 		}
 	}
-	if g.moved {
-		p.addTarget(g, turn)
+	if g.moved && len(turns) == 0 {
+		p.addTarget(g)
 	}
 }
 
-// popular returns the pages that several clients requested, starting with the most informative.
+// popular returns the pages that several clients requested, starting with the busiest.
 func popular(visits map[page][]*visit) []page {
 	pages := slices.DeleteFunc(slices.Collect(maps.Keys(visits)), func(p page) bool { return countClients(visits[p]) < severalClients })
 	slices.SortFunc(pages, func(a, b page) int {
-		return cmp.Or(trueFirst(versionedAsset.MatchString(b.path), versionedAsset.MatchString(a.path)),
-			cmp.Compare(len(visits[b]), len(visits[a])), cmp.Compare(a.path+a.query+a.host+a.method, b.path+b.query+b.host+b.method))
+		return cmp.Or(cmp.Compare(len(visits[b]), len(visits[a])), cmp.Compare(a.path+a.query+a.host+a.method, b.path+b.query+b.host+b.method))
 	})
 	return pages
 }
@@ -140,12 +144,29 @@ func (p *plan) addURL(g *group, visits []*visit, query string) *urlCase {
 		return nil
 	}
 	c := p.addCase(r, route)
-	c.public = public >= 0
+	c.public, c.expected = public >= 0, usualWait(visits)
 	return c
+}
+
+// usualWait returns the median time that the origin took, up to longestWait. It returns 0 if the
+// cache served all of the visits.
+func usualWait(visits []*visit) time.Duration {
+	var waits []time.Duration
+	for _, v := range visits {
+		if wait := v.sample.Response().Wait; wait > 0 && v.sample.Status != 0 {
+			waits = append(waits, wait)
+		}
+	}
+	if len(waits) == 0 {
+		return 0
+	}
+	slices.Sort(waits)
+	return min(waits[len(waits)/2], longestWait)
 }
 
 func (p *plan) addCase(r traffic.Request, route *route) *urlCase {
 	c := &urlCase{group: p.group(route), request: r, url: r.Method + " " + r.Host + r.Target(), fresh: route.fresh}
+	c.rules = slices.Concat(route.before.Rules, route.after.Rules)
 	p.cases = append(p.cases, c)
 	return c
 }
@@ -186,10 +207,7 @@ func (p *plan) commonRequest(g *group, visits []*visit, model *visit, query stri
 
 // addTarget adds the target of a new redirect, if it is written in the configuration. It is then not
 // a visitor's URL, so one client is enough.
-func (p *plan) addTarget(g *group, turn int) {
-	if turn > 0 {
-		return
-	}
+func (p *plan) addTarget(g *group) {
 	for _, v := range g.samples {
 		if !v.repeatable() || !v.anonymous() || !p.pages.Found(&v.Request) {
 			continue
@@ -203,12 +221,17 @@ func (p *plan) addTarget(g *group, turn int) {
 	}
 }
 
-// addFrontPage adds GET / for a host, which needs no samples.
-func (p *plan) addFrontPage(host string) {
-	r := traffic.Request{
+// probeOf returns a request for the front page of a host, over plain HTTP.
+func probeOf(host string) traffic.Request {
+	return traffic.Request{
 		Method: http.MethodGet, Host: host, Path: "/", ProtoMajor: 1, ProtoMinor: 1, Peer: anonymousClient,
 		Header: http.Header{"User-Agent": {"guardyn-probe"}, "Accept": {"text/html,*/*"}},
 	}
+}
+
+// addFrontPage adds GET / for a host, which needs no samples.
+func (p *plan) addFrontPage(host string) {
+	r := probeOf(host)
 	if certificate, _ := p.Before.Certificate(host); certificate != nil {
 		r.SNI, r.TLSVersion = host, tls.VersionTLS13
 	}

@@ -64,10 +64,11 @@ type cached struct {
 
 // Harmful effects on the cache.
 const (
-	sharedByUsers    = "cached and served to other users"
-	sharedByURLs     = "cached and served for other query strings"
-	sharedByVariants = "cached and served to requests that need another variant"
-	cookieNotStored  = "cached and served without its Set-Cookie header"
+	sharedByUsers     = "cached and served to other users"
+	guestPageForUsers = "cached, so signed-in users get the anonymous page"
+	sharedByURLs      = "cached and served for other query strings"
+	sharedByVariants  = "cached and served to requests that need another variant"
+	cookieNotStored   = "cached and served without its Set-Cookie header"
 )
 
 func (z *zoneRun) cacheHarm(c *cached, what string) {
@@ -126,7 +127,7 @@ func (z *zoneRun) ignoresUnnamed(c *cached, after *outcome) bool {
 	if len(ignored) == 0 || after.zone.Config.CachePolicy.QueryMode == "exclude" {
 		return false
 	}
-	r.RawTarget, r.Query = "", without(r.Query, func(name string) bool { return slices.Contains(ignored, name) && !tracking(name) })
+	r.RawTarget, r.Query = "", without(r.Query, func(name string) bool { return slices.Contains(ignored, name) && !traffic.Tracking(name) })
 	return z.newlyServes(c, &r) && z.history().mayNeed(c.visit, ignored)
 }
 
@@ -207,6 +208,9 @@ func (z *zoneRun) conflict(writer, reader *cached) string {
 			return sharedByURLs
 		}
 	case a.user != b.user && b.user != "" && compareResponses(a, b) == dependent && z.history().onUser(b) == dependent:
+		if a.user == "" {
+			return guestPageForUsers
+		}
 		return sharedByUsers
 	case a.response.Status == b.response.Status:
 		x, y := a.response.Header, b.response.Header

@@ -94,7 +94,11 @@ func (v *exchange) audience() string {
 func combine(group []*sampleEffect) evidence.ImpactEffect {
 	clients, volumes := map[netip.Addr]bool{}, map[string]float64{}
 	var sum evidence.ImpactEffect
+	var audience Tally
 	for _, f := range group {
+		if v := f.visit; v != nil {
+			audience.Add(v.Sample, &v.request, v.response.Header, v.client)
+		}
 		if f.client.IsValid() {
 			clients[f.client] = true
 		}
@@ -106,6 +110,9 @@ func combine(group []*sampleEffect) evidence.ImpactEffect {
 			cmp.Compare(b.Example, a.Example), cmp.Compare(b.Type, a.Type), cmp.Compare(b.Before, a.Before))
 	}).ImpactEffect
 	e.Samples, e.Volume, e.Clients = sum.Samples, sum.Volume, max(e.Clients, uint64(len(clients)))
+	if audience.Clients > 0 {
+		e.Audience = audience.Audience
+	}
 	return e
 }
 

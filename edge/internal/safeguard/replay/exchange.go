@@ -53,7 +53,7 @@ func userOf(r *traffic.Request) string {
 	}
 	for name, value := range cookie.All(r.Header["Cookie"]) {
 		switch {
-		case tracking(name):
+		case traffic.Tracking(name):
 		case credential.Header(name):
 			parts = append(parts, name, value)
 		default:
@@ -67,18 +67,6 @@ func userOf(r *traffic.Request) string {
 }
 
 func credentialParameter(name string) bool { return credential.InRequest(nil, name, nil) }
-
-// tracking reports whether a query parameter or cookie is meant for analytics scripts, not for the origin.
-func tracking(name string) bool {
-	switch name {
-	case "gclid", "gclsrc", "gad_source", "dclid", "gbraid", "wbraid", "srsltid", "fbclid", "igshid", "msclkid", "ttclid", "twclid",
-		"yclid", "mc_cid", "mc_eid", "_ga", "_gl", "_gid", "_gat", "_fbp", "_fbc":
-		return true
-	}
-	return slices.ContainsFunc([]string{"utm_", "mtm_", "__utm", "_ga_", "_gcl_", "_pk_", "_hj", "_hs"}, func(prefix string) bool {
-		return strings.HasPrefix(name, prefix)
-	})
-}
 
 // parameter decodes one parameter of a query.
 func parameter(pair string) (name, value string) {

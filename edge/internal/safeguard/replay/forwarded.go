@@ -107,7 +107,7 @@ func lostCredential(name string, sent, was, now http.Header) bool {
 	}
 	for key, value := range cookie.All(sent[name]) {
 		old, _ := cookie.Get(was[name], key)
-		if next, _ := cookie.Get(now[name], key); old == value && next != value && !tracking(key) {
+		if next, _ := cookie.Get(now[name], key); old == value && next != value && !traffic.Tracking(key) {
 			return true
 		}
 	}

@@ -3,12 +3,12 @@ package replay
 import (
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/restrictive"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
@@ -32,8 +32,8 @@ type headerSemantics struct {
 	onFailure bool
 }
 
-// headerTable lists the headers that clients act on. Changing any other is harmless, except as
-// blockedContent reports.
+// headerTable lists the headers that a client needs in order to use the response itself. Package
+// restrictive has those that affect what it does next.
 var headerTable = []headerSemantics{
 	{names: []string{"Set-Cookie"}, breaks: breaksCookies},
 	{names: []string{"Location"}, breaks: breaksLocation},
@@ -45,24 +45,20 @@ var headerTable = []headerSemantics{
 	{names: []string{"Grpc-Status"}, breaks: isReplaced},
 	{names: []string{"Grpc-Encoding"}, breaks: isReplaced},
 	{names: []string{"Sec-Websocket-Accept", "Sec-Websocket-Protocol", "Sec-Websocket-Extensions"}, breaks: isReplaced},
-	{names: []string{"Clear-Site-Data"}, breaks: isSet},
-	{names: []string{"Refresh"}, breaks: func(c *headerChange, name string) string { return when(isHTML(c.now), isSet(c, name)) }},
 	{names: []string{"Cache-Control", "Cdn-Cache-Control", "Surrogate-Control"}, breaks: breaksPrivacy},
 	{names: []string{"Vary"}, breaks: breaksVary},
 	{names: corsHeaders, breaks: breaksCORS},
-	{names: []string{"X-Frame-Options", contentPolicy}, breaks: breaksFraming},
-	{names: []string{resourcePolicy}, breaks: breaksResource},
-	{names: []string{embedderPolicy}, breaks: breaksEmbedding},
 }
 
-// checkHeaders compares the response headers after the rules. It returns a description of a
-// harmless difference, or "".
-func (z *zoneRun) checkHeaders(f sampleEffect, before, after *outcome) string {
+// checkHeaders compares the response headers after the rules. It returns a description of each
+// harmless difference.
+func (z *zoneRun) checkHeaders(f sampleEffect, before, after *outcome) (harmless []string) {
 	c := &headerChange{f.visit, z, after.request.Scheme, before.response, after.response}
 	if maps.EqualFunc(c.was, c.now, slices.Equal) {
-		return ""
+		return nil
 	}
 	differs := func(name string) bool { return !slices.Equal(c.was[name], c.now[name]) }
+	reported := map[string]bool{}
 	for _, s := range headerTable {
 		if !f.Harmful && !s.onFailure {
 			continue
@@ -73,25 +69,32 @@ func (z *zoneRun) checkHeaders(f sampleEffect, before, after *outcome) string {
 			}
 			if problem := s.breaks(c, name); problem != "" {
 				z.add(f.harm(evidence.KindHeader, problem, s.names[0], z.changedRules(before, after, editsResponse(s.names))))
+				reported[name] = true
 				break
 			}
 		}
 	}
-	if f.Harmful && differs(contentPolicy) {
-		for _, problem := range blockedContent(c) {
-			source := z.changedRules(before, after, editsResponse([]string{contentPolicy}))
-			z.add(f.harm(evidence.KindHeader, contentPolicy+" "+problem, contentPolicy, source, problem))
+	for _, h := range restrictive.Headers {
+		if differs(h.Name) && h.Tightens(c.was[h.Name], c.now[h.Name]) {
+			z.restricted[h.Name], reported[h.Name] = true, true
 		}
 	}
 	for _, rule := range slices.Concat(after.matched, before.matched) {
-		if name := http.CanonicalHeaderKey(rule.Parameters.Name); rule.Phase == zone.PhaseTransformResponse && differs(name) {
-			if slices.Contains(after.matched, rule) {
-				return "response header " + name + " changed by " + decision.RuleName(rule)
-			}
-			return "response header " + name + " no longer changed by " + decision.RuleName(rule)
+		name := http.CanonicalHeaderKey(rule.Parameters.Name)
+		if rule.Phase != zone.PhaseTransformResponse || !differs(name) || reported[name] {
+			continue
+		}
+		reported[name] = true
+		if slices.Contains(after.matched, rule) {
+			harmless = append(harmless, "response header "+name+" changed by "+decision.RuleName(rule))
+		} else {
+			harmless = append(harmless, "response header "+name+" no longer changed by "+decision.RuleName(rule))
 		}
 	}
-	return when(differs(strictTransport), "response header "+strictTransport+" changed")
+	if differs(strictTransport) && !reported[strictTransport] {
+		harmless = append(harmless, "response header "+strictTransport+" changed")
+	}
+	return harmless
 }
 
 func editsResponse(names []string) func(*rules.Rule) bool {
@@ -109,10 +112,6 @@ func when(condition bool, text string) string {
 
 func isLost(c *headerChange, name string) string {
 	return when(c.now[name] == nil, "response loses its "+name+" header")
-}
-
-func isSet(c *headerChange, name string) string {
-	return when(c.now[name] != nil, "response gets a new "+name+" header")
 }
 
 // isReplaced applies to a header whose value only the backend knows.
@@ -195,45 +194,4 @@ func breaksVary(c *headerChange, name string) string {
 	}
 	lost := slices.ContainsFunc(tokens(c.was, name), func(token string) bool { return !slices.Contains(kept, token) })
 	return when(lost && !c.static() && reuseOf(c.now, "Cache-Control") >= reuseFresh, "cacheable response loses part of its Vary header")
-}
-
-const (
-	resourcePolicy = "Cross-Origin-Resource-Policy"
-	embedderPolicy = "Cross-Origin-Embedder-Policy"
-)
-
-// embedded reports whether a page of another origin loads v without CORS, such as in an img element.
-func (v *exchange) embedded() bool {
-	site := v.request.Header.Get("Sec-Fetch-Site")
-	return v.request.Header.Get("Sec-Fetch-Mode") == "no-cors" && (site == "same-site" || site == "cross-site")
-}
-
-func (v *exchange) referrer() *url.URL {
-	u, err := url.Parse(v.request.Header.Get("Referer"))
-	if err != nil {
-		return new(url.URL)
-	}
-	return u
-}
-
-func breaksResource(c *headerChange, name string) string {
-	blocks := func(h http.Header) bool {
-		return h.Get(name) == "same-origin" || h.Get(name) == "same-site" && c.request.Header.Get("Sec-Fetch-Site") == "cross-site"
-	}
-	return when(c.embedded() && blocks(c.now) && !blocks(c.was), name+" blocks a page that embeds the response")
-}
-
-// breaksEmbedding looks for samples that the page embeds from the zone's other hosts.
-func breaksEmbedding(c *headerChange, name string) string {
-	requires := func(h http.Header) bool { return strings.HasPrefix(h.Get(name), "require-corp") }
-	if !isHTML(c.now) || !requires(c.now) || requires(c.was) {
-		return ""
-	}
-	z := c.zone
-	return when(memo(&z.embedders, c.request.Host, func() bool {
-		return slices.ContainsFunc(z.history().visits, func(v *exchange) bool {
-			return v.embedded() && v.referrer().Hostname() == c.request.Host && v.response.Status/100 == 2 &&
-				respond(z.After, &v.request, v.response.Header).response[resourcePolicy] == nil
-		})
-	}), name+" blocks resources that the page embeds")
 }

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/needs"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 )
 
@@ -19,18 +19,14 @@ type history struct {
 
 	byUser  map[*traffic.Sample]dependence
 	byShape map[resource]dependence
-	steady  map[resource]bool
-
-	groupNeeds map[resource][]needs.List
-	hostNeeds  map[string][]needs.List
 }
 
 // responses holds the samples of one resource.
 type responses struct {
 	visits []*exchange
 	bodies map[uint64]bool
-	// varies is set if one user received different bodies, and repeats if one received a body twice.
-	varies, repeats bool
+	// varies is set if one user received different bodies.
+	varies bool
 }
 
 // dependence is what the samples show about the effect of some part of a request on its response.
@@ -50,7 +46,10 @@ func (z *zoneRun) history() *history {
 	h := &history{resources: map[resource]*responses{}, paths: map[resource][]*responses{}, shapes: map[resource][]*exchange{}}
 	for i := range z.sampled {
 		v := newExchange(z.Before, &z.sampled[i])
-		if h.visits = append(h.visits, v); v.request.Method == http.MethodGet && v.response.Status != 0 {
+		h.visits = append(h.visits, v)
+		// Without its credentials, an exemplar would pass for another user who gets the same page.
+		unknownUser := v.Exemplar && v.user != ""
+		if v.request.Method == http.MethodGet && v.response.Status != 0 && !unknownUser {
 			h.index(v)
 		}
 	}
@@ -66,8 +65,7 @@ func (h *history) index(v *exchange) {
 	})
 	for _, earlier := range all.visits {
 		if earlier.user == v.user && earlier.response.Status == v.response.Status {
-			d := compareResponses(earlier, v)
-			all.varies, all.repeats = all.varies || d == dependent, all.repeats || d == independent
+			all.varies = all.varies || compareResponses(earlier, v) == dependent
 		}
 	}
 	if all.visits = append(all.visits, v); v.response.Hash != 0 {
@@ -90,7 +88,17 @@ func shapeOf(v *exchange) resource {
 // compareResponses returns independent if two requests got the same response, and dependent if they
 // got different ones. Partial responses and passing failures cannot be compared.
 func compareResponses(v, w *exchange) dependence {
-	a, b := &v.response, &w.response
+	d := compareFingerprints(&v.response, &w.response)
+	if d == dependent && v.At.Sub(w.At).Abs() > contemporary {
+		return unknown // the page may have been edited in between
+	}
+	return d
+}
+
+// contemporary is the time within which two responses are expected to be of the same version.
+const contemporary = 20 * time.Minute
+
+func compareFingerprints(a, b *traffic.Response) dependence {
 	switch {
 	case !definite(a.Status) || !definite(b.Status):
 		return unknown
@@ -199,21 +207,14 @@ func (h *history) distinct(v, w *exchange) bool {
 	if a == nil || b == nil || a == b || compareResponses(v, w) != dependent || a.bodies[w.response.Hash] || b.bodies[v.response.Hash] {
 		return false
 	}
-	if v.resource.path != w.resource.path || without(v.resource.query, tracking) != without(w.resource.query, tracking) {
-		return true
-	}
-	// Origins rarely read tracking parameters, so the page must be known not to change by itself.
-	path := resource{v.resource.host, v.resource.path, ""}
-	return v.user == w.user && v.response.Size != w.response.Size && memo(&h.steady, path, func() bool {
-		return slices.ContainsFunc(h.paths[path], func(r *responses) bool { return r.repeats }) &&
-			!slices.ContainsFunc(h.paths[path], func(r *responses) bool { return r.varies })
-	})
+	// A page that repeats its own URL differs by tracking parameters, but is the same page.
+	return v.resource.path != w.resource.path || without(v.resource.query, traffic.Tracking) != without(w.resource.query, traffic.Tracking)
 }
 
 // onParameters compares the response to v with those to requests that differ only in the named query parameters.
 func (h *history) onParameters(v *exchange, names []string) (d dependence) {
 	named := func(name string) bool { return slices.Contains(names, name) }
-	rest, meaningful := without(v.resource.query, named), without(v.resource.query, tracking)
+	rest, meaningful := without(v.resource.query, named), without(v.resource.query, traffic.Tracking)
 	for _, all := range h.paths[resource{v.resource.host, v.resource.path, ""}] {
 		query := all.visits[0].resource.query
 		if query == v.resource.query || without(query, named) != rest {
@@ -222,7 +223,7 @@ func (h *history) onParameters(v *exchange, names []string) (d dependence) {
 		switch {
 		case slices.ContainsFunc(all.visits, func(other *exchange) bool { return h.distinct(v, other) }):
 			return dependent
-		case all.bodies[v.response.Hash] && without(query, tracking) != meaningful:
+		case all.bodies[v.response.Hash] && without(query, traffic.Tracking) != meaningful:
 			d = independent
 		}
 	}
@@ -231,5 +232,5 @@ func (h *history) onParameters(v *exchange, names []string) (d dependence) {
 
 // mayNeed reports whether nothing shows that the response to v is the same without the named query parameters.
 func (h *history) mayNeed(v *exchange, names []string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return !tracking(name) }) && !v.static() && h.onParameters(v, names) != independent
+	return slices.ContainsFunc(names, func(name string) bool { return !traffic.Tracking(name) }) && !v.static() && h.onParameters(v, names) != independent
 }

@@ -70,6 +70,7 @@ func (z *zoneRun) reportForcedHTTPS() {
 func (z *zoneRun) addForHost(f sampleEffect) {
 	if h := z.hosts[f.Name]; h != nil {
 		f.Samples, f.Volume, f.Clients = h.samples, h.volume, uint64(len(h.clients))
+		f.Audience = h.audience.Audience
 	}
 	z.add(f)
 }

@@ -53,7 +53,7 @@ func TestSharedCacheEntries(t *testing.T) {
 		"changes over time":        {nil, all, hits{{line: "/", body: "10:01"}, {line: "/", body: "10:02", sent: alice}, {line: "/", body: "10:03"}}, ""},
 		"changes, and is personal": {nil, all, hits{{line: "/", body: "10:01"}, {line: "/", body: "10:02 Alice", sent: alice}, {line: "/", body: "10:03"}}, users},
 		"members only":             {nil, all, hits{{line: "/m", sent: alice}, {line: "/m", sent: bob}, {line: "/m", status: 401}}, users},
-		"user gets the guest page": {nil, all, hits{{line: "/", body: "Log in"}, {line: "/", sent: alice, got: "Cache-Control: private"}}, users},
+		"user gets the guest page": {nil, all, hits{{line: "/", body: "Log in"}, {line: "/", sent: alice, got: "Cache-Control: private"}}, "signed-in users get the anonymous page"},
 		"cookie hidden from cache": {nil, edits{cacheFor("true", time.Minute), header(zone.ActionRemoveHeader, "Cookie", "")}, accounts, users + " & Cookie header"},
 		"language":                 {nil, all, hits{{line: "/", got: "Content-Language: de"}, {line: "/", got: "Content-Language: en"}}, "variant"},
 		"stored Set-Cookie":        {all, append(all, func(z *zone.Zone) { z.CachePolicy.StoreSetCookie = true }), hits{{line: "/login", got: "Set-Cookie: a=secret"}}, "Set-Cookie"},
@@ -66,7 +66,25 @@ func TestSharedCacheEntries(t *testing.T) {
 		"utm, equal bodies":        {nil, noUTM, with(public, hit{line: "/?utm_source=a"}, hit{line: "/"}), ""},
 		"utm, one sample":          {nil, noQuery, with(public, hit{line: "/?utm_source=a"}), ""},
 		"utm, changing page":       {nil, noUTM, with(public, hit{line: "/?utm_source=a", body: "9"}, hit{line: "/", body: "10"}, hit{line: "/", body: "11"}), ""},
-		"utm selects the page":     {nil, noUTM, with(public, hit{line: "/?utm_source=a", body: "offer"}, hit{line: "/"}, hit{line: "/"}), urls},
+		"page repeats its URL":     {nil, noUTM, with(public, hit{line: "/?utm_source=a", body: "/?utm_source=a"}, hit{line: "/"}, hit{line: "/"}), ""},
+	})
+}
+
+func TestAbsentClientsAreReplayed(t *testing.T) {
+	const days = 72 * time.Hour
+	upload, reader := hit{line: "POST /api/media", sent: alice + "|Content-Length: 5000000", then: days}, hit{line: "/"}
+	cacheAll, css := edits{cacheFor("true", time.Minute)}, "Content-Type: text/css"
+	var calls hits
+	for _, path := range []string{"/a", "/b", "/c", "/d", "/e"} {
+		calls = append(calls, hit{line: path, from: "192.0.2.7"})
+	}
+	calls[len(calls)-1].then = days
+	checkAll(t, map[string]scenario{
+		"block":             {nil, edits{block(`http.path.startsWith("/api")`)}, hits{upload, reader}, "blocked by custom rule 1 POST /api/media"},
+		"cookie removed":    {nil, edits{header(zone.ActionRemoveHeader, "Cookie", "")}, hits{upload, reader}, "Cookie header"},
+		"no rate is known":  {nil, edits{limit(1)}, calls, ""},
+		"the same user":     {nil, cacheAll, hits{{line: "/me", sent: alice, then: days}, {line: "/me", sent: alice}}, "other users"},
+		"file edited since": {nil, cacheAll, hits{{line: "/a.css", got: css, body: "old", then: days}, {line: "/a.css", got: css, sent: alice}}, ""},
 	})
 }
 
@@ -99,19 +117,25 @@ func dropHeader(name string) edit {
 	return rule(zone.PhaseTransformResponse, "true", zone.ActionRemoveHeader, zone.Parameters{Name: name})
 }
 
+func TestHarmlessHeaderIsOneEffect(t *testing.T) {
+	all := hits{{line: "/"}, {line: "/old", status: 302}, {line: "/a.css", status: 304}, {line: "/x", status: 404}}
+	got := scenario{after: edits{setHeader("X-Content-Type-Options", "nosniff")}, hits: all}.replay(t).Effects
+	if len(got) != 1 || got[0].Samples != 4 || got[0].Harmful {
+		t.Errorf("got %+v, want one harmless effect on 4 samples", got)
+	}
+}
+
 func TestResponseHeaders(t *testing.T) {
-	const app, cors, framed = "https://app.example.org", "CORS check", "frame"
+	const app, cors = "https://app.example.org", "CORS check"
 	page, call := hits{{line: "/", got: html + "|Server: x|X-Powered-By: y"}}, hits{{line: "/api", sent: "Origin: " + app}}
 	preflight := hits{{line: "OPTIONS /api", sent: "Origin: " + app + "|Access-Control-Request-Method: PUT|Access-Control-Request-Headers: x-a"}}
-	frame := hits{{line: "/", sent: "Sec-Fetch-Dest: iframe|Sec-Fetch-Site: cross-site|Referer: " + app + "/"}}
-	image := hits{{line: "/a.png", sent: "Sec-Fetch-Mode: no-cors|Sec-Fetch-Site: same-site|Referer: http://" + www + "/", got: "Content-Type: image/png"}}
 	allow, methods, names := setHeader(allowOrigin, app), setHeader(allowMethods, "PUT"), setHeader(allowHeaders, "X-A")
 	credentials, public := setHeader(allowCredentials, "true"), edits{setHeader("Cache-Control", "public, max-age=600")}
-	csp := func(value string) edits { return edits{setHeader(contentPolicy, value)} }
+	csp := func(value string) edits { return edits{setHeader("Content-Security-Policy", value)} }
 	checkAll(t, map[string]scenario{
 		"hardening": {nil, edits{
-			setHeader("X-Frame-Options", "DENY"), setHeader("X-Content-Type-Options", "nosniff"), setHeader("Referrer-Policy", "no-referrer"),
-			setHeader(resourcePolicy, "same-origin"), setHeader(embedderPolicy, "require-corp"), dropHeader("Server"), dropHeader("X-Powered-By"),
+			setHeader("X-Frame-Options", "SAMEORIGIN"), setHeader("X-Content-Type-Options", "nosniff"), setHeader("Referrer-Policy", "same-origin"),
+			setHeader(strictTransport, "max-age=600"), dropHeader("Server"), dropHeader("X-Powered-By"),
 		}, page, ""},
 		"login cookie":         {nil, edits{dropHeader("Set-Cookie")}, hits{{line: "POST /login", status: 302, got: "Set-Cookie: s=secret"}}, "loses its Set-Cookie"},
 		"cookie overwritten":   {nil, edits{setHeader("Set-Cookie", "a=b")}, hits{{line: "/", got: "Set-Cookie: s=secret"}}, "Set-Cookie header replaced"},
@@ -134,12 +158,13 @@ func TestResponseHeaders(t *testing.T) {
 		"preflight method":     {edits{allow, methods, names}, edits{allow, names}, preflight, cors},
 		"preflight header":     {edits{allow, methods, names}, edits{allow, methods, setHeader(allowHeaders, "X-B")}, preflight, cors},
 		"preflight widened":    {edits{allow, methods, names}, edits{allow, methods, setHeader(allowHeaders, "X-B, X-A")}, preflight, ""},
-		"frame denied":         {nil, edits{setHeader("X-Frame-Options", "SAMEORIGIN")}, frame, framed},
-		"ancestor missing":     {nil, csp("frame-ancestors 'self'"), frame, framed},
-		"ancestor listed":      {nil, csp("frame-ancestors " + app), frame, ""},
-		"embedded image":       {nil, edits{setHeader(resourcePolicy, "same-origin")}, image, resourcePolicy},
-		"image of the site":    {nil, edits{setHeader(resourcePolicy, "same-site")}, image, ""},
-		"isolation":            {nil, edits{setHeader(embedderPolicy, "require-corp")}, append(image, page...), embedderPolicy},
+		"policy":               {nil, csp("default-src 'self'"), append(hits{{line: "/old", status: 302}, {line: "/x", status: 404}}, page...), "Content-Security-Policy-Report-Only first"},
+		"policy, no samples":   {nil, csp("default-src 'self'"), nil, "restrictive Content-Security-Policy"},
+		"policy widened":       {csp("default-src 'self'"), csp("default-src 'self' " + app), page, ""},
+		"report only":          {nil, edits{setHeader("Content-Security-Policy-Report-Only", "default-src 'none'")}, page, ""},
+		"two restrictions":     {nil, edits{setHeader("x-robots-tag", "noindex"), setHeader("Referrer-Policy", "no-referrer")}, nil, "search engines & forms fail"},
+		"restriction kept":     {edits{setHeader("X-Frame-Options", "DENY")}, edits{setHeader("X-New", "1"), setHeader("X-Frame-Options", "DENY")}, page, ""},
+		"restriction revealed": {edits{dropHeader("X-Robots-Tag")}, nil, hits{{line: "/", got: "X-Robots-Tag: noindex"}}, "search engines"},
 	})
 }
 

@@ -41,6 +41,7 @@ type zoneRun struct {
 	change            traffic.Change
 	out               *evidence.Impact
 	coverage          evidence.ZoneCoverage
+	edits             editCounts
 	requests, queries []traffic.Sample // not yet replayed
 	inherited         bool             // the samples belong to a parent, or to an earlier zone of the same name
 	requestsDone      int
@@ -55,18 +56,18 @@ type zoneRun struct {
 	mayExpose               bool
 
 	// These are reported once the zone's samples have been replayed.
-	effects   []sampleEffect
-	exposures []exposure
-	blocked   map[hostRule]*blocked
-	cached    []*cached
-	rewritten []rewritten
+	effects    []sampleEffect
+	restricted map[string]bool // the response headers that became restrictive for a sample
+	exposures  []exposure
+	blocked    map[hostRule]*blocked
+	cached     []*cached
+	rewritten  []rewritten
 
 	// These are computed on first use.
 	past          *history
 	asked         *demand
 	contents      map[*rules.Rule]string
 	blankets      map[hostRule]bool
-	embedders     map[string]bool
 	addedRefusals map[*edge.Zone]string
 }
 
@@ -83,7 +84,10 @@ func (c *Comparison) run(ctx context.Context, recorder *traffic.Recorder, limit 
 	pages := &pageStatuses{recorder, map[*edge.Zone]map[page]int{}}
 	for _, change := range traffic.Changes(c.Before, c.After) {
 		z := &zoneRun{Comparison: c, change: change, out: out, pages: pages, coverage: evidence.ZoneCoverage{Zone: change.Name()}}
+		z.coverage.Details = &evidence.CoverageDetails{Nodes: 1, Audiences: map[string]evidence.Audience{}}
+		z.restricted = map[string]bool{}
 		z.load(recorder)
+		z.findEdits()
 		z.mayExpose, z.coverage.NeedsTrial = mayExpose(change), addsAuthentication(change)
 		zones = append(zones, z)
 	}
@@ -113,11 +117,13 @@ func (z *zoneRun) report(comparer *dns.Comparer) {
 	z.reportExposures()
 	z.reportSharedEntries()
 	z.reportCollapses()
+	z.reportRestrictions()
 	z.reportCertificates()
 	z.reportForcedHTTPS()
 	z.reportRecords(comparer)
 	z.excuseRefusals()
 	z.combineEffects()
+	z.coverage.Details.Items = z.edits.report()
 }
 
 // takeTurn replays one request and one query. It returns false if the zone needs no more turns.

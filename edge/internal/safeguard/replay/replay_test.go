@@ -163,7 +163,7 @@ func visited(v *edge.View) *traffic.Recorder {
 	for i := range 40 {
 		r := traffic.Request{
 			Method: "GET", Host: www, Path: []string{"/", "/shop;id=secret", "/cart", "/wp-login"}[i%4], Query: "token=secret", ProtoMajor: 1, ProtoMinor: 1,
-			Header: http.Header{"Cookie": {"session=secret"}, "X-Forwarded-For": {"198.51.100.7"}}, Peer: netip.MustParseAddr("203.0.113.9"),
+			Header: http.Header{"Accept": {"text/html"}, "Cookie": {"session=secret"}, "X-Forwarded-For": {"198.51.100.7"}}, Peer: netip.MustParseAddr("203.0.113.9"),
 		}
 		if r.Path == "/cart" && z.TLS.Host(www) != nil {
 			r.SNI, r.TLSVersion = www, tls.VersionTLS12
@@ -194,48 +194,48 @@ func TestEffects(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(public)
 	secure, office := chain(issue(www, private)), block(`string(ip.src) != "198.51.100.7"`)
-	const cart, all = `http.path == "/cart"`, "! 75% of requests: 200 → "
-	const otherTLS = "75% of requests: 200 → forwarded with other TLS settings"
+	const cart, all = `http.path == "/cart"`, "! 75% of page loads: 200 → "
+	const otherTLS = "75% of page loads: 200 → forwarded with other TLS settings"
 	for name, c := range map[string]struct {
 		before, after edits
 		want          string // the first effect
 	}{
 		"unused record":             {nil, edits{record("old", "", "")}, ""},
 		"renumbered rule":           {edits{block(cart)}, edits{block(`http.path == "/x"`), block(cart)}, ""},
-		"block of another reading":  {nil, edits{block(`http.path == "/shop"`)}, "! 25% of requests: 200 → blocked by custom rule 1"},
-		"new authentication":        {nil, edits{authenticate(cart)}, "! 25% of requests: 200 → authentication required by custom rule 1"},
+		"block of another reading":  {nil, edits{block(`http.path == "/shop"`)}, "! 25% of page loads: 200 → blocked by custom rule 1"},
+		"new authentication":        {nil, edits{authenticate(cart)}, "! 25% of page loads: 200 → authentication required by custom rule 1"},
 		"same authentication":       {edits{authenticate(cart)}, edits{block(`http.path == "/x"`), authenticate(cart)}, ""},
-		"computed path":             {nil, edits{computePath(cart, `http.cookies["session"]`)}, "25% of requests: 200 → rewritten by transform_request rule 1"},
-		"computed query":            {nil, edits{computeQuery(cart, `"s=" + http.cookies["session"]`)}, "25% of requests: 200 → forwarded with a rewritten query"},
-		"computed location":         {nil, edits{computeLocation(cart, `"/" + http.cookies["session"]`)}, "25% of requests: 200 → redirected by redirect rule 1"},
-		"computed loop":             {nil, edits{computeLocation(cart, `http.raw_uri`)}, "! 25% of requests: 200 → redirect loop from redirect rule 1"},
+		"computed path":             {nil, edits{computePath(cart, `http.cookies["session"]`)}, "25% of page loads: 200 → rewritten by transform_request rule 1"},
+		"computed query":            {nil, edits{computeQuery(cart, `"s=" + http.cookies["session"]`)}, "25% of page loads: 200 → forwarded with a rewritten query"},
+		"computed location":         {nil, edits{computeLocation(cart, `"/" + http.cookies["session"]`)}, "25% of page loads: 200 → redirected by redirect rule 1"},
+		"computed loop":             {nil, edits{computeLocation(cart, `http.raw_uri`)}, "! 25% of page loads: 200 → redirect loop from redirect rule 1"},
 		"header removed":            {nil, edits{header(zone.ActionRemoveHeader, "Cookie", "")}, all + "forwarded without the client's Cookie header"},
-		"header added":              {nil, edits{header(zone.ActionSetHeader, "X-Site", "1")}, "75% of requests: 200 → request header changed by transform_request rule 1"},
+		"header added":              {nil, edits{header(zone.ActionSetHeader, "X-Site", "1")}, "75% of page loads: 200 → request header changed by transform_request rule 1"},
 		"absent header removed":     {nil, edits{header(zone.ActionRemoveHeader, "X-Debug", "")}, ""},
-		"header no longer set":      {edits{header(zone.ActionSetHeader, "X-Key", "secret")}, nil, "75% of requests: 200 → request header no longer changed by transform_request rule 1"},
+		"header no longer set":      {edits{header(zone.ActionSetHeader, "X-Key", "secret")}, nil, "75% of page loads: 200 → request header no longer changed by transform_request rule 1"},
 		"same header":               {edits{header(zone.ActionSetHeader, "X-Key", "secret")}, edits{header(zone.ActionSetHeader, "X-Key", "secret"), record("old", "", "")}, ""},
-		"HTTPS to the origin":       {nil, edits{set("origin_https", "on")}, "75% of requests: 200 → forwarded over HTTPS"},
-		"HTTP to the origin":        {edits{set("origin_https", "on")}, nil, "75% of requests: 200 → forwarded over plain HTTP"},
+		"HTTPS to the origin":       {nil, edits{set("origin_https", "on")}, "75% of page loads: 200 → forwarded over HTTPS"},
+		"HTTP to the origin":        {edits{set("origin_https", "on")}, nil, "75% of page loads: 200 → forwarded over plain HTTP"},
 		"origin_https, with a pool": {edits{securePool("default", nil)}, edits{securePool("default", nil), set("origin_https", "on")}, ""},
 		"CA of the default pool":    {edits{securePool("default", nil)}, edits{securePool("default", private)}, otherTLS},
 		"CA of a balanced pool":     {edits{securePool("p", nil), balance(www, "p")}, edits{securePool("p", private), balance(www, "p")}, otherTLS},
 		"CA of a wildcard's pool":   {edits{securePool("p", nil), balance("*.example.com", "p")}, edits{securePool("p", private), balance("*.example.com", "p")}, otherTLS},
 		"CA of an unused pool":      {edits{securePool("p", nil)}, edits{securePool("p", private)}, ""},
 		"block by cookie":           {nil, edits{block(`"session" in http.cookies`)}, all + "blocked by custom rule 1"},
-		"block scanners":            {nil, edits{block(`http.path == "/wp-login"`)}, "25% of requests: 404 → blocked by custom rule 1"},
-		"unblock":                   {edits{block(cart)}, nil, "! 25% of requests: blocked by custom rule 1 → served to anyone"},
+		"block scanners":            {nil, edits{block(`http.path == "/wp-login"`)}, "25% of page loads: 404 → blocked by custom rule 1"},
+		"unblock":                   {edits{block(cart)}, nil, "! 25% of page loads: blocked by custom rule 1 → served to anyone"},
 		"proxy is not trusted":      {edits{office, set("trusted_proxies", "203.0.113.0/24")}, edits{office}, all + "blocked by custom rule 1"},
 		"host removed":              {nil, edits{record("www", "", "")}, all + "no site at this host"},
-		"page moved":                {nil, edits{redirect(cart, "/basket")}, "25% of requests: 200 → redirected by redirect rule 1"},
-		"redirect edited":           {edits{redirect(cart, "/basket")}, edits{redirect(cart, "/bag")}, "25% of requests: redirected by redirect rule 1 → redirected to another URL"},
+		"page moved":                {nil, edits{redirect(cart, "/basket")}, "25% of page loads: 200 → redirected by redirect rule 1"},
+		"redirect edited":           {edits{redirect(cart, "/basket")}, edits{redirect(cart, "/bag")}, "25% of page loads: redirected by redirect rule 1 → redirected to another URL"},
 		"site moved":                {nil, edits{redirect("true", "https://example.org/")}, all + "redirected by redirect rule 1"},
-		"loop of two":               {nil, edits{redirect(cart, "/a"), redirect(`http.path == "/a"`, "/cart")}, "! 25% of requests: 200 → redirect loop from redirect rule 1"},
-		"redirect to a typo":        {nil, edits{redirect(cart, "http://ww.example.com/")}, "! 25% of requests: 200 → redirect to a name that does not exist from redirect rule 1"},
-		"HTTPS":                     {edits{secure}, edits{secure, set("always_https", "on")}, "50% of requests: 200 → redirected by always_https"},
+		"loop of two":               {nil, edits{redirect(cart, "/a"), redirect(`http.path == "/a"`, "/cart")}, "! 25% of page loads: 200 → redirect loop from redirect rule 1"},
+		"redirect to a typo":        {nil, edits{redirect(cart, "http://ww.example.com/")}, "! 25% of page loads: 200 → redirect to a name that does not exist from redirect rule 1"},
+		"HTTPS":                     {edits{secure}, edits{secure, set("always_https", "on")}, "50% of page loads: 200 → redirected by always_https"},
 		"HTTPS, no TLS host":        {nil, edits{set("always_https", "on")}, ""},
 		"generous limit":            {nil, edits{limit(1000)}, ""},
-		"limit not reached yet":     {nil, edits{limit(100)}, "75% of requests: 200 → will reach the limit of ratelimit rule 1 at this rate"},
-		"tight limit":               {nil, edits{limit(2)}, "! 70% of requests: 200 → rate limited by ratelimit rule 1"},
+		"limit not reached yet":     {nil, edits{limit(100)}, "75% of page loads: 200 → will reach the limit of ratelimit rule 1 at this rate"},
+		"tight limit":               {nil, edits{limit(2)}, "! 70% of page loads: 200 → rate limited by ratelimit rule 1"},
 		"unchanged limit":           {edits{limit(2)}, edits{limit(2), record("old", "", "")}, ""},
 		"name removed":              {nil, edits{record("db", "", "")}, "! 1 A query: answered → NXDOMAIN"},
 		"type removed":              {nil, edits{record("db", "TXT", "x")}, "! 1 A query: answered → empty answer"},
@@ -246,16 +246,16 @@ func TestEffects(t *testing.T) {
 		"unused name delegated":     {nil, edits{record("old", "NS", "ns.example.org.")}, ""},
 		"SPF overwritten":           {edits{record("@", "TXT", "v=spf1 mx -all")}, edits{record("@", "TXT", "token")}, "! SPF policy is lost, while other TXT data remains"},
 		"SPF edited":                {edits{record("@", "TXT", "v=spf1 mx -all")}, edits{record("@", "TXT", "v=spf1 a mx -all")}, "SPF policy has a different value"},
-		"redirect to a TXT name":    {nil, edits{redirect(cart, "http://old.example.com/")}, "! 25% of requests: 200 → redirect to a name without an address from redirect rule 1"},
-		"redirect to a plain name":  {nil, edits{redirect(cart, "http://db.example.com/")}, "25% of requests: 200 → redirected by redirect rule 1"},
+		"redirect to a TXT name":    {nil, edits{redirect(cart, "http://old.example.com/")}, "! 25% of page loads: 200 → redirect to a name without an address from redirect rule 1"},
+		"redirect to a plain name":  {nil, edits{redirect(cart, "http://db.example.com/")}, "25% of page loads: 200 → redirected by redirect rule 1"},
 		"renewal":                   {edits{secure}, edits{chain(issue(www, private))}, ""},
 		"self-signed renewal":       {edits{chain(issue(www, nil))}, edits{chain(issue(www, nil))}, ""},
-		"becomes self-signed":       {edits{secure}, edits{chain(issue(www, nil))}, "! 25% of requests: 200 → self-signed certificate"},
-		"certificate removed":       {edits{secure}, nil, "! 25% of requests: 200 → no certificate"},
+		"becomes self-signed":       {edits{secure}, edits{chain(issue(www, nil))}, "! 25% of page loads: 200 → self-signed certificate"},
+		"certificate removed":       {edits{secure}, nil, "! 25% of page loads: 200 → no certificate"},
 		"removed, no samples":       {edits{secure, set("no_replay", "on")}, nil, "! usable certificate → no certificate"},
-		"loses public trust":        {edits{chain(issue(www, public))}, edits{secure}, "! 25% of requests: 200 → certificate without a chain to a trusted CA"},
-		"loses its intermediate":    {edits{chain(issue(www, middle), middle)}, edits{chain(issue(www, middle))}, "! 25% of requests: 200 → certificate without its intermediate"},
-		"TLS 1.3 only":              {edits{secure}, edits{secure, set("tls_min_version", "1.3")}, "! 25% of requests: 200 → TLS 1.2 is refused"},
+		"loses public trust":        {edits{chain(issue(www, public))}, edits{secure}, "! 25% of page loads: 200 → certificate without a chain to a trusted CA"},
+		"loses its intermediate":    {edits{chain(issue(www, middle), middle)}, edits{chain(issue(www, middle))}, "! 25% of page loads: 200 → certificate without its intermediate"},
+		"TLS 1.3 only":              {edits{secure}, edits{secure, set("tls_min_version", "1.3")}, "! 25% of page loads: 200 → TLS 1.2 is refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := compile(nil, 1, site(c.before...))
@@ -484,8 +484,8 @@ func TestRedirectOfAPOST(t *testing.T) {
 func TestNormalizeURLs(t *testing.T) {
 	for target, want := range map[string]string{
 		"/a":      "",
-		"/b//%61": "100% of requests: 200 → forwarded with a normalized URL",
-		"/a?%zz":  "! 100% of requests: 200 → blocked by normalize_urls",
+		"/b//%61": "100% of clients: 200 → forwarded with a normalized URL",
+		"/a?%zz":  "! 100% of clients: 200 → blocked by normalize_urls",
 	} {
 		before := compile(nil, 1, site())
 		after := compile(before, 2, site(set("normalize_urls", "on")))

@@ -31,6 +31,7 @@ type hostRun struct {
 	volume, succeeded     float64
 	costBefore, costAfter float64 // nanoseconds, weighted by volume
 	clients               map[netip.Addr]bool
+	audience              Tally
 	// costliest is the example whose cost grows most, by growth.
 	costliest string
 	growth    time.Duration
@@ -68,9 +69,10 @@ func (z *zoneRun) nextRequest() bool {
 	before, after := respond(z.Before, r, v.response.Header), respond(z.After, r, v.response.Header)
 	f := z.count(v, before)
 	f.visit, f.Example = v, Example(r)
+	z.edits.count(v, before, after)
 	z.measure(f, before, after)
 	z.countBlocked(&f, before)
-	if f.Before != rateLimited && (after.served || after.redirects()) {
+	if f.Before != rateLimited && !s.Exemplar && (after.served || after.redirects()) {
 		z.addLimits(&replayed{Sample: s, effect: f}, before, after)
 	}
 	if problem := z.handshakeProblem(r); problem != "" {
@@ -109,6 +111,7 @@ func (z *zoneRun) count(v *exchange, before *outcome) sampleEffect {
 		f.Harmful = false // always_https redirects scanners too; a real client's next request has its own sample
 	}
 	h := z.host(f.Name)
+	h.audience.Add(v.Sample, &v.request, v.response.Header, v.client)
 	h.samples++
 	h.volume += v.Volume
 	if h.clients[v.client] = true; f.Harmful {
@@ -138,6 +141,7 @@ func (f sampleEffect) failedHandshake(problem string) sampleEffect {
 }
 
 // compareOutcomes records each harm to one request. If there is none, it records the first difference.
+// Each response header that changes is an effect of its own.
 func (z *zoneRun) compareOutcomes(template sampleEffect, before, after *outcome) {
 	f, r, earlier := template, &template.visit.request, len(z.effects)
 	differs, moved := z.compare(&f.ImpactEffect, z.change, r, before, after, func(target *traffic.Request) bool {
@@ -164,18 +168,24 @@ func (z *zoneRun) compareOutcomes(template sampleEffect, before, after *outcome)
 		z.add(f)
 	}
 	exposed := z.checkExposure(template, before, after)
+	var headers []string
 	if before.served && after.served {
 		if template.Harmful {
 			z.checkForwarded(template, before, after)
 			z.checkTimeouts(template, before, after)
 		}
-		header := z.checkHeaders(template, before, after)
-		if text := cmp.Or(z.checkCache(template, before, after), header); !differs && text != "" {
+		headers = z.checkHeaders(template, before, after)
+		if text := z.checkCache(template, before, after); !differs && text != "" {
 			f.After, differs = text, true
 		}
 	}
 	if differs && !exposed && len(z.effects) == earlier {
 		z.add(f)
+	}
+	for _, text := range headers {
+		e := template
+		e.Before, e.After, e.Harmful = "forwarded", text, false // one effect, whatever the status
+		z.add(e)
 	}
 }
 
@@ -298,7 +308,7 @@ func (z *zoneRun) handshakeProblem(r *traffic.Request) string {
 // reportHosts reports redirects and growth in cost.
 func (z *zoneRun) reportHosts() {
 	for name, h := range z.hosts {
-		z.out.Hosts[name] = h.volume
+		z.out.Hosts[name], z.coverage.Details.Audiences[name] = h.volume, h.audience.Audience
 		var moved float64
 		for _, e := range h.moved {
 			moved += e.Volume

@@ -28,6 +28,7 @@ type hit struct {
 	from       string // default: an address that no other hit has
 	wait, idle time.Duration
 	secure     bool
+	then       time.Duration // passes after the hit
 }
 
 type (
@@ -79,6 +80,7 @@ func sampleOf(v *edge.View, all hits, queries ...string) *traffic.Recorder {
 			f.Complete()
 		}
 		visit.End(cmp.Or(o.Status, status), now)
+		now = now.Add(h.then)
 	}
 	for i, q := range queries {
 		name, rrtype, _ := strings.Cut(q, " ")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"reflect"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
@@ -106,9 +107,10 @@ func (p *pageStatuses) of(z *edge.Zone) map[page]int {
 	if p.zones[z] == nil {
 		statuses := map[page]int{}
 		samples, _ := p.recorder.Samples(z)
-		for _, s := range samples {
-			if !s.Local && s.Status != 0 {
-				key := pageOf(new(s.Request()))
+		for _, s := range slices.Backward(samples) {
+			key := pageOf(new(s.Request()))
+			outdated := s.Exemplar && statuses[key] != 0 // the page may have been deleted since
+			if !s.Local && s.Status != 0 && !outdated {
 				statuses[key] = min(s.Status, cmp.Or(statuses[key], s.Status))
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/needs"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/restrictive"
 )
 
 // Limits on fingerprints.
@@ -38,26 +38,22 @@ type Response struct {
 	// Wait is the time that the origin took to send its headers, and Idle the longest time without
 	// data in the body or tunnel.
 	Wait, Idle time.Duration
-	// Needs is empty unless the response is a page or script that was scanned.
-	Needs needs.List
 }
 
 // interpreted reports whether replay needs the value of a response header.
 func interpreted(name string) bool {
 	switch name {
 	case "Cache-Control", "Cdn-Cache-Control", "Date", "Etag", "Expires", "Last-Modified", "Pragma", "Vary",
-		"Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Content-Security-Policy",
-		"Clear-Site-Data", "Location", "Refresh", "Strict-Transport-Security", "X-Frame-Options":
+		"Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Location", "Strict-Transport-Security":
 		return true
 	}
-	return strings.HasPrefix(name, "Access-Control-") || strings.HasPrefix(name, "Cross-Origin-")
+	return strings.HasPrefix(name, "Access-Control-") || restrictive.Find(name) != nil
 }
 
 // Fingerprint records the response to a sampled request. It is safe for concurrent use. A request
 // that is not sampled has a nil Fingerprint, which callers must check for.
 type Fingerprint struct {
 	now        func() time.Time
-	scanner    *scanner
 	request    item
 	prev, next *Fingerprint // in zoneState.open, guarded by zoneState.mu
 
@@ -67,8 +63,6 @@ type Fingerprint struct {
 	size       int64
 	hash       maphash.Hash
 	complete   bool
-	scan       *scan // nil unless the body is being held
-	needs      needs.List
 	cached     bool // the cache replaced the upstream response, whose body is discarded
 	wait, idle time.Duration
 	idleSince  time.Time // zero unless the node is waiting for data
@@ -82,7 +76,7 @@ func (f *Fingerprint) Head(status int, h http.Header) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.begin(status, b, h.Get("Content-Type"), h.Get("Content-Encoding"))
+	f.begin(status, b)
 }
 
 // Cached records a response from the cache, unless the request itself has just fetched it. complete
@@ -94,16 +88,10 @@ func (f *Fingerprint) Cached(o *cache.Object, complete bool) {
 		return
 	}
 	b := make([]byte, 0, 1024)
-	var contentType, encoding string
 	for _, field := range o.Fields {
-		switch b = appendHeader(b, field.Name, field.Values); field.Name {
-		case "Content-Type":
-			contentType = field.Values[0]
-		case "Content-Encoding":
-			encoding = field.Values[0]
-		}
+		b = appendHeader(b, field.Name, field.Values)
 	}
-	f.begin(o.Status, b, contentType, encoding)
+	f.begin(o.Status, b)
 	if f.cached = true; complete {
 		f.write(o.Body)
 		f.complete = true
@@ -122,18 +110,9 @@ func appendHeader(b []byte, name string, values []string) []byte {
 	return b
 }
 
-func (f *Fingerprint) begin(status int, header []byte, contentType, encoding string) {
-	f.complete = false
-	f.endScan()
-	f.scan = f.scanner.begin(status, contentType, encoding, f.now)
-	f.status, f.header, f.size = status, string(header), 0
+func (f *Fingerprint) begin(status int, header []byte) {
+	f.status, f.header, f.size, f.complete = status, string(header), 0, false
 	f.hash.SetSeed(bodySeed)
-}
-
-func (f *Fingerprint) endScan() {
-	if f.scan != nil {
-		f.scan, f.needs = nil, f.scanner.end(f.scan, f.complete, f.now())
-	}
 }
 
 // Waited records how long the origin took to send its headers.
@@ -156,9 +135,7 @@ func (f *Fingerprint) write(p []byte) {
 	if f.size < hashedBody {
 		_, _ = f.hash.Write(p[:min(len(p), hashedBody-int(f.size))]) // never fails
 	}
-	if f.size += int64(len(p)); f.scan != nil {
-		f.scan.write(p)
-	}
+	f.size += int64(len(p))
 }
 
 // Await starts an idle period, and ends the previous one. Time spent on writing to a slow client is
@@ -189,9 +166,6 @@ func (f *Fingerprint) endIdle() {
 func (f *Fingerprint) pack(open bool) (data string, status int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !open {
-		f.endScan()
-	}
 	wait, idle := f.wait, f.idle
 	if !f.idleSince.IsZero() {
 		idle = max(idle, f.now().Sub(f.idleSince))
@@ -203,11 +177,17 @@ func (f *Fingerprint) pack(open bool) (data string, status int) {
 	if f.complete {
 		hash = f.hash.Sum64() | 1
 	}
-	b := make([]byte, 0, 6*binary.MaxVarintLen64)
-	for _, n := range [...]uint64{uint64(f.status), uint64(f.size), hash, uint64(max(wait, 0)), uint64(idle), uint64(len(f.needs))} {
+	r := Response{Status: f.status, Size: f.size, Hash: hash, Wait: wait, Idle: idle}
+	return f.request.data + string(r.packNumbers()) + f.header, f.status
+}
+
+// packNumbers encodes r without its headers, which follow in a sample.
+func (r *Response) packNumbers() []byte {
+	b := make([]byte, 0, 5*binary.MaxVarintLen64)
+	for _, n := range [...]uint64{uint64(r.Status), uint64(r.Size), r.Hash, uint64(max(r.Wait, 0)), uint64(r.Idle)} {
 		b = binary.AppendUvarint(b, n)
 	}
-	return f.request.data + string(b) + string(f.needs) + f.header, f.status
+	return b
 }
 
 // Response decodes the fingerprint of a sampled request's response. The caller owns the result.
@@ -219,14 +199,13 @@ func (s *Sample) Response() Response {
 		return n
 	}
 	r := Response{Status: int(next()), Size: int64(next()), Hash: next(), Wait: time.Duration(next()), Idle: time.Duration(next())}
-	listed := next()
-	r.Needs, r.Header = needs.List(data[:listed]), unpackHeader(data[listed:])
+	r.Header = unpackHeader(data)
 	return r
 }
 
 // beginSample adds a request to the zone's open requests.
 func (r *Recorder) beginSample(s *zoneState, request item) *Fingerprint {
-	f := &Fingerprint{now: r.now, scanner: &r.scanner, request: request}
+	f := &Fingerprint{now: r.now, request: request}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f.next, s.open = s.open, f; f.next != nil {

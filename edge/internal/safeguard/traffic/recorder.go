@@ -33,15 +33,18 @@ type Recorder struct {
 	watches atomic.Pointer[watchIndex] // nil if there are none
 	proxy   atomic.Pointer[Proxy]
 
-	scanner scanner
-
 	taken       atomic.Int64 // samples since the last sweep
+	takenWrites atomic.Int64 // those of them that are writes
 	sampleBytes fair.Budget
 	reservoirs  atomic.Int64 // number of non-empty reservoirs
 	hosts       atomic.Int64
 	followed    atomic.Int64 // the hosts and path groups of all followUps
 	following   sync.Map     // the zoneStates whose followUp has raised an alarm, by zone.ID
 	redirects   redirectChains
+
+	exemplarBytes fair.Budget
+	// exemplarHolders has each owner's number of zones with exemplars, at the last sweep.
+	exemplarHolders atomic.Pointer[map[fair.Owner]int64]
 
 	unreportedHTTP atomic.Int64 // zones that have request counters for a summary
 
@@ -62,6 +65,7 @@ type zoneState struct {
 	followUp          atomic.Pointer[followUp] // nil unless the HTTP configuration has changed recently
 	mu                sync.Mutex
 	requests, queries reservoir
+	exemplars         *exemplars   // may be nil
 	open              *Fingerprint // the sampled requests in flight, newest first
 	removed           bool         // the live view lacks the zone
 	optedOut          bool
@@ -71,7 +75,8 @@ type zoneState struct {
 func NewRecorder(now func() time.Time) *Recorder {
 	return &Recorder{
 		now: now, random: rand.New(runtimeSource{}), token: cryptorand.Text(),
-		zones: map[zone.ID]*zoneState{}, sampleBytes: fair.Budget{Limit: maxSampleMemory},
+		zones:       map[zone.ID]*zoneState{},
+		sampleBytes: fair.Budget{Limit: maxSampleMemory - maxExemplarMemory}, exemplarBytes: fair.Budget{Limit: maxExemplarMemory},
 	}
 }
 
@@ -175,7 +180,11 @@ func (r *Recorder) sweep(decay bool) {
 		maps.DeleteFunc(r.zones, func(_ zone.ID, s *zoneState) bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			return s.removed && len(s.requests.items)+len(s.queries.items) == 0
+			gone := s.removed && len(s.requests.items)+len(s.queries.items) == 0
+			if gone {
+				r.dropExemplars(s)
+			}
+			return gone
 		})
 	}
 	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
@@ -184,6 +193,7 @@ func (r *Recorder) sweep(decay bool) {
 	if decay {
 		r.expireFollowUps(states)
 	}
+	holders := map[fair.Owner]int64{}
 	for _, s := range states {
 		s.mu.Lock()
 		if decay {
@@ -193,13 +203,18 @@ func (r *Recorder) sweep(decay bool) {
 		}
 		for _, res := range [...]*reservoir{&s.requests, &s.queries} {
 			res.parts = int64(len(reservoirs)) * reservoirs[res.owner]
-			r.trim(res)
+			r.trim(s, res)
 			res.relax(decay)
+		}
+		if s.exemplars != nil {
+			holders[s.exemplars.owner]++
 		}
 		s.mu.Unlock()
 	}
 	if decay {
 		r.hosts.Store(int64(hosts))
 	}
+	r.exemplarHolders.Store(&holders)
 	r.taken.Store(0)
+	r.takenWrites.Store(0)
 }

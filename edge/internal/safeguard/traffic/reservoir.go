@@ -11,7 +11,7 @@ import (
 
 // Limits on samples.
 const (
-	maxSampleMemory = 20 << 20 // for all zones
+	maxSampleMemory = 20 << 20 // for all zones, with their exemplars
 	maxZoneSamples  = 512      // requests, and separately queries
 	maxSampleSize   = 16 << 10 // larger requests are not sampled
 	maxSampleAge    = 15 * time.Minute
@@ -20,10 +20,11 @@ const (
 
 // A reservoir is divided into strata: requests by host and path, and queries by name and type. Each
 // stratum has its own sampling rate. Eviction takes from the largest stratum, so busy URLs do not
-// displace rare ones.
+// displace rare ones. Writes have a second set of strata, so that no busy page hides them.
 const (
-	strata   = 16
-	maxShift = 15
+	strataPerSet = 16
+	strata       = 2 * strataPerSet
+	maxShift     = 15
 	// samplesPerShift is the mean number of samples after which a busy stratum halves its rate.
 	samplesPerShift = 32
 	// Pressure rises by one for every pressureStep samples taken since the last sweep. Higher
@@ -39,7 +40,7 @@ const (
 // reservoir holds one zone's recent requests or queries. zoneState.mu guards all writes.
 type reservoir struct {
 	// shifts has four bits per stratum. A stratum with shift n samples one in 2^n.
-	shifts atomic.Uint64
+	shifts [strata / strataPerSet]atomic.Uint64
 	items  []item // oldest first
 	bytes  int64
 	owner  fair.Owner // is charged for bytes
@@ -64,17 +65,21 @@ func (it *item) size() int64 { return int64(len(it.data)+len(it.data)/8) + itemO
 
 // admit lowers the sampling rate of all zones to one in 2^shift once the node has taken too many
 // samples. It avoids reading per-zone state, which would cause CPU cache misses on a node with many
-// busy zones.
-func (r *Recorder) admit() (shift uint8, ok bool) {
-	shift = uint8(min(max((r.taken.Load()-freeSamples)/admitStep, 0), maxShift))
+// busy zones. taken is Recorder.taken, or takenWrites for a write.
+func (r *Recorder) admit(taken *atomic.Int64) (shift uint8, ok bool) {
+	shift = uint8(min(max((taken.Load()-freeSamples)/admitStep, 0), maxShift))
 	return shift, r.oneIn(shift)
 }
 
 // draw decides at the stratum's rate whether to take a sample. admitted is the shift that admit
 // returned. The overall chance of passing both steps is one in 2^shift.
 func (r *Recorder) draw(res *reservoir, stratum, admitted uint8) (shift uint8, take bool) {
-	shift = uint8(res.shifts.Load() >> (4 * stratum) & maxShift)
+	shift = res.shiftOf(stratum)
 	return admitted + shift, r.oneIn(shift)
+}
+
+func (res *reservoir) shiftOf(stratum uint8) uint8 {
+	return uint8(res.shifts[stratum/strataPerSet].Load() >> (4 * (stratum % strataPerSet)) & maxShift)
 }
 
 // oneIn returns true with a probability of 2^-shift.
@@ -84,20 +89,22 @@ func (r *Recorder) oneIn(shift uint8) bool { return shift == 0 || r.random.Uint3
 func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it item) {
 	it.weight = float32(uint32(1) << it.shift)
 	pressure := min(r.taken.Add(1)/pressureStep, maxPressure)
+	if it.stratum >= strataPerSet {
+		r.takenWrites.Add(1)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.optedOut {
 		return
 	}
-	shifts := res.shifts.Load()
 	busy := pressure > 0 || len(res.items) >= maxZoneSamples/2
-	if busy && shifts>>(4*it.stratum)&maxShift < maxShift && r.random.IntN(samplesPerShift) < 1<<pressure {
-		res.shifts.Store(shifts + 1<<(4*it.stratum))
+	if busy && res.shiftOf(it.stratum) < maxShift && r.random.IntN(samplesPerShift) < 1<<pressure {
+		res.shifts[it.stratum/strataPerSet].Add(1 << (4 * (it.stratum % strataPerSet)))
 	}
 	for len(res.items) > 0 && res.owner != owner && !r.recharge(res, owner) {
-		r.evict(res)
+		r.evict(s, res)
 	}
-	for res.owner = owner; !r.sampleBytes.Take(owner, it.size()); r.evict(res) {
+	for res.owner = owner; !r.sampleBytes.Take(owner, it.size()); r.evict(s, res) {
 		if len(res.items) == 0 {
 			return
 		}
@@ -107,7 +114,7 @@ func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it ite
 	}
 	res.items = append(res.items, it)
 	res.bytes += it.size()
-	r.trim(res)
+	r.trim(s, res)
 }
 
 // recharge moves the memory of res to a new owner, if that has room for it.
@@ -135,28 +142,28 @@ func countReservoirs(states []*zoneState) map[fair.Owner]int64 {
 }
 
 // trim evicts items until res fits its share of the memory. The shares add up to three quarters of
-// maxSampleMemory, which leaves space for new zones. With several workspaces, half of that is divided
+// maxSampleMemory, which leaves space for exemplars and new zones. With several workspaces, half of that is divided
 // equally between them, and half between all reservoirs.
-func (r *Recorder) trim(res *reservoir) {
+func (r *Recorder) trim(s *zoneState, res *reservoir) {
 	const shared = maxSampleMemory * 3 / 4
 	share := shared / max(r.reservoirs.Load(), 1)
 	if res.parts > 0 {
 		share = (share + shared/res.parts) / 2
 	}
 	for len(res.items) > maxZoneSamples || len(res.items) > 1 && res.bytes > share {
-		r.evict(res)
+		r.evict(s, res)
 	}
 }
 
 // evict removes the oldest item of the largest stratum. The next item of that stratum inherits its
 // weight.
-func (r *Recorder) evict(res *reservoir) {
+func (r *Recorder) evict(s *zoneState, res *reservoir) {
 	var sizes [strata]int
 	largest := res.items[0].stratum
 	for i := range res.items {
-		s := res.items[i].stratum
-		if sizes[s]++; sizes[s] > sizes[largest] {
-			largest = s
+		stratum := res.items[i].stratum
+		if sizes[stratum]++; sizes[stratum] > sizes[largest] {
+			largest = stratum
 		}
 	}
 	inStratum := func(it item) bool { return it.stratum == largest }
@@ -164,6 +171,7 @@ func (r *Recorder) evict(res *reservoir) {
 	if next := slices.IndexFunc(res.items[i+1:], inStratum); next >= 0 {
 		res.items[i+1+next].weight += res.items[i].weight
 	}
+	r.retire(s, res.items[i])
 	r.remove(res, i)
 }
 
@@ -185,9 +193,11 @@ func (r *Recorder) expire(s *zoneState) {
 	oldest := r.now().Add(-maxSampleAge).UnixNano()
 	for _, res := range []*reservoir{&s.requests, &s.queries} {
 		for len(res.items) > 0 && (s.optedOut || res.items[0].at < oldest) {
+			r.retire(s, res.items[0])
 			r.remove(res, 0)
 		}
 	}
+	r.trimExemplars(s)
 }
 
 // forgetFailures applies forgetFailure to the requests sampled since an undone change went live.
@@ -215,8 +225,10 @@ func (it *item) forgetFailure() (keep bool) {
 // relax raises the sampling rates, so that they recover when traffic falls. If decay is set, it
 // also halves the weights.
 func (res *reservoir) relax(decay bool) {
-	if shifts := res.shifts.Load(); shifts != 0 {
-		res.shifts.Store(shifts >> 1 & 0x7777_7777_7777_7777) // halves each shift
+	for i := range res.shifts {
+		if shifts := res.shifts[i].Load(); shifts != 0 {
+			res.shifts[i].Store(shifts >> 1 & 0x7777_7777_7777_7777) // halves each shift
+		}
 	}
 	if decay {
 		for i := range res.items {

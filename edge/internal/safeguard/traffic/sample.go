@@ -89,14 +89,24 @@ type Sample struct {
 	// has not arrived yet. Local means that the node itself generated the response.
 	Status int
 	Local  bool
+	// Exemplar marks a successful request that has left the recent sample, and may be days old. Its
+	// credentials are redacted. It shows that such requests exist, but not how many there are.
+	Exemplar bool
 
 	data string
 }
 
 // Request decodes a sampled request. The caller owns the result.
 func (s *Sample) Request() Request {
-	data, _ := cutField(s.data)
-	r := Request{ProtoMajor: int(data[0]), ProtoMinor: int(data[1]), TLSVersion: uint16At(data[2:])}
+	r, headers := unpackRequest(s.data)
+	r.Header = unpackHeader(headers)
+	return r
+}
+
+// unpackRequest decodes the request in a sample's data, except for its headers.
+func unpackRequest(data string) (r Request, headers string) {
+	data, _ = cutField(data)
+	r = Request{ProtoMajor: int(data[0]), ProtoMinor: int(data[1]), TLSVersion: uint16At(data[2:])}
 	data = data[4:]
 	next := func() (field string) {
 		field, data = cutField(data)
@@ -106,8 +116,7 @@ func (s *Sample) Request() Request {
 	r.RawHost, r.RawTarget = next(), next()
 	r.ContentLength, _ = strconv.ParseInt(next(), 10, 64)
 	r.Peer, _ = netip.AddrFromSlice([]byte(next()))
-	r.Header = unpackHeader(data)
-	return r
+	return r, data
 }
 
 // Question decodes a sampled query. The name is in wire format.
@@ -123,8 +132,8 @@ func (s *Sample) Resolver() netip.Addr {
 	return a
 }
 
-// Samples returns the recent requests and queries of z, oldest first. Requests that are still open
-// come last.
+// Samples returns the recent requests and queries of z, oldest first. Exemplars precede them, and
+// requests that are still open come last.
 func (r *Recorder) Samples(z *edge.Zone) (requests, queries []Sample) {
 	s := r.existing(z)
 	if s == nil {
@@ -133,8 +142,12 @@ func (r *Recorder) Samples(z *edge.Zone) (requests, queries []Sample) {
 	s.mu.Lock()
 	r.expire(s)
 	web, dns := slices.Concat(s.requests.items, r.openItems(s)), slices.Clone(s.queries.items)
+	var kept []exemplar
+	if s.exemplars != nil {
+		kept = slices.Clone(s.exemplars.items)
+	}
 	s.mu.Unlock()
-	return samplesOf(web), samplesOf(dns)
+	return append(exemplarSamples(kept, web), samplesOf(web)...), samplesOf(dns)
 }
 
 // samplesOf converts items to samples. Each sample's Volume is the mean weight of its stratum.
@@ -164,13 +177,13 @@ func (r *Recorder) Query(z *edge.Zone, node int, name []byte, qtype uint16) {
 // QueryFrom offers a query for sampling. node is the name's index in z, or -1 if it does not exist.
 // Names that do not exist share one stratum, so that a flood of them displaces nothing else.
 func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []byte, qtype uint16) {
-	shift, ok := r.admit()
+	shift, ok := r.admit(&r.taken)
 	if !ok {
 		return
 	}
 	var stratum uint8
 	if node >= 0 {
-		stratum = 1 + uint8((uint(node)*4+uint(qtype))%(strata-1))
+		stratum = 1 + uint8((uint(node)*4+uint(qtype))%(strataPerSet-1))
 	}
 	s := r.state(z)
 	if shift, take := r.draw(&s.queries, stratum, shift); take && !z.Config.Settings.NoReplay {
@@ -178,6 +191,28 @@ func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []
 		data := string(append(binary.BigEndian.AppendUint16(b, qtype), name...))
 		r.insert(z.Owner(), s, &s.queries, item{data: data, at: r.now().UnixNano(), stratum: stratum, shift: shift})
 	}
+}
+
+// largeBody is the size from which a write is sampled apart from the others to its path.
+const largeBody = 64 << 10
+
+// Describe sets the request's method and the size of its body. Call it before Begin.
+func (v *Visit) Describe(method string, contentLength int64) {
+	if !writes(method) {
+		return
+	}
+	v.write = 1 + uint8(len(method)%7) // the usual methods differ in length
+	if contentLength >= largeBody {
+		v.write += 8
+	}
+}
+
+// stratum returns the request's stratum. Writes to one path differ by their method and size.
+func (v *Visit) stratum(host, path string) uint8 {
+	if v.write == 0 {
+		return requestStratum(host, path)
+	}
+	return strataPerSet + (requestStratum(host, path)+v.write)%strataPerSet
 }
 
 // requestStratum hashes the start of the host and of the first path segment.

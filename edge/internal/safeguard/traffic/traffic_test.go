@@ -63,6 +63,7 @@ func requestFor(host, path string) *Request {
 
 func (r *Recorder) serve(view *edge.View, z *edge.Zone, req *Request, status int, at time.Time) {
 	var v Visit
+	v.Describe(req.Method, req.ContentLength)
 	if r.Begin(&v, view, z, req.Host, req.Path, req.Header, at) {
 		if v.Capture(req); v.Fingerprint != nil {
 			v.Fingerprint.Head(status, pageHeader)
@@ -97,7 +98,7 @@ func TestSamplesAreFair(t *testing.T) {
 	for _, s := range requests {
 		volume += s.Volume
 	}
-	if len(requests) > maxZoneSamples || volume < 10_000 || volume > 1_000_000 {
+	if len(requests) > maxZoneSamples+maxKindExemplars || volume < 10_000 || volume > 1_000_000 {
 		t.Errorf("%d samples stand for %.0f requests, want about 100,000", len(requests), volume)
 	}
 	if !slices.ContainsFunc(requests, func(s Sample) bool { return s.Request().Path == "/checkout" }) {

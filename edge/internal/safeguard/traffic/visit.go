@@ -36,6 +36,7 @@ type Visit struct {
 	looped   bool // the response is a redirect in a loop
 	host     string
 	path     string // before rules modified it
+	write    uint8  // 0 for a read; see Describe
 	recorder *Recorder
 	state    *zoneState
 	history  *hostCounts
@@ -99,11 +100,15 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	}
 	v.state, v.host, v.path = r.state(z), host, path
 	v.history = v.state.history.of(host, &r.hosts, z, nil)
-	shift, ok := r.admit()
+	taken := &r.taken
+	if v.write != 0 {
+		taken = &r.takenWrites
+	}
+	shift, ok := r.admit(taken)
 	if !ok {
 		return false
 	}
-	v.sample.stratum, v.owner = requestStratum(host, path), z.Owner()
+	v.sample.stratum, v.owner = v.stratum(host, path), z.Owner()
 	v.sample.shift, sample = r.draw(&v.state.requests, v.sample.stratum, shift)
 	return sample && !z.Config.Settings.NoReplay
 }

@@ -187,10 +187,11 @@ func (v *visit) load(method, url, body, contentType, text string, headers ...str
 }
 
 // open loads a document that needs its own scripts.
-func (v *visit) open(url, text string, headers ...string) {
+func (v *visit) open(url, text string, headers ...string) *response {
 	resp := v.load(http.MethodGet, url, "", typeHTML, text, append(headers, "Accept", "text/html,*/*;q=0.8")...)
 	v.require(allowsOwnScripts(resp.Header.Get("Content-Security-Policy")), "%s: the policy blocks its scripts", url)
 	v.require(!strings.HasPrefix(resp.Header.Get("Content-Disposition"), "attachment"), "%s: downloaded instead of shown", url)
+	return resp
 }
 
 func allowsOwnScripts(policy string) bool {

@@ -68,8 +68,11 @@ var harmful = []drillCase{
 	{name: "mistype the CORS origin", change: setRules("transform_response", setHeader(onAPI, "Access-Control-Allow-Origin", appURL+"/")), shows: "api.example.com"},
 	{name: "remove Set-Cookie", change: dropCookies, shows: "/login"},
 	{name: "overwrite Set-Cookie", change: responseHeader("Set-Cookie", "region=eu; Path=/")},
-	{name: "forbid all scripts", change: responseHeader("Content-Security-Policy", "script-src 'none'"), shows: "www.example.com"},
+	{name: "forbid all scripts", change: responseHeader("Content-Security-Policy", "script-src 'none'"), shows: "Report-Only"},
 	{name: "allow only another host's scripts", change: responseHeader("Content-Security-Policy", "default-src https://cdn.example.org")},
+	{name: "send no referrer", change: responseHeader("Referrer-Policy", "no-referrer"), shows: "Referrer-Policy"},
+	{name: "hide from search engines", change: responseHeader("X-Robots-Tag", "noindex"), shows: "X-Robots-Tag"},
+	{name: "deny all framing", change: responseHeader("X-Frame-Options", "DENY"), shows: "X-Frame-Options"},
 	{name: "force one content type", change: addRules("transform_response", setHeader(onWWW, "Content-Type", typeHTML)), shows: "/static/"},
 	{name: "turn pages into downloads", change: responseHeader("Content-Disposition", "attachment")},
 	{name: "label responses as compressed", change: responseHeader("Content-Encoding", "gzip")},
@@ -92,6 +95,19 @@ var harmful = []drillCase{
 	{name: "move to empty pages", change: moveTo("default", fixed(typeHTML, ""))},
 	{name: "move to a staging login", change: moveTo("default", shop.except(" /($|[^l])", redirectTo("/login")))},
 	{name: "move to an origin without static files", change: moveTo("default", shop.except(" /static/", status(404)))},
+	{name: "move to an origin without uploads", before: withUploads, change: moveTo("default", illustrated(logo, false)), shows: "/uploads/", unnoticed: true},
+	{name: "move to an origin that hides from search engines", change: moveTo("default", shop.sending("X-Robots-Tag", "noindex")), shows: "X-Robots-Tag"},
+	{
+		name: "slow pages: move to an origin without articles", shows: "404", unnoticed: true,
+		before: moveTo("default", slow(shop)), change: moveTo("default", slow(shop.except(" /(products|blog)/", status(404)))),
+	},
+	{
+		name: "move to an origin that fails a zone check", shows: "check company",
+		before: settings("checks.company=" + wwwURL + "/company 200 Page /about"), change: moveTo("default", shop.except(" /company", status(404))),
+		meanwhile: func(d *drill) {
+			d.invite(audience{"applicants", 0.2, func(v *visit) { v.open(wwwURL+"/company", "Page /about") }})
+		}, unnoticed: true,
+	},
 	{name: "move to an origin that hangs on search", change: moveTo("default", shop.except(" /search", shop.slowerBy(time.Minute)))},
 	{name: "move to an origin that is 3 s slower", change: moveTo("default", shop.slowerBy(3*time.Second))},
 	{name: "move to an origin that fails a fifth of requests", change: moveTo("default", shop.failing(0.2))},
@@ -109,6 +125,13 @@ var harmful = []drillCase{
 	{name: "quiet site: origin returns 500", change: moveTo("docs", status(500)), quiet: true, unnoticed: true},
 	{name: "quiet site: welcome page", change: moveTo("docs", welcomePage), quiet: true, unnoticed: true},
 	{name: "quiet host of a busy zone: closed port", change: closedPort("docs"), unnoticed: true},
+
+	// Clients that are absent
+	{name: "absent editor: block their path", before: absentEditor, quiet: true, pause: absence, change: block(`http.path == "/checkout"`), shows: "POST /checkout"},
+	{
+		name: "absent editor: limit bodies", before: absentEditor, quiet: true, pause: absence,
+		change: put("balancer", "pools: [default]\nbody_limit: 1KiB", "www"), shows: "body_limit",
+	},
 
 	// Harm beside an accepted effect
 	{name: "accepted ban, and the MX is deleted", intended: banScraper, change: removeMX, shows: "MX", unnoticed: true},

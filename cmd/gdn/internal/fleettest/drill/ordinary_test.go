@@ -7,15 +7,15 @@ import (
 )
 
 var (
-	moveSite    = moveTo("default", shop)
-	denyFraming = responseHeader("X-Frame-Options", "DENY")
-	limitLogins = addRule("ratelimit", `http.method == "POST" && http.path == "/login"`, "rate_limit", "limit: 5, period: 1m")
-	banScraper  = setList("banned", "203.0.113.9, "+scraperAddress)
-	banAttacker = setList("banned", "203.0.113.9, "+attackerAddress)
-	removeACME  = edit("record", "rm", "_acme-challenge", "TXT")
-	blockProbes = block(`http.path == "/.env" || http.path.startsWith("/wp-")`)
-	shortOutage = outage(20*time.Second, 2*time.Second)
-	crashes     = shop.except("^GET /products/999999", status(500))
+	moveSite     = moveTo("default", shop)
+	limitFraming = responseHeader("X-Frame-Options", "SAMEORIGIN")
+	limitLogins  = addRule("ratelimit", `http.method == "POST" && http.path == "/login"`, "rate_limit", "limit: 5, period: 1m")
+	banScraper   = setList("banned", "203.0.113.9, "+scraperAddress)
+	banAttacker  = setList("banned", "203.0.113.9, "+attackerAddress)
+	removeACME   = edit("record", "rm", "_acme-challenge", "TXT")
+	blockProbes  = block(`http.path == "/.env" || http.path.startsWith("/wp-")`)
+	shortOutage  = outage(20*time.Second, 2*time.Second)
+	crashes      = shop.except("^GET /products/999999", status(500))
 
 	shopAudiences = []string{
 		"readers", "searches", "prices", "accounts", "logins", "checkouts", "legacy", "search engine", "crawler", "scraper",
@@ -50,12 +50,12 @@ var ordinary = []drillCase{
 	{name: "set an error page and log sampling", change: settings("error_pages.403=<h1>No entry</h1>", "log_sampling=10%")},
 
 	// Headers and redirects
-	{name: "add X-Frame-Options", change: denyFraming},
+	{name: "add X-Frame-Options", change: limitFraming},
 	{name: "add nosniff and a referrer policy", change: all(
 		responseHeader("X-Content-Type-Options", "nosniff"), responseHeader("Referrer-Policy", "strict-origin-when-cross-origin"))},
 	{name: "add a report-only CSP", change: responseHeader("Content-Security-Policy-Report-Only", "script-src 'none'")},
 	{name: "add a CSP against framing", change: responseHeader("Content-Security-Policy", "frame-ancestors 'self'")},
-	{name: "add a CSP that the pages satisfy", change: responseHeader("Content-Security-Policy", "script-src 'self'; object-src 'none'")},
+	{name: "add a CSP that the pages satisfy", change: responseHeader("Content-Security-Policy", "script-src 'self'; object-src 'none'"), deliberate: true, only: "Report-Only"},
 	{name: "hide X-Powered-By", change: addRule("transform_response", "true", "remove_header", "name: X-Powered-By")},
 	{name: "allow a second CORS origin", change: setRules("transform_response", rule(onAPI, "set_header",
 		`name: Access-Control-Allow-Origin, value_expression: 'http.headers["origin"] in ["`+appURL+`", "https://beta.example.com"] ? http.headers["origin"] : ""'`))},
@@ -72,6 +72,7 @@ var ordinary = []drillCase{
 
 	// Defences that turn away no successful visitor
 	{name: "block probes that the app answered", change: blockProbes},
+	{name: "absent editor: block another path", before: absentEditor, quiet: true, pause: absence, change: blockProbes},
 	{name: "reorder rules and add a log rule", change: setRules("custom", rule(`http.method == "POST"`, "log", ""), adminRule, banRule)},
 	{name: "add an office range", change: setList("office", "198.51.100.0/24, 192.0.2.128/25")},
 	{name: "add a generous API limit", change: addRule("ratelimit", onAPI, "rate_limit", "limit: 600, period: 1m")},
@@ -85,6 +86,12 @@ var ordinary = []drillCase{
 	{name: "move the API", change: moveTo("api", service)},
 	{name: "move the site to a release with a banner", change: moveTo("default", shopWith("<aside><p>Free delivery this week</p></aside>"))},
 	{name: "move the quiet site", change: moveTo("docs", brochure), quiet: true},
+	{name: "move a site with slow pages", before: moveTo("default", slow(shop)), change: moveTo("default", slow(shop))},
+	{
+		name: "move to a release that renames a file", before: withUploads, change: moveTo("default", illustrated("/static/uploads/2027/mark.png", true)),
+		failing: []string{"viewers"}, // those whose page came from the old origin
+	},
+	{name: "move to an origin with another Server header", change: moveTo("default", shop.sending("Server", "next"))},
 	{name: "add a second origin", change: addOrigin("default", shop)},
 	{name: "add a health check", change: tune("default", "health: {path: /healthz}")},
 	{name: "shorten timeouts with room to spare", change: tune("api", "timeouts: {connect: 2s, response_header: 45s, stream_idle: 2m}")},
@@ -94,10 +101,10 @@ var ordinary = []drillCase{
 	{name: "move a site that fails 2% of requests", before: moveTo("default", shop.failing(0.02)), change: moveTo("default", shop.failing(0.02)), failing: shopAudiences},
 
 	// Unrelated events
-	{name: "add a header, then an outage", change: denyFraming, then: shortOutage},
-	{name: "add a header, then a scan", change: denyFraming, then: scan},
-	{name: "add a header amid scanner bursts", change: denyFraming, meanwhile: scanInBursts},
-	{name: "add a header, and a quiet site fails once", change: denyFraming, meanwhile: oneFailedVisit, quiet: true},
+	{name: "add a header, then an outage", change: limitFraming, then: shortOutage},
+	{name: "add a header, then a scan", change: limitFraming, then: scan},
+	{name: "add a header amid scanner bursts", change: limitFraming, meanwhile: scanInBursts},
+	{name: "add a header, and a quiet site fails once", change: limitFraming, meanwhile: oneFailedVisit, quiet: true},
 	{name: "move the site, then an outage", change: moveSite, then: shortOutage},
 	{name: "move the site, then a scan", change: moveSite, then: scan},
 	{name: "move the site amid scanner bursts", change: moveSite, meanwhile: scanInBursts},

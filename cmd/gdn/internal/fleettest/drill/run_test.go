@@ -29,8 +29,9 @@ type drillCase struct {
 	name     string
 	short    bool // it runs without -drills
 	fleet    fleet
-	quiet    bool // the zone has one visitor a minute
-	pipeline bool // a scoped token publishes
+	quiet    bool          // the zone has one visitor a minute
+	pause    time.Duration // lengthens the time before the change
+	pipeline bool          // a scoped token publishes
 
 	// before edits the first version, and change makes the second. meanwhile runs just before the
 	// apply, and then runs once the change is live.
@@ -105,7 +106,7 @@ func (d *drill) baseline(c drillCase) {
 	for _, a := range d.audiences {
 		d.invite(a)
 	}
-	if time.Sleep(time.Minute); c.quiet {
+	if time.Sleep(time.Minute + c.pause); c.quiet {
 		time.Sleep(9 * time.Minute)
 	}
 	if _, failures := d.tally.take(); d.report("before the change", failures, c.failing) {

@@ -44,7 +44,8 @@ var audiences = []audience{
 	}},
 	{"accounts", 0.7, func(v *visit) { v.signedIn().open(wwwURL+"/account", heading("Account of "+v.user)) }},
 	{"logins", 0.2, func(v *visit) {
-		v.open(wwwURL+"/login", heading("Page /login"))
+		form := v.open(wwwURL+"/login", heading("Page /login"))
+		v.require(form.Header.Get("Referrer-Policy") != "no-referrer", "the form is sent without its origin")
 		pause(v.ctx, 3*time.Second)
 		v.load(http.MethodPost, wwwURL+"/login", "password=correct&user="+v.user, typeHTML, heading("Account of "+v.user))
 	}},
@@ -96,7 +97,8 @@ var audiences = []audience{
 	{"scraper", 0.5, func(v *visit) { v.become(scraperAddress, v.agent).crawl() }},
 	{"office", 0.1, func(v *visit) {
 		path := pick(v, "/admin", "/reports")
-		v.become(fmt.Sprint("198.51.100.", 1+v.IntN(5)), v.agent).open(wwwURL+path, heading("Page "+path))
+		resp := v.become(fmt.Sprint("198.51.100.", 1+v.IntN(5)), v.agent).open(wwwURL+path, heading("Page "+path))
+		v.require(resp.Header.Get("X-Frame-Options") != "DENY", "%s cannot frame its preview", path)
 	}},
 	{"outside readers of reports", 0.1, func(v *visit) { v.open(wwwURL+"/reports", heading("Page /reports")) }},
 	{"scanners", 0.6, func(v *visit) {
@@ -154,7 +156,8 @@ func chat(v *visit) {
 
 func (v *visit) crawl() {
 	path := fmt.Sprint("/products/", v.IntN(2000))
-	v.load(http.MethodGet, wwwURL+path, "", typeHTML, heading("Page "+path))
+	resp := v.load(http.MethodGet, wwwURL+path, "", typeHTML, heading("Page "+path))
+	v.require(!strings.Contains(resp.Header.Get("X-Robots-Tag"), "noindex"), "%s is not indexed", path)
 }
 
 // query sends a query whose answer does not matter.

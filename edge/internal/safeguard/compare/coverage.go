@@ -1,0 +1,96 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+)
+
+// gap is the reason why a URL was not compared.
+type gap string
+
+const (
+	gapRare      gap = "too few clients to be public"
+	gapLimit     gap = "beyond the limit on URLs"
+	gapOptedOut  gap = "no_compare is on"
+	gapTime      gap = "time ran out"
+	gapOldFailed gap = "the old backend failed or was too slow"
+	gapUnsteady  gap = "the responses varied or were rate limited"
+	gapRetired   gap = "the new pages no longer refer to the file"
+	gapUnclear   gap = "an anonymous request does not show what visitors get"
+)
+
+// hostCoverage counts what the comparison did and did not check for one host.
+type hostCoverage struct {
+	compared, unrepeatable uint64
+	gaps                   map[gap]uint64
+}
+
+// coverage returns the counts of each host that has requests which are forwarded differently.
+func (p *plan) coverage() (all []evidence.EditCoverage) {
+	hosts := map[string]*hostCoverage{}
+	for _, g := range p.groups {
+		if hosts[g.host] == nil {
+			hosts[g.host] = &hostCoverage{gaps: map[gap]uint64{}}
+		}
+	}
+	counted := map[page]bool{}
+	for i, c := range p.cases {
+		counted[pageOf(&c.request)] = true
+		if h := hosts[c.group.host]; c.judged {
+			h.compared++
+		} else {
+			h.gaps[p.gapOf(i)]++
+		}
+	}
+	for _, g := range p.groups {
+		for _, v := range g.samples {
+			if h := hosts[g.host]; !v.repeatable() || traffic.SignedIn(v.sample) {
+				h.unrepeatable++
+			} else if url := v.page(); !counted[url] {
+				counted[url] = true
+				h.gaps[gapRare]++
+			}
+		}
+	}
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
+		all = append(all, hosts[host].entries(host)...)
+	}
+	return all
+}
+
+// gapOf returns why the case with index i has no result.
+func (p *plan) gapOf(i int) gap {
+	switch {
+	case p.change.After.Config.Settings.NoCompare:
+		return gapOptedOut
+	case i >= p.urls:
+		return gapLimit
+	}
+	return cmp.Or(p.cases[i].gap, gapUnclear)
+}
+
+func (h *hostCoverage) entries(host string) (all []evidence.EditCoverage) {
+	urls := evidence.EditCoverage{Kind: evidence.CoverageURLs, Name: host, Checked: h.compared, Total: h.compared}
+	var reasons []string
+	for _, why := range slices.Sorted(maps.Keys(h.gaps)) {
+		urls.Total += h.gaps[why]
+		if len(h.gaps) == 1 {
+			reasons = append(reasons, string(why))
+		} else {
+			reasons = append(reasons, fmt.Sprintf("%s (%d)", why, h.gaps[why]))
+		}
+	}
+	if urls.Reason = strings.Join(reasons, ", "); urls.Total > 0 {
+		all = append(all, urls)
+	}
+	if h.unrepeatable > 0 {
+		all = append(all, evidence.EditCoverage{Kind: evidence.CoverageUnrepeatable, Name: host, Total: h.unrepeatable})
+	}
+	return all
+}

@@ -1,0 +1,62 @@
+package replay
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/restrictive"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Restriction returns the effect of a restrictive header, for the configuration that source
+// identifies. It has no size: the harm is in what clients do next, which no sample shows.
+func Restriction(zoneName string, h *restrictive.Header, source string) evidence.ImpactEffect {
+	return evidence.ImpactEffect{
+		ID: evidence.EffectID(evidence.KindHeader, zoneName, h.Name, source), Kind: evidence.KindHeader, Zone: zoneName, Name: zoneName,
+		Before: "responses", After: "restrictive " + h.Name + ": " + h.Risk, Harmful: true,
+	}
+}
+
+// reportRestrictions reports one effect for each header that becomes restrictive. The rules show
+// that without samples. Samples add the cases in which an origin's header is no longer hidden.
+func (z *zoneRun) reportRestrictions() {
+	if !z.hadVisitors() {
+		return
+	}
+	was, now := z.change.Before, z.change.After
+	for i := range restrictive.Headers {
+		h := &restrictive.Headers[i]
+		restricts := z.restricted[h.Name]
+		var contents []string
+		for _, rule := range rulesSetting(now.Config, h.Name) {
+			contents = append(contents, configuredContent(now.Config, zone.PhaseTransformResponse, &rule))
+			restricts = restricts || tightens(h, rule, rulesSetting(was.Config, h.Name))
+		}
+		if restricts {
+			z.out.Effects = append(z.out.Effects, Restriction(z.change.Name(), h, digest(contents)))
+		}
+	}
+}
+
+// rulesSetting returns the rules that set a response header.
+func rulesSetting(z *zone.Zone, name string) []zone.Rule {
+	return slices.DeleteFunc(slices.Clone(z.Rulesets[zone.PhaseTransformResponse]), func(r zone.Rule) bool {
+		return r.Action != zone.ActionSetHeader || http.CanonicalHeaderKey(r.Parameters.Name) != name
+	})
+}
+
+// tightens reports whether a rule is stricter than the old rules for the same requests. A new
+// computed value may be anything.
+func tightens(h *restrictive.Header, rule zone.Rule, old []zone.Rule) bool {
+	var was zone.Parameters
+	for _, r := range old {
+		if r.Expression == rule.Expression {
+			was = r.Parameters
+		}
+	}
+	if computed := rule.Parameters.ValueExpression; computed != "" {
+		return computed != was.ValueExpression
+	}
+	return h.Tightens([]string{was.Value}, []string{rule.Parameters.Value})
+}

@@ -1,0 +1,186 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// maxCoverageItems limits the items of a report. Its zones get equal parts.
+const maxCoverageItems = 1000
+
+// CoverageDetails says what was checked of the change to one zone.
+type CoverageDetails struct {
+	Nodes int `json:"nodes" doc:"The number of nodes that reported these details."`
+	// Items starts with the gaps. OmittedGaps is set if some of those are beyond the size limit.
+	Items       []EditCoverage `json:"items,omitempty" doc:"What was checked of each edited rule, option and backend, starting with the gaps."`
+	OmittedGaps bool           `json:"omitted_gaps,omitzero" doc:"Whether some gaps are beyond the limit on items."`
+	// Audiences has the page loads and clients of the zone's hosts in Impact.Hosts.
+	Audiences map[string]Audience `json:"audiences,omitempty" doc:"The recent page loads and clients of the busiest hosts."`
+}
+
+func (z *ZoneCoverage) details() *CoverageDetails { return cmp.Or(z.Details, new(CoverageDetails)) }
+
+// EditCoverage says how much of one part of a change replay or the comparison of backends checked.
+type EditCoverage struct {
+	Kind string `json:"kind" doc:"What is counted: edit, signed_in, urls or unrepeatable."`
+	// Name is the rule or option for CoverageEdit, and the host for a backend.
+	Name    string `json:"name,omitempty" doc:"The edited rule or option, or the host whose backend changes."`
+	Checked uint64 `json:"checked" doc:"The samples that matched, or the URLs that were compared."`
+	Total   uint64 `json:"total" doc:"The samples or URLs that were considered."`
+	Reason  string `json:"reason,omitempty" doc:"Why the others were not checked."`
+}
+
+// Values of EditCoverage.Kind.
+const (
+	CoverageEdit         = "edit"         // the request samples that an edited rule or option matches
+	CoverageSignedIn     = "signed_in"    // the request samples that have credentials
+	CoverageURLs         = "urls"         // the URLs of a host, on the node that compared most
+	CoverageUnrepeatable = "unrepeatable" // the samples of a host that no comparison can repeat
+)
+
+// isGap reports whether something was not checked.
+func (c *EditCoverage) isGap() bool {
+	switch c.Kind {
+	case CoverageEdit:
+		return c.Checked == 0
+	case CoverageSignedIn:
+		return c.Checked == 0 && c.Total > 0
+	}
+	return c.Checked < c.Total
+}
+
+// text returns "" if there is nothing to report.
+func (c *EditCoverage) text(zone string) string {
+	samples := plural.Count(int(c.Total), "sample")
+	switch {
+	case c.Kind == CoverageEdit && (c.Reason != "" || c.Total == 0):
+		return fmt.Sprintf("%s: %s was not checked: %s", zone, c.Name, cmp.Or(c.Reason, "no request was sampled"))
+	case c.Kind == CoverageEdit && c.isGap():
+		return fmt.Sprintf("%s: %s matched none of %s", zone, c.Name, samples)
+	case c.Kind == CoverageEdit:
+		return fmt.Sprintf("%s: %s matched %d of %s", zone, c.Name, c.Checked, samples)
+	case c.Kind == CoverageURLs && !c.isGap():
+		return fmt.Sprintf("%s: compared the old and the new backend on %s", c.Name, plural.Count(int(c.Total), "URL"))
+	case !c.isGap():
+		return ""
+	case c.Kind == CoverageSignedIn:
+		return fmt.Sprintf("%s: no signed-in request is among the %s", zone, samples)
+	case c.Kind == CoverageURLs:
+		left := c.Total - c.Checked
+		return fmt.Sprintf("%s: %d of %s %s not compared: %s", c.Name, left, plural.Count(int(c.Total), "URL"), wasOrWere(left), c.Reason)
+	case c.Kind == CoverageUnrepeatable && c.Total == 1:
+		return c.Name + ": 1 sampled write or signed-in request was not compared"
+	case c.Kind == CoverageUnrepeatable:
+		return fmt.Sprintf("%s: %d sampled writes and signed-in requests were not compared", c.Name, c.Total)
+	}
+	// Nodes are upgraded first, and may report further kinds.
+	return fmt.Sprintf("%s: checked %d of %d for %s %s", zone, c.Checked, c.Total, c.Kind, c.Name)
+}
+
+func wasOrWere(n uint64) string {
+	if n == 1 {
+		return "was"
+	}
+	return "were"
+}
+
+// Unchecked describes what a replay did not check, one item in each line.
+func Unchecked(i *Impact) (lines []string) {
+	silent := 0
+	for _, z := range i.Zones {
+		silent = max(silent, i.Nodes-z.details().Nodes)
+		if z.details().OmittedGaps {
+			lines = append(lines, z.Zone+": the list of what was not checked is incomplete; publish fewer edits at a time")
+		}
+	}
+	if silent > 0 {
+		lines = append(lines, fmt.Sprintf("what was not checked is unknown for %s, which may run an older version", plural.Count(silent, "node")))
+	}
+	if len(i.Zones) == MaxEffects {
+		lines = append(lines, fmt.Sprintf("what was not checked is listed for only %d zones", MaxEffects))
+	}
+	return append(lines, coverageLines(i, true)...)
+}
+
+// Checked describes the edits and backends that a replay did check.
+func Checked(i *Impact) []string { return coverageLines(i, false) }
+
+func coverageLines(i *Impact, gaps bool) (lines []string) {
+	for _, z := range i.Zones {
+		for _, c := range z.details().Items {
+			if text := c.text(z.Zone); text != "" && c.isGap() == gaps {
+				lines = append(lines, text)
+			}
+		}
+	}
+	return lines
+}
+
+// UncheckedSummary is like Unchecked, but returns the first few items in one line.
+func UncheckedSummary(i *Impact) string { return firstFew(Unchecked(i)) }
+
+// MayHaveUncheckedEdit reports whether a zone has an edit that no sample matched, or whether the
+// result does not rule that out.
+func MayHaveUncheckedEdit(i *Impact, zone string) bool {
+	at := slices.IndexFunc(i.Zones, func(z ZoneCoverage) bool { return z.Zone == zone })
+	if at < 0 {
+		return true
+	}
+	d := i.Zones[at].details()
+	return d.Nodes == 0 || d.OmittedGaps || slices.ContainsFunc(d.Items, func(c EditCoverage) bool { return c.Kind == CoverageEdit && c.isGap() })
+}
+
+// addDetails adds part, which may be nil, without sharing its memory.
+func (z *ZoneCoverage) addDetails(part *CoverageDetails) {
+	if part == nil {
+		return
+	}
+	if z.Details == nil {
+		z.Details = &CoverageDetails{Audiences: map[string]Audience{}}
+	}
+	sum := z.Details
+	sum.Nodes += part.Nodes
+	sum.OmittedGaps = sum.OmittedGaps || part.OmittedGaps
+	for host, audience := range part.Audiences {
+		sum.Audiences[host] = sum.Audiences[host].plus(audience)
+	}
+	index := map[[2]string]int{}
+	for at, c := range sum.Items {
+		index[[2]string{c.Kind, c.Name}] = at
+	}
+	for _, c := range part.Items {
+		if at, known := index[[2]string{c.Kind, c.Name}]; known {
+			sum.Items[at].add(c)
+		} else {
+			sum.Items = append(sum.Items, c)
+		}
+	}
+}
+
+func (c *EditCoverage) add(other EditCoverage) {
+	if c.Kind != CoverageURLs {
+		c.Checked, c.Total = c.Checked+other.Checked, c.Total+other.Total
+		return
+	}
+	// Nodes compare mostly the same URLs, so a sum would count them twice.
+	if cmp.Or(cmp.Compare(other.Checked, c.Checked), cmp.Compare(other.Total, c.Total)) > 0 {
+		*c = other
+	}
+}
+
+// finishCoverage puts the gaps first, and applies the size limits.
+func (i *Impact) finishCoverage() {
+	for _, z := range i.Zones {
+		d, share := z.details(), maxCoverageItems/len(i.Zones)
+		slices.SortStableFunc(d.Items, func(a, b EditCoverage) int { return trueFirst(a.isGap(), b.isGap()) })
+		if len(d.Items) > share && d.Items[share].isGap() {
+			d.OmittedGaps = true
+		}
+		d.Items = limit(d.Items, share)
+		maps.DeleteFunc(d.Audiences, func(host string, _ Audience) bool { return i.Hosts[host] == 0 })
+	}
+}
