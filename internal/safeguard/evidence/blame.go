@@ -60,16 +60,31 @@ type Blame struct {
 	// can have caused, and that hit a client who would otherwise have succeeded.
 	Examined uint64       `json:"examined,omitzero"`
 	Clients  ClientCounts `json:"clients,omitzero"`
+	// Crowded counts the failures in Clients whose address all of a host's visitors share. Nodes spread
+	// them over the buckets.
+	Crowded uint64 `json:"crowded,omitzero"`
+}
+
+// minCrowded is the number of Crowded failures from which they are evidence.
+const minCrowded = 2
+
+// evidence is like b.Clients.Weigh, but a shared address has no heaviest client to leave out.
+func (b *Blame) evidence() (all, kept uint64) {
+	all, kept = b.Clients.Weigh()
+	if b.Crowded >= minCrowded {
+		kept = max(kept, min(b.Crowded, all))
+	}
+	return all, kept
 }
 
 func (b *Blame) combine(o *Blame, op func(a, b uint64) uint64) {
-	b.Examined = op(b.Examined, o.Examined)
+	b.Examined, b.Crowded = op(b.Examined, o.Examined), op(b.Crowded, o.Crowded)
 	b.Clients.combine(&o.Clients, op)
 }
 
 // weigh replaces the examined failures in p with those that are evidence.
 func (b *Blame) weigh(p verdict.Proportion) verdict.Proportion {
-	all, kept := b.Clients.Weigh()
+	all, kept := b.evidence()
 	return verdict.Proportion{Failed: minus(p.Failed, b.Examined) + kept, Total: minus(p.Total, all-kept)}
 }
 

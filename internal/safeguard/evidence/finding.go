@@ -126,6 +126,6 @@ func (a *assessor) confirm(f *HealthFinding, c course, lasts bool) {
 
 // fromOlderNodes reports whether most of the failures come from nodes that report no Trend.
 func fromOlderNodes(failed uint64, b *Blame) bool {
-	_, kept := b.Clients.Weigh()
+	_, kept := b.evidence()
 	return failed > 2*kept
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
@@ -190,16 +191,17 @@ func denies(status int) bool {
 func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.Duration, at time.Time) *outcome {
 	w, s := &z.witnesses, &r.subject
 	o := &outcome{began: r.start, bucket: bucketOf(s.client), group: s.group()}
-	// Only a trial does without the rules that keep one client from undoing a change. It lasts for seconds.
-	crowd := r.provisional && z.ledgerOf(r.counts.name).visitors.isCrowd(s.client)
-	if crowd {
+	// For a shared address, the rules that keep one client from undoing a change would discard everything.
+	// A trial lasts for seconds, and does without them. A bake does only for what it can verify.
+	o.crowded = z.ledgerOf(r.counts.name).visitors.isCrowd(s.client) && (r.provisional || z.canVerify(r, status))
+	if o.crowded {
 		o.bucket = r.serial % evidence.ClientBuckets
 	}
 	if c == succeeded && stepsReached(waited) < 2 {
 		return o
 	}
 	t, flooded := w.of(s), w.flooded(at)
-	if crowd {
+	if o.crowded {
 		t, flooded = t.ofCrowd(), false
 	}
 	add := func(key string, witnessed bool) {
@@ -237,6 +239,16 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 		o.packed = repeatable(r.original).pack()
 	}
 	return o
+}
+
+// canVerify reports whether repeating a request with the previous view shows that the change has made it
+// fail. That holds for a missing page, but not for a failure that a flood can cause.
+func (z *ZoneWatch) canVerify(r *watchedRequest, status int) bool {
+	mayRepeat := func(version *edge.Zone) bool {
+		return version != nil && !version.Config.Settings.NoCompare && !version.Config.Settings.NoReplay
+	}
+	isMissing := classOf(status, r.local) == notFound
+	return isMissing && r.subject.reads() && anonymous(r.original) && mayRepeat(z.Before) && mayRepeat(z.After)
 }
 
 // anonymous reports whether r, which may be nil, has neither credentials nor a body.

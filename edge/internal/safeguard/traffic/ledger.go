@@ -50,6 +50,7 @@ type outcome struct {
 	began     time.Time
 	handshake bool
 	bucket    uint8
+	crowded   bool // bucket stands for the request, because many visitors share its address
 	failures  []failure
 	group     string
 	example   string // the method and path, if a failure is blamed
@@ -74,6 +75,9 @@ func (l *ledger) add(o *outcome) {
 		}
 		if e.Clients.Count(o.bucket); f.returning {
 			e.returning.Count(o.bucket)
+		}
+		if o.crowded {
+			e.Crowded++
 		}
 		e.example = o.example
 		if o.packed != "" {

@@ -21,12 +21,20 @@ func oneEditor(d *drill) {
 	}})
 }
 
+// loseProductsLater moves the site to an origin whose product pages start to fail after its trial.
+func loseProductsLater(code int) step {
+	return func(d *drill) {
+		moveTo("default", shop.from(time.Now().Add(time.Minute), shop.except(" /products/", status(code))))(d)
+	}
+}
+
 // unforeseen lists harmful changes that replay cannot judge, or whose failures come from too few
 // clients for a rollback.
 var unforeseen = []drillCase{
 	{name: "one address: origin returns 404 except for /", quiet: true, before: behindTunnel, change: moveTo("default", shop.except(" /.", status(404)))},
 	{name: "one address: origin fails a quarter of pages", quiet: true, before: behindTunnel, change: moveTo("default", shop.except(" /.", shop.failing(0.25)))},
-	{name: "one address: origin fails later", quiet: true, before: behindTunnel, change: failLater, named: true},
+	{name: "one address: products fail later", quiet: true, before: behindTunnel, change: loseProductsLater(500), named: true},
+	{name: "one address: products go missing later", quiet: true, before: behindTunnel, change: loseProductsLater(404)},
 	{name: "one editor: writes get 413", quiet: true, before: oneEditor, change: moveTo("default", shop.except("^POST ", status(413))), named: true},
 }
 
