@@ -42,7 +42,7 @@ func (p *plan) addChecks() {
 func (p *plan) judgeCheck(c *urlCase, now *fetched) (found *harm, judged bool) {
 	check := p.change.After.Config.Settings.Checks[c.check]
 	problem := func(f *fetched) string {
-		statusMatches := f.Status == check.Status || check.Status == 0 && f.Status/100 == 2
+		statusMatches := f.Status == check.Status || (check.Status == 0 && f.Status/100 == 2)
 		if f.hung || !statusMatches {
 			return f.String()
 		}
@@ -53,12 +53,12 @@ func (p *plan) judgeCheck(c *urlCase, now *fetched) (found *harm, judged bool) {
 	}
 	failure := problem(now)
 	// A rule may admit only the node's own address, and a slow body may have the text further on.
-	unclear := now.Local || now.Status/100 == 2 && !now.Complete && len(now.Body) < traffic.MaxReplyBody
+	cutShort := now.Status/100 == 2 && !now.Complete && len(now.Body) < traffic.MaxReplyBody
 	failedBefore := p.change.Before.Config.Settings.Checks[c.check] == check && slices.ContainsFunc(c.old, func(f *fetched) bool { return problem(f) != "" })
 	switch {
 	case failure == "":
 		return nil, true
-	case unclear, failedBefore:
+	case now.Local, cutShort, failedBefore:
 		return nil, false
 	}
 	return &harm{harmCheck + c.check, "check " + c.check, "fails with " + failure}, true

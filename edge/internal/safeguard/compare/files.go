@@ -44,7 +44,10 @@ func (p *plan) lostAllReferences(file *urlCase) (lost bool) {
 		if served && slices.ContainsFunc(c.now, refers) {
 			return false
 		}
-		lost = lost || (served || c.gap == gapRetired) && slices.ContainsFunc(c.old, refers)
+		replaced := served || c.gap == gapRetired
+		if replaced && slices.ContainsFunc(c.old, refers) {
+			lost = true
+		}
 	}
 	return lost
 }

@@ -92,7 +92,9 @@ func (p *plan) build(ctx context.Context) {
 		if route := p.routeOf(&r); route != nil {
 			g, v := p.group(route), &visit{r, traffic.ClientOf(route.before.Request.Client), &s}
 			g.samples = append(g.samples, v)
-			g.splitsSessions = g.splitsSessions || route.splitsSessions() && v.usesCookies()
+			if route.splitsSessions() && v.usesCookies() {
+				g.splitsSessions = true
+			}
 			g.volume += s.Volume
 		}
 	}

@@ -83,7 +83,8 @@ func (p *plan) run(ctx context.Context) {
 	}
 	slots, late := make(chan struct{}, concurrent), time.Now().Add(max(startWithin, slowest*3/2))
 	for i, c := range p.cases[:p.urls] {
-		if slots <- struct{}{}; i >= concurrent && !time.Now().Before(late) {
+		slots <- struct{}{}
+		if i >= concurrent && !time.Now().Before(late) {
 			break
 		}
 		running.Go(func() {

@@ -20,7 +20,8 @@ func (r *route) splitsSessions() bool {
 
 // usesCookies reports whether a sample may belong to a session.
 func (v *visit) usesCookies() bool {
-	return v.Header["Cookie"] != nil && traffic.SignedIn(v.sample) || v.sample.Response().Header["Set-Cookie"] != nil
+	sendsSession := v.Header["Cookie"] != nil && traffic.SignedIn(v.sample)
+	return sendsSession || v.sample.Response().Header["Set-Cookie"] != nil
 }
 
 // addSessions warns of sessions that may be lost. That is not marked harmful: only a request with a

@@ -116,7 +116,7 @@ func (c *editCounts) addRules(was, now *zone.Zone) {
 				if v.Exemplar && phase == zone.PhaseRatelimit {
 					return false // it shows no rate
 				}
-				return added && slices.ContainsFunc(after.matched, isRule) || removed && slices.ContainsFunc(before.matched, isRule)
+				return (added && slices.ContainsFunc(after.matched, isRule)) || (removed && slices.ContainsFunc(before.matched, isRule))
 			})
 		}
 	}
@@ -158,7 +158,7 @@ func (c *editCounts) addBackends(was, now *zone.Zone) {
 			}
 			pools, _ := after.Pools(after.zone, v.request.Host)
 			authenticates := slices.ContainsFunc(after.Auth, func(r *rules.Rule) bool { return r.Parameters.Pool == name })
-			return authenticates || after.ReachesOrigin() && slices.Contains(pools, name)
+			return authenticates || (after.ReachesOrigin() && slices.Contains(pools, name))
 		})
 	}
 	for _, name := range editedKeys(was.Functions, now.Functions) {
@@ -176,7 +176,7 @@ func (c *editCounts) addSite(host string, was, now zone.LoadBalancer) {
 		}
 		c.add(name, func(v *exchange, before, after *outcome) bool {
 			r := &v.request
-			onSite := r.Host == host || wildcard && strings.HasSuffix(r.Host, parent)
+			onSite := r.Host == host || (wildcard && strings.HasSuffix(r.Host, parent))
 			return onSite && sites.Under(r.Path, prefix) && matches(v, before, after)
 		})
 	}

@@ -3,6 +3,7 @@ package traffic
 import (
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
@@ -116,7 +117,7 @@ func redactText(text string) string {
 }
 
 func inWord(c rune) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_'
+	return unicode.IsLetter(c) || unicode.IsDigit(c) || c == '-' || c == '_'
 }
 
 func looksGenerated(word string) bool {
@@ -126,7 +127,7 @@ func looksGenerated(word string) bool {
 	}
 	unusual := 0
 	for _, c := range word {
-		if 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' {
+		if unicode.IsUpper(c) || unicode.IsDigit(c) {
 			unusual++
 		}
 	}

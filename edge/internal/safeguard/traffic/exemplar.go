@@ -122,7 +122,8 @@ func (all *exemplars) rival(e *exemplar) (index int, wanted bool) {
 	index = -1
 	for i := range all.items {
 		other := &all.items[i]
-		if other.kind != e.kind || i == largest && other.body > e.body {
+		keepsLargest := i == largest && other.body > e.body
+		if other.kind != e.kind || keepsLargest {
 			continue
 		}
 		if other.path == e.path {
@@ -140,7 +141,10 @@ func (all *exemplars) rival(e *exemplar) (index int, wanted bool) {
 }
 
 func (e *exemplar) yieldsTo(next *exemplar) bool {
-	return e.rarity < next.rarity || e.rarity == next.rarity && time.Duration(next.at-e.at) >= exemplarTenure
+	if e.rarity != next.rarity {
+		return e.rarity < next.rarity
+	}
+	return time.Duration(next.at-e.at) >= exemplarTenure
 }
 
 // leastRare returns the index of the oldest exemplar with the lowest rarity, or -1.
@@ -157,8 +161,8 @@ func (all *exemplars) leastRare() int {
 // chargeExemplar takes the memory for another exemplar, if the zone may have it. The first need not
 // fit the zone's share.
 func (r *Recorder) chargeExemplar(all *exemplars, size int64) bool {
-	fits := len(all.items) == 0 || len(all.items) < maxZoneExemplars && all.bytes+size <= r.exemplarShare(all.owner)
-	return fits && r.exemplarBytes.Take(all.owner, size)
+	fits := len(all.items) < maxZoneExemplars && all.bytes+size <= r.exemplarShare(all.owner)
+	return (fits || len(all.items) == 0) && r.exemplarBytes.Take(all.owner, size)
 }
 
 // exemplarShare divides the memory equally between workspaces, and then between their zones. It

@@ -162,7 +162,8 @@ func (r *Recorder) evict(s *zoneState, res *reservoir) {
 	largest := res.items[0].stratum
 	for i := range res.items {
 		stratum := res.items[i].stratum
-		if sizes[stratum]++; sizes[stratum] > sizes[largest] {
+		sizes[stratum]++
+		if sizes[stratum] > sizes[largest] {
 			largest = stratum
 		}
 	}
