@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"golang.org/x/net/html"
+	"golang.org/x/sync/errgroup"
 )
 
 const browserAgent = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
@@ -153,27 +154,32 @@ func (b *browser) show(p *page, text string) (err error) {
 		return err
 	}
 	b.page = p
-	// A browser requests the remaining files even if one fails.
+	// Like a browser, load six files at a time, and continue after a failure.
+	var files errgroup.Group
+	files.SetLimit(6)
 	for node := range p.root.Descendants() {
-		err = cmp.Or(err, b.loadFile(node))
+		if destination, reference := fileOf(node); reference != "" {
+			files.Go(func() error { return b.loadFile(destination, reference) })
+		}
 	}
-	return err
+	return files.Wait()
 }
 
-// loadFile loads the style sheet, script or image that an element refers to, if the site hosts it.
-func (b *browser) loadFile(node *html.Node) error {
-	var destination, reference string
+// fileOf returns the style sheet, script or image that an element refers to, if any.
+func fileOf(node *html.Node) (destination, reference string) {
 	switch {
 	case isElement(node, "link") && attribute(node, "rel") == "stylesheet":
-		destination, reference = "style", attribute(node, "href")
+		return "style", attribute(node, "href")
 	case isElement(node, "script"):
-		destination, reference = "script", attribute(node, "src")
+		return "script", attribute(node, "src")
 	case isElement(node, "img"):
-		destination, reference = "image", attribute(node, "src")
+		return "image", attribute(node, "src")
 	}
-	if reference == "" {
-		return nil
-	}
+	return "", ""
+}
+
+// loadFile loads a file of the open page, unless it is cached or belongs to another host.
+func (b *browser) loadFile(destination, reference string) error {
 	target, err := b.page.url.Parse(reference)
 	if err != nil || target.Host != siteHost {
 		return err

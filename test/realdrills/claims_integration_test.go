@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
@@ -22,11 +23,8 @@ func claimsOf(applied *api.ApplyResult) claims {
 	var c claims
 	impact := applied.Plan.Impact
 	c.noEffect = len(impact.Effects) == 0
-	for _, zone := range impact.Zones {
-		if zone.Samples == 0 {
-			c.unchecked = append(c.unchecked, "no samples of "+zone.Zone)
-		}
-	}
+	// Without --json, gdn apply prints these lines from the same fields.
+	c.unchecked = evidence.Unchecked(impact)
 	if r := applied.Rollout; r != nil && r.Evidence != nil && r.Evidence.Trial != nil {
 		c.trial = r.Evidence.Trial.Verdict
 	}

@@ -24,8 +24,7 @@ var unguarded = flag.Bool("drills.unguarded", false,
 	"check the cases: publish without safeguards, and require that exactly the harmful changes fail visits")
 
 const (
-	// warmUp lets every editor do each of the four tasks.
-	warmUp = 4*editorPause + 2*time.Second
+	warmUp = 50 * time.Second
 	// absence is the time between the last visit of earlier editors and the change.
 	absence = 30 * time.Second
 	// round is long enough for the editors to do each of their tasks.
@@ -33,8 +32,10 @@ const (
 
 	// nameWithin is the time after the third failed visit in which gdn status must name the change.
 	nameWithin = 60 * time.Second
-	// patience limits the wait for a third failed visit, and then for a late warning or rollback.
+	// patience is the time after the third failed visit in which a rollback or a late warning is seen.
 	patience = 90 * time.Second
+	// harmWithin limits the wait for the third failed visit.
+	harmWithin = 3 * time.Minute
 	// ordinaryWatch is how long an ordinary change is observed after its publication.
 	ordinaryWatch = 60 * time.Second
 	statusPause   = 4 * time.Second
@@ -127,6 +128,10 @@ func (d *drill) checkCase() {
 
 func (d *drill) run() {
 	d.pause(warmUp)
+	// On a busy machine, editors need longer. The case would then differ from its description.
+	for d.editors != neverSeen && d.traffic.practised.Load() < editorCount {
+		d.pause(time.Second)
+	}
 	if d.editors == earlier {
 		d.traffic.editing.Store(false)
 		d.pause(absence)
@@ -163,7 +168,7 @@ func (d *drill) apply() *api.ApplyResult {
 		}](d.t, out.stderr)
 		d.reason = failure.Error
 		switch failure.Code {
-		case "consent_required", "rollout_aborted":
+		case "consent_required", "harmful", "rollout_aborted":
 			d.outcome = refused
 		case "rollout_reverted":
 			d.outcome = reverted
@@ -214,7 +219,7 @@ func (d *drill) watch(applied *api.ApplyResult) {
 		}
 		_, failed := d.traffic.since(d.changed)
 		if len(failed) < 3 {
-			deadline = live.Add(patience)
+			deadline = live.Add(harmWithin)
 			continue
 		}
 		thirdFailure = failed[2].ended

@@ -60,6 +60,8 @@ type traffic struct {
 	oneAddress bool
 	// editing says whether the editors are at work.
 	editing atomic.Bool
+	// practised counts the editors who have attempted each of their tasks.
+	practised atomic.Int32
 
 	ctx     context.Context
 	running sync.WaitGroup
@@ -225,5 +227,8 @@ func (tr *traffic) sendEditor(index int, e editor, b *browser) {
 		// After a failure, a person tries again from the start.
 		signedIn = err == nil
 		next++
+		if next == index+len(tasks) {
+			tr.practised.Add(1)
+		}
 	}
 }
