@@ -47,9 +47,7 @@ func (z *zoneRun) history() *history {
 	for i := range z.sampled {
 		v := newExchange(z.Before, &z.sampled[i])
 		h.visits = append(h.visits, v)
-		// Without its credentials, an exemplar would pass for another user who gets the same page.
-		unknownUser := v.Exemplar && v.user != ""
-		if v.request.Method == http.MethodGet && v.response.Status != 0 && !unknownUser {
+		if v.request.Method == http.MethodGet && v.response.Status != 0 {
 			h.index(v)
 		}
 	}

@@ -225,7 +225,8 @@ func (r *Recorder) dropExemplars(s *zoneState) {
 }
 
 // exemplarSamples returns the exemplars that add something to the recent requests, oldest first. A
-// recent success of the same kind and path is better evidence, unless its body is smaller.
+// recent success of the same kind and path is better evidence, unless its body is smaller. Replay
+// would also take the two for different users who get the same page.
 func exemplarSamples(kept []exemplar, recent []item) (samples []Sample) {
 	if len(kept) == 0 {
 		return nil

@@ -102,11 +102,9 @@ var harmful = []drillCase{
 		before: moveTo("default", slow(shop)), change: moveTo("default", slow(shop.except(" /(products|blog)/", status(404)))),
 	},
 	{
-		name: "move to an origin that fails a zone check", shows: "check company",
-		before: settings("checks.company=" + wwwURL + "/company 200 Page /about"), change: moveTo("default", shop.except(" /company", status(404))),
-		meanwhile: func(d *drill) {
-			d.invite(audience{"applicants", 0.2, func(v *visit) { v.open(wwwURL+"/company", "Page /about") }})
-		}, unnoticed: true,
+		name: "move to an origin that fails a zone check", shows: "check company", unnoticed: true,
+		before: settings("checks.company=" + wwwURL + "/company 200 Page /about"),
+		change: all(moveTo("default", shop.except(" /company", status(404))), inviteApplicants),
 	},
 	{name: "move to an origin that hangs on search", change: moveTo("default", shop.except(" /search", shop.slowerBy(time.Minute)))},
 	{name: "move to an origin that is 3 s slower", change: moveTo("default", shop.slowerBy(3*time.Second))},

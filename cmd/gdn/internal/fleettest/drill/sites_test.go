@@ -61,3 +61,8 @@ func (app application) sending(name, value string) application {
 		app(w, r, random)
 	}
 }
+
+// inviteApplicants sends visitors to a page that the samples lack.
+func inviteApplicants(d *drill) {
+	d.invite(audience{"applicants", 0.2, func(v *visit) { v.open(wwwURL+"/company", heading("Page /about")) }})
+}
