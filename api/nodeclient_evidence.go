@@ -32,14 +32,26 @@ func (n *NodeClient) TrialTerms(ctx context.Context, rollout string) (terms evid
 // nodeTerms is the response to a node's request for its terms.
 type nodeTerms struct {
 	evidence.TrialTerms
-	CompareURLs int `json:"compare_urls,omitzero"`
+	CompareURLs int  `json:"compare_urls,omitzero"`
+	Limited     bool `json:"limited,omitzero"`
+}
+
+func (n *NodeClient) nodeTerms(ctx context.Context, id string) (terms nodeTerms, err error) {
+	err = n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: evidencePath + "/" + url.PathEscape(id)}, &terms)
+	return terms, err
+}
+
+// TrialIsLimited reports whether the control plane ends the trial of a rollout in a limited time. The
+// node should then report the probes that have not passed as findings, instead of waiting for them.
+func (n *NodeClient) TrialIsLimited(ctx context.Context, rollout string) (bool, error) {
+	terms, err := n.nodeTerms(ctx, rollout)
+	return terms.Limited, err
 }
 
 // CompareBudget returns the number of URLs that this node may request from both the old and the new
 // backends of a rollout or preview. It is 0 if the control plane is too old to set one.
 func (n *NodeClient) CompareBudget(ctx context.Context, id string) (int, error) {
-	var terms nodeTerms
-	err := n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: evidencePath + "/" + url.PathEscape(id)}, &terms)
+	terms, err := n.nodeTerms(ctx, id)
 	return terms.CompareURLs, err
 }
 

@@ -24,8 +24,8 @@ func (h *Handler) evidenceRoutes() []*route {
 		read(route{
 			pattern: evidencePath + "/{id}", access: forNodes, summary: "Return how this node should evaluate a rollout",
 		}, func(c *call) (nodeTerms, error) {
-			terms, urls, err := h.plane.Rollout().Evidence.TermsAndBudget(c.r.Context(), c.principal, c.param("id"))
-			return nodeTerms{terms, urls}, err
+			terms, err := h.plane.Rollout().Evidence.NodeTerms(c.r.Context(), c.principal, c.param("id"))
+			return nodeTerms(terms), err
 		}),
 		{
 			method: http.MethodPut, pattern: evidencePath + "/{id}", access: forNodes, status: http.StatusOK,

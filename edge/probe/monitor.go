@@ -35,10 +35,6 @@ type (
 // NewTraffic returns an empty Traffic that reads the time from now.
 func NewTraffic(now func() time.Time) *Traffic { return traffic.NewRecorder(now) }
 
-// CollectRegressions adds to a node's report of problems the requests that used to succeed, and that
-// fail since a change.
-func CollectRegressions(t *Traffic, report *problem.Report) { traffic.CollectRegressions(t, report) }
-
 // Collector pools the evidence of all nodes. api.NodeClient implements it.
 type Collector interface {
 	// TrialTerms returns the terms of a rollout.
@@ -55,10 +51,14 @@ type MonitorConfig struct {
 	// CompareBudget returns the number of URLs that the node may request from both the old and the
 	// new backends of a rollout or preview. If it is nil, the node compares none.
 	CompareBudget func(ctx context.Context, id string) (int, error)
+	// TrialIsLimited, if not nil, reports whether the control plane limits the time of a trial.
+	TrialIsLimited func(ctx context.Context, rollout string) (bool, error)
 	// Load, if not nil, returns the CPU time that the process has used, and the number of requests
 	// and queries that it has served.
 	Load   func() (cpu time.Duration, served uint64)
 	Logger *slog.Logger
+	// Problems, if not nil, learns of the requests that used to succeed, and that fail since a change.
+	Problems *problem.Board
 }
 
 // Rollout describes the rollout that a node votes on.
@@ -96,6 +96,7 @@ func NewMonitor(c MonitorConfig) *Monitor {
 	m := &Monitor{c: c, client: newClient(c.Config), start: make(chan *session), slots: make(chan struct{}, atOnce)}
 	m.c.Now, m.c.Logger = m.client.c.Now, cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	m.client.origin.timeout = proxyTimeout
+	c.Problems.SetSource(func(r *problem.Report) { traffic.CollectRegressions(c.Traffic, r) })
 	return m
 }
 
@@ -215,6 +216,15 @@ func (m *Monitor) Vote(ctx context.Context, ro Rollout, candidate *edge.View) er
 	}
 	if refusal != nil || ro.Window == 0 {
 		return refusal
+	}
+	if m.c.TrialIsLimited != nil && !s.alone && !s.terms.Replay {
+		err := retry(ctx, func(ctx context.Context) (err error) {
+			s.limited, err = m.c.TrialIsLimited(ctx, ro.ID)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("read the terms of the rollout: %w", err)
+		}
 	}
 	return m.begin(ctx, s, live, candidate)
 }

@@ -30,8 +30,7 @@ const (
 	// baselineTimeout limits how long probing the old configuration delays a vote.
 	baselineTimeout = 2 * time.Second
 	retryInterval   = 200 * time.Millisecond
-	// hangTime is how long a front page that met baselineTimeout may take in a limited trial. It is
-	// shorter than the shortest default stage.
+	// hangTime is how long a front page that met baselineTimeout may take in a limited trial.
 	hangTime = 3 * time.Second
 	// bakeRetry replaces retryInterval in a bake, where failures must last for evidence.Persistence.
 	bakeRetry = 2 * time.Second
@@ -373,7 +372,7 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 	var failing []evidence.HealthFinding
 	for _, p := range s.probes {
 		warning := p.onlyWarns && p.err != nil
-		unsettled := s.terms.LimitMS > 0 && !p.passed && s.watch.Phase() == traffic.OnTrial
+		unsettled := s.limited && !p.passed && s.watch.Phase() == traffic.OnTrial
 		if unsettled && p.err == nil {
 			failing = append(failing, p.unanswered(s.m.c.Now().Sub(s.switchedAt)))
 			continue

@@ -22,6 +22,7 @@ type session struct {
 	// counts.
 	alone      bool
 	direct     bool // the change is published without a rollout
+	limited    bool // the trial has a time limit
 	watch      *traffic.Watch
 	impact     *Impact
 	frontPages []evidence.ImpactEffect
@@ -293,7 +294,7 @@ func (s *session) status() Status {
 			case p.passed || slices.Contains(s.terms.Excused, p.host):
 				passed++
 			case p.err != nil && p.onlyWarns:
-			case s.terms.LimitMS > 0: // the control plane decides how long to wait for it
+			case s.limited: // the control plane decides how long to wait for it
 			case p.err != nil:
 				pending = append(pending, p.err.Error())
 			default:

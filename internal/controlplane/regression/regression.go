@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -184,9 +185,8 @@ func (s *Regressions) announce(ctx context.Context, zoneID string, f *finding) e
 		return nil
 	}
 	e := rollout.RolloutEvent{ID: id, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
-		Rollout: suspect.Rollout, Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,
+		Rollout: barrier.RolloutID(suspect.ID), Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,
 		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: problem.FailingAfterChange, Reason: f.text(),
-		Zone: suspect.Zone.String(), Change: suspect.ID, Undo: undoCommand(suspect),
 	}}
 	if err := s.events.QueueEvent(ctx, e); err != nil {
 		return err

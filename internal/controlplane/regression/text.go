@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 )
 
 // statusAbandoned is the status of a request whose client left before the response.
@@ -31,7 +29,7 @@ func (f *finding) text() string {
 	if len(others) > 0 {
 		fmt.Fprintf(&b, ", but %s can be the cause too", strings.Join(others, " or "))
 	}
-	fmt.Fprintf(&b, "; to undo it: %s", undoCommand(f.suspects[0]))
+	fmt.Fprintf(&b, "; to undo it: gdn undo %s", f.suspects[0].ID)
 	return b.String()
 }
 
@@ -46,5 +44,3 @@ func (f *finding) outcome() string {
 	}
 	return fmt.Sprintf("have been refused with %d by %s", f.Status, f.Cause)
 }
-
-func undoCommand(e *timeline.Entry) string { return "gdn undo " + e.ID }

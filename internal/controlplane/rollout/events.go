@@ -31,10 +31,6 @@ type RolloutOutcome struct {
 	ProposedBy  string            `json:"proposed_by"`
 	ReasonCode  string            `json:"reason_code,omitempty"`
 	Reason      string            `json:"reason,omitempty"`
-	// These are set for a change after which requests fail. Undo is the command that undoes it.
-	Zone   string `json:"zone,omitempty"`
-	Change string `json:"change,omitempty"`
-	Undo   string `json:"undo,omitempty"`
 }
 
 // EventStore queues events until they are delivered. The store must queue Decision.Event and

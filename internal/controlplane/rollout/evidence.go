@@ -100,10 +100,7 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 	}
 	o := &Observation{
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
-		Terms: TrialTerms{
-			Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback,
-			BakeMS: row.Trial.BakeTime().Milliseconds(), LimitMS: h.limit.Milliseconds(),
-		},
+		Terms:              TrialTerms{Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
 		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.Safe, Rollback: rollback,
 	}
 	for _, m := range h.roster.Members {
@@ -121,22 +118,29 @@ func (e *Evidence) NoteReplay(ctx context.Context, id barrier.RolloutID, impact 
 // Terms returns a node's terms for a rollout or preview. Done is set if it needs no report from
 // that node.
 func (e *Evidence) Terms(ctx context.Context, p model.Principal, id string) (TrialTerms, error) {
-	terms, _, err := e.TermsAndBudget(ctx, p, id)
-	return terms, err
+	terms, err := e.NodeTerms(ctx, p, id)
+	return terms.TrialTerms, err
 }
 
-// TermsAndBudget is like Terms, and also returns the number of URLs that the node may compare.
-func (e *Evidence) TermsAndBudget(ctx context.Context, p model.Principal, id string) (TrialTerms, int, error) {
+// NodeTerms holds the terms that a node needs only once.
+type NodeTerms struct {
+	TrialTerms
+	CompareURLs int  // the number of URLs that the node may compare
+	Limited     bool // the trial has a time limit
+}
+
+// NodeTerms is like Terms, with the rest of the node's terms.
+func (e *Evidence) NodeTerms(ctx context.Context, p model.Principal, id string) (NodeTerms, error) {
 	if err := model.RequireNode(p); err != nil {
-		return TrialTerms{}, 0, err
+		return NodeTerms{}, err
 	}
 	o, err := e.store.Observation(ctx, id)
 	// ErrNoRoute reaches the node, which then takes part without reports.
 	gone := errors.Is(err, model.ErrNotFound) && !errors.Is(err, model.ErrNoRoute)
 	if gone || err == nil && (!o.Open || !slices.Contains(o.Nodes, p.NodeID)) {
-		return TrialTerms{Done: true}, 0, nil
+		return NodeTerms{TrialTerms: TrialTerms{Done: true}}, nil
 	}
-	return o.Terms, o.compareBudget(p.NodeID), err
+	return NodeTerms{o.Terms, o.compareBudget(p.NodeID), o.isLimited()}, err
 }
 
 // Report stores a node's evidence and returns its terms.

@@ -20,36 +20,35 @@ const (
 	// safeLimit runs from the proposal. With the replay before it, a safe change holds up others for
 	// at most 20 s.
 	safeLimit = 15 * time.Second
-	// shortSoak replaces safeSoak if there are safeLimitStages stages, so that they fit into safeLimit.
-	shortSoak       = 3500 * time.Millisecond
-	safeLimitStages = 3
+	// shortSoak replaces safeSoak if there are shortStages stages, so that they fit into safeLimit.
+	shortSoak   = 3 * time.Second
+	shortStages = 3
 	// decisionDelay allows for the last reports and for the coordinator.
 	decisionDelay = 2 * time.Second
 	// switchDelay is how long a stage usually takes to start.
 	switchDelay = time.Second
 )
 
-// limitTrial sets the time limit of a safe trial. defaultSoak means that no operator has chosen its soak.
-func (h *Method) limitTrial(defaultSoak bool) {
-	stages := max(len(h.stages), 1)
-	switch {
-	case h.ConfirmWindow == 0:
-	case h.Policy.RevertsInconclusive(): // the operator wants to wait for evidence
-	case defaultSoak && stages < safeLimitStages:
-		h.limit = safeLimit
-	case defaultSoak && stages == safeLimitStages:
-		h.limit, h.Soak = safeLimit, shortSoak
-	default:
-		h.limit = max(safeLimit, time.Duration(stages)*(evidence.Patience*h.Soak+stageDelay))
-	}
-}
+// isLimited reports whether the trial has a time limit. Only the votes on safe changes have no replay.
+// An operator who reverts inconclusive trials wants to wait for evidence.
+func (o *Observation) isLimited() bool { return !o.Terms.Replay && !o.RevertInconclusive }
 
-func (o *Observation) limit() time.Duration { return time.Duration(o.Terms.LimitMS) * time.Millisecond }
+// limitOf returns the time limit of a trial that has one. Longer soaks are an operator's choice, and
+// get the time that they would have without a limit.
+func limitOf(soak time.Duration, stages int) time.Duration {
+	n := time.Duration(max(stages, 1))
+	fits := soak <= safeSoak && n*(soak+switchDelay)+decisionDelay <= safeLimit
+	if fits {
+		return safeLimit
+	}
+	return n * (evidence.Patience*soak + stageDelay)
+}
 
 // outOfTime reports whether the present stage must end for the trial to meet its limit.
 func (o *observed) outOfTime(now time.Time, laterStages int) bool {
-	reserved := decisionDelay + time.Duration(laterStages)*(o.rollout.Soak+switchDelay)
-	return o.limit() > 0 && now.Sub(o.rollout.ProposedAt) >= o.limit()-reserved
+	ro := o.rollout
+	reserved := decisionDelay + time.Duration(laterStages)*(ro.Soak+switchDelay)
+	return o.isLimited() && now.Sub(ro.ProposedAt) >= limitOf(ro.Soak, len(o.stages.Members))-reserved
 }
 
 // awaitsProbe reports whether a member of a limited trial has a probe that may yet pass or fail.
@@ -57,7 +56,7 @@ func (o *observed) awaitsProbe() bool {
 	isOpen := func(f evidence.HealthFinding) bool {
 		return f.Signal == evidence.ProbeFailed && !f.Shared && !slices.Contains(o.Terms.Excused, f.Host)
 	}
-	return o.limit() > 0 && slices.ContainsFunc(o.members, func(m evidence.Member) bool {
+	return o.isLimited() && slices.ContainsFunc(o.members, func(m evidence.Member) bool {
 		return m.Report != nil && slices.ContainsFunc(m.Report.Findings, isOpen)
 	})
 }
@@ -105,18 +104,30 @@ func (s *Rollouts) readHoldup(ctx context.Context) (*change.Reason, error) {
 	what, end := "rollout", latestEnd(ro)
 	if ro.Window > 0 {
 		what = "trial"
-		o, err := s.store.Observation(ctx, string(ro.ID))
-		if err != nil && !errors.Is(err, model.ErrNotFound) {
+		limited, err := s.limitedEnd(ctx, ro)
+		if err != nil {
 			return nil, err
 		}
 		// The limit does not hold while a node is unresponsive.
-		limited := ro.ProposedAt.Add(o.limit())
 		if limited.Before(end) && limited.After(s.evidence.clock.DatabaseNow()) {
 			end = limited
 		}
 	}
 	until := end.Add(time.Second - 1).UTC().Format(time.RFC3339)
 	return change.Because(change.CodeRolloutOpen, "it waits for the %s of another change, which ends by %s", what, until), nil
+}
+
+// limitedEnd returns the time limit of a trial, or the zero time if it has none.
+func (s *Rollouts) limitedEnd(ctx context.Context, ro *barrier.Rollout) (none time.Time, _ error) {
+	o, err := s.store.Observation(ctx, string(ro.ID))
+	if errors.Is(err, model.ErrNotFound) {
+		return none, nil
+	}
+	if err != nil || !o.isLimited() {
+		return none, err
+	}
+	stages, err := s.stages.Stages(ctx, ro.Ref)
+	return ro.ProposedAt.Add(limitOf(ro.Soak, len(stages.Members))), err
 }
 
 // latestEnd returns the time at which an open rollout fails unless it has been decided.

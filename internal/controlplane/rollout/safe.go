@@ -117,8 +117,9 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 	trial := settings.trialFor(*r)
 	resolveTrial := func(options *RolloutRequest) (*Method, error) {
 		h, err := s.Resolve(ctx, options)
-		if h != nil {
-			h.limitTrial(r.Soak == nil && settings.leavesSoakOpen())
+		defaultSoak := r.Soak == nil && settings.leavesSoakOpen()
+		if h != nil && defaultSoak && len(h.stages) == shortStages {
+			h.Soak = shortSoak
 		}
 		return h, err
 	}

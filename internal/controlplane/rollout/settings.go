@@ -143,7 +143,6 @@ type Method struct {
 
 	Safe  bool          // the changes have been replayed, and have specific consent
 	Watch time.Duration // the bake of a direct publication
-	limit time.Duration // of a safe trial; see limitTrial
 
 	Unmet    []string // required cluster settings that the request weakens, as KEY=VALUE
 	Override string   // the reason for weakening them

@@ -60,6 +60,7 @@ type Board struct {
 	mu       sync.RWMutex
 	entries  map[key]*entry
 	retrying map[string]bool // by zone
+	source   func(*Report)   // may be nil
 }
 
 // NewBoard returns an empty Board. owners may be nil.
@@ -140,10 +141,23 @@ func (b *Board) Failed(zone string, f Failure) {
 	}
 }
 
+// SetSource makes Collect call add too.
+func (b *Board) SetSource(add func(*Report)) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.source = add
+}
+
 // Collect adds the current problems to r.
 func (b *Board) Collect(r *Report) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.source != nil {
+		b.source(r)
+	}
 	for k, e := range b.entries {
 		if !e.Current() || time.Since(e.last) > forgetAfter {
 			b.remove(k, e)

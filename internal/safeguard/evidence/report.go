@@ -29,9 +29,6 @@ type TrialTerms struct {
 	AcceptImpact bool `json:"accept_impact"`
 	// BakeMS is how long to keep reporting after the confirmation.
 	BakeMS int64 `json:"bake_ms"`
-	// LimitMS, if not zero, is the time from the proposal within which the trial is decided. Members
-	// then report the probes that have not passed as findings, instead of waiting for them.
-	LimitMS int64 `json:"limit_ms,omitzero"`
 	// Excused lists the hosts that also fail on nodes without the change. Members ignore failed
 	// probes of these hosts. During a bake it also has "*.ZONE" for each zone that it does not
 	// watch, or watches poorly. Members then count that zone's requests for older bakes too.

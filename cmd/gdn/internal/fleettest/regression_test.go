@@ -129,7 +129,8 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				for len(events) > 0 {
 					if e := <-events; e.Type == "change.failing" {
 						announced++
-						wantText(t, fmt.Sprint(e.Data.Zone, " ", e.Data.Change, " ", e.Data.Undo), rig.Zone+" "+change+" gdn undo "+change)
+						wantText(t, string(e.Data.Rollout), change)
+						wantText(t, e.Data.Reason, "POST /admin", "gdn undo "+change)
 					}
 				}
 				if announced != 1 {

@@ -72,11 +72,13 @@ func TestNoRaceSafeTrialHoldsOthersUpBriefly(t *testing.T) {
 					if !strings.Contains(reason, "trial of another change") || strings.Contains(reason, mover.zone) || err != nil {
 						t.Errorf("the change is %s because %q", waiting.State, reason)
 					}
-					mover.await(move, c.want)
-					if ended := f.Rollout(api.CurrentRollout).DecidedAt; ended.Sub(began) > 20*time.Second || ended.After(end) {
-						t.Errorf("the trial ended %s after the request, and %s before the time that was promised", ended.Sub(began), end.Sub(ended))
+					if held := other.await(waiting, client.ChangeServed).UpdatedAt.Sub(began); held > 20*time.Second {
+						t.Errorf("the other change was published %s after the first request", held)
 					}
-					other.await(waiting, client.ChangeServed)
+					mover.await(move, c.want)
+					if ended := f.Rollout(api.CurrentRollout).DecidedAt; ended.After(end) {
+						t.Errorf("the trial ended %s later than promised", ended.Sub(end))
+					}
 				})
 			})
 		}

@@ -132,26 +132,5 @@ func (f *sampleEffect) rank() (rank int) {
 	return rank
 }
 
-// Example returns the method and path of r for a report. Path segments that may be identifiers or
-// secrets are replaced by "*".
-func Example(r *traffic.Request) string {
-	path, _, _ := strings.Cut(r.Path, ";")
-	segments := strings.Split(path, "/")
-	for i, s := range segments {
-		if traffic.PathGroup("/"+s) == "/*" || randomText(s) {
-			segments[i] = "*"
-		}
-	}
-	return shorten(r.Method + " " + strings.Join(segments, "/"))
-}
-
-// randomText reports whether a path segment looks generated, although it has few digits.
-func randomText(segment string) bool {
-	capitals := 0
-	for _, c := range segment {
-		if 'A' <= c && c <= 'Z' {
-			capitals++
-		}
-	}
-	return len(segment) >= 8 && capitals > 3 || len(segment) >= 20 && !strings.ContainsAny(segment, "-_.")
-}
+// Example returns the method and path of r for a report. See traffic.Example.
+func Example(r *traffic.Request) string { return traffic.Example(r.Method, r.Path) }

@@ -113,7 +113,7 @@ func (f *followUp) learn(c Change, samples []Sample, history []*hostCounts) {
 		if sample.Status == 0 {
 			continue
 		}
-		r := sample.Request()
+		r, _ := unpackRequest(sample.data)
 		e := ending{subject: subject{host: r.Host, method: r.Method, path: r.Path}, status: sample.Status, at: sample.At}
 		if e.worked() {
 			f.pages = append(f.pages, e.pageHash())

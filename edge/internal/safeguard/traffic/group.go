@@ -45,7 +45,7 @@ func ClientOf(a netip.Addr) netip.Addr {
 }
 
 // maxExample limits the length of an Example.
-const maxExample = 120
+const maxExample = 100
 
 // Example returns a method and a path for a report. Path segments that may be identifiers or secrets
 // are replaced by "*".

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/edge/probe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -115,7 +114,6 @@ func (s reportingSource) Ack(ctx context.Context, a nodeproto.Ack) error {
 func (e *Edge) collectProblems() *problem.Report {
 	r := &problem.Report{At: e.cfg.Now(), Listen: problem.Listen{DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr()}}
 	e.problems.board.Collect(r)
-	probe.CollectRegressions(e.traffic, r)
 	addPoolProblems(r, e.pools, e.checks)
 	if v := e.live.Load(); v != nil {
 		if addCertificateProblems(r, v, e.expiry.first()); e.cfg.DNSAddr != Off {
