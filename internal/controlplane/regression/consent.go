@@ -10,10 +10,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
-// accepts reports whether the author of a change has accepted the failures in r. Blanket consent
-// accepts none, because it does not show that the author knew of them.
+// accepts reports whether the author of a safe change has accepted the failures in r, or has seen them
+// listed as harmless. Blanket consent accepts none, because it does not show that the author knew of them.
 func accepts(e *timeline.Entry, r *problem.Regression) bool {
-	if e.Change == nil || e.Change.Content == nil {
+	if e.Change == nil || e.Change.Content == nil || !e.Change.Safe {
 		return false
 	}
 	signal := evidence.ClientErrors
@@ -27,11 +27,8 @@ func accepts(e *timeline.Entry, r *problem.Regression) bool {
 		}
 	}
 	return slices.ContainsFunc(e.Change.Content.Effects, func(predicted evidence.ImpactEffect) bool {
-		if !predicted.Harmful || !evidence.Accepts(e.Change.Accept, &predicted) {
-			return false
-		}
 		if r.Cause == "" {
-			return predicted.Name == r.Host && predicted.Cause == evidence.BackendCause(signal, r.Group)
+			return predicted.Harmful && predicted.Name == r.Host && predicted.Cause == evidence.BackendCause(signal, r.Group)
 		}
 		return predicted.Cause == r.Cause && sameAudience(&predicted, r.Group)
 	})
@@ -43,7 +40,7 @@ const closesHost = 0.5
 // sameAudience reports whether an accepted refusal covers a path group. Consent to turn away readers
 // does not cover a webhook that the sample lacked.
 func sameAudience(predicted *evidence.ImpactEffect, group string) bool {
-	if predicted.Example == "" || predicted.Share >= closesHost {
+	if predicted.Harmful && (predicted.Example == "" || predicted.Share >= closesHost) {
 		return true
 	}
 	isRead := func(request string) bool {

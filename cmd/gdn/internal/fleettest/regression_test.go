@@ -276,13 +276,38 @@ func TestNoRaceOutagesAndScannersDoNotWarn(t *testing.T) {
 		down.Store(true)
 		f.crowd(5, "GET", homePage)
 		down.Store(false)
-		f.crowd(200, "GET", homePage)
+		f.crowd(5, "GET", homePage)
 		f.wantNoFailure()
+		f.crowd(150, "GET", homePage)
 
 		// The change has worked for too long to be a suspect.
 		elapse(31 * time.Minute)
 		down.Store(true)
 		f.crowd(20, "GET", homePage)
 		f.wantNoFailure()
+	})
+}
+
+func TestRulesThatDoTheirWorkDoNotWarn(t *testing.T) {
+	const office, ban = `http.path == "/admin" && ip.src != ip("127.9.0.1")`, `ip.src == ip("127.9.4.1")`
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		f.edit("1", f.Origin("page"))
+		f.block(office)
+		f.Publish()
+		f.crowd(1, "GET", homePage+"admin")
+		f.crowd(5, "GET", homePage)
+		f.block(ban, office)
+		f.Publish()
+		for range 5 {
+			f.crowd(4, "GET", homePage+"admin")
+			f.crowd(5, "GET", homePage)
+		}
+		f.wantNoFailure()
+
+		f.block(ban, `http.path == "/admin"`)
+		f.Publish()
+		f.crowd(4, "GET", homePage+"admin")
+		f.wantFailure("GET /admin requests have been refused with 403 by custom rule 2")
 	})
 }

@@ -51,8 +51,10 @@ func ReportEnding(v *Visit, e *Ending) {
 	result := ending{subject: s, status: e.Status, loops: v.looped, at: e.At}
 	switch d := e.Decision; {
 	case e.Status < http.StatusBadRequest:
+	case d.Outcome != decision.Forward && f.rules.isOld(d.Rule):
+		return
 	case d.Outcome != decision.Forward:
-		result.cause = d.Cause()
+		result.cause, result.byRule = d.Cause(), d.Outcome == decision.Block || d.Outcome == decision.RateLimited
 	case v.local && len(d.Auth) == 0: // the host has no backend
 		result.cause = v.host
 	case len(d.Auth) > 0 && denies(e.Status):

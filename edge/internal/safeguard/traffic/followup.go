@@ -35,6 +35,7 @@ type followUp struct {
 	zone    zone.ID
 	name    string // of the zone
 	change  swap
+	rules   newRules
 	pages   []uint32     // the sorted hashes of the pages that have succeeded
 	failing atomic.Int32 // the streaks that have failures
 
@@ -58,6 +59,7 @@ type ending struct {
 	status int
 	loops  bool
 	cause  string // the rule or setting that turned the request away, if any
+	byRule bool   // a rule has blocked or limited the request
 	at     time.Time
 }
 
@@ -81,9 +83,11 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	earlier := s.followUp.Load()
 	f.learn(c, samples, s.history.all())
 	if earlier != nil {
+		f.rules = earlier.rules
 		f.inherit(earlier)
 		r.followed.Add(-int64(len(earlier.streaks)))
 	}
+	f.rules = f.rules.after(c.Before.Config, c.After.Config, f.change.at)
 	r.followed.Add(int64(len(f.streaks)))
 	s.followUp.Store(f)
 }
@@ -110,7 +114,9 @@ func (f *followUp) judge(e *ending) (failed, counts bool) {
 func (f *followUp) learn(c Change, samples []Sample, history []*hostCounts) {
 	var endings []ending
 	for _, sample := range samples {
-		if sample.Status == 0 {
+		// The refusals of old rules will not be counted either.
+		refusedByRule := sample.Local && (sample.Status == http.StatusForbidden || sample.Status == http.StatusTooManyRequests)
+		if sample.Status == 0 || refusedByRule {
 			continue
 		}
 		r, _ := unpackRequest(sample.data)

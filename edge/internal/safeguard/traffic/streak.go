@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
 const (
 	// minFailures is the number of failures that an alarm needs.
 	minFailures = 3
-	// alarmDelay is how long an alarm must stand before it is reported. A busy site recovers from a
-	// short outage within that time.
+	// alarmDelay is how long an alarm must stand before it is reported, so that a short outage can end.
 	alarmDelay = 10 * time.Second
 	// recountInterval is how often the reported counts change, so that they cause few reports.
 	recountInterval = 20 * time.Second
@@ -35,7 +35,8 @@ type run struct {
 	now          verdict.Proportion // since the first failure
 	since        time.Time
 	client       netip.Addr // of the first failure
-	otherClients bool
+	otherClients bool       // have failed too
+	othersServed bool       // other clients have succeeded
 	alarmedAt    time.Time
 	mayBeFixed   bool // a later change is live, and nothing has failed since
 
@@ -43,6 +44,8 @@ type run struct {
 	failedAt     time.Time
 	group, cause string
 	status       int // 0 for a loop
+	byRule       bool
+	calmFor      int // the successes since then
 
 	reported   problem.Regression
 	reportedAt time.Time
@@ -76,7 +79,7 @@ func (s *streak) fail(e *ending, group string) {
 	s.now.Failed++
 	s.now.Total++
 	s.otherClients = s.otherClients || e.client != s.client
-	s.mayBeFixed = false
+	s.mayBeFixed, s.byRule, s.calmFor = false, e.byRule, 0
 	// The cause may share memory with the request.
 	s.failedAt, s.group, s.cause, s.status = e.at, group, strings.Clone(e.cause), e.status
 	if e.loops {
@@ -97,6 +100,8 @@ func (s *streak) succeed(e *ending) {
 		return
 	}
 	s.now.Total++
+	s.calmFor++
+	s.othersServed = s.othersServed || e.client != s.client
 	s.test.Succeed()
 	if s.test.Calm() || (s.mayBeFixed && e.worked()) {
 		s.end()
@@ -115,9 +120,17 @@ func (s *streak) end() {
 	s.test.Reset()
 }
 
+// isExplained reports whether the failures look like a rule that bans one client, or like a restart of
+// the origin that is over.
+func (s *streak) isExplained() bool {
+	isBan := s.byRule && !s.otherClients && s.othersServed
+	wasShort := s.status >= StatusAbandoned && s.failedAt.Sub(s.since) < evidence.Persistence
+	return isBan || (wasShort && s.calmFor >= minFailures)
+}
+
 // regression describes the run without its host, and reports whether that is due to be reported.
 func (s *streak) regression(now time.Time) (_ problem.Regression, due bool) {
-	if s.alarmedAt.IsZero() || now.Sub(s.alarmedAt) < alarmDelay {
+	if s.alarmedAt.IsZero() || now.Sub(s.alarmedAt) < alarmDelay || s.isExplained() {
 		return problem.Regression{}, false
 	}
 	if now.Sub(s.reportedAt) < recountInterval {

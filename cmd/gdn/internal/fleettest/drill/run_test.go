@@ -162,8 +162,11 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 		r.outcome, r.accepted = d.publish(author, rig.Zone, accept), len(accept)
 	}
 	r.took = time.Since(began)
+	if c.fewProbes {
+		time.Sleep(30*time.Second - r.took) // a fixed period, because the comparison's cost is fixed too
+	}
 	if sent, received = d.sent.all.Load()-sent, d.received.all.Load()-received; c.fewProbes && received > 2*sent {
-		d.t.Errorf("origins received %d requests in %s, but visitors sent %d", received, r.took, sent)
+		d.t.Errorf("origins received %d requests, but visitors sent %d", received, sent)
 	}
 	d.report("after the change", d.finish(c, &r, 90*time.Second), c.failing)
 	status, err := d.API.ZoneStatus(d.ctx, rig.Zone)

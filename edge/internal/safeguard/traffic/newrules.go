@@ -1,0 +1,80 @@
+package traffic
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// ruleSlot identifies a rule within one version of a zone.
+type ruleSlot struct {
+	phase zone.Phase
+	index int
+}
+
+// newRules holds the rules that can turn away other requests than they did before, with the time of
+// their change. Any other rule only does its usual work, however often it does that.
+type newRules map[ruleSlot]time.Time
+
+// isOld reports whether r, which may be nil, is a rule of the zone that no recent change has affected.
+func (all newRules) isOld(r *rules.Rule) bool {
+	if r == nil || r.Index < 0 { // a site's option has no index
+		return false
+	}
+	_, isNew := all[ruleSlot{r.Phase, r.Index}]
+	return !isNew
+}
+
+// after returns the rules that are new once a zone has changed from was to now at the given time.
+func (all newRules) after(was, now *zone.Zone, at time.Time) newRules {
+	next := newRules{}
+	sameRequests := slices.Equal(was.Settings.TrustedProxies, now.Settings.TrustedProxies) &&
+		was.Settings.NormalizeURLs == now.Settings.NormalizeURLs &&
+		reflect.DeepEqual(was.Rulesets[zone.PhaseTransformRequest], now.Rulesets[zone.PhaseTransformRequest])
+	sameReach := sameRequests && sameExemptions(was, now)
+	for phase, list := range now.Rulesets {
+		for i, r := range list {
+			twin := slices.IndexFunc(was.Rulesets[phase], func(old zone.Rule) bool { return reflect.DeepEqual(old, r) })
+			since, wasNew := all[ruleSlot{phase, twin}]
+			switch {
+			case !sameReach || twin < 0 || usesEditedList(&r, was, now):
+				next[ruleSlot{phase, i}] = at
+			case wasNew && at.Sub(since) < longestFollow:
+				next[ruleSlot{phase, i}] = since
+			}
+		}
+	}
+	return next
+}
+
+// sameExemptions reports whether each rule that exempts requests from later ones is as it was, and has
+// not moved down.
+func sameExemptions(was, now *zone.Zone) bool {
+	for phase, list := range was.Rulesets {
+		for i, r := range list {
+			if r.Action != zone.ActionAllow && r.Action != zone.ActionSkip {
+				continue
+			}
+			above := now.Rulesets[phase][:min(i+1, len(now.Rulesets[phase]))]
+			kept := slices.ContainsFunc(above, func(other zone.Rule) bool { return reflect.DeepEqual(other, r) })
+			if !kept || usesEditedList(&r, was, now) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// usesEditedList may also return true for a rule that only has the name of a list in its text.
+func usesEditedList(r *zone.Rule, was, now *zone.Zone) bool {
+	for name, list := range now.Lists {
+		if strings.Contains(r.Expression, name) && !reflect.DeepEqual(was.Lists[name], list) {
+			return true
+		}
+	}
+	return false
+}
