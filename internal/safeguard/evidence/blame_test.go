@@ -23,7 +23,7 @@ func TestWeighLimitsEachClient(t *testing.T) {
 
 func TestLostAnswersNeedSeveralResolvers(t *testing.T) {
 	for want, clients := range map[verdict.Verdict]ClientCounts{verdict.Healthy: {98, 1, 1}, verdict.Harmful: {25, 25, 25, 25}} {
-		lost := ChangedDecision{Signal: LostAnswers, Cause: "alias.example.org", Count: 100, Blame: Blame{100, clients}}
+		lost := ChangedDecision{Signal: LostAnswers, Cause: "alias.example.org", Count: 100, Blame: Blame{Examined: 100, Clients: clients}}
 		node := switched(counts{}, counts{Requests: 500, Changed: []ChangedDecision{lost}}, func(_ *NodeEvidence, s *TrafficSubject) {
 			s.Host, s.HTTPChanged = "", false
 		})

@@ -316,7 +316,7 @@ func TestTrialFindingCanBeAccepted(t *testing.T) {
 		// The comparison of backends sends no POST, so only a trial can see this.
 		s.setOrigin(s.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost {
-				time.Sleep(3 * time.Second)
+				time.Sleep(500 * time.Millisecond)
 			}
 			fmt.Fprint(w, "page")
 		}))

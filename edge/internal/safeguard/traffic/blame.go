@@ -74,6 +74,10 @@ func (z *ZoneWatch) learn() {
 	var byBucket [evidence.ClientBuckets]float64
 	var volume float64
 	for _, sample := range samples {
+		// Only successes become exemplars, so they would make usual failures look new.
+		if sample.Exemplar {
+			continue
+		}
 		r, c := sample.Request(), classOf(sample.Status, sample.Local)
 		s := subject{ClientOf(r.Peer), r.Host, r.Method, r.Path}
 		volume, byBucket[bucketOf(s.client)] = volume+sample.Volume, byBucket[bucketOf(s.client)]+sample.Volume
