@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -38,13 +39,15 @@ type Queue struct {
 	watch  turn.Watch // only step uses it
 	wake   chan struct{}
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
+	// failures holds, by ID, why a waiting change could not be published. Its request may not have
+	// shared the step that failed.
+	failures sync.Map
 }
 
 // round is the result of one step of the queue.
 type round struct {
-	queued   map[string]bool  // the changes that are still waiting, by ID
-	moving   bool             // another step may publish more at once
-	failures map[string]error // why a change that is still waiting could not be published
+	queued map[string]bool // the changes that are still waiting, by ID
+	moving bool            // another step may publish more at once
 }
 
 // pruneInterval is how often finished changes are deleted.
@@ -68,6 +71,7 @@ func (q *Queue) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-prune.C:
+			q.failures.Clear()
 			err = q.store.Prune(ctx, q.clock.DatabaseNow().Add(-change.Retention))
 		case <-q.wake:
 			var r round
@@ -109,7 +113,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 				return round{}, errors.Join(failure, err)
 			}
 			if len(batch) == 1 {
-				r.failures = map[string]error{batch[0].ID: failure}
+				q.failures.Store(batch[0].ID, failure)
 			}
 		}
 	}

@@ -108,10 +108,10 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 	}
 	q.Wake() // Run then shares the step, so that it outlives this request
 	r, failure := q.rounds.Do(driving, q.step)
-	for failure == nil && r.moving && r.queued[c.ID] && r.failures[c.ID] == nil {
+	for failure == nil && r.moving && r.queued[c.ID] && q.failureOf(c) == nil {
 		r, failure = q.rounds.Do(driving, q.step)
 	}
-	failure = cmp.Or(failure, r.failures[c.ID])
+	failure = cmp.Or(failure, q.failureOf(c))
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), publishCheck)
 	defer cancel()
 	var stalled *change.Reason
@@ -140,6 +140,12 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 		failure = &change.LimitError{Code: "zone_busy", RetryAfter: holdTime, Message: "an earlier change of the zone is still waiting; try again later"}
 	}
 	return nil, failure
+}
+
+func (q *Queue) failureOf(c *change.Change) error {
+	stored, _ := q.failures.Load(c.ID)
+	failure, _ := stored.(error)
+	return failure
 }
 
 // urgentPoll is how often the request of an urgent change checks whether it has left the queue.
