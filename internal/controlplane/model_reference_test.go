@@ -62,6 +62,8 @@ type request struct {
 	order int
 	zones []string
 	byKey bool
+	// clears is set if a key deletes a set that is saved. That counts even if the set is not live.
+	clears bool
 
 	writes  content // has an empty value for a deletion
 	saves   bool    // the writes are a change set's, as opposed to an apply's
@@ -155,6 +157,11 @@ func (m *reference) publish(r *request, version uint64) {
 		}
 		for _, member := range strings.Fields(e.after) {
 			delete(m.drafts, member)
+		}
+	}
+	for i := range r.writes {
+		if r.clears {
+			m.dynamic[i] = keyWrite{"", version}
 		}
 	}
 	m.live = next

@@ -109,6 +109,7 @@ func (s *simulation) update(m choice) {
 func (s *simulation) sendUpdate(i item, value string) {
 	ctx, t, updates := s.t.Context(), s.tenants[i.zone], s.plane.Publish().Updates
 	s.intent = request{writes: content{i: value}, saves: true, byKey: true}
+	s.intent.clears = value == "" && s.savedContent()[i] != ""
 	outlook, err := updates.Outlook(ctx, t.ref)
 	s.must("the outlook", err)
 	c, err := updates.Append(ctx, outlook, t.key, got(change.ParseOps(t.ref.Name, operation(i, value)))(s.t))

@@ -123,6 +123,7 @@ var knownHistories = map[string]string{
 	"a rollback behind a frozen apply":     "apply:3:0:7 freeze:7:8:7 apply:1:11:2 rollback:1:2:3",
 	"a discard whose rollback is on trial": "set:0:8:0 set:7:1:8 trials:2:6:2 rollback:11:1:6 rollback:1:6:11 set:0:0:0",
 	"an override behind a frozen apply":    "freeze:0:0:0 apply:3:1:2 apply:0:1:0",
+	"an update deletes a rolled-back set":  "set:3:9:10 freeze:7:7:2 rollback:2:8:4 freeze:5:7:7 update:1:7:4 rollback:9:1:0",
 }
 
 func TestNoRaceKnownHistories(t *testing.T) {
