@@ -21,7 +21,11 @@ func (f *finding) text() string {
 	if f.OneAddress {
 		b.WriteString(", all from one address")
 	}
-	fmt.Fprintf(&b, " (before: %d of %d). That began after change %s", f.FailedBefore, f.Before, f.suspects[0].ID)
+	before := fmt.Sprintf("before: %d of %d", f.FailedBefore, f.Before)
+	if f.Before == 0 {
+		before = "none was sampled before"
+	}
+	fmt.Fprintf(&b, " (%s). That began after change %s", before, f.suspects[0].ID)
 	var others []string
 	for _, e := range f.suspects[1:] {
 		others = append(others, e.ID)

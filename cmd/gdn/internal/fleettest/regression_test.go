@@ -311,3 +311,22 @@ func TestRulesThatDoTheirWorkDoNotWarn(t *testing.T) {
 		f.wantFailure("GET /admin requests have been refused with 403 by custom rule 2")
 	})
 }
+
+func TestRefusalOfEditorsWhoWereNeverSeenIsReported(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		f.block(`http.path.startsWith("/api")`)
+		f.gdn(exitGood, "apply", "--safe")
+		request := func(headers ...string) {
+			for range 3 {
+				_, _, err := f.Nodes[0].Request(homePage+"api/posts", headers...)
+				f.Must(nil, err)
+				f.crowd(20, "GET", homePage)
+			}
+		}
+		request()
+		f.wantNoFailure()
+		request("Cookie", "session=editor")
+		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "none was sampled before", f.lastChange().ID)
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 
 // Ending holds the details of a finished request that only some requests need to report.
@@ -59,6 +60,12 @@ func ReportEnding(v *Visit, e *Ending) {
 		result.cause = v.host
 	case len(d.Auth) > 0 && denies(e.Status):
 		result.cause = decision.RuleName(d.Auth[0])
+	}
+	// Without an earlier success, only a failure that a signed-in visitor cannot have caused says anything.
+	// A later server error is more likely to be an outage.
+	earlyServerError := e.Status >= http.StatusInternalServerError && e.At.Sub(f.change.at) < followTime
+	if earlyServerError || e.Status == http.StatusRequestEntityTooLarge || result.byRule {
+		result.telling = credential.InRequest(e.Request.Header, "", nil)
 	}
 	if f.count(CountedHost(v), &result) {
 		v.recorder.following.Store(f.zone, v.state)

@@ -28,6 +28,7 @@ const (
 	// Limits on the hosts and path groups that are followed.
 	maxZoneFollowed = 128
 	maxFollowed     = 50_000
+	maxUnseen       = 16 // further groups of a zone, which had no samples
 )
 
 // followUp holds the hosts and path groups of a zone that used to succeed.
@@ -35,12 +36,15 @@ type followUp struct {
 	zone    zone.ID
 	name    string // of the zone
 	change  swap
+	recent  []swap // change and the ones before it
 	rules   newRules
 	pages   []uint32     // the sorted hashes of the pages that have succeeded
+	size    int64        // the number of streaks at the start
 	failing atomic.Int32 // the streaks that have failures
 
 	mu      sync.Mutex
-	streaks map[streakKey]*streak // the keys never change
+	streaks map[streakKey]*streak
+	unseen  int // the streaks of groups that had no samples
 }
 
 // streakKey names a path group of a host, or the whole host if group is empty. host is empty for the
@@ -60,7 +64,9 @@ type ending struct {
 	loops  bool
 	cause  string // the rule or setting that turned the request away, if any
 	byRule bool   // a rule has blocked or limited the request
-	at     time.Time
+	// telling is set for a failure that counts even if no such request has been seen before.
+	telling bool
+	at      time.Time
 }
 
 // follow starts to follow a zone if c can affect its responses. Call it before the zone's counts are
@@ -80,15 +86,17 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	}
 	f := &followUp{zone: c.After.Config.ID, name: c.Name(), streaks: map[streakKey]*streak{}}
 	f.change = swap{problem.Swap{Epoch: after.Epoch(), From: before.Generation(), To: after.Generation()}, r.now()}
+	f.recent = []swap{f.change}
 	earlier := s.followUp.Load()
 	f.learn(c, samples, s.history.all())
 	if earlier != nil {
 		f.rules = earlier.rules
 		f.inherit(earlier)
-		r.followed.Add(-int64(len(earlier.streaks)))
+		r.followed.Add(-earlier.size)
 	}
 	f.rules = f.rules.after(c.Before.Config, c.After.Config, f.change.at)
-	r.followed.Add(int64(len(f.streaks)))
+	f.size = int64(len(f.streaks))
+	r.followed.Add(f.size)
 	s.followUp.Store(f)
 }
 
@@ -101,7 +109,7 @@ func (s *subject) pageHash() uint32 {
 // not known to work does not, because scanners cause those all the time.
 func (f *followUp) judge(e *ending) (failed, counts bool) {
 	switch {
-	case e.loops, e.status >= StatusAbandoned:
+	case e.loops, e.telling, e.status >= StatusAbandoned:
 		return true, true
 	case e.status >= http.StatusBadRequest:
 		_, worked := slices.BinarySearch(f.pages, e.pageHash())
@@ -186,6 +194,7 @@ func (e *ending) worked() bool {
 func (f *followUp) inherit(earlier *followUp) {
 	earlier.mu.Lock()
 	defer earlier.mu.Unlock()
+	f.recent = append(f.recent, earlier.recent[:min(len(earlier.recent), problem.MaxSwaps-1)]...)
 	for key, old := range earlier.streaks {
 		s := f.streaks[key]
 		switch {
@@ -224,6 +233,10 @@ func (f *followUp) count(host string, e *ending) (alarmed bool) {
 	group := e.group()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if key := (streakKey{host, group}); e.telling && f.streaks[key] == nil && f.unseen < maxUnseen {
+		f.streaks[key] = &streak{changes: slices.Clone(f.recent), test: verdict.NewCUSUM(0)}
+		f.unseen++
+	}
 	for _, key := range [...]streakKey{{host, group}, {host, ""}} {
 		s := f.streaks[key]
 		if s == nil {
@@ -287,27 +300,20 @@ func CollectRegressions(r *Recorder, report *problem.Report) {
 
 // expireFollowUps ends the follow-ups of old changes.
 func (r *Recorder) expireFollowUps(states []*zoneState) {
-	followed := 0
+	var followed int64
+	lifetime := longestFollow
+	if r.followed.Load() > maxFollowed/2 { // leave room for new changes
+		lifetime = followTime
+	}
 	for _, s := range states {
 		f := s.followUp.Load()
 		switch {
 		case f == nil:
-		case f.isOver(r.now()):
+		case r.now().Sub(f.change.at) > longestFollow, r.now().Sub(f.change.at) > lifetime && f.failing.Load() == 0:
 			s.followUp.CompareAndSwap(f, nil)
 		default:
-			followed += len(f.streaks)
+			followed += f.size
 		}
 	}
-	r.followed.Store(int64(followed))
-}
-
-func (f *followUp) isOver(now time.Time) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, s := range f.streaks {
-		if s.now.Failed > 0 || s.isFollowed(now) {
-			return now.Sub(f.change.at) > longestFollow
-		}
-	}
-	return true
+	r.followed.Store(followed)
 }
