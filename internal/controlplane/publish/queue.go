@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -41,7 +42,7 @@ type Queue struct {
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 	// failures holds, by ID, why a waiting change could not be published. Its request may not have
 	// shared the step that failed.
-	failures sync.Map
+	failures atomic.Pointer[map[string]error]
 }
 
 // round is the result of one step of the queue.
@@ -71,7 +72,7 @@ func (q *Queue) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-prune.C:
-			q.failures.Clear()
+			q.failures.Store(nil)
 			err = q.store.Prune(ctx, q.clock.DatabaseNow().Add(-change.Retention))
 		case <-q.wake:
 			var r round
@@ -113,7 +114,10 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 				return round{}, errors.Join(failure, err)
 			}
 			if len(batch) == 1 {
-				q.failures.Store(batch[0].ID, failure)
+				failures := map[string]error{}
+				maps.Copy(failures, model.Given(q.failures.Load(), nil))
+				failures[batch[0].ID] = failure
+				q.failures.Store(&failures)
 			}
 		}
 	}

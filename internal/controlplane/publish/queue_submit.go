@@ -143,9 +143,7 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 }
 
 func (q *Queue) failureOf(c *change.Change) error {
-	stored, _ := q.failures.Load(c.ID)
-	failure, _ := stored.(error)
-	return failure
+	return model.Given(q.failures.Load(), nil)[c.ID]
 }
 
 // urgentPoll is how often the request of an urgent change checks whether it has left the queue.
