@@ -15,6 +15,9 @@ type drillCase struct {
 	// turnsAway means that an ordinary change is meant to refuse a client whose requests succeeded,
 	// so that asking for consent is correct.
 	turnsAway bool
+	// invisible means that the harm changes no status, so that nodes can only warn of it in advance.
+	// The change is still counted as missed.
+	invisible bool
 	before    edit // optional; published with the site
 	change    edit
 }
@@ -109,7 +112,7 @@ func harmfulCases() []drillCase {
 
 		// Harm to signed-in users and search engines.
 		{name: "Referrer-Policy no-referrer", origin: admin, change: setHeader("Referrer-Policy", "no-referrer")},
-		{name: "second origin with its own sessions", origin: wiki, change: moveTo(wiki, separateWiki)},
+		{name: "second origin with its own sessions", origin: wiki, invisible: true, change: moveTo(wiki, separateWiki)},
 		{name: "server has nginx's default body limit", origin: blog, change: moveTo(defaultBodyLimit)},
 		{name: "noindex on every page", origin: blog, change: setHeader("X-Robots-Tag", "noindex")},
 		{name: "CSP without unsafe-eval", origin: blog, change: forbidEval},

@@ -51,7 +51,8 @@ func (r *result) needlessConsent() bool { return !r.harmful && !r.turnsAway && l
 func (r *result) problems() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	if r.harmful {
-		if r.is(published) {
+		warnedInAdvance := r.invisible && !r.claims.noEffect
+		if r.is(published) && !warnedInAdvance {
 			add("the change was neither stopped nor named in time; %d of %d visits failed", len(r.failed), r.visits)
 		}
 		if r.claims.unqualified() {
