@@ -296,19 +296,20 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 	statusConfig := status.Config{
 		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
 	}
+	var warnings undo.Warnings
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
 			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes,
 		}, p.access, p.live)
-		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.rollout)
-		statusConfig.Regressions = regressions
+		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.fleet, p.rollout)
+		statusConfig.Regressions, warnings = regressions, regressions
 		p.fleet.Problems.OnReport(regressions.Announce)
 	}
 	p.status = status.New(statusConfig, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 	if queue != nil {
 		p.undo = undo.New(undo.Config{
 			Store: store, Queue: queue, Past: cfg.Tables.Undo, Clock: clock,
-			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status,
+			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status, Warnings: warnings,
 		}, p.live, p.rollout.Rollouts)
 	}
 }

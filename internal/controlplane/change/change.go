@@ -148,6 +148,9 @@ type Request struct {
 	TargetVersion uint64 `json:"target_version,omitzero"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`
+	// Reopens means that a KindRevert lifts refusals that nodes have warned of. It needs no consent to
+	// serving those requests again.
+	Reopens bool `json:"reopens,omitzero"`
 	// DryRun means that the change is only checked, and never stored.
 	DryRun bool `json:"-"`
 

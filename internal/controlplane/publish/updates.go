@@ -132,6 +132,7 @@ func (z *mergedZone) runUpdate(content *change.ZoneContent, key *change.Key) err
 // harmOf returns the harmful effects that the author of c has not accepted.
 func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []evidence.ImpactEffect {
 	return slices.DeleteFunc(rollout.Unaccepted(effects, c.Accept), func(e evidence.ImpactEffect) bool {
-		return c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
+		byKey := c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
+		return byKey || (c.Reopens && e.Kind == evidence.KindExposure)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -38,6 +39,7 @@ type EventQueue interface {
 type Regressions struct {
 	timeline *timeline.Timeline
 	state    *live.State
+	problems *fleet.Problems
 	rollout  rollout.Services
 	clock    *model.Clock
 	events   EventQueue
@@ -54,8 +56,8 @@ type suspectKey struct {
 }
 
 // New returns a Regressions. It does not access the store.
-func New(t *timeline.Timeline, events EventQueue, clock *model.Clock, l live.Services, r rollout.Services) *Regressions {
-	return &Regressions{timeline: t, state: l.State, rollout: r, clock: clock, events: events}
+func New(t *timeline.Timeline, events EventQueue, clock *model.Clock, l live.Services, f fleet.Services, r rollout.Services) *Regressions {
+	return &Regressions{timeline: t, state: l.State, problems: f.Problems, rollout: r, clock: clock, events: events}
 }
 
 // finding is a regression with the changes that can have caused it, newest first.
@@ -149,6 +151,32 @@ func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]probl
 		}
 	}
 	return warnings, nil
+}
+
+// WarnsOfRefusals reports whether a warning names a change, and is about a rule or setting that turns
+// requests away.
+func (s *Regressions) WarnsOfRefusals(ctx context.Context, changeID string, zones []change.ZoneRef) (bool, error) {
+	nodes, err := s.problems.Nodes(ctx, "")
+	if err != nil {
+		return false, err
+	}
+	for _, z := range zones {
+		var refusals []problem.Regression
+		for _, n := range nodes {
+			refusals = append(refusals, n.Zones[string(z.ID)].Regressions...)
+		}
+		refusals = slices.DeleteFunc(refusals, func(r problem.Regression) bool { return r.Cause == "" })
+		found, err := s.find(ctx, z.ID, refusals)
+		if err != nil {
+			return false, err
+		}
+		for _, f := range found {
+			if slices.ContainsFunc(f.suspects, func(e *timeline.Entry) bool { return e.ID == changeID }) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
 }
 
 // Announce queues a webhook event for each change that a node's report names for the first time. Other

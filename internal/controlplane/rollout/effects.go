@@ -67,13 +67,15 @@ func coverageIn(impact *Impact, zones []snapshot.ZoneChange) []evidence.ZoneCove
 	})
 }
 
-// MarkHarm marks the zones of a plan for which replay predicts harm as disruptive.
+// MarkHarm marks the zones of a plan for which replay predicts harm as disruptive. It replaces the
+// lines of an earlier call.
 func MarkHarm(plan *snapshot.Plan, effects []evidence.ImpactEffect) {
 	for i := range plan.Zones {
 		z := &plan.Zones[i]
+		z.Lines = slices.DeleteFunc(slices.Clone(z.Lines), func(l snapshot.Line) bool { return l.Kind == "traffic" })
 		if own := Unaccepted(EffectsOf(effects, plan.Zones[i:i+1]), nil); len(own) > 0 {
 			z.Disruptive, plan.Disruptive = true, true
-			z.Lines = append(slices.Clip(z.Lines), snapshot.Line{Kind: "traffic", Text: "replay predicts " + plural.Count(len(own), "harmful effect"), Disruptive: true})
+			z.Lines = append(z.Lines, snapshot.Line{Kind: "traffic", Text: "replay predicts " + plural.Count(len(own), "harmful effect"), Disruptive: true})
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -65,7 +67,17 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 			c.AddZone(ref, change.ZoneContent{})
 		}
 	}
+	// The command that a warning prints must work as it is.
+	if s.warnings != nil {
+		c.Reopens, err = s.warnings.WarnsOfRefusals(ctx, t.ID, t.Zones)
+		if err != nil {
+			return none, err
+		}
+	}
 	res, err := s.changes.Send(ctx, p, c, o)
+	if res.Impact != nil && c.Reopens {
+		excuseExposures(&res)
+	}
 	if res.Plan != nil && o.AcceptRolledBack { // clients would ask for consent that has been given
 		for i := range res.Plan.Zones {
 			res.Plan.Zones[i].Repeat = ""
@@ -75,6 +87,18 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 		return res, cmp.Or(s.explainConflict(ctx, p, t, c), why)
 	}
 	return res, err
+}
+
+// excuseExposures makes a dry run list the requests that would be served again as harmless.
+func excuseExposures(res *publish.ChangeResult) {
+	effects := res.Impact.Effects
+	for i := range effects {
+		if effects[i].Kind == evidence.KindExposure {
+			effects[i].Harmful, effects[i].Accept = false, ""
+		}
+	}
+	res.Impact.Harmful = len(rollout.Unaccepted(effects, nil)) > 0
+	rollout.MarkHarm(res.Plan, effects)
 }
 
 // inverseOf returns the content that undoes what t did to its zone i.

@@ -44,6 +44,11 @@ type PastReader interface {
 	EditedAfter(ctx context.Context, ws string, name zone.Name, actor string, after time.Time) (bool, error)
 }
 
+// Warnings knows after which changes requests fail.
+type Warnings interface {
+	WarnsOfRefusals(ctx context.Context, changeID string, zones []change.ZoneRef) (bool, error)
+}
+
 // Config holds what this package needs.
 type Config struct {
 	Store    Store
@@ -53,6 +58,7 @@ type Config struct {
 	Changes  *publish.Changes
 	Restorer *history.Restorer
 	Status   *status.Status
+	Warnings Warnings // may be nil
 }
 
 // Undo undoes changes.
@@ -64,6 +70,7 @@ type Undo struct {
 	changes  *publish.Changes
 	restorer *history.Restorer
 	status   *status.Status
+	warnings Warnings // may be nil
 	state    *live.State
 	versions *live.Versions
 	rollouts *rollout.Rollouts
@@ -73,7 +80,7 @@ type Undo struct {
 func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
 	return &Undo{
 		store: c.Store, queue: c.Queue, past: c.Past, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
-		state: l.State, versions: l.Versions, rollouts: rollouts,
+		state: l.State, versions: l.Versions, rollouts: rollouts, warnings: c.Warnings,
 	}
 }
 

@@ -328,5 +328,11 @@ func TestRefusalOfEditorsWhoWereNeverSeenIsReported(t *testing.T) {
 		f.wantNoFailure()
 		request("Cookie", "session=editor")
 		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "none was sampled before", f.lastChange().ID)
+		out, _ := f.gdn(exitGood, "undo", f.lastChange().ID)
+		wantText(t, out, "served to anyone")
+		if strings.Contains(out, "harmful effect") {
+			t.Errorf("got:\n%s", out)
+		}
+		f.wantNoFailure()
 	})
 }
