@@ -82,7 +82,7 @@ func unreadiness(e *Edge) string {
 	switch {
 	case e.unready.Load():
 		return "shutting down"
-	case e.live.Load() == nil:
+	case !e.managed.examined.Load():
 		return "no configuration yet"
 	case e.managed.awaitsGrants():
 		return "downloading origin grants"

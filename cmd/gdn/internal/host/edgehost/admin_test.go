@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -68,5 +69,15 @@ func TestAdminIsBounded(t *testing.T) {
 	first.Close()
 	if got := <-beyond; got != http.StatusOK {
 		t.Errorf("after a place is free: %d", got)
+	}
+}
+
+// A view goes live before the node has found out which certificates it lacks.
+func TestNodeIsNotReadyDuringItsFirstSwap(t *testing.T) {
+	e := &Edge{cfg: EdgeConfig{DNSAddr: Off}}
+	e.managed = &managedState{e: e, dns: newDNSState(e)}
+	e.live.Store(new(edge.View))
+	if unreadiness(e) == "" {
+		t.Error("the node is ready")
 	}
 }

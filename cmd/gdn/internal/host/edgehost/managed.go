@@ -35,6 +35,8 @@ type managedState struct {
 	// Missing certificates keep the node unready for at most maxDownloadWait from then. The pointer
 	// is nil if that snapshot had no managed hosts.
 	neededSince atomic.Pointer[time.Time]
+	// examined is true once the fields above describe a view. They are set after it has gone live.
+	examined atomic.Bool
 }
 
 func (e *Edge) newManagedState() *managedState {
@@ -151,17 +153,15 @@ func (m *managedState) swapped(before, after *edge.View) {
 			added += is.TLS.ManagedHosts()
 		}
 	})
-	if removed+added == 0 {
-		if before == nil {
-			m.Wake()
-		}
-		return
-	}
 	m.hosts.Add(int64(added - removed))
-	if before == nil {
+	first := before == nil
+	if first && added > 0 {
 		m.neededSince.Store(new(m.e.cfg.Now()))
 	}
-	m.Wake()
+	m.examined.Store(true)
+	if first || removed+added > 0 {
+		m.Wake()
+	}
 }
 
 // downloading reports whether a new node is still fetching the certificates of its first snapshot.
