@@ -82,7 +82,8 @@ func checkFleet(g gdn, r release, database string) {
 	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
 		if plan, ok := want.(object); ok && plan["plan_hash"] != nil {
 			// The hash now covers fewer zones, but the released one must still be accepted.
-			g.run(fmt.Sprint("apply --dry-run --expect ", plan["plan_hash"]))
+			// The nodes are not running, so a rollout would be refused once they count as unreachable.
+			g.run(fmt.Sprint("apply --direct --dry-run --expect ", plan["plan_hash"]))
 			delete(plan, "plan_hash")
 		}
 		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
