@@ -306,3 +306,25 @@ func TestBakesRollbackMarksNoInterruptedZone(t *testing.T) {
 		f.answers("k."+rig.Zone, dns.TypeTXT, "text")
 	})
 }
+
+func TestBakeUndoesBlockThatMatchedNoSample(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 2)
+		for range 12 {
+			f.crowd(12, "GET", homePage)
+		}
+		f.block(`"session" in http.cookies`)
+		out, _ := f.gdn(exitGood, "apply", "--safe")
+		for i := range 60 {
+			f.visitFrom(i*7%12, f.Nodes[i%2], "GET", homePage+"account", "Cookie", "session=1")
+			for j := range 7 {
+				f.visitFrom((i+j)%12, f.Nodes[j%2], "GET", homePage)
+			}
+			elapse(1600 * time.Millisecond)
+		}
+		if body := f.crowd(1, "GET", homePage, "Cookie", "session=1"); body != "page" {
+			status, _ := f.gdn(exitGood, "status")
+			t.Errorf("a signed-in visitor still gets %q after:\n%s\n%s", body, out, status)
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,21 +24,31 @@ import (
 )
 
 // crowd sends a request from each of n addresses to every node, and returns the last body.
-func (f fleet) crowd(n int, method, url string) (body string) {
+func (f fleet) crowd(n int, method, url string, headers ...string) (body string) {
 	f.t.Helper()
 	for i := range n {
-		visitor := &http.Client{Transport: network.Transport(f.Net.Host(fmt.Sprintf("127.9.%d.1", i)))}
 		for _, node := range f.Nodes {
-			req, err := http.NewRequest(method, url, nil)
-			f.Must(req, err)
-			req.URL.Host, req.Close = node.HTTPAddr(), true
-			resp, err := visitor.Do(req)
-			f.Must(resp, err)
-			text, _ := io.ReadAll(resp.Body)
-			body, _ = string(text), resp.Body.Close()
+			body = f.visitFrom(i, node, method, url, headers...)
 		}
 	}
 	return body
+}
+
+// visitFrom sends a request from the ith address of a crowd, and returns the body.
+func (f fleet) visitFrom(i int, node *rig.Node, method, url string, headers ...string) string {
+	f.t.Helper()
+	visitor := &http.Client{Transport: network.Transport(f.Net.Host(fmt.Sprintf("127.9.%d.1", i)))}
+	req, err := http.NewRequest(method, url, nil)
+	f.Must(req, err)
+	req.URL.Host, req.Close = node.HTTPAddr(), true
+	for pair := range slices.Chunk(headers, 2) {
+		req.Header.Set(pair[0], pair[1])
+	}
+	resp, err := visitor.Do(req)
+	f.Must(resp, err)
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body)
+	return string(text)
 }
 
 // startSite publishes www.example.com on default settings, and gives it visitors.
