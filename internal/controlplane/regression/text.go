@@ -23,7 +23,7 @@ func (f *finding) text() string {
 	}
 	before := fmt.Sprintf("before: %d of %d", f.FailedBefore, f.Before)
 	if f.Before == 0 {
-		before = "none was sampled before"
+		before = "no earlier traffic to compare"
 	}
 	fmt.Fprintf(&b, " (%s). That began after change %s", before, f.suspects[0].ID)
 	var others []string

@@ -111,11 +111,8 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	if st.Problems, err = s.problems.List(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
 		return StatusReport{}, err
 	}
-	// This can need a build slot of its own.
-	if s.regressions != nil {
-		if st.failing, err = s.regressions.Warnings(ctx, st.Problems.Regressions); err != nil {
-			return StatusReport{}, err
-		}
+	if st.failing, err = s.regressionWarnings(ctx, st.Problems); err != nil {
+		return StatusReport{}, err
 	}
 	done, err := s.builder.BuildSlotFor(ctx, p)
 	if err != nil {
@@ -143,6 +140,15 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	st.HasUnpublishedChanges = len(st.Zones.drafts) > 0
 	st.Message = st.message()
 	return st, nil
+}
+
+// regressionWarnings returns the warnings about requests that fail since a change. It can need a build
+// slot, so the caller must not hold one.
+func (s *Status) regressionWarnings(ctx context.Context, problems fleet.ProblemList) (map[zone.ID][]model.Problem, error) {
+	if s.regressions == nil {
+		return nil, nil
+	}
+	return s.regressions.Warnings(ctx, problems.Regressions)
 }
 
 // message summarises the report, starting with what needs someone to act.

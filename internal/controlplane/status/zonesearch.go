@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -34,9 +35,20 @@ func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearc
 	if err != nil {
 		return found, err
 	}
+	problems, err := r.problems.List(ctx, p, fleet.ProblemQuery{})
+	if err != nil {
+		return found, err
+	}
+	failing, err := r.regressionWarnings(ctx, problems)
+	if err != nil {
+		return found, err
+	}
 	err = r.search(ctx, p, &build.Selection{Workspace: p.Workspace}, q, func(saved *build.Saved, matches FoundZones, drafts map[zone.ID]zoneDraft) (err error) {
 		maps.DeleteFunc(drafts, func(_ zone.ID, d zoneDraft) bool { return !d.pending })
 		found = matches
+		for i, z := range found.Items {
+			found.Items[i].Warnings = slices.Concat(failing[z.ID], z.Warnings)
+		}
 		found.Progress, err = r.progress(ctx, p, saved, nil, drafts, open)
 		return err
 	})

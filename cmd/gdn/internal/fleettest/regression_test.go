@@ -120,6 +120,15 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				warning := f.wantFailure("www.example.com: 6 of 6 POST /admin requests have failed with 413", "(before: 0 of 2)")
 				out, _ := f.gdn(exitGood, "status")
 				wantText(t, out, warning)
+				listed, err := f.API.SearchZones(t.Context(), "example.com", "", api.PageOptions{})
+				f.Must(listed, err)
+				wantText(t, fmt.Sprint(listed.Items[0].Warnings), warning)
+				exit := exitGood
+				if flags == nil {
+					exit = exitError // the saved zone is the one that was rolled back
+				}
+				out, _ = f.gdn(exit, "doctor", "www.example.com")
+				wantText(t, out, "POST /admin requests have failed")
 				if seen := f.failures(tenant.admin); len(seen) > 0 {
 					t.Errorf("another workspace sees %q", seen)
 				}
@@ -327,7 +336,7 @@ func TestRefusalOfEditorsWhoWereNeverSeenIsReported(t *testing.T) {
 		request()
 		f.wantNoFailure()
 		request("Cookie", "session=editor")
-		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "none was sampled before", f.lastChange().ID)
+		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "no earlier traffic to compare", f.lastChange().ID)
 		out, _ := f.gdn(exitGood, "undo", f.lastChange().ID)
 		wantText(t, out, "served to anyone")
 		if strings.Contains(out, "harmful effect") {

@@ -69,6 +69,7 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 		r.add("problems", unchecked(err))
 		return
 	}
+	failing := z.addRegressions(ctx, r)
 	listed, explained, more := 0, 0, all.Omitted
 	for _, p := range all.Items {
 		if name != z.zone && len(p.Hosts) > 0 && !slices.Contains(p.Hosts, name.String()) && !slices.Contains(p.Hosts, wildcardOf(name.Parent()).String()) {
@@ -89,12 +90,31 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 	switch {
 	case more > 0:
 		r.add("problems", Warning.saying("the zone has %s", plural.Count(more, "more runtime problem")).fix("list them").run("gdn status"))
-	case listed > 0:
+	case listed > 0 || failing:
 	case explained > 0:
 		r.add("problems", OK.saying("the nodes report no other runtime problem"))
 	default:
 		r.add("problems", withoutProblems(all))
 	}
+}
+
+// addRegressions adds the zone's warnings about requests that fail since a change, and reports whether
+// it added a step. They do not fail the check, because the change may not be the cause.
+func (z *zoneRun) addRegressions(ctx context.Context, r *Report) (added bool) {
+	status, err := z.API.ZoneStatus(ctx, z.zone.String())
+	if err != nil {
+		r.add("problems", unchecked(err))
+		return true
+	}
+	for _, state := range status.Zones.Items {
+		for _, w := range state.Warnings {
+			if w.Code == problem.FailingAfterChange {
+				r.add("problems", Warning.saying("%s", w.Message).fix("if the change is the cause, undo it"))
+				added = true
+			}
+		}
+	}
+	return added
 }
 
 // withoutProblems returns the step to show when no problem was found. It is OK only if every
