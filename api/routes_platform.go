@@ -61,7 +61,7 @@ func (h *Handler) allZones(c *call) (none Page[client.PlatformZone], err error) 
 	return pageOf(l, func(z status.PlatformZone) client.PlatformZone {
 		return client.PlatformZone{
 			Name: z.Name.String(), Workspace: names[z.Workspace], WorkspaceID: z.Workspace,
-			State: z.State, Deleted: z.Deleted, Unverified: z.Unverified, Problems: problemsOf(z.Problems),
+			State: z.State, Deleted: z.Deleted, Unverified: z.Unverified, Failing: z.Failing, Problems: problemsOf(z.Problems),
 		}
 	}), nil
 }

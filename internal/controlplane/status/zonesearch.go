@@ -60,6 +60,7 @@ type PlatformZone struct {
 	model.ZoneState
 	Workspace  string // its ID
 	Unverified bool
+	Failing    bool // it has a runtime problem, or requests that fail since a change
 }
 
 // AllZones lists the zones of every workspace, or of the given one, by name. The caller must be an
@@ -74,10 +75,19 @@ func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 			return nil, err
 		}
 	}
+	problems, err := r.problems.List(ctx, p, fleet.ProblemQuery{All: true})
+	if err != nil {
+		return nil, err
+	}
+	warnings, err := r.regressionWarnings(ctx, problems)
+	if err != nil {
+		return nil, err
+	}
 	err = r.search(ctx, p, own, q, func(saved *build.Saved, found FoundZones, drafts map[zone.ID]zoneDraft) error {
 		for _, z := range found.Items {
 			unverified := saved.Find(z.ID).Unverified || (saved.Excluded[z.ID] != nil && saved.Excluded[z.ID].Unverified)
-			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace, Unverified: unverified})
+			failing := problems.ByZone[z.ID] > 0 || len(warnings[z.ID]) > 0
+			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace, Unverified: unverified, Failing: failing})
 		}
 		return nil
 	})

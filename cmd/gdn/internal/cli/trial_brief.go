@@ -46,7 +46,7 @@ func (v *briefView) show(now *api.Rollout) {
 		columns, _ := v.a.screen()
 		v.a.waitProgress(clipLine(safetext.Terminal(fmt.Sprintf("v%d: %s", now.Version, stateLine(now))), columns-1))
 	} else if !v.started {
-		v.a.notef("trying v%d on %s, with a confirm window of %s\n", now.Version, count(now.EpochSize, "node"), now.ConfirmWindow)
+		v.a.notef("trying v%d on %s\n", now.Version, count(now.EpochSize, "node"))
 	}
 	v.started = true
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -123,6 +124,13 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				listed, err := f.API.SearchZones(t.Context(), "example.com", "", api.PageOptions{})
 				f.Must(listed, err)
 				wantText(t, fmt.Sprint(listed.Items[0].Warnings), warning)
+				all, err := f.API.AllZones(t.Context(), client.AllZonesOptions{})
+				f.Must(all, err)
+				for _, z := range all.Items {
+					if z.Failing != (z.Name == rig.Zone) {
+						t.Errorf("the list of all zones has %+v", z)
+					}
+				}
 				exit := exitGood
 				if flags == nil {
 					exit = exitError // the saved zone is the one that was rolled back
