@@ -40,8 +40,8 @@ type Queue struct {
 	watch  turn.Watch // only step uses it
 	wake   chan struct{}
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
-	// failures holds, by ID, why a waiting change could not be published. Its request may not have
-	// shared the step that failed.
+	// failures maps the ID of a waiting change to the error that kept it from being published. The
+	// request that submitted the change reads it here if another caller ran the step that failed.
 	failures atomic.Pointer[map[string]error]
 }
 

@@ -20,7 +20,7 @@ const (
 	// safeLimit runs from the proposal. With the replay before it, a safe change holds up others for
 	// at most 20 s.
 	safeLimit = 15 * time.Second
-	// shortSoak replaces safeSoak if there are shortStages stages, so that they fit into safeLimit.
+	// Three stages of the usual soak do not fit into safeLimit, so such a trial uses shortSoak.
 	shortSoak   = 3 * time.Second
 	shortStages = 3
 	// decisionDelay allows for the last reports and for the coordinator.

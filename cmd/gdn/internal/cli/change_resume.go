@@ -41,7 +41,8 @@ its turn. Look first with --dry-run, and cancel any that you do not want with gd
 // maxDetailedChanges limits the waiting changes whose edits are read, because each takes a request.
 const maxDetailedChanges = 50
 
-// waitingChanges returns the queued changes, oldest first. The first ones have their edits.
+// waitingChanges returns the queued changes, oldest first. Only the first maxDetailedChanges
+// include their edits, because each takes another request.
 func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error) {
 	changes, err := collect(ctx, 0, func(ctx context.Context, page api.PageOptions) (*api.Page[client.Change], error) {
 		return c.Changes(ctx, client.ChangeOptions{PageOptions: page, Open: true})

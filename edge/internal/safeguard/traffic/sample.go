@@ -193,7 +193,8 @@ func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []
 	}
 }
 
-// largeBody is the size from which a write is sampled apart from the others to its path.
+// largeBody is the size in bytes that separates large writes from small ones. The two kinds are
+// sampled separately, even if they have the same path.
 const largeBody = 64 << 10
 
 // Describe sets the request's method and the size of its body. Call it before Begin.

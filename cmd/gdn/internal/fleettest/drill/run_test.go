@@ -106,7 +106,8 @@ func (d *drill) baseline(c drillCase) {
 	for _, a := range d.audiences {
 		d.invite(a)
 	}
-	if time.Sleep(time.Minute + c.pause); c.quiet {
+	time.Sleep(time.Minute + c.pause)
+	if c.quiet {
 		time.Sleep(9 * time.Minute)
 	}
 	if _, failures := d.tally.take(); d.report("before the change", failures, c.failing) {
