@@ -76,7 +76,7 @@ func (r *Recorder) retire(s *zoneState, it item) {
 	if succeeded := it.status > 0 && it.status < http.StatusBadRequest; !succeeded || s.optedOut {
 		return
 	}
-	owner := s.requests.owner
+	owner := s.requests.Load().owner
 	if s.exemplars == nil {
 		if r.exemplarBytes.Used()+it.size() > maxExemplarMemory {
 			return // on a node with very many zones, most have none
@@ -168,11 +168,15 @@ func (r *Recorder) chargeExemplar(all *exemplars, size int64) bool {
 // exemplarShare divides the memory equally between workspaces, and then between their zones. It
 // leaves an eighth for new zones.
 func (r *Recorder) exemplarShare(owner fair.Owner) int64 {
-	var holders map[fair.Owner]int64
-	if counted := r.exemplarHolders.Load(); counted != nil {
-		holders = *counted
-	}
+	holders := r.lastExemplarHolders()
 	return maxExemplarMemory * 7 / 8 / max(int64(len(holders)), 1) / max(holders[owner], 1)
+}
+
+func (r *Recorder) lastExemplarHolders() map[fair.Owner]int64 {
+	if counted := r.exemplarHolders.Load(); counted != nil {
+		return *counted
+	}
+	return nil
 }
 
 // rechargeExemplars moves the memory to a new owner, and drops what that has no room for.

@@ -137,7 +137,7 @@ func (t *hostTable) decay() {
 	if old == nil {
 		return
 	}
-	next := slices.DeleteFunc(slices.Clone(*old), func(h *hostCounts) bool {
+	for _, h := range *old {
 		total := h.read().Requests
 		if h.idle++; total != h.lastTotal {
 			h.idle = 0
@@ -148,9 +148,9 @@ func (t *hostTable) decay() {
 			}
 		}
 		h.lastTotal = h.read().Requests
-		return h.idle >= maxIdleDecays
-	})
-	if len(next) < len(*old) {
-		t.hosts.CompareAndSwap(old, &next)
+	}
+	isIdle := func(h *hostCounts) bool { return h.idle >= maxIdleDecays }
+	if slices.ContainsFunc(*old, isIdle) {
+		t.hosts.CompareAndSwap(old, new(slices.DeleteFunc(slices.Clone(*old), isIdle)))
 	}
 }

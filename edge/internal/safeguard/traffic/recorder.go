@@ -52,6 +52,10 @@ type Recorder struct {
 	// zones is keyed by ID, because the next zone of the same name may belong to another workspace.
 	// A zone is added on its first traffic.
 	zones map[zone.ID]*zoneState
+
+	sampledMu sync.Mutex // may be taken while zoneState.mu is held
+	// sampled lists the zones with a reservoir or exemplars. Most sweeps visit only these.
+	sampled []*zoneState
 }
 
 // zoneState holds a zone's samples and counts. It persists across configuration changes, so that
@@ -64,11 +68,12 @@ type zoneState struct {
 	history           hostTable
 	followUp          atomic.Pointer[followUp] // nil unless the HTTP configuration has changed recently
 	mu                sync.Mutex
-	requests, queries reservoir
+	requests, queries reservoirSlot
 	exemplars         *exemplars   // may be nil
 	open              *Fingerprint // the sampled requests in flight, newest first
 	removed           bool         // the live view lacks the zone
 	optedOut          bool
+	listed            bool // in Recorder.sampled
 }
 
 // NewRecorder returns an empty Recorder that reads the time from now.
@@ -174,47 +179,69 @@ func (r *Recorder) Run(ctx context.Context) {
 	}
 }
 
+// sweep shares the sample memory out again, and lets the sampling rates recover.
 func (r *Recorder) sweep(decay bool) {
-	r.mu.Lock()
 	if decay {
-		maps.DeleteFunc(r.zones, func(_ zone.ID, s *zoneState) bool {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			gone := s.removed && len(s.requests.items)+len(s.queries.items) == 0
-			if gone {
-				r.dropExemplars(s)
-			}
-			return gone
-		})
+		r.decayZones()
 	}
-	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
-	r.mu.Unlock()
-	hosts, reservoirs := 0, countReservoirs(states)
-	if decay {
-		r.expireFollowUps(states)
-	}
-	holders := map[fair.Owner]int64{}
-	for _, s := range states {
+	r.sampledMu.Lock()
+	states := r.sampled
+	r.sampled = nil
+	r.sampledMu.Unlock()
+
+	reservoirs := countReservoirs(states)
+	holders := make(map[fair.Owner]int64, len(r.lastExemplarHolders()))
+	states = slices.DeleteFunc(states, func(s *zoneState) bool {
 		s.mu.Lock()
-		if decay {
-			r.expire(s)
-			s.history.decay()
-			hosts += len(s.history.all())
-		}
-		for _, res := range [...]*reservoir{&s.requests, &s.queries} {
+		defer s.mu.Unlock()
+		s.listed = false
+		for slot, res := range s.reservoirs {
 			res.parts = int64(len(reservoirs)) * reservoirs[res.owner]
 			r.trim(s, res)
 			res.relax(decay)
+			if res.isIdle() {
+				slot.Store(nil)
+			} else {
+				s.listed = true
+			}
 		}
 		if s.exemplars != nil {
 			holders[s.exemplars.owner]++
+			s.listed = true
 		}
-		s.mu.Unlock()
-	}
-	if decay {
-		r.hosts.Store(int64(hosts))
-	}
+		return !s.listed
+	})
+
+	r.sampledMu.Lock()
+	r.sampled = append(states, r.sampled...)
+	r.sampledMu.Unlock()
 	r.exemplarHolders.Store(&holders)
 	r.taken.Store(0)
 	r.takenWrites.Store(0)
+}
+
+// decayZones ages the samples and counts of every zone, and forgets removed zones without samples.
+func (r *Recorder) decayZones() {
+	r.mu.Lock()
+	maps.DeleteFunc(r.zones, func(_ zone.ID, s *zoneState) bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		gone := s.removed && len(s.requests.items())+len(s.queries.items()) == 0
+		if gone {
+			r.dropExemplars(s)
+		}
+		return gone
+	})
+	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
+	r.mu.Unlock()
+	r.expireFollowUps(states)
+	hosts := 0
+	for _, s := range states {
+		s.mu.Lock()
+		r.expire(s)
+		s.history.decay()
+		hosts += len(s.history.all())
+		s.mu.Unlock()
+	}
+	r.hosts.Store(int64(hosts))
 }

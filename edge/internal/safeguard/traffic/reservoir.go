@@ -48,6 +48,50 @@ type reservoir struct {
 	parts int64
 }
 
+// isIdle reports whether a new reservoir would behave like res.
+func (res *reservoir) isIdle() bool {
+	for i := range res.shifts {
+		if res.shifts[i].Load() != 0 {
+			return false
+		}
+	}
+	return len(res.items) == 0
+}
+
+// reservoirSlot holds a reservoir only while that is in use. On a node with very many zones, the
+// sample memory has room for only some of them. zoneState.mu guards all writes.
+type reservoirSlot struct{ atomic.Pointer[reservoir] }
+
+func (slot *reservoirSlot) items() []item {
+	if res := slot.Load(); res != nil {
+		return res.items
+	}
+	return nil
+}
+
+// reservoirs yields the zone's reservoirs that are in use. s.mu must be held.
+func (s *zoneState) reservoirs(yield func(*reservoirSlot, *reservoir) bool) {
+	for _, slot := range [...]*reservoirSlot{&s.requests, &s.queries} {
+		if res := slot.Load(); res != nil && !yield(slot, res) {
+			return
+		}
+	}
+}
+
+// reservoirIn returns the reservoir in a slot of s, creating it if necessary. s.mu must be held.
+func (r *Recorder) reservoirIn(s *zoneState, slot *reservoirSlot) *reservoir {
+	if slot.Load() == nil {
+		slot.Store(new(reservoir))
+	}
+	if !s.listed {
+		s.listed = true
+		r.sampledMu.Lock()
+		r.sampled = append(r.sampled, s)
+		r.sampledMu.Unlock()
+	}
+	return slot.Load()
+}
+
 type item struct {
 	data string
 	at   int64 // Unix nanoseconds
@@ -73,8 +117,10 @@ func (r *Recorder) admit(taken *atomic.Int64) (shift uint8, ok bool) {
 
 // draw decides at the stratum's rate whether to take a sample. admitted is the shift that admit
 // returned. The overall chance of passing both steps is one in 2^shift.
-func (r *Recorder) draw(res *reservoir, stratum, admitted uint8) (shift uint8, take bool) {
-	shift = res.shiftOf(stratum)
+func (r *Recorder) draw(slot *reservoirSlot, stratum, admitted uint8) (shift uint8, take bool) {
+	if res := slot.Load(); res != nil {
+		shift = res.shiftOf(stratum)
+	}
 	return admitted + shift, r.oneIn(shift)
 }
 
@@ -86,7 +132,7 @@ func (res *reservoir) shiftOf(stratum uint8) uint8 {
 func (r *Recorder) oneIn(shift uint8) bool { return shift == 0 || r.random.Uint32()&(1<<shift-1) == 0 }
 
 // insert adds a sample that draw selected.
-func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it item) {
+func (r *Recorder) insert(owner fair.Owner, s *zoneState, slot *reservoirSlot, it item) {
 	it.weight = float32(uint32(1) << it.shift)
 	pressure := min(r.taken.Add(1)/pressureStep, maxPressure)
 	if it.stratum >= strataPerSet {
@@ -97,6 +143,7 @@ func (r *Recorder) insert(owner fair.Owner, s *zoneState, res *reservoir, it ite
 	if s.optedOut {
 		return
 	}
+	res := r.reservoirIn(s, slot)
 	busy := pressure > 0 || len(res.items) >= maxZoneSamples/2
 	if busy && res.shiftOf(it.stratum) < maxShift && r.random.IntN(samplesPerShift) < 1<<pressure {
 		res.shifts[it.stratum/strataPerSet].Add(1 << (4 * (it.stratum % strataPerSet)))
@@ -131,7 +178,7 @@ func countReservoirs(states []*zoneState) map[fair.Owner]int64 {
 	counts := map[fair.Owner]int64{}
 	for _, s := range states {
 		s.mu.Lock()
-		for _, res := range [...]*reservoir{&s.requests, &s.queries} {
+		for _, res := range s.reservoirs {
 			if len(res.items) > 0 && res.owner.Contested() {
 				counts[res.owner]++
 			}
@@ -191,8 +238,8 @@ func (r *Recorder) remove(res *reservoir, i int) {
 // expire drops the samples that are older than maxSampleAge, or all samples if the zone has set
 // no_replay. s.mu must be held.
 func (r *Recorder) expire(s *zoneState) {
-	oldest := r.now().Add(-maxSampleAge).UnixNano()
-	for _, res := range []*reservoir{&s.requests, &s.queries} {
+	for _, res := range s.reservoirs {
+		oldest := r.now().Add(-maxSampleAge).UnixNano()
 		for len(res.items) > 0 && (s.optedOut || res.items[0].at < oldest) {
 			r.retire(s, res.items[0])
 			r.remove(res, 0)
@@ -205,9 +252,13 @@ func (r *Recorder) expire(s *zoneState) {
 func (r *Recorder) forgetFailures(s *zoneState, since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := len(s.requests.items) - 1; i >= 0; i-- {
-		if it := &s.requests.items[i]; it.at >= since.UnixNano() && !it.forgetFailure() {
-			r.remove(&s.requests, i)
+	res := s.requests.Load()
+	if res == nil {
+		return
+	}
+	for i := len(res.items) - 1; i >= 0; i-- {
+		if it := &res.items[i]; it.at >= since.UnixNano() && !it.forgetFailure() {
+			r.remove(res, i)
 		}
 	}
 }

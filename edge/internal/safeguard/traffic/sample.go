@@ -141,7 +141,7 @@ func (r *Recorder) Samples(z *edge.Zone) (requests, queries []Sample) {
 	}
 	s.mu.Lock()
 	r.expire(s)
-	web, dns := slices.Concat(s.requests.items, r.openItems(s)), slices.Clone(s.queries.items)
+	web, dns := slices.Concat(s.requests.items(), r.openItems(s)), slices.Clone(s.queries.items())
 	var kept []exemplar
 	if s.exemplars != nil {
 		kept = slices.Clone(s.exemplars.items)

@@ -327,6 +327,26 @@ func heapSize() float64 {
 	return float64(stats.HeapAlloc)
 }
 
+func TestSweepsVisitOnlyZonesWithSamples(t *testing.T) {
+	now := time.Now()
+	r, view := NewRecorder(func() time.Time { return now }), viewOf(t, nil, 1, 2, nil)
+	z := view.Host("z0.example")
+	r.CountQuery(view.Host("z1.example"))
+	for round := range 2 {
+		r.get(view, "www.z0.example", "/", http.StatusNotFound) // leaves no exemplar
+		r.Query(z, 0, []byte(z.Apex()), dns.TypeMX)
+		r.sweep(false)
+		if len(r.sampled) != 1 {
+			t.Errorf("round %d: sweeps visit %d zones, want 1", round, len(r.sampled))
+		}
+		now = now.Add(maxSampleAge + time.Second)
+		r.sweep(true)
+		if len(r.sampled) != 0 || r.state(z).requests.Load() != nil {
+			t.Errorf("round %d: a zone without samples still has a reservoir", round)
+		}
+	}
+}
+
 func TestWorkspacesShareSampleMemory(t *testing.T) {
 	const zones = 1500
 	managed := new(edge.Managed)
