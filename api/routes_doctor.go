@@ -37,7 +37,7 @@ func (h *Handler) zoneEndpoints(c *call) (out client.ZoneEndpoints, err error) {
 	e, err := h.plane.Fleet().Diagnosis.Endpoints(ctx, c.principal)
 	out = client.ZoneEndpoints{
 		Addresses: e.Addresses, Nodes: e.Nodes, ServesDNS: e.ServesDNS, CAAIssuer: e.CAAIssuer,
-		LoopbackOnly: e.LoopbackOnly, ManagedCertificates: h.checkACME != nil,
+		LoopbackOnly: e.LoopbackOnly, ManagedCertificates: h.checkACME != nil, NodesWithoutAddresses: e.NodesWithoutAddresses,
 	}
 	for _, row := range records.Items {
 		out.NameServers = append(out.NameServers, row.Record.Content)

@@ -44,7 +44,7 @@ func runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems {
 	out := &client.RuntimeProblems{Items: []client.RuntimeProblem{}, Omitted: list.Omitted, Nodes: list.Nodes, Unreported: list.Unreported, Silent: list.Silent}
 	for _, p := range list.Items {
 		out.Items = append(out.Items, client.RuntimeProblem{
-			Zone: p.Zone.String(), Kind: string(p.Object.Kind), Code: string(p.Code), Object: p.Object.String(), Hosts: p.Hosts,
+			Zone: p.Zone.String(), Kind: string(p.Object.Kind), Code: string(p.Code), Object: p.Object.String(), Pool: p.Object.Pool, Hosts: p.Hosts,
 			Cause: p.Cause, Detail: p.Detail, Fix: p.Code.Fix(), Since: utc(p.Since), Nodes: p.Nodes, NodeNames: p.NodeNames,
 		})
 	}

@@ -15,10 +15,12 @@ type ZoneEndpoints struct {
 	Addresses           []netip.Addr   `json:"addresses" doc:"The addresses that connected nodes return for proxied names."`
 	Nodes               int            `json:"nodes" doc:"The number of connected nodes."`
 	ServesDNS           bool           `json:"serves_dns" doc:"Whether a connected node reports that it answers DNS queries."`
-	Listeners           []NodeListener `json:"listeners" doc:"Up to 4 places where nodes accept requests."`
+	Listeners           []NodeListener `json:"listeners" doc:"Up to 32 places where nodes accept requests."`
 	LoopbackOnly        bool           `json:"loopback_only,omitzero" doc:"Whether the nodes are known to serve only on loopback, as in gdn dev."`
 	ManagedCertificates bool           `json:"managed_certificates" doc:"Whether ACME is enabled."`
 	CAAIssuer           string         `json:"caa_issuer,omitempty" doc:"The name of the ACME CA in CAA records, if it is a well-known CA."`
+
+	NodesWithoutAddresses int `json:"nodes_without_addresses,omitzero" doc:"The number of connected nodes that report no address, so that addresses is incomplete."`
 }
 
 // NodeListener is an address at which a node accepts requests.

@@ -12,6 +12,7 @@ type RuntimeProblem struct {
 	Kind   string    `json:"kind" doc:"The kind of object: origin, auth_service, health_check, alias, certificate or function."`
 	Code   string    `json:"code" doc:"The stable class of the problem, such as connection_refused."`
 	Object string    `json:"object" doc:"The object, such as origin app/a."`
+	Pool   string    `json:"pool,omitempty" doc:"The pool that the object belongs to, if any."`
 	Hosts  []string  `json:"hosts,omitempty" doc:"The host names that are known to depend on the object."`
 	Cause  string    `json:"cause" doc:"What was observed."`
 	Detail string    `json:"detail,omitempty" doc:"The underlying error. Only operators see it."`

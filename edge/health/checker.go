@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -218,7 +219,7 @@ func (h *Checker) judge(e *entry, err error) {
 	}
 	reason := ""
 	if err != nil {
-		reason = err.Error()
+		reason = network.Redact(err) // the zone's workspace can read it
 	}
 	if is != verdict || is == pool.Unhealthy && err != nil {
 		e.origin.SetHealth(is, reason)
@@ -228,7 +229,7 @@ func (h *Checker) judge(e *entry, err error) {
 	}
 	log := h.config.Logger.With("zone", e.zone, "pool", e.origin.Pool, "origin", e.origin.Name)
 	if is == pool.Unhealthy {
-		log.Warn("an origin is unhealthy", "error", reason)
+		log.Warn("an origin is unhealthy", "error", err)
 	} else {
 		log.Info("an origin is healthy again")
 	}

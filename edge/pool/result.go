@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // Result is the outcome of one request to an origin.
@@ -77,10 +79,10 @@ func timedOut(err error) bool {
 	return errors.As(err, &t) && t.Timeout() || errors.Is(err, context.DeadlineExceeded)
 }
 
-// reason returns a readable description of the failure.
+// reason describes the failure for the zone's workspace.
 func (r Result) reason() string {
 	if r.Err != nil {
-		return r.Err.Error()
+		return network.Redact(r.Err)
 	}
 	return "status " + strconv.Itoa(r.Status)
 }

@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -14,6 +15,10 @@ func (x *exchange) serveChallenge(host, path string) bool {
 		return false
 	}
 	response := x.zone.TLS.HTTPChallenge(host, path)
+	if response == "" && path == reachcheck.Path {
+		// gdn doctor also probes the hosts that have no managed certificate.
+		response = reachcheck.Response(string(x.zone.Config.ID), host)
+	}
 	if response != "" {
 		x.answer(http.StatusOK, "text/plain", response)
 	}

@@ -342,6 +342,8 @@ var inOrder = []struct {
 	{"Wait for the resolver", limit{"cmd/gdn/internal/inspect/doctor queryTimeout", "t", "cmd/gdn/internal/inspect/doctor TestFailingResolverIsNoFinding"}},
 	{"Wait for a site's response", limit{"cmd/gdn/internal/inspect/doctor requestTimeout", "t", "cmd/gdn/internal/inspect/doctor TestSlowOriginDoesNotHoldTheRun"}},
 	{"Redirects followed", limit{"cmd/gdn/internal/inspect/doctor maxRedirects", "n", "cmd/gdn/internal/inspect/doctor TestEachFaultIsNamedWithAFixThatWorks"}},
+	{"Time in which a name's visits start", limit{"cmd/gdn/internal/inspect/doctor visitWindow", "t", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
+	{"Body read of each page", limit{"cmd/gdn/internal/inspect/doctor maxBody", "b", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
 	// Web console.
 	{"Session lifetime", limit{"internal/controlplane/access SessionLifetime", "t", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
 	{"Sessions, and links, per token or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},

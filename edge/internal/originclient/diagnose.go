@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 )
 
@@ -54,13 +55,13 @@ func Diagnose(err error) (code problem.Code, cause string) {
 	case ok && IsTimeout(err):
 		return problem.Unreachable, "the attempt to connect timed out"
 	case ok:
-		return problem.Unreachable, withoutAddresses(err)
+		return problem.Unreachable, network.Redact(err)
 	case IsTimeout(err):
 		return problem.TimedOut, "it did not respond in time"
 	case errors.Is(err, ErrMalformed):
 		return problem.InvalidResponse, err.Error()
 	}
-	return problem.NoResponse, "the connection ended without a usable response: " + withoutAddresses(err)
+	return problem.NoResponse, "the connection ended without a usable response: " + network.Redact(err)
 }
 
 func diagnoseHandshake(err error) (problem.Code, string) {
@@ -76,16 +77,5 @@ func diagnoseHandshake(err error) (problem.Code, string) {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return problem.Untrusted, "its certificate is signed by an unknown authority"
 	}
-	return problem.HandshakeFailed, "the TLS handshake failed: " + withoutAddresses(err)
-}
-
-// withoutAddresses describes err without the endpoints of its connection.
-func withoutAddresses(err error) string {
-	for {
-		op, ok := errors.AsType[*net.OpError](err)
-		if !ok {
-			return err.Error()
-		}
-		err = op.Err
-	}
+	return problem.HandshakeFailed, "the TLS handshake failed: " + network.Redact(err)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // maxListeners limits Endpoints.Listeners.
-const maxListeners = 4
+const maxListeners = 32
 
 // Diagnosis reports the facts about the fleet that gdn doctor checks.
 type Diagnosis struct {
@@ -29,6 +29,8 @@ type Endpoints struct {
 	LoopbackOnly bool
 	Listeners    []Listener
 	CAAIssuer    string
+
+	NodesWithoutAddresses int
 }
 
 // Listener holds a node's addresses as IP:PORT. HTTPS is empty if it is off.
@@ -48,6 +50,9 @@ func (d *Diagnosis) Endpoints(ctx context.Context, p model.Principal) (Endpoints
 		var public []netip.Addr
 		if b := model.BuildOf(&n.Node); b != nil {
 			public, e.ServesDNS = b.Addresses, e.ServesDNS || b.ServesDNS
+		}
+		if len(public) == 0 {
+			e.NodesWithoutAddresses++
 		}
 		e.Addresses = append(e.Addresses, public...)
 		e.LoopbackOnly = e.LoopbackOnly && loopbackOnly(n.Listen, public)

@@ -118,7 +118,7 @@ func (i *Issuer) checkAddress(ctx context.Context, d certstate.Declaration, a ne
 func (i *Issuer) fetchCheck(ctx context.Context, host string, a netip.Addr) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	url := "http://" + netip.AddrPortFrom(a, 80).String() + "/.well-known/acme-challenge/" + reachcheck.Token
+	url := "http://" + netip.AddrPortFrom(a, 80).String() + reachcheck.Path
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -22,6 +23,11 @@ type DeniedError struct {
 	Addr netip.Addr
 	// Undecided means that the node has not received the grants, or the zone's workspace.
 	Undecided bool
+}
+
+// Redacted omits the address, which may be that of an internal name. See network.Redact.
+func (e *DeniedError) Redacted() string {
+	return strings.Replace(e.Error(), e.Addr.String()+" ", "", 1)
 }
 
 func (e *DeniedError) Error() string {

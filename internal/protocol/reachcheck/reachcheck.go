@@ -1,4 +1,4 @@
-// Package reachcheck defines the request with which a control plane tests whether a managed host's
+// Package reachcheck defines the request with which a control plane or gdn doctor tests whether a
 // name reaches a node. It looks like an HTTP-01 validation, so that it takes the same path.
 package reachcheck
 
@@ -9,6 +9,9 @@ import (
 
 // Token is the last segment of the request's path, below /.well-known/acme-challenge/.
 const Token = "guardyn-check"
+
+// Path is the path of the request.
+const Path = "/.well-known/acme-challenge/" + Token
 
 // Response returns the body with which a node responds. The zone's ID distinguishes installations.
 func Response(zoneID, host string) string {

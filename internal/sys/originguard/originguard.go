@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // A RefusedError reports that an address is not allowed as an origin.
@@ -13,6 +14,11 @@ type RefusedError struct {
 	Addr netip.Addr
 	// Reason is the address category, such as "loopback" or "private".
 	Reason string
+}
+
+// Redacted omits the address, which may be that of an internal name. See network.Redact.
+func (e *RefusedError) Redacted() string {
+	return strings.Replace(e.Error(), e.Addr.String()+" ", "", 1)
 }
 
 func (e *RefusedError) Error() string {

@@ -21,14 +21,16 @@ func (a *app) doctorCommand() *cobra.Command {
 		Use:   "doctor [ZONE | HOST]",
 		Short: "Find out why a zone, a site or the installation does not work",
 		Long: fmt.Sprintf(`Follow a visitor's path to a host, or to the first %d sites of a zone: publication, delegation, DS,
-address and CAA records, the certificate, the rules and the origin. Each site receives a GET request
-for / through a node.
+address and CAA records, ports, the certificate, the rules and the origin. Each name and path prefix
+of a site is requested over HTTP and HTTPS, at every node and every address in DNS. The check reads
+the body and follows redirects.
 
 Without an argument, check the database, keys, clocks, nodes, queue of changes and ACME account. That
 requires an operator's token.
 
-Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed. A run takes at most
-%s, and changes nothing.`, doctor.MaxSites, doctor.Timeout),
+Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed. If none failed but
+an essential one did not pass, the summary says "not confirmed" and the exit code is 0; with --json,
+verdict is ok, warning, not_confirmed or failed. A run takes at most %s, and changes nothing.`, doctor.MaxSites, doctor.Timeout),
 		Example: `  gdn doctor
   gdn doctor example.com
   gdn doctor www.example.com --resolver 192.0.2.53`,
@@ -76,7 +78,11 @@ Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed
 
 func (a *app) printDiagnosis(r *doctor.Report) error {
 	if a.json {
-		if err := a.printJSON(r); err != nil {
+		out := struct {
+			Verdict doctor.Verdict `json:"verdict"`
+			*doctor.Report
+		}{r.Verdict(), r}
+		if err := a.printJSON(out); err != nil {
 			return err
 		}
 	} else {
@@ -103,13 +109,13 @@ func (a *app) printSteps(r *doctor.Report) {
 			a.printf("%s\n", heading)
 		}
 		a.printf("  %-8s %-14s %s\n", string(s.Status), s.Name, s.Observed)
-		if s.Fix != "" && (first == nil || first.Status != doctor.Failed && s.Status == doctor.Failed) {
+		if s.Fix != "" && (first == nil || s.Status.WorseThan(first.Status)) {
 			first = &s
 		}
 	}
 	a.printf("\n%s\n", r.Summary())
 	if first != nil {
-		a.printf("fix (%s): %s\n", strings.TrimSpace(first.Host+" "+first.Name), first.Fix)
+		a.printf("fix (%s): %s\n", strings.TrimSpace(first.Host+first.Path+" "+first.Name), first.Fix)
 		for _, command := range first.Commands {
 			a.printf("  %s\n", command)
 		}

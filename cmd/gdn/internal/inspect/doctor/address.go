@@ -30,52 +30,91 @@ func (z *zoneRun) strangers(addresses []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(addresses), z.isNode)
 }
 
+// resolve looks up the addresses that visitors get.
+func (h *host) resolve(ctx context.Context) Step {
+	v4, v6, err := h.resolver.addresses(ctx, h.name.String())
+	h.addresses = slices.Concat(v4, v6)
+	if err != nil {
+		return unchecked(err)
+	}
+	return Step{Status: OK}
+}
+
 // checkAddresses checks that a site's name leads to the nodes. Its AAAA records are a step of their
 // own, because they are easily left behind and affect only some visitors.
-func (h *host) checkAddresses(ctx context.Context) (address, ipv6 Step) {
-	v4, v6, err := h.resolver.addresses(ctx, h.name.String())
-	if err != nil {
-		return unchecked(err), unchecked(err)
+func (h *host) checkAddresses() (address, ipv6 Step) {
+	v4, v6 := filter(h.addresses, netip.Addr.Is4), filter(h.addresses, netip.Addr.Is6)
+	ipv6 = OK.saying("there is no AAAA record")
+	if len(v6) > 0 {
+		ipv6 = h.checkFamily(v6)
 	}
-	all := slices.Concat(v4, v6)
-	// A proxy in front of the nodes has addresses of its own.
+	switch {
+	case len(v4) > 0:
+		return h.checkFamily(v4), ipv6
+	case len(v6) == 0:
+		return h.point(Failed.saying("the name has no A or AAAA record")), ipv6
+	}
+	onlyIPv6 := Warning.saying("the name has no A record, so visitors without IPv6 cannot connect").
+		fix("unless that is intended, publish an IPv4 address of the nodes for %s", h.owner)
+	return worse(ipv6, onlyIPv6), ipv6
+}
+
+// checkFamily judges the A or the AAAA records. An address counts if a node reports it, or if a node
+// responded at it.
+func (h *host) checkFamily(addresses []netip.Addr) Step {
+	worst := OK.saying("resolves to the nodes: %s", h.show(addresses))
+	if widestScope(addresses) != anywhere {
+		worst.Observed += ", which only visitors on the same network can reach"
+	}
+	for _, a := range h.strangers(addresses) {
+		worst = worse(worst, h.checkStranger(a))
+	}
+	return worst
+}
+
+// checkStranger judges a published address that no node reports.
+func (h *host) checkStranger(a netip.Addr) Step {
+	record := fmt.Sprintf("the %s record names %s", RecordType(a), h.show([]netip.Addr{a}))
+	e := h.publishedAt(a)
+	tried := e != nil && !e.http.probe.noRoute()
+	someReported := len(h.nodes.Addresses) > 0
+	// A proxy in front of the nodes has addresses of its own, and may respond to the probe itself.
 	wrong := Failed
 	if len(h.settings.TrustedProxies) > 0 {
 		wrong = Warning
 	}
-	first := v4
-	if len(v4) == 0 {
-		first = v6
-	}
 	switch {
-	case len(all) == 0:
-		address = h.point(Failed.saying("the name has no A or AAAA record"))
-	case len(h.nodes.Addresses) == 0 && h.isOnlyNode(first):
-		address = OK.saying("resolves to the node's machine: %s", h.show(first))
-	case len(h.nodes.Addresses) == 0:
-		address = Skipped.saying("resolves to %s, but the nodes report no addresses to compare (GUARDYN_EDGE_ADDRESSES)", h.show(all))
-	case len(h.strangers(first)) > 0:
-		address = h.point(wrong.saying("resolves to %s, which is not a node", h.show(h.strangers(first))))
-	default:
-		address = OK.saying("resolves to the nodes: %s", h.show(first))
-	}
-	switch {
-	case len(v6) == 0:
-		ipv6 = OK.saying("there is no AAAA record")
-	case len(h.nodes.Addresses) == 0 && h.isOnlyNode(v6):
-		ipv6 = OK.saying("resolves to the node's machine: %s", h.show(v6))
-	case len(h.nodes.Addresses) == 0 && h.nodeIsHere():
+	case tried && e.reachesNode() && someReported && scopeOf(a) < widestScope(h.nodes.Addresses):
+		return h.point(Warning.saying("%s, which only visitors on the same network can reach", record))
+	case tried && e.reachesNode():
+		return Step{Status: OK}
+	case scopeOf(a) == unusable:
+		return h.point(Failed.saying("%s, which no visitor can connect to", record))
+	case h.knowsAllAddresses(), tried && someReported:
+		return h.point(wrong.saying("%s, which is not a node", record))
+	case h.isOnlyNode([]netip.Addr{a}):
+		return Step{Status: OK} // checkConnections judges its ports
+	case tried && h.servesOtherPage(e):
+		return h.point(wrong.saying("%s, where another server responds", record))
+	case tried:
+		return h.point(Warning.saying("%s, which is not known to lead to a node", record))
+	case a.Is6() && h.nodeIsHere():
 		// Unlike IPv4 addresses, IPv6 addresses are rarely translated.
-		ipv6 = Warning.saying("the AAAA record %s is not an address of the node's machine", h.show(v6)).
+		return Warning.saying("%s, which is not an address of the node's machine", record).
 			fix("unless it is forwarded to the node, delete the AAAA record of %s at the DNS provider", h.owner)
-	case len(h.nodes.Addresses) == 0:
-		ipv6 = Skipped.saying("resolves to %s, but the nodes report no addresses to compare", h.show(v6))
-	case len(h.strangers(v6)) > 0:
-		ipv6 = h.point(wrong.saying("the AAAA record %s is not a node, so IPv6 visitors and CAs reach another server", h.show(h.strangers(v6))))
-	default:
-		ipv6 = OK.saying("resolves to the nodes: %s", h.show(v6))
 	}
-	return address, ipv6
+	return Skipped.saying("%s, but not every node reports addresses to compare (GUARDYN_EDGE_ADDRESSES)", record)
+}
+
+func (z *zoneRun) knowsAllAddresses() bool {
+	return len(z.nodes.Addresses) > 0 && z.nodes.NodesWithoutAddresses == 0
+}
+
+// servesOtherPage reports whether the first page works at e, but differs from the one at a node.
+func (h *host) servesOtherPage(e *entrance) bool {
+	outside, _ := h.worstVisit("/", e)
+	inside, found := h.worstVisit("/", filter(h.nearest, (*entrance).reachesNode)...)
+	return found && outside.outcome.Status == OK && outside.last().digest != inside.last().digest
 }
 
 // nodeIsHere reports whether the fleet is one node on this machine, as with a standalone server.
@@ -104,6 +143,9 @@ func (h *host) point(s Step) Step {
 	switch {
 	case len(h.nodes.Addresses) == 0 && h.delegated:
 		return h.askOperator(s, "set GUARDYN_EDGE_ADDRESSES on the nodes")
+	case !h.knowsAllAddresses() && !h.delegated && len(h.addresses) > 0:
+		return s.fix("at the DNS provider, give that record of %s the public address of a node, or delete it; "+
+			"if the address is right, forward its ports 80 and 443 to a node", h.owner)
 	case len(h.nodes.Addresses) == 0:
 		return s.fix("at the DNS provider, add an A record for %s with the public address of a node", h.owner)
 	case h.delegated && !h.hasProxiedRecord() && len(h.site.Config.Origins) > 0:

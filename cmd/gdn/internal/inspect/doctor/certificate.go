@@ -3,10 +3,10 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -34,57 +34,77 @@ func (h *host) order(ctx context.Context) (*client.Certificate, error) {
 	return nil, nil
 }
 
-// checkCertificate checks what a handshake presents, and whether the next certificate is on its way.
-// secure reports whether the handshake succeeded.
-func (h *host) checkCertificate(ctx context.Context, order *client.Certificate) (_ Step, secure bool) {
+var errHTTPSOff = errors.New("the nodes do not listen for HTTPS")
+
+func (z *zoneRun) httpsOff() bool {
+	listeners := z.nodes.Listeners
+	return len(listeners) > 0 && !slices.ContainsFunc(listeners, func(l client.NodeListener) bool { return l.HTTPS != "" })
+}
+
+// awaitsCertificate reports whether the host's first certificate has yet to be issued.
+func (h *host) awaitsCertificate(order *client.Certificate) bool {
+	return order != nil && order.Serial == "" && h.tls.Certificate == ""
+}
+
+// checkCertificate checks what each node presents, and whether the next certificate is on its way.
+func (h *host) checkCertificate(order *client.Certificate) Step {
+	offered := slices.ContainsFunc(h.nearest, func(e *entrance) bool { return slices.Contains(h.schemes(e), "https") })
+	behindProxy := slices.ContainsFunc(h.entrances, func(e *entrance) bool { return e.published && e.https.reachesNode })
 	switch {
+	case h.tls == nil && offered:
+		// The handshakes below show the certificate of a proxy.
+	case h.tls == nil && behindProxy:
+		return Skipped.saying("the host has no certificate here; a proxy in front of the nodes serves HTTPS").optional()
 	case h.tls == nil && (h.settings.AlwaysHTTPS || h.settings.HSTSIncludeSubdomains):
-		return h.manage(Failed.saying("the zone requires HTTPS, but the host has no certificate")), false
+		return h.manage(Failed.saying("the zone requires HTTPS, but the host has no certificate"))
+	case h.tls == nil && h.redirectsToSecureSite():
+		return h.manage(Warning.saying("the name redirects to an HTTPS site, but has no certificate itself, so https://%s/ fails", h.name))
 	case h.tls == nil:
-		return Skipped.saying("the host has no certificate, so it is served only over HTTP"), false
+		return Skipped.saying("the host has no certificate, so it is served only over HTTP").optional()
 	case h.isNew("tls_host", h.tlsName.String()):
-		return h.publish(Failed.saying("the certificate for %s is saved, but not published", h.tlsName).fix("publish the zone")), false
+		return h.publish(Failed.saying("the certificate for %s is saved, but not published", h.tlsName).fix("publish the zone"))
+	case h.awaitsCertificate(order) && !offered:
+		return h.judgeOrder(order, "there is no certificate yet", Failed)
+	case h.httpsOff() && !offered:
+		return h.askOperator(Warning.saying("%v", errHTTPSOff), "set GUARDYN_HTTPS_LISTEN on the nodes")
 	}
-	chain, err := h.handshake(ctx)
-	if err == nil {
-		return h.judgeChain(chain, order), true
+	worst := unchecked(errNoNode)
+	for i, e := range h.nearest {
+		s := h.judgeHandshake(e, order)
+		if !e.listed && s.Fix != "" {
+			s.Fix += fmt.Sprintf("; if %s is a proxy with its own certificate, repair it there instead", h.label(e))
+		}
+		if i == 0 || s.Status.WorseThan(worst.Status) {
+			worst = s
+		}
 	}
-	unreachable, isUnreachable := errors.AsType[*connectError](err)
+	return worst
+}
+
+// redirectsToSecureSite reports whether the host is only another name for a site that has HTTPS.
+func (h *host) redirectsToSecureSite() bool {
+	v, visited := h.worstVisit("/", h.nearest...)
+	return visited && h.site == nil && v.last().chain != nil
+}
+
+func (h *host) judgeHandshake(e *entrance, order *client.Certificate) Step {
+	probe := e.https.probe
 	switch {
-	case ctx.Err() != nil:
-		return unchecked(ctx.Err()), false
-	case order != nil && order.Serial == "" && h.tls.Certificate == "":
-		return h.judgeOrder(order, "there is no certificate yet", Failed), false
-	case errors.Is(err, errHTTPSOff):
-		return h.askOperator(Warning.saying("%v", err), "set GUARDYN_HTTPS_LISTEN on the nodes"), false
-	case isUnreachable:
-		return unreachable.step(), false
+	case probe.chain != nil:
+		return h.judgeChain(probe, order)
+	case !e.https.address.IsValid():
+		return h.askOperator(Warning.saying("%s does not listen for HTTPS", h.label(e)), "set GUARDYN_HTTPS_LISTEN on every node")
+	case probe.stage < handshaking:
+		return Skipped.saying("could not check at %s: %s", h.label(e), probe.cause())
 	case order != nil && (order.State != certstate.Valid || order.Warning != ""):
-		return h.judgeOrder(order, fmt.Sprintf("the TLS handshake failed (%v)", err), Failed), false
+		return h.judgeOrder(order, probe.cause(), Failed)
 	}
-	return h.askOperator(Failed.saying("the TLS handshake failed: %v", err), "check that the nodes can decrypt the private key"), false
+	return h.askOperator(Failed.saying("at %s, %s", h.label(e), probe.cause()), "check that port 443 leads to the nodes, and that they can decrypt the private key")
 }
 
-func (h *host) handshake(ctx context.Context) ([]*x509.Certificate, error) {
-	conn, err := h.connect(ctx, true)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	secure := tls.Client(conn, unverified(h.name.String()))
-	err = secure.HandshakeContext(ctx)
-	return secure.ConnectionState().PeerCertificates, err
-}
-
-// unverified accepts any certificate, so that judgeChain can say what is wrong with it. No request
-// carries credentials.
-func unverified(name string) *tls.Config {
-	return &tls.Config{ServerName: name, InsecureSkipVerify: true}
-}
-
-func (h *host) judgeChain(chain []*x509.Certificate, order *client.Certificate) Step {
+// judgeCertificate says whether a browser accepts the certificate of a request.
+func judgeCertificate(h hop) Step {
+	chain := h.chain
 	leaf, now := chain[0], time.Now()
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
@@ -94,23 +114,30 @@ func (h *host) judgeChain(chain []*x509.Certificate, order *client.Certificate) 
 	valid := fmt.Sprintf("issued by %q, valid until %s", cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String()), leaf.NotAfter.UTC().Format(time.DateOnly))
 	s := OK.saying("%s", valid)
 	switch {
-	case leaf.VerifyHostname(h.name.String()) != nil:
-		s = Failed.saying("the certificate is for %s", list(leaf.DNSNames, ", "))
+	case leaf.VerifyHostname(h.url.Hostname()) != nil:
+		s = Failed.saying("the certificate is for %s", cmp.Or(list(leaf.DNSNames, ", "), "no host name"))
 	case now.After(leaf.NotAfter):
 		s = Failed.saying("the certificate expired on %s", leaf.NotAfter.UTC().Format(time.DateOnly))
 	case now.Before(leaf.NotBefore):
 		s = Failed.saying("the certificate is not valid before %s", leaf.NotBefore.UTC().Format(time.RFC3339))
 	case untrusted != nil:
 		s = Warning.saying("%s, but not trusted here: the CA is private, or an intermediate certificate is missing", valid)
-	case order == nil && leaf.NotAfter.Sub(now) < expiryWarning:
-		s = Warning.saying("%s, and not renewed automatically", valid)
 	}
+	return s
+}
+
+// judgeChain judges a node's certificate and its renewal.
+func (h *host) judgeChain(probe hop, order *client.Certificate) Step {
+	s := judgeCertificate(probe)
+	renewalFails := order != nil && (order.Warning != "" || (order.State != certstate.Valid && order.State != certstate.Renewing))
+	expiresSoon := order == nil && h.tls != nil && time.Until(probe.chain[0].NotAfter) < expiryWarning
 	switch {
-	case order != nil && (order.Warning != "" || order.State != certstate.Valid && order.State != certstate.Renewing):
-		if s.Status == OK {
-			s.Status = Warning
-		}
+	case renewalFails && s.Status == OK:
+		return h.judgeOrder(order, s.Observed, Warning).optional()
+	case renewalFails:
 		return h.judgeOrder(order, s.Observed, s.Status)
+	case expiresSoon && s.Status == OK:
+		return h.manage(Warning.saying("%s, and not renewed automatically", s.Observed)).optional()
 	case s.Status == OK:
 		return s
 	case order != nil:

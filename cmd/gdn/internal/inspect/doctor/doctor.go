@@ -1,8 +1,10 @@
 // Package doctor finds out why a zone, a site or an installation does not work. It sees only what
-// the caller's API client, a DNS resolver and requests to the nodes show.
+// the caller's API client, a DNS resolver and HTTP requests show.
 //
-// It connects only to the resolver and to the addresses that the control plane lists for its nodes,
-// never to one that a record or a redirect names. The console can therefore run it for any tenant.
+// A host is checked in three parts. Its entrances are the addresses of the nodes and those in DNS,
+// and a probe shows which of them lead to a node. Each path is then visited at each entrance, as a
+// browser would. A fault that shows at the nodes belongs to the rules or the origin, and one that
+// shows only at a published address belongs to the connection.
 package doctor
 
 import (
@@ -44,6 +46,10 @@ type Step struct {
 	Name   string `json:"name"`
 	Host   string `json:"host,omitempty"`
 	Status Status `json:"status"`
+	// Path is the prefix that was requested, unless it is the first page.
+	Path string `json:"path,omitempty"`
+	// Optional is set if the step need not be OK for the run to be confirmed.
+	Optional bool `json:"optional,omitzero"`
 	// Observed is what was found, or why the step was skipped.
 	Observed string `json:"observed"`
 	// Fix says what to do. Commands, if any, do it when run in order.
@@ -65,17 +71,6 @@ func (r *Report) Count(status Status) (n int) {
 		}
 	}
 	return n
-}
-
-// Summary counts the steps by status.
-func (r *Report) Summary() string {
-	var parts []string
-	for _, status := range []Status{Failed, Warning, OK, Skipped} {
-		if n := r.Count(status); n > 0 {
-			parts = append(parts, fmt.Sprint(n, " ", strings.Replace(string(status), string(Warning), "with a warning", 1)))
-		}
-	}
-	return strings.Join(parts, ", ")
 }
 
 func (r *Report) add(name string, s Step) {
@@ -108,8 +103,9 @@ type Checker struct {
 	Network network.Network
 	// Local is set on the control plane's machine, where nodes on loopback are within reach.
 	Local bool
-	// Remote is set if the caller is not a user of this machine. A tenant is then not shown the
-	// resolver's address, or the private addresses that it returns.
+	// Remote is set if the caller is not a user of this machine. Requests then go only to the nodes,
+	// never to an address that a record or a redirect names. A tenant is not shown the resolver's
+	// address, or the private addresses that it returns.
 	Remote bool
 }
 
@@ -127,6 +123,11 @@ func found(err error) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// filter returns the items that satisfy keep, in a new slice.
+func filter[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
 // list joins up to maxListed items.

@@ -39,7 +39,7 @@ func (s *site) wantOutline(name, want string) doctor.Report {
 	return r
 }
 
-const healthy = "published:ok delegation:ok dnssec:ok site:ok address:ok ipv6:ok certificate:ok rules:ok origin:ok problems:ok"
+const healthy = "published:ok delegation:ok dnssec:ok site:ok address:ok ipv6:ok connection:ok certificate:ok rules:ok origin:ok problems:ok"
 
 func TestHealthySetupsHaveNoProblem(t *testing.T) {
 	withSite(t, func(s *site) {
@@ -58,13 +58,14 @@ func TestHealthySetupsHaveNoProblem(t *testing.T) {
 		s.wantOutline(www, healthy)
 
 		s.gdn("site set " + www + " --https-only --redirect-from old.example.com")
-		s.gdn("tls rm example.com old.example.com")
+		s.certify("old.example.com")
 		s.gdn("site add *.apps.example.com --no-tls --origin " + s.origin)
 		s.publish()
 		s.wantHealthy(s.doctor("example.com"))
 		s.want(s.doctor("old.example.com"), "origin", doctor.OK, "https://"+www+"/ returned 200")
 		s.want(s.doctor("a.b.apps.example.com"), "origin", doctor.OK, "http://a.b.apps.example.com/ returned 200")
 
+		s.set("--unset redirect-from")
 		s.dns.useProvider(www+". CNAME edge.test.", "edge.test. A "+nodeAddress, ds, dnskey)
 		s.wantOutline(www, healthy)
 	})
@@ -73,15 +74,14 @@ func TestHealthySetupsHaveNoProblem(t *testing.T) {
 func TestNodesWithoutDNSAreHealthy(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.dns.useProvider(pointsToNode)
-		s.wantOutline(www, strings.Replace(healthy, "address:ok", "address:skipped", 1))
+		s.wantOutline(www, healthy)
 		s.wantHealthy(s.doctor(""))
 
-		// Without addresses to compare, those of this machine count.
 		s.dns.remove(www+".", dns.TypeA)
 		s.want(s.doctor(www), "address", doctor.Failed, "add an A record")
-		s.dns.add(www+". A 127.0.0.1", www+". AAAA 2001:db8::7")
+		s.dns.add(pointsToNode, www+". AAAA 2001:db8::7")
 		r := s.doctor(www)
-		s.want(r, "address", doctor.OK, "the node's machine")
+		s.want(r, "address", doctor.OK, nodeAddress)
 		s.want(r, "ipv6", doctor.Warning, "2001:db8::7")
 	}, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.DNSAddr, c.ServiceAddresses = edgehost.Off, nil }))
 }
@@ -89,7 +89,7 @@ func TestNodesWithoutDNSAreHealthy(t *testing.T) {
 func TestLocalFleetIsCheckedWithoutDNS(t *testing.T) {
 	withSite(t, func(s *site) {
 		out := s.gdn("doctor " + www)
-		for _, want := range []string{"skipped  delegation     the nodes have no public address", "ok       origin         GET https://" + www + "/ returned 200"} {
+		for _, want := range []string{"\nnot confirmed (see ", "skipped  delegation     the nodes have no public address", "ok       origin         GET https://" + www + "/ returned 200"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("the output lacks %q:\n%s", want, out)
 			}
@@ -101,7 +101,7 @@ func TestLocalFleetIsCheckedWithoutDNS(t *testing.T) {
 
 func TestFailingResolverIsNoFinding(t *testing.T) {
 	withSite(t, func(s *site) {
-		const want = "published:ok delegation:skipped dnssec:skipped site:ok address:skipped ipv6:skipped certificate:ok rules:ok origin:ok problems:ok"
+		const want = "published:ok delegation:skipped dnssec:skipped site:ok address:skipped ipv6:skipped connection:ok certificate:ok rules:ok origin:ok problems:ok"
 		for _, rcode := range []int{dns.RcodeServerFailure, dns.RcodeRefused} {
 			s.dns.change(func() { s.dns.rcodes["."] = rcode })
 			s.want(s.wantOutline(www, want), "delegation", doctor.Skipped, "could not check", dns.RcodeToString[rcode])
@@ -143,6 +143,9 @@ func TestOriginIsNotReportedOKUnlessReached(t *testing.T) {
 		s.gdn("site set " + www + " --cache")
 		s.publish()
 		s.want(s.doctor(www), "origin", doctor.OK)
+		s.respond(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
+		s.want(s.doctor(www), "origin", doctor.Failed, "?gdn-doctor=", "returned 500")
+		s.respond(http.NotFound)
 		s.want(s.doctor(www), "origin", doctor.Skipped, "from the cache")
 
 		s.gdn("site set " + www + " --cache=false --origin http://" + rig.Refused)
@@ -156,6 +159,7 @@ func TestOriginIsNotReportedOKUnlessReached(t *testing.T) {
 			http.Redirect(w, r, "https://login.test/", http.StatusFound)
 		}))
 		s.publish()
+		s.otherSite("login.test", "login.test")
 		s.want(s.doctor(www), "origin", doctor.Skipped, "sign-in is required")
 	})
 }
@@ -165,7 +169,7 @@ func TestTextOutputEndsWithTheFirstFix(t *testing.T) {
 		s.dns.add(ds)
 		s.rules("custom", blockAll)
 		exit, out, _ := s.try("doctor example.com --resolver " + resolverAddress)
-		const end = "\n2 failed, 7 ok, 1 skipped\nfix (dnssec): delete the DS records of example.com at the registrar (turn DNSSEC off there)\n"
+		const end = "\n2 failed, 8 ok, 1 skipped\nfix (dnssec): delete the DS records of example.com at the registrar (turn DNSSEC off there)\n"
 		if exit != 1 || !strings.HasPrefix(out, "zone example.com\n  ok       published") || !strings.HasSuffix(out, end) {
 			t.Errorf("exit code %d:\n%s", exit, out)
 		}
@@ -218,7 +222,9 @@ func TestScopedViewerChecksOnlyTheirZoneThroughTheNodes(t *testing.T) {
 		}
 
 		s.dns.useProvider(www+". A 10.1.2.3", www+". AAAA fd00::1")
-		s.respond(func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, s.origin+"/other", http.StatusFound) })
+		s.respond(func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, "http://"+otherAddress+"/", http.StatusFound)
+		})
 		api, err := client.New(s.URL, s.token, s.HTTP)
 		s.Must(api, err)
 		connections := &recorder{Network: s.Local}
@@ -229,7 +235,7 @@ func TestScopedViewerChecksOnlyTheirZoneThroughTheNodes(t *testing.T) {
 		r, err := checker.Name(s.t.Context(), name)
 		s.Must(r, err)
 		s.want(*r, "address", doctor.Failed, "a private address")
-		if text := format(*r); strings.Contains(text, "10.1.2.3") || strings.Contains(text, "fd00") {
+		if text := format(*r); strings.Contains(text, "10.1.2.3") || strings.Contains(text, "fd00") || strings.Contains(text, "127.0.2.") {
 			t.Errorf("the report reveals a private address:\n%s", text)
 		}
 		for address := range connections.dialled.Range {
@@ -269,6 +275,18 @@ func TestUnavailableDatabaseIsNamed(t *testing.T) {
 			for _, name := range []string{"", www} {
 				r := s.wantOutline(name, "control_plane:ok database:failed")
 				s.want(r, "database", doctor.Failed, "the database is not responding", "GUARDYN_DATABASE_URL")
+			}
+		}
+	})
+}
+
+func TestHealthChecksRevealNoAddressOfAConnection(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.pool(unusedPort, "", "health: {path: /, interval: 1s}")
+		s.wait(10 * time.Second)
+		for _, command := range []string{"status", "pool status example.com"} {
+			if out := s.gdn(command); !strings.Contains(out, "connection refused") || strings.Contains(out, "dial tcp") {
+				t.Errorf("gdn %s:\n%s", command, out)
 			}
 		}
 	})

@@ -216,6 +216,7 @@ func ruleFaults() []fault {
 	}, {
 		name: "rule redirects everyone",
 		breaks: func(s *site) {
+			s.otherSite("other.test", "other.test")
 			s.rules("redirect", `{expression: "true", action: redirect, parameters: {location: "https://other.test/", status: 302}}`)
 		},
 		step: "rules", status: doctor.Warning, says: []string{"redirects every visitor to https://other.test/"},
@@ -244,7 +245,7 @@ func ruleFaults() []fault {
 }
 
 func TestEachFaultIsNamedWithAFixThatWorks(t *testing.T) {
-	for _, f := range slices.Concat(publicationFaults(), dnsFaults(), certificateFaults(), ruleFaults(), originFaults(), backendFaults()) {
+	for _, f := range slices.Concat(publicationFaults(), dnsFaults(), certificateFaults(), ruleFaults(), originFaults(), backendFaults(), connectionFaults(), pageFaults()) {
 		t.Run(f.name, func(t *testing.T) { withSite(t, f.check, f.options...) })
 	}
 }
@@ -258,6 +259,9 @@ func (f fault) check(s *site) {
 	first := report.Steps[slices.IndexFunc(report.Steps, func(step doctor.Step) bool { return step.Status == doctor.Failed || step.Status == status })]
 	if first.Name != f.step || fix.Fix == "" {
 		s.t.Fatalf("the first fix is not that of %s:\n%s", f.step, format(report))
+	}
+	if report.Verdict() == doctor.Passed {
+		s.t.Fatalf("the run passed:\n%s", format(report))
 	}
 	if status := s.gdn("status"); f.code != "" && (!strings.Contains(status, "["+string(f.code)+"]") || !strings.Contains(status, "failing ")) {
 		s.t.Fatalf("gdn status lacks the problem %s:\n%s", f.code, status)

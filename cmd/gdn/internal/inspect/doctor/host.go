@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,7 +16,7 @@ import (
 // wildcardLabel replaces the asterisk of a wildcard in queries and requests.
 const wildcardLabel = "gdn-doctor"
 
-// host is what is saved for one name.
+// host is what is saved and observed for one name.
 type host struct {
 	*zoneRun
 	// name is queried and requested. owner has the records, and may be a wildcard that covers name.
@@ -24,6 +25,18 @@ type host struct {
 	site        *client.SavedSite // nil without a load balancer
 	tls         *zone.TLSHost     // nil without a certificate
 	tlsName     zone.Name
+	// hasCertificate is set if the nodes should serve the host over HTTPS by now.
+	hasCertificate bool
+
+	// addresses are those in DNS. unvisited are those of them that have no entrance.
+	addresses, unvisited []netip.Addr
+	// nearest are the open entrances with the fewest servers before a node: the nodes' own addresses,
+	// or else the published ones that lead to a node.
+	entrances, nearest []*entrance
+	visits             []visit
+	omittedVisits      int
+	// polls counts the waits for the nodes' reports, which all paths share.
+	polls int
 }
 
 func (z *zoneRun) checkHost(ctx context.Context, name zone.Name) (r Report) {
@@ -40,26 +53,48 @@ func (z *zoneRun) checkHost(ctx context.Context, name zone.Name) (r Report) {
 		r.add("address", z.public(func() Step { return h.checkRecords(ctx) }))
 		return r
 	}
-	v4, v6 := Skipped.saying("%s", z.private), Skipped.saying("%s", z.private)
-	if z.private == "" {
-		v4, v6 = h.checkAddresses(ctx)
+	h.checkSite(ctx, &r)
+	return r
+}
+
+// checkSite adds the steps of a published host whose requests pass through the nodes.
+func (h *host) checkSite(ctx context.Context, r *Report) {
+	order, orderErr := h.order(ctx)
+	h.hasCertificate = h.tls != nil && !h.isNew("tls_host", h.tlsName.String()) && !h.awaitsCertificate(order) && !h.httpsOff()
+	lookup := h.public(func() Step { return h.resolve(ctx) })
+	h.findEntrances()
+	h.probeEntrances(ctx)
+	h.visitAll(ctx)
+
+	v4, v6 := lookup, lookup
+	if lookup.Status == OK {
+		v4, v6 = h.checkAddresses()
 	}
 	r.add("address", v4)
 	r.add("ipv6", v6)
-	order, err := h.order(ctx)
-	if err != nil {
-		r.add("caa", unchecked(err))
+	for _, s := range h.checkConnections(ctx) {
+		r.add("connection", s)
+	}
+	if orderErr != nil {
+		r.add("caa", unchecked(orderErr).optional())
 	} else if order != nil && order.State != certstate.Disabled {
-		r.add("caa", z.public(func() Step { return h.checkCAA(ctx, order) }))
+		r.add("caa", h.public(func() Step { return h.checkCAA(ctx, order) }).optional())
 	}
-	certificate, secure := h.checkCertificate(ctx, order)
-	if r.add("certificate", certificate); certificate.Fix != "" {
-		z.explained.Store(problem.Object{Kind: problem.Certificate, Name: h.tlsName.String()}.String(), true)
+	certificate := h.checkCertificate(order)
+	r.add("certificate", certificate)
+	if certificate.Fix != "" {
+		h.explained.Store(problem.Object{Kind: problem.Certificate, Name: h.tlsName.String()}.String(), true)
 	}
-	v := h.visit(ctx, secure)
-	r.add("rules", h.checkRules(ctx, v))
-	r.add("origin", h.checkOrigin(ctx, v))
-	return r
+	for _, path := range h.paths() {
+		rules, origin := h.checkPath(ctx, path)
+		if path != "/" {
+			rules.Path, origin.Path = path, path
+		}
+		if path == "/" || rules.Status != OK {
+			r.add("rules", rules)
+		}
+		r.add("origin", origin)
+	}
 }
 
 func (z *zoneRun) readHost(ctx context.Context, name zone.Name) (h *host, err error) {

@@ -113,7 +113,7 @@ func (c *Checker) checkSecretKey(ctx context.Context) Step {
 	case err != nil:
 		return unchecked(err)
 	case secret.Recipient == "":
-		return Skipped.saying("GUARDYN_SECRET_RECIPIENT is not set; certificates and function secrets need it")
+		return Skipped.saying("GUARDYN_SECRET_RECIPIENT is not set; certificates and function secrets need it").optional()
 	case secret.Fleet == nil:
 		return Skipped.saying("not every node has reported its identities")
 	case !slices.Contains(secret.Fleet.Recipients, secret.Recipient):
@@ -209,7 +209,7 @@ func faultOf(n client.Node) string {
 func checkAccount(a *client.ACMEAccount) Step {
 	switch {
 	case a == nil:
-		return Skipped.saying("ACME is not enabled; set GUARDYN_ACME_EMAIL for automatic certificates")
+		return Skipped.saying("ACME is not enabled; set GUARDYN_ACME_EMAIL for automatic certificates").optional()
 	case a.Error != "":
 		return Failed.saying("cannot look up the account at %s: %s", a.Directory, a.Error).
 			fix("check the GUARDYN_ACME_ variables, and that the control plane can reach the CA")

@@ -5,56 +5,167 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
-// checkOrigin judges the last response of a visit.
+// checkPath judges the rules and the origin of one path, by its worst visit at the nodes.
+func (h *host) checkPath(ctx context.Context, path string) (rules, origin Step) {
+	v, visited := h.worstVisit(path, h.nearest...)
+	if !visited {
+		origin = unchecked(errNoNode)
+		if len(h.nearest) > 0 {
+			origin = Skipped.saying("%s was not requested", path)
+		}
+		return h.checkRules(ctx, visit{start: h.url("http", path)}), origin
+	}
+	origin = h.checkOrigin(ctx, h.bypassCache(ctx, v))
+	worksElsewhere := slices.ContainsFunc(h.nearest, func(e *entrance) bool {
+		other, ok := h.worstVisit(path, e)
+		return ok && v.outcome.Status.WorseThan(other.outcome.Status)
+	})
+	if worksElsewhere {
+		origin.Observed = fmt.Sprintf("through %s, %s", h.label(v.via), origin.Observed)
+	}
+	return h.checkRules(ctx, v), origin
+}
+
+// checkOrigin adds the cause and the fix to the outcome of a visit.
 func (h *host) checkOrigin(ctx context.Context, v visit) Step {
-	if ctx.Err() != nil {
-		return unchecked(ctx.Err())
-	}
-	if unreachable, ok := errors.AsType[*connectError](v.err); ok {
-		return unreachable.step()
-	}
+	s, last := v.outcome, v.last()
+	leftZone := last.url.Host != v.start.Host && !h.serves(ctx, last.url.Host)
+	badCertificate := s.Status != judgeResponse(last).Status
+	redirectFailed := len(v.hops) > 1 && (last.stage < awaitingHeader || leftZone || badCertificate)
 	switch {
-	case errors.Is(v.err, context.DeadlineExceeded):
-		return h.explainFailure(ctx, Failed.saying("%s had no response within %s", h.name, requestTimeout), h.name.String())
-	case v.err != nil && len(v.hops) > 0:
-		target := v.hops[len(v.hops)-1].location.Hostname()
-		return Failed.saying("after a redirect, %v", v.err).fix("give %s a working certificate, or remove the redirect", target)
-	case v.err != nil:
-		return h.askOperator(Failed.saying("%v", v.err), "check the nodes")
+	case ctx.Err() != nil:
+		return unchecked(ctx.Err())
 	case v.loop != nil:
 		return Skipped.saying("the redirects do not end")
-	}
-	last := v.hops[len(v.hops)-1]
-	response := fmt.Sprintf("GET %s returned %d", show(last.url), last.status)
-	if last.location != nil {
-		response += " to " + show(last.location)
-	}
-	if last.status < http.StatusInternalServerError {
-		h.responded.Store(last.url.Hostname(), true)
+	case !s.Status.WorseThan(Skipped):
+		return h.checkSource(ctx, v)
+	case redirectFailed:
+		return h.fixRedirect(s, v)
+	case last.stage < awaitingHeader, badCertificate:
+		return h.askOperator(s, "check the nodes")
 	}
 	route, err := h.simulate(ctx, last.url)
-	switch {
-	case err == nil && route.Status == last.status && (decidingRule(route) != nil || route.Fixed || route.Location != ""):
-		return Skipped.saying("%s from a rule or an option of the site, so the origin was not contacted", response)
-	case last.status == http.StatusLoopDetected:
-		return Failed.saying("%s: the origin leads back to a node", response).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner))
-	case last.status >= http.StatusInternalServerError:
-		return h.explainFailure(ctx, Failed.saying("%s", response), last.url.Hostname())
-	case last.cached:
-		return Skipped.saying("%s from the cache, so the origin was not contacted", response)
-	case err != nil:
-		return Skipped.saying("%s, but its source is unknown: %v", response, err)
-	case len(route.AuthPools) > 0 && last.status > http.StatusForbidden:
-		return Warning.saying("%s, from the authentication service or the origin", response).
-			fix("check the path of the authentication service; it must return 2xx to admit a visitor, and 401 or a redirect to ask for a sign-in")
-	case last.status == http.StatusUnauthorized, len(route.AuthPools) > 0 && last.status >= http.StatusMultipleChoices:
-		return Skipped.saying("%s: a password or sign-in is required, so the origin was not checked", response)
-	case last.status >= http.StatusBadRequest:
-		return Warning.saying("%s", response).fix("if this page should exist, check that the origin serves the host %s", last.url.Host)
-	case route.Function != "":
-		return OK.saying("%s through the function %s", response, route.Function)
+	if err != nil {
+		route = new(client.RuleTestResult) // the outcome holds, although its cause is less certain
 	}
-	return OK.saying("%s", response)
+	switch {
+	case fromConfiguration(route, last) && route.Fixed:
+		return Warning.saying("%s, which is a fixed response of the site", last).
+			fix("unless that is intended, remove it with gdn site set %s --path %s --unset respond", quote(last.url.Hostname()), quote(last.url.Path))
+	case fromConfiguration(route, last):
+		return Skipped.saying("%s from a rule, so the origin was not contacted", last)
+	case last.status == http.StatusLoopDetected:
+		return Failed.saying("%s: the origin leads back to a node", last).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner))
+	case last.err != nil, last.status >= http.StatusInternalServerError:
+		return h.explainFailure(ctx, s, last.url.Hostname(), route)
+	case last.status < http.StatusBadRequest:
+		return s.fix("correct the origin's redirect")
+	}
+	h.responded.Store(last.url.Hostname(), true)
+	return h.explainClientError(v, route)
+}
+
+// fromConfiguration reports whether a response is that of a rule or of a site's option.
+func fromConfiguration(route *client.RuleTestResult, response hop) bool {
+	return route.Status == response.status && (decidingRule(route) != nil || route.Fixed || route.Location != "")
+}
+
+// checkSource finds out whether a visit that did not fail has reached the origin.
+func (h *host) checkSource(ctx context.Context, v visit) Step {
+	var last hop // the last response of one of the zone's sites
+	var route *client.RuleTestResult
+	for _, hop := range v.hops {
+		if hop.err != nil || (hop.url.Host != v.start.Host && !h.serves(ctx, hop.url.Hostname())) {
+			break
+		}
+		h.responded.Store(hop.url.Hostname(), true)
+		var err error
+		if route, err = h.simulate(ctx, hop.url); err != nil {
+			return Skipped.saying("%s, but its source is unknown: %v", hop, err)
+		}
+		if len(route.AuthPools) > 0 && hop.location != nil && !fromConfiguration(route, hop) {
+			return Skipped.saying("%s: %s", hop, signInRequired)
+		}
+		last = hop
+	}
+	switch {
+	case v.outcome.Status != OK:
+		return v.outcome
+	case route == nil:
+		return Skipped.saying("%s, but its source is unknown", v.last())
+	case fromConfiguration(route, last):
+		return Skipped.saying("%s from a rule or an option of the site, so the origin was not contacted", last).optional()
+	case last.cached:
+		return Skipped.saying("%s from the cache, so the origin was not contacted", last)
+	case route.Function != "":
+		return OK.saying("%s through the function %s", last, route.Function)
+	case last.location != nil:
+		return OK.saying("%s, which ends with %d", last, v.last().status)
+	}
+	return v.outcome
+}
+
+// fixRedirect sets the fix for a redirect whose target does not work.
+func (h *host) fixRedirect(s Step, v visit) Step {
+	last := v.last()
+	target := last.url.Hostname()
+	isInternal := errors.Is(last.err, errPrivateAddress) || errors.Is(last.err, errPrivateName) || last.url.Port() != ""
+	switch {
+	case isInternal:
+		return s.fix("redirect to a public URL instead: set the application's base URL to %s, or correct the rule or the sign-in URL", h.url(v.start.Scheme, ""))
+	case errors.Is(last.err, errNoAddress):
+		return s.fix("add a DNS record for %s, or correct the redirect, which often comes from the application's base URL", target)
+	case errors.Is(last.err, errHTTPSOff):
+		return h.askOperator(s, "set GUARDYN_HTTPS_LISTEN on the nodes")
+	case last.stage == handshaking, judgeResponse(last).Status == OK:
+		return s.fix("give %s a working certificate, or remove the redirect", target)
+	}
+	return s.fix("repair %s, or correct the redirect to it", showPage(last.url))
+}
+
+// mentionsTLS matches the pages with which web servers reject plain HTTP on a TLS port. They have no
+// status of their own.
+var mentionsTLS = regexp.MustCompile(`\b(HTTPS|SSL|TLS)\b`)
+
+// explainClientError suggests the likely cause of a 4xx response.
+func (h *host) explainClientError(v visit, route *client.RuleTestResult) Step {
+	s, last, path := v.outcome, v.last(), v.start.Path
+	var origins []string
+	if last.url.Host == v.start.Host {
+		origins = h.ownOrigins(path)
+	}
+	set := "gdn site set " + quote(h.owner)
+	if path != "/" {
+		set += " --path " + quote(path)
+	}
+	plainOrigins := originFlags(origins)
+	secureOrigins := strings.ReplaceAll(plainOrigins, "http://", "https://")
+	wantsTLS := last.status == http.StatusBadRequest && mentionsTLS.MatchString(last.text)
+	prefixMissing := last.status == http.StatusNotFound && path != "/" && len(origins) > 0
+	switch {
+	case len(route.AuthPools) > 0 && last.status == http.StatusForbidden:
+		return Skipped.saying("%s: %s", last, signInRequired)
+	case len(route.AuthPools) > 0:
+		return Warning.saying("%s, from the authentication service or the origin", last).
+			fix("check the path of the authentication service; it must return 2xx to admit a visitor, and 401 or a redirect to ask for a sign-in")
+	case wantsTLS && secureOrigins != plainOrigins:
+		return h.publish(s.fix("the origin expects TLS, so use its https URL; add --origin-ca FILE if its CA is private").run("%s%s", set, secureOrigins))
+	case last.status == http.StatusTooManyRequests:
+		return s.fix("check the rate limits of the zone and the origin; this check opened %s", plural.Count(len(h.visits), "page"))
+	case prefixMissing && last.url.Path != path && !strings.HasPrefix(last.url.Path, path+"/"):
+		return s.fix("the origin redirects out of %s, so set the application's base URL to %s", path, show(v.start))
+	case prefixMissing && h.site.Config.Paths[path].Strip:
+		return h.publish(s.fix("if this page should exist and the origin expects %s in its paths, keep the prefix", path).run("%s --unset strip", set))
+	case prefixMissing:
+		return h.publish(s.fix("if this page should exist and the origin serves it at /, strip the prefix").run("%s --strip", set))
+	}
+	return s.fix("if this page should exist, check that the origin serves the host %s", last.url.Host)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
@@ -19,7 +20,7 @@ const (
 	reportInterval = 500 * time.Millisecond
 )
 
-func describe(p client.RuntimeProblem) string {
+func showProblem(p client.RuntimeProblem) string {
 	text := p.Object + ": " + p.Cause
 	if p.Detail != "" {
 		text += " (" + p.Detail + ")"
@@ -28,22 +29,35 @@ func describe(p client.RuntimeProblem) string {
 }
 
 // explainFailure adds the cause of a failed request, as the nodes report it.
-func (h *host) explainFailure(ctx context.Context, s Step, requested string) Step {
-	for poll := 0; poll == 0 || poll <= reportPolls && wait.Sleep(ctx, reportInterval); poll++ {
+func (h *host) explainFailure(ctx context.Context, s Step, requested string, route *client.RuleTestResult) Step {
+	for ; ; h.polls++ {
 		all, err := h.API.Problems(ctx, h.zone.String())
 		if err != nil {
 			break
 		}
 		for _, p := range all.Items {
 			backend := p.Kind != string(problem.Certificate) && p.Kind != string(problem.Alias)
-			if backend && (slices.Contains(p.Hosts, requested) || slices.Contains(p.Hosts, h.owner.String())) {
-				h.explained.Store(describe(p), true)
-				s.Observed += "; " + describe(p)
+			ofHost := slices.Contains(p.Hosts, requested) || slices.Contains(p.Hosts, h.owner.String())
+			if backend && ofHost && (requested != h.name.String() || h.mayUsePool(route, p.Pool)) {
+				h.explained.Store(showProblem(p), true)
+				s.Observed += "; " + showProblem(p)
 				return s.fix("%s", p.Fix)
 			}
 		}
+		if h.polls == reportPolls || !wait.Sleep(ctx, reportInterval) {
+			break
+		}
 	}
 	return s.fix("the nodes report no cause; read the origin's log, and check its pool").run("gdn pool status %s", h.zone)
+}
+
+// mayUsePool reports whether a request may depend on a pool, which could also be another prefix's.
+func (h *host) mayUsePool(route *client.RuleTestResult, pool string) bool {
+	if pool == "" || h.site == nil || pool == route.Pool || slices.Contains(route.AuthPools, pool) {
+		return true
+	}
+	usesBalancer := route.Pool == "" || slices.Contains(h.site.Pools, route.Pool)
+	return usesBalancer && slices.Contains(h.site.Pools, pool)
 }
 
 // currentProblems reads the zone's problems. A request that succeeded in this run may have ended one,
@@ -69,13 +83,13 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 		r.add("problems", unchecked(err))
 		return
 	}
-	failing := z.addRegressions(ctx, r)
+	failing := z.addRegressions(r)
 	listed, explained, more := 0, 0, all.Omitted
 	for _, p := range all.Items {
 		if name != z.zone && len(p.Hosts) > 0 && !slices.Contains(p.Hosts, name.String()) && !slices.Contains(p.Hosts, wildcardOf(name.Parent()).String()) {
 			continue
 		}
-		_, inOrigin := z.explained.Load(describe(p))
+		_, inOrigin := z.explained.Load(showProblem(p))
 		_, inCertificate := z.explained.Load(p.Object)
 		switch {
 		case inOrigin || inCertificate:
@@ -84,7 +98,7 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 			more++
 		default:
 			listed++
-			r.add("problems", Failed.saying("%s", describe(p)).fix("%s", p.Fix))
+			r.add("problems", Failed.saying("%s", showProblem(p)).fix("%s", p.Fix))
 		}
 	}
 	switch {
@@ -100,19 +114,10 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 
 // addRegressions adds the zone's warnings about requests that fail since a change, and reports whether
 // it added a step. They do not fail the check, because the change may not be the cause.
-func (z *zoneRun) addRegressions(ctx context.Context, r *Report) (added bool) {
-	status, err := z.API.ZoneStatus(ctx, z.zone.String())
-	if err != nil {
-		r.add("problems", unchecked(err))
-		return true
-	}
-	for _, state := range status.Zones.Items {
-		for _, w := range state.Warnings {
-			if w.Code == problem.FailingAfterChange {
-				r.add("problems", Warning.saying("%s", w.Message).fix("if the change is the cause, undo it"))
-				added = true
-			}
-		}
+func (z *zoneRun) addRegressions(r *Report) (added bool) {
+	for _, w := range filter(z.state.Warnings, describe.IsRegression) {
+		r.add("problems", Warning.saying("%s", w.Message).fix("if the change is the cause, undo it"))
+		added = true
 	}
 	return added
 }

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -18,7 +17,14 @@ const otherPath = "/gdn-doctor/page"
 func (z *zoneRun) simulate(ctx context.Context, u *url.URL) (*client.RuleTestResult, error) {
 	z.simulating.Lock()
 	defer z.simulating.Unlock()
-	return z.API.TestRules(ctx, z.zone.String(), client.RuleTestRequest{URL: u.String(), Headers: map[string]string{"User-Agent": userAgent}})
+	if known := z.simulated[u.String()]; known != nil {
+		return known, nil
+	}
+	result, err := z.API.TestRules(ctx, z.zone.String(), client.RuleTestRequest{URL: u.String(), Headers: map[string]string{"User-Agent": userAgent}})
+	if err == nil {
+		z.simulated[u.String()] = result
+	}
+	return result, err
 }
 
 // decidingRule returns the rule that blocked or redirected a request, or nil.
@@ -59,7 +65,7 @@ func (h *host) checkRules(ctx context.Context, v visit) Step {
 	everyPath := same != nil && same.Phase == rule.Phase && same.Rule == rule.Rule
 	var s Step
 	switch {
-	case rule.Action == zone.ActionRedirect && (!everyPath || len(v.hops) > 0 && v.hops[len(v.hops)-1].location == nil):
+	case rule.Action == zone.ActionRedirect && (!everyPath || (len(v.hops) > 0 && h.serves(ctx, v.last().url.Hostname()))):
 		return OK.saying("rule %d of %s redirects %s to %s", rule.Rule, rule.Phase, show(last.url), result.Location)
 	case rule.Action == zone.ActionRedirect:
 		s = Warning.saying("rule %d of %s redirects every visitor to %s", rule.Rule, rule.Phase, result.Location)
@@ -79,37 +85,4 @@ func (h *host) removeRule(s Step, result *client.RuleTestResult, rule *client.Ru
 	}
 	return h.publish(s.fix("unless that is intended, narrow or remove rule %d", rule.Rule).
 		run("gdn rules show %s %s > rules.yaml", h.zone, rule.Phase).run("${EDITOR:-vi} rules.yaml").run("gdn rules set %s %s rules.yaml", h.zone, rule.Phase))
-}
-
-// explainLoop finds out whether a rule, the origin or the site's options keep a loop going.
-func (h *host) explainLoop(ctx context.Context, loop []hop) Step {
-	var urls []string
-	for _, hop := range loop {
-		urls = append(urls, show(hop.url))
-	}
-	path := list(append(urls, show(loop[len(loop)-1].location)), " → ")
-	var fromOrigin *hop
-	for _, hop := range loop {
-		result, err := h.simulate(ctx, hop.url)
-		if err != nil {
-			return Failed.saying("redirect loop: %s", path).fix("find the redirect's source").run("gdn rules test %s %s", h.zone, quote(hop.url))
-		}
-		if rule := decidingRule(result); rule != nil {
-			return h.removeRule(Failed.saying("rule %d of %s causes a redirect loop: %s", rule.Rule, rule.Phase, path), result, rule)
-		}
-		if result.Status == 0 || result.Status == http.StatusUnauthorized {
-			fromOrigin = &hop
-		}
-	}
-	switch {
-	case fromOrigin == nil:
-		return Failed.saying("the sites' options cause a redirect loop: %s", path).fix("review their redirects").run("gdn site show %s", quote(h.owner))
-	case fromOrigin.url.Scheme == "https" && fromOrigin.location.String() == fromOrigin.url.String():
-		s := Failed.saying("redirect loop: the origin redirects %s to itself, as one does that requires HTTPS but is reached over HTTP", show(fromOrigin.url))
-		if h.site == nil {
-			return h.publish(s.fix("make the origin trust X-Forwarded-Proto, or connect to it over HTTPS").run("gdn settings set %s origin_https=true", h.zone))
-		}
-		return s.fix("make the origin trust X-Forwarded-Proto, or give its https URL with gdn site set %s --origin", quote(h.owner))
-	}
-	return Failed.saying("redirect loop: %s", path).fix("remove the origin's redirect from %s to %s", show(fromOrigin.url), show(fromOrigin.location))
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/netip"
 	"os"
@@ -60,7 +61,9 @@ type site struct {
 	// origin is the URL of a server that calls handler.
 	origin  string
 	handler atomic.Pointer[http.HandlerFunc]
-	stopTLS func() // nil unless an HTTPS origin runs
+	// listeners are the ports of routers and other servers, by address.
+	listeners map[string]net.Listener
+	stopTLS   func() // nil unless an HTTPS origin runs
 	// token is the one that gdn uses. dir holds the files that commands name.
 	token, dir string
 }
@@ -91,6 +94,8 @@ func withSite(t *testing.T, test func(*site), options ...rig.Option) {
 		var stop func()
 		s.dns, stop = startInternet(s.Fleet)
 		defer stop()
+		s.listeners = map[string]net.Listener{}
+		s.route(nodeAddress, s.Nodes[0])
 		s.token = s.Token
 		s.repairOrigin()
 		s.origin = "http://" + s.Serve(":0", func(w http.ResponseWriter, r *http.Request) { (*s.handler.Load())(w, r) })
@@ -211,10 +216,11 @@ func (s *site) wantHealthy(r doctor.Report) {
 	}
 }
 
-// paste runs the commands of a fix. URL stands for the origin's.
+// paste runs the commands of a fix. URL stands for the origin's, and RANGES for the proxy's address.
 func (s *site) paste(step doctor.Step) {
 	s.t.Helper()
 	for _, command := range step.Commands {
+		command = strings.Replace(command, "RANGES", otherAddress, 1)
 		s.gdn(strings.Replace(strings.TrimPrefix(command, "gdn "), "--origin URL", "--origin "+s.origin, 1))
 	}
 }

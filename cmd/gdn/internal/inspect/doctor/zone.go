@@ -21,6 +21,8 @@ const maxScannedRecords = 5000
 type zoneRun struct {
 	*Checker
 	zone     zone.Name
+	zoneID   string
+	state    client.ZoneState // set by checkPublished
 	operator bool
 	nodes    *client.ZoneEndpoints
 	settings *zone.Settings
@@ -33,13 +35,16 @@ type zoneRun struct {
 	delegated, elsewhere bool
 	// simulating serialises rule tests, which the API limits for each user.
 	simulating sync.Mutex
+	simulated  map[string]*client.RuleTestResult // by URL
+	// served caches the results of host.serves by name.
+	served sync.Map
 	// explained has the runtime problems, or their objects, that a host's step already covers.
 	explained sync.Map
 	// responded holds the hosts whose request did not fail.
 	responded sync.Map
 }
 
-// Name checks a zone with up to MaxSites of its sites, or one host.
+// Name checks a zone with up to MaxSites of its sites, or one site with its other names.
 func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
 	ctx, cancel := context.WithTimeout(network.NewContext(ctx, c.Network), Timeout)
 	defer cancel()
@@ -54,11 +59,9 @@ func (c *Checker) Name(ctx context.Context, name zone.Name) (*Report, error) {
 		return report, nil
 	}
 	report.Zone = z.zone.String()
-	names, more := []zone.Name{name}, false
-	if name == z.zone {
-		if names, more, err = z.sites(ctx); err != nil {
-			return c.explain(ctx, err)
-		}
+	names, more, err := z.namesFor(ctx, name)
+	if err != nil {
+		return c.explain(ctx, err)
 	}
 	if step, failed := z.checkOwnership(ctx); failed {
 		report.add("ownership", step)
@@ -95,15 +98,16 @@ func (c *Checker) locate(ctx context.Context, name zone.Name) (*zoneRun, error) 
 	if err != nil {
 		return nil, err
 	}
-	z := &zoneRun{Checker: c, operator: me.Operator}
+	z := &zoneRun{Checker: c, operator: me.Operator, simulated: map[string]*client.RuleTestResult{}}
 	for z.zone = name; ; z.zone = z.zone.Parent() {
 		if z.zone.IsZero() {
 			return nil, nil
 		}
-		_, err := c.API.Zone(ctx, z.zone.String())
+		saved, err := c.API.Zone(ctx, z.zone.String())
 		if ok, err := found(err); err != nil {
 			return nil, err
 		} else if ok {
+			z.zoneID = saved.ID
 			break
 		}
 	}
@@ -133,7 +137,7 @@ func whyPrivate(name zone.Name, nodes *client.ZoneEndpoints) string {
 	switch {
 	case nodes.Nodes == 0:
 		return "no node is connected"
-	case strings.HasSuffix("."+name.String(), ".localhost"):
+	case isLocalhost(name.String()):
 		return "names below localhost are not in DNS"
 	case nodes.LoopbackOnly:
 		return "the nodes have no public address, so public DNS was not queried"
@@ -144,25 +148,54 @@ func whyPrivate(name zone.Name, nodes *client.ZoneEndpoints) string {
 // public runs a check that queries the resolver, unless the fleet is only for local use.
 func (z *zoneRun) public(check func() Step) Step {
 	if z.private != "" {
-		return Skipped.saying("%s", z.private)
+		s := Skipped.saying("%s", z.private)
+		s.Optional = isLocalhost(z.zone.String()) // browsers resolve these names themselves
+		return s
 	}
 	return check()
 }
 
-// sites returns the first hosts that have a load balancer or a proxied record.
-func (z *zoneRun) sites(ctx context.Context) (names []zone.Name, more bool, err error) {
-	add := func(host string) {
+// namesFor returns the first names to check for a zone or a host. A site's own names come first.
+func (z *zoneRun) namesFor(ctx context.Context, name zone.Name) (names []zone.Name, more bool, err error) {
+	site, err := z.API.Site(ctx, name.String())
+	isSite, err := found(err)
+	if err != nil {
+		return nil, false, err
+	}
+	if isSite || name != z.zone {
+		names = append(names, name)
+	}
+	if isSite {
+		names = appendNames(names, site.Config.RedirectFrom...)
+	}
+	if name == z.zone {
+		return z.appendSites(ctx, names)
+	}
+	return names[:min(len(names), MaxSites)], len(names) > MaxSites, nil
+}
+
+// appendNames appends the hosts that names lacks.
+func appendNames(names []zone.Name, hosts ...string) []zone.Name {
+	for _, host := range hosts {
 		if name, err := zone.ParseName(host); err == nil && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
+	return names
+}
+
+// appendSites appends the first hosts that have a load balancer or a proxied record.
+func (z *zoneRun) appendSites(ctx context.Context, names []zone.Name) (_ []zone.Name, more bool, err error) {
 	balancers, err := z.API.LoadBalancers(ctx, z.zone.String(), client.PageOptions{Limit: MaxSites + 1})
 	if err != nil {
 		return nil, false, err
 	}
 	for _, b := range balancers.Items {
 		if !b.Value.DNSOnly {
-			add(b.Name)
+			names = appendNames(names, b.Name)
+		}
+		for _, other := range b.Value.RedirectFrom {
+			names = appendNames(names, other.String())
 		}
 	}
 	scanned := 0
@@ -173,7 +206,7 @@ func (z *zoneRun) sites(ctx context.Context) (names []zone.Name, more bool, err 
 			return nil, false, err
 		}
 		if r.Proxied {
-			add(r.Name)
+			names = appendNames(names, r.Name)
 		}
 		if scanned++; len(names) > MaxSites || scanned > maxScannedRecords {
 			return names[:min(len(names), MaxSites)], true, nil
@@ -200,6 +233,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 		return Skipped.saying("the control plane does not report the zone's state")
 	}
 	state, d := status.Zones.Items[i], status.Delivery
+	z.state = state
 	served := fmt.Sprintf("%d of %s", d.Serving, plural.Count(d.Nodes, "node"))
 	switch {
 	case state.State != "live" && state.State != "pending":
