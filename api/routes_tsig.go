@@ -30,7 +30,7 @@ func (h *Handler) tsigRoutes() []*route {
 		}, func(c *call, in client.NewTSIGKey) (client.TSIGKeyChange, error) {
 			res, err := keys.Add(c.r.Context(), c.principal, c.param("zone"), authority.KeyRequest{
 				Name: in.Name, Algorithm: in.Algorithm, Allow: in.Allow, Grant: model.RecordLimits{Names: in.Names, Types: in.Types},
-				Notify: in.Notify, Expires: in.ExpiresAt,
+				Notify: in.Notify, Expires: in.ExpiresAt, Secret: in.Secret,
 			})
 			return tsigChangeOf(res), err
 		}),

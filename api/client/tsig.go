@@ -27,12 +27,13 @@ type NewTSIGKey struct {
 	Types     []string  `json:"types,omitempty" doc:"The record types that updates can change."`
 	Notify    []string  `json:"notify,omitempty" doc:"IP addresses of secondaries to notify, with optional ports. Operators only."`
 	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"When the key stops working."`
+	Secret    string    `json:"secret,omitempty" doc:"An existing secret of 16 to 256 bytes, in base64. By default, one is generated. A key covers each zone that has its name, algorithm and secret."`
 }
 
 // TSIGKeyChange is the result of adding or revoking a TSIG key.
 type TSIGKeyChange struct {
 	TSIGKey
-	Secret       string   `json:"secret,omitempty" doc:"The secret of a new key, in base64. It cannot be read again."`
+	Secret       string   `json:"secret,omitempty" doc:"The generated secret of a new key, in base64. It cannot be read again."`
 	Lagging      int      `json:"lagging" doc:"The number of nodes that had not applied the change after a few seconds."`
 	LaggingNodes []string `json:"lagging_nodes,omitempty" doc:"The names of those nodes, each with its error, if any. Operators only."`
 	Unconfirmed  bool     `json:"unconfirmed,omitzero" doc:"The change is saved, but the reports of the nodes could not be read."`

@@ -35,6 +35,7 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	t.Parallel()
 	f := newACMEFleet(t, "", 1, 0)
 	f.gdn("record", "add", "example.com", "@", "NS", "localhost.")
+	f.gdn("zone", "create", "example.net")
 	f.gdn("apply", "--wait")
 	server := f.nodes[0].dns
 	host, port, _ := net.SplitHostPort(server)
@@ -81,6 +82,8 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	f.wantOutput(nsupdate(false, "zone example.com\nupdate delete host.example.com"), "BADKEY")
 
 	key := f.addTSIGKey("acme", "--allow", "update", "--name", "_acme-challenge.*", "--type", "TXT")
+	f.gdn("tsig", "add", "example.net", "acme", "--allow", "update", "--secret-file", f.file("acme.secret", key.Secret))
+	f.gdn("change", "freeze", "-m", "certificates must not wait")
 	credentials := f.file("rfc2136.ini", fmt.Sprintf("dns_rfc2136_server = %s\ndns_rfc2136_port = %s\ndns_rfc2136_name = acme\n"+
 		"dns_rfc2136_secret = %s\ndns_rfc2136_algorithm = HMAC-SHA256\n", host, port, key.Secret))
 	dir := t.TempDir()
@@ -88,7 +91,8 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	certbot.Go(func() {
 		f.runClient(true, []string{"REQUESTS_CA_BUNDLE=" + f.ca.CAFile}, "certbot", "certonly", "--non-interactive", "--agree-tos",
 			"--register-unsafely-without-email", "--server", f.ca.Directory, "--config-dir", dir, "--work-dir", dir, "--logs-dir", dir,
-			"--dns-rfc2136", "--dns-rfc2136-credentials", credentials, "--dns-rfc2136-propagation-seconds", "0", "-d", "example.com", "-d", "*.example.com")
+			"--dns-rfc2136", "--dns-rfc2136-credentials", credentials, "--dns-rfc2136-propagation-seconds", "0", "-d", "example.com", "-d", "*.example.com",
+			"-d", "example.net")
 	})
 	f.runClient(true, []string{
 		"LEGO_CA_CERTIFICATES=" + f.ca.CAFile, "RFC2136_NAMESERVER=" + server, "RFC2136_TSIG_KEY=acme", "RFC2136_TSIG_SECRET=" + key.Secret,
@@ -102,6 +106,7 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	if left := append(f.txt("_acme-challenge.example.com."), f.txt("_acme-challenge.lego.example.com.")...); left != nil {
 		t.Errorf("the clients have left %q", left)
 	}
+	f.gdn("change", "resume")
 	f.issueWithSecondary()
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -29,6 +30,13 @@ const (
 // secretSizes holds the output size of each algorithm, which is the least size of its key (RFC 8945 §8).
 var secretSizes = map[string]int{"hmac-sha256": 32, "hmac-sha384": 48, "hmac-sha512": 64}
 
+// Limits on an existing secret, in bytes. It may be shorter than a generated one, because its clients
+// are already configured.
+const (
+	minSecret = 16
+	maxSecret = 256
+)
+
 // keyWait is how long a change of TSIG keys waits for the nodes.
 const keyWait = 5 * time.Second
 
@@ -46,12 +54,13 @@ type KeyRequest struct {
 	Grant           model.RecordLimits
 	Notify          []string // ADDRESS or ADDRESS:PORT
 	Expires         time.Time
+	Secret          string // in base64; if empty, one is generated
 }
 
 // KeyChange is the result of adding or revoking a key.
 type KeyChange struct {
 	Key    zonedns.AccessKey
-	Secret []byte // nil for a revoked key
+	Secret []byte // nil unless it was generated
 	// Lagging lists the nodes that have not reported the change. Only operators get their details.
 	Lagging []LaggingNode
 	// Unconfirmed means that the reports of the nodes could not be read.
@@ -117,6 +126,23 @@ func (r KeyRequest) parse(apex zone.Name, now time.Time) (k zonedns.AccessKey, e
 	return k, nil
 }
 
+// secret returns the secret in r, or else a random one. Its errors do not quote the secret.
+func (r KeyRequest) secret(algorithm string) ([]byte, error) {
+	if r.Secret == "" {
+		secret := make([]byte, secretSizes[algorithm])
+		rand.Read(secret)
+		return secret, nil
+	}
+	secret, err := base64.StdEncoding.DecodeString(r.Secret)
+	if err != nil {
+		return nil, errors.New("the secret is not base64; copy it again, or omit it to generate one")
+	}
+	if len(secret) < minSecret || len(secret) > maxSecret {
+		return nil, fmt.Errorf("the secret must have %d to %d bytes, got %d; omit it to generate one", minSecret, maxSecret, len(secret))
+	}
+	return secret, nil
+}
+
 // Add creates a key for a published zone, and waits briefly until the nodes have it. The caller must
 // be an editor. A key that allows updates also needs the right to publish, and one with secondaries
 // needs an operator.
@@ -126,6 +152,10 @@ func (s *TSIG) Add(ctx context.Context, p model.Principal, ref string, r KeyRequ
 		return res, err
 	}
 	k, err := r.parse(z.Name, s.states.clock.DatabaseNow())
+	if err != nil {
+		return res, model.Malformed(z.Name.String(), "", "key_invalid", "%v", err)
+	}
+	secret, err := r.secret(k.Algorithm)
 	if err != nil {
 		return res, model.Malformed(z.Name.String(), "", "key_invalid", "%v", err)
 	}
@@ -141,8 +171,6 @@ func (s *TSIG) Add(ctx context.Context, p model.Principal, ref string, r KeyRequ
 	if err != nil {
 		return res, err
 	}
-	secret := make([]byte, secretSizes[k.Algorithm])
-	rand.Read(secret)
 	if k.Sealed, err = zonedns.Seal(secret, recipient); err != nil {
 		return res, err
 	}
@@ -161,7 +189,10 @@ func (s *TSIG) Add(ctx context.Context, p model.Principal, ref string, r KeyRequ
 		return res, err
 	}
 	res = s.await(ctx, p, &row)
-	res.Key, res.Secret = k, secret
+	res.Key = k
+	if r.Secret == "" {
+		res.Secret = secret
+	}
 	return res, nil
 }
 

@@ -46,6 +46,9 @@ func listTSIGKeys(r *request) error {
 	var changed *client.TSIGKeyChange
 	f, add := newTSIGForm(r)
 	if r.submit(f, func() (err error) { changed, err = add(); return err }) {
+		if changed.Secret == "" { // the user supplied it
+			return r.redirect(r.self(), "The key is added."+lagNotice(changed))
+		}
 		f, _ = newTSIGForm(r)
 	}
 	if r.act("delete", func() (err error) {
@@ -66,14 +69,16 @@ func listTSIGKeys(r *request) error {
 }
 
 func newTSIGForm(r *request) (*form.Form, func() (*client.TSIGKeyChange, error)) {
-	var key client.NewTSIGKey
+	key := client.NewTSIGKey{Algorithm: "hmac-sha256"}
 	var days uint16
 	f := form.New("key", "Add key",
 		form.Bind("name", "Name", &key.Name).Require().Example("certbot"),
 		form.Bind("days", "Expires after days", &days).Hint("Empty means never."),
 		form.Bind("allow", "Allows", &key.Allow).Require().Choose("transfer", "Zone transfers", "update", "Dynamic updates, which are published at once"),
 		form.Bind("names", "Names that updates can change", &key.Names).Hint("One full name or pattern on each line. Empty means all.").Example("_acme-challenge.*"),
-		form.Bind("types", "Types that updates can change", &key.Types).Hint("One on each line. Empty means all.").Example("TXT"))
+		form.Bind("types", "Types that updates can change", &key.Types).Hint("One on each line. Empty means all.").Example("TXT"),
+		form.Bind("algorithm", "Algorithm", &key.Algorithm).Choose("hmac-sha256", "hmac-sha256", "hmac-sha384", "hmac-sha384", "hmac-sha512", "hmac-sha512"),
+		form.Bind("secret", "Existing secret", &key.Secret).Secret().Hint("In base64, to use a key from another zone or server. Empty generates one."))
 	if r.can(operator) {
 		f.Add(form.Bind("notify", "Secondaries to notify", &key.Notify).Hint("One IP address on each line, with an optional port."))
 	}

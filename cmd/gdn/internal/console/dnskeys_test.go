@@ -30,4 +30,9 @@ func TestDNSKeyPages(t *testing.T) {
 	v.get(keys).submit("key", "name", "ns2", "allow", "transfer", "notify", "192.0.2.2").want(200, "Added ns2", `class="secret"`)
 	editor.get(keys).want(200, "192.0.2.2:53", "Behind", `!class="secret"`).submit("delete").want(303)
 	editor.get(keys).want(200, "No keys")
+
+	const secret = "MDEyMzQ1Njc4OWFiY2RlZg=="
+	editor.get(keys).submit("key", "name", "old", "allow", "transfer", "secret", "pass word").want(200, "not base64")
+	editor.get(keys).submit("key", "name", "old", "allow", "transfer", "algorithm", "hmac-sha512", "secret", secret).want(303)
+	editor.get(keys).want(200, "<small>hmac-sha512</small>", "!"+secret)
 }

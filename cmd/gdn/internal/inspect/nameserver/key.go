@@ -74,6 +74,26 @@ func ParseKey(text string) (*Key, error) {
 	return newKey(parts[0], parts[1], parts[2])
 }
 
+// ParseSecret reads a secret in base64, or else a key of the given name as ParseKey does. It returns
+// the secret in base64, and the algorithm of a key.
+func ParseSecret(text, name string) (secret, algorithm string, err error) {
+	if !strings.ContainsAny(text, ":{") {
+		secret = strings.Join(strings.Fields(text), "")
+		if _, err := base64.StdEncoding.DecodeString(secret); err != nil || secret == "" {
+			return "", "", errors.New(`expected a secret in base64, or a key "NAME" { ... }; statement`)
+		}
+		return secret, "", nil
+	}
+	k, err := ParseKey(text)
+	if err != nil {
+		return "", "", err
+	}
+	if k.name != dns.CanonicalName(name) {
+		return "", "", errors.New("the key has another name; use that name, or a file with only the secret")
+	}
+	return base64.StdEncoding.EncodeToString(k.secret), strings.TrimSuffix(k.algorithm, "."), nil
+}
+
 // keySections returns the key sections of a Knot or NSD configuration, because other sections use
 // the same setting names. If text has no key section, it is returned unchanged.
 func keySections(text string) string {
