@@ -246,7 +246,7 @@ func New(cfg Config) (*Plane, error) {
 		Events: cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
-	p.connectPublishing(cfg, clock)
+	builder := p.connectPublishing(cfg, clock)
 
 	if cfg.Tables.DNS != nil {
 		p.authority = authority.New(authority.Config{
@@ -255,6 +255,7 @@ func New(cfg Config) (*Plane, error) {
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
 		p.fleet.Problems.AddSource(p.authority.Keeper.Problems)
+		builder.UseSignedZones(p.authority.Keeper)
 	}
 	if cfg.Tables.Names != nil {
 		p.names = edit.NewNames(cfg.Tables.Names, p.access, p.edit.Zones, p.fleet.Grants.Table)
@@ -275,7 +276,7 @@ func New(cfg Config) (*Plane, error) {
 }
 
 // connectPublishing creates the packages from rollout to regression.
-func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
+func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder {
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Clock: clock, Log: p.log, Refresh: p.refresh,
@@ -312,6 +313,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) {
 			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status, Warnings: warnings,
 		}, p.live, p.rollout.Rollouts)
 	}
+	return builder
 }
 
 // Access returns the services for accounts and the audit log.

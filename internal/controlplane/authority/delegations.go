@@ -55,6 +55,18 @@ func (k *Keeper) checkDelegations(z *zone.Zone, newer map[zone.Name]*zonedns.Sta
 	return problems
 }
 
+// SignedAbove returns the closest signed zone of a workspace above name, or "".
+func (k *Keeper) SignedAbove(workspace string, name zone.Name) zone.ID {
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	for parent := name.Parent(); !parent.IsZero(); parent = parent.Parent() {
+		if s := k.rows[parent]; s != nil && s.DNSSEC.Signed() && s.Workspace == workspace {
+			return s.Zone
+		}
+	}
+	return ""
+}
+
 // dsSets returns the DS sets of z, which may be nil, by owner.
 func dsSets(z *zone.Zone) (sets map[zone.Name][]zonedns.DS) {
 	if z == nil {

@@ -31,6 +31,7 @@ type Builder struct {
 	archive        *archive.Keeper  // may be nil
 	finder         ZoneFinder       // may be nil
 	updates        UpdateReader     // may be nil
+	signed         SignedZones      // may be nil
 	clock          *model.Clock
 	count          *model.Counters
 	resolver       *access.Resolver
@@ -158,6 +159,7 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 	pre.Plan.Warnings = append(pre.Plan.Warnings, recordWarnings(saved.Baseline(), pre.Snap)...)
 	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.keyWarnings()...)
 	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.grantWarnings(pre.Built)...)
+	pre.Plan.Warnings = append(pre.Plan.Warnings, s.childWarnings(pre.Built, pre.Snap)...)
 	for _, e := range saved.ExcludedIn(src.Saved) {
 		pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.Problem.Code, Message: e.Problem.Message})
 	}

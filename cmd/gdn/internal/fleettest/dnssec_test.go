@@ -302,6 +302,25 @@ func TestParentCannotReturnToARetiredDS(t *testing.T) {
 	})
 }
 
+func TestPlanWarnsOfAnUndelegatedChildOfASignedZone(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := newSigningFleet(t, 1)
+		cli := fleet{Fleet: f.Fleet, t: t}
+		wantWarning := func(want bool) {
+			t.Helper()
+			if out, errs := cli.gdn(0, "plan"); strings.Contains(out+errs, "does not delegate") != want {
+				t.Errorf("want a warning: %t, got %s%s", want, out, errs)
+			}
+		}
+		cli.gdn(0, "zone", "create", "a.b."+rig.Zone)
+		wantWarning(false)
+		f.sign(rig.Zone)
+		wantWarning(true)
+		cli.gdn(0, "record", "add", rig.Zone, "a.b", "NS", "ns.example.net.")
+		wantWarning(false)
+	})
+}
+
 func TestNodeWithAnotherIdentity(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := newSigningFleet(t, 1)
