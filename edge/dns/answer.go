@@ -336,10 +336,11 @@ func (r *responder) addSerial(v *edge.View, z *edge.Zone, s section, owner int, 
 	}
 	// Locate the TTL from the end, because the owner name may or may not be compressed.
 	binary.BigEndian.PutUint32(r.message.buf[len(r.message.buf)-len(soa.Data)+6:], ttl)
-	if rrset.SetSerial(r.message.buf, serial); r.signs {
+	completeSOA(r.message.buf, serial, r.state)
+	if r.signs {
 		at := len(r.message.buf)
 		r.signing.made = append(r.signing.made[:0], soa.Data...)
-		rrset.SetSerial(r.signing.made, serial)
+		completeSOA(r.signing.made, serial, r.state)
 		r.reserve(z, s, rrset.Set{Data: r.signing.made, Count: 1}, owner, false)
 		r.message.rewriteTTLs(at, func(uint32) uint32 { return ttl })
 	}

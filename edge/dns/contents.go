@@ -2,6 +2,7 @@ package dns
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"iter"
@@ -16,10 +17,11 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/syntax/svcb"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 var (
-	errNotHeld     = errors.New("the node does not serve the confirmed content of the zone")
+	errNotHeld     = errors.New("the node does not have the confirmed content of the zone")
 	errNoKey       = errors.New("the node cannot decrypt a signing key of the zone")
 	errNoValidity  = errors.New("the control plane has not set the validity of the zone's signatures")
 	errNoAddresses = errors.New("the zone has proxied names, and no node has reported an address for them")
@@ -28,20 +30,39 @@ var (
 // contents returns the records of a zone transfer in uncompressed wire format. Each is valid until
 // the next. The SOA comes first and is not repeated. The records depend only on the zone and its
 // state, so every node sends the same bytes for one serial.
-func contents(z *edge.Zone, s *zonedns.Served) (iter.Seq[[]byte], error) {
+func (c *Config) contents(s *zonedns.Served) (iter.Seq[[]byte], error) {
+	v, z := c.confirmedZone(s)
+	if z == nil {
+		return nil, errNotHeld
+	}
 	if err := transferable(z, s); err != nil {
 		return nil, err
 	}
 	return func(yield func([]byte) bool) {
-		w := zoneWriter{zone: z, state: s, keys: derive(s).keys, proxied: rrset.PackAddresses(s.Head.Addresses), yield: yield}
+		w := zoneWriter{
+			view: v, zone: z, state: s, keys: derive(s).keys, signatures: c.signer.transferred,
+			proxied: rrset.PackAddresses(s.Head.Addresses), yield: yield,
+		}
 		w.write()
 	}, nil
 }
 
-func transferable(z *edge.Zone, s *zonedns.Served) error {
-	if s == nil || !s.Holds(z.Config) {
-		return errNotHeld
+// confirmedZone returns the zone that the serial of s stands for and its view, or nil. The live view
+// is the fallback, because the head of a trial can arrive before its confirmation.
+func (c *Config) confirmedZone(s *zonedns.Served) (*edge.View, *edge.Zone) {
+	for _, source := range [...]*edge.Live{c.Confirmed, c.Live} {
+		if source == nil || source.Load() == nil {
+			continue
+		}
+		v := source.Load()
+		if z := v.ZoneFor(s.Name.String()); z != nil && s.Holds(z.Config) {
+			return v, z
+		}
 	}
+	return nil, nil
+}
+
+func transferable(z *edge.Zone, s *zonedns.Served) error {
 	switch {
 	case len(s.Signers) < len(s.DNSSEC.Keys):
 		return errNoKey
@@ -52,7 +73,7 @@ func transferable(z *edge.Zone, s *zonedns.Served) error {
 	for _, a := range z.Records.Aliases() {
 		target, ok := s.Head.Aliases[a.Record.Target()]
 		if !ok {
-			return fmt.Errorf("the control plane has not resolved the alias %s %s", a.Record.Name, a.Record.Content)
+			return fmt.Errorf("no node has resolved the alias %s %s", a.Record.Name, a.Record.Content)
 		}
 		proxied = proxied || target.Proxied
 	}
@@ -64,12 +85,17 @@ func transferable(z *edge.Zone, s *zonedns.Served) error {
 
 // zoneWriter produces the records of one transfer.
 type zoneWriter struct {
+	view    *edge.View
 	zone    *edge.Zone
 	state   *zonedns.Served
 	keys    *zoneKeys // nil if the zone is unsigned
 	proxied rrset.Addresses
 	yield   func([]byte) bool
 	stopped bool
+
+	signatures signatureCache
+	// These buffers hold an NSEC set, the data of an RRSIG record and its set.
+	nsec, rrsigData, rrsigSet []byte
 
 	// name is the owner of the records being written.
 	name     []byte
@@ -123,8 +149,8 @@ func (w *zoneWriter) challengeNames() (names []ownerName) {
 	return slices.CompactFunc(names, func(a, b ownerName) bool { return bytes.Equal(a.rel, b.rel) })
 }
 
-// writeName writes the records that are served for a name. It omits occluded ones other than glue,
-// because secondaries reject a zone with data below a DNAME.
+// writeName writes the records of a name. It omits those below a DNAME, because secondaries
+// reject a zone that has any.
 func (w *zoneWriter) writeName(o ownerName) {
 	records := w.zone.Records
 	w.name = append(append(w.name[:0], o.rel...), w.zone.Apex()...)
@@ -138,12 +164,34 @@ func (w *zoneWriter) writeName(o ownerName) {
 			w.writeSet(w.name, ns)
 			w.writeSigned(ds)
 		}
-		for _, rrtype := range addressTypes {
-			glue, _ := records.Set(o.node, rrtype)
-			w.writeSet(w.name, glue)
-		}
+		w.writeOccluded(o.node, m.At)
 	default:
 		w.writeAuthoritative(rrset.Match{Kind: m.Kind, Node: o.node})
+	}
+}
+
+// writeOccluded writes the glue and other data at or below a delegation (RFC 5936 §3.5). The zone is
+// not authoritative for it, so it is not signed.
+func (w *zoneWriter) writeOccluded(node int, atDelegation bool) {
+	records := w.zone.Records
+	isWildcard := bytes.HasPrefix(w.name, []byte("\x01*"))
+	w.types = records.AppendTypes(w.types[:0], node)
+	for _, rrtype := range w.types {
+		set, _ := records.Set(node, rrtype)
+		switch rrtype {
+		case mdns.TypeDS, mdns.TypeDNAME:
+			// A delegation's own DS is already written. The others can make a secondary reject the zone.
+		case mdns.TypeNS:
+			if !atDelegation && !isWildcard {
+				w.writeSet(w.name, set)
+			}
+		case mdns.TypeHTTPS, mdns.TypeSVCB:
+			if !records.Proxied(node) { // the record may describe the origin
+				w.writeSet(w.name, w.binding(rrtype, set))
+			}
+		default:
+			w.writeSet(w.name, set)
+		}
 	}
 }
 
@@ -157,7 +205,7 @@ func (w *zoneWriter) writeAuthoritative(m rrset.Match) {
 	if m.Node == 0 {
 		soa := w.zone.Records.SOA()
 		soa.Data = slices.Clone(soa.Data)
-		rrset.SetSerial(soa.Data, w.state.Head.Serial)
+		completeSOA(soa.Data, w.state.Head.Serial, w.state)
 		w.writeSigned(soa)
 	}
 	for _, rrtype := range slices.Compact(w.types) {
@@ -200,8 +248,8 @@ func (w *zoneWriter) served(node int, rrtype uint16) rrset.Set {
 	return set
 }
 
-// binding returns the served form of an HTTPS or SVCB set. A target that leads out of the zone may be
-// proxied in another one, which a transfer cannot depend on. Its record therefore loses its hints.
+// binding returns the served form of an HTTPS or SVCB set. A record loses its hints if its target
+// leads to a proxied name in another zone.
 func (w *zoneWriter) binding(rrtype uint16, set rrset.Set) rrset.Set {
 	proxied := func(name []byte) ([]netip.Addr, bool) {
 		origins, proxied, _ := w.follow(name)
@@ -210,13 +258,24 @@ func (w *zoneWriter) binding(rrtype uint16, set rrset.Set) rrset.Set {
 	var safe rrset.Set
 	for _, rdata := range recordData(nil, set) {
 		if target := rdata[2:][:nameLen(rdata[2:])]; len(target) > 1 {
-			if _, _, known := w.follow(target); !known {
+			if _, _, known := w.follow(target); !known && w.proxiedElsewhere(target) {
 				rdata = svcb.WithoutHints(rdata)
 			}
 		}
 		safe = appendRecord(safe, rrtype, set.TTL(), rdata)
 	}
 	return w.bindings.rewrite(svcb.NewService(w.name, w.name, rrtype == mdns.TypeHTTPS, proxied), safe, proxied)
+}
+
+// proxiedElsewhere reports whether a target that leads out of the zone is proxied. The head lists
+// such targets, so that the serial rises when they change. The view covers the time until it does.
+func (w *zoneWriter) proxiedElsewhere(target []byte) bool {
+	if _, proxied := w.bindings.proxied(w.view, target); proxied {
+		return true
+	}
+	text, _, _ := mdns.UnpackDomainName(target, 0)
+	name, _ := zone.ParseName(text) // no target has the zero name
+	return w.state.Head.Aliases[name].Proxied
 }
 
 // follow reports whether name is proxied, as far as the zone and its state tell.
@@ -275,7 +334,9 @@ func (w *zoneWriter) link(rrtype uint16) {
 
 func (w *zoneWriter) writeNSEC(next []byte) {
 	if w.linked != nil {
-		w.writeWithSignatures(w.linked, nsecSet(nil, w.zone, next, w.linkedTypes))
+		set := nsecSet(w.nsec[:0], w.zone, next, w.linkedTypes)
+		w.nsec = set.Data
+		w.writeWithSignatures(w.linked, set)
 	}
 }
 
@@ -296,14 +357,31 @@ func (w *zoneWriter) writeWithSignatures(name []byte, set rrset.Set) {
 	for _, key := range w.keys.signersOf(name, set) {
 		s := rrsig{key: &key, name: name, set: set, ttl: set.TTL(), from: uint32(from.Unix()), until: uint32(until.Unix())}
 		sig := w.sign(&s)
-		w.writeSet(name, appendRecord(rrset.Set{}, mdns.TypeRRSIG, s.ttl, append(s.appendHead(nil), sig[:]...)))
+		w.rrsigData = append(s.appendHead(w.rrsigData[:0]), sig[:]...)
+		signed := appendRecord(rrset.Set{Data: w.rrsigSet[:0]}, mdns.TypeRRSIG, s.ttl, w.rrsigData)
+		w.rrsigSet = signed.Data
+		w.writeSet(name, signed)
 	}
 }
 
+// sign reuses the signature of an earlier transfer if the key, the validity and the set are the same.
 func (w *zoneWriter) sign(s *rrsig) signature {
+	w.rrsigData = s.appendHead(append(w.rrsigData[:0], s.key.id[:]...))
+	w.rrsigData = append(append(w.rrsigData, s.name...), s.set.Data...)
+	sum := sha256.Sum256(w.rrsigData)
+	id := contentID(sum[:])
+	if cached, ok := w.signatures.get(id); ok {
+		return cached.signature
+	}
 	transferSigning.Acquire(w.zone.Owner(), nil)
 	defer transferSigning.Release()
-	return s.sign()
+	// Secondaries are notified together, so another transfer may have signed the set during the wait.
+	cached, ok := w.signatures.get(id)
+	if !ok {
+		cached = cachedSignature{id: id, signature: s.sign()}
+		w.signatures.put(cached)
+	}
+	return cached.signature
 }
 
 func (w *zoneWriter) writeSet(name []byte, set rrset.Set) {

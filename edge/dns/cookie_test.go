@@ -99,7 +99,8 @@ func TestErrorsHaveOPT(t *testing.T) {
 	}{
 		"opcode 15":           {func(m *mdns.Msg) { m.Opcode = 15 }, mdns.RcodeNotImplemented},
 		"NOTIFY":              {func(m *mdns.Msg) { m.Opcode = mdns.OpcodeNotify }, mdns.RcodeNotImplemented},
-		"UPDATE":              {func(m *mdns.Msg) { m.Opcode = mdns.OpcodeUpdate }, mdns.RcodeNotImplemented},
+		"UPDATE":              {func(m *mdns.Msg) { m.Opcode = mdns.OpcodeUpdate }, mdns.RcodeNotAuth},
+		"type NXNAME":         {func(m *mdns.Msg) { m.Question[0].Qtype = mdns.TypeNXNAME }, mdns.RcodeFormatError},
 		"no question":         {func(m *mdns.Msg) { m.Question = nil }, mdns.RcodeFormatError},
 		"two questions":       {func(m *mdns.Msg) { m.Question = append(m.Question, m.Question[0]) }, mdns.RcodeFormatError},
 		"short cookie":        {func(m *mdns.Msg) { withCookie(m, "00112233445566") }, mdns.RcodeFormatError},

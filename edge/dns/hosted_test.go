@@ -141,7 +141,7 @@ func (h *hosted) send(from string, via transport, query *mdns.Msg) *mdns.Msg {
 // transferred returns the records of a zone's transfer.
 func (h *hosted) transferred(apex string) (all []mdns.RR) {
 	h.Helper()
-	records, err := contents(h.zone(apex), h.state(apex))
+	records, err := h.config.contents(h.state(apex))
 	if err != nil {
 		h.Fatal(err)
 	}

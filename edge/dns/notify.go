@@ -98,7 +98,7 @@ func (n *notifier) scan(ctx context.Context, old map[subscription]*follower) map
 			}
 			f := cmp.Or(old[sub], &follower{subscription: sub, slots: slots[address]})
 			if current[sub] = f; f.latest.Load() != s {
-				if _, err := contents(z, s); err == nil {
+				if _, err := n.config.contents(s); err == nil {
 					n.announce(ctx, f, s)
 				}
 			}

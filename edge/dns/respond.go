@@ -6,7 +6,6 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -60,7 +59,7 @@ func (r *responder) respond(c *Config, from netip.Addr, via transport, message, 
 	if q.sentCookie != nil {
 		q.verified = q.cookie.answer(q.sentCookie, c.State.CookieSecrets(), from, uint32(r.now.Unix()))
 	}
-	if q.opcode() == mdns.OpcodeUpdate && !c.hasState(q) {
+	if q.opcode() == mdns.OpcodeUpdate && c.State == nil {
 		verdict = notImplemented
 	}
 	q.room -= optSize(q, r.nsid)
@@ -104,16 +103,6 @@ func (r *responder) reject(rcode int, event zonedns.Event, reason string) bool {
 	return false
 }
 
-// hasState reports whether q may concern a zone that has a State.
-func (c *Config) hasState(q *query) bool {
-	view := c.Live.Load()
-	if q.end == headerLen || view == nil {
-		return false
-	}
-	z, _ := view.ZoneForWire(q.name)
-	return c.State.Awaiting() || z != nil && c.State.Get(z.Apex()) != nil
-}
-
 // lookUp sets the answer's records and rcode.
 func (r *responder) lookUp(c *Config, from netip.Addr, via transport) {
 	q := &r.query
@@ -131,6 +120,8 @@ func (r *responder) lookUp(c *Config, from netip.Addr, via transport) {
 	case q.qtype == 0 || q.qtype == mdns.TypeTKEY || q.qtype == mdns.TypeTSIG ||
 		q.qtype == mdns.TypeMAILA || q.qtype == mdns.TypeMAILB:
 		r.message.rcode = mdns.RcodeNotImplemented
+	case q.qtype == mdns.TypeNXNAME: // RFC 9824 §3.5
+		r.message.rcode = mdns.RcodeFormatError
 	default:
 		r.resolve(view)
 		if c.Traffic != nil {
@@ -147,14 +138,13 @@ func (r *responder) lookUp(c *Config, from netip.Addr, via transport) {
 // concerns. It returns false if the message remains to be answered as an ordinary query.
 func (r *responder) handleByState(c *Config, v *edge.View, via transport) (handled bool) {
 	q := &r.query
+	if c.State == nil {
+		return false // this server does not implement TSIG
+	}
 	z, offset := v.ZoneForWire(q.name)
-	if z == nil || q.qclass != mdns.ClassINET {
-		return false
+	if z != nil && q.qclass == mdns.ClassINET {
+		r.zone, r.served = z, c.State.Get(z.Apex())
 	}
-	if r.served = c.State.Get(z.Apex()); r.served == nil {
-		return false
-	}
-	r.zone = z
 	if q.tsig != 0 {
 		if !r.authenticate(z, r.served) {
 			return true
@@ -165,12 +155,12 @@ func (r *responder) handleByState(c *Config, v *edge.View, via transport) (handl
 	switch {
 	case q.opcode() == mdns.OpcodeUpdate:
 		r.checkUpdate(c, offset == 0)
-	case q.qtype != mdns.TypeAXFR && q.qtype != mdns.TypeIXFR:
+	case r.served == nil, q.qtype != mdns.TypeAXFR && q.qtype != mdns.TypeIXFR:
 		return false
 	case r.checkTransfer(via, offset == 0, v.SerialOf(r.served)):
 		r.message.authoritative = true
 		if r.message.addSet(answerSection, z.Records.SOA(), headerLen) {
-			rrset.SetSerial(r.message.buf, v.SerialOf(r.served))
+			completeSOA(r.message.buf, v.SerialOf(r.served), r.served)
 		}
 	}
 	return true

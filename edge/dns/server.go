@@ -26,6 +26,9 @@ import (
 type Config struct {
 	// Live supplies the current view. Queries get SERVFAIL until it has one.
 	Live *edge.Live
+	// Confirmed, if not nil, supplies the last view that was not a trial. Transfers then continue
+	// during a trial.
+	Confirmed *edge.Live
 	// State, if not nil, supplies the serials, keys and challenges of zones.
 	State *zonedns.Table
 	// Addr is the host:port for both UDP and TCP. Port 0 picks a port that is free for both. An

@@ -47,17 +47,12 @@ func (s *signing) reset() {
 // enterSigned prepares to answer from a signed zone. It returns false if the answer is an error.
 func (r *responder) enterSigned() bool {
 	r.keys, r.signs = derive(r.state).keys, r.query.dnssecOK
-	switch {
-	case len(r.keys.signers) == 0:
+	if len(r.keys.signers) == 0 {
 		r.fail()
-	case r.query.qtype == mdns.TypeNXNAME: // RFC 9824 §3.5
-		r.fail()
-		r.message.rcode = mdns.RcodeFormatError
-	default:
-		r.message.compactOK = r.signs && r.query.compactOK
-		return true
+		return false
 	}
-	return false
+	r.message.compactOK = r.signs && r.query.compactOK
+	return true
 }
 
 // answerDNSSEC answers a question for a type that signing generates or restricts, and reports whether

@@ -51,7 +51,7 @@ func BenchmarkContents(b *testing.B) {
 			h.sign("example.com")
 		}
 		b.Run(kind, func(b *testing.B) {
-			records := must(contents(h.zone("example.com"), h.state("example.com")))
+			records := must(h.config.contents(h.state("example.com")))
 			live() // empties the pools
 			before, peak, n := live(), 0.0, 0
 			for b.Loop() {

@@ -222,7 +222,7 @@ func TestSignedZoneWithoutItsKeyFails(t *testing.T) {
 		s.DNSSEC.Keys = []zonedns.Key{{DNSKEY: testKey(t, "lost").DNSKEY, Sealed: "for another identity"}}
 	})
 	h.expect(map[string]string{"www.example.com A": "SERVFAIL", "www.example.com A DO": "SERVFAIL", "c.example.net A DO": "SERVFAIL"})
-	if _, err := contents(h.zone("example.com"), h.state("example.com")); err == nil {
+	if _, err := h.config.contents(h.state("example.com")); err == nil {
 		t.Error("the zone was transferred without signatures")
 	}
 }

@@ -20,6 +20,8 @@ const (
 	// The caches hold this many signatures, in 14 MiB together.
 	cachedStored, cachedSynthesised = 1 << 17, 1 << 15
 	cacheWays                       = 4
+	// cachedTransferred signatures take another 11 MiB, once a signed zone is transferred.
+	cachedTransferred = 1 << 17
 
 	// signingWindow is short, so that a flood cannot delay other queries with a burst of signing.
 	signingWindow = 20 * time.Millisecond
@@ -47,6 +49,8 @@ func (s *Server) SigningStats() SigningStats {
 type signer struct {
 	// Names that clients make up have their own cache, so that they cannot evict the others.
 	stored, synthesised signatureCache
+	// transferred holds the signatures of transfers, which have another validity.
+	transferred signatureCache
 	// Each transport has its own allowance, so that a spoofed flood leaves TCP working.
 	allowances [2]allowance
 	exempt     []netip.Prefix
@@ -57,6 +61,7 @@ type signer struct {
 
 func newSigner(cpus int, exempt []netip.Prefix) *signer {
 	s := &signer{stored: newSignatureCache(cachedStored), synthesised: newSignatureCache(cachedSynthesised), exempt: exempt}
+	s.transferred = newSignatureCache(cachedTransferred)
 	s.allowances[overUDP].limit = int64(cpus) * udpSignatures
 	s.allowances[overTCP].limit = int64(cpus) * tcpSignatures
 	return s

@@ -55,12 +55,12 @@ func TestContents(t *testing.T) {
 		"d 60 DNAME example.net", "x.d 60 A 192.0.2.3", "*.w 60 A 192.0.2.4", "_acme-challenge 60 TXT saved"))
 	refused := func(why string) {
 		t.Helper()
-		if _, err := contents(h.zone("example.com"), h.state("example.com")); err == nil || !strings.Contains(err.Error(), why) {
+		if _, err := h.config.contents(h.state("example.com")); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("got %v, want an error with %q", err, why)
 		}
 	}
 	h.put("example.com", func(*zonedns.State) {})
-	refused("has not resolved the alias")
+	refused("no node has resolved the alias")
 	h.put("example.com", func(s *zonedns.State) {
 		s.Challenges = challenges("example.com=new", "x.w.example.com=wild", "sub.example.com=delegated")
 		s.Head.Aliases = map[zone.Name]zonedns.Alias{
@@ -72,7 +72,8 @@ func TestContents(t *testing.T) {
 		`_acme-challenge 60 TXT "saved", _acme-challenge 60 TXT "new", aa 60 AAAA 2001:db8::7, ` +
 		`b 300 A 203.0.113.1, b 300 AAAA 2001:db8:f::1, d 60 DNAME example.net., ` +
 		`site 300 A 203.0.113.1, site 300 AAAA 2001:db8:f::1, site 60 HTTPS 1 . alpn="h2", ` +
-		`sub 60 NS ns.sub, ns.sub 60 A 192.0.2.53, svc 60 HTTPS 1 site.example.net., svc 60 HTTPS 2 . ipv4hint="192.0.2.8", ` +
+		`sub 60 NS ns.sub, ns.sub 60 A 192.0.2.53, ns.sub 60 TXT "hidden", ` +
+		`svc 60 HTTPS 1 site.example.net. ipv4hint="192.0.2.9", svc 60 HTTPS 2 . ipv4hint="192.0.2.8", ` +
 		`*.w 60 A 192.0.2.4, x.w 60 A 192.0.2.4, *.x.w 60 A 192.0.2.4, _acme-challenge.x.w 1 TXT "wild"`
 	if got := brief(h.transferred("example.com")); got != want {
 		t.Errorf(" got %s\nwant %s", got, want)

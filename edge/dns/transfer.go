@@ -140,7 +140,7 @@ func (s *Server) awaitContents(r *responder) (iter.Seq[[]byte], error) {
 		if key := accessKey(z, served, used.Name, s.config.Now()); key == nil || key.Created != used.Created {
 			return nil, errors.New("the key has been revoked")
 		}
-		records, err := contents(z, served)
+		records, err := s.config.contents(served)
 		if err == nil {
 			return records, nil
 		}

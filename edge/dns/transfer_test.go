@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -136,6 +138,112 @@ func TestSlowTransferEnds(t *testing.T) {
 			t.Errorf("the last message is %x", last)
 		}
 	})
+}
+
+// publish serves z as a new generation, and moves its head there.
+func (h *hosted) publish(z *zone.Zone) {
+	apex := z.Name.String()
+	h.config.Live.Store(viewOf(h, h.config.Live.Load().Generation()+1, edge.Options{}, z))
+	h.put(apex, func(s *zonedns.State) { s.Head.Content = zonedns.ContentHash(h.zone(apex).Config) })
+}
+
+func TestTransfersReuseSignatures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := host(t, zoneOf(t, 1, "example.com", "a 60 A 192.0.2.1", "b 60 A 192.0.2.1")).sign("example.com")
+		h.checkChain(h.transferred("example.com"))
+		// While every slot is taken, a transfer that signed anything would deadlock.
+		for range transferSigners {
+			transferSigning.Acquire(fair.Owner{}, nil)
+		}
+		again := h.transferred("example.com")
+		for range transferSigners {
+			transferSigning.Release()
+		}
+		h.checkChain(again)
+
+		// Other data, another TTL, validity or key each need a new signature.
+		h.publish(zoneOf(t, 1, "example.com", "a 60 A 192.0.2.2", "b 90 A 192.0.2.1", "c 60 TXT x"))
+		h.checkChain(h.transferred("example.com"))
+		time.Sleep(zonedns.SignatureRenewal)
+		h.put("example.com", func(s *zonedns.State) { s.Head.SignedAt = time.Now() })
+		h.checkChain(h.transferred("example.com"))
+		next := testKey(t, "next")
+		h.put("example.com", func(s *zonedns.State) { s.DNSSEC.Keys, s.DNSSEC.Active = []zonedns.Key{next}, next.Tag() })
+		h.checkChain(h.transferred("example.com"))
+	})
+}
+
+func TestSecondariesExpireBeforeTheirSignatures(t *testing.T) {
+	z := zoneOf(t, 1, "example.com")
+	z.Settings.SOA = zone.SOA{Refresh: 20 * day, Retry: 600, Expire: 40 * day}
+	h := host(t, z)
+	want := func(records []mdns.RR, refresh, expire uint32) {
+		t.Helper()
+		h.verify(records)
+		if soa := records[0].(*mdns.SOA); soa.Refresh != refresh || soa.Retry != 600 || soa.Expire != expire {
+			t.Errorf("got %v, want refresh %d and expire %d", soa, refresh, expire)
+		}
+	}
+	h.put("example.com", withKeys)
+	want(h.transferred("example.com"), 20*day, 40*day)
+	h.sign("example.com")
+	want(h.transferred("example.com"), maxSignedRefresh, maxSignedExpire)
+	want(h.ask("example.com SOA DO").Answer, maxSignedRefresh, maxSignedExpire)
+	h.put("example.com", func(s *zonedns.State) {
+		s.Access = nil
+		s.Maintain(nil, time.Now())
+	})
+	want(h.ask("example.com SOA DO").Answer, 20*day, 40*day)
+	if left := zonedns.SignatureLifetime - zonedns.SignatureRenewal; maxSignedExpire*time.Second >= left {
+		t.Errorf("a secondary outlasts signatures that have %s left", left)
+	}
+}
+
+func TestTransferOmitsHintsOfTargetsProxiedElsewhere(t *testing.T) {
+	h := host(t, zoneOf(t, 1, "example.com",
+		"a 60 HTTPS 1 site.example.net. ipv4hint=192.0.2.9", "b 60 HTTPS 1 listed.example.net. ipv4hint=192.0.2.9"),
+		zoneOf(t, 2, "example.net", "site 0 A 192.0.2.9 proxied"))
+	h.put("example.com", func(s *zonedns.State) {
+		s.Head.Aliases = map[zone.Name]zonedns.Alias{zone.MustName("listed.example.net"): {Proxied: true}}
+	})
+	const want = "@ 3600 SOA 1000, a 60 HTTPS 1 site.example.net., b 60 HTTPS 1 listed.example.net."
+	if got := brief(h.transferred("example.com")); got != want {
+		t.Errorf(" got %s\nwant %s", got, want)
+	}
+}
+
+// BenchmarkSecondTransfer reports the CPU time of the first transfer of a signed zone with 9,000
+// names, and that of the next one after a name has been added.
+func BenchmarkSecondTransfer(b *testing.B) {
+	cpuTime := func() time.Duration {
+		var usage syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+			b.Fatal(err)
+		}
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	measure := func(h *hosted) float64 {
+		wire, _ := transferKey.sign(b, new(mdns.Msg).SetIxfr("example.com.", 999, ".", "."))
+		h.r.now = time.Now()
+		runtime.GC()
+		began := cpuTime()
+		h.r.respond(&h.config, netip.Addr{}, overTCP, wire, make([]byte, 0, tcpSize))
+		h.transfer(&h.r, func([]byte) error { return nil })
+		if h.r.event != zonedns.TransferSent {
+			b.Fatal(h.r.message.reason)
+		}
+		return float64(cpuTime()-began) / float64(time.Millisecond)
+	}
+	var first, second float64
+	for b.Loop() {
+		h := host(b, largeZone(b, 9000)).sign("example.com")
+		h.put("example.com", withKeys)
+		first += measure(h)
+		h.publish(largeZone(b, 9001))
+		second += measure(h)
+	}
+	b.ReportMetric(first/float64(b.N), "first-cpu-ms")
+	b.ReportMetric(second/float64(b.N), "second-cpu-ms")
 }
 
 // BenchmarkTransfer sends 100,000 records, and reports the most memory that it held at once.

@@ -105,8 +105,11 @@ type transaction struct {
 	mac, prior []byte
 }
 
-// accessKey returns the key of z with the given name, unless it has expired.
+// accessKey returns the key of z with the given name, unless it has expired. s may be nil.
 func accessKey(z *edge.Zone, s *zonedns.Served, name zone.Name, now time.Time) *zonedns.AccessKey {
+	if s == nil {
+		return nil
+	}
 	if k := s.AccessKey(name); k != nil && s.Zone == z.Config.ID && !k.Expired(now) {
 		return k
 	}
@@ -169,6 +172,7 @@ func (t *transaction) sign(response []byte, now time.Time) []byte {
 	}
 	if t.err == mdns.RcodeBadTime { // the client must be able to verify the response (§5.2.3)
 		out.signed, out.other = t.request.signed, out.appendTimers(nil)[:6]
+		out.fudge = t.request.fudge
 	}
 	if t.hmac != nil {
 		prior, variables := t.request.mac, out.variables()

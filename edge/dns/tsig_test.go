@@ -232,13 +232,14 @@ func TestSignedRequests(t *testing.T) {
 		check(bothKey, queryOf("www.example.com AXFR"), "NOTAUTH signed: the name is not the apex of a zone")
 		check(bothKey, queryOf("example.com IXFR"), "FORMERR signed: IXFR needs a SOA in the authority section")
 		check(bothKey, updateOf("www.example.com"), "NOTAUTH signed: the zone section must name the apex of a zone")
-		for _, apex := range []string{"other.example", "recreated.example"} {
+		for _, apex := range []string{"other.example", "recreated.example", "plain.example", "unknown.example"} {
+			check(bothKey, queryOf(apex+" SOA"), "NOTAUTH unsigned BADKEY")
 			check(bothKey, updateOf(apex), "NOTAUTH unsigned BADKEY")
 			check(bothKey, queryOf(apex+" AXFR"), "NOTAUTH unsigned BADKEY")
 		}
-		check(bothKey, queryOf("plain.example SOA"), "NOERROR")
-		check(bothKey, queryOf("plain.example AXFR"), "REFUSED")
-		check(bothKey, updateOf("plain.example"), "NOTIMP")
+		check(tsigKey{}, queryOf("plain.example AXFR"), "REFUSED")
+		check(tsigKey{}, updateOf("plain.example"), "NOTAUTH: the zone has no TSIG key")
+		check(tsigKey{}, updateOf("unknown.example"), "NOTAUTH: the node does not serve this zone")
 
 		wire, _ := bothKey.sign(t, new(mdns.Msg).SetUpdate("example.com."))
 		wire[11]++
@@ -249,6 +250,14 @@ func TestSignedRequests(t *testing.T) {
 			t.Errorf("events %v", got)
 		}
 	})
+}
+
+func TestBadTimeRepeatsTheTimersOfTheRequest(t *testing.T) {
+	late := transaction{request: tsig{key: "k.", algorithm: mdns.HmacSHA256, signed: 1000, fudge: 60}, err: mdns.RcodeBadTime}
+	got, ok := parseTSIG(late.sign(make([]byte, headerLen), time.Now()), headerLen)
+	if !ok || got.signed != 1000 || got.fudge != 60 {
+		t.Errorf("got %+v", got)
+	}
 }
 
 func TestTruncatedAnswersAreSigned(t *testing.T) {

@@ -79,11 +79,15 @@ func (u *updater) admit(request *tsig, t tenant, now time.Time) (result *updateR
 	return result, true
 }
 
-// checkUpdate validates an UPDATE for a zone that has a State, and sets r.task if it may proceed.
+// checkUpdate validates an UPDATE, and sets r.task if it may proceed.
 func (r *responder) checkUpdate(c *Config, atApex bool) {
 	switch {
 	case r.query.qtype != mdns.TypeSOA: // RFC 2136 §3.1.1
 		r.reject(mdns.RcodeFormatError, zonedns.UpdateRefused, "the zone section must have the type SOA")
+	case r.zone == nil:
+		r.reject(mdns.RcodeNotAuth, zonedns.UpdateRefused, "the node does not serve this zone")
+	case r.served == nil:
+		r.reject(mdns.RcodeNotAuth, zonedns.UpdateRefused, "the zone has no TSIG key")
 	case !atApex:
 		r.reject(mdns.RcodeNotAuth, zonedns.UpdateRefused, "the zone section must name the apex of a zone")
 	case r.transaction == nil:

@@ -113,6 +113,8 @@ var inOrder = []struct {
 	{"New signatures per /24 or /64", limit{"", "", "edge/dns TestSigningIsLimitedPerNetwork"}},
 	{"Cached signatures of the zones' own names", limit{"", "", "edge/dns TestSignatureCacheEvictsTheLeastRecentlyUsed"}},
 	{"Cached signatures of missing names and wildcard matches", limit{"", "", "edge/dns TestMissingNamesDoNotEvictOtherSignatures"}},
+	{"Cached signatures of transfers", limit{"", "", "edge/dns TestSignatureCacheEvictsTheLeastRecentlyUsed"}},
+	{"SOA timers of a signed, transferred zone", limit{"", "", "edge/dns TestSecondariesExpireBeforeTheirSignatures"}},
 	{"TTL in signed answers and transfers", limit{"", "", "edge/dns TestSignedAnswers"}},
 	{"Error of a validator's clock", limit{"", "", "edge/dns TestSignaturesAreReused"}},
 	{"CPUs that sign transfers", limit{"", "", "edge/dns TestQueriesDoNotWaitForTransfers"}},
@@ -293,6 +295,7 @@ var inOrder = []struct {
 	{"Purges per zone per minute", limit{"internal/controlplane/fleet MaxZonePurges", "n", "internal/controlplane TestPurgeRate"}},
 	{"Purges per workspace per minute", limit{"internal/controlplane/fleet MaxWorkspacePurges", "n", "store TestStore"}},
 	// Dynamic updates.
+	{"Existing secret of a TSIG key", limit{"internal/controlplane/authority maxSecret", "n", "cmd/gdn/internal/fleettest TestKeyCoversSeveralZones"}},
 	{"TSIG keys per zone", limit{"internal/protocol/zonedns MaxAccessKeys", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
 	{"Names, and types, in the grant of a key", limit{"internal/protocol/zonedns MaxGrantItems", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
 	{"Notified secondaries per zone", limit{"internal/protocol/zonedns MaxSecondaries", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
@@ -427,7 +430,7 @@ func hasTest(t *testing.T, dir, name string) bool {
 // name, within one message, or on the page of what they belong to.
 var elsewhere = map[string]string{
 	"edge":       "maxErrors",                                                  // of one error's text
-	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSigningWaits maxPointer", // of the format
+	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
 	"edge/rrset": "MaxName maxLabel",                                           // of the format
 	"edge/probe": "maxDetail maxCheckedBody maxRedirects maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxTold maxWrite",

@@ -94,6 +94,9 @@ func signingProblems(r *zonedns.Row, c census, now time.Time) (found []problem.P
 	return found
 }
 
+// aliasPatience is how long the nodes may take to report the target of a new alias.
+const aliasPatience = 3 * time.Second
+
 // transferProblems takes the live zone, which may be nil.
 func transferProblems(r *zonedns.Row, z *zone.Zone, now time.Time) (found []problem.Problem) {
 	for _, a := range r.Secondaries() {
@@ -110,15 +113,24 @@ func transferProblems(r *zonedns.Row, z *zone.Zone, now time.Time) (found []prob
 		return found
 	}
 	targets := map[zone.Name]bool{}
+	var unresolved zone.Name
 	for _, record := range z.Records {
 		if record.Flattened(z.Name) && !record.Proxied {
 			targets[record.Target()] = true
+			if _, resolved := r.Head.Aliases[record.Target()]; !resolved {
+				unresolved = record.Name
+			}
 		}
 	}
 	if len(targets) > zonedns.MaxAliases {
 		found = append(found, problem.Problem{
 			Object: problem.Object{Kind: problem.Secondary, Name: "servers"}, Code: problem.TooManyAliases, Since: r.Progress.ChangedAt,
 			Cause: fmt.Sprintf("transfers fail, because the zone's aliases have %d targets and the limit is %d", len(targets), zonedns.MaxAliases),
+		})
+	} else if !unresolved.IsZero() && now.Sub(r.Progress.ChangedAt) > aliasPatience {
+		found = append(found, problem.Problem{
+			Object: problem.Object{Kind: problem.Secondary, Name: "servers"}, Code: problem.TransferBlocked, Since: r.Progress.ChangedAt,
+			Cause: fmt.Sprintf("transfers fail, because no node has resolved the alias %s", unresolved),
 		})
 	}
 	return found

@@ -49,11 +49,12 @@ const (
 	KeysUndelivered Code = "dns_keys_undelivered"
 	SecondaryBehind Code = "secondary_behind"
 	TooManyAliases  Code = "too_many_aliases"
+	TransferBlocked Code = "transfer_blocked"
 )
 
 // DNSCodes lists the problems of signing and transfers.
 func DNSCodes() []Code {
-	return []Code{DSMismatch, DSUnknown, KeysUnusable, KeysUndelivered, SecondaryBehind, TooManyAliases}
+	return []Code{DSMismatch, DSUnknown, KeysUnusable, KeysUndelivered, SecondaryBehind, TooManyAliases, TransferBlocked}
 }
 
 var fixes = map[Code]string{
@@ -95,6 +96,7 @@ var fixes = map[Code]string{
 	KeysUndelivered: "have an operator reconnect, upgrade or remove the nodes",
 	SecondaryBehind: "read the secondary's log, and check its key and its list of primaries; gdn zone serial shows its state",
 	TooManyAliases:  "replace some aliases with CNAME or address records",
+	TransferBlocked: "correct or remove the alias; until then, secondaries keep their last copy of the zone",
 }
 
 // Fix says how to remove a problem. A newer node can report a code that this build does not know.

@@ -62,6 +62,7 @@ type Head struct {
 	// Addresses are those of proxied names.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// Aliases holds the addresses of alias targets. A transfer fails while a target is missing.
+	// It also lists the targets of HTTPS and SVCB records that are proxied in another zone.
 	Aliases map[zone.Name]Alias `json:"aliases,omitempty"`
 	// ResolvedAt is when Aliases last changed.
 	ResolvedAt time.Time `json:"resolved_at,omitzero"`

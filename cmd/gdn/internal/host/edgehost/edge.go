@@ -40,9 +40,10 @@ import (
 // Edge is a running edge node: the configuration agent, rollout member, health checks and DNS, HTTP
 // and admin servers. Close stops all of their goroutines.
 type Edge struct {
-	cfg   EdgeConfig
-	live  edge.Live
-	state *durable.Dir
+	cfg       EdgeConfig
+	live      edge.Live
+	confirmed edge.Live // the last live view that was not a trial
+	state     *durable.Dir
 
 	rollouts telemetry.Rollouts
 	tracer   *telemetry.Tracer // nil if tracing is disabled
@@ -156,6 +157,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	e.dns, err = dns.NewServer(dns.Config{
 		Live: &e.live, State: &e.managed.dns.table, Update: e.managed.dns.forwardUpdate, Addr: e.cfg.DNSAddr, NSID: e.cfg.NSID, RateLimit: e.cfg.DNSRateLimit, AllowVersion: e.cfg.VersionClients,
 		RateLimitExempt: e.cfg.RateLimitExempt, Logger: e.cfg.Logger, Now: e.cfg.Now, Zones: e.dnsZones, Traffic: e.traffic,
+		Confirmed: &e.confirmed,
 	})
 	if err != nil {
 		return err

@@ -58,7 +58,12 @@ func (p trialProber) Check(ctx context.Context) barrier.Health {
 }
 
 // Settled implements node.TrialHost.
-func (e *Edge) Settled() { e.traffic.Settled(e.live.Load()) }
+func (e *Edge) Settled() {
+	v := e.live.Load()
+	e.traffic.Settled(v)
+	e.confirmed.Store(v)
+	e.managed.dns.table.Touch()
+}
 
 // maxPreviews leaves room for the publisher's preview beside those of two control planes' users, so
 // that one tenant's slow origin does not keep another's change from being replayed.

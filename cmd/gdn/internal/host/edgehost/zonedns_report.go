@@ -2,23 +2,17 @@ package edgehost
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/miekg/dns"
-
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -150,11 +144,11 @@ func (r *dnsReporter) send(ctx context.Context, report *zonedns.Report) error {
 
 // report describes the node. inUse is false if the control plane needs no further reports.
 func (r *dnsReporter) report() (report *zonedns.Report, inUse bool) {
-	d, v := r.e.managed.dns, r.e.live.Load()
+	d, v := r.e.managed.dns, r.e.confirmed.Load()
 	report = &zonedns.Report{WantsFleet: r.fleet.Load() > 0, Secondaries: d.table.Observations()}
 	// Read the position first, so that the failures include those up to it.
 	report.Sequence, report.Ready = r.e.managed.Status().Stored, unreadiness(r.e) == ""
-	if a := r.e.agent.Activation(); v != nil && a.Generation == v.Generation() && a.Kind != seal.KindProvisional && r.e.cfg.DNSAddr != Off {
+	if v != nil && r.e.cfg.DNSAddr != Off {
 		report.Aliases = aliasReports(v, &d.table)
 	}
 	d.mu.Lock()
@@ -174,56 +168,4 @@ func (r *dnsReporter) report() (report *zonedns.Report, inUse bool) {
 		}
 	}
 	return report, report.WantsFleet || len(d.held)+len(d.failed) > 0
-}
-
-// aliasReports returns the transferred zones of v whose aliases lead elsewhere than their state says.
-func aliasReports(v *edge.View, table *zonedns.Table) (reports []zonedns.AliasReport) {
-	size := 0
-	for s := range table.All() {
-		z := v.ZoneFor(s.Name.String())
-		if z == nil || !s.Transferred() || len(z.Records.Aliases())+len(s.Head.Aliases) == 0 || !s.Holds(z.Config) {
-			continue
-		}
-		targets := map[zone.Name]zonedns.Alias{}
-		for _, a := range z.Records.Aliases() {
-			target := a.Record.Target()
-			targets[target] = resolveAlias(v, a.Target, s.Head.Aliases[target])
-		}
-		if len(targets) > zonedns.MaxAliases || maps.EqualFunc(targets, s.Head.Aliases, zonedns.Alias.Equal) {
-			continue
-		}
-		reports = append(reports, zonedns.AliasReport{Zone: s.Name, Serial: s.Head.Serial, Targets: targets})
-		for _, a := range targets {
-			size += 300 + 42*len(a.Addresses)
-		}
-		if size > maxListBytes || len(reports) == zonedns.MaxReportItems {
-			break
-		}
-	}
-	return reports
-}
-
-// resolveAlias follows a target in wire format. A family that does not resolve keeps the addresses
-// that it has in last.
-func resolveAlias(v *edge.View, target []byte, last zonedns.Alias) (a zonedns.Alias) {
-	var buf [rrset.MaxName]byte
-	for _, rrtype := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		f := v.Flatten(&rrset.Alias{Record: new(zone.Record), Target: target}, rrtype, &buf)
-		if z, offset := v.ZoneForWire(f.Name); z != nil {
-			if m := z.Records.Match(f.Name[:offset]); (m.Kind == rrset.Exact || m.Kind == rrset.Wildcard) && z.Records.Proxied(m.Node) {
-				return zonedns.Alias{Proxied: true}
-			}
-		}
-		if f.Err != nil {
-			a.Addresses = append(a.Addresses, slices.DeleteFunc(slices.Clone(last.Addresses), func(a netip.Addr) bool { return a.Is4() != (rrtype == dns.TypeA) })...)
-			continue
-		}
-		for data := f.Set.Data; len(data) > 0; {
-			end := 12 + int(binary.BigEndian.Uint16(data[10:]))
-			address, _ := netip.AddrFromSlice(data[12:end])
-			a.Addresses, data = append(a.Addresses, address), data[end:]
-		}
-	}
-	a.Addresses = zonedns.LimitAddresses(a.Addresses)
-	return a
 }
