@@ -1,16 +1,11 @@
 package api
 
 import (
-	"fmt"
 	"net/http"
-	"strings"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 func (h *Handler) dnssecRoutes() []*route {
@@ -37,6 +32,16 @@ func (h *Handler) dnssecRoutes() []*route {
 		act(change("dnssec/disable", "Stop signing a zone once its DS is gone; needs the right to publish it"), func(c *call) (client.DNSSEC, error) {
 			return dnssecOf(s.Disable(c.r.Context(), c.principal, c.param("zone")))
 		}),
+		act(change("dnssec/remove-provider-keys", "Drop another provider's keys once that is safe; needs the right to publish the zone"), func(c *call) (client.DNSSEC, error) {
+			return dnssecOf(s.RemoveProviderKeys(c.r.Context(), c.principal, c.param("zone")))
+		}),
+		act(route{
+			method: http.MethodPost, pattern: "/v1/dnssec/{name}/vouch", access: forOperators,
+			summary: "Let a zone's DNSSEC phase end without the name servers that cannot be checked",
+		}, func(c *call) (client.DNSSEC, error) {
+			return dnssecOf(s.Vouch(c.r.Context(), c.principal, c.param("name")))
+		}),
+		read(view("delegation", "Check the name servers that a zone's parent delegates to"), h.checkDelegation),
 		read(view("serial", "Show a zone's serial, and those of its secondaries"), func(c *call) (client.ZoneSerial, error) {
 			return serialOf(s.Serial(c.r.Context(), c.principal, c.param("zone")))
 		}),
@@ -89,9 +94,10 @@ func serialOf(r zonedns.Row, err error) (client.ZoneSerial, error) {
 
 func dnssecOf(st authority.Status, err error) (client.DNSSEC, error) {
 	d, parent := &st.DNSSEC, &st.Progress.Parent
+	advice := st.Advice()
 	out := client.DNSSEC{
-		Zone: st.Name.String(), Phase: d.Phase.String(), Next: nextStep(&st), Mismatch: st.Mismatched(),
-		WaitsUntil: st.WaitsUntil().UTC(), LaggingNodes: len(st.Lag.Nodes),
+		Zone: st.Name.String(), Phase: d.Shown().String(), Next: advice.Text, Action: string(advice.Action), Mismatch: st.Mismatched(),
+		WaitsUntil: advice.Until.UTC(), LaggingNodes: len(st.Lag.Nodes),
 	}
 	if d.Since != 0 {
 		out.Since = d.Since.Time()
@@ -102,10 +108,11 @@ func dnssecOf(st authority.Status, err error) (client.DNSSEC, error) {
 	if !d.Signed() {
 		return out, err
 	}
-	_, removing := d.ForParent()
+	out.Delegation = string(st.Progress.Delegation.State())
+	out.BogusNameServers = st.Bogus()
 	for _, k := range d.Keys {
 		key := client.DNSSECKey{Tag: k.Tag(), Active: k.Tag() == d.Active, DNSKEY: k.DNSKEY.String(), DS: k.DS(st.Name).String()}
-		if out.Keys = append(out.Keys, key); key.Active && !removing && d.Phase != zonedns.Publishing {
+		if out.Keys = append(out.Keys, key); key.Active && st.OffersDS() {
 			out.DS = key.DS
 		}
 	}
@@ -117,52 +124,4 @@ func dnssecOf(st authority.Status, err error) (client.DNSSEC, error) {
 	}
 	out.ParentCheckedAt, out.ParentError = parent.At.UTC(), parent.Error
 	return out, err
-}
-
-// nextStep says what ends the current phase.
-func nextStep(st *authority.Status) string {
-	then := map[zonedns.Phase]string{
-		zonedns.Publishing:  "the DS record is shown; do not enter it earlier",
-		zonedns.Introducing: "the new key's DS record is shown; do not enter it earlier",
-		zonedns.Retiring:    "the keys that are no longer needed are removed",
-		zonedns.Unsigning:   "signing stops",
-	}[st.DNSSEC.Phase]
-	switch until := st.WaitsUntil(); {
-	case then != "" && !until.IsZero():
-		why := "for resolvers' caches to expire"
-		if st.Transferred() && len(st.Secondaries()) == 0 {
-			why = "for secondaries without NOTIFY to refresh (soa.refresh), and " + why
-		}
-		return fmt.Sprintf("Wait until %s %s. Then %s.", until.UTC().Add(time.Second-1).Format(time.DateTime+" MST"), why, then)
-	case then != "":
-		return fmt.Sprintf("Wait for %s to confirm the change, and for resolvers' caches to expire. Then %s.", describeLag(st.Lag), then)
-	}
-	return map[zonedns.Phase]string{
-		zonedns.Off:        "The zone is not signed.",
-		zonedns.AwaitingDS: "Enter the DS record at the registrar, or in the parent zone.",
-		zonedns.MovingIn: "Check with gdn doctor that the zone has all keys of the old provider. Add the DNSKEY record at the old provider, and the DS record at the registrar beside the old one. Wait for their TTLs, " +
-			"and change the name servers. After the TTL of the old NS records, remove the old DS record.",
-		zonedns.Secure:      "Nothing to do.",
-		zonedns.SwitchingDS: "Replace the old DS record with the new one at the registrar, or in the parent zone.",
-		zonedns.RemovingDS:  "Remove the DS record at the registrar, or from the parent zone. The zone stays signed until then.",
-	}[st.DNSSEC.Phase]
-}
-
-func describeLag(l authority.Lag) string {
-	var parts, names []string
-	for _, n := range l.Nodes {
-		names = append(names, n.Name)
-	}
-	switch {
-	case l.None():
-		return "the nodes"
-	case names != nil && names[0] != "":
-		parts = append(parts, fleet.NameNodes(names))
-	case names != nil:
-		parts = append(parts, plural.Count(len(names), "node"))
-	}
-	for _, a := range l.Secondaries {
-		parts = append(parts, "secondary "+a.String())
-	}
-	return strings.Join(parts, " and ")
 }

@@ -45,6 +45,9 @@ func (h *Handler) zoneEndpoints(c *call) (out client.ZoneEndpoints, err error) {
 	for _, l := range e.Listeners {
 		out.Listeners = append(out.Listeners, client.NodeListener(l))
 	}
+	if err == nil {
+		err = h.addDelegation(c, &out)
+	}
 	return out, err
 }
 

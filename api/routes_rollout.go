@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -138,7 +140,23 @@ func (h *Handler) clusterSettings(c *call) (ClusterSettings, error) {
 		return ClusterSettings{}, err
 	}
 	c.setRevision(s.Revision)
-	return h.withVerification(c, clusterSettingsOf(s), nil)
+	return h.withZoneSettings(c, clusterSettingsOf(s), ClusterSettingsEdit{})
+}
+
+// withZoneSettings applies the parts of an edit that concern new zones, and adds their values to s.
+func (h *Handler) withZoneSettings(c *call, s ClusterSettings, in ClusterSettingsEdit) (ClusterSettings, error) {
+	setting := h.plane.Edit().NameServers
+	if in.NameServers != nil {
+		if err := setting.Set(c.r.Context(), c.principal, *in.NameServers); err != nil {
+			return s, err
+		}
+	}
+	names, err := setting.Get(c.r.Context())
+	if err != nil {
+		return s, err
+	}
+	s.NameServers = strings.Join(names, ",")
+	return h.withVerification(c, s, in.VerifyZones)
 }
 
 // settingsAttempts limits the attempts of an unconditional write that conflicts with another write.
@@ -153,6 +171,10 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 	if v := in.VerifyZones; v != nil && *v != "" && *v != "on" && *v != "off" {
 		return ClusterSettings{}, model.Malformed("", "verify_zones", "verify_zones_invalid", "invalid verify_zones %.140q: want on or off", *v)
 	}
+	// An invalid list must not leave the other settings changed.
+	if _, err := edit.ParseNameServers(model.Given(in.NameServers, "")); err != nil {
+		return ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
+	}
 	for attempt := 1; ; attempt++ {
 		if !c.condition.given() {
 			have, err := h.plane.Rollout().Settings.ClusterSettings(ctx, c.principal)
@@ -165,7 +187,7 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 		switch {
 		case err == nil:
 			c.setRevision(out.Revision)
-			return h.withVerification(c, clusterSettingsOf(out), in.VerifyZones)
+			return h.withZoneSettings(c, clusterSettingsOf(out), in)
 		case c.condition.given(), !errors.Is(err, control.ErrConflict), attempt == settingsAttempts:
 			return ClusterSettings{}, err
 		}

@@ -63,7 +63,7 @@ func (v *View) Generation() uint64 { return v.generation }
 // first. The serial therefore increases (RFC 1982) even when a database restore lowers the
 // generation.
 func (v *View) Serial() uint32 {
-	return uint32(v.generation + (max(v.epoch, 1)-1)<<24)
+	return zonedns.GenerationSerial(v.epoch, v.generation)
 }
 
 // SerialOf returns the SOA serial of a zone with the given state, which may be nil.

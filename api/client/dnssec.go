@@ -8,14 +8,15 @@ import (
 
 // DNSSEC describes the signing of a zone.
 type DNSSEC struct {
-	Zone  string    `json:"zone" doc:"The zone's name."`
-	Phase string    `json:"phase" enum:"off,publishing,awaiting_ds,moving_in,secure,introducing,switching_ds,retiring,removing_ds,unsigning" doc:"The current step. The zone is signed in every phase but off."`
-	Since time.Time `json:"since,omitzero" doc:"When the phase began."`
-	Next  string    `json:"next" doc:"What the phase waits for, or what the user must do."`
+	Zone   string    `json:"zone" doc:"The zone's name."`
+	Phase  string    `json:"phase" enum:"off,publishing,awaiting_ds,moving_in,moving_out,secure,introducing,switching_ds,retiring,removing_ds,unsigning" doc:"The current step. The zone is signed in every phase but off."`
+	Since  time.Time `json:"since,omitzero" doc:"When the phase began."`
+	Next   string    `json:"next" doc:"What the phase waits for, or what the user must do."`
+	Action string    `json:"action,omitempty" enum:"wait,vouch,repair_name_servers,change_name_servers,add_provider_keys,share_key,add_ds,add_provider_ds,replace_ds,remove_ds,remove_provider_ds,remove_provider_keys,disable" doc:"The same step for programs. Absent if there is none, or if the progress of a move cannot be observed."`
 	// DS is empty until it is safe to enter.
 	DS           string      `json:"ds,omitempty" doc:"The DS record that the parent zone should have now."`
 	Keys         []DNSSECKey `json:"keys" doc:"The zone's own keys."`
-	ProviderKeys []string    `json:"provider_keys" doc:"The DNSKEY records of the provider that the zone moves from."`
+	ProviderKeys []string    `json:"provider_keys" doc:"The DNSKEY records of the provider that the zone moves from or to."`
 
 	ParentDS        []string  `json:"parent_ds" doc:"The DS records that the parent zone had at parent_checked_at."`
 	ParentCheckedAt time.Time `json:"parent_checked_at,omitzero" doc:"The time of the last successful lookup."`
@@ -25,6 +26,9 @@ type DNSSEC struct {
 	WaitsUntil         time.Time `json:"waits_until,omitzero" doc:"When resolvers will have forgotten the previous phase."`
 	LaggingNodes       int       `json:"lagging_nodes" doc:"The number of nodes that have not confirmed the phase."`
 	LaggingSecondaries []string  `json:"lagging_secondaries" doc:"The secondaries that have not transferred it."`
+
+	Delegation       string   `json:"delegation,omitempty" enum:"delegated,partly_delegated,not_delegated,not_checked" doc:"The state of a signed zone's delegation."`
+	BogusNameServers []string `json:"bogus_name_servers,omitempty" doc:"The delegated servers whose answers fail validation."`
 }
 
 // DNSSECKey is the public half of a signing key.
@@ -37,7 +41,7 @@ type DNSSECKey struct {
 
 // EnableDNSSEC is a request to sign a zone.
 type EnableDNSSEC struct {
-	ProviderKeys []string `json:"provider_keys,omitempty" doc:"All DNSKEY records of the provider that a signed zone moves from."`
+	ProviderKeys []string `json:"provider_keys,omitempty" doc:"All DNSKEY records of the provider that a signed zone moves from or to."`
 }
 
 // DNSSEC returns the state of a zone's signing.
@@ -59,6 +63,17 @@ func (c *Client) RollDNSSEC(ctx context.Context, zone string) (*DNSSEC, error) {
 // DisableDNSSEC asks the parent zone to remove the DS. Signing stops once resolvers have forgotten it.
 func (c *Client) DisableDNSSEC(ctx context.Context, zone string) (*DNSSEC, error) {
 	return exchange[DNSSEC](ctx, c, http.MethodPost, path("v1", "zones", zone, "dnssec", "disable"), nil)
+}
+
+// RemoveDNSSECProviderKeys drops the keys of another provider once no resolver can need them.
+func (c *Client) RemoveDNSSECProviderKeys(ctx context.Context, zone string) (*DNSSEC, error) {
+	return exchange[DNSSEC](ctx, c, http.MethodPost, path("v1", "zones", zone, "dnssec", "remove-provider-keys"), nil)
+}
+
+// VouchDNSSEC lets the current phase end without the name servers that the control plane cannot
+// check. The caller must be an operator, and name the zone by its name.
+func (c *Client) VouchDNSSEC(ctx context.Context, zone string) (*DNSSEC, error) {
+	return exchange[DNSSEC](ctx, c, http.MethodPost, path("v1", "dnssec", zone, "vouch"), nil)
 }
 
 // ZoneSerial describes a zone's SOA serial and its secondaries.

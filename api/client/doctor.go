@@ -20,7 +20,9 @@ type ZoneEndpoints struct {
 	ManagedCertificates bool           `json:"managed_certificates" doc:"Whether ACME is enabled."`
 	CAAIssuer           string         `json:"caa_issuer,omitempty" doc:"The name of the ACME CA in CAA records, if it is a well-known CA."`
 
-	NodesWithoutAddresses int `json:"nodes_without_addresses,omitzero" doc:"The number of connected nodes that report no address, so that addresses is incomplete."`
+	NodesWithoutAddresses int         `json:"nodes_without_addresses,omitzero" doc:"The number of connected nodes that report no address, so that addresses is incomplete."`
+	PlatformNameServers   []string    `json:"platform_name_servers,omitempty" doc:"The cluster setting name_servers."`
+	Delegation            *Delegation `json:"delegation,omitzero" doc:"The last check of the zone's delegation."`
 }
 
 // NodeListener is an address at which a node accepts requests.

@@ -68,6 +68,7 @@ type ClusterSettings struct {
 	Policy
 	// VerifyZones is "off" if tenants' new zones need no proof of ownership, and otherwise empty.
 	VerifyZones string `json:"verify_zones,omitempty"`
+	NameServers string `json:"name_servers,omitempty" doc:"The name servers that new and imported zones get, separated by commas."`
 }
 
 // ClusterSettingsEdit replaces the cluster settings. Nil fields are reset to their defaults. An
@@ -82,9 +83,10 @@ type ClusterSettingsEdit struct {
 	PolicyEdit
 	// VerifyZones is "on", "off" or, for the default, empty. If it is nil, the setting is unchanged.
 	VerifyZones *string `json:"verify_zones,omitzero"`
+	NameServers *string `json:"name_servers,omitzero" doc:"The platform's name servers, separated by commas. If it is absent, the setting is unchanged. Empty selects the default."`
 }
 
-// Edit returns an edit that sets every field to its value in s.
+// Edit returns an edit that sets every field but NameServers to its value in s.
 func (s ClusterSettings) Edit() ClusterSettingsEdit {
 	e := ClusterSettingsEdit{
 		Rollout: &s.Rollout, ConfirmWindow: &s.ConfirmWindow, Deadline: &s.Deadline, Soak: &s.Soak, Margin: &s.Margin,

@@ -115,6 +115,7 @@ func (r *responder) lookUp(c *Config, from netip.Addr, via transport) {
 	case (special || q.tsig != 0) && r.handleByState(c, view, via):
 	case q.qclass == mdns.ClassCHAOS && c.tellsVersion(q, from):
 		r.addVersion(view)
+	case q.qclass == mdns.ClassCHAOS && r.answerCheck(view):
 	case q.qclass != mdns.ClassINET || special:
 		r.message.rcode = mdns.RcodeRefused
 	case q.qtype == 0 || q.qtype == mdns.TypeTKEY || q.qtype == mdns.TypeTSIG ||

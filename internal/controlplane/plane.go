@@ -16,6 +16,7 @@
 //	status     the state of each zone
 //	timeline   what happened to each zone
 //	regression requests that fail since a change
+//	delegation the name servers of zones, as resolvers see them
 //	authority  serials, DNSSEC and TSIG keys
 //
 // None of them contains SQL or HTTP code, and all their services are safe for concurrent use.
@@ -40,6 +41,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
@@ -139,6 +141,10 @@ type Tables struct {
 	RequestKeys idempotency.Store
 	// DNS may be nil. Zones can then be neither signed, transferred nor updated over DNS.
 	DNS authority.Store
+	// Delegations is needed with DNS.
+	Delegations delegation.Store
+	// NameServers may be nil. Only Config.NameServers then applies.
+	NameServers edit.NameServerStore
 	// Timeline may be nil, and needs Queue. Zones then have only their list of versions.
 	Timeline timeline.Store
 	// Webhook is needed with Timeline.
@@ -168,7 +174,10 @@ type Config struct {
 	AllowedOrigins  []netip.Prefix
 	SecretRecipient string // the age recipient of the fleet's TLS private keys, if any
 	ACMEDirectory   string // the URL of the CA that issues managed certificates, if any
-	LookupDS        authority.LookupDS
+	// NameServers is the default of the cluster setting name_servers.
+	NameServers []string
+	// Internet may be zero. No delegation or DS record can then be checked.
+	Internet delegation.Internet
 
 	Now          func() time.Time // defaults to time.Now
 	Logger       *slog.Logger     // defaults to discarding
@@ -192,6 +201,7 @@ type Plane struct {
 	undo      *undo.Undo // may be nil
 	timeline  *timeline.Timeline
 	authority *authority.Services
+	observer  *delegation.Observer
 
 	importer *edit.Importer
 	checker  *edit.RecordChecker
@@ -239,7 +249,8 @@ func New(cfg Config) (*Plane, error) {
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck,
 	}, p.access)
-	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, clock, p.access)
+	nameServers := edit.NewNameServers(cfg.Tables.NameServers, cfg.NameServers, p.access.Audit)
+	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants,
@@ -249,8 +260,12 @@ func New(cfg Config) (*Plane, error) {
 	builder := p.connectPublishing(cfg, clock)
 
 	if cfg.Tables.DNS != nil {
+		p.observer = delegation.New(delegation.Config{
+			Store: cfg.Tables.Delegations, Platform: delegation.NewPlatform(cfg.Tables.DNS, p.live, p.fleet),
+			Internet: cfg.Internet, Allowed: cfg.AllowedOrigins, Now: clock.DatabaseNow, Log: log,
+		})
 		p.authority = authority.New(authority.Config{
-			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, LookupDS: cfg.LookupDS, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
+			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
 			Queue: p.publish.Updates,
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
@@ -350,6 +365,9 @@ func (p *Plane) Undo() *undo.Undo { return p.undo }
 
 // Authority returns the services for serials, DNSSEC and TSIG keys, or nil if the database has none.
 func (p *Plane) Authority() *authority.Services { return p.authority }
+
+// Delegations returns the observer of delegations. It is nil if Authority is.
+func (p *Plane) Delegations() *delegation.Observer { return p.observer }
 
 // Importer returns the service that imports zone files.
 func (p *Plane) Importer() *edit.Importer { return p.importer }

@@ -38,6 +38,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	}
 	if p.authority != nil {
 		observing.Go(func() { p.authority.Keeper.Run(ctx) })
+		observing.Go(func() { p.observer.Run(ctx) })
 	}
 	watchCtx, cancel := context.WithCancel(ctx)
 	all := p.store.Changes(watchCtx)

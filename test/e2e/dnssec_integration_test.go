@@ -57,7 +57,8 @@ deep.empty A 192.0.2.9
 	if err := json.Unmarshal([]byte(out), &key); err != nil {
 		t.Fatal(err)
 	}
-	startSecondaries(t, s.fleet, key, s.servers[0], s.servers[1])
+	startKnotSecondary(t, s.fleet, key, s.servers[0])
+	startNSDSecondary(t, s.fleet, key, s.servers[1])
 	for _, n := range s.nodes {
 		s.servers = append(s.servers, n.dns)
 	}
@@ -99,10 +100,14 @@ func (s *signedFleet) resolves(authenticated bool) {
 	})
 }
 
+// reaches vouches for the name servers when it is asked to, because they do not listen on port 53.
 func (s *signedFleet) reaches(phase zonedns.Phase) (d *client.DNSSEC) {
 	s.t.Helper()
 	s.await("phase "+phase.String(), func() (err error) {
 		if d, err = s.api.DNSSEC(s.t.Context(), signedApex); err == nil && d.Phase != phase.String() {
+			if d.Action == "vouch" {
+				s.gdn("dnssec", "vouch", signedApex)
+			}
 			err = fmt.Errorf("got %+v", d)
 		}
 		return err

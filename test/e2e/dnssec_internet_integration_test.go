@@ -23,7 +23,7 @@ func startPrivateRoot(t *testing.T, f *fleet) *privateRoot {
 	f.file("root.zone", `$TTL 1
 . SOA ns. root. 1 3600 600 86400 1
 . NS ns.
-ns. A 127.0.0.1
+ns. TXT "no address, so that the control plane queries no server"
 example.com. NS ns.
 `)
 	addr, _ := startKnotWith(t, f, map[string]string{".": "root.zone"},
@@ -33,26 +33,28 @@ example.com. NS ns.
 }
 
 // setDS replaces the DS set of signedApex, as a registrar would.
-func (r *privateRoot) setDS(data ...string) {
+func (r *privateRoot) setDS(data ...string) { r.set(dns.TypeDS, 1, data...) }
+
+func (r *privateRoot) set(rrtype uint16, ttl int, data ...string) {
 	r.f.t.Helper()
 	m := new(dns.Msg).SetUpdate(".")
-	m.RemoveRRset([]dns.RR{&dns.DS{Hdr: dns.RR_Header{Name: signedApex + ".", Rrtype: dns.TypeDS}}})
+	m.RemoveRRset([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: signedApex + ".", Rrtype: rrtype}}})
 	for _, d := range data {
-		rr, err := dns.NewRR(signedApex + ". 1 DS " + d)
+		rr, err := dns.NewRR(fmt.Sprintf("%s. %d %s %s", signedApex, ttl, dns.Type(rrtype), d))
 		if err != nil {
 			r.f.t.Fatal(err)
 		}
 		m.Insert([]dns.RR{rr})
 	}
 	if reply, err := dns.Exchange(m, r.addr); err != nil || reply.Rcode != dns.RcodeSuccess {
-		r.f.t.Fatalf("the root refused the DS: %v\n%s", err, reply)
+		r.f.t.Fatalf("the root refused the update: %v\n%s", err, reply)
 	}
 }
 
 func atPort(addr string) string { return strings.Replace(addr, ":", "@", 1) }
 
 // startValidator starts Unbound on addr. It trusts only the root, and asks any of servers for
-// signedApex. It does not try another server after a bogus answer.
+// signedApex, or else follows the delegation. It does not try another server after a bogus answer.
 func startValidator(t *testing.T, addr string, root *privateRoot, servers []string) *process {
 	var anchors, stubs string
 	root.f.await("the root is signed", func() error {
@@ -65,6 +67,9 @@ func startValidator(t *testing.T, addr string, root *privateRoot, servers []stri
 		}
 		return nil
 	})
+	if servers != nil {
+		stubs = "stub-zone:\n    name: " + signedApex + "\n"
+	}
 	for _, s := range servers {
 		stubs += "    stub-addr: " + atPort(s) + "\n"
 	}
@@ -87,9 +92,7 @@ func startValidator(t *testing.T, addr string, root *privateRoot, servers []stri
 %sstub-zone:
     name: "."
     stub-addr: %s
-stub-zone:
-    name: %s
-%s`, atPort(addr), dir, anchors, atPort(root.addr), signedApex, stubs))
+%s`, atPort(addr), dir, anchors, atPort(root.addr), stubs))
 	return startBinary(t, installed(t, "unbound", "unbound"), "unbound", nil, "-d", "-c", conf)
 }
 
@@ -100,13 +103,12 @@ type tsigKey struct {
 	Secret    string `json:"secret"`
 }
 
-// startSecondaries starts Knot and NSD on the given addresses, as secondaries of every node.
-func startSecondaries(t *testing.T, f *fleet, key tsigKey, knotAddr, nsdAddr string) {
-	var remotes, names, requests string
+// startKnotSecondary starts Knot as a secondary of every node.
+func startKnotSecondary(t *testing.T, f *fleet, key tsigKey, knotAddr string) {
+	var remotes, names string
 	for _, n := range f.nodes {
 		remotes += fmt.Sprintf("  - id: %s\n    address: %s\n    key: %s\n", n.name, atPort(n.dns), key.Name)
 		names += "    master: " + n.name + "\n"
-		requests += fmt.Sprintf("    request-xfr: %s %s\n", atPort(n.dns), key.Name)
 	}
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "knot.conf")
@@ -133,8 +135,16 @@ zone:
     acl: nodes
 %[8]s`, dir, atPort(knotAddr), key.Name, key.Algorithm, key.Secret, remotes, signedApex, names))
 	startBinary(t, installed(t, "knotd", "knot"), "secondary knot", nil, "-c", conf)
+}
 
-	conf = filepath.Join(dir, "nsd.conf")
+// startNSDSecondary starts NSD as a secondary of every node.
+func startNSDSecondary(t *testing.T, f *fleet, key tsigKey, nsdAddr string) {
+	var requests string
+	for _, n := range f.nodes {
+		requests += fmt.Sprintf("    request-xfr: %s %s\n", atPort(n.dns), key.Name)
+	}
+	dir := t.TempDir()
+	conf := filepath.Join(dir, "nsd.conf")
 	writeFile(t, conf, fmt.Sprintf(`server:
     ip-address: %[2]s
     server-count: 1

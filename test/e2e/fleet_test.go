@@ -26,6 +26,9 @@ import (
 // gdn is the binary under test, built once from this tree.
 var gdn string
 
+// envIsolated holds the path of gdn for a test that runs itself again in a network namespace.
+const envIsolated = "GUARDYN_TEST_ISOLATED"
+
 func TestMain(m *testing.M) {
 	if which := os.Getenv(envPeer); which != "" {
 		fmt.Fprintln(os.Stderr, servePeer(which))
@@ -34,6 +37,9 @@ func TestMain(m *testing.M) {
 	// Tests that are parallel wait for leases and windows nearly all of the time; -parallel says otherwise.
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
+	}
+	if gdn = os.Getenv(envIsolated); gdn != "" {
+		os.Exit(m.Run())
 	}
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "guardyn-e2e-")
@@ -81,6 +87,7 @@ type fleet struct {
 	cohort    bool     // whether newFleet adds its nodes to the cohort
 	acme      []string // the control plane's ACME variables
 	nodeEnv   []string // further variables for nodes
+	nodeDNS   []string // the nodes' addresses for DNS, instead of free ports
 }
 
 type edgeNode struct {
@@ -128,6 +135,9 @@ func newFleet(t testing.TB, database string, n int, change ...func(*fleet)) *fle
 		}
 		if f.identity != "" {
 			node.https = freeAddr(t)
+		}
+		if f.nodeDNS != nil {
+			node.dns = f.nodeDNS[i]
 		}
 		node.start()
 		f.nodes = append(f.nodes, node)

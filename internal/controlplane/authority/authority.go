@@ -18,15 +18,19 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// LookupDS asks a resolver for the DS set of a zone. ttl is how long, in seconds, a resolver may
-// cache that answer.
-type LookupDS func(ctx context.Context, apex zone.Name) (set []zonedns.DS, ttl uint32, err error)
+// Outside observes zones as resolvers see them. *delegation.Observer implements it.
+type Outside interface {
+	// LookupDS returns the DS set of a zone, and how long resolvers may cache it, in seconds.
+	LookupDS(ctx context.Context, apex zone.Name) (set []zonedns.DS, ttl uint32, err error)
+	// Check returns a check of the zone's delegation, which is an earlier one if a limit is reached.
+	Check(ctx context.Context, z model.ZoneRow) (zonedns.Delegation, error)
+}
 
 // Config holds what this package needs.
 type Config struct {
 	Store           Store
 	Directory       Directory
-	LookupDS        LookupDS             // may be nil, in which case no DNSSEC phase that depends on the parent ends
+	Outside         Outside
 	Queue           *publish.UpdateQueue // may be nil
 	SecretRecipient string
 	Clock           *model.Clock
@@ -50,7 +54,7 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	states := &States{
 		store: c.Store, directory: c.Directory, clock: c.Clock, state: l.State, versions: l.Versions, nodes: nodes, recipient: c.SecretRecipient,
 	}
-	keeper := &Keeper{states: states, lookupDS: c.LookupDS, log: c.Log, wake: make(chan struct{}, 1)}
+	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}
 	var updates *Updates
 	if c.Queue != nil {
 		updates = &Updates{states: states, queue: c.Queue, audit: a.Audit, log: c.Log, turns: map[zone.ID]chan struct{}{}}

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // DNSSEC lets users sign their zones and raise their serials. These changes take effect without an
@@ -26,6 +27,8 @@ type Status struct {
 	zonedns.Row
 	// Lag lists what has not reached the DNSSEC phase. Only operators get the names of nodes.
 	Lag Lag
+	// Now is the time of the status.
+	Now time.Time
 }
 
 // staleLookup is the age at which Status looks up the DS again.
@@ -44,7 +47,7 @@ func (s *DNSSEC) Serial(ctx context.Context, p model.Principal, ref string) (zon
 	return r, err
 }
 
-// Status is like Serial, with a recent lookup of the parent's DS.
+// Status is like Serial, with a recent look at the parent's DS and the delegated servers.
 func (s *DNSSEC) Status(ctx context.Context, p model.Principal, ref string) (Status, error) {
 	r, err := s.Serial(ctx, p, ref)
 	if err != nil || r.Sequence == 0 {
@@ -58,7 +61,7 @@ func (s *DNSSEC) status(ctx context.Context, p model.Principal, r zonedns.Row, r
 	if err == nil && refresh && r.DNSSEC.Signed() && s.states.clock.DatabaseNow().Sub(r.Progress.TendedAt) >= staleLookup {
 		r, err = s.keeper.tend(ctx, &r, c)
 	}
-	st := Status{Row: r}
+	st := Status{Row: r, Now: s.states.clock.DatabaseNow()}
 	if r.DNSSEC.Since != 0 {
 		st.Lag = c.lag(&r, r.Progress.Sequence, r.Progress.Serial)
 	}
@@ -91,19 +94,32 @@ func (s *DNSSEC) change(ctx context.Context, p model.Principal, ref, action stri
 	}
 	r, err := s.states.change(ctx, z, zonedns.MaxSize, func(r *zonedns.Row, now time.Time) error { return f(r, newKey, now) },
 		s.audit.Entry(p, z.Workspace, action, z.Name.String()))
-	for refusal, code := range map[error]string{zonedns.ErrUnsigned: "dnssec_off", zonedns.ErrBusy: "dnssec_busy", zonedns.ErrProviderKeys: "ceiling_exceeded"} {
-		if errors.Is(err, refusal) {
-			err = model.Malformed(z.Name.String(), "", code, "%v", refusal)
-		}
-	}
 	if err != nil {
-		return Status{}, err
+		return Status{}, asRefusal(z.Name, err)
 	}
 	return s.status(ctx, p, r, false)
 }
 
+// refusalCodes holds the API's codes for the requests that a phase does not allow.
+var refusalCodes = map[error]string{
+	zonedns.ErrUnsigned:     "dnssec_off",
+	zonedns.ErrBusy:         "dnssec_busy",
+	zonedns.ErrProviderKeys: "ceiling_exceeded",
+	zonedns.ErrNoServerWait: "dnssec_not_waiting",
+	zonedns.ErrKeysMissing:  "dnssec_keys_missing",
+}
+
+func asRefusal(apex zone.Name, err error) error {
+	for refusal, code := range refusalCodes {
+		if errors.Is(err, refusal) {
+			return model.Malformed(apex.String(), "", code, "%v", refusal)
+		}
+	}
+	return err
+}
+
 // Enable starts signing a zone. providerKeys holds the DNSKEY records of the provider that the zone
-// moves from, if any.
+// moves from or to, if any.
 func (s *DNSSEC) Enable(ctx context.Context, p model.Principal, ref string, providerKeys []string) (Status, error) {
 	return s.change(ctx, p, ref, "dnssec.enable", true, func(r *zonedns.Row, newKey func() (zonedns.Key, error), now time.Time) error {
 		keys := make([]zonedns.DNSKEY, len(providerKeys))
@@ -120,6 +136,44 @@ func (s *DNSSEC) Enable(ctx context.Context, p model.Principal, ref string, prov
 // Roll starts to replace a zone's signing key.
 func (s *DNSSEC) Roll(ctx context.Context, p model.Principal, ref string) (Status, error) {
 	return s.change(ctx, p, ref, "dnssec.roll", true, (*zonedns.Row).Roll)
+}
+
+// RemoveProviderKeys drops the keys of another provider once no resolver can need them.
+func (s *DNSSEC) RemoveProviderKeys(ctx context.Context, p model.Principal, ref string) (Status, error) {
+	// The decision depends on who is delegated now.
+	if _, err := s.Status(ctx, p, ref); err != nil {
+		return Status{}, err
+	}
+	return s.change(ctx, p, ref, "dnssec.remove_provider_keys", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), now time.Time) error {
+		return r.RemoveProviderKeys(now)
+	})
+}
+
+// Vouch lets the current phase of a zone in any workspace end without the name servers that cannot
+// be checked (operator).
+func (s *DNSSEC) Vouch(ctx context.Context, p model.Principal, name string) (Status, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return Status{}, err
+	}
+	apex, err := model.ParseApex(name)
+	if err != nil {
+		return Status{}, err
+	}
+	seen, err := s.states.store.Get(ctx, apex)
+	if errors.Is(err, model.ErrNotFound) {
+		err = asRefusal(apex, zonedns.ErrUnsigned)
+	}
+	if err != nil {
+		return Status{}, err
+	}
+	r, err := s.states.update(ctx, apex, zonedns.MaxSize, func(r *zonedns.Row, now time.Time) error {
+		r.Due = now
+		return r.Vouch()
+	}, s.audit.Entry(p, seen.Workspace, "dnssec.vouch", apex.String()))
+	if err != nil {
+		return Status{}, asRefusal(apex, err)
+	}
+	return s.status(ctx, p, r, false)
 }
 
 // Disable starts to make a zone unsigned.

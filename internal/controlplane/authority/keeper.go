@@ -17,12 +17,12 @@ import (
 
 // Keeper moves the heads of zones with the live version, and does the work that falls due.
 type Keeper struct {
-	states   *States
-	lookupDS LookupDS
-	log      *slog.Logger
-	wake     chan struct{}
-	managed  atomic.Uint64 // the newest sequence number of managed state
-	health   health
+	states  *States
+	outside Outside
+	log     *slog.Logger
+	wake    chan struct{}
+	managed atomic.Uint64 // the newest sequence number of managed state
+	health  health
 
 	mu       sync.RWMutex // only follow writes these fields
 	rows     map[zone.Name]*zonedns.State

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
@@ -85,8 +86,10 @@ func signingProblems(r *zonedns.Row, c census, now time.Time) (found []problem.P
 	if behind != nil && r.Progress.ReachedAt.IsZero() && now.Sub(since) > patience {
 		add(problem.KeysUndelivered, since, fleet.NameNodes(behind), "%d of %d nodes have not confirmed the zone's newest keys", len(behind), len(c.nodes))
 	}
-	if r.Mismatched() && len(r.DNSSEC.ProviderKeys) == 0 {
+	if r.Mismatched() && !r.DNSSEC.Moving() {
 		add(problem.DSMismatch, since, "", "the parent zone's DS records match none of the zone's keys, so validating resolvers reject the nodes' answers")
+	} else if bogus := r.Bogus(); bogus != nil {
+		add(problem.ServerBogus, r.Progress.Delegation.At, "", "validating resolvers reject answers from %s, which the parent zone delegates to", strings.Join(bogus, ", "))
 	}
 	if parent := r.Progress.Parent; parent.Error != "" && now.Sub(cmp.Or(parent.At, since)) > patience {
 		add(problem.DSUnknown, cmp.Or(parent.At, since), "", "cannot look up the parent zone's DS records: %s", parent.Error)

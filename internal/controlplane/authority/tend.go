@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -52,17 +53,56 @@ func (k *Keeper) tendDue(ctx context.Context) (int, error) {
 	return len(rows), errors.Join(errs...)
 }
 
-var errNoResolver = errors.New("the control plane has no resolver")
+// sighting is one look at a signed zone from outside.
+type sighting struct {
+	parent     zonedns.Parent
+	delegation zonedns.Delegation
+}
 
-// tend looks up a zone's DS, and advances its DNSSEC phase, signatures and challenges.
+// look returns an error only if the database fails.
+func (k *Keeper) look(ctx context.Context, r *zonedns.Row) (s sighting, err error) {
+	s.parent.At = k.states.clock.DatabaseNow()
+	var lookup sync.WaitGroup
+	lookup.Go(func() {
+		set, ttl, failure := k.outside.LookupDS(ctx, r.Name)
+		s.parent.DS, s.parent.TTL = set[:min(len(set), maxDS)], ttl
+		if failure != nil {
+			s.parent.Error = failure.Error()
+		}
+	})
+	s.delegation, err = k.outside.Check(ctx, model.ZoneRow{ID: r.Zone, Name: r.Name, Workspace: r.Workspace})
+	lookup.Wait()
+	return s, err
+}
+
+// addTo stores the parts of s that are newer than what r has.
+func (s sighting) addTo(r *zonedns.Row) {
+	p := &r.Progress
+	switch {
+	case s.parent.At.Before(p.Parent.At):
+	case s.parent.Error != "":
+		p.Parent.Error = s.parent.Error
+	default:
+		p.Parent.Observe(s.parent.DS, s.parent.TTL, s.parent.At)
+	}
+	// A check from before the phase may not have asked for keys.
+	inPhase := s.delegation.At.After(r.DNSSEC.Since.Time())
+	if inPhase && s.delegation.At.After(p.Delegation.At) {
+		p.Delegation = s.delegation
+	}
+}
+
+// tend observes a zone, and advances its DNSSEC phase, signatures and challenges.
 func (k *Keeper) tend(ctx context.Context, seen *zonedns.Row, c census) (zonedns.Row, error) {
 	owners, err := k.states.directory.ZoneOwners(ctx, []zone.ID{seen.Zone})
 	if err != nil {
 		return zonedns.Row{}, err
 	}
-	parent, failure := zonedns.Parent{At: k.states.clock.DatabaseNow()}, errNoResolver
-	if seen.DNSSEC.Signed() && k.lookupDS != nil {
-		parent.DS, parent.TTL, failure = k.lookupDS(ctx, seen.Name)
+	var outside sighting
+	if seen.DNSSEC.Signed() {
+		if outside, err = k.look(ctx, seen); err != nil {
+			return zonedns.Row{}, err
+		}
 	}
 	r, err := k.states.update(ctx, seen.Name, zonedns.MaxSize, func(r *zonedns.Row, now time.Time) error {
 		if r.Due = (time.Time{}); owners[r.Zone] != "" {
@@ -70,26 +110,21 @@ func (k *Keeper) tend(ctx context.Context, seen *zonedns.Row, c census) (zonedns
 		}
 		p := &r.Progress
 		p.TendedAt = now
-		switch {
-		case !seen.DNSSEC.Signed() || parent.At.Before(p.Parent.At):
-		case failure != nil:
-			p.Parent.Error = failure.Error()
-		default:
-			p.Parent = zonedns.Parent{DS: parent.DS[:min(len(parent.DS), maxDS)], TTL: max(parent.TTL, p.Parent.TTL), At: parent.At}
+		if seen.DNSSEC.Signed() {
+			outside.addTo(r)
 		}
 		// A node that joins later does not restart the wait, because it answers only once it has the state.
-		switch lag := c.lag(r, p.Sequence, p.Serial); {
-		case slices.ContainsFunc(lag.Nodes, func(n LaggingNode) bool { return n.Error != "" }):
+		lag := c.lag(r, p.Sequence, p.Serial)
+		r.Reach(lag.None(), now)
+		if slices.ContainsFunc(lag.Nodes, func(n LaggingNode) bool { return n.Error != "" }) {
 			p.ReachedAt = time.Time{}
-		case lag.None() && p.ReachedAt.IsZero():
-			p.ReachedAt = now
 		}
 		r.Advance(now)
 		r.Maintain(nil, now)
 		return nil
 	})
 	if err == nil && r.DNSSEC.Phase != seen.DNSSEC.Phase {
-		k.log.Info("DNSSEC phase changed", "zone", r.Name.String(), "from", seen.DNSSEC.Phase.String(), "to", r.DNSSEC.Phase.String())
+		k.log.Info("DNSSEC phase changed", "zone", r.Name.String(), "from", seen.DNSSEC.Shown().String(), "to", r.DNSSEC.Shown().String())
 	}
 	return r, err
 }

@@ -23,16 +23,20 @@ type Services struct {
 	Records *Records
 	Syncer  *Syncer
 	Secrets FunctionSecrets
+
+	NameServers *NameServers
 }
 
 // New connects the parts of this package. It does not access the store.
-func New(store Store, index Index, clock *model.Clock, a access.Services) Services {
+func New(store Store, index Index, nameServers *NameServers, clock *model.Clock, a access.Services) Services {
 	guard := saveGuard{a.Workspaces}
-	zones := &Zones{store: store, guard: guard, index: index, clock: clock, audit: a.Audit, resolver: a.Resolver}
+	zones := &Zones{store: store, guard: guard, index: index, nameServers: nameServers, clock: clock, audit: a.Audit, resolver: a.Resolver}
 	return Services{
 		Zones:   zones,
 		Records: &Records{store: store, guard: guard, index: index, audit: a.Audit, resolver: a.Resolver},
 		Syncer:  &Syncer{store: store, zones: zones},
 		Secrets: FunctionSecrets{ObjectsOf(zones, kinds.Function)},
+
+		NameServers: nameServers,
 	}
 }

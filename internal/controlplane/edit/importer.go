@@ -123,6 +123,10 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		}
 		r.saved = len(have)
 	}
+	advice, err := r.assignNameServers(ctx, have)
+	if err != nil {
+		return nil, err
+	}
 	var spared Writers
 	if o.Replace && !r.isNew {
 		if spared, err = r.zones.spared(ctx, r.zone.ID, r.file.Records); err != nil {
@@ -164,6 +168,8 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	if all := slices.Concat(report.Warnings, report.Problems); o.Strict && len(all) > 0 {
 		return nil, &model.ProblemsError{Problems: all}
 	}
+	// Nearly every export has NS records, so a strict import must not fail because of them.
+	report.Warnings = append(report.Warnings, advice...)
 	if o.DryRun {
 		report.Edits = steered.edits[:min(len(steered.edits), maxImportEdits/2)]
 		report.EditsOmitted = len(steered.edits) - len(report.Edits)
@@ -171,7 +177,7 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		return report, nil
 	}
 	if r.isNew {
-		if r.zone, err = r.zones.CreateZone(ctx, r.p, apex.String()); err != nil {
+		if r.zone, err = r.zones.create(ctx, r.p, apex.String(), nil); err != nil {
 			return nil, err
 		}
 		r.isNew, revision = false, r.zone.Revision

@@ -21,7 +21,13 @@ type siteDraft struct {
 // open reads a zone and checks the precondition on one of its sites.
 func (s *Sites) open(ctx context.Context, p model.Principal, row model.ZoneRow, host zone.Name, ifRevision int64) (*siteDraft, error) {
 	d := &siteDraft{row: row, zone: &zone.Zone{Name: row.Name}}
-	if row.ID != "" {
+	if row.ID == "" {
+		names, err := s.zones.nameServers.Get(ctx)
+		if err != nil {
+			return nil, err
+		}
+		d.zone.Records = nsRecords(row.Name, names)
+	} else {
 		content, err := s.store.ReadZone(ctx, p.Workspace, row.ID)
 		if err != nil {
 			return nil, err

@@ -32,7 +32,11 @@ func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Z
 	if err := y.Authorize(p, o.DryRun); err != nil {
 		return nil, err
 	}
-	run := &syncRun{Syncer: y, p: p, dryRun: o.DryRun, changes: map[string][]model.ZoneChange{}}
+	nameServers, err := y.zones.nameServers.Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	run := &syncRun{Syncer: y, p: p, nameServers: nameServers, dryRun: o.DryRun, changes: map[string][]model.ZoneChange{}}
 	if err := run.compareAll(ctx, wanted, o.Prune && !o.KeepZones); err != nil {
 		return nil, err
 	}
@@ -50,7 +54,7 @@ func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Z
 		return nil, err
 	}
 	// Deletions come last, because owning a parent zone is what permits creating its child.
-	err := y.store.ChangeZones(ctx, p.Workspace,
+	err = y.store.ChangeZones(ctx, p.Workspace,
 		slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove]))
 	if _, ok := errors.AsType[*model.ZoneClashError](err); ok {
 		return nil, model.ClashToProblem(err)
@@ -69,6 +73,8 @@ type syncRun struct {
 	changes  map[string][]model.ZoneChange // by sign
 	problems []model.Problem
 	dryRun   bool
+
+	nameServers []string
 }
 
 func (r *syncRun) compareAll(ctx context.Context, wanted []*gitops.Zone, prune bool) error {
@@ -140,6 +146,9 @@ func (r *syncRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 			return err
 		}
 		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
+	}
+	if want != nil {
+		completeNameServers(want, have, r.nameServers)
 	}
 	diff := gitops.Compare(have, want)
 	if diff == nil {

@@ -21,6 +21,8 @@ type Zones struct {
 	clock    *model.Clock
 	audit    *access.AuditLog
 	resolver *access.Resolver
+
+	nameServers *NameServers
 }
 
 // ListZones lists the zones in the caller's workspace by name. It requires the viewer role.
@@ -59,8 +61,9 @@ func (s *Zones) visibleZones(ctx context.Context, p model.Principal, page model.
 	return rows, nil
 }
 
-// CreateZone creates an empty zone. The name must not be an IP address or a wildcard. It requires
-// the editor role, and an operator for a top-level name or another public suffix.
+// CreateZone creates a zone that has only the platform's name servers, if there are any. The name must
+// not be an IP address or a wildcard. It requires the editor role, and an operator for a top-level
+// name or another public suffix.
 //
 // CreateZone returns ErrExists if the workspace already has the zone. It returns a *ProblemsError
 // if another workspace has verified the same zone, a child zone, or a parent zone that does not
@@ -69,12 +72,28 @@ func (s *Zones) CreateZone(ctx context.Context, p model.Principal, name string) 
 	if err := model.Require(p, model.RoleEditor); err != nil {
 		return model.ZoneRow{}, err
 	}
+	names, err := s.nameServers.Get(ctx)
+	if err != nil {
+		return model.ZoneRow{}, err
+	}
+	return s.create(ctx, p, name, names)
+}
+
+// create is CreateZone with the given name servers, for an authorised caller.
+func (s *Zones) create(ctx context.Context, p model.Principal, name string, nameServers []string) (model.ZoneRow, error) {
 	z, a, err := s.newZone(p, name)
 	if err != nil {
 		return model.ZoneRow{}, err
 	}
-	err = s.store.CreateZone(ctx, p.Workspace, z, a)
-	if errors.Is(err, model.ErrExists) {
+	if len(nameServers) == 0 {
+		// A program's own store may not implement ChangeZones.
+		err = s.store.CreateZone(ctx, p.Workspace, z, a)
+	} else {
+		records, _ := compareRecords(nil, nsRecords(z.Name, nameServers), false)
+		change := model.ZoneChange{Zone: z, Create: true, Records: records, Audit: []model.AuditEntry{a}}
+		err = s.store.ChangeZones(ctx, p.Workspace, []model.ZoneChange{change})
+	}
+	if _, taken := errors.AsType[*model.ZoneChangedError](err); taken || errors.Is(err, model.ErrExists) {
 		return model.ZoneRow{}, fmt.Errorf("zone %s %w", z.Name, model.ErrExists)
 	}
 	if _, clash := errors.AsType[*model.ZoneClashError](err); clash {

@@ -45,6 +45,7 @@ const (
 const (
 	DSMismatch      Code = "ds_mismatch"
 	DSUnknown       Code = "ds_unknown"
+	ServerBogus     Code = "name_server_bogus"
 	KeysUnusable    Code = "dns_keys_unusable"
 	KeysUndelivered Code = "dns_keys_undelivered"
 	SecondaryBehind Code = "secondary_behind"
@@ -54,7 +55,7 @@ const (
 
 // DNSCodes lists the problems of signing and transfers.
 func DNSCodes() []Code {
-	return []Code{DSMismatch, DSUnknown, KeysUnusable, KeysUndelivered, SecondaryBehind, TooManyAliases, TransferBlocked}
+	return []Code{DSMismatch, DSUnknown, ServerBogus, KeysUnusable, KeysUndelivered, SecondaryBehind, TooManyAliases, TransferBlocked}
 }
 
 var fixes = map[Code]string{
@@ -92,6 +93,7 @@ var fixes = map[Code]string{
 
 	DSMismatch:      "if the domain is moving here, run gdn dnssec enable --provider-key; otherwise remove the DS records at the registrar, or enter the one that gdn dnssec status shows",
 	DSUnknown:       "check the zone's delegation, or have an operator check the control plane's resolver (GUARDYN_ALIAS_RESOLVERS)",
+	ServerBogus:     "make the server transfer the zone, or remove it from the delegation at the registrar; during a move, follow gdn dnssec status",
 	KeysUnusable:    "have an operator check GUARDYN_SECRET_IDENTITIES on the nodes; after a restore, wait a minute",
 	KeysUndelivered: "have an operator reconnect, upgrade or remove the nodes",
 	SecondaryBehind: "read the secondary's log, and check its key and its list of primaries; gdn zone serial shows its state",

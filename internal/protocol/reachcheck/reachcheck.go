@@ -1,5 +1,8 @@
 // Package reachcheck defines the request with which a control plane or gdn doctor tests whether a
 // name reaches a node. It looks like an HTTP-01 validation, so that it takes the same path.
+//
+// The same token identifies a node among a zone's name servers: a TXT query in class CHAOS for the
+// name Token.ZONE gets the Response for the zone's apex.
 package reachcheck
 
 import (

@@ -18,6 +18,11 @@ const (
 	proxiedTTL = 300
 )
 
+// GenerationSerial returns the serial of the zones that have no State.
+func GenerationSerial(epoch, generation uint64) uint32 {
+	return uint32(generation + (max(epoch, 1)-1)*epochStep)
+}
+
 // Activation is a confirmed version of a zone.
 type Activation struct {
 	Zone              *zone.Zone
@@ -39,7 +44,7 @@ func (s *State) Follow(a Activation, now time.Time) {
 	h := &s.Head
 	switch {
 	case h.Epoch == 0:
-		h.Serial = uint32(a.Generation+(a.Epoch-1)*epochStep) + firstMargin
+		h.Serial = GenerationSerial(a.Epoch, a.Generation) + firstMargin
 	case h.Epoch < a.Epoch:
 		h.Serial += epochStep
 	}

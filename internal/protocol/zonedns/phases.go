@@ -28,6 +28,11 @@ func (r *Row) parentTTL() uint32 {
 	return min(max(r.DNSSEC.ParentTTL, r.Progress.Parent.TTL), maxCacheTTL)
 }
 
+// ParentSettledAt returns when resolvers will have forgotten the parent's earlier DS sets.
+func (r *Row) ParentSettledAt() time.Time {
+	return r.Progress.Parent.ChangedAt.Add(parentWait(r.parentTTL()))
+}
+
 // Enable starts signing, or cancels Disable. It adds the keys of another provider, if any are given.
 func (r *Row) Enable(newKey func() (Key, error), provider []DNSKEY, now time.Time) error {
 	d := &r.DNSSEC
@@ -46,11 +51,15 @@ func (r *Row) Enable(newKey func() (Key, error), provider []DNSKEY, now time.Tim
 			return err
 		}
 		d.Keys, d.Active = []Key{k}, k.Tag()
+		r.Progress.Delegation = Delegation{} // it describes earlier keys
 	case d.Phase == RemovingDS || d.Phase == Unsigning:
 	case len(all) == len(d.ProviderKeys):
 		return nil
 	case len(d.Keys) > 1:
 		return ErrBusy
+	}
+	if len(all) > len(d.ProviderKeys) {
+		d.Move = r.direction()
 	}
 	d.ProviderKeys = all
 	r.enter(Publishing, now)
@@ -87,17 +96,20 @@ func (r *Row) Disable(now time.Time) {
 }
 
 // WaitsUntil returns when caches allow the phase to end. It is zero if the phase waits for the
-// parent instead, or until all nodes and secondaries have reached it.
+// parent instead, or until all nodes, secondaries and delegated servers have reached it.
 func (r *Row) WaitsUntil() time.Time {
 	h, reached := &r.Head, r.Progress.ReachedAt
 	if reached.IsZero() {
 		return time.Time{}
 	}
-	if r.Transferred() && len(r.Secondaries()) == 0 {
-		reached = reached.Add(seconds(min(h.Refresh, maxCacheTTL))) // a secondary may only poll
+	if r.AwaitsRefresh() {
+		reached = reached.Add(seconds(min(h.Refresh, maxCacheTTL)))
 	}
-	// The margin lets the change reach all of the parent's servers.
-	parent := r.DNSSEC.Since.Time().Add(seconds(r.parentTTL()) + min(seconds(r.parentTTL()), time.Hour))
+	if r.DNSSEC.needsServers() {
+		// Until then, resolvers may get answers from a server that has left the delegation.
+		reached = latest(reached, r.Progress.Delegation.SettledAt)
+	}
+	parent := r.DNSSEC.Since.Time().Add(parentWait(r.parentTTL()))
 	switch r.DNSSEC.Phase {
 	case Publishing:
 		return latest(reached.Add(seconds(h.MaxTTL)), h.CachedUntil)
@@ -121,7 +133,7 @@ func earliest(a, b time.Time) time.Time {
 // checkInterval is the time between lookups of the DS. It grows with the age of the phase.
 func (r *Row) checkInterval(now time.Time) time.Duration {
 	longest := 10 * time.Minute
-	if r.DNSSEC.Phase == Secure {
+	if r.DNSSEC.Phase == Secure && r.Bogus() == nil {
 		longest = time.Hour
 	}
 	return min(max(now.Sub(r.DNSSEC.Since.Time())/10, time.Second), longest)
@@ -159,10 +171,12 @@ func (r *Row) Mismatched() bool {
 // Advance moves to the next phase if the observations in Progress allow it.
 func (r *Row) Advance(now time.Time) {
 	d, parent := &r.DNSSEC, &r.Progress.Parent
+	r.followProvider()
 	until := r.WaitsUntil()
-	waited := !until.IsZero() && !now.Before(until)
+	expired := !until.IsZero() && !now.Before(until)
+	waited := expired && r.serversReady(until)
 	switch {
-	case d.Phase == Publishing && waited && len(d.ProviderKeys) > 0:
+	case d.Phase == Publishing && waited && d.Moving():
 		r.enter(MovingIn, now)
 	case d.Phase == Publishing && waited && len(d.Keys) > 1:
 		r.enter(SwitchingDS, now)
@@ -180,15 +194,23 @@ func (r *Row) Advance(now time.Time) {
 func (r *Row) followParent(waited bool, now time.Time) {
 	d := &r.DNSSEC
 	p := d.Classify(r.Name, r.Progress.Parent.DS)
-	moving := len(d.ProviderKeys) > 0
+	moving := d.Moving()
 	// Is any key but the active one still needed? A DS for no known key is ignored beside a good one,
 	// unless it may be that of the other provider.
 	needed := p.Other || p.Alien && (moving || !p.Active)
-	// While the zone moves in, the other provider's DS makes resolvers expect signatures too.
-	expected := p.Active || p.Other || p.Alien && moving
+	// During a move, the other provider's DS makes resolvers expect signatures from the nodes too.
+	providerExpects := p.Alien && moving && !r.hasLeft(now)
+	expected := p.Active || p.Other || providerExpects
 	switch {
 	case d.Phase == AwaitingDS && p.Active:
 		r.enter(Secure, now)
+	case d.Phase == AwaitingDS && r.Lacking() != nil:
+		// The DS would now make that server's answers bogus, so withdraw the offer.
+		r.enter(Publishing, now)
+	case d.Phase == MovingIn && d.Leaving():
+		// Only the user ends a move out. The new provider's DS may arrive at any time.
+	case d.Phase == Secure && !p.Active && r.Lacking() != nil:
+		r.enter(Publishing, now)
 	case d.Phase == Secure && !p.Active:
 		r.enter(AwaitingDS, now)
 	case (d.Phase == SwitchingDS || d.Phase == MovingIn) && !needed:
@@ -198,7 +220,7 @@ func (r *Row) followParent(waited bool, now time.Time) {
 	case d.Phase == Retiring && needed:
 		r.enter(SwitchingDS, now)
 	case d.Phase == Retiring && waited:
-		d.Keys, d.ProviderKeys = slices.DeleteFunc(d.Keys, func(k Key) bool { return k.Tag() != d.Active }), nil
+		d.retire()
 		if p.Active {
 			r.enter(Secure, now)
 		} else {
@@ -212,6 +234,33 @@ func (r *Row) followParent(waited bool, now time.Time) {
 		*d = DNSSEC{}
 		r.enter(Off, now)
 	}
+}
+
+// retire removes the keys that no resolver needs. Those of another provider wait for the user.
+func (d *DNSSEC) retire() {
+	d.Keys = slices.DeleteFunc(d.Keys, func(k Key) bool { return k.Tag() != d.Active })
+	switch {
+	case d.Move == Withdrawn:
+		d.ProviderKeys, d.Move = nil, Inward
+	case d.Moving():
+		d.Move = Arrived
+	}
+}
+
+// OffersDS reports whether the parent should now have the DS of the active key.
+func (r *Row) OffersDS() bool {
+	d := &r.DNSSEC
+	p := d.Classify(r.Name, r.Progress.Parent.DS)
+	switch {
+	case d.Phase == Off || d.Phase == RemovingDS || d.Phase == Unsigning:
+		return false
+	case d.Phase == MovingIn && !d.Leaving():
+		// It is harmless beside the DS of the provider that serves the zone, but not on its own.
+		return p.Active || p.Alien
+	case d.Moving():
+		return p.Active
+	}
+	return d.Phase != Publishing
 }
 
 // AllowsDS reports whether the parent can publish a DS set now without making the zone bogus.

@@ -44,13 +44,31 @@ const (
 	day  = 24 * hour
 )
 
-// observe does what the control plane does once all nodes have the phase.
-func (r *Row) observe(now time.Time, ds ...DS) {
-	since := r.DNSSEC.Since
-	if r.Progress.ReachedAt.IsZero() {
-		r.Progress.ReachedAt = now
+// asServed returns what a check finds at a node that has d.
+func asServed(d DNSSEC) Server {
+	s := Server{Name: "ns1.platform.test", Finding: Current, Signers: []uint16{d.Active}}
+	for _, k := range d.Keys {
+		s.Keys, s.Anchors = append(s.Keys, k.Tag()), append(s.Anchors, k.Tag())
 	}
-	r.Progress.Parent = Parent{DS: ds, TTL: day, At: now}
+	for _, k := range d.ProviderKeys {
+		s.Keys = append(s.Keys, k.Tag())
+	}
+	return s
+}
+
+// observe does what the control plane does once all nodes have the phase, if only they are delegated.
+func (r *Row) observe(now time.Time, ds ...DS) {
+	r.observeServers(now, 0, []Server{asServed(r.DNSSEC)}, ds...)
+}
+
+// observeServers is like observe for any delegation, whose NS records have the given TTL.
+func (r *Row) observeServers(now time.Time, ttl uint32, servers []Server, ds ...DS) {
+	since := r.DNSSEC.Since
+	check := Delegation{At: now, Servers: servers, TTL: ttl}
+	check.Continue(r.Progress.Delegation)
+	r.Progress.Delegation = check
+	r.Progress.Parent.Observe(ds, day, now)
+	r.Reach(true, now)
 	if r.Advance(now); r.DNSSEC.Since != since {
 		r.Progress.ReachedAt = time.Time{}
 	}
@@ -132,6 +150,8 @@ func TestMoveIn(t *testing.T) {
 	}
 	step(MovingIn, 1, theirs.DS(apex))
 	step(MovingIn, 1, theirs.DS(apex), r.activeDS())
+	step(Secure, 1, r.activeDS())
+	_ = r.RemoveProviderKeys(now)
 	step(Secure, 0, r.activeDS())
 }
 
@@ -148,8 +168,8 @@ func (c *cached[T]) add(now time.Time, ttl uint32, value T) {
 	*c = append(*c, entry[T]{value, now.Add(seconds(ttl))})
 }
 
-// Users act at random, a node lags, and the parent follows the CDS late. Every
-// combination of cached DS, DNSKEY and data must validate.
+// Users act at random, a secondary lags without reporting it, and the parent follows the CDS late.
+// Every combination of cached DS, DNSKEY and data must validate.
 func TestResolversAlwaysValidate(t *testing.T) {
 	seen := map[Phase]bool{}
 	for seed := range uint64(4) {
@@ -188,12 +208,7 @@ func TestResolversAlwaysValidate(t *testing.T) {
 				lagging = r.DNSSEC
 				lagging.Keys = slices.Clone(lagging.Keys)
 			}
-			if lagging.Since == r.DNSSEC.Since {
-				r.observe(now, parent...)
-			} else {
-				r.Progress.Parent = Parent{DS: parent, TTL: day, At: now}
-				r.Advance(now)
-			}
+			r.observeServers(now, day, []Server{asServed(r.DNSSEC), asServed(lagging)}, parent...)
 			seen[r.DNSSEC.Phase] = true
 
 			ds.add(now, day, append(parent, DS{})[0].Tag)
@@ -216,7 +231,7 @@ func TestResolversAlwaysValidate(t *testing.T) {
 			}
 		}
 	}
-	if len(seen) != len(SignedPhases()) { // with Off, and without MovingIn
+	if len(seen) != len(SignedPhases())-1 { // with Off, and without the two moves
 		t.Errorf("only these phases occurred: %v", seen)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -24,7 +25,7 @@ type Progress struct {
 	// Sequence and Serial are those of the state that began the DNSSEC phase.
 	Sequence uint64 `json:"sequence,omitzero"`
 	Serial   uint32 `json:"serial,omitzero"`
-	// ReachedAt is when all nodes and secondaries were first seen to have that state.
+	// ReachedAt is when all nodes, secondaries and delegated servers were first seen to have that state.
 	ReachedAt time.Time `json:"reached_at,omitzero"`
 	// TendedAt is when the control plane last tried to advance the phase.
 	TendedAt time.Time `json:"tended_at,omitzero"`
@@ -32,6 +33,14 @@ type Progress struct {
 	ChangedAt   time.Time                      `json:"changed_at,omitzero"`
 	Parent      Parent                         `json:"parent,omitzero"`
 	Secondaries map[netip.AddrPort]Observation `json:"secondaries,omitempty"`
+	// Delegation is the last check that began while the zone was signed.
+	Delegation Delegation `json:"delegation,omitzero"`
+	// Vouched is the beginning of the last phase that an operator has vouched for.
+	Vouched Stamp `json:"vouched,omitzero"`
+	// SharedUntil is when resolvers will have forgotten another provider's DNSKEY set without the
+	// zone's key. ProviderTTL is the longest TTL of that set, in seconds.
+	SharedUntil time.Time `json:"shared_until,omitzero"`
+	ProviderTTL uint32    `json:"provider_ttl,omitzero"`
 }
 
 // Parent is the last successful lookup of a zone's DS set.
@@ -40,8 +49,19 @@ type Parent struct {
 	// TTL is the longest time in seconds for which a resolver may cache any answer seen so far.
 	TTL uint32    `json:"ttl,omitzero"`
 	At  time.Time `json:"at,omitzero"`
+	// ChangedAt is when the set was last seen to differ from the lookup before.
+	ChangedAt time.Time `json:"changed_at,omitzero"`
 	// Error is set if a later lookup failed.
 	Error string `json:"error,omitempty"`
+}
+
+// Observe records a successful lookup.
+func (p *Parent) Observe(set []DS, ttl uint32, at time.Time) {
+	added := slices.ContainsFunc(set, func(ds DS) bool { return !slices.Contains(p.DS, ds) })
+	if added || len(set) != len(p.DS) {
+		p.ChangedAt = at
+	}
+	p.DS, p.TTL, p.At, p.Error = set, max(ttl, p.TTL), at, ""
 }
 
 // Observation is a secondary's answer to a query for the SOA record.

@@ -116,6 +116,7 @@ type DNSSEC struct {
 	Active uint16 `json:"active,omitzero"`
 	// ProviderKeys belong to another provider of the zone. They only appear in the DNSKEY set.
 	ProviderKeys []DNSKEY `json:"provider_keys,omitempty"`
+	Move         Move     `json:"move,omitempty"`
 	// ParentTTL is the longest TTL that the parent's DS set was seen with, in seconds.
 	ParentTTL uint32 `json:"parent_ttl,omitzero"`
 }
@@ -123,12 +124,13 @@ type DNSSEC struct {
 // Phase is a step in the life of a zone's signing keys.
 type Phase string
 
-// The phases. docs/guide/dnssec.md describes them.
+// The phases. docs/reference/dns.md describes them.
 const (
 	Off         Phase = ""
 	Publishing  Phase = "publishing"  // signed, but resolvers may still hold unsigned answers
 	AwaitingDS  Phase = "awaiting_ds" // the parent can add the DS of the active key
 	MovingIn    Phase = "moving_in"   // the parent still has the DS of another provider
+	MovingOut   Phase = "moving_out"  // never stored; see Shown
 	Secure      Phase = "secure"
 	Introducing Phase = "introducing"  // a new key is in the DNSKEY set
 	SwitchingDS Phase = "switching_ds" // the new key is active, and the parent must replace the DS
@@ -139,7 +141,7 @@ const (
 
 // SignedPhases lists the phases other than Off.
 func SignedPhases() []Phase {
-	return []Phase{Publishing, AwaitingDS, MovingIn, Secure, Introducing, SwitchingDS, Retiring, RemovingDS, Unsigning}
+	return []Phase{Publishing, AwaitingDS, MovingIn, MovingOut, Secure, Introducing, SwitchingDS, Retiring, RemovingDS, Unsigning}
 }
 
 // String returns the phase's name in the API.
@@ -153,8 +155,10 @@ func (d *DNSSEC) Signed() bool { return len(d.Keys) > 0 }
 func (d *DNSSEC) ForParent() (keys []DNSKEY, remove bool) {
 	switch {
 	case d.Phase == RemovingDS || d.Phase == Unsigning:
-		return nil, true
-	case d.Phase == Publishing || d.Phase == MovingIn:
+		// The parent would also delete the DS of the provider that the zone has moved to.
+		return nil, !d.Leaving()
+	case d.Phase == Publishing || len(d.ProviderKeys) > 0:
+		// A CDS set without the other provider's key would ask the parent to drop its DS.
 		return nil, false
 	}
 	for _, k := range d.Keys {

@@ -39,7 +39,7 @@ func (r *dnssecResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 			"zone": domainAttribute("The zone's name."),
 			"provider_keys": schema.SetAttribute{
 				Optional: true, ElementType: types.StringType,
-				Description: "All DNSKEY records of the provider that a signed zone moves from. Refresh does not read them.",
+				Description: "All DNSKEY records of the provider that a signed zone moves from or to. Emptying the set removes them once that is safe. Refresh does not read them.",
 			},
 			"phase": schema.StringAttribute{Computed: true, Description: phaseDescription},
 			"ds":    schema.StringAttribute{Computed: true, Description: dsDescription},
@@ -53,6 +53,19 @@ func (r *dnssecResource) Create(ctx context.Context, req resource.CreateRequest,
 }
 
 func (r *dnssecResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	var next dnssecModel
+	if resp.Diagnostics.Append(req.Plan.Get(ctx, &next)...); resp.Diagnostics.HasError() {
+		return
+	}
+	var prior dnssecModel
+	resp.Diagnostics.Append(req.State.Get(ctx, &prior)...)
+	if len(prior.ProviderKeys) > 0 && len(next.ProviderKeys) == 0 {
+		_, err := r.session.API.RemoveDNSSECProviderKeys(ctx, next.Zone.ValueString())
+		// An earlier control plane lacks the route, and drops the keys by itself.
+		if !session.IsNotFound(err) && failed(&resp.Diagnostics, "Cannot remove the provider's keys", err) {
+			return
+		}
+	}
 	r.enable(ctx, req.Plan, &resp.State, &resp.Diagnostics)
 }
 

@@ -131,7 +131,9 @@ func (s recordSet) operations(_ func() (*session.Live, error), at address, value
 	if value != nil {
 		records, err = s.parse(at, value)
 	}
-	return []client.Operation{recordOperation(at.key[0], at.key[1], records, isNew)}, err
+	// A new zone can have the platform's name servers, which a configuration must be able to replace.
+	apexNS := at.key[0] == at.zone.String() && at.key[1] == zone.TypeNS.String()
+	return []client.Operation{recordOperation(at.key[0], at.key[1], records, isNew && !apexNS)}, err
 }
 
 // recordOperation replaces a record set, or deletes it if there are no records.

@@ -162,8 +162,8 @@ func describeHarm(effects []client.ImpactEffect, accepted []string) string {
 		describeEffects(effects), strings.Join(quoted, ", "), strings.Join(ids, ","))
 }
 
-// Create makes a zone and publishes it without content. A saved zone that is not live is reused, and
-// its drafts stay pending.
+// Create makes a zone and publishes it with only the platform's name servers. A saved zone that is not
+// live is reused, and its drafts stay pending.
 func (z *Zone) Create(ctx context.Context) ([]Warning, error) {
 	api, name := z.session.API, z.Name.String()
 	live, err := z.Live(ctx)
@@ -185,14 +185,29 @@ func (z *Zone) Create(ctx context.Context) ([]Warning, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Any change set publishes a new zone, but it must have an operation. This one changes nothing.
-	warnings, err := z.Publish(ctx, []client.Operation{{Op: "delete", Name: "_terraform", Type: "TXT"}})
+	warnings, err := z.publishNew(ctx)
 	if err != nil && missing && !errors.Is(err, errUnknown) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 		defer cancel()
 		err = errors.Join(err, api.DeleteZone(ctx, name))
 	}
 	return warnings, err
+}
+
+func (z *Zone) publishNew(ctx context.Context) ([]Warning, error) {
+	endpoints, err := z.session.API.ZoneEndpoints(ctx, z.Name.String())
+	if err != nil {
+		return nil, err
+	}
+	// Any change set publishes a new zone, but it must have an operation. This one changes nothing.
+	op := client.Operation{Op: "delete", Name: "_terraform", Type: "TXT"}
+	if names := endpoints.PlatformNameServers; len(names) > 0 && slices.Equal(names, endpoints.NameServers) {
+		op = client.Operation{Op: "set", Name: "@", Type: "NS"}
+		for _, name := range names {
+			op.Contents = append(op.Contents, name+".")
+		}
+	}
+	return z.Publish(ctx, []client.Operation{op})
 }
 
 // Delete removes a zone and publishes the removal. If that is refused, it restores the saved zone, so

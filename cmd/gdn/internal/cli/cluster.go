@@ -47,7 +47,8 @@ restores a key's default.
   deadline        time allowed for the cohort to vote (default 5m0s)
   soak            how long each member must stay healthy during a trial (default 10s)
   margin          allowed increase in the error rate during a trial, in percentage points (default 1.00%)` + policyHelp() + `
-  verify_zones    off: tenants' new zones need no proof of ownership (default on)`,
+  verify_zones    off: tenants' new zones need no proof of ownership (default on)
+  name_servers    comma-separated name servers that new and imported zones get (default none)`,
 		Example: `  gdn cluster set rollout=coordinated confirm_window=90s
   gdn cluster set confirm_window= margin=2%`,
 		Args: args(1, -1),
@@ -87,6 +88,9 @@ func (a *app) printCluster(s *api.ClusterSettings) error {
 		a.printf("%s: %s\n", k.Name, k.Get(s.Policy))
 	}
 	a.printf("verify_zones: %s\n", cmp.Or(s.VerifyZones, "on"))
+	if s.NameServers != "" {
+		a.printf("name_servers: %s\n", s.NameServers)
+	}
 	return nil
 }
 
@@ -120,6 +124,10 @@ func clusterSetters() map[string]func(*api.ClusterSettingsEdit, string) error {
 		if e.VerifyZones = &v; v != "" && v != "on" && v != "off" {
 			return errors.New("want on or off")
 		}
+		return nil
+	}
+	all["name_servers"] = func(e *api.ClusterSettingsEdit, v string) error {
+		e.NameServers = &v // the control plane validates it
 		return nil
 	}
 	return all

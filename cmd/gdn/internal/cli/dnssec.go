@@ -31,13 +31,15 @@ func (a *app) dnssecCommand() *cobra.Command {
 	enable := step("enable", "Start signing a published zone", func(c *api.Client, ctx context.Context, zone string) (*client.DNSSEC, error) {
 		return c.EnableDNSSEC(ctx, zone, request)
 	})
-	enable.Flags().StringArrayVar(&request.ProviderKeys, "provider-key", nil, "a DNSKEY `RECORD` of the provider that a signed zone moves from; repeat it for each")
+	enable.Flags().StringArrayVar(&request.ProviderKeys, "provider-key", nil, "a DNSKEY `RECORD` of the provider that a signed zone moves from or to; repeat it for each")
 	enable.Example = "  gdn dnssec enable example.com\n  gdn dnssec enable example.com --provider-key \"256 3 13 oJMR…\" --provider-key \"257 3 13 mdss…\""
 	status := step("status", "Show a zone's keys, its DS record and the next step", (*api.Client).DNSSEC)
 	status.Aliases = []string{"show"}
 	return group("dnssec", "Sign zones; changes take effect without an apply", enable, status,
 		step("roll", "Replace a zone's signing key", (*api.Client).RollDNSSEC),
 		step("disable", "Stop signing a zone once its DS record is gone", (*api.Client).DisableDNSSEC),
+		step("remove-provider-keys", "Drop another provider's keys once no resolver needs them", (*api.Client).RemoveDNSSECProviderKeys),
+		step("vouch", "Confirm that the name servers that cannot be checked have the keys (operators)", (*api.Client).VouchDNSSEC),
 		a.resealCommand())
 }
 
@@ -60,7 +62,10 @@ func (a *app) printDNSSEC(d *client.DNSSEC) error {
 		}
 	}
 	if n := len(d.ProviderKeys); n > 0 {
-		field("old provider", plural.Count(n, "key"))
+		field("provider", plural.Count(n, "key"))
+	}
+	if d.Delegation != "" {
+		field("delegation", strings.ReplaceAll(d.Delegation, "_", " "))
 	}
 	switch {
 	case len(d.Keys) == 0:

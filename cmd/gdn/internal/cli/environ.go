@@ -46,6 +46,7 @@ const (
 	envDNSRate        = "GUARDYN_DNS_RATE_LIMIT"
 	envNSID           = "GUARDYN_DNS_NSID"
 	envAliasResolvers = "GUARDYN_ALIAS_RESOLVERS"
+	envNameServers    = "GUARDYN_NAME_SERVERS"
 	envVersionClients = "GUARDYN_DNS_VERSION_CLIENTS"
 	envRecipient      = "GUARDYN_SECRET_RECIPIENT"
 	envIdentities     = "GUARDYN_SECRET_IDENTITIES"
@@ -91,7 +92,7 @@ func serverEnviron() []string {
 func controlEnviron() []string {
 	known := []string{
 		envSigningKey, envPublicKeys, envRetiredKeys, envListen, envTLSCert, envTLSKey, envAPIHost, envAllowedOrigins,
-		envOTLPEndpoint, envRecipient, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen, envAliasResolvers,
+		envOTLPEndpoint, envRecipient, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen, envAliasResolvers, envNameServers,
 		envConsole, envConsoleURL, envOIDCIssuer, envOIDCClientID, envOIDCClientSecret, envOIDCScopes, envOIDCGroupsClaim, envOIDCRoles, envOIDCTrustEmail,
 	}
 	return slices.AppendSeq(known, maps.Keys(acmeVariables(new(controlhost.ACMEConfig))))

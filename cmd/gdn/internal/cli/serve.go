@@ -39,6 +39,7 @@ func (a *app) serveCommand() *cobra.Command {
   GUARDYN_ALLOWED_ORIGINS      comma-separated private IP ranges allowed for origins (default: none)
   GUARDYN_SECRET_RECIPIENT     age recipient that gdn tls add uses to encrypt private keys; gdn keys identity
                                generates it and the matching identity for nodes (default: none)
+  GUARDYN_NAME_SERVERS         default of the cluster setting name_servers (default: none)
   GUARDYN_CONSOLE              off disables the web console at /console/ (default on)
   GUARDYN_CONSOLE_URL          scheme and host at which browsers reach the console
   GUARDYN_OIDC_ISSUER          OpenID Connect provider for the console; also set _CLIENT_ID, _CLIENT_SECRET
@@ -74,6 +75,7 @@ func (a *app) controlConfig() (controlhost.ControlConfig, error) {
 		ChallengeListen: a.setting("", envAPIChallenge, ":80"),
 		MetricsListen:   a.Getenv(envMetricsListen),
 		SecretRecipient: a.Getenv(envRecipient),
+		NameServers:     splitList(a.Getenv(envNameServers)),
 		ACME:            a.acmeConfig(),
 		WebhookURL:      a.Getenv(envWebhookURL),
 		WebhookSecret:   a.Getenv(envWebhookSecret),

@@ -34,6 +34,7 @@ var standaloneFlags = []struct{ name, variable, fallback, usage string }{
 	{"https", envHTTPSListen, ":443", "`HOST:PORT` for HTTPS, or off"},
 	{"proxy-protocol-from", envProxyProtocol, "", "comma-separated `RANGES` of load balancers that must send a PROXY header"},
 	{"dns", envDNSListen, edgehost.Off, "`HOST:PORT` for authoritative DNS, such as :53"},
+	{"name-servers", envNameServers, "", "comma-separated `NAMES` of the name servers that new and imported zones get"},
 	{"addresses", envEdgeAddresses, "", "comma-separated public `ADDRESSES` that DNS returns for proxied names"},
 	{"api", envListen, "127.0.0.1:7080", "`HOST:PORT` for the API"},
 	{"api-host", envAPIHost, "", "serve the API and console at this `NAME` with an automatic certificate, by default on " + publicAPIListen},

@@ -13,7 +13,7 @@ import (
 func (a *app) zoneCommand() *cobra.Command {
 	create := a.jsonFlag(&cobra.Command{
 		Use:   "create NAME",
-		Short: "Create an empty zone",
+		Short: "Create a zone, with the platform's name servers if it has any",
 		Args:  args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()

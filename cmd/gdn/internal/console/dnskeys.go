@@ -11,10 +11,14 @@ import (
 )
 
 func showDNSSEC(r *request) error {
+	d, err := r.api.DNSSEC(r.ctx, r.zone)
+	if err != nil {
+		return err
+	}
 	var request client.EnableDNSSEC
-	f := form.New("enable", "Enable DNSSEC",
-		form.Bind("provider_keys", "Keys of the old provider", &request.ProviderKeys).
-			Hint("Only if a signed domain is moving here: each of its DNSKEY records on one line."))
+	f := form.New("enable", pick(isSigning(d), "Add keys", "Enable DNSSEC"),
+		form.Bind("provider_keys", "Keys of the other provider", &request.ProviderKeys).
+			Hint("Only if a signed domain is moving here or away: each of the provider's DNSKEY records on one line."))
 	switch {
 	case r.submit(f, func() error {
 		return placeError(f, errorOf(r.api.EnableDNSSEC(r.ctx, r.zone, request)), map[string]string{"malformed": "provider_keys"})
@@ -22,12 +26,12 @@ func showDNSSEC(r *request) error {
 		return r.redirect(r.self(), "DNSSEC is enabled.")
 	case r.act("roll", func() error { return errorOf(r.api.RollDNSSEC(r.ctx, r.zone)) }):
 		return r.redirect(r.self(), "The new key is being introduced.")
+	case r.act("vouch", func() error { return errorOf(r.api.VouchDNSSEC(r.ctx, d.Zone)) }):
+		return r.redirect(r.self(), "This phase no longer waits for the name servers that cannot be checked.")
+	case r.act("remove-provider-keys", func() error { return errorOf(r.api.RemoveDNSSECProviderKeys(r.ctx, r.zone)) }):
+		return r.redirect(r.self(), "The keys are removed once no resolver needs them.")
 	case r.act("delete", func() error { return errorOf(r.api.DisableDNSSEC(r.ctx, r.zone)) }):
 		return r.redirect(r.self(), "Signing stops once the DS record is gone.")
-	}
-	d, err := r.api.DNSSEC(r.ctx, r.zone)
-	if err != nil {
-		return err
 	}
 	return r.page("DNSSEC", dnssecPage(r, f, d))
 }

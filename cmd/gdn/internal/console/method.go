@@ -87,15 +87,21 @@ func editPolicy(r *request) error {
 	f := form.New("policy", "Save policy")
 	f.Revision = fmt.Sprint(revision)
 	read := bindRollout(f, s, pick(s.ConfirmWindow > 0, "trial", s.Rollout))
+	nameServers := s.NameServers
 	f.Section("Safeguards and automation", "",
 		form.Bind("require_method", "Weaker methods", &s.RequireMethod).Choose("", "Allowed", "on", "Need an audited reason"),
 		form.Bind("require_replay", "Traffic replay", &s.RequireReplay).Choose("", "Before trials", "on", "Before every apply"),
 		form.Bind("auto_publish", "Automatic publishing", &s.AutoPublish).Choose("", "Off", "safe", "Non-disruptive changes"),
-		form.Bind("verify_zones", "Tenants' new zones", &s.VerifyZones).Choose("", "Need a proof of ownership", "off", "Need no proof"))
+		form.Bind("verify_zones", "Tenants' new zones", &s.VerifyZones).Choose("", "Need a proof of ownership", "off", "Need no proof"),
+		form.Bind("name_servers", "Name servers of new zones", &nameServers).Example("ns1.example.net, ns2.example.net"))
 	if r.submit(f, func() error {
 		read()
 		edit := s.Edit()
 		edit.PolicyEdit, edit.VerifyZones = wholeEdit(s.Policy), &s.VerifyZones
+		// An unchanged value may be the control plane's default, which must not become a setting.
+		if nameServers != s.NameServers {
+			edit.NameServers = &nameServers
+		}
 		_, _, err := r.api.PutClusterSettings(r.ctx, edit, r.unchanged())
 		return placeError(f, err, map[string]string{"rollout": "method", "confirm_window": "window"})
 	}) {

@@ -9,9 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"filippo.io/age"
@@ -24,16 +22,16 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-// signingFleet has published rig.Zone with short TTLs. Its resolver stands in for the parent zone.
+// signingFleet has published rig.Zone with short TTLs. The zone is delegated to the first node.
 type signingFleet struct {
 	*rig.Fleet
 	t        *testing.T
 	identity *age.X25519Identity
-	// ds is the parent's DS record, or empty. The resolver fails while it is nil.
-	ds atomic.Pointer[string]
+	registry *testdns.Registry
 }
 
 const shortSOA = "@ 2 SOA ns hostmaster 1 3600 600 86400 2"
@@ -43,41 +41,37 @@ func newSigningFleet(t *testing.T, nodes int, with ...rig.Option) *signingFleet 
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &signingFleet{t: t, identity: identity}
-	f.ds.Store(new(""))
+	f := &signingFleet{t: t, identity: identity, registry: testdns.NewRegistry()}
 	f.Fleet = rig.NewFleet(t, nodes, append([]rig.Option{
 		rig.WithControl(func(c *controlhost.ControlConfig) {
-			c.Console.Resolvers = []netip.AddrPort{netip.MustParseAddrPort("192.0.2.53:53")}
+			c.Console.Resolvers = []netip.AddrPort{netip.MustParseAddrPort(testdns.Address + ":53")}
 		}),
 		rig.WithNodes(func(c *edgehost.EdgeConfig) { c.SecretIdentities, _ = edgehost.ParseIdentities(f.identity.String()) }),
 	}, with...)...)
-	l, err := f.Net.Host("192.0.2.53").Listen(":53")
-	f.Must(l, err)
-	resolver := &dns.Server{Listener: l, Handler: dns.HandlerFunc(f.resolve)}
-	go func() { _ = resolver.ActivateAndServe() }()
-	synctest.Wait()
-	t.Cleanup(func() { _ = resolver.Shutdown() })
+	f.serveDNS(testdns.Address, f.registry)
+	f.registry.Set(nodeServer, 2, dns.TypeA, "127.0.2.1")
+	f.delegate(2, nodeServer)
 	f.Edit(shortSOA, "www 2 A 192.0.2.1")
 	f.Publish()
 	time.Sleep(time.Second) // until the acknowledgements are stored
 	return f
 }
 
-func (f *signingFleet) resolve(w dns.ResponseWriter, query *dns.Msg) {
-	reply := new(dns.Msg).SetReply(query)
-	reply.RecursionAvailable = true
-	switch ds := f.ds.Load(); {
-	case ds == nil:
-		reply.Rcode = dns.RcodeServerFailure
-	case *ds == "":
-		soa, _ := dns.NewRR("com. 2 SOA a. b. 1 2 3 4 2")
-		reply.Ns = []dns.RR{soa}
-	default:
-		rr, _ := dns.NewRR(query.Question[0].Name + " 2 DS " + *ds)
-		reply.Answer = []dns.RR{rr}
-	}
-	_ = w.WriteMsg(reply)
+// nodeServer is the name of the first node in delegations.
+const nodeServer = "ns1.platform.test."
+
+func (f *signingFleet) serveDNS(address string, handler dns.Handler) {
+	l, err := f.Net.Host(address).Listen(":53")
+	f.Must(l, err)
+	testdns.Serve(f.t, l, handler)
 }
+
+// delegate and setDS change the records of rig.Zone at the registrar.
+func (f *signingFleet) delegate(ttl uint32, servers ...string) {
+	f.registry.Set(rig.Zone, ttl, dns.TypeNS, servers...)
+}
+
+func (f *signingFleet) setDS(set ...string) { f.registry.Set(rig.Zone, 2, dns.TypeDS, set...) }
 
 func (f *signingFleet) reaches(zone string, phase zonedns.Phase) (d *client.DNSSEC) {
 	f.t.Helper()
@@ -155,20 +149,21 @@ func TestDNSSECWaitsForNodesAndParent(t *testing.T) {
 		}
 		f.Reconnect("edge-2")
 		d := f.reaches(rig.Zone, zonedns.AwaitingDS)
-		f.ds.Store(new("1 13 2 00"))
+		f.setDS("1 13 2 00")
 		f.wantProblem("ds_mismatch")
-		f.ds.Store(&d.DS)
+		f.setDS(d.DS)
 		f.reaches(rig.Zone, zonedns.Secure)
 
 		// A failing resolver does not show that the DS is gone.
-		f.ds.Store(nil)
+		f.registry.Failing.Store(true)
 		f.Must(f.API.DisableDNSSEC(ctx, rig.Zone))
 		time.Sleep(15 * time.Second)
 		if d := f.reaches(rig.Zone, zonedns.RemovingDS); d.ParentError == "" {
 			t.Errorf("the failure is not shown: %+v", d)
 		}
 		f.wantSigner(f.Nodes[0], d.Keys[0].Tag)
-		f.ds.Store(new(""))
+		f.setDS()
+		f.registry.Failing.Store(false)
 		f.reaches(rig.Zone, zonedns.Off)
 		time.Sleep(2 * time.Second)
 		f.wantSigner(f.Nodes[0], 0)
@@ -281,9 +276,10 @@ func TestParentCannotReturnToARetiredDS(t *testing.T) {
 		delegate := func(ds string) {
 			f.Edit(shortSOA, "sub NS ns.example.net.", "sub DS "+ds)
 			f.Publish()
-			f.ds.Store(&ds)
+			f.registry.Set(child, 2, dns.TypeDS, ds)
 			f.reaches(child, zonedns.Secure)
 		}
+		// The parent's server has the child too, so it answers instead of referring.
 		old := f.sign(child).DS
 		delegate(old)
 		version := f.Nodes[0].Status().Version

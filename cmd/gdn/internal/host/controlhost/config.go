@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -13,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -46,6 +48,8 @@ type ControlConfig struct {
 	// SecretRecipient (GUARDYN_SECRET_RECIPIENT) is the optional age recipient (age1…) that clients
 	// use to encrypt TLS private keys before upload.
 	SecretRecipient string
+	// NameServers (GUARDYN_NAME_SERVERS) is the default of the cluster setting name_servers.
+	NameServers []string
 	// ACME enables automatic certificates. It requires SecretRecipient.
 	ACME ACMEConfig
 	// Listen (GUARDYN_LISTEN) is the API's host:port, or DefaultListen if empty. Port 0 picks a
@@ -130,6 +134,9 @@ func (c ControlConfig) withDefaults() (ControlConfig, error) {
 		return c, fmt.Errorf("connection limit must be at least 1, got %d", c.MaxConns)
 	}
 	var err error
+	if c.NameServers, err = edit.ParseNameServers(strings.Join(c.NameServers, ",")); err != nil {
+		return c, fmt.Errorf("--name-servers or GUARDYN_NAME_SERVERS: %w", err)
+	}
 	if c.APIHost, err = c.checkAPIHost(); err != nil {
 		return c, err
 	}

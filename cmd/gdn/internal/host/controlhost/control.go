@@ -117,7 +117,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	c.plane, err = controlplane.New(controlplane.Config{
 		Stores: controlplane.Stores{Access: st, Live: st, Edit: st, Fleet: st, Publish: st, Changes: st}, Tables: c.db.Tables(),
-		ACMEDirectory: c.cfg.ACME.Directory, LookupDS: doctor.LookupDS(c.cfg.Console.Resolvers, c.cfg.Network),
+		ACMEDirectory: c.cfg.ACME.Directory, NameServers: c.cfg.NameServers, Internet: doctor.Internet(c.cfg.Console.Resolvers, c.cfg.Network),
 		Cohort: c.cohort, SigningKey: c.cfg.SigningKey, TrustedKeys: c.cfg.TrustedKeys, AllowedOrigins: c.cfg.AllowedOrigins,
 		Now: c.cfg.Now, Logger: c.cfg.Logger, RetiredKeys: c.cfg.RetiredKeys, SecretRecipient: c.cfg.SecretRecipient,
 	})

@@ -47,7 +47,7 @@ func (c dnsCollector) Collect(out chan<- prometheus.Metric) {
 	phases := map[zonedns.Phase]float64{}
 	expiry := math.Inf(1)
 	for _, r := range rows {
-		phases[r.DNSSEC.Phase]++
+		phases[r.DNSSEC.Shown()]++
 		if _, until := r.Head.Validity(); !r.Head.SignedAt.IsZero() {
 			expiry = min(expiry, float64(until.Unix()))
 		}

@@ -1,0 +1,259 @@
+// Package delegation observes zones from outside, as a resolver would. It reads a zone's NS set from
+// a server of the parent zone, and queries every server in that set. DNSSEC phases, gdn doctor, the
+// status and the console all use its observations.
+package delegation
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	// checkInterval separates the scheduled checks of a zone. A zone that is partly delegated is
+	// usually changing, so it gets recheckInterval.
+	checkInterval   = time.Hour
+	recheckInterval = 5 * time.Minute
+	// maxAge is how long a check counts as the state of a zone.
+	maxAge = 24 * time.Hour
+	// freshFor is how long a check satisfies a user's request for a new one.
+	freshFor = 5 * time.Second
+	// scheduledRate limits the scheduled checks that start each second.
+	scheduledRate = 4
+	// sweepPause separates the searches for zones that are due.
+	sweepPause = 30 * time.Second
+	sweepPage  = 32
+)
+
+// Store holds the last check of each zone.
+type Store interface {
+	// Get returns the checks of those zones that have one.
+	Get(ctx context.Context, ids []zone.ID) (map[zone.ID]zonedns.Delegation, error)
+	// Put stores a check unless a later one is stored. It ignores a deleted zone.
+	Put(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time) error
+	// Due lists zones that are due or were never checked, by ID. It sets ID, Name and Workspace.
+	Due(ctx context.Context, now time.Time, after zone.ID, limit int) ([]model.ZoneRow, error)
+}
+
+// Config holds what an Observer needs.
+type Config struct {
+	Store    Store
+	Platform Platform
+	Internet Internet
+	// Allowed lists the private ranges in which name servers may be queried.
+	Allowed []netip.Prefix
+	Now     func() time.Time
+	Log     *slog.Logger
+}
+
+// Observer checks the delegations of published zones. Its callers must check permissions.
+type Observer struct {
+	cfg    Config
+	budget budget
+	// fleet is the last result of Platform.Fleet.
+	fleet atomic.Pointer[datedFleet]
+}
+
+type datedFleet struct {
+	Fleet
+	at time.Time
+}
+
+// New returns an Observer. It does not access the store.
+func New(cfg Config) *Observer { return &Observer{cfg: cfg} }
+
+// LookupDS returns the DS set of a zone, and how long resolvers may cache it, in seconds.
+func (o *Observer) LookupDS(ctx context.Context, apex zone.Name) ([]zonedns.DS, uint32, error) {
+	return o.cfg.Internet.lookupDS(ctx, apex)
+}
+
+// Last returns the stored check of each zone, or why there is no recent one. It sends no query.
+func (o *Observer) Last(ctx context.Context, ids []zone.ID) (map[zone.ID]zonedns.Delegation, error) {
+	checks, err := o.cfg.Store.Get(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	why, err := o.whyIdle(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		at := checks[id].At
+		switch {
+		case o.cfg.Now().Sub(at) <= maxAge:
+		case at.IsZero() || why != "":
+			checks[id] = zonedns.Delegation{Error: why}
+		default:
+			checks[id] = zonedns.Delegation{Error: "the last check is more than a day old"}
+		}
+	}
+	return checks, nil
+}
+
+// Refresh is like Check, for a user's request. It reuses a check of the last few seconds.
+func (o *Observer) Refresh(ctx context.Context, z model.ZoneRow) (zonedns.Delegation, error) {
+	d, err := o.check(ctx, z, freshFor)
+	if errors.Is(err, errLimited) {
+		return zonedns.Delegation{Error: err.Error()}, nil
+	}
+	return d, err
+}
+
+// Check observes a zone's delegation and stores the result. If the zone or its workspace has reached
+// its limit, Check returns the previous result. A failed query is part of the result, not an error.
+func (o *Observer) Check(ctx context.Context, z model.ZoneRow) (zonedns.Delegation, error) {
+	d, err := o.check(ctx, z, 0)
+	if errors.Is(err, errLimited) {
+		return d, nil
+	}
+	return d, err
+}
+
+var errLimited = errors.New("the limit on checks of delegations is reached; try again in a few seconds")
+
+// check returns the stored result with errLimited, or without an error if it is younger than reuse.
+func (o *Observer) check(ctx context.Context, z model.ZoneRow, reuse time.Duration) (zonedns.Delegation, error) {
+	release, err := o.budget.lock(ctx, z.ID)
+	if err != nil {
+		return zonedns.Delegation{}, err
+	}
+	defer release()
+	stored, err := o.cfg.Store.Get(ctx, []zone.ID{z.ID})
+	if err != nil {
+		return zonedns.Delegation{}, err
+	}
+	before, began := stored[z.ID], o.cfg.Now()
+	if age := began.Sub(before.At); age >= 0 && age < max(reuse, minPause) {
+		return before, nil
+	}
+	want, err := o.cfg.Platform.Expect(ctx, z)
+	if err != nil {
+		return before, err
+	}
+	if want == nil {
+		return zonedns.Delegation{At: began, Error: "the zone is not published"}, nil
+	}
+	fleet, err := o.readFleet(ctx)
+	if err != nil {
+		return before, err
+	}
+	if !o.budget.spend(z.Workspace) {
+		return before, errLimited
+	}
+	s := survey{Internet: o.cfg.Internet, zone: z, want: *want, fleet: fleet, allowed: o.cfg.Allowed, before: before}
+	s.run(ctx)
+	newest := want.Serial
+	if want.Transferred {
+		// A secondary is recognised by its serial, which may have risen during the queries.
+		if after, err := o.cfg.Platform.Expect(ctx, z); err == nil && after != nil {
+			newest = after.Serial
+		}
+	}
+	d := s.result(newest)
+	d.At = began
+	d.Continue(before)
+	interval := checkInterval
+	if d.State() == zonedns.PartlyDelegated {
+		interval = recheckInterval
+	}
+	return d, o.cfg.Store.Put(ctx, z.ID, d, o.cfg.Now().Add(interval))
+}
+
+func (o *Observer) readFleet(ctx context.Context) (Fleet, error) {
+	if f := o.fleet.Load(); f != nil && time.Since(f.at) < freshFor {
+		return f.Fleet, nil
+	}
+	f, err := o.cfg.Platform.Fleet(ctx)
+	// An empty fleet is about to change when a server starts.
+	if err == nil && f.ServesDNS {
+		o.fleet.Store(&datedFleet{f, time.Now()})
+	}
+	return f, err
+}
+
+// whyIdle returns the reason to schedule no checks, or "". A server without DNS, or one for local
+// use, thus sends no queries about its zones unless a user asks.
+func (o *Observer) whyIdle(ctx context.Context) (string, error) {
+	if o.cfg.Internet.Resolve == nil {
+		return errNoResolver.Error(), nil
+	}
+	f, err := o.readFleet(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case !f.ServesDNS:
+		return "no connected node serves DNS", nil
+	case !f.Exposed && !o.cfg.Internet.Chosen:
+		return "the nodes serve DNS only on loopback", nil
+	}
+	return "", nil
+}
+
+// Run checks the zones that are due until ctx is done. Control planes share the work through the store.
+func (o *Observer) Run(ctx context.Context) {
+	for failing := false; wait.Sleep(ctx, sweepPause); {
+		err := o.sweep(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			o.cfg.Log.Warn("cannot check the delegations of zones; retrying", "error", err)
+		}
+		failing = err != nil
+	}
+}
+
+// sweep visits the zones in the order of their random IDs, which favours no workspace.
+func (o *Observer) sweep(ctx context.Context) error {
+	if why, err := o.whyIdle(ctx); err != nil || why != "" {
+		return err
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var running sync.WaitGroup
+	err := o.eachDue(ctx, func(z model.ZoneRow) {
+		// Slow servers delay no other zone. The rate and checkTimeout bound the goroutines.
+		running.Go(func() {
+			// Another control plane or a DNSSEC phase may just have checked the zone.
+			if _, err := o.check(ctx, z, time.Minute); err != nil && !errors.Is(err, errLimited) {
+				fail(err)
+			}
+		})
+		wait.Sleep(ctx, time.Second/scheduledRate)
+	})
+	running.Wait()
+	fail(err)
+	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
+		return cause
+	}
+	return nil
+}
+
+// eachDue calls visit for each published zone that is due.
+func (o *Observer) eachDue(ctx context.Context, visit func(model.ZoneRow)) error {
+	for after := zone.ID(""); ; {
+		page, err := o.cfg.Store.Due(ctx, o.cfg.Now(), after, sweepPage)
+		if err != nil {
+			return err
+		}
+		for _, z := range page {
+			published, err := o.cfg.Platform.Published(ctx, z.ID)
+			if err != nil {
+				return err
+			}
+			if published {
+				visit(z)
+			}
+			after = z.ID
+		}
+		if len(page) < sweepPage {
+			return nil
+		}
+	}
+}

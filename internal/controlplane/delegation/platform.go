@@ -1,0 +1,120 @@
+package delegation
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Platform is the inside view, with which observations are compared.
+type Platform interface {
+	Published(ctx context.Context, id zone.ID) (bool, error)
+	// Expect returns nil if the zone is not published.
+	Expect(ctx context.Context, z model.ZoneRow) (*Expected, error)
+	Fleet(ctx context.Context) (Fleet, error)
+}
+
+// Expected describes the current data of a zone.
+type Expected struct {
+	Serial uint32
+	// Keys is empty if the zone is not signed.
+	Keys []zonedns.Key
+	// Transferred is set if the zone can have secondaries. Notified lists some of them.
+	Transferred bool
+	Notified    []netip.AddrPort
+}
+
+// Fleet describes the connected nodes that serve DNS.
+type Fleet struct {
+	ServesDNS bool
+	// Exposed is set if a node listens for queries from other machines.
+	Exposed   bool
+	Addresses []netip.Addr
+	Grants    origingrant.Table
+}
+
+// StateReader reads the DNS state of a zone. It returns ErrNotFound if there is none.
+type StateReader interface {
+	Get(ctx context.Context, name zone.Name) (zonedns.Row, error)
+}
+
+type platform struct {
+	states   StateReader
+	state    *live.State
+	versions *live.Versions
+	problems *fleet.Problems
+	grants   func(context.Context) (origingrant.Table, error)
+}
+
+// NewPlatform returns the Platform of a control plane.
+func NewPlatform(states StateReader, l live.Services, f fleet.Services) Platform {
+	return platform{states: states, state: l.State, versions: l.Versions, problems: f.Problems, grants: f.Grants.Table}
+}
+
+// viewWith returns the confirmed configuration, or nil if it lacks the zone.
+func (p platform) viewWith(ctx context.Context, id zone.ID) (*live.View, error) {
+	view, err := p.state.Current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	version, err := p.versions.OpenLive(ctx, view.Row)
+	if err != nil || model.ZoneIn(version.Snap, id) == nil {
+		return nil, err
+	}
+	return view, nil
+}
+
+func (p platform) Published(ctx context.Context, id zone.ID) (bool, error) {
+	view, err := p.viewWith(ctx, id)
+	return view != nil, err
+}
+
+func (p platform) Expect(ctx context.Context, z model.ZoneRow) (*Expected, error) {
+	view, err := p.viewWith(ctx, z.ID)
+	if view == nil {
+		return nil, err
+	}
+	r, err := p.states.Get(ctx, z.Name)
+	if errors.Is(err, model.ErrNotFound) {
+		return &Expected{Serial: zonedns.GenerationSerial(view.Epoch, view.Generation)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Expected{Serial: r.Head.Serial, Keys: r.DNSSEC.Keys, Transferred: r.Transferred(), Notified: r.Secondaries()}, nil
+}
+
+// noWorkspace selects the nodes' reports without the problems of any zone.
+const noWorkspace = "-"
+
+func (p platform) Fleet(ctx context.Context) (f Fleet, _ error) {
+	nodes, err := p.problems.Nodes(ctx, noWorkspace)
+	if err != nil {
+		return f, err
+	}
+	for i := range nodes {
+		build := model.BuildOf(&nodes[i].Node)
+		if build == nil || !build.ServesDNS {
+			continue
+		}
+		f.ServesDNS = true
+		f.Addresses = append(f.Addresses, build.Addresses...)
+		bound, err := netip.ParseAddrPort(nodes[i].Listen.DNS)
+		if err != nil || bound.Addr().IsLoopback() {
+			continue
+		}
+		f.Exposed = true
+		if !bound.Addr().IsUnspecified() {
+			f.Addresses = append(f.Addresses, bound.Addr())
+		}
+	}
+	f.Grants, err = p.grants(ctx)
+	return f, err
+}
