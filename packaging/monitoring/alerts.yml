@@ -250,13 +250,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot fetch, store or load managed certificates."
       - alert: GuardynZoneBogus
-        expr: max(guardyn_dns_problems{code="ds_mismatch"}) > 0
+        expr: max(guardyn_dns_problems{code=~"ds_mismatch|name_server_bogus"}) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "The DS records of {{ $value }} signed zones match none of their keys."
+          summary: "Validating resolvers reject answers for {{ $value }} signed zones. Run gdn status."
       - alert: GuardynDNSKeysOrSecondaries
-        expr: max by (code) (guardyn_dns_problems{code!="ds_mismatch"}) > 0
+        expr: max by (code) (guardyn_dns_problems{code!~"ds_mismatch|name_server_bogus"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -121,6 +121,13 @@ var inOrder = []struct {
 	{"Keys of another DNSSEC provider in a zone", limit{"internal/protocol/zonedns MaxProviderKeys", "n", "cmd/gdn/internal/fleettest TestDNSStateIsBounded"}},
 	{"Alias targets of a transferred zone", limit{"internal/protocol/zonedns MaxAliases", "n", "cmd/gdn/internal/fleettest TestDNSStateIsBounded"}},
 	{"TSIG keys, challenges and alias addresses of a zone", limit{"internal/protocol/zonedns UserSize", "b", "cmd/gdn/internal/fleettest TestDNSStateIsBounded"}},
+	// Delegation checks.
+	{"Name servers of the platform", limit{"internal/controlplane/edit maxNameServers", "n", "cmd/gdn/internal/fleettest TestNewZonesGetThePlatformsNameServers"}},
+	{"Name servers in a checked delegation", limit{"internal/controlplane/delegation maxNames", "n", "internal/controlplane/delegation TestStates"}},
+	{"Addresses of those name servers", limit{"internal/controlplane/delegation maxAddresses", "n", "internal/controlplane/delegation TestStates"}},
+	{"Pause between checks of a zone", limit{"internal/controlplane/delegation minPause", "t", "internal/controlplane/delegation TestChecksAreLimited"}},
+	{"Checks per workspace and second", limit{"internal/controlplane/delegation workspaceRate", "n", "internal/controlplane/delegation TestChecksAreLimited"}},
+	{"Scheduled checks per second", limit{"internal/controlplane/delegation scheduledRate", "n", "internal/controlplane/delegation TestEachZoneIsCheckedHourly"}},
 	// HTTP: clients.
 	{"PROXY version 1 header", limit{"edge/internal/proxyheader maxV1Size", "b", "edge/internal/proxyheader TestRead"}},
 	{"PROXY version 2 payload", limit{"edge/internal/proxyheader maxV2Payload", "b", "edge/internal/proxyheader TestRead"}},

@@ -164,7 +164,7 @@ func newMovingDomain(t *testing.T, signed bool) (*movingDomain, *process) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &signedFleet{resolver: "192.0.2.100:53", servers: []string{"192.0.2.21:53", "192.0.2.22:53", "192.0.2.31:53", "192.0.2.32:53"}}
+	s := &signedFleet{resolver: "127.0.0.1:53", servers: []string{"192.0.2.21:53", "192.0.2.22:53", "192.0.2.31:53", "192.0.2.32:53"}}
 	s.fleet = newFleet(t, "", 2, func(f *fleet) {
 		f.identity, f.recipient, f.nodeDNS = identity.String(), identity.Recipient().String(), s.servers
 		f.acme = []string{"GUARDYN_ALIAS_RESOLVERS=" + s.resolver}

@@ -1,12 +1,17 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 // checkDelegation finds out who answers for the zone. Another provider may, unless the zone has
@@ -14,79 +19,141 @@ import (
 func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 	apex := z.zone.String()
 	m, err := z.resolver.lookup(ctx, apex, dns.TypeNS)
+	broken := false
 	if errors.Is(err, errServerFailure) {
-		if _, broken := z.resolver.lookup(ctx, z.zone.Parent().String(), dns.TypeSOA); broken == nil {
-			return z.delegate(Failed.saying("the name servers of %s do not answer for it (SERVFAIL), although its parent's do", apex))
-		}
+		_, err = z.resolver.lookup(ctx, z.zone.Parent().String(), dns.TypeSOA)
+		broken = err == nil
 	}
 	if err != nil {
 		return unchecked(err)
 	}
-	if m.Rcode == dns.RcodeNameError {
-		return z.delegate(Failed.saying("%s does not exist in DNS (NXDOMAIN): it is not registered or not delegated", apex))
-	}
-	var ours, others []string
-	for _, ns := range owned[*dns.NS](m.Answer, apex) {
-		name := plain(ns.Ns)
-		if len(ours)+len(others) == maxListed {
-			break
-		}
-		switch isNode, err := z.isNameServer(ctx, name); {
-		case err != nil:
-			return unchecked(err)
-		case isNode:
-			ours = append(ours, name)
-		default:
-			others = append(others, name)
-		}
-	}
-	slices.Sort(ours)
-	slices.Sort(others)
-	provider := list(others, ", ")
+	d := z.observeDelegation(ctx)
+	state, foreign := zonedns.DelegationState(d.State), serversWith(d, zonedns.Foreign)
 	switch {
-	case ours != nil && others != nil:
-		return z.delegate(Warning.saying("delegated to the nodes, but also to %s, whose answers may differ", provider))
-	case ours != nil:
+	case broken:
+		return z.delegate(ctx, Failed.saying("the name servers of %s do not answer for it (SERVFAIL), although its parent's do; "+
+			"the control plane found that %s", apex, d.Reason))
+	case m.Rcode == dns.RcodeNameError:
+		return z.delegate(ctx, Failed.saying("%s does not exist in DNS (NXDOMAIN): it is not registered or not delegated", apex))
+	case owned[*dns.SOA](m.Ns, apex) != nil:
+		return z.delegate(ctx, Warning.saying("the zone's name servers answer, but return no NS records"))
+	case state == zonedns.Delegated:
 		z.delegated = true
-		return OK.saying("delegated to %s", list(ours, ", "))
-	case others == nil && owned[*dns.SOA](m.Ns, apex) != nil:
-		return z.delegate(Warning.saying("the zone's name servers answer, but return no NS records"))
-	case others == nil:
-		provider = "the name servers of a parent zone"
+		return z.checkOwnNS(d)
+	case state == zonedns.PartlyDelegated && foreign != nil:
+		return z.delegate(ctx, Warning.saying("partly delegated: %s", d.Reason))
+	case state == zonedns.PartlyDelegated:
+		z.delegated = true
+		return Warning.saying("partly delegated: %s", d.Reason).
+			fix("wait for a secondary's next transfer; repair any other such server, or remove it at the registrar")
 	}
-	if z.elsewhere = true; dnsOnly {
-		return z.delegate(Failed.saying("DNS is served by %s, so the records saved here are not used", provider))
-	}
-	return OK.saying("DNS is served by %s, so the records there must point to the nodes", provider)
+	return z.checkUnconfirmed(ctx, owned[*dns.NS](m.Answer, apex), dnsOnly)
 }
 
-// isNameServer reports whether name is one of the nodes. The zone's own NS records count too,
-// because nodes may answer DNS queries on other addresses than HTTP requests.
-func (z *zoneRun) isNameServer(ctx context.Context, name string) (bool, error) {
-	if !z.nodes.ServesDNS || slices.Contains(z.nodes.NameServers, name) {
-		return z.nodes.ServesDNS, nil
+// observeDelegation has the control plane check the zone, and stores the result in z.nodes.
+func (z *zoneRun) observeDelegation(ctx context.Context) *client.Delegation {
+	d, err := z.API.CheckDelegation(ctx, z.zone.String())
+	if err != nil {
+		d = &client.Delegation{State: string(zonedns.NotChecked), Reason: "it cannot check name servers: " + err.Error()}
 	}
-	v4, v6, err := z.resolver.addresses(ctx, name)
-	return slices.ContainsFunc(append(v4, v6...), z.isNode), err
+	z.nodes.Delegation = d
+	return d
+}
+
+// checkOwnNS compares the NS records of a delegated zone with its parent's. Many resolvers prefer
+// the zone's own, so those of an import would lead them back to the old provider.
+func (z *zoneRun) checkOwnNS(d *client.Delegation) Step {
+	delegated := serversWith(d, zonedns.Current)
+	others := filter(z.nodes.NameServers, func(name string) bool { return !slices.Contains(delegated, name) })
+	if len(others) == 0 {
+		return OK.saying("delegated: %s", d.Reason)
+	}
+	s := Warning.saying("delegated to %s, but the zone's NS records also send resolvers to %s", list(delegated, ", "), list(others, ", "))
+	return z.setNS(s.fix("make the NS records match the delegation"), delegated)
+}
+
+// checkUnconfirmed describes a zone none of whose delegated servers was seen to be a node. listed has
+// the NS records that the resolver returns.
+func (z *zoneRun) checkUnconfirmed(ctx context.Context, listed []*dns.NS, dnsOnly bool) Step {
+	d := z.nodes.Delegation
+	var names []string
+	for _, ns := range listed[:min(len(listed), maxListed)] {
+		names = append(names, plain(ns.Ns))
+	}
+	slices.Sort(names)
+	onNodes := 0
+	for _, name := range names {
+		v4, v6, err := z.resolver.addresses(ctx, name)
+		if err != nil {
+			return unchecked(err)
+		}
+		if slices.ContainsFunc(append(v4, v6...), z.isNode) {
+			onNodes++
+		}
+	}
+	foreign := serversWith(d, zonedns.Foreign)
+	inZone := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(z.nodes.NameServers, name) })
+	// The resolver may reach the nodes through a stub zone, or in a network that the control plane cannot.
+	mayBeNodes := z.nodes.ServesDNS && (onNodes > 0 || inZone)
+	refuted := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(foreign, name) })
+	if mayBeNodes && !refuted {
+		z.delegated = onNodes == len(names)
+		return Skipped.saying("the resolver lists %s, but the control plane could not confirm that they are nodes: %s", list(names, ", "), d.Reason)
+	}
+
+	z.elsewhere = true
+	provider := cmp.Or(list(names, ", "), "the name servers of a parent zone")
+	const unused = "not delegated: DNS is served by %s, so the records saved here are not used"
+	switch {
+	case dnsOnly && mayBeNodes:
+		// The zone itself names that provider, as it does after an import, so no move has gone wrong.
+		return z.delegate(ctx, Warning.saying(unused, provider))
+	case dnsOnly:
+		return z.delegate(ctx, Failed.saying(unused, provider))
+	}
+	s := OK.saying("not delegated: DNS is served by %s, so the records there must point to the nodes", provider)
+	if ours := NameServers(z.nodes); z.nodes.ServesDNS && len(ours) > 0 {
+		s.Observed += "; the zone's name servers here are " + strings.Join(ours, ", ")
+	}
+	return s
 }
 
 func (z *zoneRun) isNode(a netip.Addr) bool { return slices.Contains(z.nodes.Addresses, a) }
 
 // delegate sets the fix that delegates the zone to the nodes.
-func (z *zoneRun) delegate(s Step) Step {
-	switch n := z.nodes; {
+func (z *zoneRun) delegate(ctx context.Context, s Step) Step {
+	n, names := z.nodes, NameServers(z.nodes)
+	first := ""
+	if m, err := z.resolver.lookup(ctx, z.zone.String(), dns.TypeDS); err == nil && z.elsewhere && len(m.Answer) > 0 {
+		first = "the domain has a DS record, so follow the dnssec step first; then "
+	}
+	switch {
 	case !n.ServesDNS:
 		return s.fix("the nodes do not serve DNS, so set up %s at a DNS provider, and set that provider's name servers at the registrar", z.zone)
-	case len(n.NameServers) > 0:
-		return s.fix("at the registrar, set the name servers of %s to exactly %s", z.zone, list(n.NameServers, ", "))
+	case len(names) > 0 && slices.Equal(names, n.NameServers):
+		return s.fix("%sat the registrar, set the name servers of %s to exactly %s", first, z.zone, strings.Join(names, ", "))
+	case len(names) > 0:
+		s = s.fix("%scorrect the NS records as below, and set the name servers at the registrar to exactly %s", first, strings.Join(names, ", "))
+		return z.setNS(s, names)
 	case len(n.Addresses) == 0:
-		return s.fix("add NS records that name the nodes at the zone's apex, and set the same name servers at the registrar")
+		return s.fix("%sset NS records that name the nodes at the zone's apex, and set the same name servers at the registrar", first)
 	}
-	s = s.fix("give the zone a name server as below, then set ns1.%s (%s) as its name server at the registrar", z.zone, list(z.nodes.Addresses, ", "))
-	for _, a := range z.nodes.Addresses {
-		s = s.run("gdn record add %s ns1 %s %s", z.zone, RecordType(a), a)
+	s = s.fix("%sgive the zone a name server as below, then set ns1.%s (%s) as its name server at the registrar", first, z.zone, list(n.Addresses, ", "))
+	for _, rrtype := range []string{"A", "AAAA"} {
+		if addresses := filter(n.Addresses, func(a netip.Addr) bool { return RecordType(a) == rrtype }); len(addresses) > 0 {
+			s = s.run("gdn record set %s ns1 %s %s", z.zone, rrtype, list(addresses[:min(len(addresses), maxListed)], " "))
+		}
 	}
-	return z.publish(s.run("gdn record add %s @ NS ns1.%[1]s.", z.zone))
+	return z.setNS(s, []string{"ns1." + z.zone.String()})
+}
+
+// setNS adds the commands that replace the zone's NS records.
+func (z *zoneRun) setNS(s Step, names []string) Step {
+	var targets []string
+	for _, name := range names {
+		targets = append(targets, quote(name+"."))
+	}
+	return z.publish(s.run("gdn record set %s @ NS %s", z.zone, strings.Join(targets, " ")))
 }
 
 // RecordType returns A or AAAA.

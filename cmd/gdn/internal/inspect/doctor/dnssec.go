@@ -65,6 +65,10 @@ func (z *zoneRun) checkSigned(ctx context.Context, d *client.DNSSEC, set []*dns.
 	case set != nil && !matches && z.delegated:
 		return Failed.saying("the parent zone's DS records match none of the zone's keys, so validating resolvers return SERVFAIL").
 			fix("at the registrar, delete them, or replace them with the one that this command shows").run("gdn dnssec status %s", z.zone)
+	case matches && len(d.BogusNameServers) > 0:
+		return status(Failed.saying("validating resolvers reject answers from %s", list(d.BogusNameServers, ", ")))
+	case phase == zonedns.MovingOut:
+		// The parent may rightly have only the new provider's DS.
 	case set != nil && !matches:
 		return status(Warning.saying("the parent zone has no DS record for the nodes' key, so do not delegate the zone to them yet"))
 	case matches:
@@ -76,7 +80,7 @@ func (z *zoneRun) checkSigned(ctx context.Context, d *client.DNSSEC, set []*dns.
 		if phase == zonedns.Secure || phase == zonedns.AwaitingDS {
 			return OK.saying("the zone is signed, and the parent zone has its DS record")
 		}
-	case phase == zonedns.Secure || phase == zonedns.AwaitingDS:
+	case phase == zonedns.AwaitingDS:
 		return Warning.saying("the zone is signed, but resolvers do not validate it, because the parent zone has no DS record").
 			fix("enter the DS record %s at the registrar", d.DS)
 	}

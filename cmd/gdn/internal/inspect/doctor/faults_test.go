@@ -47,6 +47,11 @@ func delegateToNodes(s *site, _ *doctor.Step) { s.dns.delegate("ns1.example.com.
 func removeDS(s *site, _ *doctor.Step)        { s.dns.remove("example.com.", dns.TypeDS) }
 func newCertificate(s *site, _ *doctor.Step)  { s.issue(testcert.Server(www)) }
 
+func keepProviderNS(s *site) {
+	s.gdn("record set example.com @ NS ns1.provider.test.")
+	s.publish()
+}
+
 func pointToNodes(s *site, _ *doctor.Step) {
 	for _, rrtype := range []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeCNAME} {
 		s.dns.remove(www+".", rrtype)
@@ -106,7 +111,18 @@ func dnsFaults() []fault {
 	}, {
 		name:   "old name server left at the registrar",
 		breaks: func(s *site) { s.dns.add("example.com. NS ns1.provider.test.", pointsToNode) },
-		step:   "delegation", status: doctor.Warning, says: []string{"also to ns1.provider.test"}, byHand: delegateToNodes,
+		step:   "delegation", status: doctor.Warning, says: []string{"another copy of the zone is served by ns1.provider.test"}, byHand: delegateToNodes,
+	}, {
+		name: "imported zone still at its provider", target: "example.com",
+		breaks: func(s *site) {
+			s.gdn("site rm " + www)
+			keepProviderNS(s)
+			s.dns.useProvider()
+		},
+		step: "delegation", status: doctor.Warning, says: []string{"not delegated", "set ns1.example.com"}, byHand: delegateToNodes,
+	}, {
+		name: "NS records of the old provider", breaks: keepProviderNS,
+		step: "delegation", status: doctor.Warning, says: []string{"also send resolvers to ns1.provider.test"},
 	}, {
 		name: "no NS records",
 		breaks: func(s *site) {

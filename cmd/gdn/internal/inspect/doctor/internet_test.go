@@ -4,10 +4,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
 )
 
 const resolverAddress = "192.0.2.53"
@@ -24,16 +27,19 @@ type internet struct {
 	bogus  bool // the provider's signatures are invalid
 }
 
-func startInternet(f *rig.Fleet) (*internet, func()) {
+func startInternet(t *testing.T, f *rig.Fleet) *internet {
 	n := &internet{fleet: f, rcodes: map[string]int{}}
 	n.add("com. SOA a.gtld.test. root.gtld.test. 1 1 1 1 1", "ns1.provider.test. A 198.51.100.53", "example.com. NS ns1.example.com.")
-	l, err := f.Net.Host(resolverAddress).Listen(":53")
+	n.add("com. NS a.gtld.test.", "a.gtld.test. A "+resolverAddress)
+	provider := new(testdns.Records)
+	provider.Set("example.com", 60, dns.TypeSOA, "ns1.provider.test. root.provider.test. 1 1 1 1 1")
+	l, err := f.Net.Host("198.51.100.53").Listen(":53")
 	f.Must(l, err)
-	started := make(chan struct{})
-	server := &dns.Server{Listener: l, Handler: n, NotifyStartedFunc: func() { close(started) }}
-	go func() { _ = server.ActivateAndServe() }()
-	<-started
-	return n, func() { _ = server.Shutdown() }
+	testdns.Serve(t, l, provider)
+	l, err = f.Net.Host(resolverAddress).Listen(":53")
+	f.Must(l, err)
+	testdns.Serve(t, l, n)
+	return n
 }
 
 func (n *internet) change(edit func()) {
@@ -64,6 +70,7 @@ func (n *internet) delegate(servers ...string) {
 	for _, server := range servers {
 		n.add("example.com. NS " + server)
 	}
+	time.Sleep(5 * time.Second) // until the control plane no longer reuses its last check
 }
 
 // useProvider moves example.com to another DNS provider that has the given records.
@@ -100,6 +107,10 @@ func (n *internet) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 			}
 		}
 		switch {
+		case !query.RecursionDesired:
+			glue, _ := dns.NewRR("ns1.example.com. A " + nodeAddress)
+			reply.Ns, reply.Extra = n.find(q.Name, dns.TypeNS), []dns.RR{glue}
+			reply.Authoritative = reply.Ns == nil
 		case inZone && invalid && !query.CheckingDisabled:
 			reply.Rcode = dns.RcodeServerFailure
 		case inZone && servers == nil:

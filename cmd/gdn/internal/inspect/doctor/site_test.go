@@ -86,16 +86,18 @@ func withSite(t *testing.T, test func(*site), options ...rig.Option) {
 			t.Fatal(err)
 		}
 		s := &site{t: t, dir: t.TempDir(), Fleet: rig.NewFleet(t, 1, append([]rig.Option{
-			rig.WithControl(func(c *controlhost.ControlConfig) { c.SecretRecipient = identity.Recipient().String() }),
+			rig.WithControl(func(c *controlhost.ControlConfig) {
+				c.SecretRecipient = identity.Recipient().String()
+				c.Console.Resolvers = []netip.AddrPort{netip.MustParseAddrPort(resolverAddress + ":53")}
+			}),
 			rig.WithNodes(func(c *edgehost.EdgeConfig) {
 				c.HTTPSAddr, c.SecretIdentities, c.ServiceAddresses = ":443", identities, []netip.Addr{netip.MustParseAddr(nodeAddress)}
 			}),
 		}, options...)...)}
-		var stop func()
-		s.dns, stop = startInternet(s.Fleet)
-		defer stop()
+		s.dns = startInternet(t, s.Fleet)
 		s.listeners = map[string]net.Listener{}
 		s.route(nodeAddress, s.Nodes[0])
+		s.forward(nodeAddress+":53", "127.0.2.1:53")
 		s.token = s.Token
 		s.repairOrigin()
 		s.origin = "http://" + s.Serve(":0", func(w http.ResponseWriter, r *http.Request) { (*s.handler.Load())(w, r) })
