@@ -186,9 +186,7 @@ func (w *zoneWriter) writeOccluded(node int, atDelegation bool) {
 				w.writeSet(w.name, set)
 			}
 		case mdns.TypeHTTPS, mdns.TypeSVCB:
-			if !records.Proxied(node) { // the record may describe the origin
-				w.writeSet(w.name, w.binding(rrtype, set))
-			}
+			w.writeSet(w.name, w.binding(rrtype, set))
 		default:
 			w.writeSet(w.name, set)
 		}
