@@ -175,6 +175,16 @@ func TestStates(t *testing.T) {
 			w.want.Transferred = true
 			w.moveTo(provider, copyOf(serial, ""))
 		}},
+		{"late secondary after a failed check", zonedns.PartlyDelegated, "serial 7 instead of 8", func(w *world) {
+			w.want.Transferred = true
+			w.moveTo(provider, copyOf(serial, ""))
+			for _, failsNext := range []bool{true, false} {
+				w.checkZone(example)
+				w.registry.Failing.Store(failsNext)
+				time.Sleep(time.Minute)
+			}
+			w.want.Serial++
+		}},
 		{"provider of a zone with secondaries", zonedns.NotDelegated, "another copy", func(w *world) {
 			w.want.Transferred = true
 			w.moveTo(provider, copyOf(1, ""))

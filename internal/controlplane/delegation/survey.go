@@ -146,11 +146,10 @@ func (s *survey) lacksFamilyOf(a answer) bool {
 func (s *survey) classify(a *answer, newest uint32) {
 	older := zonedns.SerialAfter(s.want.Serial, a.Serial)
 	current := !older && !zonedns.SerialAfter(a.Serial, newest)
-	wasOwn := slices.ContainsFunc(s.before.Servers, func(o zonedns.Server) bool { return o.Own() && o.Address == a.Address })
 	notified := slices.Contains(s.want.Notified, netip.AddrPortFrom(a.Address, 53))
 	// Nodes of earlier releases cannot identify themselves.
 	earlierNode := slices.Contains(s.fleet.Addresses, a.Address) && current
-	lateSecondary := older && (wasOwn || notified)
+	lateSecondary := older && (s.wasOwn(a.Server) || notified)
 	secondary := s.want.Transferred && (current || lateSecondary)
 	switch {
 	case !a.proved && !earlierNode && !secondary:
@@ -160,4 +159,11 @@ func (s *survey) classify(a *answer, newest uint32) {
 	default:
 		a.Finding = zonedns.Current
 	}
+}
+
+// wasOwn reports whether a server was a node or secondary when it last answered.
+func (s *survey) wasOwn(server zonedns.Server) bool {
+	sameAddress := slices.ContainsFunc(s.before.Servers, func(o zonedns.Server) bool { return o.Address == server.Address && !o.Foreign() })
+	knownName := slices.Contains(s.before.Known, zonedns.KnownServer{Name: server.Name, Own: true})
+	return knownName && (sameAddress || s.before.Error != "")
 }
