@@ -83,7 +83,7 @@ func Compile(old *View, s *snapshot.Snapshot, generation uint64, o Options) (*Vi
 		return nil, fmt.Errorf("compile: got %d IPv4 and %d IPv6 service addresses, but at most %d of each are allowed", ipv4, ipv6, MaxServiceAddresses)
 	}
 	v := &View{
-		snapshot: s, generation: generation, epoch: o.Epoch,
+		snapshot: s, generation: generation, epoch: o.Epoch, updates: new(viewUpdates),
 		service: rrset.PackAddresses(o.ServiceAddresses), programs: o.Programs, monitor: o.Monitor, secrets: o.Secrets,
 		functions: o.Functions, isolateTLS: o.IsolateTLSHosts, managed: cmp.Or(o.Managed, new(Managed)), external: o.External,
 	}

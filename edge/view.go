@@ -35,7 +35,8 @@ type View struct {
 	functions  *function.Engine
 	index      index
 	external   ExternalTargets
-	aliasZones []*Zone // the zones that have aliases
+	aliasZones []*Zone      // the zones that have aliases
+	updates    *viewUpdates // nil in a result of WithUpdates
 
 	isolateTLS  bool
 	tlsFailures *[]TLSFailure
@@ -150,6 +151,7 @@ type Zone struct {
 	traffic atomic.Value
 	owners  *fair.Owners
 	owner   fair.Memo
+	updates atomic.Pointer[zoneUpdates]
 }
 
 // Owner returns who the zone's use of shared resources is charged to. The result can change while

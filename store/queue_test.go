@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -114,10 +115,12 @@ func TestOneOfConcurrentUpdatesIsAppended(t *testing.T) {
 				var appended atomic.Int32
 				for i := range 4 {
 					wg.Go(func() {
-						err := tables.Queue.Append(t.Context(), &change.Change{
+						c := &change.Change{
 							ID: fmt.Sprint(round, "-", i), CreatedAt: time.Now(), Request: change.Request{Zones: []change.ZoneRef{z}},
 							Progress: change.Progress{State: change.Queued, UpdatedAt: time.Now()}, Content: new(change.Content),
-						}, newest.ID)
+						}
+						in := authority.Intake{Zone: z.ID, After: newest.ID, Changes: []*change.Change{c}}
+						_, err := tables.DNS.Accept(t.Context(), z.Name, in, func(*zonedns.Row, time.Time) (bool, error) { return false, nil })
 						if err == nil {
 							appended.Add(1)
 						} else if !errors.Is(err, control.ErrConflict) {

@@ -69,35 +69,40 @@ func (s zoneDNS) Checksum(ctx context.Context) (sum, sequence uint64, err error)
 
 func (s zoneDNS) Update(ctx context.Context, name zone.Name, f func(*zonedns.Row, time.Time) (bool, error), a ...control.AuditEntry) (r zonedns.Row, err error) {
 	err = s.db.write(ctx, func(q querier) error {
-		// This locks the row, even if it is new.
-		_, err := q.exec(ctx, `INSERT INTO edge.zone_dns (name, workspace, checksum, progress) VALUES ($1, '', 0, '{}')
-			ON CONFLICT (name) DO UPDATE SET name = excluded.name`, name.String())
-		if err != nil {
-			return err
-		}
-		stored, err := q.zoneDNS(ctx, `WHERE d.name = $1`, name.String())
-		if err != nil {
-			return err
-		}
-		r = append(stored, zonedns.Row{State: zonedns.State{Name: name}})[0]
-		now, err := q.now(ctx)
-		if err != nil {
-			return err
-		}
-		publish, err := f(&r, now)
-		if err == nil && publish {
-			if r.Sequence, err = putDNS(ctx, q, managed.KindZoneDNS, name.String(), &r.State, now); r.Progress.Sequence == 0 {
-				r.Progress.Sequence = r.Sequence
-			}
-		}
-		if err != nil {
-			return err
-		}
-		_, err = q.exec(ctx, `UPDATE edge.zone_dns SET workspace = $2, checksum = $3, due = $4, progress = $5 WHERE name = $1`,
-			name.String(), r.Workspace, int64(r.Checksum()), timeArg(r.Due), jsonColumn{&r.Progress})
+		r, err = q.updateZoneDNS(ctx, name, f)
 		return err
 	}, a...)
 	return r, during("save the DNS state of "+name.String(), err)
+}
+
+func (q querier) updateZoneDNS(ctx context.Context, name zone.Name, f func(*zonedns.Row, time.Time) (bool, error)) (r zonedns.Row, err error) {
+	// This locks the row, even if it is new.
+	_, err = q.exec(ctx, `INSERT INTO edge.zone_dns (name, workspace, checksum, progress) VALUES ($1, '', 0, '{}')
+			ON CONFLICT (name) DO UPDATE SET name = excluded.name`, name.String())
+	if err != nil {
+		return r, err
+	}
+	stored, err := q.zoneDNS(ctx, `WHERE d.name = $1`, name.String())
+	if err != nil {
+		return r, err
+	}
+	r = append(stored, zonedns.Row{State: zonedns.State{Name: name}})[0]
+	now, err := q.now(ctx)
+	if err != nil {
+		return r, err
+	}
+	publish, err := f(&r, now)
+	if err == nil && publish {
+		if r.Sequence, err = putDNS(ctx, q, managed.KindZoneDNS, name.String(), &r.State, now); r.Progress.Sequence == 0 {
+			r.Progress.Sequence = r.Sequence
+		}
+	}
+	if err != nil {
+		return r, err
+	}
+	_, err = q.exec(ctx, `UPDATE edge.zone_dns SET workspace = $2, checksum = $3, due = $4, progress = $5 WHERE name = $1`,
+		name.String(), r.Workspace, int64(r.Checksum()), timeArg(r.Due), jsonColumn{&r.Progress})
+	return r, err
 }
 
 func putDNS[T zonedns.State | zonedns.Fleet](ctx context.Context, q querier, kind, name string, v *T, now time.Time) (uint64, error) {

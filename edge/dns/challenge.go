@@ -20,14 +20,14 @@ const (
 func isChallengeName(name []byte) bool { return bytes.HasPrefix(name, []byte(challengeLabel)) }
 
 // indexChallenges returns the value of derived.challenges.
-func indexChallenges(s *zonedns.State) map[string][]string {
-	index, apex := map[string][]string{}, zonedns.Apex(s.Name)
+func indexChallenges(s *zonedns.State) map[string][]zonedns.Challenge {
+	index, apex := map[string][]zonedns.Challenge{}, zonedns.Apex(s.Name)
 	for _, c := range s.Challenges {
 		name := zonedns.Apex(c.Name)
 		if c.Name == s.Name || !c.Name.Under(s.Name) || !strings.HasPrefix(name, challengeLabel) {
 			continue
 		}
-		index[name] = append(index[name], c.Value)
+		index[name] = append(index[name], c)
 		for ; len(name) > len(apex); name = name[1+name[0]:] {
 			if _, ok := index[name]; !ok {
 				index[name] = nil
@@ -61,19 +61,26 @@ func (r *responder) answerChallenge(v *edge.View, z *edge.Zone, match rrset.Matc
 	if match.Kind == rrset.Exact {
 		saved, _ = z.Records.Set(match.Node, mdns.TypeTXT)
 	}
-	r.addAnswer(z, withChallenges(saved, append(managed, values...)))
+	var issued []zonedns.Challenge
+	for _, value := range managed {
+		issued = append(issued, zonedns.Challenge{Value: value})
+	}
+	r.addAnswer(z, withChallenges(saved, append(issued, values...)))
 	return true
 }
 
 // withChallenges adds values to a copy of a TXT set, which may be empty or hold the records of other
 // ACME clients. An RRset has a single TTL (RFC 2181 §5.2).
-func withChallenges(saved rrset.Set, values []string) rrset.Set {
+func withChallenges(saved rrset.Set, values []zonedns.Challenge) rrset.Set {
 	set, ttl := rrset.Set{Data: slices.Clone(saved.Data), Count: saved.Count}, uint32(challengeTTL)
+	if newest := values[len(values)-1]; newest.TTL != nil {
+		ttl = *newest.TTL
+	}
 	if saved.Count > 0 {
 		ttl = saved.TTL()
 	}
-	for _, value := range values {
-		set = appendDistinct(set, mdns.TypeTXT, ttl, rrset.AppendStrings(nil, value))
+	for _, c := range values {
+		set = appendDistinct(set, mdns.TypeTXT, ttl, rrset.AppendStrings(nil, c.Value))
 	}
 	return set
 }

@@ -40,7 +40,7 @@ func (c *Config) contents(s *zonedns.Served) (iter.Seq[[]byte], error) {
 	}
 	return func(yield func([]byte) bool) {
 		w := zoneWriter{
-			view: v, zone: z, state: s, keys: derive(s).keys, signatures: c.signer.transferred,
+			view: v.WithUpdates(c.State), zone: z.WithUpdates(s), state: s, keys: derive(s).keys, signatures: c.signer.transferred,
 			proxied: rrset.PackAddresses(s.Head.Addresses), yield: yield,
 		}
 		w.write()

@@ -124,7 +124,7 @@ func (r *responder) lookUp(c *Config, from netip.Addr, via transport) {
 	case q.qtype == mdns.TypeNXNAME: // RFC 9824 §3.5
 		r.message.rcode = mdns.RcodeFormatError
 	default:
-		r.resolve(view)
+		r.resolve(view.Updated())
 		if c.Traffic != nil {
 			r.record(c.Traffic, view, from)
 		}

@@ -8,7 +8,7 @@ import (
 // derived is what answers and transfers need from a zone's state, in wire format. It is immutable.
 type derived struct {
 	// challenges holds the TXT values by name. The ancestors of those names have empty entries.
-	challenges map[string][]string
+	challenges map[string][]zonedns.Challenge
 	// keys is nil if the zone is unsigned.
 	keys *zoneKeys
 }
@@ -26,7 +26,7 @@ func derive(s *zonedns.Served) *derived {
 }
 
 // challengesOf returns the challenges in s, which may be nil, if they belong to z.
-func challengesOf(z *edge.Zone, s *zonedns.Served) map[string][]string {
+func challengesOf(z *edge.Zone, s *zonedns.Served) map[string][]zonedns.Challenge {
 	if s == nil || len(s.Challenges) == 0 || s.Zone != z.Config.ID {
 		return nil
 	}

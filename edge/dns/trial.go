@@ -82,7 +82,7 @@ func (r *responder) resolveShadow(before, after *edge.View) (differs bool) {
 	}
 	s.query, s.states, s.serials = r.query, r.states, after
 	s.message.begin(&s.query, s.message.buf, r.message.limit)
-	s.resolve(before)
+	s.resolve(before.WithUpdates(r.states)) // what an update changes is no effect of the rollout
 	s.signing.reset()
 	s.zone, s.last, s.name, s.serials = nil, nil, nil, nil // do not keep old zones alive
 	return s.message.rcode != r.message.rcode || !bytes.Equal(s.message.buf, r.message.buf)

@@ -122,7 +122,7 @@ func (s *Server) startUpdate(r *responder, from netip.Addr) (wait func(context.C
 			r.reject(result.rcode, zonedns.UpdateRepeated, "")
 		}
 	}
-	update := zonedns.Update{Zone: r.served.Name, Key: t.key.Name, Created: t.key.Created, Message: t.content, From: from}
+	update := zonedns.Update{Zone: r.served.Name, Key: t.key.Name, Created: t.key.Created, Message: t.content, From: from, MAC: []byte(result.mac)}
 	return func(ctx context.Context, r *responder) {
 		defer close(result.done)
 		defer u.inFlight.release(result.tenant)

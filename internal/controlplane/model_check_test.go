@@ -70,6 +70,10 @@ func (s *simulation) requestOf(c *change.Change) *request {
 			r.from[zones[i]], r.undoes = content.From, content.Undoes
 		}
 	default:
+		if c.Logged && !s.intent.byKey {
+			r = s.requeuedRequest(c)
+			break
+		}
 		// A step makes one such change, however often it is sent.
 		if r.writes == nil && r.target == nil {
 			s.failf("no request explains the %s change %s", c.Kind, c.ID)
@@ -101,6 +105,7 @@ func (s *simulation) check() (unfinished int) {
 	for _, c := range changes {
 		s.checkState(c, s.find(c.ID))
 	}
+	s.checkAnswers(changes)
 	s.checkStatus()
 	return unfinished
 }
@@ -141,6 +146,7 @@ func (s *simulation) followPublications(changes []publish.ChangeView) {
 		}
 		s.logf("  %s is published in v%d", p.id, p.version)
 		s.publish(p.request, p.version)
+		s.release(p.request)
 		if !p.alters { // another change of its batch has cancelled it out
 			p.edits = nil
 		}
@@ -210,6 +216,9 @@ func (s *simulation) finish() {
 		s.toggleTrials(choice{})
 	}
 	s.drain()
+	for i, p := range s.promises {
+		s.failf("the update of %s to %q was never published", i, p.value)
+	}
 	for n, i := range modelItems {
 		s.begin()
 		if s.drafted[i] {

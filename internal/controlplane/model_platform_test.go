@@ -14,11 +14,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -35,7 +37,7 @@ type tenant struct {
 	ref      change.ZoneRef
 	person   control.Principal
 	pipeline control.Principal
-	key      change.Author
+	key      zonedns.AccessKey
 }
 
 // A simulation is a fleet, and the reference that it is compared with.
@@ -59,6 +61,10 @@ type simulation struct {
 	pending        map[item]modelEdit // the saved edits before the present step
 	drafted        map[item]bool      // the items that had a draft before it
 	log            []string
+
+	promises map[item]promise
+	held     map[string]heldState // by zone
+	reported uint64               // the sequence number in the nodes' last report
 }
 
 // modelRefresh is how often the control plane looks at the database unasked. Each step is followed by
@@ -68,7 +74,7 @@ const modelRefresh = 2500 * time.Millisecond
 func simulationOf(t *testing.T, w *world) *simulation {
 	s := &simulation{
 		fleet: newFleet(t, w, 1), dice: &dice{rand: rand.New(rand.NewPCG(0, 0))}, stop: func() {},
-		tenants: map[string]tenant{}, updated: map[item][]string{},
+		tenants: map[string]tenant{}, updated: map[item][]string{}, promises: map[item]promise{}, held: map[string]heldState{},
 	}
 	s.calm.Store(true)
 	s.recipient = got(age.GenerateX25519Identity())(t).Recipient().String()
@@ -96,7 +102,7 @@ func (s *simulation) addTenant(name string, person control.Principal) {
 	key := got(s.plane.Authority().TSIG.Add(ctx, admin, name, authority.KeyRequest{Name: "router", Allow: []string{"update"}}))(s.t).Key
 	s.tenants[name] = tenant{
 		ref: change.ZoneRef{ID: row.ID, Name: row.Name, Workspace: row.Workspace}, person: person, pipeline: pipeline,
-		key: change.KeyAuthor(row.ID, &key, ""),
+		key: key,
 	}
 }
 
@@ -189,7 +195,9 @@ func (s *simulation) acknowledge() {
 	act, _, err := seal.VerifyActivation(s.served.Activation, trust(s.t, s.key))
 	s.ok(err)
 	for _, node := range []control.Principal{s.outside, s.members[0]} {
-		err := s.svc.Ack(ctx, node, s.ackOf(act, s.served.Activation))
+		ack := s.ackOf(act, s.served.Activation)
+		ack.Build = &nodeproto.Build{Version: "test", Features: []string{feature.ZoneDNS, feature.UpdateLog}}
+		err := s.svc.Ack(ctx, node, ack)
 		if !errors.Is(err, control.ErrNodeAhead) { // as it is after a restore
 			s.ok(err)
 		}

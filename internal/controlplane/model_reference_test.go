@@ -64,6 +64,8 @@ type request struct {
 	byKey bool
 	// clears is set if a key deletes a set that is saved. That counts even if the set is not live.
 	clears bool
+	// recovers is set for the publication that ends a recovery.
+	recovers bool
 
 	writes  content // has an empty value for a deletion
 	saves   bool    // the writes are a change set's, as opposed to an apply's
@@ -121,18 +123,25 @@ func (m *reference) result(r *request) content {
 		reverts = m.versions[r.from[r.zones[0]]].differences(m.versions[r.undoes], r.zones)
 	}
 	for i, e := range reverts {
+		if r.undoes != 0 && m.keeps(i, r.from[i.zone]) {
+			continue
+		}
 		value, _ := e.undone(i, m.live[i])
 		next.set(i, value)
 	}
 	for _, i := range modelItems {
 		target, rolledBack := r.from[i.zone]
-		written := m.dynamic[i]
-		kept := written.version > target && written.value == m.live[i]
-		if rolledBack && r.undoes == 0 && !kept {
+		if rolledBack && r.undoes == 0 && !m.keeps(i, target) {
 			next.set(i, m.versions[target][i])
 		}
 	}
 	return next
+}
+
+// keeps reports whether a rollback to a version leaves an item as an update wrote it.
+func (m *reference) keeps(i item, target uint64) bool {
+	written := m.dynamic[i]
+	return written.version > target && written.value == m.live[i]
 }
 
 // publish makes r live in a version.

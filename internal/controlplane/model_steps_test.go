@@ -106,17 +106,6 @@ func (s *simulation) update(m choice) {
 	s.sendUpdate(i, value)
 }
 
-func (s *simulation) sendUpdate(i item, value string) {
-	ctx, t, updates := s.t.Context(), s.tenants[i.zone], s.plane.Publish().Updates
-	s.intent = request{writes: content{i: value}, saves: true, byKey: true}
-	s.intent.clears = value == "" && s.savedContent()[i] != ""
-	outlook, err := updates.Outlook(ctx, t.ref)
-	s.must("the outlook", err)
-	c, err := updates.Append(ctx, outlook, t.key, got(change.ParseOps(t.ref.Name, operation(i, value)))(s.t))
-	s.must("the update", err)
-	updates.Follow(ctx, c)
-}
-
 func (s *simulation) draft(m choice) {
 	i, value := chooseItem(m.a), s.newValue()
 	s.logf("a person saves %s as %q", i, value)
@@ -219,6 +208,9 @@ func (s *simulation) undo(m choice) {
 	if !target.published {
 		s.must("withdrawing "+target.id, err)
 		target.barred = "it was cancelled"
+		if res.Action != undo.Nothing {
+			maps.DeleteFunc(s.promises, func(_ item, p promise) bool { return p.id == target.id })
+		}
 		return
 	}
 	_, pruned := errors.AsType[*control.TargetError](err)
@@ -353,17 +345,25 @@ func (s *simulation) restore(m choice) {
 		s.stop = run(s.t, s.svc)
 	}
 	s.begin()
+	defer func() {
+		// The nodes return what the database has lost only now, which is the worst time.
+		s.pause()
+		s.followStates()
+		s.pause()
+		s.followStates()
+	}()
 	if adopt {
 		writes := content{}
 		for i, e := range s.live.differences(served, modelZones) {
 			writes[i] = e.after
 		}
 		generation := got(s.store.Platform(ctx))(s.t).Generation
-		s.add(&request{id: fmt.Sprint("v", res.Version), zones: modelZones, writes: writes, version: res.Version, generation: generation})
+		s.add(&request{id: fmt.Sprint("v", res.Version), zones: modelZones, writes: writes, version: res.Version, generation: generation, recovers: true})
 		return
 	}
 	var r publish.Submission
 	r.AcceptDisruption, r.Rollout = true, &control.RolloutRequest{Mode: control.RolloutDirect, Override: "recovery"}
 	_, err = s.sendApply(r)
 	s.must("the apply after a recovery", err)
+	s.requests[len(s.requests)-1].recovers = true
 }

@@ -16,6 +16,7 @@ import (
 //   - model_steps_test.go has the steps, and model_platform_test.go the platform that they act on.
 //   - model_reference_test.go says what each publication must do.
 //   - model_check_test.go compares the two.
+//   - model_updates_test.go checks that nodes serve each acknowledged dynamic update.
 
 var (
 	modelHistories = flag.Int("model.histories", 16, "the number of histories in TestNoRaceHistories")
@@ -109,12 +110,16 @@ func checkHistory(t *testing.T, history []choice) {
 	t.Errorf("%s\n\t%s\nreplay it with -model.replay '%s'", found, strings.Join(log, "\n\t"), strings.Trim(fmt.Sprint(history), "[]"))
 }
 
-// knownHistories have each shown a fault, and are too rare to leave to chance.
+// knownHistories have each shown a fault or a race, and are too rare to leave to chance.
 var knownHistories = map[string]string{
 	"a new value after a rollback":         "set:1:6:2 rollback:3:9:4",
 	"a waiting change in a backup":         "set:11:2:0 set:9:2:2 backup:11:8:4 restore:1:11:4 set:6:1:6",
 	"a hotfix passes a waiting change":     "freeze:11:6:3 apply:4:11:7 set:10:11:5 apply:9:10:0",
 	"an undo during a freeze":              "update:5:5:6 freeze:4:9:2 undo:0:0:0",
+	"the trial of an update is reverted":   "trials:0:0:0 update:0:0:0 decide:3:0:0 decide:3:0:0",
+	"an update's overtaker is reverted":    "trials:0:0:0 freeze:0:0:0 update:0:0:0 apply:0:1:0 decide:3:0:0 decide:3:0:0",
+	"a restore loses a waiting update":     "freeze:0:0:0 update:0:0:0 backup:0:0:0 update:0:0:0 restore:1:0:0",
+	"a backup has an outdated update":      "freeze:0:0:0 update:0:0:0 backup:0:0:0 freeze:0:0:0 update:0:0:0 update:1:0:0 restore:0:0:0",
 	"an undone change returns":             "crash:3:3:9 update:3:11:6 undo:7:8:4 rollback:6:3:2",
 	"a rollback past an update":            "update:1:4:11 apply:2:4:7 rollback:3:1:9",
 	"an update repeats what was undone":    "update:1:0:0 undo:0:0:0 decide:0:0:0 update:1:2:0",

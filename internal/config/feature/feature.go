@@ -36,6 +36,9 @@ const OriginGrants = "origin_grants"
 // ZoneDNS is the feature of nodes that sign and transfer zones, and accept updates. No snapshot needs it.
 const ZoneDNS = "zone_dns"
 
+// UpdateLog is the feature of nodes that serve dynamic updates before they are published.
+const UpdateLog = "update_log"
+
 // All returns the features that this build supports.
 func All() []Feature {
 	return append([]Feature{
@@ -125,7 +128,7 @@ func hasManagedHosts(z *zone.Zone) bool {
 
 // Names returns the names of all features that this build supports.
 func Names() []string {
-	names := []string{OriginGrants, ZoneDNS}
+	names := []string{OriginGrants, ZoneDNS, UpdateLog}
 	for _, f := range All() {
 		names = append(names, f.Name)
 	}

@@ -57,7 +57,8 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}
 	var updates *Updates
 	if c.Queue != nil {
-		updates = &Updates{states: states, queue: c.Queue, audit: a.Audit, log: c.Log, turns: map[zone.ID]chan struct{}{}}
+		updates = &Updates{states: states, queue: c.Queue, audit: a.Audit, log: c.Log, waiting: map[zone.Name][]*update{}}
+		keeper.updates = updates
 	}
 	return &Services{
 		States: states, Keeper: keeper, Updates: updates, Challenges: &Challenges{states},

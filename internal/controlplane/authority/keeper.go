@@ -23,6 +23,7 @@ type Keeper struct {
 	wake    chan struct{}
 	managed atomic.Uint64 // the newest sequence number of managed state
 	health  health
+	updates *Updates // may be nil
 
 	mu       sync.RWMutex // only follow writes these fields
 	rows     map[zone.Name]*zonedns.State
@@ -100,6 +101,7 @@ func (k *Keeper) follow(ctx context.Context) error {
 			k.stale[name] = true
 		}
 	}
+	err = errors.Join(err, k.settleUpdates(ctx))
 	for name := range k.stale {
 		if failure := k.moveHead(ctx, name); failure == nil || errors.Is(failure, model.ErrNotFound) {
 			delete(k.stale, name)

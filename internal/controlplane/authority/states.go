@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -67,6 +68,25 @@ func (s *States) Change(ctx context.Context, z model.ZoneRow, f func(r *zonedns.
 }
 
 func (s *States) change(ctx context.Context, z model.ZoneRow, limit int, f func(*zonedns.Row, time.Time) error, a ...model.AuditEntry) (zonedns.Row, error) {
+	return s.changeWith(ctx, z, f, func(f edit) (zonedns.Row, error) { return s.update(ctx, z.Name, limit, f, a...) })
+}
+
+// accept is like Change, and stores in with the state.
+func (s *States) accept(ctx context.Context, z change.ZoneRef, in Intake, f edit) (zonedns.Row, error) {
+	return s.changeWith(ctx, rowOf(z), f, func(f edit) (zonedns.Row, error) {
+		return s.store.Accept(ctx, z.Name, in, revision(z.Name, zonedns.UserSize, f))
+	})
+}
+
+func rowOf(z change.ZoneRef) model.ZoneRow {
+	return model.ZoneRow{ID: z.ID, Name: z.Name, Workspace: z.Workspace}
+}
+
+// An edit changes a locked row at the database's time.
+type edit = func(*zonedns.Row, time.Time) error
+
+// changeWith has write store f, and with it the current head and owner of the zone.
+func (s *States) changeWith(ctx context.Context, z model.ZoneRow, f edit, write func(edit) (zonedns.Row, error)) (zonedns.Row, error) {
 	l, err := s.state.Refresh(ctx)
 	if err != nil {
 		return zonedns.Row{}, err
@@ -83,7 +103,7 @@ func (s *States) change(ctx context.Context, z model.ZoneRow, limit int, f func(
 	if err != nil {
 		return zonedns.Row{}, err
 	}
-	r, err := s.update(ctx, z.Name, limit, func(r *zonedns.Row, now time.Time) error {
+	r, err := write(func(r *zonedns.Row, now time.Time) error {
 		if served.Zone != nil {
 			r.Follow(served, now)
 		}
@@ -96,7 +116,7 @@ func (s *States) change(ctx context.Context, z model.ZoneRow, limit int, f func(
 		}
 		r.Maintain(addresses, now)
 		return nil
-	}, a...)
+	})
 	if errors.Is(err, zonedns.ErrTooLarge) {
 		err = model.Malformed(z.Name.String(), "", "ceiling_exceeded", "%v", zonedns.ErrTooLarge)
 	}
@@ -125,9 +145,15 @@ func encodedSize(value map[string]string) (n int) {
 	return n
 }
 
-// update is the only writer of states. A state may not grow beyond limit.
+// update stores a revision of a state.
 func (s *States) update(ctx context.Context, name zone.Name, limit int, f func(*zonedns.Row, time.Time) error, a ...model.AuditEntry) (zonedns.Row, error) {
-	return s.store.Update(ctx, name, func(r *zonedns.Row, now time.Time) (bool, error) {
+	return s.store.Update(ctx, name, revision(name, limit, f), a...)
+}
+
+// revision wraps every write of a state. It raises the serial if f changes the state, which may not
+// grow beyond limit.
+func revision(name zone.Name, limit int, f edit) func(*zonedns.Row, time.Time) (bool, error) {
+	return func(r *zonedns.Row, now time.Time) (bool, error) {
 		before, err := zonedns.Encode(&r.State)
 		if err != nil {
 			return false, err
@@ -158,7 +184,7 @@ func (s *States) update(ctx context.Context, name zone.Name, limit int, f func(*
 			r.Due = next
 		}
 		return changed, err
-	}, a...)
+	}
 }
 
 // Recipient returns the key to encrypt a secret for. It fails unless every active node could use

@@ -2,11 +2,11 @@ package authority
 
 import (
 	"context"
+	"crypto/sha512"
+	"encoding/hex"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,14 +18,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // maxKeyUpdates limits the updates that one control plane evaluates for one key in a minute.
 const maxKeyUpdates = 1200
 
-// queuedWait is how long the response waits for a change that is behind or in a rollout. Clients that
+// maxUpdateBatch limits the updates that share a transaction.
+const maxUpdateBatch = 100
+
+// queuedWait is how long the response waits for the change of an update that is not logged. Clients that
 // use the defaults of the Go DNS library, such as external-dns, give up after 2 s.
 const queuedWait = 1500 * time.Millisecond
 
@@ -43,223 +45,211 @@ type Updates struct {
 	audit  *access.AuditLog
 	log    *slog.Logger
 
-	mu    sync.Mutex
-	turns map[zone.ID]chan struct{} // a lock for each zone, which spares this process conflicts with itself
-	usage map[string]int            // by key, in the minute from since
-	since time.Time
+	mu sync.Mutex
+	// waiting holds the updates for the next batch. A zone has an entry while a goroutine works on it.
+	waiting map[zone.Name][]*update
+	usage   map[keyID]int // in the minute from since
+	since   time.Time
 }
 
-// admit counts an update by a key. Within the limit, it returns the zone's lock.
-func (s *Updates) admit(id zone.ID, by change.Author) (turn chan struct{}, err error) {
+type keyID struct {
+	zone    zone.Name
+	created zonedns.Stamp
+}
+
+// update is one attempt to run a dynamic update.
+type update struct {
+	in        zonedns.Update
+	mac       string // empty if the node is too old to send it
+	overLimit error
+	abandoned func() error // of the request's context
+	// again means that the change of an earlier attempt failed a prerequisite at its turn.
+	again bool
+
+	// The batch sets the remaining fields, and then closes decided.
+	decided chan struct{}
+	zone    change.ZoneRef
+	by      change.Author
+	outcome
+}
+
+type outcome struct {
+	res zonedns.UpdateResult
+	err error
+	// evaluated is false for a copy, and for an update whose key does not work.
+	evaluated bool
+	effect    *dnsupdate.Effect
+	change    *change.Change
+	// waitsFor is the ID of the update's change, if nodes serve it only once that is published.
+	waitsFor string
+}
+
+// admit counts an update by a key, and refuses it if the key is over its limit.
+func (s *Updates) admit(key keyID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.since) >= time.Minute {
-		s.usage, s.since = map[string]int{}, time.Now()
-		maps.DeleteFunc(s.turns, func(_ zone.ID, turn chan struct{}) bool { return len(turn) == 0 })
+		s.usage, s.since = map[keyID]int{}, time.Now()
 	}
-	switch s.usage[by.TokenID]++; {
-	case s.usage[by.TokenID] > maxKeyUpdates+1:
-		return nil, errFlood
-	case s.usage[by.TokenID] > maxKeyUpdates:
-		return nil, change.Because("change_rate", "a key can send at most %d updates a minute; wait, or send several records in one update", maxKeyUpdates)
-	case s.turns[id] == nil:
-		s.turns[id] = make(chan struct{}, 1)
-	}
-	return s.turns[id], nil
-}
-
-// Run evaluates an update, and waits up to zonedns.UpdateWait for its change. The caller must be a
-// node. An error means that the update may or may not take effect.
-func (s *Updates) Run(ctx context.Context, p model.Principal, in zonedns.Update) (res zonedns.UpdateResult, err error) {
-	if err := model.RequireNode(p); err != nil {
-		return res, err
-	}
-	u := &update{Updates: s, in: in, began: time.Now()}
-	res, err = u.run(ctx)
-	if code, ok := errors.AsType[dnsupdate.Error](err); ok {
-		return zonedns.UpdateResult{Rcode: int(code)}, nil
-	}
-	why, refused := errors.AsType[*change.Reason](err)
-	if full, ok := errors.AsType[*change.LimitError](err); ok {
-		why, refused = change.Because(full.Code, "%s", full.Message), true
-	}
-	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
-		why, refused = change.Because(change.CodeProblems, "%s", invalid.Problems[0].Message), true
-	}
-	if !refused {
-		return res, err
-	}
-	if err := s.queue.Refuse(ctx, u.zone, u.by, why); err != nil {
-		s.log.Warn("could not record a refused update", "zone", in.Zone, "key", in.Key, "reason", why.Message, "error", err)
-	}
-	return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil
-}
-
-// update is one dynamic update.
-type update struct {
-	*Updates
-	in      zonedns.Update
-	began   time.Time
-	zone    change.ZoneRef
-	by      change.Author
-	message *dnsupdate.Message
-}
-
-func (u *update) row() model.ZoneRow {
-	return model.ZoneRow{ID: u.zone.ID, Name: u.zone.Name, Workspace: u.zone.Workspace}
-}
-
-// key returns the update's key if it still works.
-func (u *update) key(r *zonedns.Row) (*zonedns.AccessKey, error) {
-	k := r.KeyCreated(u.in.Key, u.in.Created)
-	if k == nil || k.Expired(u.states.clock.DatabaseNow()) {
-		return nil, errKey
-	}
-	return k, nil
-}
-
-// authorize sets the update's zone and author.
-func (u *update) authorize(ctx context.Context) error {
-	r, err := u.states.store.Get(ctx, u.in.Zone)
-	if err != nil && !errors.Is(err, model.ErrNotFound) {
-		return err
-	}
-	k, err := u.key(&r)
-	if err != nil {
-		return err
-	}
-	owners, err := u.states.directory.ZoneOwners(ctx, []zone.ID{r.Zone})
-	if err != nil {
-		return err
-	}
-	if owners[r.Zone] != r.Workspace {
-		return errKey
-	}
-	from, _ := u.in.From.MarshalText() // it cannot fail
-	u.zone, u.by = change.ZoneRef{ID: r.Zone, Name: r.Name, Workspace: r.Workspace}, change.KeyAuthor(r.Zone, k, string(from))
-	if !k.Update {
-		return change.Because(change.CodeGrant, "the key does not allow updates")
+	s.usage[key]++
+	switch {
+	case s.usage[key] > maxKeyUpdates+1:
+		return errFlood
+	case s.usage[key] > maxKeyUpdates:
+		return change.Because("change_rate", "a key can send at most %d updates a minute; wait, or send several records in one update", maxKeyUpdates)
 	}
 	return nil
 }
 
-func (u *update) run(ctx context.Context) (res zonedns.UpdateResult, err error) {
-	if err := u.authorize(ctx); err != nil {
+// Run evaluates an update and stores its effect. The caller must be a node. An error means that the
+// update may or may not take effect.
+func (s *Updates) Run(ctx context.Context, p model.Principal, in zonedns.Update) (res zonedns.UpdateResult, err error) {
+	if err := model.RequireNode(p); err != nil {
 		return res, err
 	}
-	turn, err := u.admit(u.zone.ID, u.by)
-	if err != nil {
-		return res, err
+	if len(in.MAC) > sha512.Size {
+		return res, model.Malformed("", "mac", "malformed", "a MAC has at most %d bytes, got %d", sha512.Size, len(in.MAC))
 	}
-	if u.message, err = dnsupdate.Parse(u.in.Message, u.zone.Name); err != nil {
-		return res, err
+	overLimit := s.admit(keyID{in.Zone, in.Created})
+	if errors.Is(overLimit, errFlood) {
+		return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil
 	}
-	for {
-		if res, err = u.attempt(ctx, turn); !errors.Is(err, model.ErrConflict) || time.Since(u.began) > zonedns.UpdateWait {
+	began := time.Now()
+	for again := false; ; again = true {
+		u := &update{in: in, mac: hex.EncodeToString(in.MAC), overLimit: overLimit, abandoned: ctx.Err, again: again, decided: make(chan struct{})}
+		s.enqueue(ctx, u)
+		select {
+		case <-u.decided:
+		case <-ctx.Done():
+			return res, ctx.Err()
+		}
+		if u.err != nil {
+			return s.reject(ctx, u)
+		}
+		if u.waitsFor == "" {
+			return u.res, nil
+		}
+		res, err = s.awaitChange(ctx, u, began)
+		if !errors.Is(err, model.ErrConflict) || time.Since(began) > zonedns.UpdateWait {
 			return res, err
 		}
 	}
 }
 
-// attempt returns ErrConflict if the update must be evaluated again.
-func (u *update) attempt(ctx context.Context, turn chan struct{}) (res zonedns.UpdateResult, err error) {
-	select {
-	case turn <- struct{}{}:
-	case <-ctx.Done():
-		return res, ctx.Err()
+// enqueue adds u to the next batch of its zone.
+func (s *Updates) enqueue(ctx context.Context, u *update) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	name := u.in.Zone
+	waiting, working := s.waiting[name]
+	s.waiting[name] = append(waiting, u)
+	if working {
+		return
 	}
-	res, effect, c, err := u.submit(ctx)
-	if <-turn; c == nil || err != nil {
-		return res, err
-	}
-	waiting, cancel := context.WithDeadline(ctx, u.began.Add(zonedns.UpdateWait))
-	defer cancel()
-	// Challenges do not wait for the records, unless those can be decided at once.
-	if c = u.queue.Follow(waiting, c); effect.ChangesChallenges() && (!c.State.Final() || c.State == change.Published) {
-		if res.Serial, err = u.changeChallenges(ctx, effect, nil); err != nil {
-			return res, err
+	go func() {
+		for batch := s.nextBatch(name); batch != nil; batch = s.nextBatch(name) {
+			// A batch outlives the request that started the goroutine.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), zonedns.UpdateTimeout)
+			s.accept(ctx, name, batch)
+			cancel()
 		}
+	}()
+}
+
+func (s *Updates) nextBatch(name zone.Name) []*update {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// An update whose node has given up must not take effect long after its client saw it fail.
+	waiting := slices.DeleteFunc(s.waiting[name], func(u *update) bool { return u.abandoned() != nil })
+	if len(waiting) == 0 {
+		delete(s.waiting, name)
+		return nil
 	}
-	waiting, cancel = context.WithDeadline(ctx, u.began.Add(queuedWait))
+	n := min(len(waiting), maxUpdateBatch)
+	s.waiting[name] = waiting[n:]
+	return waiting[:n]
+}
+
+// readZone returns the state and the outlook of a zone. It returns errKey unless the zone is published
+// and its keys are those of its workspace.
+func (s *Updates) readZone(ctx context.Context, name zone.Name) (zonedns.Row, *publish.Outlook, error) {
+	r, err := s.states.store.Get(ctx, name)
+	if errors.Is(err, model.ErrNotFound) {
+		err = errKey
+	}
+	if err != nil {
+		return r, nil, err
+	}
+	owners, err := s.states.directory.ZoneOwners(ctx, []zone.ID{r.Zone})
+	if err != nil {
+		return r, nil, err
+	}
+	o, err := s.queue.Outlook(ctx, change.ZoneRef{ID: r.Zone, Name: r.Name, Workspace: r.Workspace})
+	if err == nil && (o.Live == nil || owners[r.Zone] != r.Workspace) {
+		err = errKey
+	}
+	return r, o, err
+}
+
+// keyOf returns the key of an update, or nil if it no longer works.
+func (s *Updates) keyOf(u *update, r *zonedns.Row) *zonedns.AccessKey {
+	k := r.KeyCreated(u.in.Key, u.in.Created)
+	if k == nil || k.Expired(s.states.clock.DatabaseNow()) {
+		return nil
+	}
+	return k
+}
+
+// refusalOf returns the reason if err refuses an update, and otherwise nil.
+func refusalOf(err error) *change.Reason {
+	if full, ok := errors.AsType[*change.LimitError](err); ok {
+		return change.Because(full.Code, "%s", full.Message)
+	}
+	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
+		return change.Because(change.CodeProblems, "%s", invalid.Problems[0].Message)
+	}
+	why, _ := errors.AsType[*change.Reason](err)
+	return why
+}
+
+// reject returns the response to an update that failed, and records the reason for a refusal.
+func (s *Updates) reject(ctx context.Context, u *update) (zonedns.UpdateResult, error) {
+	if code, ok := errors.AsType[dnsupdate.Error](u.err); ok {
+		return zonedns.UpdateResult{Rcode: int(code)}, nil
+	}
+	why := refusalOf(u.err)
+	if why == nil || u.by.Key == nil {
+		return zonedns.UpdateResult{}, u.err
+	}
+	if err := s.queue.Refuse(ctx, u.zone, u.by, why); err != nil {
+		s.log.Warn("could not record a refused update", "zone", u.in.Zone, "key", u.in.Key, "reason", why.Message, "error", err)
+	}
+	return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil
+}
+
+// awaitChange waits for the change of an update that is not logged. It returns ErrConflict if the
+// update must be evaluated again.
+func (s *Updates) awaitChange(ctx context.Context, u *update, began time.Time) (zonedns.UpdateResult, error) {
+	driving, cancel := context.WithDeadline(ctx, began.Add(zonedns.UpdateWait))
 	defer cancel()
-	switch c = u.queue.Await(waiting, c); {
+	c := s.queue.Follow(driving, u.waitsFor)
+	waiting, cancel := context.WithDeadline(ctx, began.Add(queuedWait))
+	defer cancel()
+	c = s.queue.Await(waiting, c)
+	res := u.res
+	switch {
 	case !c.State.Final():
 		res.Queued = true
 	case c.State == change.Published:
 		// Move the head now, so that the client's next transfer has the update. Otherwise the Keeper does.
-		if r, err := u.states.Change(ctx, u.row(), func(*zonedns.Row, time.Time) error { return nil }); err == nil {
+		if r, err := s.states.Change(ctx, rowOf(u.zone), func(*zonedns.Row, time.Time) error { return nil }); err == nil {
 			res.Serial = r.Head.Serial
 		}
 		res.Epoch, res.Generation = c.Epoch, c.Generation
-	case c.Reason.Code == change.CodePrecondition:
+	case c.Reason.Code == change.CodePrecondition && u.evaluated:
 		return res, model.ErrConflict
 	default:
 		res.Rcode = dns.RcodeRefused
 	}
 	return res, nil
-}
-
-// submit evaluates the update, and queues its change. If it needs none, submit completes the update.
-func (u *update) submit(ctx context.Context) (res zonedns.UpdateResult, _ *dnsupdate.Effect, _ *change.Change, err error) {
-	o, err := u.queue.Outlook(ctx, u.zone)
-	if err != nil {
-		return res, nil, nil, err
-	}
-	if o.Live == nil {
-		return res, nil, nil, dnsupdate.Error(dns.RcodeNotAuth)
-	}
-	evaluate := func(r *zonedns.Row) (*dnsupdate.Effect, error) {
-		if _, err := u.key(r); err != nil {
-			return nil, err
-		}
-		return u.message.Evaluate(&dnsupdate.View{Live: o.Live, Next: o.Next, State: &r.State}, u.by.Key.Grant)
-	}
-	r, err := u.states.store.Get(ctx, u.zone.Name)
-	if err != nil {
-		return res, nil, nil, err
-	}
-	effect, err := evaluate(&r)
-	if err == nil {
-		err = effect.Apply(&r.State, time.Now()) // only to check the limit
-	}
-	switch {
-	case err != nil:
-	case len(effect.Ops) > 0:
-		c, err := u.queue.Append(ctx, o, u.by, effect.Ops)
-		return res, effect, c, err
-	case effect.ChangesChallenges():
-		res.Serial, err = u.changeChallenges(ctx, effect, evaluate)
-	default:
-		res = zonedns.UpdateResult{Epoch: o.Epoch, Generation: o.Generation, Serial: r.Head.Serial}
-	}
-	return res, nil, nil, err
-}
-
-// changeChallenges applies an effect to the zone's state, and returns the new serial. If evaluate is
-// not nil, it must give the same effect for the locked state.
-func (u *update) changeChallenges(ctx context.Context, e *dnsupdate.Effect, evaluate func(*zonedns.Row) (*dnsupdate.Effect, error)) (uint32, error) {
-	a := u.audit.Entry(u.by.Principal(), u.zone.Workspace, "zone.challenge", u.zone.Name.String())
-	a.Detail = model.AuditDetail(map[string]any{"added": describe(e.Added), "removed": describe(e.Removed)})
-	r, err := u.states.Change(ctx, u.row(), func(r *zonedns.Row, now time.Time) error {
-		if evaluate != nil {
-			again, err := evaluate(r)
-			if err != nil {
-				return err
-			}
-			if len(again.Ops) > 0 || !slices.Equal(again.Added, e.Added) || !slices.Equal(again.Removed, e.Removed) {
-				return model.ErrConflict
-			}
-		}
-		return e.Apply(&r.State, now)
-	}, a)
-	return r.Head.Serial, err
-}
-
-// describe lists challenges for the audit log.
-func describe(challenges []zonedns.Challenge) string {
-	var lines []string
-	for _, c := range challenges {
-		lines = append(lines, c.Name.String()+" TXT "+c.Value)
-	}
-	return safetext.Clip(strings.Join(lines, ", "), model.MaxMessage)
 }

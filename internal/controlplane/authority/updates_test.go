@@ -11,11 +11,8 @@ import (
 
 func TestUpdatesAreLimitedByKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Updates{turns: map[zone.ID]chan struct{}{}}
-		admit := func(key string) error {
-			_, err := s.admit("zone", change.Author{TokenID: key})
-			return err
-		}
+		s := new(Updates)
+		admit := func(name string) error { return s.admit(keyID{zone: zone.MustName(name + ".example")}) }
 		for i := range maxKeyUpdates {
 			if err := admit("busy"); err != nil {
 				t.Fatalf("update %d: %v", i, err)

@@ -45,14 +45,21 @@ func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
 	users := map[zone.ID]int{}
 	for _, c := range changes {
 		for _, z := range c.Zones {
-			users[z.ID]++
+			if !c.Logged {
+				users[z.ID]++
+			}
 		}
 	}
 	var suspects []*Change
 	for _, c := range changes {
 		i := slices.IndexFunc(c.Zones, func(z ZoneRef) bool { return e.Blamed[z.ID] != "" })
 		switch {
-		case i >= 0 && users[c.Zones[i].ID] == 1:
+		case c.Logged && !c.Interrupted:
+			// Nodes serve it with or without the rollout. It is tried apart, so that it cannot fail others.
+			retry(c, string(c.Rollout)+"/updates", "its rollout failed")
+			c.NotBefore = now.Add(nodeFailurePause << min(c.NodeFailures, maxNodeFailures))
+			c.NodeFailures++
+		case i >= 0 && !c.Logged && users[c.Zones[i].ID] == 1:
 			end(c, Because(CodeHarmful, "%s: %s", c.Zones[i].Name, e.Blamed[c.Zones[i].ID]))
 			for _, z := range c.Zones {
 				c.Reason.Effects = append(c.Reason.Effects, e.Findings[z.ID]...)

@@ -103,6 +103,13 @@ func (c *Change) VisibleTo(p model.Principal) bool {
 	return p.Operator || (c.Workspace == p.Workspace && !slices.ContainsFunc(c.Zones, outside))
 }
 
+// Log marks a new dynamic update as logged. Its prerequisites have been met, and are not checked again.
+func (c *Change) Log() {
+	c.Logged = true
+	content := &c.Content.Zones[0]
+	content.Ops = slices.DeleteFunc(slices.Clone(content.Ops), Op.IsCondition)
+}
+
 // UpdatedNames returns the names whose records c has changed, if it is a dynamic update.
 func (c *Change) UpdatedNames() (names []string) {
 	if c.Author.Key == nil {
@@ -136,6 +143,12 @@ type Request struct {
 	// Immediate marks a change whose author waits for the result and does not follow the queue. It
 	// fails instead of waiting for a rollout, and has a rollout of its own that is not retried.
 	Immediate bool `json:"immediate,omitzero"`
+
+	// Logged marks a dynamic update that nodes serve from its zone's log until it is published. Its
+	// client relies on it, so neither waiting nor a failed rollout ends it.
+	Logged bool `json:"logged,omitzero"`
+	// Delay says why a dynamic update is not logged.
+	Delay string `json:"delay,omitempty"`
 
 	// IfContentHash, if set, is the content hash that the whole version must have.
 	IfContentHash string `json:"content_hash,omitempty"`
@@ -280,6 +293,8 @@ type Retry struct {
 	// NodeFailures counts the rollouts that ended without a verdict on the change.
 	NodeFailures int    `json:"node_failures,omitzero"`
 	Checks       Checks `json:"checks,omitzero"`
+	// Superseded is set if a logged update was overtaken. It holds the later edits of the same sets.
+	Superseded []Edit `json:"superseded,omitempty"`
 }
 
 // Checks says how the last version that contained a change was checked.
@@ -361,31 +376,32 @@ func Because(code, format string, a ...any) *Reason {
 
 // Values of Reason.Code.
 const (
-	CodeProblems     = "problems"
-	CodePrecondition = "precondition_failed"
-	CodeDraft        = "draft_conflict"
-	CodeConflict     = "conflict"
-	CodePlanChanged  = "plan_changed"
-	CodeDisruptive   = "disruptive"
-	CodeConsent      = "consent_required"
-	CodeRolledBack   = "rolled_back"
-	CodeHarmful      = "harmful"
-	CodeNodes        = "nodes_failed"
-	CodeOperator     = "operator_required"
-	CodeCancelled    = "cancelled"
-	CodeExpired      = "expired"
-	CodeRevoked      = "revoked"
-	CodeRetrying     = "retrying"
-	CodeRolloutOpen  = "rollout_open"
-	CodeFrozen       = "publishing_frozen"
-	CodeFailing      = "workspace_failing"
-	CodeInternal     = "internal"
-	CodeTarget       = "target_required"
-	CodeNoChanges    = "no_changes"
-	CodeState        = "change_state"
-	CodeGrant        = "outside_grant"
-	CodeHistoryLost  = "history_lost"
-	CodePartlyUndone = "partly_undone"
+	CodeProblems      = "problems"
+	CodePrecondition  = "precondition_failed"
+	CodeDraft         = "draft_conflict"
+	CodeConflict      = "conflict"
+	CodePlanChanged   = "plan_changed"
+	CodeDisruptive    = "disruptive"
+	CodeConsent       = "consent_required"
+	CodeRolledBack    = "rolled_back"
+	CodeHarmful       = "harmful"
+	CodeNodes         = "nodes_failed"
+	CodeOperator      = "operator_required"
+	CodeCancelled     = "cancelled"
+	CodeExpired       = "expired"
+	CodeRevoked       = "revoked"
+	CodeRetrying      = "retrying"
+	CodeRolloutOpen   = "rollout_open"
+	CodeFrozen        = "publishing_frozen"
+	CodeFailing       = "workspace_failing"
+	CodeInternal      = "internal"
+	CodeTarget        = "target_required"
+	CodeNoChanges     = "no_changes"
+	CodeState         = "change_state"
+	CodeGrant         = "outside_grant"
+	CodeHistoryLost   = "history_lost"
+	CodeUpdateDelayed = "update_delayed"
+	CodePartlyUndone  = "partly_undone"
 )
 
 // LimitError reports that the queue accepts no more changes for now.

@@ -50,7 +50,7 @@ func (c *Change) Describe() (lines []string) {
 			}
 		}
 		for n := 0; len(z.Edits) == 0 && n < len(z.Ops); n++ {
-			if op := z.Ops[n]; !op.isCondition() {
+			if op := z.Ops[n]; !op.IsCondition() {
 				add("%s %s%s", op.Action, op.Item, op.Value.contents(": "))
 			}
 		}

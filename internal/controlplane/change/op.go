@@ -41,7 +41,20 @@ type Op struct {
 // Condition returns an operation that changes nothing, and fails unless the item's existence is as given.
 func Condition(i Item, exists bool) Op { return Op{Action: Remove, Item: i, IfExists: &exists} }
 
-func (op Op) isCondition() bool { return op.Action == Remove && !op.Value.Exists() }
+// IsCondition reports whether op only tests its item.
+func (op Op) IsCondition() bool { return op.Action == Remove && !op.Value.Exists() }
+
+// OpsFor returns the operations that give the edited items their new values.
+func OpsFor(edits []Edit) (ops []Op) {
+	for _, e := range edits {
+		op := Op{Action: Set, Item: e.Item, Value: e.After}
+		if !e.After.Exists() {
+			op.Action = Delete
+		}
+		ops = append(ops, op)
+	}
+	return ops
+}
 
 // OpText is an operation as a client writes it.
 type OpText struct {
@@ -204,7 +217,7 @@ func Resolve(ops []Op, z *Items) (edits []Edit, err error) {
 		if why := op.unmet(v); why != "" {
 			return nil, Because(CodePrecondition, "the precondition of operation %d failed: %s %s", n+1, op.Item, why)
 		}
-		if op.isCondition() {
+		if op.IsCondition() {
 			continue
 		}
 		if !seen {

@@ -33,6 +33,20 @@ func (c *Change) Overwrites(before, after *snapshot.Snapshot) (*Reason, error) {
 	return nil, nil
 }
 
+// NoteSuperseded records which sets of a logged update differ between before and after. The update
+// returns to the queue without them, or whole if after never goes live.
+func (c *Change) NoteSuperseded(before, after *snapshot.Snapshot) {
+	id := c.Zones[0].ID
+	was, is := ItemsOf(model.ZoneIn(before, id)), ItemsOf(after.Zone(id))
+	for _, e := range c.Content.Zones[0].NamedItems() {
+		e.Before, _ = was.Get(e.Item) // only objects can fail
+		e.After, _ = is.Get(e.Item)
+		if !e.Before.Equal(e.After) {
+			c.Superseded = append(c.Superseded, e)
+		}
+	}
+}
+
 // OvertakenIn returns the reason of a change that was overtaken in what.
 func OvertakenIn(what string) *Reason {
 	return Because(CodeConflict, "a later change of %s was published while this one was waiting; send it again if it is still wanted", what)
@@ -47,7 +61,7 @@ func (content ZoneContent) overwrites(old, next *zone.Zone) (*Item, error) {
 		writes, err = Resolve(content.Ops, is)
 		// An operation that fails now can succeed after other waiting changes, with any value.
 		if _, fails := errors.AsType[*Reason](err); fails {
-			writes, resolved = content.namedItems(), false
+			writes, resolved = content.NamedItems(), false
 		} else if err != nil {
 			return nil, err
 		}
@@ -69,9 +83,9 @@ func (content ZoneContent) overwrites(old, next *zone.Zone) (*Item, error) {
 	return nil, nil
 }
 
-// namedItems returns an edit without values for each item that the operations write.
-func (content ZoneContent) namedItems() (edits []Edit) {
-	for _, op := range slices.DeleteFunc(slices.Clone(content.Ops), Op.isCondition) {
+// NamedItems returns an edit without values for each item that the operations write.
+func (content ZoneContent) NamedItems() (edits []Edit) {
+	for _, op := range slices.DeleteFunc(slices.Clone(content.Ops), Op.IsCondition) {
 		edits = append(edits, Edit{Item: op.Item})
 	}
 	return edits

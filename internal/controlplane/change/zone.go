@@ -62,7 +62,13 @@ func (z *Zone) ApplyEdits(content *ZoneContent) error {
 }
 
 // RunOps runs operations on the live zone, and on the saved zone unless that would lose a draft.
-func (z *Zone) RunOps(content *ZoneContent) error {
+func (z *Zone) RunOps(content *ZoneContent) error { return z.runOps(content, false) }
+
+// RunAccepted is like RunOps for operations that can no longer be refused. A draft that is in their
+// way stays in the saved zone.
+func (z *Zone) RunAccepted(content *ZoneContent) error { return z.runOps(content, true) }
+
+func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 	live := z.liveItems()
 	edits, err := Resolve(content.Ops, live)
 	if err != nil {
@@ -72,7 +78,7 @@ func (z *Zone) RunOps(content *ZoneContent) error {
 	if err != nil {
 		return err
 	}
-	if conflict != nil {
+	if conflict != nil && !accepted {
 		return Because(CodeDraft, "%s has a saved edit that is unpublished; "+
 			"publish it with gdn apply --safe, or drop it with gdn discard %s", conflict, z.Ref.Name)
 	}

@@ -102,6 +102,8 @@ func prescan(updates []dns.RR, apex zone.Name) error {
 type rrset struct {
 	records    []zone.Record
 	challenges []string
+	// challengeTTL is that of the last challenge that the update adds, if any.
+	challengeTTL *uint32
 	// cleared means that the update has deleted or replaced the whole set.
 	cleared bool
 	// added and removed hold the records that the update names, and whose last mention was that.
@@ -194,7 +196,8 @@ func (d *draft) run(rr dns.RR) error {
 	case t == zone.TypeCNAME || t == zone.TypeDNAME: // see also RFC 6672 §5.2
 		*s = rrset{cleared: true}
 		s.add(r)
-	case isChallengeSet(name, t) && challengeValue.MatchString(r.Content) && !stored:
+	case d.isChallenge(r) && !stored:
+		s.challengeTTL = new(r.EffectiveTTL())
 		s.challenges = append(s.challenges, r.Content)
 	default:
 		s.add(r)
@@ -240,20 +243,22 @@ func (d *draft) settle(e *Effect, grant model.RecordLimits, at set) error {
 	s, had := d.names[at.name][at.t], d.challenges(at.name, at.t)
 	ops, changes := s.ops(itemOf(at.name, at.t)), false
 	for _, value := range distinct(slices.Concat(had, s.challenges)) {
-		c := zonedns.Challenge{Name: at.name, Value: value}
-		if !slices.Contains(had, value) {
-			e.Added, changes = append(e.Added, c), true
-		} else if !slices.Contains(s.challenges, value) {
+		c := zonedns.Challenge{Name: at.name, Value: value, TTL: s.challengeTTL}
+		hasOtherTTL := func(o zonedns.Challenge) bool { return c.Same(o) && c.TTL != nil && o.TTL != nil && *o.TTL != *c.TTL }
+		if !slices.Contains(s.challenges, value) {
 			e.Removed, changes = append(e.Removed, c), true
+		} else if !slices.Contains(had, value) || slices.ContainsFunc(d.State.Challenges, hasOtherTTL) {
+			e.Added, changes = append(e.Added, c), true
 		}
 	}
 	needed := alters(ops, d.Next)
 	// An update that repeats a waiting change must still take effect if that one fails.
-	if !needed && !changes && !alters(ops, d.Live) {
+	repeats := alters(ops, d.Live) || d.Outdated && len(ops) > 0
+	if !needed && !changes && !repeats {
 		return nil
 	}
 	err := mayChange(d.Next, grant, at.name, at.t)
-	if err == nil && (needed || alters(ops, d.Live)) {
+	if err == nil && (needed || repeats) {
 		e.Ops = append(e.Ops, ops...)
 	}
 	if !needed && !changes {

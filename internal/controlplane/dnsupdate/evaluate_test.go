@@ -33,7 +33,7 @@ func testView(t testing.TB) *View {
 		z.Records = append(z.Records, r)
 	}
 	slices.SortFunc(z.Records, zone.Record.Compare)
-	return &View{Live: z, Next: z, State: &zonedns.State{
+	return &View{Published: z, Live: z, Next: z, State: &zonedns.State{
 		Head:       zonedns.Head{Serial: 7, Content: zonedns.ContentHash(z)},
 		Challenges: []zonedns.Challenge{{Name: zone.MustName("_acme-challenge.example.com"), Value: "first"}},
 	}}

@@ -138,3 +138,31 @@ func Accepts(z *zone.Zone, grant model.RecordLimits, e *evidence.ImpactEffect) b
 	// A CNAME or a delegation answers queries of every type.
 	return grant.Matches(name, t) || grant.Matches(name, zone.TypeCNAME) || grant.Matches(name, zone.TypeNS)
 }
+
+// underWildcard reports whether a wildcard of z may match name.
+func underWildcard(z *zone.Zone, name zone.Name) bool {
+	for ; name != z.Name && len(recordsAt(z, name, change.AnyType)) == 0; name = name.Parent() {
+		wildcard, _ := change.ItemsOf(z).Get(change.Item{Name: "*." + name.Parent().String(), Type: change.AnyType}) // only objects can fail
+		if wildcard.Exists() {
+			return true
+		}
+	}
+	return false
+}
+
+// ReachesOtherNames reports whether edits of z can take away answers other than those of their own
+// sets. Only then can replay find harm that the grant is no consent to.
+func ReachesOtherNames(z *zone.Zone, edits []change.Edit) bool {
+	return slices.ContainsFunc(edits, func(e change.Edit) bool {
+		name, _ := zone.ParseOwner(e.Name) // it is the text of a Name
+		if e.Type == zone.TypeNS || e.Type == zone.TypeDNAME || name.IsWildcard() || underWildcard(z, name) {
+			return true
+		}
+		keepsAddress := (e.Type == zone.TypeA || e.Type == zone.TypeAAAA) && e.After.Exists()
+		if keepsAddress || !e.Before.Exists() {
+			return false
+		}
+		// The text covers the targets of all types, and the names in SPF policies.
+		return slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Type == zone.TypeDNAME || strings.Contains(r.Content, e.Name) })
+	})
+}

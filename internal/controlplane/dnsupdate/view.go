@@ -15,13 +15,32 @@ import (
 
 // View is the zone that an update runs on.
 type View struct {
-	// Live is the published zone, and Next is the same after its unfinished changes.
-	Live, Next *zone.Zone
-	State      *zonedns.State
+	// Published is the zone in the live version. Live also has the logged updates, and Next all
+	// unfinished changes.
+	Published, Live, Next *zone.Zone
+	State                 *zonedns.State
+	// AtOnce means that nodes serve records from the log.
+	AtOnce bool
+	// Outdated means that nodes may serve other records than Live, so that no update is needless.
+	Outdated bool
+	// Unnumbered means that Next has an update that the serial of State does not cover.
+	Unnumbered bool
 }
 
 // challengeValue matches the TXT contents that are equal to their only string.
 var challengeValue = regexp.MustCompile(`^[ !#-\[\]-~]{1,255}$`)
+
+// digestValue matches the value of a DNS-01 challenge (RFC 8555 §8.4).
+var digestValue = regexp.MustCompile(`^[\w-]{43}$`)
+
+// isChallenge reports whether a new record lives only in the State, until it expires. Other values at
+// the name of a challenge are ordinary records, unless they would then wait or hide a wildcard.
+func (v *View) isChallenge(r zone.Record) bool {
+	if !isChallengeSet(r.Name, r.Type) || !challengeValue.MatchString(r.Content) {
+		return false
+	}
+	return digestValue.MatchString(r.Content) || !v.AtOnce || underWildcard(v.Next, r.Name)
+}
 
 func isChallengeSet(name zone.Name, t zone.RRType) bool {
 	return t == zone.TypeTXT && strings.HasPrefix(name.String(), "_acme-challenge.")
@@ -73,9 +92,9 @@ func (v *View) hasSOA(name zone.Name, rr *dns.SOA) bool {
 	same := func(received, own string) bool {
 		return dnsrecord.Owner(&dns.RR_Header{Name: received}) == dnsrecord.Owner(&dns.RR_Header{Name: own})
 	}
-	return name == v.Next.Name && rr.Serial == v.State.Head.Serial && same(rr.Ns, s.MName.String()) && same(rr.Mbox, s.RName.String()) &&
-		[4]uint32{rr.Refresh, rr.Retry, rr.Expire, rr.Minttl} == [4]uint32{s.Refresh, s.Retry, s.Expire, s.Minimum} &&
-		zonedns.ContentHash(v.Next) == v.State.Head.Content
+	numbered := !v.Unnumbered && slices.Equal(v.Next.Records, v.Live.Records) && zonedns.ContentHash(v.Published) == v.State.Head.Content
+	return numbered && name == v.Next.Name && rr.Serial == v.State.Head.Serial && same(rr.Ns, s.MName.String()) && same(rr.Mbox, s.RName.String()) &&
+		[4]uint32{rr.Refresh, rr.Retry, rr.Expire, rr.Minttl} == [4]uint32{s.Refresh, s.Retry, s.Expire, s.Minimum}
 }
 
 // set identifies a record set. Its type can be change.AnyType.

@@ -117,13 +117,11 @@ func sendUpdate(s *scene) string {
 	ops := must(change.ParseOps(row.Name, []change.OpText{s.edit}))(s.platform)
 	key := must(s.Authority().TSIG.Add(ctx, s.operator, ownZone, authority.KeyRequest{Name: "router", Allow: []string{"update"}}))(s.platform).Key
 	s.arrange()
-	updates := s.Publish().Updates
-	outlook, err := updates.Outlook(ctx, change.ZoneRef{ID: row.ID, Name: row.Name, Workspace: row.Workspace})
-	if err != nil {
+	if err := s.update(key, ops[0]); err != nil {
 		return refusalOf(err)
 	}
-	c := must(updates.Append(ctx, outlook, change.KeyAuthor(row.ID, &key, ""), ops))(s.platform)
-	return outcomeOf(updates.Follow(ctx, c))
+	c := must(s.config.Tables.Queue.Newest(ctx, row.ID))(s.platform)
+	return outcomeOf(s.Publish().Updates.Follow(ctx, c.ID))
 }
 
 type automating struct{ waits bool }

@@ -3,6 +3,7 @@ package publish
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -69,7 +70,7 @@ func (s *Changes) EndRollout(ctx context.Context, p model.Principal, id string) 
 	if err := MayWithdraw(p, c); err != nil {
 		return err
 	}
-	q := s.queue
+	q, caller := s.queue, p
 	open, _, err := q.rollouts.InProgress(ctx)
 	if err != nil {
 		return err
@@ -87,5 +88,13 @@ func (s *Changes) EndRollout(ctx context.Context, p model.Principal, id string) 
 			return err
 		}
 	}
-	return q.settleNow(ctx)
+	if err := q.settleNow(ctx); err != nil || !c.Logged {
+		return err
+	}
+	// A logged update outlasts its rollout. If that was confirmed first, the caller finds it published.
+	_, err = s.Cancel(ctx, caller, id)
+	if why, refused := errors.AsType[*change.Reason](err); refused && why.Code == change.CodeState {
+		return nil
+	}
+	return err
 }

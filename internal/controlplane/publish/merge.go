@@ -132,7 +132,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 	case z.Saved == nil && !(isRevert && c.DryRun): // the revert of a removal first saves the zone again
 		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Author.Key != nil:
-		return z.runUpdate(content, c.Author.Key)
+		return z.runUpdate(content, c)
 	case c.Kind == change.KindOps:
 		return z.RunOps(content)
 	case !isRevert && !awaited(c) && z.Discarded(content.Edits):
@@ -142,18 +142,14 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 }
 
 // earlierVersions opens the versions that a rollback restores, by number. They keep what dynamic
-// updates have written since. A bake's rollback needs no such help, because it undoes one version.
+// updates have written since.
 func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Change) (map[uint64]*snapshot.Snapshot, error) {
 	if c.Kind != change.KindRollback {
 		return nil, nil
 	}
 	keeping := map[uint64][]zone.ID{}
 	for i, content := range c.Content.Zones {
-		ids := keeping[content.From]
-		if content.Undoes == 0 {
-			ids = append(ids, c.Zones[i].ID)
-		}
-		keeping[content.From] = ids
+		keeping[content.From] = append(keeping[content.From], c.Zones[i].ID)
 	}
 	earlier := map[uint64]*snapshot.Snapshot{}
 	for version, ids := range keeping {

@@ -107,6 +107,9 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 	}
 	planned := mg.planned()
 	for _, c := range mg.changes {
+		if c.Logged { // nodes already serve it, so a trial or bake has nothing to compare
+			continue
+		}
 		own := rollout.ReplayOnly
 		for _, z := range planned[c] {
 			own = max(own, mg.Sides().ScrutinyOf(z, mg.impact))
@@ -116,6 +119,11 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 			apart = append(apart, c)
 		}
 	}
+	// A logged update must not change places with another change of its zone.
+	tried := apart
+	apart = slices.DeleteFunc(slices.Clone(mg.changes), func(c *change.Change) bool {
+		return !slices.ContainsFunc(tried, func(o *change.Change) bool { return o == c || c.Logged && o.Touches(c.Zones[0].ID) })
+	})
 	// Changes with a group have been set apart before, or are being retried together.
 	if floor.ConfirmWindow > 0 || len(apart) == len(mg.changes) || mg.changes[0].Group != "" {
 		apart = nil

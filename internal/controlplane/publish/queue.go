@@ -198,7 +198,7 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 	case c.Overtaken:
 		refuse(c, change.OvertakenIn("the same records or objects"))
 		return true
-	case now.Sub(c.CreatedAt) > change.MaxWait && !c.Urgent:
+	case now.Sub(c.CreatedAt) > change.MaxWait && !c.Urgent && !c.Logged:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
 		return true
 	case frozen:

@@ -62,6 +62,9 @@ func (q *Queue) findOvertaken(ctx context.Context, d *draft, older []*change.Cha
 		if why != nil {
 			c.UpdatedAt = q.clock.DatabaseNow()
 			refuse(c, why)
+			if c.Logged {
+				c.NoteSuperseded(d.Old, d.Snap)
+			}
 			d.overtaken = append(d.overtaken, c)
 		}
 	}

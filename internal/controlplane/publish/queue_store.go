@@ -56,8 +56,6 @@ type QueueStore interface {
 type UpdateStore interface {
 	// Newest returns the last change of only this zone, or a zero Change.
 	Newest(ctx context.Context, id zone.ID) (*change.Change, error)
-	// Append is like Add for a zone with a DNS state. It returns ErrConflict unless Newest has the ID after.
-	Append(ctx context.Context, c *change.Change, after string) error
 	// Since returns the changes of a zone that are unfinished or published after a version, with their
 	// content, oldest first.
 	Since(ctx context.Context, id zone.ID, version uint64) ([]*change.Change, error)

@@ -69,19 +69,20 @@ type Status struct {
 	Unusable []Key  // items whose newest value the sink rejected
 }
 
-// Follower keeps a node's managed state up to date. Only Status and Wake may be called concurrently
-// with other methods.
+// Follower keeps a node's managed state up to date. Only Status, Wake and Hurry may be called
+// concurrently with other methods.
 type Follower struct {
 	cfg       FollowerConfig
 	replica   *replica // nil until the platform is known
 	wake      chan struct{}
+	hurry     chan struct{}
 	status    Status
 	published atomic.Pointer[Status]
 }
 
 // NewFollower returns a follower without any records.
 func NewFollower(cfg FollowerConfig) *Follower {
-	f := &Follower{cfg: cfg, wake: make(chan struct{}, 1)}
+	f := &Follower{cfg: cfg, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1)}
 	f.published.Store(new(Status))
 	return f
 }
@@ -98,6 +99,14 @@ func (f *Follower) publishStatus() {
 func (f *Follower) Wake() {
 	select {
 	case f.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Hurry makes Run skip its current or next pause. Call it when a client waits for a new record.
+func (f *Follower) Hurry() {
+	select {
+	case f.hurry <- struct{}{}:
 	default:
 	}
 }
@@ -123,6 +132,7 @@ func (f *Follower) Run(ctx context.Context) {
 		}
 		select {
 		case <-next:
+		case <-f.hurry:
 		case <-f.wake:
 		case <-ctx.Done():
 		}

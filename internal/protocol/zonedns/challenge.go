@@ -8,7 +8,7 @@ import (
 // ErrChallenges means that a zone would have too many challenges.
 var ErrChallenges = fmt.Errorf("a zone can have at most %d ACME challenges at a time; delete the TXT records of used ones", MaxChallenges)
 
-// Same reports whether two challenges differ at most in their expiry.
+// Same reports whether two challenges differ at most in their expiry and TTL.
 func (c Challenge) Same(o Challenge) bool { return c.Name == o.Name && c.Value == o.Value }
 
 // SetChallenges adds or renews some challenges, and removes others.

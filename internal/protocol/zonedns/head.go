@@ -33,7 +33,10 @@ type Activation struct {
 // Behind reports whether Follow would change the head.
 func (s *State) Behind(a Activation) bool {
 	h := &s.Head
-	return !h.After(a.Epoch, a.Generation) && (h.Content != a.Content || h.Epoch != a.Epoch || s.Zone != a.Zone.ID)
+	// A later change of the same version may have undone an update, which leaves the content as it was.
+	hasUpdates := len(s.Updates.Entries.Beyond(a.Epoch, a.Generation)) < len(s.Updates.Entries.Beyond(h.Epoch, h.Generation))
+	differs := h.Content != a.Content || h.Epoch != a.Epoch || s.Zone != a.Zone.ID
+	return !h.After(a.Epoch, a.Generation) && (differs || hasUpdates)
 }
 
 // Follow moves the head to a, unless the head is from a later activation.
@@ -48,7 +51,10 @@ func (s *State) Follow(a Activation, now time.Time) {
 	case h.Epoch < a.Epoch:
 		h.Serial += epochStep
 	}
-	ttl := maxTTL(a.Zone)
+	if s.Zone != a.Zone.ID && len(s.Updates.Entries) > 0 { // they belong to an earlier zone of this name
+		s.Updates.Replace(nil, now)
+	}
+	ttl := max(maxTTL(a.Zone), s.Updates.Entries.Beyond(a.Epoch, a.Generation).maxTTL())
 	if ttl < h.MaxTTL {
 		h.CachedUntil = latest(h.CachedUntil, now.Add(seconds(h.MaxTTL)))
 	}

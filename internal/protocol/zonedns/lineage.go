@@ -7,9 +7,10 @@ import (
 
 // A restore or failover can return the database to an earlier state, from which it then continues
 // with newer sequence numbers. The lineage lets a node see that such a state would revive or drop a
-// key. The node keeps its own state and sends it back, and the control plane merges the two.
+// key or an update. The node keeps its own state and sends it back, and the control plane merges the
+// two.
 
-// Stamp identifies a change of keys. It is the time of the change in Unix microseconds.
+// Stamp identifies a change of keys or of the log. It is the time of the change in Unix microseconds.
 type Stamp int64
 
 // Time returns the time of the change.
@@ -18,41 +19,53 @@ func (s Stamp) Time() time.Time { return time.UnixMicro(int64(s)).UTC() }
 // maxLineage is the number of changes that a state remembers.
 const maxLineage = 64
 
-// Stamp returns the latest change of keys.
-func (s *State) Stamp() Stamp {
-	if len(s.Lineage) == 0 {
+// Lineage lists the latest changes of a part of a state, in order.
+type Lineage []Stamp
+
+// Last returns the latest change, or 0.
+func (l Lineage) Last() Stamp {
+	if len(l) == 0 {
 		return 0
 	}
-	return s.Lineage[len(s.Lineage)-1]
+	return l[len(l)-1]
 }
 
-// Mark records a change of keys, and returns its stamp. Call it for every change of DNSSEC or Access.
-func (s *State) Mark(now time.Time) Stamp {
-	stamp := max(Stamp(now.UnixMicro()), s.Stamp()+1)
-	s.setLineage(append(slices.Clone(s.Lineage), stamp))
+// Has reports whether l includes a change. One that is older than a full lineage counts as included.
+func (l Lineage) Has(change Stamp) bool {
+	return change == 0 || slices.Contains(l, change) || len(l) == maxLineage && change < l[0]
+}
+
+func (l *Lineage) mark(now time.Time) Stamp {
+	stamp := max(Stamp(now.UnixMicro()), l.Last()+1)
+	l.add(stamp)
 	return stamp
 }
 
-func (s *State) setLineage(stamps []Stamp) {
+func (l *Lineage) add(more ...Stamp) {
+	stamps := slices.Concat(*l, more)
 	slices.Sort(stamps)
 	stamps = slices.Compact(stamps)
-	s.Lineage = stamps[max(0, len(stamps)-maxLineage):]
+	*l = stamps[max(0, len(stamps)-maxLineage):]
 }
 
-// knows reports whether s includes a change. One that is older than a full lineage counts as included.
-func (s *State) knows(change Stamp) bool {
-	return change == 0 || slices.Contains(s.Lineage, change) || len(s.Lineage) == maxLineage && change < s.Lineage[0]
-}
+// Stamp returns the latest change of keys.
+func (s *State) Stamp() Stamp { return s.Lineage.Last() }
 
-// Descends reports whether s includes every change of keys that old has.
-func (s *State) Descends(old *State) bool { return s.knows(old.Stamp()) }
+// Mark records a change of keys, and returns its stamp. Call it for every change of DNSSEC or Access.
+func (s *State) Mark(now time.Time) Stamp { return s.Lineage.mark(now) }
+
+func (s *State) knows(change Stamp) bool { return s.Lineage.Has(change) }
+
+// Descends reports whether s includes every change of keys and of the log that old has.
+func (s *State) Descends(old *State) bool {
+	return s.knows(old.Stamp()) && s.Updates.Lineage.Has(old.Updates.Lineage.Last())
+}
 
 // Adopt merges a state that a node holds into s, and reports whether s lacked any of it. The node's
 // signing keys win, because resolvers have seen them. A TSIG key that either side revoked stays revoked.
 // A key of both sides is taken from the node, whose copy may have been encrypted again.
 func (s *State) Adopt(held *State, now time.Time) bool {
-	descends := s.Descends(held)
-	if descends && s.Head.Epoch != 0 && !SerialAfter(held.Head.Serial, s.Head.Serial) {
+	if s.Descends(held) && s.Head.Epoch != 0 && !SerialAfter(held.Head.Serial, s.Head.Serial) {
 		return false
 	}
 	if s.Head.Epoch == 0 || SerialAfter(held.Head.Serial, s.Head.Serial) {
@@ -63,7 +76,11 @@ func (s *State) Adopt(held *State, now time.Time) bool {
 		s.Head, s.Zone, s.Workspace = held.Head, held.Zone, held.Workspace
 		s.Head.Serial = serial
 	}
-	if descends {
+	if !s.Updates.Lineage.Has(held.Updates.Lineage.Last()) {
+		s.Updates.adopt(&held.Updates, now)
+		_ = s.SetChallenges(held.Challenges, nil) // if there are too many, those of the database stay
+	}
+	if s.knows(held.Stamp()) {
 		return true
 	}
 	if !s.knows(held.DNSSEC.Since) {
@@ -84,7 +101,7 @@ func (s *State) Adopt(held *State, now time.Time) bool {
 		}
 	}
 	s.Access = keys
-	s.setLineage(slices.Concat(s.Lineage, held.Lineage))
+	s.Lineage.add(held.Lineage...)
 	s.Mark(now)
 	return true
 }

@@ -20,7 +20,7 @@ const (
 type Report struct {
 	Holding
 	// Checksum is compared with that of the database.
-	Checksum    uint64            `json:"checksum,omitzero" doc:"The sum of the latest key change of each zone, each modulo 2^31-1."`
+	Checksum    uint64            `json:"checksum,omitzero" doc:"The sum of the latest changes of keys and updates of each zone, each modulo 2^31-1."`
 	WantsFleet  bool              `json:"wants_fleet,omitzero" doc:"Whether a served zone has the setting fleet_addresses."`
 	Aliases     []AliasReport     `json:"aliases,omitempty" doc:"The zones whose alias targets differ from those in their state."`
 	Secondaries []SecondaryReport `json:"secondaries,omitempty" doc:"The answers of secondaries since the last report."`
@@ -61,4 +61,4 @@ type Answer struct {
 }
 
 // Checksum returns the state's term of Report.Checksum.
-func (s *State) Checksum() uint64 { return uint64(s.Stamp()) % (1<<31 - 1) }
+func (s *State) Checksum() uint64 { return uint64(s.Stamp()+s.Updates.Lineage.Last()) % (1<<31 - 1) }

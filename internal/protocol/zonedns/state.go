@@ -1,5 +1,5 @@
 // Package zonedns defines the DNS state of a zone that a rollback must not undo: its serial, DNSSEC
-// keys, TSIG keys and ACME challenges. Control planes write it as managed state, and nodes serve it
+// keys, TSIG keys and dynamic updates. Control planes write it as managed state, and nodes serve it
 // from a [Table]. docs/spec/managed-state.md specifies the format. The package has no I/O.
 package zonedns
 
@@ -33,11 +33,12 @@ type State struct {
 	Zone      zone.ID `json:"zone"`
 	Workspace string  `json:"workspace"`
 	// Lineage identifies the latest changes of DNSSEC and TSIG keys. See Descends.
-	Lineage    []Stamp     `json:"lineage"`
+	Lineage    Lineage     `json:"lineage"`
 	Head       Head        `json:"head"`
 	DNSSEC     DNSSEC      `json:"dnssec,omitzero"`
 	Access     []AccessKey `json:"access,omitempty"`
 	Challenges []Challenge `json:"challenges,omitempty"`
+	Updates    Log         `json:"updates,omitzero"`
 }
 
 // Head gives a serial one meaning on every node.
@@ -207,6 +208,8 @@ type Challenge struct {
 	Name    zone.Name `json:"name"`
 	Value   string    `json:"value"`
 	Expires time.Time `json:"expires"` // when the control plane removes it
+	// TTL is the one that an update gave, in seconds. It is nil for the built-in issuer.
+	TTL *uint32 `json:"ttl,omitzero"`
 }
 
 // AccessKey returns the TSIG key with the given name, or nil.

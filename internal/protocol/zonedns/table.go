@@ -185,6 +185,9 @@ func (t *Table) All() iter.Seq[*Served] {
 // Changed returns a channel that is closed at the next Put or Touch.
 func (t *Table) Changed() <-chan struct{} { return t.version.Changed(t.version.Load()) }
 
+// Version returns a pointer that changes with each Put and Touch.
+func (t *Table) Version() *int { return t.version.Load() }
+
 // Touch closes the channels of Changed. The node calls it after it has swapped its view.
 func (t *Table) Touch() { t.version.Store(new(int)) }
 

@@ -15,4 +15,5 @@ type Update struct {
 	// Message is what the key signed: the UPDATE with its original ID, and without its TSIG record.
 	Message []byte     `json:"message" doc:"The UPDATE message without its TSIG record, in base64."`
 	From    netip.Addr `json:"from" doc:"The address of the client."`
+	MAC     []byte     `json:"mac,omitzero" doc:"The MAC of the TSIG record, in base64. It identifies copies of the message."`
 }

@@ -67,14 +67,7 @@ func (u updater) message(lines ...string) *dns.Msg {
 
 // exchange sends a signed update to a node, and returns the response code.
 func (u updater) exchange(n *rig.Node, lines ...string) string {
-	name := u.key.Name + "."
-	c := &dns.Client{Net: "tcp", Timeout: time.Minute, TsigSecret: map[string]string{name: u.key.Secret}}
-	conn, err := network.DialDNS(network.NewContext(u.f.t.Context(), u.f.Local), c, n.DNSAddr())
-	if err != nil {
-		return err.Error()
-	}
-	defer conn.Close()
-	reply, _, err := c.ExchangeWithConn(u.message(lines...).SetTsig(name, u.key.Algorithm+".", 300, time.Now().Unix()), conn)
+	reply, err := u.ask(n, u.message(lines...), time.Now())
 	if reply == nil || err != nil && reply.Rcode != dns.RcodeNotAuth {
 		return fmt.Sprint(err)
 	}
@@ -104,6 +97,17 @@ func (u updater) last() *client.Change {
 	page, err := u.admin.Changes(u.f.t.Context(), client.ChangeOptions{Zone: u.zone})
 	u.f.Must(page, err)
 	return &append(page.Items, client.Change{})[0]
+}
+
+// settled waits until the zone has no unfinished change, and returns its last one.
+func (u updater) settled() *client.Change {
+	u.f.t.Helper()
+	page, err := u.admin.Changes(u.f.t.Context(), client.ChangeOptions{Zone: u.zone, Open: true})
+	u.f.Must(page, err)
+	for _, c := range page.Items {
+		u.await(&c, client.ChangeServed)
+	}
+	return u.last()
 }
 
 // wantWarning checks that the zone's status shows a failed update.
@@ -146,7 +150,7 @@ func TestUpdateIsAChange(t *testing.T) {
 		// The grant is consent to removing a name that is in use.
 		u.want("NOERROR", "delete www A")
 		u.serves("www", dns.TypeA, 0)
-		res, err := u.RevertChange(ctx, u.last().ID, client.RevertRequest{})
+		res, err := u.RevertChange(ctx, u.settled().ID, client.RevertRequest{})
 		f.Must(res, err)
 		f.answers("www."+u.zone, dns.TypeA, "192.0.2.1")
 
@@ -162,8 +166,9 @@ func TestUpdateIsAChange(t *testing.T) {
 
 		// A set that returns to an earlier value of the key is still the key's.
 		u.want("NOERROR", "add restored TXT first")
-		first := u.last().Version
+		first := u.settled().Version
 		u.want("NOERROR", "add restored TXT second")
+		u.settled()
 		restorer, _ := u.as("restorer", "editor", nil)
 		restorer.gdn(exitGood, "zone", "restore", u.zone, "--version", fmt.Sprint(first))
 		f.gdn(exitGood, "apply", "--zone", u.zone, "--safe")
@@ -171,7 +176,7 @@ func TestUpdateIsAChange(t *testing.T) {
 		// Files leave the key's sets alone, unless they name them or someone else has edited them.
 		u.want("NOERROR", "add named TXT key", "add edited TXT key", "add reverted TXT first")
 		u.want("NOERROR", "add reverted TXT second")
-		res, err = u.RevertChange(ctx, u.last().ID, client.RevertRequest{})
+		res, err = u.RevertChange(ctx, u.settled().ID, client.RevertRequest{})
 		f.Must(res, err)
 		u.await(res.Change, client.ChangeServed)
 		f.Must(u.admin.AddRecord(ctx, u.zone, api.RecordEdit{Name: "edited", Type: "TXT", Content: "person"}))
@@ -258,12 +263,12 @@ func TestUpdatesDuringARollout(t *testing.T) {
 		f.Disconnect("edge-2")
 		id := f.Propose("www A 192.0.2.2")
 
-		if took := u.want("NOERROR", "absent lock A", "add lock TXT first"); took < time.Second || took >= 2*time.Second {
+		if took := u.want("NOERROR", "absent lock A", "add lock TXT first"); took >= time.Second {
 			t.Errorf("the response took %v", took)
 		}
 		first := u.last()
 		u.want("YXDOMAIN", "absent lock A", "add lock TXT second")
-		u.serves("lock", dns.TypeTXT, 0)
+		u.serves("lock", dns.TypeTXT, 1)
 		if took := u.want("NOERROR", "add _acme-challenge TXT token"); took >= time.Second {
 			t.Errorf("a challenge took %v", took)
 		}
@@ -290,20 +295,26 @@ func TestUpdatesDuringARollout(t *testing.T) {
 	})
 }
 
-func TestBakeAcceptsTheLossOfAnUpdatedName(t *testing.T) {
+func TestQueriesForADeletedNameDoNotUndoItsUpdate(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
 		u.want("NOERROR", "delete www A")
-		for i := range 120 { // replay has seen none of these resolvers
-			ctx := network.NewContext(t.Context(), f.Net.Host(fmt.Sprintf("127.1.%d.1", i%20)))
-			f.Must(network.ExchangeDNS(ctx, "tcp", f.Nodes[0].DNSAddr(), new(dns.Msg).SetQuestion("www."+u.zone+".", dns.TypeA)))
-			time.Sleep(time.Second / 2)
-		}
-		if c := u.last(); c.Author != "tsig:ddns" || c.Method != "watched" || c.Undone {
-			t.Errorf("want the update to survive its bake, got %+v", c)
+		u.queryFromManyResolvers("www") // replay has seen none of them
+		if c := u.last(); c.Author != "tsig:ddns" || c.State != client.ChangeServed || c.Undone {
+			t.Errorf("want the update to stay, got %+v", c)
 		}
 	})
+}
+
+// queryFromManyResolvers queries the addresses of a name for a minute.
+func (u updater) queryFromManyResolvers(name string) {
+	f := u.f
+	for i := range 120 {
+		ctx := network.NewContext(f.t.Context(), f.Net.Host(fmt.Sprintf("127.1.%d.1", i%20)))
+		f.Must(network.ExchangeDNS(ctx, "tcp", f.Nodes[0].DNSAddr(), new(dns.Msg).SetQuestion(name+"."+u.zone+".", dns.TypeA)))
+		time.Sleep(time.Second / 2)
+	}
 }
 
 func TestKeyCommands(t *testing.T) {

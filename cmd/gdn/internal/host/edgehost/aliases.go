@@ -15,7 +15,15 @@ import (
 
 // prepareAliases resolves the new external targets of v, so that it can answer as soon as it is live.
 // It returns all of its external targets.
-func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (external []alias.Name) {
+func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) []alias.Name {
+	external := e.externalTargets(v)
+	if e.cfg.DNSAddr != Off {
+		e.aliases.Prepare(ctx, external)
+	}
+	return external
+}
+
+func (e *Edge) externalTargets(v *edge.View) (external []alias.Name) {
 	if e.cfg.DNSAddr == Off {
 		return nil
 	}
@@ -24,7 +32,6 @@ func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) (external []ali
 			external = append(external, alias.Name{Wire: a.External, Zone: a.Zone.Config.ID})
 		}
 	}
-	e.aliases.Prepare(ctx, external)
 	return external
 }
 

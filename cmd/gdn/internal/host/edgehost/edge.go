@@ -271,8 +271,7 @@ type compiled struct {
 func (c compiled) Swap() {
 	before := c.e.live.Load()
 	c.e.traffic.Swapping(before, c.view)
-	c.e.live.Store(c.view)
-	c.e.aliases.Use(c.aliases)
+	c.e.managed.dns.goLive(c.view, c.aliases)
 	c.e.checks.Swapped(before, c.view)
 	c.e.managed.swapped(before, c.view)
 	c.e.dnsReports.swapped(before, c.view)

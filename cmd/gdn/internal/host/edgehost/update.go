@@ -6,36 +6,73 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
-
-// updateTimeout is how long a dynamic update waits for a response from the control plane.
-const updateTimeout = zonedns.UpdateWait + 2*time.Second
 
 // forwardUpdate has the control plane run a dynamic update, and returns its response code. After a
 // success, it waits for this node to serve the update, until zonedns.UpdateWait has passed.
 func (d *dnsState) forwardUpdate(ctx context.Context, u zonedns.Update) int {
 	patience := time.NewTimer(zonedns.UpdateWait)
 	defer patience.Stop()
-	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, zonedns.UpdateTimeout)
 	defer cancel()
 	res, err := d.e.source.ForwardUpdate(ctx, u)
 	if err != nil {
 		d.e.cfg.Logger.Warn("could not forward a dynamic update to the control plane", "zone", u.Zone, "key", u.Key, "error", err)
 		return dns.RcodeServerFailure
 	}
-	for res.Rcode == dns.RcodeSuccess {
+	if res.Rcode != dns.RcodeSuccess {
+		return res.Rcode
+	}
+	for {
 		changed, v := d.table.Changed(), d.e.live.Load()
-		if res.Served(v.Epoch(), v.Generation(), d.table.Get(zonedns.Apex(u.Zone))) {
-			break
+		state := d.table.Get(zonedns.Apex(u.Zone))
+		if res.Served(v.Epoch(), v.Generation(), state) && !d.uncompiled.Load() {
+			return dns.RcodeSuccess
+		}
+		if !res.Logged(state) {
+			d.e.managed.Hurry()
 		}
 		select {
 		case <-changed:
+			continue
 		case <-patience.C:
-			return res.Rcode
 		case <-ctx.Done():
-			return res.Rcode
+		}
+		if !res.Logged(state) {
+			d.e.cfg.Logger.Warn("a dynamic update was accepted, but this node has not received it", "zone", u.Zone, "key", u.Key)
+			return dns.RcodeServerFailure
+		}
+		return dns.RcodeSuccess
+	}
+}
+
+// compileUpdates gives the live view the updates that have arrived, so that no query waits for that.
+func (d *dnsState) compileUpdates() {
+	if !d.uncompiled.Load() {
+		return
+	}
+	d.compiling.Lock()
+	defer d.compiling.Unlock()
+	if v := d.e.live.Load(); v != nil {
+		before := v.Updated()
+		if after := v.WithUpdates(&d.table); after != before {
+			d.e.aliases.Use(d.e.externalTargets(after))
 		}
 	}
-	return res.Rcode
+	d.uncompiled.Store(false)
+	d.table.Touch()
+}
+
+// goLive makes v the live view, with the updates that it lacks. external lists the targets of its aliases.
+func (d *dnsState) goLive(v *edge.View, external []alias.Name) {
+	d.compiling.Lock()
+	defer d.compiling.Unlock()
+	if updated := v.WithUpdates(&d.table); updated != v { // an update can lead an alias elsewhere
+		external = d.e.externalTargets(updated)
+	}
+	d.e.live.Store(v)
+	d.e.aliases.Use(external)
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -20,6 +21,10 @@ const dnsMarker = "zone-dns"
 type dnsState struct {
 	table zonedns.Table
 	e     *Edge
+	// uncompiled is set from a change of the table until it is stored, and the live view has its updates.
+	uncompiled atomic.Bool
+	// compiling keeps a view from going live with older updates than the one that it replaces.
+	compiling sync.Mutex
 
 	mu     sync.Mutex
 	held   map[zone.Name]heldState
@@ -42,6 +47,7 @@ func newDNSState(e *Edge) *dnsState {
 
 // boot stops DNS answers if the node may lack a state. Call it after the journal is loaded.
 func (d *dnsState) boot() {
+	d.compileUpdates()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	text, err := d.e.state.Read(dnsMarker, 32)
@@ -63,6 +69,7 @@ func (d *dnsState) await() {
 
 // current is called when the node has every record of the control plane.
 func (d *dnsState) current() {
+	d.compileUpdates()
 	d.mu.Lock()
 	d.mark(len(d.held))
 	signed, inUse := d.signed > 0, len(d.held)+len(d.failed) > 0
@@ -111,6 +118,7 @@ func (d *dnsState) put(k managed.Key, value map[string]string) error {
 	}
 	s, err := zonedns.Decode[zonedns.State](value)
 	if err == nil {
+		d.uncompiled.Store(true)
 		err = d.table.Put(s, d.e.cfg.SecretIdentities)
 	}
 	d.mu.Lock()

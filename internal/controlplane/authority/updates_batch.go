@@ -1,0 +1,324 @@
+package authority
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// The reasons why nodes serve an update only once its change is published.
+const (
+	delayOldNode  = "a node runs an older release"
+	delayFull     = "the zone has too many unpublished updates"
+	delayReplay   = "the nodes did not replay it in time"
+	delayFollower = "it depends on an earlier change that is still waiting"
+)
+
+// receiptLifetime covers a signature from the earliest to the latest time at which a node accepts it.
+const receiptLifetime = 15 * time.Minute
+
+// errSplit means that an update of a batch is refused, and that it is not known which.
+var errSplit = errors.New("an update of the batch is refused")
+
+// batch is one attempt to accept some updates of a zone. They share one check and one transaction.
+type batch struct {
+	*Updates
+	updates []*update
+
+	outlook  *publish.Outlook
+	row      zonedns.Row // as it was read, with its log settled
+	outcomes dnsupdate.Outcomes
+	nodes    fleet.Active
+	oldNodes bool
+	receipts map[string]Receipt
+
+	// before is the zone without the batch, and view has the updates that are evaluated so far.
+	before, view dnsupdate.View
+	// delayed holds the names of the updates that wait for their turn. No later update may pass those.
+	delayed dnsupdate.Names
+	changes []*change.Change
+	entries zonedns.Entries
+}
+
+// accept decides the updates of one zone in order, and sets their outcomes.
+func (s *Updates) accept(ctx context.Context, name zone.Name, updates []*update) {
+	err := model.ErrConflict
+	for errors.Is(err, model.ErrConflict) && ctx.Err() == nil {
+		b := &batch{Updates: s, updates: updates, delayed: dnsupdate.Names{}}
+		err = b.run(ctx, name)
+	}
+	if errors.Is(err, errSplit) {
+		s.accept(ctx, name, updates[:len(updates)/2])
+		s.accept(ctx, name, updates[len(updates)/2:])
+		return
+	}
+	for _, u := range updates {
+		if err != nil {
+			u.outcome = outcome{err: err}
+		}
+		close(u.decided)
+	}
+}
+
+func (b *batch) run(ctx context.Context, name zone.Name) error {
+	if err := b.read(ctx, name); err != nil {
+		return err
+	}
+	seen := map[string]bool{}
+	for _, u := range b.updates {
+		if seen[u.mac] { // the copy must find the receipt of the first
+			return errSplit
+		}
+		seen[u.mac] = u.mac != ""
+		u.outcome = outcome{}
+		u.err = b.evaluate(u)
+	}
+	err := b.check(ctx)
+	if err == nil {
+		err = b.commit(ctx)
+	}
+	switch {
+	case refusalOf(err) == nil:
+		return err
+	case len(b.updates) > 1:
+		return errSplit
+	}
+	// The refusal needs a receipt too, or a copy could succeed later.
+	b.updates[0].outcome = outcome{err: err, evaluated: true}
+	b.changes, b.entries = nil, nil
+	return b.commit(ctx)
+}
+
+// read loads what the updates are evaluated against.
+func (b *batch) read(ctx context.Context, name zone.Name) (err error) {
+	b.row, b.outlook, err = b.readZone(ctx, name)
+	if err != nil {
+		return err
+	}
+	b.outcomes, err = b.outcomesOf(ctx, &b.row.State)
+	if err != nil {
+		return err
+	}
+	b.nodes, err = b.states.nodes.Active(ctx)
+	if err != nil {
+		return err
+	}
+	var macs []string
+	for _, u := range b.updates {
+		macs = append(macs, u.mac)
+	}
+	b.receipts, err = b.states.store.Receipts(ctx, b.row.Zone, macs)
+	if err != nil {
+		return err
+	}
+
+	o := b.outlook
+	b.oldNodes = b.nodes.Lacking(feature.UpdateLog) != nil
+	b.row.Updates.Entries, _ = b.outcomes.Settle(b.row.Updates.Entries)
+	served := b.row.Updates.Entries.Beyond(o.Epoch, o.Generation).Apply(o.Live)
+	next, err := change.Project(served, o.Unfinished)
+	b.before = dnsupdate.View{
+		Published: o.Live, Live: served, Next: next, State: new(b.row.State),
+		AtOnce: !b.oldNodes, Outdated: o.Recovering || b.row.Head.After(o.Epoch, o.Generation),
+	}
+	b.view = b.before
+	for _, c := range o.Unfinished {
+		if c.Author.Key != nil && !c.Logged {
+			b.delayed.Add(dnsupdate.EditsOf(c.Content.Zones[0].Ops))
+		}
+	}
+	return err
+}
+
+// evaluate runs u on the view, and adds its effect to the batch.
+func (b *batch) evaluate(u *update) error {
+	key := b.keyOf(u, &b.row)
+	if key == nil {
+		return errKey
+	}
+	from, _ := u.in.From.MarshalText() // it cannot fail
+	u.zone, u.by = b.outlook.Zone, change.KeyAuthor(b.row.Zone, key, string(from))
+	if receipt, isCopy := b.receipts[u.mac]; isCopy && !u.again {
+		u.res.Rcode, u.waitsFor = receipt.Rcode, receipt.Change
+		return nil
+	}
+	u.evaluated = true
+	if !key.Update {
+		return change.Because(change.CodeGrant, "the key does not allow updates")
+	}
+	if u.overLimit != nil {
+		return u.overLimit
+	}
+	message, err := dnsupdate.Parse(u.in.Message, u.zone.Name)
+	if err != nil {
+		return err
+	}
+	effect, err := message.Evaluate(&b.view, u.by.Key.Grant)
+	if err != nil {
+		return err
+	}
+	if err := effect.Apply(b.view.State, time.Now()); err != nil {
+		return err
+	}
+	u.effect = effect
+	if len(effect.Ops) > 0 {
+		b.addChange(u)
+	}
+	return nil
+}
+
+func (b *batch) addChange(u *update) {
+	c := b.queue.New(u.zone, u.by, u.effect.Ops)
+	u.change = c
+	b.changes = append(b.changes, c)
+	edits := dnsupdate.EditsOf(u.effect.Ops)
+	entry := zonedns.Entries{{ID: c.ID, Key: u.by.Key.Created, Edits: edits}}
+	switch {
+	case b.oldNodes:
+		c.Delay = delayOldNode
+	case b.delayed.HasAny(edits), dnsupdate.MayApply(b.view.Live, u.by.Key.Grant, c.Content.Zones[0].NamedItems()) != nil:
+		c.Delay = delayFollower
+		b.delayed.Add(edits)
+	default:
+		b.entries = append(b.entries, entry...)
+		b.view.Live = entry.Apply(b.view.Live)
+	}
+	b.view.Next = entry.Apply(b.view.Next)
+	b.view.Unnumbered = true
+}
+
+// check refuses the batch unless its changes can be published, and decides which go into the log.
+func (b *batch) check(ctx context.Context) error {
+	if len(b.changes) == 0 {
+		return nil
+	}
+	err := b.queue.Check(ctx, b.outlook, b.before.Live, b.changes)
+	// A waiting change may make room for the updates, or publish the draft that is in their way.
+	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
+		err = b.queue.Check(ctx, b.outlook, b.before.Next, b.changes)
+	}
+	switch {
+	case errors.Is(err, publish.ErrReplayTimeout):
+		return b.delayAll(delayReplay)
+	case err != nil:
+		return err
+	case len(b.entries) > 0 && !b.appendTo(new(b.row.State), b.states.clock.DatabaseNow()):
+		return b.delayAll(delayFull)
+	}
+	return nil
+}
+
+func (b *batch) delayAll(why string) error {
+	for _, u := range b.updates {
+		// It may have changed nothing only because it repeats an update that now has to wait.
+		if u.effect != nil && u.change == nil {
+			return errSplit
+		}
+	}
+	for _, c := range b.changes {
+		c.Delay = why
+	}
+	b.entries = nil
+	return nil
+}
+
+// appendTo adds the batch to the log of s, and reports whether it fits.
+func (b *batch) appendTo(s *zonedns.State, now time.Time) bool {
+	settled, _ := b.outcomes.Settle(s.Updates.Entries)
+	s.Updates.Entries = withoutDelivered(settled, b.nodes, time.Time{})
+	s.Accept(b.entries, now)
+	if s.LogFits() {
+		return true
+	}
+	s.Updates.Entries = withoutDelivered(s.Updates.Entries, b.nodes, now.Add(-deliveryGrace))
+	return s.LogFits()
+}
+
+// commit stores the batch, and completes the results of its updates.
+func (b *batch) commit(ctx context.Context) error {
+	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest, Changes: b.changes}
+	var effects []*dnsupdate.Effect
+	for _, u := range b.updates {
+		switch c := u.change; {
+		case c == nil:
+		case c.Delay != "":
+			u.waitsFor = c.ID
+		default:
+			c.Log()
+		}
+		if u.effect != nil && u.effect.ChangesChallenges() {
+			effects = append(effects, u.effect)
+			in.Audit = append(in.Audit, b.challengeEntry(u))
+		}
+		if u.evaluated && u.mac != "" {
+			expires := b.states.clock.DatabaseNow().Add(receiptLifetime)
+			in.Receipts = append(in.Receipts, Receipt{MAC: u.mac, Rcode: rcodeOf(u.err), Change: u.waitsFor, Expires: expires, Replaces: u.again})
+		}
+	}
+	r, err := b.states.accept(ctx, b.outlook.Zone, in, func(r *zonedns.Row, now time.Time) error {
+		sameKeys := r.Stamp() == b.row.Stamp()
+		if !sameKeys || !slices.EqualFunc(r.Challenges, b.row.Challenges, zonedns.Challenge.Same) {
+			return model.ErrConflict
+		}
+		if !b.oldNodes && len(b.entries)+len(effects) > 0 {
+			b.appendTo(&r.State, now) // check has found room, and the limit has a margin
+		}
+		for _, e := range effects {
+			if err := e.Apply(&r.State, now); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, u := range b.updates {
+		u.res.Serial, u.res.Log = r.Head.Serial, r.Updates.Lineage.Last()
+		changesNothing := u.change == nil && (u.effect == nil || !u.effect.ChangesChallenges())
+		if changesNothing { // the live version may be what has its records
+			u.res.Epoch, u.res.Generation = b.outlook.Epoch, b.outlook.Generation
+		}
+	}
+	return nil
+}
+
+func (b *batch) challengeEntry(u *update) model.AuditEntry {
+	a := b.audit.Entry(u.by.Principal(), u.zone.Workspace, "zone.challenge", u.zone.Name.String())
+	a.Detail = model.AuditDetail(map[string]any{"added": describe(u.effect.Added), "removed": describe(u.effect.Removed)})
+	return a
+}
+
+// describe lists challenges for the audit log.
+func describe(challenges []zonedns.Challenge) string {
+	var lines []string
+	for _, c := range challenges {
+		lines = append(lines, c.Name.String()+" TXT "+c.Value)
+	}
+	return safetext.Clip(strings.Join(lines, ", "), model.MaxMessage)
+}
+
+// rcodeOf returns the response code for the result of an evaluation.
+func rcodeOf(err error) int {
+	if code, ok := errors.AsType[dnsupdate.Error](err); ok {
+		return int(code)
+	}
+	if err != nil {
+		return dns.RcodeRefused
+	}
+	return dns.RcodeSuccess
+}

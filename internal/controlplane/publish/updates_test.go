@@ -1,0 +1,60 @@
+package publish_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// update has the node forward a dynamic update that sets or deletes a record set of ownZone.
+func (p *platform) update(key zonedns.AccessKey, op change.Op) error {
+	m := new(dns.Msg).SetUpdate(ownZone + ".")
+	m.RemoveRRset([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: op.Item.Name + ".", Rrtype: uint16(op.Item.Type)}}})
+	for _, r := range op.Value.Records {
+		m.Insert([]dns.RR{must(dns.NewRR(fmt.Sprintf("%s. %d %s %s", r.Name, r.EffectiveTTL(), r.Type, r.Content)))(p)})
+	}
+	in := zonedns.Update{Zone: zone.MustName(ownZone), Key: key.Name, Created: key.Created, Message: must(m.Pack())(p)}
+	_, err := p.Authority().Updates.Run(p.t.Context(), p.node, in)
+	return err
+}
+
+func TestOnlyUpdatesThatWaitForAnOlderNodeExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ctx, apex := newPlatform(t), t.Context(), zone.MustName(ownZone)
+		key := must(p.Authority().TSIG.Add(ctx, p.operator, ownZone, authority.KeyRequest{Name: "router", Allow: []string{"update"}}))(p).Key
+		ops := must(change.ParseOps(apex, []change.OpText{set("a", "A", "192.0.2.3"), set("b", "A", "192.0.2.4")}))(p)
+		must(p.Publish().Changes.SetFreeze(ctx, p.operator, true, ""))(p)
+		p.check(p.update(key, ops[0]))
+		p.features = slices.DeleteFunc(p.features, func(name string) bool { return name == feature.UpdateLog })
+		p.acknowledge()
+		p.check(p.update(key, ops[1]))
+
+		list := func() []publish.ChangeView {
+			return must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, control.Page{Limit: 2}))(p).Items
+		}
+		if why := list()[0].Reason; !strings.Contains(why.Message, "a node runs an older release") {
+			t.Errorf("the second update waits with the reason %q", why)
+		}
+		if log := must(p.config.Tables.DNS.Get(ctx, apex))(p).Updates; len(log.Entries) != 1 {
+			t.Errorf("want only the first update in the log, got %+v", log)
+		}
+		time.Sleep(change.MaxWait + time.Minute)
+		p.runQueue(time.Second)
+		if changes := list(); changes[0].State != change.Failed || changes[1].State != change.Queued {
+			t.Errorf("the delayed update is %s, and the logged one %s", changes[0].State, changes[1].State)
+		}
+	})
+}
