@@ -21,6 +21,7 @@ packages_for() {
 	h2load) echo nghttp2-client ;;
 	ip) echo iproute2 ;;
 	java) echo default-jre-headless ;;
+	kea-dhcp-ddns) echo kea-dhcp-ddns-server ;;
 	mariadb) echo mariadb-server-core mariadb-client-core ;; # these have no service
 	named) echo bind9 ;;
 	nginx) echo nginx-light ;;
@@ -106,6 +107,10 @@ for program; do
 		;;
 	tofu)
 		installed tofu || install_from_conda tofu opentofu=1.11.5
+		continue
+		;;
+	tofu-dns)
+		[ -d "$conda_prefix/tofu-dns/plugins" ] || install_from_conda tofu-dns terraform-provider-dns=3.5.0
 		continue
 		;;
 	kubernetes)

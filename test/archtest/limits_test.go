@@ -307,6 +307,8 @@ var inOrder = []struct {
 	{"Names, and types, in the grant of a key", limit{"internal/protocol/zonedns MaxGrantItems", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
 	{"Notified secondaries per zone", limit{"internal/protocol/zonedns MaxSecondaries", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
 	{"Updates per key, control plane and minute", limit{"internal/controlplane/authority maxKeyUpdates", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
+	{"A zone's DNS state with its unpublished updates, compressed", limit{"internal/protocol/zonedns LogSize", "b", "cmd/gdn/internal/fleettest TestUpdateWaitsWhileTheLogIsFull"}},
+	{"Unpublished updates of a zone, before compression", limit{"internal/protocol/zonedns maxExpandedLog", "b", "internal/protocol/zonedns TestLogCapacity"}},
 	{"ACME challenges per zone", limit{"internal/protocol/zonedns MaxChallenges", "n", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	{"Lifetime of a challenge from an update", limit{"internal/controlplane/dnsupdate ChallengeLifetime", "t", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	// The queue of changes.

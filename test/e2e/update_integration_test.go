@@ -45,11 +45,19 @@ func TestIntegrationUpdateClients(t *testing.T) {
 		file := f.file("script", fmt.Sprintf("server %s %s\n%s\nsend\n", host, port, script))
 		return f.runClient(succeeds, nil, "nsupdate", append(flags, "-k", keyFile, file)...)
 	}
+	// The response does not wait for the update's change.
+	awaitChange := func() (id string) {
+		changes := strings.Split(f.gdn("change", "list", "--limit", "1"), "\n")
+		id = strings.Fields(changes[1])[0]
+		f.gdn("change", "wait", id)
+		return id
+	}
 	const claim = "prereq nxdomain host.example.com\nupdate add host.example.com 60 TXT mine"
 	nsupdate(true, claim)
 	if got := f.txt("host.example.com."); !slices.Equal(got, []string{"mine"}) {
 		t.Errorf("the node serves %q", got)
 	}
+	awaitChange()
 	f.wantOutput(f.gdn("record", "list", "example.com"), "ddns")
 	f.wantOutput(nsupdate(false, claim, "-v"), "YXDOMAIN")
 
@@ -66,15 +74,16 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	}
 	f.gdn("record", "add", "example.com", "mistake", "TXT", "wrong", "--publish", "--wait")
 	replace("second")
+	awaitChange()
 	f.wantOutput(f.gdn("rollback", "--safe"), "keeping the records of dynamic updates")
 	wantServed("second")
 	replace("third")
 	wantServed("third")
-	changes := strings.Split(f.gdn("change", "list", "--limit", "1"), "\n")
-	f.gdn("undo", strings.Fields(changes[1])[0])
+	f.gdn("undo", awaitChange())
 	wantServed("second")
 	replace("fourth")
 	wantServed("fourth")
+	awaitChange()
 	f.gdn("discard", "example.com") // the rolled-back mistake
 
 	f.wantOutput(nsupdate(false, "update delete www.example.com A"), "REFUSED")

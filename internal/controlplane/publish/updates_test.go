@@ -19,7 +19,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// update has the node forward a dynamic update that sets or deletes a record set of ownZone.
+// update has the node forward a dynamic update that sets or deletes a record set of ownZone. DNS
+// cannot express that a record is proxied.
 func (p *platform) update(key zonedns.AccessKey, op change.Op) error {
 	m := new(dns.Msg).SetUpdate(ownZone + ".")
 	m.RemoveRRset([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: op.Item.Name + ".", Rrtype: uint16(op.Item.Type)}}})

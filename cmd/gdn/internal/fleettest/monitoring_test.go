@@ -85,15 +85,16 @@ func TestForgottenFreezeIsReported(t *testing.T) {
 		f.wantQueueStep("warning", "operator@example.com froze publishing", "incident", "no change is waiting")
 
 		p.send(changeSet(op("add", "k", "TXT", "text")))
+		router.want("NOERROR", "add home 60 A 192.0.2.7") // it is served, and never expires
 		f.ageQueue(time.Hour)
-		router.want("NOERROR", "add home 60 A 192.0.2.7")
-		page := f.wantMetrics(`guardyn_queue_changes{reason="publishing_frozen"} 2`, `guardyn_queue_changes{reason="turn"} 0`)
+		router.want("NOERROR", beyondTheLog()...)
+		page := f.wantMetrics(`guardyn_queue_changes{reason="publishing_frozen"} 3`, `guardyn_queue_changes{reason="turn"} 0`)
 		oldest := metricValue(t, page, "guardyn_queue_oldest_seconds")
 		update := metricValue(t, page, "guardyn_queue_oldest_update_seconds")
 		if oldest < 3600 || oldest > 3700 || update < 10 || update > 100 {
 			t.Errorf("the oldest change is %.0f s old, and the oldest update %.0f s", oldest, update)
 		}
-		f.wantQueueStep("warning", "publishing_frozen: 2", "waiting for 1h0m", "1 acknowledged dynamic update will be dropped")
+		f.wantQueueStep("warning", "publishing_frozen: 3", "waiting for 1h0m", "1 acknowledged dynamic update will be dropped")
 
 		f.ageQueue(13 * time.Hour)
 		f.wantQueueStep("failed", "the first in 11h0m")

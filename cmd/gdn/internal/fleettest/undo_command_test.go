@@ -252,6 +252,7 @@ func TestRollbackSaysThatItKeepsDynamicUpdates(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		router := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "router"})
 		router.want("NOERROR", "add home 60 A 198.51.100.1")
+		router.settled()
 		f.prints([]string{"rollback", "1", "--safe"}, "home.t0.example", "nothing was rolled back")
 		f.setText("v", "2")
 		f.prints([]string{"rollback", "1", "--safe", "--dry-run"}, "would roll back 1 zone to v1")

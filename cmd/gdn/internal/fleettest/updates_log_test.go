@@ -207,20 +207,24 @@ func TestCopyOfAnUpdateIsNotAppliedAgain(t *testing.T) {
 	})
 }
 
+// beyondTheLog returns an update that is too large for the log.
+func beyondTheLog() (lines []string) {
+	for i := range 200 {
+		line := fmt.Sprintf("add n%d TXT ", i)
+		for range 8 {
+			line += rand.Text()
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
 func TestUpdateWaitsWhileTheLogIsFull(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
 		f.gdn(exitGood, "change", "freeze")
-		large := []string{"add host TXT first"}
-		for i := range 200 {
-			line := fmt.Sprintf("add n%d TXT ", i)
-			for range 8 {
-				line += rand.Text()
-			}
-			large = append(large, line)
-		}
-		u.want("NOERROR", large...)
+		u.want("NOERROR", append(beyondTheLog(), "add host TXT first")...)
 		f.prints([]string{"change", "show", u.last().ID}, "too many unpublished updates")
 		u.want("NOERROR", "delete host TXT", "add host TXT second")
 		f.prints([]string{"change", "show", u.last().ID}, "depends on an earlier change")

@@ -1,0 +1,138 @@
+//go:build integration && interop
+
+package e2e_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+)
+
+const reverseZone = "2.0.192.in-addr.arpa"
+
+// Kea gives up after a short time, and OpenTofu reads back what it writes.
+func TestIntegrationInteropUpdatesWhilePublishingWaits(t *testing.T) {
+	for name, block := range map[string]func(*fleet){
+		"freeze": func(f *fleet) { f.gdn("change", "freeze") },
+		"trial":  (*fleet).startLongTrial,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newUpdateFleet(t, reverseZone)
+			forward := f.addTSIGKey("forward", "--allow", "update")
+			var reverse client.TSIGKeyChange
+			if err := json.Unmarshal([]byte(f.gdn("tsig", "add", reverseZone, "reverse", "--allow", "update", "--json")), &reverse); err != nil {
+				t.Fatal(err)
+			}
+			block(f)
+			f.leaseWithKea(forward, reverse)
+			f.applyWithOpenTofu(forward)
+			if saved := f.gdn("record", "list", "example.com"); strings.Contains(saved, "lease") {
+				t.Errorf("the %s did not last:\n%s", name, saved)
+			}
+		})
+	}
+}
+
+// leaseWithKea sends Kea's DDNS server the requests that its DHCP server sends for ten leases.
+func (f *fleet) leaseWithKea(forward, reverse client.TSIGKeyChange) {
+	const leases = 10
+	addr := freeAddr(f.t)
+	host, port, _ := net.SplitHostPort(addr)
+	dnsHost, dnsPort, _ := net.SplitHostPort(f.nodes[0].dns)
+	conf := f.file("kea.json", fmt.Sprintf(`{"DhcpDdns": {"ip-address": %q, "port": %s, "dns-server-timeout": 500,
+	"tsig-keys": [{"name": "forward", "algorithm": "HMAC-SHA256", "secret": %q}, {"name": "reverse", "algorithm": "HMAC-SHA256", "secret": %q}],
+	"forward-ddns": {"ddns-domains": [{"name": "example.com.", "key-name": "forward", "dns-servers": [{"ip-address": %[5]q, "port": %[6]s}]}]},
+	"reverse-ddns": {"ddns-domains": [{"name": "%[7]s.", "key-name": "reverse", "dns-servers": [{"ip-address": %[5]q, "port": %[6]s}]}]},
+	"loggers": [{"name": "kea-dhcp-ddns", "severity": "INFO", "output_options": [{"output": "%[8]s/kea.log"}]}]}}`,
+		host, port, forward.Secret, reverse.Secret, dnsHost, dnsPort, reverseZone, f.dir))
+	startBinary(f.t, installed(f.t, "kea-dhcp-ddns", "kea-dhcp-ddns-server"), "Kea", []string{"KEA_PIDFILE_DIR=" + f.dir, "KEA_LOCKFILE_DIR=" + f.dir}, "-c", conf)
+	awaitLog := func(message string, want int) {
+		f.await(message, func() error {
+			log, err := os.ReadFile(filepath.Join(f.dir, "kea.log"))
+			if err == nil && strings.Count(string(log), message) < want {
+				err = fmt.Errorf("Kea logs:\n%s", log)
+			}
+			return err
+		})
+	}
+	awaitLog("DHCP_DDNS_STARTED", 1)
+	conn := must(net.Dial("udp", addr))
+	defer conn.Close()
+	request := func(changeType, lease int) {
+		text := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": true, "fqdn": "lease%[2]d.example.com.",
+			"ip-address": "192.0.2.%[2]d", "dhcid": "000101%064[2]d", "lease-expires-on": "20990101000000", "lease-length": 600,
+			"use-conflict-resolution": true}`, changeType, lease+1)
+		must(conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...)))
+	}
+	const add, remove = 0, 1
+	for lease := range leases {
+		request(add, lease)
+	}
+	awaitLog("DHCP_DDNS_ADD_SUCCEEDED", leases)
+	for _, record := range []string{"lease7.example.com. A 192.0.2.7", "7." + reverseZone + ". PTR lease7.example.com."} {
+		if err := servesOnly(f.nodes[0].dns, must(dns.NewRR(record))); err != nil {
+			f.t.Error(err)
+		}
+	}
+	request(remove, 0)
+	awaitLog("DHCP_DDNS_REMOVE_SUCCEEDED", 1)
+}
+
+// applyWithOpenTofu creates and destroys record sets with the provider hashicorp/dns.
+func (f *fleet) applyWithOpenTofu(key client.TSIGKeyChange) {
+	cache := filepath.Join(must(os.UserCacheDir()), "guardyn")
+	program, err := exec.LookPath("tofu")
+	if err != nil {
+		program = filepath.Join(cache, "tofu/bin/tofu")
+	}
+	host, port, _ := net.SplitHostPort(f.nodes[0].dns)
+	f.file("main.tf", fmt.Sprintf(`
+terraform {
+  required_providers { dns = { source = "registry.terraform.io/hashicorp/dns" } }
+}
+provider "dns" {
+  update {
+    server        = %q
+    port          = %s
+    key_name      = "%s."
+    key_algorithm = "hmac-sha256"
+    key_secret    = %q
+  }
+}
+resource "dns_a_record_set" "host" {
+  count     = 15
+  zone      = "example.com."
+  name      = "host${count.index}"
+  addresses = ["198.51.100.${count.index}"]
+}
+resource "dns_cname_record" "app" {
+  zone  = "example.com."
+  name  = "app"
+  cname = "host1.example.com."
+}
+resource "dns_txt_record_set" "challenge" {
+  for_each = { app = "lasting", shop = %q }
+  zone     = "example.com."
+  name     = "_acme-challenge.${each.key}"
+  txt      = [each.value]
+}
+`, host, port, key.Name, key.Secret, strings.Repeat("x", 43)))
+	for _, args := range [][]string{
+		{"init", "-plugin-dir", filepath.Join(cache, "tofu-dns/plugins")},
+		{"apply", "-auto-approve"},
+		{"plan", "-detailed-exitcode"},
+		{"destroy", "-auto-approve"},
+	} {
+		f.runClient(true, []string{"CHECKPOINT_DISABLE=1"}, program, append([]string{"-chdir=" + f.dir}, args...)...)
+	}
+}
