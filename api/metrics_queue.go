@@ -21,7 +21,7 @@ var (
 	descQueueReadable = desc("guardyn_queue_readable", "1 if the queue of changes could be read. Its other gauges are absent if not.")
 	descQueueFrozen   = desc("guardyn_queue_frozen", "1 while publishing is frozen.")
 	descQueueOldest   = desc("guardyn_queue_oldest_seconds", "Age of the oldest waiting change that is not on trial, or 0.")
-	descQueueUpdate   = desc("guardyn_queue_oldest_update_seconds", "Age of the oldest waiting dynamic update that is not on trial, or 0.")
+	descQueueUpdate   = desc("guardyn_queue_oldest_update_seconds", "Age of the oldest waiting dynamic update that nodes do not serve yet, or 0.")
 	descQueueChanges  = prometheus.NewDesc("guardyn_queue_changes", "Unfinished changes, by what they wait for.", []string{"reason"}, nil)
 	descQueueFinished = prometheus.NewDesc("guardyn_queue_finished_total", "Changes that this process ended, by outcome.", []string{"outcome"}, nil)
 )

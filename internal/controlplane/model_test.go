@@ -120,6 +120,8 @@ var knownHistories = map[string]string{
 	"an update's overtaker is reverted":    "trials:0:0:0 freeze:0:0:0 update:0:0:0 apply:0:1:0 decide:3:0:0 decide:3:0:0",
 	"a restore loses a waiting update":     "freeze:0:0:0 update:0:0:0 backup:0:0:0 update:0:0:0 restore:1:0:0",
 	"a backup has an outdated update":      "freeze:0:0:0 update:0:0:0 backup:0:0:0 freeze:0:0:0 update:0:0:0 update:1:0:0 restore:0:0:0",
+	"an update on trial is undone":         "trials:0:0:0 update:0:0:0 decide:3:0:0 undo:0:0:0",
+	"a bake keeps an update":               "trials:0:0:0 update:0:0:0 decide:0:0:0 bake:0:0:0",
 	"an undone change returns":             "crash:3:3:9 update:3:11:6 undo:7:8:4 rollback:6:3:2",
 	"a rollback past an update":            "update:1:4:11 apply:2:4:7 rollback:3:1:9",
 	"an update repeats what was undone":    "update:1:0:0 undo:0:0:0 decide:0:0:0 update:1:2:0",

@@ -26,7 +26,8 @@ const deliveryGrace = 10 * time.Second
 func withoutDelivered(entries zonedns.Entries, nodes fleet.Active, cutoff time.Time) zonedns.Entries {
 	for i, e := range entries {
 		lacks := func(n model.Node) bool { return n.Acked != nil && !e.In(n.Acked.Epoch, n.Acked.Generation) }
-		if e.Pending() || e.Published.At.Time().After(cutoff) && slices.ContainsFunc(nodes, lacks) {
+		awaited := e.Published.At.Time().After(cutoff) && slices.ContainsFunc(nodes, lacks)
+		if e.Pending() || awaited {
 			return entries[i:]
 		}
 	}

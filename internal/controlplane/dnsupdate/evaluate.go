@@ -253,7 +253,7 @@ func (d *draft) settle(e *Effect, grant model.RecordLimits, at set) error {
 	}
 	needed := alters(ops, d.Next)
 	// An update that repeats a waiting change must still take effect if that one fails.
-	repeats := alters(ops, d.Live) || d.Outdated && len(ops) > 0
+	repeats := alters(ops, d.Live) || (d.Outdated && len(ops) > 0)
 	if !needed && !changes && !repeats {
 		return nil
 	}

@@ -63,7 +63,7 @@ func (o Outcomes) Orphaned(e zonedns.Entry) bool {
 	if !ended || !e.Pending() {
 		return false
 	}
-	return c == nil || len(c.Superseded) > 0 || c.Reason != nil && c.Reason.Code == change.CodeHistoryLost
+	return c == nil || len(c.Superseded) > 0 || (c.Reason != nil && c.Reason.Code == change.CodeHistoryLost)
 }
 
 // Survivors returns the edits of e, except those of the sets that a later change has replaced in live.

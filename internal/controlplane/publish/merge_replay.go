@@ -122,7 +122,7 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 	// A logged update must not change places with another change of its zone.
 	tried := apart
 	apart = slices.DeleteFunc(slices.Clone(mg.changes), func(c *change.Change) bool {
-		return !slices.ContainsFunc(tried, func(o *change.Change) bool { return o == c || c.Logged && o.Touches(c.Zones[0].ID) })
+		return !slices.ContainsFunc(tried, func(o *change.Change) bool { return o == c || (c.Logged && o.Touches(c.Zones[0].ID)) })
 	})
 	// Changes with a group have been set apart before, or are being retried together.
 	if floor.ConfirmWindow > 0 || len(apart) == len(mg.changes) || mg.changes[0].Group != "" {

@@ -21,13 +21,13 @@ type UpdateResult struct {
 // Logged reports whether s, which may be nil, has the log that the update was accepted with. Serials
 // cannot tell, because a restored database repeats them.
 func (r UpdateResult) Logged(s *Served) bool {
-	return r.Log == 0 || s != nil && s.Updates.Lineage.Has(r.Log)
+	return r.Log == 0 || (s != nil && s.Updates.Lineage.Has(r.Log))
 }
 
 // Served reports whether a node with the given activation and state serves the published part of the
 // update. s may be nil.
 func (r UpdateResult) Served(epoch, generation uint64, s *Served) bool {
 	needed := Head{Epoch: r.Epoch, Generation: r.Generation}
-	hasSerial := r.Serial == 0 || s != nil && !SerialAfter(r.Serial, s.Head.Serial)
+	hasSerial := r.Serial == 0 || (s != nil && !SerialAfter(r.Serial, s.Head.Serial))
 	return !needed.After(max(epoch, 1), generation) && hasSerial && r.Logged(s)
 }

@@ -32,7 +32,7 @@ func (l Lineage) Last() Stamp {
 
 // Has reports whether l includes a change. One that is older than a full lineage counts as included.
 func (l Lineage) Has(change Stamp) bool {
-	return change == 0 || slices.Contains(l, change) || len(l) == maxLineage && change < l[0]
+	return change == 0 || slices.Contains(l, change) || (len(l) == maxLineage && change < l[0])
 }
 
 func (l *Lineage) mark(now time.Time) Stamp {

@@ -39,16 +39,6 @@ func (u updater) everyNodeHas(name string, want ...string) {
 	}
 }
 
-// transfer returns the serial and the text of the zone.
-func (u updater) transfer() (uint32, string) {
-	u.f.t.Helper()
-	reply, err := u.ask(u.f.Nodes[0], new(dns.Msg).SetAxfr(u.zone+"."), time.Now())
-	if err != nil || len(reply.Answer) == 0 {
-		u.f.t.Fatalf("transfer: %v, %v", reply, err)
-	}
-	return reply.Answer[0].(*dns.SOA).Serial, reply.String()
-}
-
 // ask sends a message with the signature that it has at a given time.
 func (u updater) ask(n *rig.Node, m *dns.Msg, signed time.Time) (*dns.Msg, error) {
 	name := u.key.Name + "."
@@ -79,12 +69,12 @@ func TestUpdatesAreServedDuringAFreeze(t *testing.T) {
 		f := startKeyedFleet(t, 2)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns", Allow: []string{"transfer"}})
 		f.gdn(exitGood, "change", "freeze")
-		before, _ := u.transfer()
+		before := f.wantTransfer(u.zone, u.key, "www")
 		u.want("NOERROR", "add host TXT one", "delete www A")
 		u.serves("host", dns.TypeTXT, 1)
 		u.serves("www", dns.TypeA, 0)
-		if serial, text := u.transfer(); serial <= before || !strings.Contains(text, `"one"`) || strings.Contains(text, "www.") {
-			t.Errorf("after serial %d, the transfer is:\n%s", before, text)
+		if serial := f.wantTransfer(u.zone, u.key, `TXT\s+"one"`); serial <= before {
+			t.Errorf("the serial went from %d to %d", before, serial)
 		}
 
 		u.want("NOERROR", "add host TXT mistake")
@@ -126,7 +116,8 @@ func TestUpdatesAreServedDuringAFreeze(t *testing.T) {
 func TestUpdateOutlastsTheTrialOfItsZone(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 2)
-		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns", Allow: []string{"transfer"}})
+		f.gdn(exitGood, "dnssec", "enable", u.zone)
 		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "tried", Type: "TXT", Content: "new"}))
 		id := f.StartRollout(window(10*time.Minute, 5*time.Minute))
 		f.answers("tried."+u.zone, dns.TypeTXT, "new")
@@ -135,6 +126,8 @@ func TestUpdateOutlastsTheTrialOfItsZone(t *testing.T) {
 		u.everyNodeHas("host", "one")
 		u.everyNodeHas("tried", "new")
 		u.wantTTL("host", 600) // the trial caps only what it changes itself
+		// The chain of the confirmed content has the new name, and neither tried nor www.
+		f.wantTransfer(u.zone, u.key, `host\.t0\.example\.\s+\d+\s+IN\s+NSEC\s+t0\.example\. TXT`)
 		u.queryFromManyResolvers("www")
 		if ro := f.Rollout(id); !ro.Open {
 			t.Fatalf("the update ended the trial: %+v", ro)
