@@ -48,6 +48,7 @@ func (s *simulation) sendUpdate(i item, value string) {
 	}
 	if c := got(s.store.Tables().Queue.Newest(ctx, t.ref.ID))(s.t); c.Logged && s.find(c.ID) == nil {
 		s.promises[i] = promise{value, c.ID}
+		s.plane.Publish().Updates.Follow(ctx, c.ID)
 	}
 }
 

@@ -99,6 +99,7 @@ type UndoStore interface {
 // QueueStore stores the changes of the queue.
 type QueueStore interface {
 	publish.QueueStore
+	authority.ChangeStore
 	status.QueueReader
 	undo.QueueReader
 }
@@ -266,7 +267,7 @@ func New(cfg Config) (*Plane, error) {
 		})
 		p.authority = authority.New(authority.Config{
 			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
-			Queue: p.publish.Updates,
+			Queue: p.publish.Updates, Changes: cfg.Tables.Queue,
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
 		p.fleet.Problems.AddSource(p.authority.Keeper.Problems)

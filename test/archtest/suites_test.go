@@ -29,6 +29,8 @@ func suiteProblems(name string, body []byte) (problems []string) {
 		constraint = strings.TrimSuffix(strings.TrimSuffix(constraint, " && allreleases"), " && !allreleases")
 		// "make drills-real" sets the tag realdrills.
 		constraint = strings.TrimSuffix(constraint, " && realdrills")
+		// "make interop" sets the tag interop.
+		constraint = strings.TrimSuffix(constraint, " && interop")
 	}
 	if name == "test/compat/generate_test.go" { // a generator, run by "make compat-fixtures"
 		return nil

@@ -32,6 +32,7 @@ type Config struct {
 	Directory       Directory
 	Outside         Outside
 	Queue           *publish.UpdateQueue // may be nil
+	Changes         ChangeStore          // needed with Queue
 	SecretRecipient string
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -57,7 +58,7 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}
 	var updates *Updates
 	if c.Queue != nil {
-		updates = &Updates{states: states, queue: c.Queue, audit: a.Audit, log: c.Log, waiting: map[zone.Name][]*update{}}
+		updates = &Updates{states: states, queue: c.Queue, changes: c.Changes, audit: a.Audit, log: c.Log, waiting: map[zone.Name][]*update{}}
 		keeper.updates = updates
 	}
 	return &Services{

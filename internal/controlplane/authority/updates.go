@@ -40,10 +40,11 @@ const (
 
 // Updates runs the dynamic updates (RFC 2136) that nodes forward.
 type Updates struct {
-	states *States
-	queue  *publish.UpdateQueue
-	audit  *access.AuditLog
-	log    *slog.Logger
+	states  *States
+	queue   *publish.UpdateQueue
+	changes ChangeStore
+	audit   *access.AuditLog
+	log     *slog.Logger
 
 	mu sync.Mutex
 	// waiting holds the updates for the next batch. A zone has an entry while a goroutine works on it.
@@ -172,7 +173,7 @@ func (s *Updates) nextBatch(name zone.Name) []*update {
 
 // readZone returns the state and the outlook of a zone. It returns errKey unless the zone is published
 // and its keys are those of its workspace.
-func (s *Updates) readZone(ctx context.Context, name zone.Name) (zonedns.Row, *publish.Outlook, error) {
+func (s *Updates) readZone(ctx context.Context, name zone.Name) (zonedns.Row, *outlook, error) {
 	r, err := s.states.store.Get(ctx, name)
 	if errors.Is(err, model.ErrNotFound) {
 		err = errKey
@@ -184,7 +185,7 @@ func (s *Updates) readZone(ctx context.Context, name zone.Name) (zonedns.Row, *p
 	if err != nil {
 		return r, nil, err
 	}
-	o, err := s.queue.Outlook(ctx, change.ZoneRef{ID: r.Zone, Name: r.Name, Workspace: r.Workspace})
+	o, err := s.outlookOf(ctx, change.ZoneRef{ID: r.Zone, Name: r.Name, Workspace: r.Workspace})
 	if err == nil && (o.Live == nil || owners[r.Zone] != r.Workspace) {
 		err = errKey
 	}
@@ -221,7 +222,7 @@ func (s *Updates) reject(ctx context.Context, u *update) (zonedns.UpdateResult, 
 	if why == nil || u.by.Key == nil {
 		return zonedns.UpdateResult{}, u.err
 	}
-	if err := s.queue.Refuse(ctx, u.zone, u.by, why); err != nil {
+	if err := s.storeRefusal(ctx, u.zone, u.by, why); err != nil {
 		s.log.Warn("could not record a refused update", "zone", u.in.Zone, "key", u.in.Key, "reason", why.Message, "error", err)
 	}
 	return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil
@@ -235,7 +236,7 @@ func (s *Updates) awaitChange(ctx context.Context, u *update, began time.Time) (
 	c := s.queue.Follow(driving, u.waitsFor)
 	waiting, cancel := context.WithDeadline(ctx, began.Add(queuedWait))
 	defer cancel()
-	c = s.queue.Await(waiting, c)
+	c = s.awaitEnd(waiting, c)
 	res := u.res
 	switch {
 	case !c.State.Final():

@@ -39,7 +39,7 @@ type batch struct {
 	*Updates
 	updates []*update
 
-	outlook  *publish.Outlook
+	outlook  *outlook
 	row      zonedns.Row // as it was read, with its log settled
 	outcomes dnsupdate.Outcomes
 	nodes    fleet.Active
@@ -182,7 +182,7 @@ func (b *batch) evaluate(u *update) error {
 }
 
 func (b *batch) addChange(u *update) {
-	c := b.queue.New(u.zone, u.by, u.effect.Ops)
+	c := b.newChange(u.zone, u.by, u.effect.Ops)
 	u.change = c
 	b.changes = append(b.changes, c)
 	edits := dnsupdate.EditsOf(u.effect.Ops)
@@ -206,10 +206,10 @@ func (b *batch) check(ctx context.Context) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
-	err := b.queue.Check(ctx, b.outlook, b.before.Live, b.changes)
+	err := b.checkOn(ctx, b.outlook, b.before.Live, b.changes)
 	// A waiting change may make room for the updates, or publish the draft that is in their way.
 	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
-		err = b.queue.Check(ctx, b.outlook, b.before.Next, b.changes)
+		err = b.checkOn(ctx, b.outlook, b.before.Next, b.changes)
 	}
 	switch {
 	case errors.Is(err, publish.ErrReplayTimeout):

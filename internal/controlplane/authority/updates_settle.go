@@ -155,7 +155,7 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 		if at < 0 { // revoking a key withdraws its unpublished updates
 			continue
 		}
-		c := s.queue.New(o.Zone, change.KeyAuthor(seen.Zone, &seen.Access[at], ""), dnsupdate.OpsOf(e.Edits))
+		c := s.newChange(o.Zone, change.KeyAuthor(seen.Zone, &seen.Access[at], ""), dnsupdate.OpsOf(e.Edits))
 		c.Log()
 		e.Requeued = c.ID
 		entries = append(entries, e)

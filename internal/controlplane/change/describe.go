@@ -95,3 +95,18 @@ func (r *Request) ZoneNames() string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// ExplainUpdate adds to the reason of an unfinished update whether nodes wait for it. why may be nil.
+func (c *Change) ExplainUpdate(why *Reason) *Reason {
+	const delayed = "nodes serve this update only once it is published, because "
+	switch {
+	case c.State.Final():
+	case c.Logged && why != nil:
+		return Because(why.Code, "%s; nodes serve an update without waiting for that", why.Message)
+	case c.Delay != "" && why != nil:
+		return Because(why.Code, "%s; %s", why.Message, delayed+c.Delay)
+	case c.Delay != "":
+		return Because(CodeUpdateDelayed, "%s", delayed+c.Delay)
+	}
+	return why
+}

@@ -107,6 +107,22 @@ func mayChange(z *zone.Zone, grant model.RecordLimits, name zone.Name, t zone.RR
 	return nil
 }
 
+// Run applies an update to its zone at its turn. Another change may have made it a forbidden one.
+func Run(z *change.Zone, content *change.ZoneContent, c *change.Change) error {
+	before := z.Live
+	if before == nil {
+		return change.Because(change.CodeConflict, "zone %s is not published", z.Ref.Name)
+	}
+	run := z.RunOps
+	if c.Logged {
+		run = z.RunAccepted
+	}
+	if err := run(content); err != nil {
+		return err
+	}
+	return MayApply(before, c.Author.Key.Grant, content.Edits)
+}
+
 // MayApply checks the edits of an update again, against the zone as it is at the update's turn.
 func MayApply(z *zone.Zone, grant model.RecordLimits, edits []change.Edit) error {
 	for _, e := range edits {

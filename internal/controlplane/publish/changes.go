@@ -118,7 +118,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		since, err = s.compareWithLive(ctx, &v)
 	} else {
 		v.Reason, err = s.queue.rollouts.WhyQueued(ctx, c)
-		v.Reason = explainUpdate(c, v.Reason)
+		v.Reason = c.ExplainUpdate(v.Reason)
 	}
 	for ack := range s.presence.LastReports(nodes) {
 		if v.servedBy(ack, since) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -132,7 +133,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 	case z.Saved == nil && !(isRevert && c.DryRun): // the revert of a removal first saves the zone again
 		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Author.Key != nil:
-		return z.runUpdate(content, c)
+		return dnsupdate.Run(&z.Zone, content, c)
 	case c.Kind == change.KindOps:
 		return z.RunOps(content)
 	case !isRevert && !awaited(c) && z.Discarded(content.Edits):

@@ -9,7 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/turn"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // QueueStore stores changes. It must use the same database as Store.
@@ -19,7 +18,6 @@ import (
 // that have been edited since, and marks the changes that it undoes.
 type QueueStore interface {
 	turn.Store
-	UpdateStore
 	rollout.ChangeReader
 
 	// Add stores a queued or failed change. It returns a *change.LimitError if that would exceed a
@@ -50,15 +48,6 @@ type QueueStore interface {
 	// Prune deletes some of the finished changes that are older than the given time, except those of
 	// the live version.
 	Prune(ctx context.Context, before time.Time) error
-}
-
-// UpdateStore is the part of QueueStore that only dynamic updates need.
-type UpdateStore interface {
-	// Newest returns the last change of only this zone, or a zero Change.
-	Newest(ctx context.Context, id zone.ID) (*change.Change, error)
-	// Since returns the changes of a zone that are unfinished or published after a version, with their
-	// content, oldest first.
-	Since(ctx context.Context, id zone.ID, version uint64) ([]*change.Change, error)
 }
 
 // RefusalStore records which changes their authors never saw accepted.

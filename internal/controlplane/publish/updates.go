@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -16,60 +17,10 @@ import (
 // UpdateQueue is the queue as dynamic updates use it. Its callers must check permissions.
 type UpdateQueue struct{ changes *Changes }
 
-// Outlook is what will become of a published zone.
-type Outlook struct {
-	Zone change.ZoneRef
-	// Live is nil if the zone is not published.
-	Live *zone.Zone
-	// Epoch and Generation identify the activation of Live.
-	Epoch, Generation uint64
-	// Recovering means that nodes may serve a version that the database has lost.
-	Recovering bool
-	// Unfinished holds the changes that Live lacks, with their content.
-	Unfinished []*change.Change
-	// Newest is the ID of the zone's last change.
-	Newest string
-}
-
-// Outlook reads the live zone and its unfinished changes.
-func (u *UpdateQueue) Outlook(ctx context.Context, z change.ZoneRef) (*Outlook, error) {
-	s := u.changes
-	// In this order, a concurrent change is either part of the result or newer than Newest.
-	newest, err := s.store.Newest(ctx, z.ID)
-	if err != nil {
-		return nil, err
-	}
-	l, err := s.state.Refresh(ctx)
-	if err != nil {
-		return nil, err
-	}
-	v, err := s.queue.versions.OpenLive(ctx, l.Row)
-	if err == nil && v.Unreadable {
-		err = v.Unverified
-	}
-	o := &Outlook{
-		Zone: z, Live: model.ZoneIn(v.Snap, z.ID), Epoch: l.Epoch, Generation: l.Generation, Newest: newest.ID,
-		Recovering: l.EpochNow != l.Epoch || s.state.HistoryLost(l.EpochNow),
-	}
-	if err != nil || o.Live == nil {
-		return o, err
-	}
-	o.Unfinished, err = s.store.Since(ctx, z.ID, l.Version)
-	return o, err
-}
-
 // RolloutOpen reports whether a rollout is in progress.
 func (u *UpdateQueue) RolloutOpen(ctx context.Context) (bool, error) {
 	open, _, err := u.changes.queue.rollouts.InProgress(ctx)
 	return open != nil, err
-}
-
-// New returns the change of an update, without storing it.
-func (u *UpdateQueue) New(z change.ZoneRef, by change.Author, ops []change.Op) *change.Change {
-	c := newChange(u.changes.clock, model.Principal{}, change.KindOps, "dynamic update", nil)
-	c.Author, c.Scope, c.Safe = by, z.Name.String(), true
-	c.AddZone(z, change.ZoneContent{Ops: ops})
-	return c
 }
 
 // Follow drives the queue until a change has left it or has to wait, or ctx is done. It returns the
@@ -82,56 +33,86 @@ func (u *UpdateQueue) Follow(ctx context.Context, id string) *change.Change {
 	return c
 }
 
-// Await waits until a change has ended or ctx is done, and returns its last known state.
-func (u *UpdateQueue) Await(ctx context.Context, c *change.Change) *change.Change {
-	s := u.changes
-	for !c.State.Final() && ctx.Err() == nil {
-		published := s.state.Loaded()
-		if now, err := s.store.Get(ctx, c.ID); err == nil {
-			if c = now; c.State.Final() {
-				break
-			}
-		}
-		select {
-		case <-s.state.Changed(published):
-		case <-time.After(servedPoll):
-		case <-ctx.Done():
-		}
+// updateReplayTimeout leaves time to respond before clients give up.
+const updateReplayTimeout = time.Second
+
+// ErrReplayTimeout means that the nodes did not replay an update in time.
+var ErrReplayTimeout = errors.New("the nodes did not replay the update in time")
+
+// Check returns the *change.Reason for which updates would be refused at their turn, because nodes serve
+// them before that. all combines them, and base is their live zone after the edits that are ahead.
+func (u *UpdateQueue) Check(ctx context.Context, base *zone.Zone, ahead []change.Edit, all *change.Change, updates []*change.Change) error {
+	m := u.changes.queue.merger
+	mg, err := m.mergeAfter(ctx, ahead, all)
+	if problems, ok := errors.AsType[*model.ProblemsError](err); ok {
+		return invalid(all, problems.Problems)
 	}
-	return c
-}
-
-// refusalInterval is how long the stored refusal of an update also stands for its repetitions.
-const refusalInterval = time.Hour
-
-// Refuse stores an update that was never queued as a failed change, so that the zone's owner can find why.
-func (u *UpdateQueue) Refuse(ctx context.Context, z change.ZoneRef, by change.Author, why *change.Reason) error {
-	c := u.New(z, by, nil)
-	refuse(c, why)
-	last, err := u.changes.store.Newest(ctx, z.ID)
 	if err != nil {
 		return err
 	}
-	if last.State == change.Failed && last.Author.TokenID == by.TokenID && last.Reason.Message == why.Message && c.CreatedAt.Sub(last.CreatedAt) < refusalInterval {
-		return nil
+	all.Author = updates[0].Author
+	planned := mg.planned()[all]
+	if why := admit(&mg.draft, termsOf(all, changeRules, planned)); why != nil {
+		return why.asReason(&mg.draft, all)
 	}
-	return u.changes.store.Add(ctx, c)
-}
-
-// runUpdate is RunOps for a dynamic update. Another change may have made it a forbidden one.
-func (z *mergedZone) runUpdate(content *change.ZoneContent, c *change.Change) error {
-	before := z.Live
-	if before == nil {
-		return change.Because(change.CodeConflict, "zone %s is not published", z.Ref.Name)
-	}
-	run := z.RunOps
-	if c.Logged {
-		run = z.RunAccepted
-	}
-	if err := run(content); err != nil {
+	cluster, err := m.settings.Cluster(ctx)
+	if err != nil {
 		return err
 	}
-	return dnsupdate.MayApply(before, c.Author.Key.Grant, content.Edits)
+	required := cluster.Policy.RequiresReplay()
+	if !required && !dnsupdate.ReachesOtherNames(base, all.Content.Zones[0].Edits) {
+		return nil
+	}
+
+	replaying, cancel := context.WithTimeout(ctx, updateReplayTimeout)
+	defer cancel()
+	mg.impact, err = m.pipeline.previews.Replay(replaying, all.Workspace, mg.Sides())
+	if err != nil && replaying.Err() != nil {
+		return ErrReplayTimeout
+	}
+	if err != nil {
+		return err
+	}
+	if required && mg.impact.Nodes == 0 && len(mg.impact.Missing) > 0 {
+		return ErrReplayTimeout
+	}
+	// Nodes compare with their snapshot, so they also report what the earlier changes do.
+	effects := slices.DeleteFunc(rollout.EffectsOf(mg.impact.Effects, planned), func(e evidence.ImpactEffect) bool {
+		return slices.ContainsFunc(ahead, func(earlier change.Edit) bool { return earlier.Name == e.Name })
+	})
+	for _, c := range updates {
+		if why := admitEffects(new(rollout.Method), termsOf(c, nil, planned), mg.harmOf(c, effects)); why != nil {
+			return why.asReason(&mg.draft, c)
+		}
+	}
+	return nil
+}
+
+// mergeAfter builds the version that has c after some earlier edits of its zone.
+func (m *merger) mergeAfter(ctx context.Context, earlier []change.Edit, c *change.Change) (*merged, error) {
+	done, err := m.builder.BuildSlotFor(ctx, model.Principal{Workspace: c.Workspace})
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	mg := &merged{zones: map[zone.ID]*mergedZone{}}
+	mg.Saved, err = m.builder.ReadSaved(ctx)
+	if err != nil {
+		return nil, err
+	}
+	mg.ForTenant = true
+	z := m.zoneOf(ctx, mg, c.Zones[0])
+	if z.Live == nil {
+		return nil, model.ErrConflict
+	}
+	if err := z.RunAccepted(&change.ZoneContent{Ops: change.OpsFor(earlier)}); err != nil {
+		return nil, err
+	}
+	mg.zones[z.Ref.ID] = z
+	if err := m.add(ctx, mg, c); err != nil {
+		return nil, err
+	}
+	return mg, m.build(ctx, mg)
 }
 
 // harmOf returns the harmful effects that the author of c has not accepted.
@@ -143,19 +124,4 @@ func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []ev
 		byKey := c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
 		return byKey || (c.Reopens && e.Kind == evidence.KindExposure)
 	})
-}
-
-// explainUpdate adds to the reason of an unfinished update whether nodes wait for it. why may be nil.
-func explainUpdate(c *change.Change, why *change.Reason) *change.Reason {
-	const delayed = "nodes serve this update only once it is published, because "
-	switch {
-	case c.State.Final():
-	case c.Logged && why != nil:
-		return change.Because(why.Code, "%s; nodes serve an update without waiting for that", why.Message)
-	case c.Delay != "" && why != nil:
-		return change.Because(why.Code, "%s; %s", why.Message, delayed+c.Delay)
-	case c.Delay != "":
-		return change.Because(change.CodeUpdateDelayed, "%s", delayed+c.Delay)
-	}
-	return why
 }

@@ -117,7 +117,7 @@ func TestUpdateOutlastsTheTrialOfItsZone(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 2)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns", Allow: []string{"transfer"}})
-		f.gdn(exitGood, "dnssec", "enable", u.zone)
+		f.Must(u.EnableDNSSEC(t.Context(), u.zone, client.EnableDNSSEC{}))
 		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "tried", Type: "TXT", Content: "new"}))
 		id := f.StartRollout(window(10*time.Minute, 5*time.Minute))
 		f.answers("tried."+u.zone, dns.TypeTXT, "new")

@@ -65,3 +65,7 @@ func TestIntegrationUndrainAndDuplicateToken(t *testing.T) {
 func TestIntegrationUpdateIsAChange(t *testing.T) {
 	TestUpdateIsAChange(t)
 }
+
+func TestIntegrationCopyOfAnUpdateIsNotAppliedAgain(t *testing.T) {
+	TestCopyOfAnUpdateIsNotAppliedAgain(t)
+}

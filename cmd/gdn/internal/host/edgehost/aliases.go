@@ -16,14 +16,14 @@ import (
 // prepareAliases resolves the new external targets of v, so that it can answer as soon as it is live.
 // It returns all of its external targets.
 func (e *Edge) prepareAliases(ctx context.Context, v *edge.View) []alias.Name {
-	external := e.externalTargets(v)
+	external := externalTargets(e, v)
 	if e.cfg.DNSAddr != Off {
 		e.aliases.Prepare(ctx, external)
 	}
 	return external
 }
 
-func (e *Edge) externalTargets(v *edge.View) (external []alias.Name) {
+func externalTargets(e *Edge, v *edge.View) (external []alias.Name) {
 	if e.cfg.DNSAddr == Off {
 		return nil
 	}

@@ -59,7 +59,7 @@ func (d *dnsState) compileUpdates() {
 	if v := d.e.live.Load(); v != nil {
 		before := v.Updated()
 		if after := v.WithUpdates(&d.table); after != before {
-			d.e.aliases.Use(d.e.externalTargets(after))
+			d.e.aliases.Use(externalTargets(d.e, after))
 		}
 	}
 	d.uncompiled.Store(false)
@@ -71,7 +71,7 @@ func (d *dnsState) goLive(v *edge.View, external []alias.Name) {
 	d.compiling.Lock()
 	defer d.compiling.Unlock()
 	if updated := v.WithUpdates(&d.table); updated != v { // an update can lead an alias elsewhere
-		external = d.e.externalTargets(updated)
+		external = externalTargets(d.e, updated)
 	}
 	d.e.live.Store(v)
 	d.e.aliases.Use(external)
