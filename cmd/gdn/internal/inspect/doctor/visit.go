@@ -73,10 +73,10 @@ func (h *host) ownOrigins(path string) []string {
 	return h.site.Config.Paths[path].Origins
 }
 
-// planVisits combines every open port with every path.
-func (h *host) planVisits() (planned []visit) {
+// planVisits combines every open port of some entrances with every path.
+func (h *host) planVisits(entrances []*entrance) (planned []visit) {
 	var repeats []visit
-	for _, e := range h.entrances {
+	for _, e := range entrances {
 		for _, scheme := range h.schemes(e) {
 			if !e.port(scheme).open() {
 				continue
@@ -108,7 +108,10 @@ func (h *host) schemes(e *entrance) []string {
 
 // visitAll makes the planned visits, as far as the limits allow.
 func (h *host) visitAll(ctx context.Context) {
-	planned, limit := h.planVisits(), maxVisits
+	atNodes := h.planVisits(h.nearest)
+	farther := filter(h.entrances, func(e *entrance) bool { return !slices.Contains(h.nearest, e) })
+	planned := slices.Concat(atNodes, h.planVisits(farther))
+	limit := maxVisits
 	if h.Remote {
 		limit = maxRemoteVisits
 	}
@@ -116,6 +119,10 @@ func (h *host) visitAll(ctx context.Context) {
 	slots := make(chan struct{}, parallelVisits)
 	var running sync.WaitGroup
 	for i, v := range planned {
+		if i == len(atNodes) {
+			// Otherwise a broken origin's turns could all go to visits through a proxy, and blame it.
+			running.Wait()
+		}
 		slots <- struct{}{}
 		if i == limit || time.Since(began) > visitWindow {
 			h.omittedVisits = len(planned) - i

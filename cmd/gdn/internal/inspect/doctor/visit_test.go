@@ -173,6 +173,10 @@ func pageFaults() []fault {
 		says:   []string{"/api returned 502", unusedPort + ": connection refused"},
 		byHand: doing(func(s *site) { s.Serve(unusedPort, func(http.ResponseWriter, *http.Request) {}) }),
 	}, {
+		name:   "one of two origins lacks the site",
+		breaks: func(s *site) { s.set("--origin " + s.origin + " --origin " + s.Serve(":0", http.NotFound)) },
+		status: doctor.Warning, says: []string{"returned 404"}, byHand: doing(func(s *site) { s.set("--origin " + s.origin) }),
+	}, {
 		name: "http for a TLS origin",
 		breaks: func(s *site) {
 			s.serveTLS(testcert.New(testcert.Server(www), authority), tls.NoClientCert)
