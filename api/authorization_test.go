@@ -31,6 +31,7 @@ func routeTable() map[string]routeRow {
 		"GET /v1/audit":  {who: "admin"},
 
 		"POST /v1/sites":                 {who: "editor", body: `{}`},
+		"GET /v1/site-states":            {who: "viewer"},
 		"GET /v1/sites":                  {who: "viewer"},
 		"GET /v1/sites/{host}":           {who: "viewer"},
 		"PUT /v1/sites/{host}":           {who: "editor", body: `{}`},

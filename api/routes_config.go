@@ -115,7 +115,7 @@ func configStatusOf(st status.StatusReport, err error) (ConfigStatus, error) {
 	}
 	out := ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
-		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress, st.Problems),
+		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress, st.Observations),
 		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving}, Problems: runtimeProblemsOf(st.Problems),
 	}
 	if r := st.Reactivation; r != nil {

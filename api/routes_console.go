@@ -6,7 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
 const trafficPath = "/v1/node/traffic"
@@ -38,8 +38,12 @@ func (h *Handler) consoleRoutes() []*route {
 		}, h.consoleLink),
 		read(route{
 			pattern: "/v1/zone-states", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,
-			query: []string{"search", "state", "limit", "cursor"}, summary: "Search the workspace's zones by name and state",
+			query: []string{"search", "state", "health", "limit", "cursor"}, summary: "Search the workspace's zones by name, state and health",
 		}, h.searchZones),
+		read(route{
+			pattern: "/v1/site-states", access: forUsers, role: "viewer", scope: scopeRead, slow: true,
+			query: []string{"zone", "search", "state", "health", "limit", "cursor"}, summary: "Search the workspace's sites by host, state and health",
+		}, h.searchSites),
 		read(route{
 			pattern: "/v1/zones/{zone}/traffic", access: forUsers, role: "viewer", scope: scopeRead,
 			summary: "Return the last hour of a zone's requests and DNS queries, by minute",
@@ -69,20 +73,37 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}
-	q := control.ZoneSearch{Text: c.args["search"], State: c.args["state"]}
-	found, err := h.plane.Status().SearchZones(c.r.Context(), c.principal, q)
-	if err != nil {
-		return client.ZoneStatePage{}, err
-	}
-	runtime, err := c.runtimeProblems(fleet.ProblemQuery{})
+	found, err := h.plane.Status().SearchZones(c.r.Context(), c.principal, c.stateSearch())
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}
 	// The page key includes the ID, because a deleted zone and its replacement share a name.
 	l := cut(found.Items, func(z control.ZoneState) string { return z.Name.String() + " " + string(z.ID) }, page)
-	out := client.ZoneStatePage{Items: zoneStatesOf(&control.ZoneStates{Items: l.Items}, found.Progress, runtime).Items, Counts: found.Counts, Next: cursor(l.Next)}
+	states := zoneStatesOf(&control.ZoneStates{Items: l.Items}, found.Progress, found.Observations)
+	out := client.ZoneStatePage{Items: states.Items, Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
 	out.Certificates, err = c.urgentCertificates(l.Items)
 	return out, err
+}
+
+func (c *call) stateSearch() status.Search {
+	return status.Search{ZoneSearch: status.ZoneSearch{Text: c.args["search"], State: c.args["state"]}, Health: c.args["health"]}
+}
+
+func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
+	page, err := c.page()
+	if err != nil {
+		return out, err
+	}
+	found, err := h.plane.Status().SearchSites(c.r.Context(), c.principal, c.args["zone"], c.stateSearch())
+	if err != nil {
+		return out, err
+	}
+	l := cut(found.Items, func(s status.SiteState) string { return s.Zone + " " + s.Host }, page)
+	out = client.SiteStatePage{Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
+	for _, s := range l.Items {
+		out.Items = append(out.Items, client.SiteState{Site: s.Saved, State: s.State, Health: client.Health(s.Health)})
+	}
+	return out, nil
 }
 
 // reportTraffic ignores unknown fields, because nodes are upgraded before the control plane.

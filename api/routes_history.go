@@ -9,9 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // historyRoutes returns the routes that read, restore and prune published versions.
@@ -161,12 +161,12 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 
-func zoneStatesOf(s *control.ZoneStates, progress status.Progress, runtime fleet.ProblemList) *ZoneStates {
+func zoneStatesOf(s *control.ZoneStates, progress status.Progress, seen status.Observations) *ZoneStates {
 	out := &ZoneStates{Counts: s.Counts, Unconsented: problemsOf(s.Unconsented)}
 	for _, z := range s.Items {
 		state := ZoneState{
 			Name: z.Name.String(), State: z.State, Deleted: z.Deleted, Problems: problemsOf(z.Problems), Warnings: problemsOf(z.Warnings),
-			RuntimeProblems: runtime.ByZone[z.ID],
+			RuntimeProblems: seen.Problems.ByZone[z.ID], Health: client.Health(seen.Health[z.ID]), Delegation: delegationSummary(seen, z.ID),
 		}
 		if p, ok := progress[z.ID]; ok {
 			state.Progress = &client.ZoneProgress{State: p.State, Saved: p.Saved, Change: p.Change, Stage: p.Stage, Stages: p.Stages, Reason: reasonOf(p.Reason)}
@@ -174,6 +174,14 @@ func zoneStatesOf(s *control.ZoneStates, progress status.Progress, runtime fleet
 		out.Items = append(out.Items, state)
 	}
 	return out
+}
+
+func delegationSummary(seen status.Observations, id zone.ID) client.DelegationSummary {
+	d, ok := seen.Delegations[id]
+	if !ok {
+		return client.DelegationSummary{}
+	}
+	return client.DelegationSummary{State: string(d.State()), Reason: d.Reason()}
 }
 
 func problemsOf(found []control.Problem) (out []Problem) {

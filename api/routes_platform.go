@@ -15,8 +15,8 @@ import (
 // platformRoutes returns the routes with which operators oversee the zones of workspaces.
 func (h *Handler) platformRoutes() []*route {
 	routes := []*route{read(route{
-		pattern: "/v1/config/zones", access: forOperators, slow: true, query: []string{"search", "state", "workspace", "limit", "cursor"},
-		summary: "Search the zones of all workspaces by name and state",
+		pattern: "/v1/config/zones", access: forOperators, slow: true, query: []string{"search", "state", "health", "workspace", "limit", "cursor"},
+		summary: "Search the zones of all workspaces by name, state and health",
 	}, h.allZones)}
 	admins := h.plane.Publish().Admins
 	if admins == nil {
@@ -37,19 +37,18 @@ func (h *Handler) platformRoutes() []*route {
 		}))
 }
 
-func (h *Handler) allZones(c *call) (none Page[client.PlatformZone], err error) {
+func (h *Handler) allZones(c *call) (none client.PlatformZonePage, err error) {
 	page, err := c.page()
 	if err != nil {
 		return none, err
 	}
-	q := control.ZoneSearch{Text: c.args["search"], State: c.args["state"]}
-	all, err := h.plane.Status().AllZones(c.r.Context(), c.principal, c.args["workspace"], q)
+	all, err := h.plane.Status().AllZones(c.r.Context(), c.principal, c.args["workspace"], c.stateSearch())
 	if err != nil {
 		return none, err
 	}
-	l := cut(all, func(z status.PlatformZone) string { return z.Name.String() + " " + string(z.ID) }, page)
+	l := cut(all.Items, func(z status.PlatformZone) string { return z.Name.String() + " " + string(z.ID) }, page)
 	names := map[string]string{"": ""}
-	for _, z := range l.Items {
+	for _, z := range slices.Concat(l.Items, all.Failing.Zones, all.Waiting.Zones, all.Unverified.Zones) {
 		if _, known := names[z.Workspace]; !known {
 			w, err := h.plane.Access().Workspaces.Find(c.r.Context(), z.Workspace)
 			if err != nil && !errors.Is(err, control.ErrNotFound) { // a zone can outlive its workspace
@@ -58,12 +57,26 @@ func (h *Handler) allZones(c *call) (none Page[client.PlatformZone], err error) 
 			names[z.Workspace] = w.Name
 		}
 	}
-	return pageOf(l, func(z status.PlatformZone) client.PlatformZone {
-		return client.PlatformZone{
-			Name: z.Name.String(), Workspace: names[z.Workspace], WorkspaceID: z.Workspace,
-			State: z.State, Deleted: z.Deleted, Unverified: z.Unverified, Failing: z.Failing, Problems: problemsOf(z.Problems),
+	convert := func(zones []status.PlatformZone) (out []client.PlatformZone) {
+		for _, z := range zones {
+			out = append(out, client.PlatformZone{
+				Name: z.Name.String(), Workspace: names[z.Workspace], WorkspaceID: z.Workspace,
+				State: z.State, Deleted: z.Deleted, Unverified: z.Unverified, Queued: z.Queued, Problems: problemsOf(z.Problems),
+				Health: client.Health(all.Health[z.ID]), Delegation: delegationSummary(all.Observations, z.ID),
+			})
 		}
-	}), nil
+		return out
+	}
+	group := func(g status.AttentionGroup) client.AttentionGroup {
+		return client.AttentionGroup{Count: g.Count, Zones: convert(g.Zones)}
+	}
+	return client.PlatformZonePage{
+		Items: convert(l.Items), Next: cursor(l.Next), Counts: all.Counts, HealthCounts: all.HealthCounts,
+		Attention: client.Attention{
+			Failing: group(all.Failing), Waiting: group(all.Waiting), Unverified: group(all.Unverified),
+			SilentNodes: all.Problems.Silent, OtherZones: all.OfOthers,
+		},
+	}, nil
 }
 
 // viewWorkspace makes an operator a viewer of the workspace that the request names in a header, if

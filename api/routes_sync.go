@@ -15,7 +15,6 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
@@ -87,7 +86,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 		if err != nil {
 			return err
 		}
-		after = zoneStatesOf(states, nil, fleet.ProblemList{})
+		after = zoneStatesOf(states, nil, status.Observations{})
 	}
 	out := syncResultOf(plan, o)
 	if out.States = after; !dryRun {

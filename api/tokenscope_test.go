@@ -33,7 +33,7 @@ func scopeRow(route string, row routeRow) string {
 		return "purge"
 	case strings.HasPrefix(route, "GET /v1/zones/{zone}/purges"):
 		return "read edit purge"
-	case strings.HasPrefix(path, "/v1/zones"), strings.HasPrefix(path, "/v1/sync"), strings.HasPrefix(path, "/v1/sites"), path == "/v1/secrets/recipient":
+	case strings.HasPrefix(path, "/v1/zones"), strings.HasPrefix(path, "/v1/sync"), strings.HasPrefix(path, "/v1/site"), path == "/v1/secrets/recipient":
 		return map[string]string{"viewer": "read edit", "editor": "edit"}[row.who]
 	}
 	return ""

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -224,7 +225,7 @@ func (s *Service) PutClusterSettings(ctx context.Context, p Principal, e Cluster
 
 // SearchZones calls [status.Status.SearchZones].
 func (x Reviewer) SearchZones(ctx context.Context, p Principal, q ZoneSearch) ([]ZoneState, map[string]int, error) {
-	found, err := x.s.plane().Status().SearchZones(ctx, p, q)
+	found, err := x.s.plane().Status().SearchZones(ctx, p, status.Search{ZoneSearch: q})
 	return found.Items, found.Counts, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
@@ -122,6 +123,26 @@ func (s eventStore) Counts(ctx context.Context, id zone.ID, from int64) (sum eve
 		return err
 	}, `SELECT counts FROM edge.request_count WHERE zone_id = $1 AND minute >= $2 ORDER BY minute DESC`, string(id), from)
 	return sum, during("read request counts", err)
+}
+
+func (s eventStore) Requests(ctx context.Context, ids []zone.ID, from int64) (map[zone.ID]events.Minutes, error) {
+	all := map[zone.ID]events.Minutes{}
+	// eachIn binds only the keys.
+	query := `SELECT zone_id, minute, counts FROM edge.request_count WHERE zone_id IN (?) AND minute >= ` + strconv.FormatInt(from, 10)
+	err := s.db.single().eachIn(ctx, func(rows *sql.Rows) error {
+		var id zone.ID
+		var minute int64
+		var c events.Counts
+		if err := rows.Scan(&id, &minute, jsonColumn{&c}); err != nil {
+			return err
+		}
+		if all[id] == nil {
+			all[id] = events.Minutes{}
+		}
+		all[id][minute] = append(all[id][minute], c.Requests...)
+		return nil
+	}, query, textArgs(ids))
+	return all, during("read request counts", err)
 }
 
 func (s eventStore) Expire(ctx context.Context, before time.Time, minute int64) error {

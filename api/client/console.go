@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -45,11 +44,12 @@ type ZoneStatePage struct {
 	Next   string         `json:"next,omitempty" doc:"The cursor of the next page, if there is one."`
 
 	Certificates map[string]Certificate `json:"certificates,omitempty" doc:"The most urgent expired, expiring, failing or disabled managed certificate of each listed zone, by zone name."`
+	HealthCounts map[string]int         `json:"health_counts,omitempty" doc:"The number of zones whose name matches the search, by health."`
 }
 
 // SearchZones lists the zones that have text in their name and the given state. Both may be empty.
 func (c *Client) SearchZones(ctx context.Context, text, state string, o PageOptions) (*ZoneStatePage, error) {
-	return get[ZoneStatePage](ctx, c, "/v1/zone-states", o.values(url.Values{"search": {text}, "state": {state}}))
+	return c.FindZones(ctx, StateFilter{Search: text, State: state}, o)
 }
 
 // PendingChanges holds the unpublished changes of a zone.

@@ -31,8 +31,11 @@ type PlatformZone struct {
 	State       string    `json:"state" enum:"live,pending,held,rejected,rolled_back" doc:"Whether the saved zone is published."`
 	Deleted     bool      `json:"deleted,omitzero" doc:"The zone is still live, but no longer saved."`
 	Unverified  bool      `json:"unverified,omitzero" doc:"The workspace has not shown its right to the name."`
-	Failing     bool      `json:"failing,omitzero" doc:"Nodes report a runtime problem, or requests that fail since a change."`
+	Queued      bool      `json:"queued,omitzero" doc:"A change of the zone is queued or on trial."`
 	Problems    []Problem `json:"problems,omitempty" doc:"Why the zone is held, rejected or rolled back."`
+
+	Health     Health            `json:"health,omitzero" doc:"Whether the published zone works."`
+	Delegation DelegationSummary `json:"delegation,omitzero" doc:"Whether the zone's parent delegates it to the nodes."`
 }
 
 // AllZonesOptions selects zones. Empty fields match everything.

@@ -40,6 +40,9 @@ type ZoneState struct {
 	RuntimeProblems int `json:"runtime_problems,omitzero" doc:"The number of published objects that do not work."`
 	// Progress is absent unless edits of the zone are on their way to being published.
 	Progress *ZoneProgress `json:"progress,omitzero" doc:"How far the zone's edits are on their way to being published, if they are."`
+
+	Health     Health            `json:"health,omitzero" doc:"Whether the published zone works."`
+	Delegation DelegationSummary `json:"delegation,omitzero" doc:"Whether the zone's parent delegates it to the nodes."`
 }
 
 // ZoneProgress describes edits that are queued or on trial, or that automatic publishing considers.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -113,7 +115,12 @@ func (x *exchange) recordEvents(end time.Time) {
 		return
 	}
 	z, status := x.event.zone, x.outcomeStatus()
-	z.Count(traffic.CountedHost(&x.visit), status)
+	host := traffic.CountedHost(&x.visit)
+	if slices.Contains(x.r.Header["User-Agent"], reachcheck.DoctorAgent) {
+		// gdn doctor also reaches nodes that visitors cannot, so it must not make a site look healthy.
+		host = ""
+	}
+	z.Count(host, status)
 	for _, rule := range x.event.logRules {
 		z.Record(x.newEvent(events.Logged, status), rule)
 	}

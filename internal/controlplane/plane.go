@@ -258,13 +258,15 @@ func New(cfg Config) (*Plane, error) {
 		Events: cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
-	builder := p.connectPublishing(cfg, clock)
-
 	if cfg.Tables.DNS != nil {
 		p.observer = delegation.New(delegation.Config{
 			Store: cfg.Tables.Delegations, Platform: delegation.NewPlatform(cfg.Tables.DNS, p.live, p.fleet),
 			Internet: cfg.Internet, Allowed: cfg.AllowedOrigins, Now: clock.DatabaseNow, Log: log,
 		})
+	}
+	builder := p.connectPublishing(cfg, clock)
+
+	if cfg.Tables.DNS != nil {
 		p.authority = authority.New(authority.Config{
 			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
 			Queue: p.publish.Updates, Changes: cfg.Tables.Queue,
@@ -321,6 +323,9 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.fleet, p.rollout)
 		statusConfig.Regressions, warnings = regressions, regressions
 		p.fleet.Problems.OnReport(regressions.Announce)
+	}
+	if p.observer != nil {
+		statusConfig.Delegations = p.observer
 	}
 	p.status = status.New(statusConfig, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 	if queue != nil {

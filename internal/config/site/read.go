@@ -126,3 +126,8 @@ func WithoutCertificate(z *zone.Zone, host zone.Name, issued bool) []zone.Name {
 	names := append([]zone.Name{host}, z.LoadBalancers[host].RedirectFrom...)
 	return slices.DeleteFunc(names, func(name zone.Name) bool { return serves(name) || serves(wildcardOf(name)) })
 }
+
+// DependsOn reports whether host is that of a site, of its certificate, or one that redirects to it.
+func DependsOn(s Saved, host string) bool {
+	return host == s.Host || host == s.TLSHost || slices.Contains(s.Config.RedirectFrom, host)
+}

@@ -43,7 +43,7 @@ func (s *Sites) List(ctx context.Context, p model.Principal, only string, page m
 			if row.Name.String() == afterZone && host.String() <= afterHost {
 				continue
 			}
-			if out.Items = append(out.Items, describeSite(p, z, host)); len(out.Items) == page.Limit {
+			if out.Items = append(out.Items, DescribeSite(p, z, host)); len(out.Items) == page.Limit {
 				out.Next = row.Name.String() + " " + host.String()
 				return out, nil
 			}
@@ -83,13 +83,13 @@ func (s *Sites) Get(ctx context.Context, p model.Principal, host string) (site.S
 	if _, ok := site.Read(z, name); !ok {
 		return site.Saved{}, noSuchSite(host)
 	}
-	return describeSite(p, z, name), nil
+	return DescribeSite(p, z, name), nil
 }
 
 func noSuchSite(host string) error { return fmt.Errorf("site %q: %w", host, model.ErrNotFound) }
 
-// describeSite returns a site as p may see it. The revision is the same for every role.
-func describeSite(p model.Principal, z *zone.Zone, host zone.Name) site.Saved {
+// DescribeSite returns a site as p may see it. The revision is the same for every role.
+func DescribeSite(p model.Principal, z *zone.Zone, host zone.Name) site.Saved {
 	saved, _ := site.Describe(z, host)
 	if !model.ReadsKeys(p) {
 		visible := *z

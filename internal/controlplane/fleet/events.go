@@ -132,3 +132,8 @@ func (s *Events) storeEvents(ctx context.Context) error {
 	}
 	return err
 }
+
+// RecentRequests returns the request counts of some zones in the last minutes. It checks no permission.
+func (s *Events) RecentRequests(ctx context.Context, ids []zone.ID, minutes int64) (map[zone.ID]events.Minutes, error) {
+	return s.store.Requests(ctx, ids, s.minute()-minutes+1)
+}

@@ -50,6 +50,7 @@ type Config struct {
 	Activations ActivationReader // may be nil
 	Outcomes    OutcomeCounter   // may be nil
 	Regressions RegressionWarner // may be nil
+	Delegations DelegationReader // may be nil
 }
 
 // RegressionWarner describes the requests that fail since a change.
@@ -62,6 +63,6 @@ func New(c Config, a access.Services, f fleet.Services, r rollout.Services, buil
 	return &Status{
 		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
-		activations: c.Activations, outcomes: c.Outcomes, regressions: c.Regressions,
+		activations: c.Activations, outcomes: c.Outcomes, regressions: c.Regressions, delegations: c.Delegations, events: f.Events,
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // The messages of ConfigStatus.
@@ -53,11 +52,9 @@ type StatusReport struct {
 	ConfigStatus
 	Delivery Delivery
 	Progress Progress
-	Problems fleet.ProblemList
+	Observations
 	// Reactivation is nil if the caller may not know who published the live version.
 	Reactivation *Reactivation
-
-	failing map[zone.ID][]model.Problem // the warnings about requests that fail since a change
 }
 
 // Status reports whether saved zones are valid, published and served.
@@ -78,6 +75,8 @@ type Status struct {
 
 	activations ActivationReader // may be nil
 	regressions RegressionWarner // may be nil
+	delegations DelegationReader // may be nil
+	events      *fleet.Events    // may be nil
 
 	rows    model.SharedCall[*build.Saved]
 	backlog model.SharedCall[*change.Backlog]
@@ -108,10 +107,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 		return StatusReport{}, err
 	}
 	st := StatusReport{ConfigStatus: ConfigStatus{Live: saved.Live, Workspace: p.WorkspaceName}}
-	if st.Problems, err = s.problems.List(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
-		return StatusReport{}, err
-	}
-	if st.failing, err = s.regressionWarnings(ctx, st.Problems); err != nil {
+	if st.Observations, err = s.readReports(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
 		return StatusReport{}, err
 	}
 	done, err := s.builder.BuildSlotFor(ctx, p)
@@ -125,7 +121,10 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	} else if st.Reactivation, err = s.reactivation(ctx, st.Live); err != nil {
 		return StatusReport{}, err
 	}
-	if st.Zones, err = s.zoneStates(ctx, p, saved, only, st.failing); err != nil {
+	if st.Zones, err = s.zoneStates(ctx, p, saved, only, &st.Observations); err != nil {
+		return StatusReport{}, err
+	}
+	if err := s.assess(ctx, &st.Observations, saved, st.Zones.Items); err != nil {
 		return StatusReport{}, err
 	}
 	if st.Progress, err = s.progress(ctx, p, saved, only, st.Zones.drafts, open); err != nil {
@@ -140,15 +139,6 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	st.HasUnpublishedChanges = len(st.Zones.drafts) > 0
 	st.Message = st.message()
 	return st, nil
-}
-
-// regressionWarnings returns the warnings about requests that fail since a change. It can need a build
-// slot, so the caller must not hold one.
-func (s *Status) regressionWarnings(ctx context.Context, problems fleet.ProblemList) (map[zone.ID][]model.Problem, error) {
-	if s.regressions == nil {
-		return nil, nil
-	}
-	return s.regressions.Warnings(ctx, problems.Regressions)
 }
 
 // message summarises the report, starting with what needs someone to act.

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,113 +18,123 @@ type ZoneSearch struct {
 	State string
 }
 
-// FoundZones is the result of a ZoneSearch.
+// Search selects zones or sites. Empty fields match everything.
+type Search struct {
+	ZoneSearch
+	Health string
+}
+
+// normalize validates q, and converts its text to the form of stored names.
+func (q *Search) normalize() error {
+	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
+		return model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
+	}
+	if !slices.Contains([]string{"", Failing, Healthy, Unknown}, q.Health) {
+		return model.Malformed("", "health", "malformed", "health must be failing, healthy or unknown")
+	}
+	if name, err := zone.ParseName(q.Text); err == nil {
+		q.Text = name.String() // converts an internationalised name
+	}
+	q.Text = strings.ToLower(q.Text)
+	return nil
+}
+
+func (q *Search) selects(state string, h Health) bool {
+	return (q.State == "" || q.State == state) && (q.Health == "" || q.Health == h.State)
+}
+
+// Tally counts the items that match the text of a Search, by state and by health.
+type Tally struct{ Counts, HealthCounts map[string]int }
+
+func newTally() Tally { return Tally{map[string]int{}, map[string]int{}} }
+
+func (t Tally) add(state string, h Health) {
+	t.Counts[state]++
+	t.HealthCounts[h.State]++
+}
+
+// FoundZones is the result of a Search.
 type FoundZones struct {
 	Items    []model.ZoneState // by name
-	Counts   map[string]int    // the zones in each state that match the text
 	Progress Progress
+	Tally
+	Observations
 }
 
 // SearchZones lists the states of the caller's zones. It requires the viewer role.
-func (r *Status) SearchZones(ctx context.Context, p model.Principal, q ZoneSearch) (found FoundZones, err error) {
-	if err := model.Require(p, model.RoleViewer); err != nil {
+func (s *Status) SearchZones(ctx context.Context, p model.Principal, q Search) (found FoundZones, err error) {
+	if err := cmp.Or(model.Require(p, model.RoleViewer), q.normalize()); err != nil {
 		return found, err
 	}
-	open, err := r.openChanges(ctx)
+	open, err := s.openChanges(ctx)
 	if err != nil {
 		return found, err
 	}
-	problems, err := r.problems.List(ctx, p, fleet.ProblemQuery{})
-	if err != nil {
-		return found, err
-	}
-	failing, err := r.regressionWarnings(ctx, problems)
-	if err != nil {
-		return found, err
-	}
-	err = r.search(ctx, p, &build.Selection{Workspace: p.Workspace}, q, func(saved *build.Saved, matches FoundZones, drafts map[zone.ID]zoneDraft) (err error) {
-		maps.DeleteFunc(drafts, func(_ zone.ID, d zoneDraft) bool { return !d.pending })
-		found = matches
-		for i, z := range found.Items {
-			found.Items[i].Warnings = slices.Concat(failing[z.ID], z.Warnings)
+	found.Tally = newTally()
+	err = s.survey(ctx, p, surveyScope{own: &build.Selection{Workspace: p.Workspace}, text: q.Text}, func(v *survey) (err error) {
+		found.Observations = v.Observations
+		pending := map[zone.ID]zoneDraft{}
+		for _, z := range v.zones {
+			found.add(z.State, v.Health[z.ID])
+			if !q.selects(z.State, v.Health[z.ID]) {
+				continue
+			}
+			found.Items = append(found.Items, z)
+			if d := v.drafts[z.ID]; d.pending {
+				pending[z.ID] = d
+			}
 		}
-		found.Progress, err = r.progress(ctx, p, saved, nil, drafts, open)
+		found.Progress, err = s.progress(ctx, p, v.saved, nil, pending, open)
 		return err
 	})
 	return found, err
 }
 
-// PlatformZone is a zone of any workspace.
-type PlatformZone struct {
-	model.ZoneState
-	Workspace  string // its ID
-	Unverified bool
-	Failing    bool // it has a runtime problem, or requests that fail since a change
+// surveyScope selects the zones that are in both own and only, and have text in their name.
+type surveyScope struct {
+	own, only *build.Selection
+	text      string
+	// platform is set if own can include other workspaces than the caller's.
+	platform bool
 }
 
-// AllZones lists the zones of every workspace, or of the given one, by name. The caller must be an
-// operator.
-func (r *Status) AllZones(ctx context.Context, p model.Principal, workspace string, q ZoneSearch) (all []PlatformZone, err error) {
-	if err := model.RequireOperator(p); err != nil {
-		return nil, err
-	}
-	var own *build.Selection
-	if workspace != "" {
-		if own, err = r.builder.ResolveScope(ctx, &build.Scope{Workspace: workspace}); err != nil {
-			return nil, err
-		}
-	}
-	problems, err := r.problems.List(ctx, p, fleet.ProblemQuery{All: true})
-	if err != nil {
-		return nil, err
-	}
-	warnings, err := r.regressionWarnings(ctx, problems)
-	if err != nil {
-		return nil, err
-	}
-	err = r.search(ctx, p, own, q, func(saved *build.Saved, found FoundZones, drafts map[zone.ID]zoneDraft) error {
-		for _, z := range found.Items {
-			unverified := saved.Find(z.ID).Unverified || (saved.Excluded[z.ID] != nil && saved.Excluded[z.ID].Unverified)
-			failing := problems.ByZone[z.ID] > 0 || len(warnings[z.ID]) > 0
-			all = append(all, PlatformZone{ZoneState: z, Workspace: drafts[z.ID].workspace, Unverified: unverified, Failing: failing})
-		}
-		return nil
-	})
-	return all, err
+// survey holds the publication and health of some zones.
+type survey struct {
+	Observations
+	saved  *build.Saved
+	zones  []model.ZoneState // by name
+	drafts map[zone.ID]zoneDraft
 }
 
-// search finds the zones of own that match q, and passes them to use while it holds a build slot.
-func (r *Status) search(ctx context.Context, p model.Principal, own *build.Selection, q ZoneSearch, use func(*build.Saved, FoundZones, map[zone.ID]zoneDraft) error) error {
-	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
-		return model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
+// survey passes the zones in scope to use, while it holds a build slot.
+func (s *Status) survey(ctx context.Context, p model.Principal, scope surveyScope, use func(*survey) error) (err error) {
+	v := &survey{drafts: map[zone.ID]zoneDraft{}}
+	if v.Observations, err = s.readReports(ctx, p, fleet.ProblemQuery{All: scope.platform}); err != nil {
+		return err
 	}
-	done, err := r.builder.BuildSlotFor(ctx, p)
+	// An operator reads every zone.
+	if v.saved, err = s.readFor(ctx, p, scope.only); err != nil {
+		return err
+	}
+	done, err := s.builder.BuildSlotFor(ctx, p)
 	if err != nil {
 		return err
 	}
 	defer done()
-	saved, err := r.builder.ReadSaved(ctx)
-	if err != nil {
-		return err
-	}
-	found := FoundZones{Counts: map[string]int{}}
-	text, drafts := strings.ToLower(q.Text), map[zone.ID]zoneDraft{}
-	if name, err := zone.ParseName(q.Text); err == nil {
-		text = name.String() // converts an internationalised name
-	}
-	err = r.eachZoneState(ctx, p, saved, own, nil, func(z model.ZoneState, d zoneDraft) {
-		if !strings.Contains(z.Name.String(), text) {
-			return
-		}
-		if found.Counts[z.State]++; q.State == "" || q.State == z.State {
-			found.Items, drafts[z.ID] = append(found.Items, z), d
+	err = s.eachZoneState(ctx, p, v.saved, scope.own, scope.only, func(z model.ZoneState, d zoneDraft) {
+		if strings.Contains(z.Name.String(), scope.text) {
+			z.Warnings = slices.Concat(v.failing[z.ID], z.Warnings)
+			v.zones, v.drafts[z.ID] = append(v.zones, z), d
 		}
 	})
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(found.Items, func(a, b model.ZoneState) int {
+	slices.SortFunc(v.zones, func(a, b model.ZoneState) int {
 		return cmp.Or(cmp.Compare(a.Name.String(), b.Name.String()), cmp.Compare(a.ID, b.ID))
 	})
-	return use(saved, found, drafts)
+	if err := s.assess(ctx, &v.Observations, v.saved, v.zones); err != nil {
+		return err
+	}
+	return use(v)
 }

@@ -37,9 +37,9 @@ type zoneDraft struct {
 	onTrial   bool // an open rollout contains some of them
 }
 
-func urgency(z *model.ZoneState) int {
+func urgency(z *model.ZoneState, seen *Observations) int {
 	switch {
-	case len(z.Problems) > 0:
+	case len(z.Problems) > 0, seen.reportsFault(z.ID):
 		return 0
 	case z.State != model.ZoneLive:
 		return 1
@@ -51,16 +51,16 @@ func urgency(z *model.ZoneState) int {
 
 // zoneStates describes p's zones, or those among them in only. It validates them against the live
 // zones of other workspaces, so that their pending edits neither affect the result nor show in it.
-// It adds the given warnings first. The caller must hold a build slot.
-func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection, warnings map[zone.ID][]model.Problem) (*ZoneStates, error) {
+// It adds the warnings of seen first. The caller must hold a build slot.
+func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection, seen *Observations) (*ZoneStates, error) {
 	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]zoneDraft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
 	var ranked [4][]model.ZoneState
 	err := s.eachZoneState(ctx, p, saved, &build.Selection{Workspace: p.Workspace}, only, func(st model.ZoneState, d zoneDraft) {
-		st.Warnings = slices.Concat(warnings[st.ID], st.Warnings)
+		st.Warnings = slices.Concat(seen.failing[st.ID], st.Warnings)
 		if states.Counts[st.State]++; d.pending {
 			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid
 		}
-		if group := &ranked[urgency(&st)]; len(*group) < MaxZoneStates {
+		if group := &ranked[urgency(&st, seen)]; len(*group) < MaxZoneStates {
 			*group = append(*group, st)
 		}
 	})

@@ -16,6 +16,9 @@ const Token = "guardyn-check"
 // Path is the path of the request.
 const Path = "/.well-known/acme-challenge/" + Token
 
+// DoctorAgent is the User-Agent header of all requests from gdn doctor.
+const DoctorAgent = "Mozilla/5.0 (compatible; gdn-doctor)"
+
 // Response returns the body with which a node responds. The zone's ID distinguishes installations.
 func Response(zoneID, host string) string {
 	sum := sha256.Sum256([]byte("guardyn-check-v1\n" + zoneID + "\n" + host))

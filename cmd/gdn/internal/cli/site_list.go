@@ -20,16 +20,17 @@ import (
 // listedSite is the JSON form of a site in gdn site list.
 type listedSite struct {
 	client.SavedSite
+	State    string                  `json:"state,omitempty"`
+	Health   client.Health           `json:"health,omitzero"`
 	Problems []client.RuntimeProblem `json:"problems,omitempty"`
 }
 
 func (a *app) siteListCommand() *cobra.Command {
 	var only string
+	var flags stateFlags
 	cmd := a.jsonFlag(a.apiCommand("list", "List the workspace's sites with their origins", 0,
 		func(ctx context.Context, c *api.Client, _ []string) error {
-			all, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
-				return c.Sites(ctx, only, o)
-			})
+			found, err := a.findSites(ctx, c, only, flags)
 			if err != nil {
 				return explainSite(err, zone.Name{})
 			}
@@ -37,28 +38,59 @@ func (a *app) siteListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t := &table{head: []string{"HOST", "ZONE", "TLS", "CACHE", "ORIGINS", "PROBLEMS"}}
-			listed := make([]listedSite, len(all))
-			for i, s := range all {
-				listed[i] = listedSite{s, describe.SiteProblems(problems, s)}
+			t := &table{head: []string{"HOST", "ZONE", "TLS", "CACHE", "ORIGINS", "PUBLICATION", "HEALTH", "PROBLEMS"}}
+			listed := make([]listedSite, len(found.Items))
+			for i, item := range found.Items {
+				s := item.Site
+				listed[i] = listedSite{s, item.State, item.Health, describe.SiteProblems(problems, s)}
 				var codes []string
 				for _, p := range listed[i].Problems {
 					codes = append(codes, p.Code)
 				}
-				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(s.Config.Origins), join(slices.Compact(slices.Sorted(slices.Values(codes)))))
+				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(s.Config.Origins),
+					stateText(item.State), stateText(item.Health.State), join(slices.Compact(slices.Sorted(slices.Values(codes)))))
 			}
 			if err := a.printTable(t, listed); err != nil || a.json {
 				return err
 			}
+			a.noteCounts(found.Counts, found.HealthCounts)
 			printProblems(a.printf, problems, problemsAfterChange)
 			return nil
 		}))
 	cmd.Long = `List the workspace's saved sites with their origins. Every host with a load balancer is a site.
 
 TLS is managed, uploaded, none, or the name of the wildcard certificate that covers the host.
-PROBLEMS has the codes of what does not work in the published site.`
+PUBLICATION is live if the site is published as it is saved. HEALTH says whether the published site
+was seen to work, and PROBLEMS has the codes of what does not.`
+	flags.register(cmd)
 	cmd.Flags().StringVar(&only, "zone", "", "list only the sites of this `ZONE`")
 	return cmd
+}
+
+// findSites returns all matching sites as one page. If their states cannot be read, it omits those.
+func (a *app) findSites(ctx context.Context, c *api.Client, only string, flags stateFlags) (found client.SiteStatePage, err error) {
+	items, statesErr := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SiteState], error) {
+		page, err := c.FindSites(ctx, only, flags.StateFilter, o)
+		if err != nil {
+			return nil, err
+		}
+		found.Counts, found.HealthCounts = page.Counts, page.HealthCounts
+		return &api.Page[client.SiteState]{Items: page.Items, Next: page.Next}, nil
+	})
+	if statesErr == nil {
+		found.Items = items
+		return found, nil
+	}
+	saved, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
+		return c.Sites(ctx, only, o)
+	})
+	if err != nil {
+		return found, err
+	}
+	for _, s := range saved {
+		found.Items = append(found.Items, client.SiteState{Site: s})
+	}
+	return found, flags.tolerate(a, statesErr)
 }
 
 func (a *app) siteShowCommand() *cobra.Command {

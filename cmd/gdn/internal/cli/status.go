@@ -2,12 +2,11 @@ package cli
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -22,11 +21,11 @@ func (a *app) statusCommand() *cobra.Command {
 The configuration counts as being served once every node has reported a version that contains the
 last published edits. Until then, the output gives the number of nodes that have.
 
-Published origins, aliases, certificates and functions that do not work are listed with their cause
-and fix. A zone that has one is shown as failing; with --json, it is live and has runtime_problems.
+Each zone has a publication state, a health and a delegation. It is failing if an origin, alias,
+certificate or function does not work, or if requests have been failing since a change. The cause
+and the fix are listed. It is healthy only if it was seen to work. The exit code is 0 in each case.
 
-A zone is also shown as failing if requests that used to succeed have been failing since a change. Its
-warning has the command that undoes that change. The exit code is 0 in both cases.`,
+An operator's status begins with the zones of all workspaces that are failing, waiting or unverified.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -42,8 +41,20 @@ warning has the command that undoes that change. The exit code is 0 in both case
 			if err != nil {
 				return err
 			}
+			var platform *client.Attention
+			if zone == "" {
+				if platform, err = platformAttention(cmd.Context(), c); err != nil {
+					a.notef("warning: could not read the state of the platform: %s\n", err.Error())
+				}
+			}
 			if a.json {
-				return a.printJSON(s)
+				return a.printJSON(struct {
+					*api.ConfigStatus
+					Platform *client.Attention `json:"platform,omitzero"`
+				}{s, platform})
+			}
+			if platform != nil && describe.StartsWithPlatform(*platform) {
+				a.printAttention(*platform)
 			}
 			a.printf("workspace  %s\n", s.Workspace)
 			if l := s.Live; l != nil && l.Bytes == 0 { // details that concern other workspaces are hidden
@@ -70,7 +81,8 @@ warning has the command that undoes that change. The exit code is 0 in both case
 					a.printf("  ! %s\n", p.Message)
 				}
 			}
-			if a.printZoneStates(s.Zones); s.Zones != nil {
+			a.printZoneStates(s.Zones, zone != "")
+			if s.Zones != nil {
 				a.printUnconsented(s.Zones.Unconsented)
 			}
 			if p := s.Problems; p != nil {
@@ -107,16 +119,17 @@ func (a *app) printActivation(l *api.LiveVersion) {
 	a.printf("           created %s by %s\n", moment(l.CreatedAt), author)
 }
 
-// printZoneState prints a zone's state with its problems and warnings.
-func printZoneState(printf func(string, ...any), z api.ZoneState) {
+// printZoneState prints a zone's state with its problems and warnings. It pads the name to width.
+func printZoneState(printf func(string, ...any), z api.ZoneState, width int) {
 	if z.Deleted {
 		z.Name += " (deleted)"
 	}
-	isFailing := z.RuntimeProblems > 0 || slices.ContainsFunc(z.Warnings, describe.IsRegression)
-	if isFailing && z.State == "live" {
-		z.State = "failing"
+	if z.Health.State == "" { // after a sync, or from an earlier release
+		printf("%-12s %s\n", stateText(z.State), z.Name)
+	} else {
+		name := fmt.Sprintf("%-*s", width, z.Name)
+		printf("%-12s %s  health: %-7s  delegation: %s\n", stateText(z.State), name, z.Health.State, stateText(z.Delegation.State))
 	}
-	printf("%-12s %s\n", strings.ReplaceAll(z.State, "_", " "), z.Name)
 	if p := z.Progress; p != nil {
 		printf("  %s\n", safetext.Visible(describe.ZoneProgress(z)))
 		if p.Change != "" {
@@ -133,13 +146,23 @@ func printZoneState(printf func(string, ...any), z api.ZoneState) {
 	}
 }
 
-func (a *app) printZoneStates(s *api.ZoneStates) {
+func (a *app) printZoneStates(s *api.ZoneStates, withReasons bool) {
 	if s == nil || len(s.Items) == 0 {
 		return
 	}
 	a.printf("\n")
+	width := 0
 	for _, z := range s.Items {
-		printZoneState(a.printf, z)
+		width = max(width, len(z.Name))
+	}
+	for _, z := range s.Items {
+		printZoneState(a.printf, z, width)
+		if h := z.Health; h.State == "failing" || (withReasons && h.Reason != "") {
+			a.printf("  health: %s\n", h.Reason)
+		}
+		if d := z.Delegation; d.State == "partly_delegated" || (withReasons && d.Reason != "") {
+			a.printf("  delegation: %s\n", d.Reason)
+		}
 	}
 	omitted := -len(s.Items)
 	for _, n := range s.Counts {
@@ -162,7 +185,7 @@ func (a *app) reportSyncStates(s *api.ZoneStates, edits []api.SyncZone, dryRun b
 	}
 	for _, z := range s.Items {
 		if !a.json && (len(z.Problems) > 0 || len(z.Warnings) > 0 && (dryRun || edited[z.Name])) {
-			printZoneState(a.notef, z)
+			printZoneState(a.notef, z, 0)
 		}
 	}
 	if n := s.Counts["held"]; n > 0 && dryRun {

@@ -2,12 +2,14 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 func (a *app) zoneCommand() *cobra.Command {
@@ -32,26 +34,6 @@ func (a *app) zoneCommand() *cobra.Command {
 				a.notef("next: add records and publish them; gdn doctor %s then shows the name servers to set\n", z.Name)
 			}
 			return nil
-		},
-	})
-	list := a.jsonFlag(&cobra.Command{
-		Use:   "list",
-		Short: "List the workspace's zones",
-		Args:  args(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.client()
-			if err != nil {
-				return err
-			}
-			zones, err := collect(cmd.Context(), 0, c.Zones)
-			if err != nil {
-				return err
-			}
-			t := &table{head: []string{"NAME", "RECORDS", "ID", "CREATED"}}
-			for _, z := range zones {
-				t.row(z.Name, strconv.Itoa(z.Records), z.ID, moment(z.CreatedAt))
-			}
-			return a.printTable(t, zones)
 		},
 	})
 	show := a.jsonFlag(&cobra.Command{
@@ -80,15 +62,53 @@ func (a *app) zoneCommand() *cobra.Command {
 			return nil
 		},
 	}
-	cmd := group("zone", "Manage zones and zone files", create, list, show, remove, a.zoneRestoreCommand(), a.importCommand(), a.verifyCommand(), a.exportCommand(),
+	cmd := group("zone", "Manage zones and zone files", create, a.zoneListCommand(), show, remove, a.zoneRestoreCommand(), a.importCommand(), a.verifyCommand(), a.exportCommand(),
 		a.consentCommand(), a.serialCommand())
 	cmd.AddCommand(a.claimCommands()...)
+	return cmd
+}
+
+// listedZone is the JSON form of a zone in gdn zone list.
+type listedZone struct {
+	api.Zone
+	zoneCondition
+}
+
+func (a *app) zoneListCommand() *cobra.Command {
+	var flags stateFlags
+	cmd := a.jsonFlag(a.apiCommand("list", "List the workspace's zones", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+		zones, err := collect(ctx, 0, c.Zones)
+		if err != nil {
+			return err
+		}
+		conditions, totals, err := zoneConditions(ctx, c, flags.StateFilter)
+		if err := flags.tolerate(a, err); err != nil {
+			return err
+		}
+		t := &table{head: []string{"NAME", "RECORDS", "ID", "CREATED", "PUBLICATION", "HEALTH", "DELEGATION"}}
+		listed := []listedZone{}
+		for _, z := range zones {
+			is, matches := conditions[z.Name]
+			if flags.filters() && !matches {
+				continue
+			}
+			listed = append(listed, listedZone{z, is})
+			t.row(z.Name, strconv.Itoa(z.Records), z.ID, moment(z.CreatedAt), stateText(is.State), stateText(is.Health.State), stateText(is.Delegation.State))
+		}
+		if err := a.printTable(t, listed); err != nil {
+			return err
+		}
+		a.noteCounts(totals.Counts, totals.HealthCounts)
+		return nil
+	}))
+	flags.register(cmd)
 	return cmd
 }
 
 // zoneSummary is the output of gdn zone show.
 type zoneSummary struct {
 	*api.Zone
+	zoneCondition
 	Rulesets      []string `json:"rulesets"`
 	Lists         []string `json:"lists"`
 	Pools         []string `json:"pools"`
@@ -107,7 +127,11 @@ func (a *app) showZone(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	s := zoneSummary{Zone: z}
+	conditions, _, err := zoneConditions(ctx, c, client.StateFilter{Search: z.Name})
+	if err != nil {
+		a.warnOfMissingStates(err)
+	}
+	s := zoneSummary{Zone: z, zoneCondition: conditions[z.Name]}
 	for _, kind := range []struct {
 		into *[]string
 		read func() ([]string, error)
@@ -133,6 +157,9 @@ func (a *app) showZone(cmd *cobra.Command, args []string) error {
 	t.row("balancers", join(s.LoadBalancers))
 	t.row("tls hosts", join(s.TLSHosts))
 	t.row("functions", join(s.Functions))
+	t.row("publication", stateText(s.State))
+	t.row("health", explained(s.Health.State, s.Health.Reason))
+	t.row("delegation", explained(s.Delegation.State, s.Delegation.Reason))
 	return a.printTable(t, s)
 }
 

@@ -53,11 +53,9 @@ func listAllZones(r *request) error {
 	if err := r.loadWorkspaceChoices(); err != nil {
 		return err
 	}
-	found, err := r.api.AllZones(r.ctx, client.AllZonesOptions{
-		PageOptions: r.pageOptions(), Search: r.param("q"), State: r.param("state"), Workspace: r.param("workspace"),
-	})
+	found, err := r.api.FindAllZones(r.ctx, r.param("workspace"), r.stateFilter(), r.pageOptions())
 	if isStatus(err, http.StatusNotFound) { // the user may still be typing the workspace
-		found = new(client.Page[client.PlatformZone])
+		found = new(client.PlatformZonePage)
 	} else if err != nil {
 		return err
 	}

@@ -107,11 +107,11 @@ const (
 // toneOf returns the tone of a state of a zone, change, rollout, certificate or rule test.
 func toneOf(state string) tone {
 	switch state {
-	case "live", "served", "confirmed", "committed", "healthy", "passed", "valid", "matched", "add":
+	case "live", "served", "confirmed", "committed", "healthy", "passed", "valid", "matched", "add", "delegated":
 		return good
 	case "pending", "queued", "published", "voting", "on_trial", "watching", "issuing", "renewing", "change":
 		return active
-	case "rolled_back", "undone", "inconclusive", "expiring", "aborted":
+	case "rolled_back", "undone", "inconclusive", "expiring", "aborted", "partly_delegated":
 		return warning
 	case "held", "rejected", "reverted", "harmful", "failed", "failing", "expired", "invalid", "erred", "remove":
 		return bad

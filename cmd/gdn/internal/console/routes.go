@@ -3,6 +3,8 @@ package console
 import (
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
@@ -163,6 +165,13 @@ func (r *request) refusal(a access) error {
 func home(r *request) error {
 	if _, err := r.user.For(control.TokenRead, control.TokenPlan); err != nil && r.can(purger) && len(r.user.Scope.Zones) > 0 {
 		return r.redirect(zoneURL(r.user.Scope.Zones[0], "/cache"), "") // the token cannot list zones
+	}
+	if r.can(operator) {
+		// If this fails, the other pages may still work.
+		all, err := r.api.FindAllZones(r.ctx, "", client.StateFilter{}, client.PageOptions{Limit: 1})
+		if err == nil && describe.StartsWithPlatform(all.Attention) {
+			return r.redirect(link("/all-zones"), "")
+		}
 	}
 	return r.redirect(root+pick(r.can(viewer), "/zones", "/review"), "")
 }

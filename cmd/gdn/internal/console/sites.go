@@ -17,7 +17,7 @@ import (
 
 // listSites lists the sites of the page's zone, or else of the workspace.
 func listSites(r *request) error {
-	found, err := r.api.Sites(r.ctx, r.zone, r.pageOptions())
+	found, err := r.api.FindSites(r.ctx, r.zone, r.stateFilter(), r.pageOptions())
 	if err != nil {
 		return err
 	}

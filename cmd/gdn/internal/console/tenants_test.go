@@ -87,6 +87,11 @@ func TestOperatorReadsZonesWithoutARole(t *testing.T) {
 	outsider.get("/all-zones").want(200, view+example+"/dns", `"/console/zones/river.example/dns"`, ">Live<", ">Pending<")
 	outsider.get("/all-zones?workspace=Northwind").want(200, ">example.com<", "!>river.example<")
 	outsider.get("/all-zones?q=river&state=pending").want(200, "!>example.com<", ">river.example<")
+	outsider.get("/").follow().want(200, "Needs attention", "river.example")
+	for list, v := range map[string]*visitor{"/all-zones": outsider, "/zones": viewer, "/sites": viewer, example + "/sites": viewer} {
+		v.get(list+"?state=live").want(200, `data-label="Health"`, ">Live</span>", " live</a>")
+		v.get(list+"?health=healthy").want(200, `!data-label="Health"`, " live</a>")
+	}
 	outsider.get("/all-zones?workspace=none").want(200, "No zones match")
 	outsider.get(view+example+"/dns").want(200, "192.0.2.1", "Read-only", "Zones of Northwind", ">Riverside</p>")
 	outsider.get(view + "/zones/river.example/dns").want(404)

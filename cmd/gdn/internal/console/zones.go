@@ -6,16 +6,23 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
 )
 
 // saved confirms an edit.
 const saved = "Saved. The change goes live when it is published."
 
-var zoneStates = []string{control.ZoneLive, control.ZonePending, control.ZoneHeld, control.ZoneRejected, control.ZoneRolledBack}
+// stateFilter returns the choices in a list's search field and stateFilters.
+func (r *request) stateFilter() client.StateFilter {
+	return client.StateFilter{Search: r.param("q"), State: r.param("state"), Health: r.param("health")}
+}
+
+// narrowed reports whether the page shows less than the start of a whole list.
+func (r *request) narrowed() bool {
+	return r.stateFilter() != client.StateFilter{} || r.param("workspace") != "" || r.param("after") != ""
+}
 
 func listZones(r *request) error {
-	found, err := r.api.SearchZones(r.ctx, r.param("q"), r.param("state"), r.pageOptions())
+	found, err := r.api.FindZones(r.ctx, r.stateFilter(), r.pageOptions())
 	if err != nil {
 		return err
 	}

@@ -75,18 +75,11 @@ func (z zoneStatus) otherWarnings() []client.Problem {
 	return slices.DeleteFunc(slices.Clone(z.Warnings), describe.IsRegression)
 }
 
-func (z zoneStatus) malfunctions() bool { return z.RuntimeProblems > 0 || len(z.regressions()) > 0 }
+func (z zoneStatus) failing() bool { return z.Health.State == "failing" }
 
-// failing reports whether the zone malfunctions and has no unpublished change.
-func (z zoneStatus) failing() bool {
-	return z.malfunctions() && z.State == control.ZoneLive && z.Progress == nil
-}
-
-// badge returns the state to display. A problem of the saved zone takes precedence over progress.
+// badge returns the state of publication. A problem of the saved zone takes precedence over progress.
 func (z zoneStatus) badge() (tone, string) {
 	switch p := z.Progress; {
-	case z.failing():
-		return bad, "Failing"
 	case p == nil || len(z.Problems) > 0 || p.State == "automatic":
 		return toneOf(z.State), label(z.State)
 	case !z.inQueue():
@@ -112,10 +105,6 @@ func (z zoneStatus) reason() string {
 		return z.progress()
 	case z.Deleted && z.State == control.ZonePending:
 		return "The zone is deleted, but nodes serve it until that is published."
-	case z.failing() && z.RuntimeProblems == 0:
-		return "Published, but requests have been failing since a change."
-	case z.failing():
-		return "Published, but with " + count(z.RuntimeProblems, "problem") + "."
 	case z.undelivered() && z.delivery.Nodes == 0:
 		return "Everything saved is published, but no node is connected."
 	case z.undelivered():
@@ -133,7 +122,7 @@ func (z zoneStatus) reason() string {
 
 // hasBanner reports whether there is more to say than that the zone is served.
 func (z zoneStatus) hasBanner() bool {
-	return z.State != control.ZoneLive || z.Progress != nil || z.undelivered() && !z.failing()
+	return z.State != control.ZoneLive || z.Progress != nil || z.undelivered()
 }
 
 // moving reports whether the status is about to change without anyone's action.
@@ -143,7 +132,7 @@ func (z zoneStatus) moving() bool {
 
 // refreshEvery returns how often to read the status again, or "" for never.
 func (z zoneStatus) refreshEvery() string {
-	return cmp.Or(pick(z.moving(), "2s", ""), pick((z.hasBanner() && z.State != "deleted") || z.malfunctions(), "15s", ""))
+	return cmp.Or(pick(z.moving(), "2s", ""), pick((z.hasBanner() && z.State != "deleted") || z.failing(), "15s", ""))
 }
 
 // unpublished describes a saved edit of the page's zone that is not live.

@@ -72,7 +72,7 @@ func TestDeadOriginIsReportedEverywhere(t *testing.T) {
 		}
 		f.awaitProblems(f.API, "connection_refused on 2")
 		explanation := []string{origin + ": connection refused", "affects www.example.com on 2 of 3 nodes (edge-1, edge-2) since", "fix: start the server"}
-		f.prints([]string{"status"}, append(explanation, "failing      example.com", "some of it does not work")...)
+		f.prints([]string{"status"}, append(explanation, "live         example.com  health: failing", "some of it does not work")...)
 		f.prints([]string{"site", "list"}, explanation...)
 		f.prints([]string{"site", "list", "--json"}, `"code": "connection_refused"`)
 		f.prints([]string{"pool", "status", "example.com"}, "1/3", "failing on 2", "connection refused")

@@ -127,7 +127,7 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				all, err := f.API.AllZones(t.Context(), client.AllZonesOptions{})
 				f.Must(all, err)
 				for _, z := range all.Items {
-					if z.Failing != (z.Name == rig.Zone) {
+					if (z.Health.State == "failing") != (z.Name == rig.Zone) {
 						t.Errorf("the list of all zones has %+v", z)
 					}
 				}

@@ -119,7 +119,7 @@ func TestStatusFollowsTrialsAndTheQueue(t *testing.T) {
 		if !waited {
 			t.Error("the status does not say that the change waits for a rollout")
 		}
-		if out, _ := f.gdn(exitGood, "status", "--zone", tried.zone); !strings.Contains(out, "pending      t0.example\n  A change is on trial, in stage 1 of 2.") {
+		if out, _ := f.gdn(exitGood, "status", "--zone", tried.zone); !strings.Contains(out, "pending      t0.example  health: unknown  delegation: not checked\n  A change is on trial, in stage 1 of 2.") {
 			t.Error(out)
 		}
 		reaches(tried, client.ZoneProgress{State: "on_trial", Saved: true, Stage: 2, Stages: 2})

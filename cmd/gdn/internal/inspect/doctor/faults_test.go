@@ -279,7 +279,7 @@ func (f fault) check(s *site) {
 	if report.Verdict() == doctor.Passed {
 		s.t.Fatalf("the run passed:\n%s", format(report))
 	}
-	if status := s.gdn("status"); f.code != "" && (!strings.Contains(status, "["+string(f.code)+"]") || !strings.Contains(status, "failing ")) {
+	if status := s.gdn("status"); f.code != "" && (!strings.Contains(status, "["+string(f.code)+"]") || !strings.Contains(status, "health: failing")) {
 		s.t.Fatalf("gdn status lacks the problem %s:\n%s", f.code, status)
 	}
 	if f.byHand != nil {

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -32,7 +33,7 @@ const (
 	maxBodyStart = 16 << 10
 	// maxTextShown limits a URL or the start of a body in a report, in bytes.
 	maxTextShown = 200
-	userAgent    = "Mozilla/5.0 (compatible; gdn-doctor)"
+	userAgent    = reachcheck.DoctorAgent
 )
 
 // stage is how far a request got.

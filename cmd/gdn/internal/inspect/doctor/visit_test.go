@@ -245,3 +245,14 @@ func TestVisitsAreLimited(t *testing.T) {
 		s.wantVerdict(doctor.NotConfirmed)
 	})
 }
+
+func TestChecksDoNotMakeAnUnreachableSiteHealthy(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.dns.useProvider(pointsToOther)
+		s.want(s.doctor(www), "origin", doctor.OK)
+		s.wait(20 * time.Second)
+		if out := s.gdn("site list --health unknown"); !strings.Contains(out, www) {
+			t.Errorf("the site's health is not unknown:\n%s", s.gdn("site list"))
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package fleettest_test
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+)
+
+// matches checks a command's output against patterns. One that starts with ! must not match.
+func (f fleet) matches(command string, patterns ...string) {
+	f.t.Helper()
+	out, errs := f.gdn(exitGood, strings.Fields(command)...)
+	for _, p := range patterns {
+		pattern, absent := strings.CutPrefix(p, "!")
+		if regexp.MustCompile(pattern).MatchString(out+errs) == absent {
+			f.t.Errorf("gdn %s: want %s in:\n%s%s", command, p, out, errs)
+		}
+	}
+}
+
+func TestListsShowHealthApartFromPublication(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f, ctx := startFleet(t, 1), t.Context()
+		workspace, err := f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "Shop", Plan: "standard"})
+		f.Must(workspace, err)
+		f.Must(f.API.CreateUser(ctx, client.NewUser{Email: "editor@shop.example"}))
+		f.Must(nil, f.API.SetMembership(ctx, "editor@shop.example", client.Membership{Workspace: workspace.ID, Role: "editor"}))
+		token, err := f.API.CreateToken(ctx, client.NewToken{Name: "shop", User: "editor@shop.example", Workspace: workspace.ID})
+		f.Must(token, err)
+		shop := f
+		shop.token = token.Secret
+
+		origin := f.Serve(":0", func(http.ResponseWriter, *http.Request) {})
+		f.matches("site add www.example.com --no-tls --origin " + origin)
+		for host, address := range map[string]string{"www": origin, "idle": origin, "api": rig.Refused} {
+			shop.matches("site add " + host + ".shop.example --zone shop.example --no-tls --origin " + address)
+		}
+		f.matches("zone approve shop.example")
+		f.Publish()
+		f.visit("http://www.example.com/", http.StatusOK, f.Nodes...)
+		f.visit("http://www.shop.example/", http.StatusOK, f.Nodes...)
+		f.visit("http://idle.shop.example"+reachcheck.Path, http.StatusOK, f.Nodes...) // says nothing about the origin
+		f.visit("http://api.shop.example/", http.StatusBadGateway, f.Nodes...)
+		time.Sleep(20 * time.Second)
+		shop.matches("site set www.shop.example --body-limit 1MiB")
+		shop.matches("zone create new.example")
+
+		shop.matches("site list", "api.* live +failing", "idle.* live +unknown", "www.* pending +healthy", "!example.com",
+			"2 live, 1 pending; health: 1 failing, 1 healthy, 1 unknown")
+		shop.matches("site list --zone shop.example --health healthy --json", `"state": "pending"`, "!api.shop")
+		shop.matches("zone list --health failing", "shop.example .* pending +failing +not checked", "!new.example", "1 failing, 1 unknown")
+		shop.matches("zone show shop.example", "health +failing: it has 1 runtime problem", "delegation +not checked: ")
+		shop.matches("status", "^workspace", "pending +shop.example +health: failing", "!example.com")
+		shop.rejects([]string{"site", "list", "--health", "good"}, "failing, healthy or unknown")
+		f.matches("status", `^platform +1 zone failing, 1 waiting, 1 unverified\n  failing +shop.example \(Shop\)`, "unverified +new.example",
+			"live +example.com +health: healthy")
+		f.matches("status --json", `"platform"`, `"workspace": "Acme"`)
+
+		time.Sleep(10 * time.Minute)
+		f.matches("zone list", "example.com .* live +unknown")
+	})
+}

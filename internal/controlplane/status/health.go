@@ -1,0 +1,117 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// The values of Health.State.
+const (
+	Failing = "failing"
+	Healthy = "healthy"
+	Unknown = "unknown"
+)
+
+const (
+	// healthMinutes is how long a request counts as evidence.
+	healthMinutes = 10
+	// successesPerError is how many successes a healthy host has at least for each 5xx response.
+	successesPerError = 10
+)
+
+// Health says whether the published version of a zone or site works, whatever is saved for it.
+type Health struct{ State, Reason string }
+
+// evidence is what has been observed of a zone or site.
+type evidence struct {
+	published bool
+	// nodes counts the connected nodes, unreported those of them whose problems are not fully known,
+	// and silent those that are no longer connected.
+	nodes, unreported, silent int
+	problems                  int
+	regressed                 bool // requests have been failing since a change
+	// doubt describes a fault that may or may not affect it.
+	doubt string
+	// dnsOnly is set for a zone without proxied hosts, and delegated if every name server has its data.
+	dnsOnly, delegated bool
+	requests           map[string]responses // by host
+}
+
+// responses counts a host's responses in the last minute in which it had any.
+type responses struct{ succeeded, serverErrors uint64 }
+
+// health is the only place that decides on health. The absence of a problem is not enough for
+// Healthy, because nodes know nothing about an origin that gets no request.
+func (e evidence) health() Health {
+	var erratic []string
+	working := false
+	for _, host := range slices.Sorted(maps.Keys(e.requests)) {
+		r, name := e.requests[host], cmp.Or(host, "other hosts")
+		switch {
+		case r.serverErrors*successesPerError > r.succeeded:
+			erratic = append(erratic, name)
+		case r.succeeded > 0:
+			working = true
+		}
+	}
+	switch {
+	case !e.published:
+		return Health{Unknown, "it is not published"}
+	case e.problems > 0:
+		return Health{Failing, "it has " + plural.Count(e.problems, "runtime problem")}
+	case e.regressed:
+		return Health{Failing, "requests have been failing since a change"}
+	case e.nodes == 0:
+		return Health{Unknown, "no node is connected"}
+	case e.silent+e.unreported > 0:
+		return Health{Unknown, "there is no complete report from " + plural.Count(e.silent+e.unreported, "node")}
+	case e.doubt != "":
+		return Health{Unknown, e.doubt}
+	case erratic != nil:
+		// Counts outlast a repair, so only the nodes' reports can show that it fails now.
+		return Health{Unknown, "recent requests for " + firstOf(erratic) + " got server errors"}
+	case e.dnsOnly && e.delegated:
+		return Health{Healthy, "every delegated name server has the current records"}
+	case e.dnsOnly:
+		return Health{Unknown, "it has no site, and is not known to be delegated to the nodes"}
+	case !working:
+		return Health{Unknown, "no recent success was observed"}
+	}
+	return Health{Healthy, "recent requests succeeded"}
+}
+
+func firstOf(hosts []string) string {
+	if len(hosts) == 1 {
+		return hosts[0]
+	}
+	return fmt.Sprintf("%s and %d more", hosts[0], len(hosts)-1)
+}
+
+// latestResponses sums up each host's last minute. Redirects and abandoned requests are ignored,
+// because they show neither that an origin works nor that it fails.
+func latestResponses(byMinute events.Minutes) map[string]responses {
+	const clientLeft = 499
+	latest := map[string]responses{}
+	for _, minute := range slices.Sorted(maps.Keys(byMinute)) {
+		sums := map[string]responses{}
+		for _, c := range byMinute[minute] {
+			sum := sums[c.Host]
+			switch class := c.Status / 100; {
+			case class == 2, c.Status == 304:
+				sum.succeeded += c.Count
+			case class == 5:
+				sum.serverErrors += c.Count
+			case class != 4, c.Status == clientLeft:
+				continue
+			}
+			sums[c.Host] = sum
+		}
+		maps.Copy(latest, sums)
+	}
+	return latest
+}

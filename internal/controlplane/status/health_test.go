@@ -1,0 +1,69 @@
+package status
+
+import (
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func TestHealthNeedsAnObservation(t *testing.T) {
+	// minutes returns a change that sets the counts of consecutive minutes, by status.
+	minutes := func(all ...map[int]uint64) func(*evidence) {
+		counts := events.Minutes{}
+		for i, byStatus := range all {
+			for status, n := range byStatus {
+				counts[int64(i)] = append(counts[int64(i)], events.RequestCount{Host: "www", Status: status, Count: n})
+			}
+		}
+		return func(e *evidence) { e.requests = latestResponses(counts) }
+	}
+	type statuses = map[int]uint64
+	for _, c := range []struct {
+		name   string
+		change func(*evidence)
+		want   string
+	}{
+		{"rare errors", minutes(statuses{200: 10, 500: 1}), Healthy},
+		{"frequent errors", minutes(statuses{200: 9, 500: 1}), Unknown},
+		{"no request", minutes(), Unknown},
+		{"only redirects", minutes(statuses{308: 9}), Unknown},
+		{"pages have gone missing", minutes(statuses{200: 9}, statuses{404: 9}), Unknown},
+		{"errors have begun", minutes(statuses{200: 999}, statuses{503: 5}), Unknown},
+		{"errors have ended", minutes(statuses{503: 999}, statuses{200: 1}, statuses{308: 1, 499: 1}), Healthy},
+		{"another host is down", func(e *evidence) { e.requests["app"] = responses{serverErrors: 5} }, Unknown},
+		{"runtime problem", func(e *evidence) { e.problems = 1 }, Failing},
+		{"failures since a change", func(e *evidence) { e.regressed = true }, Failing},
+		{"unpublished", func(e *evidence) { e.published = false }, Unknown},
+		{"no node", func(e *evidence) { e.nodes = 0 }, Unknown},
+		{"silent node", func(e *evidence) { e.silent = 1 }, Unknown},
+		{"node of an earlier release", func(e *evidence) { e.unreported = 1 }, Unknown},
+		{"DNS elsewhere", func(e *evidence) { e.dnsOnly = true }, Unknown},
+		{"delegated DNS", func(e *evidence) { e.dnsOnly, e.delegated, e.requests = true, true, nil }, Healthy},
+	} {
+		e := evidence{published: true, nodes: 1, requests: map[string]responses{"www": {succeeded: 1}}}
+		c.change(&e)
+		if got := e.health(); got.State != c.want {
+			t.Errorf("%s: got %v, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestSiteGetsOnlyItsOwnFaults(t *testing.T) {
+	ofZone := evidence{published: true, nodes: 1, regressed: true, requests: map[string]responses{"www": {succeeded: 1}, "app": {succeeded: 1}}}
+	var o Observations
+	o.Problems.Regressions = map[zone.ID][]problem.Regression{"z": {{Host: "www"}}}
+	want := func(host, state string) {
+		t.Helper()
+		o.evidence = map[zone.ID]evidence{"z": ofZone}
+		if got := o.siteEvidence("z", site.Saved{Host: host}).health(); got.State != state {
+			t.Errorf("%s: got %v, want %s", host, got, state)
+		}
+	}
+	want("www", Failing)
+	want("app", Healthy)
+	ofZone.problems = 1 // one that names no host, such as a name server's
+	want("app", Unknown)
+}

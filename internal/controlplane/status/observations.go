@@ -1,0 +1,106 @@
+package status
+
+import (
+	"context"
+	"maps"
+
+	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// DelegationReader returns the last observation of each zone's delegation.
+type DelegationReader interface {
+	Last(ctx context.Context, ids []zone.ID) (map[zone.ID]zonedns.Delegation, error)
+}
+
+// Observations holds what the nodes and the control plane have seen of some zones.
+type Observations struct {
+	Problems    fleet.ProblemList
+	Health      map[zone.ID]Health
+	Delegations map[zone.ID]zonedns.Delegation // empty if the store has none
+
+	failing  map[zone.ID][]model.Problem // the warnings about requests that fail since a change
+	evidence map[zone.ID]evidence
+}
+
+// readReports begins the Observations of some zones. It can need a build slot, so the caller must not
+// hold one.
+func (s *Status) readReports(ctx context.Context, p model.Principal, q fleet.ProblemQuery) (o Observations, err error) {
+	o.Problems, err = s.problems.List(ctx, p, q)
+	if err != nil || s.regressions == nil {
+		return o, err
+	}
+	o.failing, err = s.regressions.Warnings(ctx, o.Problems.Regressions)
+	return o, err
+}
+
+// reportsFault reports whether a zone has a runtime problem, or requests that fail since a change.
+func (o *Observations) reportsFault(id zone.ID) bool {
+	return o.Problems.ByZone[id] > 0 || len(o.failing[id]) > 0
+}
+
+// assess completes o for the given zones.
+func (s *Status) assess(ctx context.Context, o *Observations, saved *build.Saved, zones []model.ZoneState) (err error) {
+	ids := make([]zone.ID, len(zones))
+	for i, z := range zones {
+		ids[i] = z.ID
+	}
+	var requests map[zone.ID]events.Minutes
+	if s.events != nil {
+		if requests, err = s.events.RecentRequests(ctx, ids, healthMinutes); err != nil {
+			return err
+		}
+	}
+	if s.delegations != nil {
+		if o.Delegations, err = s.delegations.Last(ctx, ids); err != nil {
+			return err
+		}
+	}
+	o.Health, o.evidence = map[zone.ID]Health{}, map[zone.ID]evidence{}
+	refusals := saved.LiveRefusals()
+	for _, id := range ids {
+		var e evidence
+		if live := model.ZoneIn(saved.Old, id); live != nil {
+			e = o.evidenceOf(live, requests[id])
+			if rollout.BlameFor(refusals, live) != "" {
+				e.doubt = "some nodes cannot load the published zone"
+			}
+		}
+		o.evidence[id], o.Health[id] = e, e.health()
+	}
+	return nil
+}
+
+func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evidence {
+	proxied := map[string]bool{}
+	addHost := func(name zone.Name) {
+		if name.IsWildcard() {
+			proxied[""] = true // the hosts below wildcards are counted together
+		} else {
+			proxied[name.String()] = true
+		}
+	}
+	for _, host := range site.Hosts(live) {
+		addHost(host)
+	}
+	for _, r := range live.Records {
+		if r.Proxied {
+			addHost(r.Name)
+		}
+	}
+	e := evidence{
+		published: true, nodes: o.Problems.Nodes, unreported: o.Problems.Unreported, silent: o.Problems.Silent,
+		problems: o.Problems.ByZone[live.ID], regressed: len(o.failing[live.ID]) > 0,
+		dnsOnly: len(proxied) == 0, delegated: o.Delegations[live.ID].State() == zonedns.Delegated,
+		requests: latestResponses(requests),
+	}
+	// A site that has been removed no longer counts.
+	maps.DeleteFunc(e.requests, func(host string, _ responses) bool { return !proxied[host] })
+	return e
+}

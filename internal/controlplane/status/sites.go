@@ -1,0 +1,125 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// SiteState is a saved site with its publication and health.
+type SiteState struct {
+	site.Saved
+	// State is model.ZoneLive if the site is published as it is saved, and otherwise that of its zone.
+	State  string
+	Health Health
+}
+
+// FoundSites is the result of a Search for sites.
+type FoundSites struct {
+	Items []SiteState // by zone and host
+	Tally
+}
+
+// SearchSites lists the caller's sites, or only those of the zone ref unless that is empty. It
+// requires the viewer role.
+func (s *Status) SearchSites(ctx context.Context, p model.Principal, ref string, q Search) (found FoundSites, err error) {
+	if err := cmp.Or(model.Require(p, model.RoleViewer), q.normalize()); err != nil {
+		return found, err
+	}
+	scope := surveyScope{own: &build.Selection{Workspace: p.Workspace}}
+	if ref != "" {
+		row, err := s.resolver.ZoneFor(ctx, p, model.RoleViewer, ref)
+		if err != nil {
+			return found, err
+		}
+		scope.only = &build.Selection{Ids: map[zone.ID]string{row.ID: p.Workspace}}
+	}
+	found.Tally = newTally()
+	err = s.survey(ctx, p, scope, func(v *survey) error {
+		for _, z := range v.zones {
+			for _, state := range v.sitesOf(p, z, q.Text) {
+				found.add(state.State, state.Health)
+				if q.selects(state.State, state.Health) {
+					found.Items = append(found.Items, state)
+				}
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
+// sitesOf describes the saved sites of a zone that have text in their host.
+func (v *survey) sitesOf(p model.Principal, z model.ZoneState, text string) (all []SiteState) {
+	saved, live := v.saved.Find(z.ID).Zone, model.ZoneIn(v.saved.Old, z.ID)
+	if excluded := v.saved.Excluded[z.ID]; excluded != nil {
+		saved = excluded.Zone
+	}
+	if saved == nil {
+		return nil // the zone is deleted
+	}
+	for _, host := range site.Hosts(saved) {
+		if !strings.Contains(host.String(), text) {
+			continue
+		}
+		state := SiteState{Saved: edit.DescribeSite(p, saved, host), State: z.State, Health: evidence{}.health()}
+		if published, ok := site.Describe(cmp.Or(live, new(zone.Zone)), host); ok {
+			state.Health = v.siteEvidence(z.ID, published).health()
+			if published.Revision == state.Revision && sameObjects(saved, live, host) {
+				state.State = model.ZoneLive
+			}
+		}
+		all = append(all, state)
+	}
+	return all
+}
+
+// sameObjects reports whether two versions of a zone have the same load balancer, pools and
+// certificate for a host. It compares encodings, in which empty and absent values are equal.
+func sameObjects(a, b *zone.Zone, host zone.Name) bool {
+	encode := func(z *zone.Zone) string {
+		lb := z.LoadBalancers[host]
+		objects := []any{lb, z.TLSHosts[host].Certificate}
+		for _, name := range slices.Sorted(slices.Values(balancer.Pools(&lb))) {
+			objects = append(objects, z.Pools[name])
+		}
+		text, _ := json.Marshal(objects, json.Deterministic(true)) // normalised objects can be encoded
+		return string(text)
+	}
+	return encode(a) == encode(b)
+}
+
+// siteEvidence narrows the evidence of a zone to one of its published sites.
+func (o *Observations) siteEvidence(id zone.ID, s site.Saved) evidence {
+	belongs := func(host string) bool { return site.DependsOn(s, host) }
+	ofZone := o.evidence[id]
+	e := ofZone
+	e.problems = 0
+	e.requests = map[string]responses{s.Host: ofZone.requests[s.Host]}
+	e.regressed = ofZone.regressed && slices.ContainsFunc(o.Problems.Regressions[id], func(r problem.Regression) bool { return belongs(r.Host) })
+	attributed := 0
+	for _, p := range o.Problems.Items {
+		if p.ZoneID != id || len(p.Hosts) == 0 {
+			continue
+		}
+		attributed++
+		if slices.ContainsFunc(p.Hosts, belongs) {
+			e.problems++
+		}
+	}
+	if attributed < ofZone.problems {
+		e.doubt = "its zone has a runtime problem that may affect it"
+	}
+	return e
+}
