@@ -13,6 +13,9 @@ func (x *exchange) busy() {
 	x.server.counters.shed.Add(1)
 	x.log.refusal = "This node is busy."
 	x.identifyRefusal()
+	if x.r.ProtoMajor == 2 {
+		x.r.Body.Close() // the request counts against no limit, so it must not hold a window's data
+	}
 	h := x.w.Header()
 	h.Set("Retry-After", "1")
 	if x.failGRPC(http.StatusServiceUnavailable) {

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
+	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/spool"
 )
@@ -47,9 +49,18 @@ func (x *exchange) limitBody() {
 	} else {
 		interrupt = func() { body.Close() }
 	}
+	switch stream := x.w.ResponseWriter.(type) {
+	case *h2server.Stream:
+		stream.SetAccount(x.windows())
+	case *http3Writer:
+		stream.conn.flow.setAccount(x.windows())
+	}
 	timeout := cmp.Or(time.Duration(x.decision.Timeouts.Read), x.server.config.BodyStall)
 	x.body = originclient.NewRequestBody(x.w.ResponseWriter, body, x.decision.MaxBody, timeout, interrupt)
 }
+
+// windows returns the account that pays for the request's flow control windows.
+func (x *exchange) windows() flow.Account { return x.server.windows.Account(x.zone.Owner()) }
 
 // limitWrites applies the site's write timeout, if any, to this response only.
 func (x *exchange) limitWrites() {

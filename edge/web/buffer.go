@@ -27,15 +27,17 @@ func (x *exchange) buffers() bool {
 	return x.decision.Buffer && !x.tunnelSlot && x.repetition == nil && !originclient.IsGRPC(x.rule.Method, x.rule.Header)
 }
 
-func isEventStream(contentType string) bool {
+// isStream reports whether a body consists of events, or of the messages of a Connect stream.
+func isStream(contentType string) bool {
 	mediaType, _, _ := strings.Cut(contentType, ";")
-	return http1.EqualFold(http1.Trim(mediaType), "text/event-stream")
+	family, _, _ := strings.Cut(http1.Trim(mediaType), "+")
+	return http1.EqualFold(family, "text/event-stream") || http1.EqualFold(family, "application/connect")
 }
 
 // bufferRequest reads the whole request body if the site asks for that. It reports whether to
 // continue; if not, it has sent the response.
 func (x *exchange) bufferRequest() bool {
-	if x.body == nil || !x.buffers() || isEventStream(x.rule.Header.Get("Content-Type")) {
+	if x.body == nil || !x.buffers() || isStream(x.rule.Header.Get("Content-Type")) {
 		return true
 	}
 	whole, size, err := x.readBody()
@@ -137,7 +139,7 @@ func (x *exchange) warnTooLarge(limit int64, setting string) {
 // in one block also fits in the origin's socket, so it cannot hold a worker.
 func (x *exchange) readAhead(h *originclient.Head) originclient.ReadAhead {
 	if 0 <= h.Length && h.Length <= spool.BlockSize || !x.buffers() ||
-		isEventStream(h.Get("Content-Type")) || http1.EqualFold(h.Get("X-Accel-Buffering"), "no") {
+		isStream(h.Get("Content-Type")) || http1.EqualFold(h.Get("X-Accel-Buffering"), "no") {
 		return nil
 	}
 	return responseBuffer{x}

@@ -34,6 +34,7 @@ func (s *connSet) accept(l net.Listener, done <-chan struct{}) (*clientConn, err
 		<-s.slots
 		return nil, err
 	}
+	socket.LimitUnsent(conn)
 	c := &clientConn{Conn: socket.Direct(conn), set: s}
 	s.mu.Lock()
 	s.conns[c] = struct{}{}

@@ -62,7 +62,7 @@ func (x *exchange) forward() {
 	call.Request = originclient.Request{
 		Target: x.target, Method: r.Method, Scheme: r.Scheme, Host: r.Authority, URI: r.Target,
 		Header: r.Header, Zone: r.Zone, Client: r.Client, Chain: x.chain,
-		ContentLength: r.ContentLength, Body: x.body, Spellings: x.w.conn.Spellings(),
+		ContentLength: r.ContentLength, Body: x.body, Spellings: x.w.conn.Spellings(), Windows: x.windows(),
 	}
 	err := call.Do()
 	if err == nil {
@@ -113,6 +113,10 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 	}
 	if x.canceller.Cancelled() {
 		x.clientLeft()
+	}
+	if call.DeadlinePassed(err) {
+		x.fail(http.StatusRequestTimeout, "The request's own deadline has passed.")
+		return
 	}
 	x.originErr = err
 	switch {

@@ -57,6 +57,8 @@ func (x *exchange) endGRPC(call *originclient.Call, err error) bool {
 	status := http.StatusBadGateway
 	if isTooLarge(err) {
 		status = http.StatusRequestEntityTooLarge
+	} else if call.DeadlinePassed(err) {
+		status = http.StatusRequestTimeout
 	} else if originclient.IsTimeout(err) || x.body != nil && x.body.Stalled() {
 		status = http.StatusGatewayTimeout
 	}

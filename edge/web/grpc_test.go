@@ -20,11 +20,14 @@ import (
 )
 
 // serveGRPC starts a grpc-go origin. Echo returns each message, Upload returns only the last, and
-// Once ends the call after the first.
+// Once ends the call after the first. Busy reads nothing.
 func (n *memoryNode) serveGRPC() *grpc.Server {
-	s := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+	s := grpc.NewServer(grpc.StaticStreamWindowSize(1<<16), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(stream)
 		method, known := strings.CutPrefix(method, "/test.Service/")
+		if method == "Busy" {
+			<-stream.Context().Done()
+		}
 		for m := new(wrapperspb.BytesValue); known; {
 			switch err := stream.RecvMsg(m); {
 			case err != nil && err != io.EOF:
@@ -49,6 +52,11 @@ func (n *memoryNode) serveGRPC() *grpc.Server {
 
 // callGRPC publishes the site and starts a call through the node.
 func (n *memoryNode) callGRPC(method string, change ...func(*zone.Zone)) grpc.ClientStream {
+	return n.startCall(n.dialGRPC(change...), method)
+}
+
+// dialGRPC publishes the site and returns a channel to the node.
+func (n *memoryNode) dialGRPC(change ...func(*zone.Zone)) *grpc.ClientConn {
 	a := newAuthority(n.t)
 	n.publish(site(memoryOrigin, append(change, scheme(zone.SchemeH2C), tlsHost("www.example.com", a.issue(false, "www.example.com")))...))
 	conn, err := grpc.NewClient("passthrough:///www.example.com", grpc.WithTransportCredentials(credentials.NewClientTLSFromCert(a.roots, "")),
@@ -59,6 +67,10 @@ func (n *memoryNode) callGRPC(method string, change ...func(*zone.Zone)) grpc.Cl
 		n.t.Fatal(err)
 	}
 	n.t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+func (n *memoryNode) startCall(conn *grpc.ClientConn, method string) grpc.ClientStream {
 	stream, err := conn.NewStream(n.t.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/test.Service/"+method)
 	if err != nil {
 		n.t.Fatal(err)

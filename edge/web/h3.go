@@ -15,9 +15,12 @@ import (
 
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
-// QUIC limits. The first three equal those of HTTP/2.
+// QUIC limits. The windows are initial sizes. That of the connection bounds the memory, and grows only
+// within the node's budget.
 const (
 	quicStreams      = 128
 	quicStreamWindow = 256 << 10
@@ -107,8 +110,9 @@ func (s *Server) quicLimits() *quic.Config {
 		HandshakeIdleTimeout: s.config.HandshakeTimeout / 2, // quic-go allows a whole handshake twice this
 		MaxIdleTimeout:       quicSilence, KeepAlivePeriod: quicSilence / 2,
 		MaxIncomingStreams: quicStreams, MaxIncomingUniStreams: quicUniStreams,
-		InitialStreamReceiveWindow: quicStreamWindow, MaxStreamReceiveWindow: quicStreamWindow,
-		InitialConnectionReceiveWindow: quicConnWindow, MaxConnectionReceiveWindow: quicConnWindow,
+		InitialStreamReceiveWindow: quicStreamWindow, MaxStreamReceiveWindow: flow.MaxWindow,
+		InitialConnectionReceiveWindow: quicConnWindow, MaxConnectionReceiveWindow: 2 * flow.MaxWindow,
+		AllowConnectionWindowIncrease: func(conn *quic.Conn, n uint64) bool { return quicConnOf(conn.Context()).flow.grow(int(n)) },
 	}
 }
 
@@ -157,7 +161,7 @@ func (l *quicListener) admit(ctx context.Context, client *quic.ClientInfo) (cont
 	}
 	l.handshakes.Add(1)
 	s.http3.connections.Add(1)
-	c := &quicConn{listener: l}
+	c := &quicConn{listener: l, flow: quicFlow{began: time.Now()}}
 	context.AfterFunc(ctx, func() {
 		c.endHandshake(nil, context.Cause(ctx))
 		s.http3.connections.Add(-1)

@@ -25,10 +25,11 @@ type quicConn struct {
 	handshake   sync.Once
 	unknownName atomic.Bool
 	pins        originclient.PinSet
+	flow        quicFlow
 	// handlers is a semaphore. A client that resets its streams can open new ones at once, while the
 	// handlers of the old ones still run.
 	handlers chan struct{}
-	lastUsed atomic.Pointer[time.Time] // the end of the last request after GOAWAY
+	lastUsed atomic.Pointer[time.Time] // the end of the last request, or of the handshake
 	// leaving is cancelled to send GOAWAY.
 	leaving context.Context
 	goAway  context.CancelFunc
@@ -64,50 +65,46 @@ func (c *quicConn) serve(conn *quic.Conn) {
 	s := c.listener.server
 	c.endHandshake(new(conn.ConnectionState().TLS), nil)
 	defer c.pins.Close()
+	defer c.flow.close()
 	c.handlers = make(chan struct{}, quicStreams)
 	c.leaving, c.goAway = context.WithCancel(s.http3.draining)
 	// quic-go sends GOAWAY only to all connections of a server, so each connection has its own.
 	server := &http3.Server{
-		Handler: c, MaxHeaderBytes: http1.MaxHead, ReadHeaderTimeout: s.config.HeaderTimeout, IdleTimeout: s.config.IdleTimeout,
+		Handler: c, MaxHeaderBytes: http1.MaxHead, ReadHeaderTimeout: s.config.HeaderTimeout,
 		Logger: slog.New(errorsOnly{cmp.Or(s.config.Logger, slog.New(slog.DiscardHandler)).Handler()}),
 	}
 	hangUp := func() { _ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "") }
 	left := make(chan struct{})
-	context.AfterFunc(c.leaving, func() {
+	c.lastUsed.Store(new(time.Now()))
+	go func() {
 		defer close(left)
+		// quic-go's own idle timeout would close the connection while the client still reads.
+		c.awaitIdle(c.leaving, s.config.IdleTimeout, func() time.Duration { return 0 })
 		go server.Shutdown(context.Background()) //nolint:errcheck // it returns with ServeQUICConn
-		c.awaitIdle(conn.Context())
+		c.awaitIdle(conn.Context(), settleTime, c.flow.readTime)
 		hangUp()
-	})
+	}()
 	_ = server.ServeQUICConn(conn) // the error says how the client left
 	hangUp()
 	c.goAway()
 	<-left
 }
 
-// awaitIdle waits until the connection ends, the grace period is over, or no request has run for
-// settleTime. Closing a QUIC connection discards unacknowledged data, so it cannot follow the last
-// response at once.
-func (c *quicConn) awaitIdle(conn context.Context) {
-	timer := time.NewTimer(settleTime)
-	defer timer.Stop()
-	for {
+// awaitIdle waits until ctx is done, the grace period is over, or no request has run for the time in
+// quiet and needed returns 0. Closing a QUIC connection discards the data that is still unread.
+func (c *quicConn) awaitIdle(ctx context.Context, quiet time.Duration, needed func() time.Duration) {
+	for wait := quiet; wait > 0; {
 		select {
-		case <-conn.Done():
+		case <-ctx.Done():
 			return
 		case <-c.listener.server.life.Done():
 			return
-		case <-timer.C:
+		case <-time.After(wait):
 		}
-		wait := settleTime
+		wait = quiet
 		if len(c.handlers) == 0 {
-			used := c.lastUsed.Load()
-			if used == nil || time.Since(*used) >= settleTime {
-				return
-			}
-			wait -= time.Since(*used)
+			wait = max(needed(), quiet-time.Since(*c.lastUsed.Load()))
 		}
-		timer.Reset(wait)
 	}
 }
 
@@ -119,9 +116,7 @@ func (c *quicConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	defer func() {
-		if c.leaving.Err() != nil {
-			c.lastUsed.Store(new(time.Now()))
-		}
+		c.lastUsed.Store(new(time.Now()))
 		<-c.handlers
 	}()
 	if r.Method == http.MethodConnect && r.URL.Path != "" {
@@ -133,6 +128,7 @@ func (c *quicConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s := c.listener.server
 	stream := &http3Writer{ResponseWriter: w, control: *http.NewResponseController(w), conn: c, stall: s.config.WriteStall}
+	body, sized := r.Body, r.ContentLength > 0
 	if err := stream.prepareBody(r, s.config.HeaderTimeout); err != nil {
 		panic(http.ErrAbortHandler)
 	}
@@ -140,6 +136,10 @@ func (c *quicConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.serve(stream, r, nil)
 	if stream.Flush(); stream.err != nil {
 		panic(http.ErrAbortHandler)
+	}
+	// The sender of a body without a length may wait for the end of the response, as in gRPC.
+	if sized && !stream.timedOut {
+		stream.discard(body)
 	}
 }
 

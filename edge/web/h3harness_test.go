@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -37,19 +39,38 @@ type quicNode struct {
 	clients int
 }
 
-// packetNetwork delivers each packet after packetDelay.
-type packetNetwork struct{ simnet.PerfectRouter }
+// packetNetwork delivers each packet after packetDelay and a further delay.
+type packetNetwork struct {
+	simnet.PerfectRouter
+	delay time.Duration
+
+	mu      sync.Mutex
+	packets []simnet.Packet // in transit; timers that expire together would reorder them
+}
 
 func (n *packetNetwork) SendPacket(p simnet.Packet) error {
-	time.AfterFunc(packetDelay, func() { n.PerfectRouter.SendPacket(p) })
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.packets = append(n.packets, p)
+	time.AfterFunc(packetDelay+n.delay, func() {
+		n.mu.Lock()
+		first := n.packets[0]
+		n.packets = n.packets[1:]
+		n.mu.Unlock()
+		n.PerfectRouter.SendPacket(first)
+	})
 	return nil
 }
 
 // testQUIC runs f in virtual time, with a node whose zone uses HTTP/3 and has origin behind it.
 func testQUIC(t *testing.T, origin http.HandlerFunc, f func(*testing.T, *quicNode), configure ...func(*Config)) {
+	testQUICWithBuffers(t, 64<<10, origin, f, configure...)
+}
+
+func testQUICWithBuffers(t *testing.T, bufferSize int, origin http.HandlerFunc, f func(*testing.T, *quicNode), configure ...func(*Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // quic-go remembers closed connections for a while
-		n := &quicNode{memoryNode: startMemoryNode(t, 64<<10, configure...), ca: newAuthority(t), network: new(packetNetwork)}
+		n := &quicNode{memoryNode: startMemoryNode(t, bufferSize, configure...), ca: newAuthority(t), network: new(packetNetwork)}
 		n.address = net.UDPAddrFromAddrPort(netip.MustParseAddrPort("192.0.2.1:443"))
 		n.serveOrigin(nil, origin)
 		n.publishSite()
@@ -115,14 +136,16 @@ func (n *quicNode) connect() (*http3.ClientConn, *quic.Conn) {
 }
 
 // overTCP returns a client for HTTP/2, or else HTTP/1.1.
-func (n *quicNode) overTCP(h2 bool) http.RoundTripper {
+func (n *quicNode) overTCP(h2 bool) http.RoundTripper { return n.overTCPFrom(n.host, h2) }
+
+func (n *quicNode) overTCPFrom(host *memnet.Host, h2 bool) http.RoundTripper {
 	transport := &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: n.ca.roots}, ForceAttemptHTTP2: h2,
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			if address == quicHost+":80" {
-				return n.host.DialContext(ctx, "tcp", n.Addr().String())
+				return host.DialContext(ctx, "tcp", n.Addr().String())
 			}
-			return n.host.DialContext(ctx, "tcp", n.TLSAddr().String())
+			return host.DialContext(ctx, "tcp", n.TLSAddr().String())
 		},
 	}
 	n.t.Cleanup(transport.CloseIdleConnections)

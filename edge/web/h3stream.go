@@ -16,6 +16,8 @@ type http3Writer struct {
 	conn    *quicConn
 	stall   time.Duration
 	err     error // of the first write that failed; quic-go would let a later one wait again
+	// timedOut is set if the response says that the request's body has stopped arriving.
+	timedOut bool
 }
 
 // ready starts the timeout of a write, and reports whether the stream is still usable.
@@ -28,6 +30,7 @@ func (w *http3Writer) ready() bool {
 
 // WriteHeader implements http.ResponseWriter. Only an interim response is written at once.
 func (w *http3Writer) WriteHeader(status int) {
+	w.timedOut = status == http.StatusRequestTimeout
 	if status >= http.StatusOK || w.ready() {
 		w.ResponseWriter.WriteHeader(status)
 	}
@@ -39,6 +42,7 @@ func (w *http3Writer) Write(p []byte) (int, error) {
 		return 0, w.err
 	}
 	n, err := w.ResponseWriter.Write(p)
+	w.conn.flow.sent(n)
 	if err != http.ErrBodyNotAllowed {
 		w.err = err
 	}
@@ -49,6 +53,21 @@ func (w *http3Writer) Write(p []byte) (int, error) {
 func (w *http3Writer) Flush() {
 	if w.ready() {
 		w.err = w.control.Flush()
+	}
+}
+
+// discardTime limits the reading of an HTTP/3 request body that already has its response.
+const discardTime = 30 * time.Second
+
+// discard reads the rest of a request body. Chromium never shows a response if it is asked to stop
+// sending without an error, which quic-go does when the handler returns.
+func (w *http3Writer) discard(body io.ReadCloser) {
+	err := w.control.SetReadDeadline(time.Now().Add(discardTime))
+	if err == nil {
+		_, err = io.Copy(io.Discard, body)
+	}
+	if err != nil {
+		body.Close() // stops the client with an error, so that it does not wait for ever
 	}
 }
 

@@ -30,6 +30,7 @@ func inMemory(t *testing.T, f func(testing.TB)) {
 // descriptors.
 type memoryNode struct {
 	*node
+	net    *memnet.Net
 	host   *memnet.Host
 	origin net.Listener // at memoryOrigin
 }
@@ -44,7 +45,8 @@ const (
 )
 
 func startMemoryNode(t *testing.T, bufferSize int, configure ...func(*Config)) *memoryNode {
-	host := memnet.New(bufferSize).Host("127.0.0.1")
+	links := memnet.New(bufferSize)
+	host := links.Host("127.0.0.1")
 	origin, err := host.Listen(memoryOrigin)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +54,7 @@ func startMemoryNode(t *testing.T, bufferSize int, configure ...func(*Config)) *
 	defaultGrace := func(c *Config) { c.Grace = 0 }
 	n := startNode(memoryTest{t, host}, append([]func(*Config){defaultGrace}, configure...)...)
 	context.AfterFunc(t.Context(), n.stop)
-	return &memoryNode{node: n, host: host, origin: origin}
+	return &memoryNode{node: n, net: links, host: host, origin: origin}
 }
 
 // serveOrigin serves HTTP/1.1 and h2c, or HTTPS if config is not nil.

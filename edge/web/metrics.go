@@ -74,6 +74,8 @@ type Metrics struct {
 	// BufferRefused counts requests rejected because their body could not be buffered.
 	// BufferThrottled counts responses that fell back to the client's pace for the same reason.
 	BufferRefused, BufferThrottled uint64
+	// Windows is the memory that grown flow control windows may fill.
+	Windows int64
 	// ProxyProtocolErrors counts connections closed because of a missing or invalid PROXY header.
 	ProxyProtocolErrors uint64
 	// HTTP2Errors and HTTP2Floods count the HTTP/2 connections that were closed because the client
@@ -102,6 +104,7 @@ func (s *Server) Metrics() Metrics {
 	}
 	m.Tunnels, m.ProxyProtocolErrors = s.tunnels.len(), c.proxyErrors.Load()
 	m.BufferMemory, m.BufferDisk = s.spool.Usage()
+	m.Windows = s.windows.Used()
 	m.BufferRefused, m.BufferThrottled = c.bufferRefused.Load(), c.bufferThrottled.Load()
 	m.HTTP3Requests = s.http3.requests.Load()
 	m.Connections += int(s.http3.connections.Load())

@@ -75,7 +75,7 @@ const maxFrame = 16 << 10
 
 // What a connection by HTTP/2 may have at once is told in the server's settings and held to.
 func TestBoundsOfHTTP2(t *testing.T) {
-	const maxStreams, streamWindow, connWindow = 128, 256 << 10, 1 << 20
+	const maxStreams, streamWindow, connWindow = 128, 64 << 10, 64 << 20
 	a := newAuthority(t)
 	release := make(chan struct{})
 	o := startOrigin(t, func(_ http.ResponseWriter, r *http.Request) {

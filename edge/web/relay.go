@@ -48,7 +48,8 @@ func (x *exchange) relay(call *originclient.Call) bool {
 		x.warnTooLarge(x.decision.MaxBody, x.decision.BodyLimitName())
 	}
 	// A truncated response is an origin error, unless the client caused it.
-	if !x.canceller.Cancelled() && (x.body == nil || x.body.Err() == nil) {
+	clientEnded := x.canceller.Cancelled() || call.DeadlinePassed(err)
+	if !clientEnded && (x.body == nil || x.body.Err() == nil) {
 		x.result.Err = err
 		x.originErr = fmt.Errorf("%w after %d bytes: %w", errBrokenOff, written, err)
 		x.tryFailed(x.originErr)

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/password"
@@ -49,6 +50,7 @@ type Server struct {
 	draining  atomic.Bool // Drain has closed the listeners
 
 	spool       *spool.Store
+	windows     *flow.Budget
 	copyBuffers originclient.BufferPool
 	warnings    warningLimiter
 
@@ -78,6 +80,7 @@ func NewServer(c Config) *Server {
 	s.limits = ratelimit.New(0, s.config.Now())
 	s.limits.ShareBetween(s.config.Owners)
 	s.origins = originclient.New(s.config.originConfig())
+	s.windows = flow.NewBudget(flow.NodeBudget)
 	s.spool = spool.New(s.config.BufferDir, s.config.BufferDisk)
 	if dir := s.config.BufferDir; dir != "" {
 		if err := spool.Prepare(dir); err != nil && s.config.Logger != nil {

@@ -147,8 +147,10 @@ var inOrder = []struct {
 	{"TLS handshake timeout", limit{"edge/web .HandshakeTimeout", "t", "edge/web TestHandshakesAreBounded"}},
 	{"HTTP/2 streams per connection", limit{"edge/internal/h2server maxStreams", "n", "edge/web TestBoundsOfHTTP2"}},
 	{"HTTP/2 frame size", limit{"edge/internal/h2server maxFrame", "b", "edge/web TestBoundsOfHTTP2"}},
-	{"HTTP/2 flow control window per stream", limit{"edge/internal/h2server streamWindow", "b", "edge/web TestBoundsOfHTTP2"}},
-	{"HTTP/2 flow control window per connection", limit{"edge/internal/h2server connWindow", "b", "edge/web TestBoundsOfHTTP2"}},
+	{"Initial HTTP/2 window of a stream", limit{"edge/internal/flow BaseWindow", "b", "edge/web TestBoundsOfHTTP2"}},
+	{"Grown window of an HTTP/2 or HTTP/3 stream", limit{"edge/internal/flow MaxWindow", "b", "edge/internal/flow TestWindowFollowsTheRate"}},
+	{"Growth of all windows of a node", limit{"edge/internal/flow NodeBudget", "b", "edge/internal/flow TestStalledStreamsLeaveWindowsForOthers"}},
+	{"Bodies of the HTTP/2 requests that wait on a connection", limit{"edge/internal/h2server maxWaitingBodies", "b", "edge/internal/h2server TestBodiesWithoutAHandlerAreBounded"}},
 	{"Settings in an HTTP/2 frame", limit{"edge/internal/h2server maxSettings", "n", "edge/web TestRepeatedHTTP2Settings"}},
 	{"HPACK table size", limit{"edge/internal/h2server headerTable", "b", "edge/web TestBoundsOfHTTP2"}},
 	{"Encoded headers of an HTTP/2 request", limit{"edge/internal/h2server maxHeaderBlock", "b", "edge/internal/h2server TestFloodsAreCutOff"}},
@@ -156,10 +158,11 @@ var inOrder = []struct {
 	{"HTTP/2 control frames in a burst", limit{"edge/internal/h2server initialBudget", "n", "edge/internal/h2server TestFloodsAreCutOff TestBusyClientsAreNotCutOff"}},
 	{"Unread HTTP/2 acknowledgements", limit{"edge/internal/h2server maxReplies", "n", "edge/internal/h2server TestUnreadAcknowledgementsAreBounded"}},
 	{"Unsent output of an HTTP/2 connection", limit{"edge/internal/h2server maxBacklog", "b", "edge/internal/h2server TestUnreadOutputIsBounded"}},
-	{"Silence of an HTTP/2 client before a ping", limit{"edge/internal/h2server pingAfter", "t", "edge/internal/h2server TestTimeouts"}},
+	{"Time to read from a closing HTTP/2 or HTTP/3 connection", limit{"edge/internal/flow maxReadTime", "t", "edge/internal/flow TestUnreadIsLimited"}},
 	{"HTTP/3 streams per connection", limit{"edge/web quicStreams", "n", "edge/web TestHTTP3RequestSizeLimits"}},
-	{"HTTP/3 flow control window per stream", limit{"edge/web quicStreamWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
-	{"HTTP/3 flow control window per connection", limit{"edge/web quicConnWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
+	{"Initial HTTP/3 window of a stream", limit{"edge/web quicStreamWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
+	{"Initial HTTP/3 window of a connection", limit{"edge/web quicConnWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
+	{"Time to discard a refused HTTP/3 upload", limit{"edge/web discardTime", "t", "edge/web TestRefusedHTTP3UploadCanFinish"}},
 	{"Silence of a QUIC client", limit{"edge/web quicSilence", "t", "edge/web TestQUICClientThatVanishesIsDropped"}},
 	// HTTP: buffering.
 	{"Buffer memory per body", limit{"edge/internal/spool maxBodyMemory", "b", "edge/internal/spool TestBodyUsesMemoryAndThenAnUnnamedFile"}},
@@ -170,6 +173,10 @@ var inOrder = []struct {
 	{"Log lines about 413s and buffers", limit{"edge/web maxWarnings", "n", "edge/web TestWarningsOfAllZonesAreLimited TestEvery413IsLoggedAtALimitedRate"}},
 	// HTTP: origins.
 	{"Retries on other origins after a connection failure", limit{"edge/pool MaxRetries", "n", "edge/pool TestNext"}},
+	{"Retries after an HTTP/2 origin retires a connection", limit{"edge/internal/originclient maxRetired", "n", "edge/web TestUnprocessedRequestIsRetried"}},
+	{"Streamed request body kept for a retry", limit{"edge/internal/originclient maxKept", "b", "edge/web TestUnprocessedRequestIsRetried"}},
+	{"Window of a stream from a near HTTP/2 origin", limit{"edge/internal/originclient baseWindow", "b", "edge/web TestSlowReaderHoldsBackItsHTTP2Origin"}},
+	{"Window of a stream from a distant one", limit{"edge/internal/originclient maxWindow", "b", "edge/web TestWideWindowsOfDistantOriginsStayWithinTheBudget"}},
 	{"Idle timeout for half-closed WebSockets", limit{"edge/web .IdleTimeout", "t", "edge/web TestTunnelOfWhichOneSideIsSilentEnds"}},
 	{"Response header size", limit{"edge/internal/originclient maxHeaderBytes", "b", "edge/web TestMalformedAnswers"}},
 	{"Informational (1xx) responses", limit{"edge/internal/originclient MaxInterim", "n", "edge/web TestMalformedAnswers"}},
@@ -438,9 +445,9 @@ func hasTest(t *testing.T, dir, name string) bool {
 // elsewhere are constants of the edge that bound something, and are no limit of a page: what they stand for is in a row under another
 // name, within one message, or on the page of what they belong to.
 var elsewhere = map[string]string{
-	"edge":       "maxErrors",                                                  // of one error's text
+	"edge":       "maxErrors",                                                                                   // of one error's text
 	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
-	"edge/rrset": "MaxName maxLabel",                                           // of the format
+	"edge/rrset": "MaxName maxLabel",                                                                            // of the format
 	"edge/probe": "maxDetail maxCheckedBody maxRedirects maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxTold maxWrite",
 

@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 // inflow is a flow control window for data from the client.
@@ -23,17 +25,6 @@ func (f *inflow) take(n int) bool {
 	}
 	f.left -= n
 	return true
-}
-
-// grant lets the client send n more bytes in f. It combines small amounts unless the client is about to wait.
-// It requires mu.
-func (c *conn) grant(stream uint32, f *inflow, n int) {
-	if f.owed += n; f.owed < 2*maxFrame && f.owed <= f.left || c.phase == ended {
-		return
-	}
-	_ = c.framer.WriteWindowUpdate(stream, uint32(f.owed))
-	f.left, f.owed = f.left+f.owed, 0
-	c.flushSoon()
 }
 
 // upload is a stream that has its whole response, but on which the client may still be sending.
@@ -72,6 +63,7 @@ type body struct {
 	stream   *Stream // nil once the stream is closed
 	arrived  sync.Cond
 	inflow   inflow
+	window   flow.Window
 	missing  int64 // of the Content-Length, or negative without one
 	expects  bool  // the client waits for 100 Continue
 	buffered [][]byte
@@ -124,11 +116,33 @@ func (b *body) store(data []byte) int {
 	return len(data)
 }
 
-// grant lets the client send n more bytes on the stream.
+// grant lets the client send n more bytes on the stream. It combines small amounts unless the client
+// is about to wait.
 func (b *body) grant(n int) {
-	if b.err == nil {
-		b.conn.grant(b.stream.id, &b.inflow, n)
+	c, f := b.conn, &b.inflow
+	f.owed += n
+	canWait := f.owed < max(2*maxFrame, f.left/8) && f.owed <= f.left
+	if canWait || b.err != nil || c.phase == ended {
+		return
 	}
+	_ = c.framer.WriteWindowUpdate(b.stream.id, uint32(f.owed))
+	f.left, f.owed = f.left+f.owed, 0
+	c.flushSoon()
+}
+
+// consumed renews the window after the handler has read n bytes.
+func (b *body) consumed(n int) {
+	wanted := int64(flow.MaxWindow)
+	switch {
+	case b.err != nil && len(b.buffered) == 0:
+		b.window.Close()
+		return
+	case len(b.buffered) > 0:
+		wanted = 0
+	case b.missing >= 0:
+		wanted = min(wanted, b.missing-int64(b.inflow.left+b.inflow.owed+n))
+	}
+	b.grant(b.window.Consume(n, int(wanted), b.conn.server.now(), b.conn.roundTrip))
 }
 
 // Read implements [io.Reader].
@@ -150,8 +164,7 @@ func (b *body) Read(p []byte) (n int, err error) {
 			b.dropChunk()
 		}
 	}
-	b.grant(n)
-	c.grant(0, &c.inflow, n)
+	b.consumed(n)
 	if len(b.buffered) == 0 {
 		err = b.err
 	}
@@ -172,17 +185,14 @@ func (b *body) Close() error {
 	return nil
 }
 
-// discard drops the unread data and lets the client send that much more on the connection. Later
-// reads return err, unless the whole body had been read.
+// discard drops the unread data. Later reads return err, unless the whole body had been read.
 func (b *body) discard(err error) {
 	if b.err == nil || len(b.buffered) > 0 {
 		b.err = err
 	}
-	unread := -b.read
 	for len(b.buffered) > 0 {
-		unread += len(b.buffered[0])
 		b.dropChunk()
 	}
-	b.conn.grant(0, &b.conn.inflow, unread)
+	b.window.Close()
 	b.arrived.Broadcast()
 }

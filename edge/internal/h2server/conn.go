@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 // phase is a connection's progress towards closing.
@@ -56,15 +58,16 @@ type conn struct {
 	unstarted    []*Stream
 	handlers     int
 	headerMemory int
-	inflow       inflow
+	received     int // since the connection's window was last renewed
 	budget       budget
 	output
 
 	phase     phase
 	timer     *time.Timer
 	lastFrame time.Duration
+	began     time.Duration
+	roundTrip time.Duration // 0 until the client has acknowledged the settings
 	idleSince time.Duration
-	pinged    bool
 	phaseEnds time.Duration // when the announced or ended phase stops waiting for the client
 }
 
@@ -72,7 +75,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 	now := s.now()
 	c := &conn{
 		server: s, nc: nc, raw: nc, remote: nc.RemoteAddr().String(), streams: make(map[uint32]*Stream),
-		inflow: inflow{left: connWindow}, lastFrame: now, idleSince: now, phaseEnds: never, lastServed: math.MaxInt32,
+		began: now, idleSince: now, phaseEnds: never, lastServed: math.MaxInt32,
 	}
 	if t, ok := nc.(*tls.Conn); ok {
 		state := t.ConnectionState()
@@ -87,6 +90,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 	c.head.init()
 	c.encoder = hpack.NewEncoder(&c.block)
 	c.sendWindow, c.initialWindow = defaultWindow, defaultWindow
+	c.writeBegan, c.writeStall = never, s.config.WriteStall
 	c.headDeadline.Store(int64(now + s.config.HeaderTimeout))
 	c.timer = time.AfterFunc(never, c.tick)
 
@@ -122,7 +126,7 @@ func (c *conn) serve() {
 			report(c.peer, failure)
 		}
 		// Closing with unread input would send a TCP reset, which can destroy the GOAWAY frame.
-		_, _ = io.CopyN(io.Discard, c.nc, connWindow)
+		_, _ = io.CopyN(io.Discard, c.nc, flow.MaxWindow)
 	}
 	c.raw.Close()
 	c.mu.Lock()
@@ -132,8 +136,9 @@ func (c *conn) serve() {
 	c.jobs.Wait()
 }
 
-// The payloads of the server's PING frames.
-var livenessPing, closingPing = [8]byte{0}, [8]byte{1}
+// closingPing is the payload of the server's only PING frame. It sends none to test liveness, because
+// that would wait behind the data of a slow download. Timeouts and TCP keep-alive find dead peers.
+var closingPing = [8]byte{1}
 
 // announceClose begins a graceful close. When the client acknowledges the PING, no request is in
 // transit. Like all methods below except tick, it requires mu.
@@ -160,7 +165,7 @@ func (c *conn) noteIdle() {
 	switch {
 	case len(c.streams) > 0:
 	case c.phase == draining:
-		c.end(c.server.config.WriteStall)
+		c.end(never)
 	default:
 		c.idleSince = c.server.now()
 	}
@@ -173,11 +178,12 @@ func (c *conn) end(wait time.Duration) {
 }
 
 func (c *conn) enter(p phase, wait time.Duration) {
-	c.phase, c.phaseEnds = p, c.server.now()+wait
+	now := c.server.now()
+	c.phase, c.phaseEnds = p, now+min(wait, never-now)
 	c.timer.Reset(0)
 }
 
-// tick enforces the timeouts. It runs at least as often as the header and idle timeouts, so a
+// tick enforces the timeouts. It runs at least as often as the header, idle and write timeouts, so a
 // request can set those deadlines without resetting the timer.
 func (c *conn) tick() {
 	c.mu.Lock()
@@ -186,7 +192,7 @@ func (c *conn) tick() {
 		return
 	}
 	config, now := &c.server.config, c.server.now()
-	next := now + min(config.HeaderTimeout, config.IdleTimeout, pingAfter)
+	next := now + min(config.HeaderTimeout, config.IdleTimeout, config.WriteStall)
 	passed := func(deadline time.Duration) bool {
 		if deadline > now {
 			next = min(next, deadline)
@@ -197,11 +203,13 @@ func (c *conn) tick() {
 		c.stopOldestUpload()
 	}
 	switch {
+	case c.writeBegan != never && passed(c.writeBegan+c.writeStall):
+		c.raw.Close()
 	case c.phase == ended:
 		if passed(c.phaseEnds) {
 			c.raw.Close()
 		}
-	case passed(time.Duration(c.headDeadline.Load())) || passed(c.lastFrame+pingAfter+pingTimeout):
+	case passed(time.Duration(c.headDeadline.Load())):
 		c.raw.Close()
 	case passed(c.phaseEnds):
 		if c.drain(); c.phase == ended {
@@ -210,10 +218,6 @@ func (c *conn) tick() {
 	case len(c.streams) == 0 && passed(c.idleSince+config.IdleTimeout) && c.phase == serving:
 		c.announceClose()
 		return
-	case passed(c.lastFrame+pingAfter) && !c.pinged:
-		c.pinged = true
-		_ = c.framer.WritePing(false, livenessPing)
-		c.flushSoon()
 	}
 	c.timer.Reset(next - now)
 }

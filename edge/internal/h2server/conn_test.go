@@ -38,14 +38,10 @@ func TestTimeouts(t *testing.T) {
 			c.greet()
 			c.nc.Write([]byte{0, 0, 9, byte(http2.FrameHeaders), byte(http2.FlagHeadersEndHeaders), 0, 0, 0, 1})
 		}, headerTimeout},
-		"unanswered ping": {func(c *client) {
-			c.greet()
-			c.open(false)
-		}, pingAfter + pingTimeout},
 		"pings without requests": {func(c *client) {
 			c.greet()
 			for c.WritePing(false, [8]byte{}) == nil {
-				time.Sleep(time.Second / 7)
+				time.Sleep(time.Second / 3)
 			}
 		}, idleTimeout + farewell + linger},
 		"protocol error during a shutdown": {func(c *client) {
@@ -68,15 +64,12 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-func TestAnsweredPingsKeepAQuietStream(t *testing.T) {
+func TestQuietStreamStaysOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := connect(t, newServer(t, untilGone))
 		c.open(false)
-		for range 10 {
-			time.Sleep(pingAfter)
-			c.expect("ping")
-			c.WritePing(true, livenessPing)
-		}
+		time.Sleep(time.Hour)
+		c.expect("")
 	})
 }
 
@@ -248,6 +241,31 @@ func TestResponseOmitsForbiddenHeaders(t *testing.T) {
 				}
 				return
 			}
+		}
+	})
+}
+
+func TestConnectionCloseSendsGoAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, newServer(t, func(w *Stream, _ *http.Request) { w.Header().Set("Connection", "close") }))
+		c.open(false)
+		c.expect("1: headers 200 end, goaway 2147483647 NO_ERROR, ping")
+	})
+}
+
+// Each stream waits longer than the write timeout for its turn.
+func TestManyStreamsShareASlowConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, newServer(t, func(w *Stream, _ *http.Request) { w.Write(make([]byte, 2*maxFrame)) }), window(1<<30))
+		for range 40 {
+			c.open(false)
+		}
+		for range 80 {
+			time.Sleep(time.Second)
+			c.WriteWindowUpdate(0, maxFrame)
+		}
+		if got := c.take(); strings.Count(got, " end") != 40 {
+			t.Errorf("%d streams were reset", strings.Count(got, "reset"))
 		}
 	})
 }

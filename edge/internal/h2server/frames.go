@@ -1,6 +1,7 @@
 package h2server
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math"
@@ -80,7 +81,7 @@ func (c *conn) readFrame(h http2.FrameHeader) error {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lastFrame, c.pinged = now, false
+	c.lastFrame = now
 	switch {
 	case c.phase == ended:
 		c.budget.spend(frameCost)
@@ -121,7 +122,9 @@ func (c *conn) onFrame(f http2.Frame) error {
 		}
 		c.answered = slices.DeleteFunc(c.answered, func(u upload) bool { return u.stream == f.StreamID })
 		if s := c.streams[f.StreamID]; s != nil {
-			if !s.responded {
+			if c.lastFrame-s.opened >= ordinaryWait {
+				c.budget.earn(dataCredit) // for this frame, and for the ping with which some clients follow it
+			} else if !s.responded {
 				c.budget.spend(streamCost)
 			}
 			s.abort(errClientGone)
@@ -200,7 +203,7 @@ func (c *conn) onHeaders(s *Stream) error {
 	case s.oversized:
 		c.budget.spend(2 * streamCost) // its response earns half of this back
 	}
-	c.streams[id] = s
+	c.streams[id], s.opened = s, c.lastFrame
 	c.headerMemory += s.headerSize
 	c.unstarted = append(c.unstarted, s)
 	c.startHandlers()
@@ -243,8 +246,10 @@ func (c *conn) onData(f *http2.DataFrame) error {
 	if c.isIdle(id) {
 		return protocolError("DATA on an idle stream")
 	}
-	if !c.inflow.take(size) {
-		return &ConnError{http2.ErrCodeFlowControl, "DATA beyond the connection's window"}
+	if c.received += size; c.received >= connWindow/4 {
+		_ = c.framer.WriteWindowUpdate(0, uint32(c.received))
+		c.received = 0
+		c.replied()
 	}
 	var err error
 	stored := 0
@@ -254,6 +259,8 @@ func (c *conn) onData(f *http2.DataFrame) error {
 		err = c.streamError(id, http2.ErrCodeStreamClosed)
 	case !s.body.inflow.take(size):
 		err = c.streamError(id, http2.ErrCodeFlowControl)
+	case slices.Contains(c.unstarted, s) && c.waitingBodies()+size > maxWaitingBodies:
+		err = c.streamError(id, http2.ErrCodeRefusedStream)
 	case !s.body.count(len(data)) || f.StreamEnded() && !s.body.end():
 		err = c.streamError(id, http2.ErrCodeProtocol)
 	default:
@@ -263,12 +270,22 @@ func (c *conn) onData(f *http2.DataFrame) error {
 	if stored == 0 {
 		c.budget.spend(frameCost)
 	}
-	c.grant(0, &c.inflow, size-stored)
 	return err
+}
+
+// waitingBodies returns the memory in the bodies of the requests whose handlers have not started.
+func (c *conn) waitingBodies() (n int) {
+	for _, s := range c.unstarted {
+		if s.body != nil {
+			n += len(s.body.buffered) * chunkSize
+		}
+	}
+	return n
 }
 
 func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
+		c.roundTrip = cmp.Or(c.roundTrip, c.lastFrame-c.began)
 		return nil
 	}
 	if f.NumSettings() > maxSettings {

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
+	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
 // fuzzHandlers are the ways in which a handler can treat a stream.
@@ -37,18 +40,23 @@ func FuzzStateMachine(f *testing.F) {
 	f.Add([]byte{0, 0, 5, 2, 0, 255, 2, 0, 255, 2, 0, 255, 12, 0, 1, 13, 0, 0, 12, 1, 9})
 	f.Fuzz(func(t *testing.T, steps []byte) {
 		synctest.Test(t, func(t *testing.T) {
+			windows := flow.NewBudget(flow.NodeBudget)
 			s := newServer(t, func(w *Stream, r *http.Request) {
+				w.SetAccount(windows.Account(fair.Owner{}))
 				i, _ := strconv.Atoi(r.Header.Get("Handler"))
 				fuzzHandlers[i%len(fuzzHandlers)](w, r)
 			})
 			c := connect(t, s)
 			for steps = steps[:min(len(steps), 600)]; len(steps) >= 3; steps = steps[3:] {
 				fuzzStep(s, c, steps[0], c.next-2*uint32(steps[1]%8+1), int(steps[2]))
-				inspect(s, func(c *conn) { checkAccounts(t, c) })
+				inspect(s, func(c *conn) { checkAccounts(t, c, windows) })
 			}
 			checkResponses(t, c.take())
 			c.nc.Close()
 			<-c.served
+			if windows.Used() != 0 {
+				t.Errorf("%d bytes of windows remain", windows.Used())
+			}
 		})
 	})
 }
@@ -85,8 +93,8 @@ func fuzzStep(s *Server, c *client, action byte, stream uint32, n int) {
 	}
 }
 
-func checkAccounts(t *testing.T, c *conn) {
-	unread, headers, waiting := 0, 0, 0
+func checkAccounts(t *testing.T, c *conn, windows *flow.Budget) {
+	grown, headers, waiting := 0, 0, 0
 	for _, s := range c.streams {
 		headers += s.headerSize
 		if s.inTurn {
@@ -96,18 +104,22 @@ func checkAccounts(t *testing.T, c *conn) {
 			t.Errorf("stream %d waits although it can send", s.id)
 		}
 		if b := s.body; b != nil {
-			for _, chunk := range b.buffered {
-				unread += len(chunk)
+			promised := -b.read
+			if b.err == nil {
+				promised += b.inflow.left + b.inflow.owed
 			}
-			unread -= b.read
+			for _, chunk := range b.buffered {
+				promised += len(chunk)
+			}
+			grown += max(promised-streamWindow, 0)
 		}
 	}
 	// Every handler of a closed stream has returned, because all of them notice that.
 	if c.handlers != len(c.streams) && len(c.streams) < maxStreams || headers != c.headerMemory || waiting != len(c.senders) {
 		t.Errorf("%d handlers for %d streams, %d of %d header bytes, %d of %d senders", c.handlers, len(c.streams), headers, c.headerMemory, waiting, len(c.senders))
 	}
-	if got := c.inflow.left + c.inflow.owed + unread; c.phase != ended && got != connWindow || c.sendWindow < 0 {
-		t.Errorf("the receive window adds up to %d, and the send window is %d", got, c.sendWindow)
+	if int64(grown) > windows.Used() || c.sendWindow < 0 {
+		t.Errorf("the windows have grown by %d with %d charged, and the send window is %d", grown, windows.Used(), c.sendWindow)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 // Limits on what a client sends.
@@ -12,9 +13,13 @@ const (
 	// stream, so a reset does not make room for another one.
 	maxStreams   = 128
 	maxFrame     = 16 << 10
-	maxSettings  = 100 // in one frame
-	streamWindow = 256 << 10
-	connWindow   = 1 << 20
+	maxSettings  = 100             // in one frame
+	streamWindow = flow.BaseWindow // until it grows
+	// connWindow is renewed as data arrives, so that a blocked stream delays no other. The streams'
+	// windows bound the memory.
+	connWindow = 64 << 20
+	// maxWaitingBodies limits the data of the requests whose handlers have not started.
+	maxWaitingBodies = 1 << 20
 
 	headerTable = 4 << 10
 	// maxHeaderList limits a request's decoded headers, counted as in RFC 9113 §6.5.2. That adds 32
@@ -40,8 +45,9 @@ const (
 )
 
 const (
-	pingAfter   = 30 * time.Second // without a frame from the client
-	pingTimeout = 15 * time.Second
+	// ordinaryWait is the time after which cancelling a request costs nothing. maxStreams then bounds
+	// the rate, as it does for requests that get a response.
+	ordinaryWait = 20 * time.Millisecond
 	// farewell limits the wait for a client to see a GOAWAY frame.
 	farewell = time.Second
 	// stopUploadAfter delays the reset that follows an early response (RFC 9113 §8.1). curl 7.88

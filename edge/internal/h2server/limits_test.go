@@ -303,16 +303,27 @@ func TestUploadsStayWithinTheirWindows(t *testing.T) {
 			return stream
 		}
 		c.WriteData(fill(), false, []byte("x"))
-		c.expect("1: reset FLOW_CONTROL_ERROR, 0: window 262144")
-		c.WriteData(1, false, make([]byte, maxFrame)) // sent before the reset arrived
-		c.WriteData(1, false, make([]byte, maxFrame))
-		c.expect("0: window 32769")
-		for range connWindow / streamWindow {
+		c.expect("1: reset FLOW_CONTROL_ERROR")
+		for range maxStreams {
 			fill()
 		}
 		c.expect("")
-		c.WriteData(c.open(true), false, []byte("x"))
-		c.expect("goaway 11 FLOW_CONTROL_ERROR")
+	})
+}
+
+func TestBodiesWithoutAHandlerAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, newServer(t, func(*Stream, *http.Request) { <-t.Context().Done() }))
+		for range maxStreams {
+			c.WriteRSTStream(c.open(false), http2.ErrCodeCancel)
+		}
+		for range maxWaitingBodies / maxFrame {
+			c.WriteData(c.open(true), false, make([]byte, maxFrame))
+		}
+		c.expect("")
+		last := c.open(true)
+		c.WriteData(last, false, []byte("x"))
+		c.expect(fmt.Sprint(last, ": reset REFUSED_STREAM"))
 	})
 }
 
@@ -328,4 +339,21 @@ func TestInvalidSettingsCloseTheConnection(t *testing.T) {
 			c.expect(want)
 		})
 	}
+}
+
+func TestExpiredDeadlinesAreNoFlood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, newServer(t, untilGone))
+		for range 30 {
+			first := c.next
+			for range 100 {
+				c.open(false)
+			}
+			time.Sleep(50 * time.Millisecond)
+			for stream := first; stream < c.next; stream += 2 {
+				c.WriteRSTStream(stream, http2.ErrCodeCancel)
+			}
+			c.expect("")
+		}
+	})
 }

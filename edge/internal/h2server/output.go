@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 const (
@@ -29,9 +31,15 @@ type output struct {
 	// senders wait in turn for space in out or in sendWindow.
 	senders []*Stream
 
-	flushing   bool // a goroutine is, or is about to be, running flush
-	broken     bool // nothing more can be sent
-	writeUntil time.Duration
+	flushing bool // a goroutine is, or is about to be, running flush
+	broken   bool // nothing more can be sent
+
+	// writeBegan is when the write in progress began, or never. writeStall limits it, and is the longest
+	// write timeout that any of the connection's responses has had.
+	writeBegan, writeStall time.Duration
+	// queued counts the bytes of all response bodies.
+	queued int64
+	unread flow.Unread
 }
 
 var buffers = sync.Pool{New: func() any { return new([outputSize]byte) }}
@@ -116,9 +124,12 @@ func (c *conn) run() {
 			c.mu.Lock()
 		}
 		data := c.takeOutput()
+		c.writeBegan = c.server.now()
+		c.unread.Add(len(data), c.writeBegan)
 		c.mu.Unlock()
 		err := c.write(data)
 		c.mu.Lock()
+		c.writeBegan = never
 		if err != nil {
 			c.broken = true
 			c.raw.Close() // the reader ends the streams
@@ -146,13 +157,8 @@ func (c *conn) takeOutput() []byte {
 	return data
 }
 
-// write sends and releases a buffer, without mu. A blocked write fails after between half and all of
-// Config.WriteStall.
+// write sends and releases a buffer, without mu. If it stays blocked, tick closes the connection.
 func (c *conn) write(data []byte) error {
-	if stall, now := c.server.config.WriteStall, c.server.now(); c.writeUntil-now < stall/2 {
-		c.writeUntil = now + stall
-		_ = c.nc.SetWriteDeadline(time.Now().Add(stall)) // the write reports a closed connection
-	}
 	_, err := c.nc.Write(data)
 	if cap(data) == outputSize {
 		buffers.Put((*[outputSize]byte)(data[:outputSize]))
@@ -162,7 +168,8 @@ func (c *conn) write(data []byte) error {
 
 // halfClose ends the output, and gives the client time to read it and close the connection.
 func (c *conn) halfClose() {
-	c.enter(ended, min(c.server.config.Linger, c.phaseEnds-c.server.now()))
+	now := c.server.now()
+	c.enter(ended, min(c.unread.Left(now)+c.server.config.Linger, c.phaseEnds-now))
 	if t, ok := c.nc.(*tls.Conn); ok {
 		c.mu.Unlock()
 		_ = t.CloseWrite() // the timer closes the connection in any case

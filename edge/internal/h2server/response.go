@@ -25,6 +25,7 @@ type response struct {
 	length   int64    // or -1 without Content-Length
 	written  int64
 	bodyless bool
+	closes   bool // the handler has set "Connection: close"
 	stall    time.Duration
 }
 
@@ -88,6 +89,8 @@ func (s *Stream) collectHeader(status int) {
 				continue
 			}
 			s.length = n
+		case "Connection":
+			s.closes = http1.Lists(values, "close")
 		case "Date":
 			dated = true
 		case "Trailer":

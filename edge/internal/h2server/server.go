@@ -26,9 +26,9 @@ type Config struct {
 	// HeaderTimeout limits the time to receive the preface or a request's headers. IdleTimeout closes
 	// a connection without streams.
 	HeaderTimeout, IdleTimeout time.Duration
-	// WriteStall limits a write to the connection, and by default a stream's wait to send.
+	// WriteStall is the default limit on a write to the connection, and on a stream's wait to send.
 	WriteStall time.Duration
-	// Linger limits the wait for the client to close after the last response.
+	// Linger limits the wait for the client to close, once it has had time to read every response.
 	Linger time.Duration
 	// Logger, if not nil, records handler panics.
 	Logger *slog.Logger

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 var (
@@ -37,6 +39,7 @@ type Stream struct {
 	wake  chan struct{} // signals a blocked write to look again
 
 	// The connection's mutex guards the fields below.
+	opened    time.Duration
 	receiving bool  // the client has not ended the request
 	responded bool  // the final response headers are queued
 	credit    int64 // the send window, less the connection's initial window
@@ -80,7 +83,21 @@ func (s *Stream) NetConn() net.Conn { return s.conn.nc }
 func (s *Stream) Oversized() bool { return s.oversized }
 
 // SetWriteStall replaces Config.WriteStall for this response.
-func (s *Stream) SetWriteStall(d time.Duration) { s.stall = d }
+func (s *Stream) SetWriteStall(d time.Duration) {
+	s.stall = d
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.conn.writeStall = max(s.conn.writeStall, d)
+}
+
+// SetAccount lets the window of the request body grow at the expense of a. Call it before reading.
+func (s *Stream) SetAccount(a flow.Account) {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	if s.body != nil {
+		s.body.window.Account = a
+	}
+}
 
 // Gone reports whether the stream was reset or its connection closed.
 func (s *Stream) Gone() bool { return s.gone.Load() }
@@ -142,6 +159,9 @@ func (s *Stream) finish(complete bool) {
 	}
 	c.budget.earn(streamCost)
 	s.close(errFinished)
+	if s.closes {
+		c.announceClose()
+	}
 }
 
 // abort closes a stream whose handler has not finished, and tells the handler.
@@ -227,6 +247,7 @@ func (s *Stream) awaitBacklog() {
 func (s *Stream) sendData(p []byte) (sent int, err error) {
 	c := s.conn
 	var deadline time.Duration
+	queued := c.queued
 	for progress := 0; sent < len(p) && s.err == nil; {
 		if s.window() <= 0 {
 			s.leaveTurn()
@@ -237,6 +258,10 @@ func (s *Stream) sendData(p []byte) (sent int, err error) {
 			if !s.inTurn {
 				s.inTurn, c.senders = true, append(c.senders, s)
 			}
+			// The turn of a stream can take long while the connection makes enough progress for all.
+			if c.queued-queued >= int64(minProgress*len(c.senders)) {
+				queued, deadline = c.queued, 0
+			}
 			s.wait(&deadline)
 			continue
 		}
@@ -245,10 +270,11 @@ func (s *Stream) sendData(p []byte) (sent int, err error) {
 		_ = c.framer.WriteData(s.id, false, p[sent:sent+n])
 		s.credit -= int64(n)
 		c.sendWindow -= int64(n)
+		c.queued += int64(n)
 		c.budget.earn(n / bytesPerCredit)
 		s.leaveTurn()
 		if sent, progress = sent+n, progress+n; progress >= minProgress {
-			progress, deadline = 0, 0
+			progress, queued, deadline = 0, c.queued, 0
 		}
 	}
 	c.budget.earn(dataCredit) // once, so that a client cannot earn it with tiny windows

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -65,6 +66,9 @@ type Call struct {
 	// HTTP/2 state.
 	stream         http2Stream
 	releaseContext func()
+	kept           *keptBody // nil without a request body
+	// grpcResponse is set when the origin responds in gRPC. It is nil for other requests.
+	grpcResponse *atomic.Bool
 }
 
 // NewCall returns a pooled call. Set its Request before calling Do.
@@ -136,8 +140,9 @@ func (c *Call) StopUpload() {
 		c.upload.end()
 		c.upload = nil
 	}
-	if c.stream.body != nil {
-		c.stream.body.end()
+	if c.kept != nil {
+		c.stream.closeBody()
+		c.kept.end()
 	}
 }
 

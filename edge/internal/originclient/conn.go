@@ -34,6 +34,7 @@ type connKey struct {
 // conn is a connection to an origin, used by at most one call at a time.
 type conn struct {
 	net.Conn
+	tcp net.Conn // beneath any TLS
 	key connKey
 	// reused reports whether the connection served an earlier request.
 	reused bool
@@ -65,7 +66,7 @@ type conn struct {
 
 // newConn wraps stream, which is tcp or a TLS connection over it. grants may be nil.
 func newConn(stream, tcp net.Conn, key connKey, stall time.Duration, grants *origingrant.Gate) *conn {
-	c := &conn{Conn: stream, key: key, stall: stall, unwatch: grants.Watch(key.zone, tcp)}
+	c := &conn{Conn: stream, tcp: tcp, key: key, stall: stall, unwatch: grants.Watch(key.zone, tcp)}
 	c.release = func() {
 		tcp.Close()
 		c.unwatch()

@@ -112,6 +112,7 @@ func (c *Client) dial(ctx context.Context, t *Target, protocols []string) (_ *co
 	if err != nil {
 		return nil, "", connectError{error: err}
 	}
+	socket.LimitUnsent(tcp)
 	tcp = socket.Direct(tcp)
 	if !t.secure() {
 		c.connects.Observe(time.Since(begun))

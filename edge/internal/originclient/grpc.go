@@ -6,12 +6,19 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 // GRPCContentType is the media type of gRPC.
@@ -38,25 +45,46 @@ func isGRPCResponse(res *http.Response) bool {
 
 // StreamsGRPC reports whether the response is a gRPC stream from an HTTP/2 origin.
 func (c *Call) StreamsGRPC() bool {
-	return c.stream.grpcResponse != nil && c.stream.grpcResponse.Load() && c.Head.Length < 0
+	return c.grpcResponse != nil && c.grpcResponse.Load() && c.Head.Length < 0
+}
+
+// grpcTimeUnits are the suffixes of the header grpc-timeout.
+var grpcTimeUnits = map[byte]time.Duration{
+	'H': time.Hour, 'M': time.Minute, 'S': time.Second, 'm': time.Millisecond, 'u': time.Microsecond, 'n': time.Nanosecond,
+}
+
+// DeadlinePassed reports whether err means that the origin has cancelled a gRPC call at the client's
+// own deadline. That is no fault of the origin.
+func (c *Call) DeadlinePassed(err error) bool {
+	reset, ok := errors.AsType[http2.StreamError](err)
+	timeout := c.Request.Header.Get("Grpc-Timeout")
+	if !ok || reset.Code != http2.ErrCodeCancel || c.grpcResponse == nil || timeout == "" {
+		return false
+	}
+	last := len(timeout) - 1
+	unit, known := grpcTimeUnits[timeout[last]]
+	count, invalid := strconv.ParseInt(timeout[:last], 10, 64)
+	return known && invalid == nil && int64(time.Since(c.Sent)/unit) >= count
 }
 
 // beginGRPC gives an HTTP/2 attempt the limits of a stream. Either side may be the first to send,
 // so the idle timeout replaces those for the request body and the response headers.
-func (c *Call) beginGRPC() {
+func (c *Call) beginGRPC(ctx context.Context) {
 	s, body := &c.stream, c.Request.Body
 	s.headerTimer.Stop()
 	s.startIdle(c.timeouts().stream)
-	s.grpcResponse = new(atomic.Bool)
+	first := c.grpcResponse == nil
+	if first {
+		c.grpcResponse = new(atomic.Bool)
+	}
 	if body == nil {
 		return
 	}
-	s.body.grpc = true
 	body.stream(s.idle)
-	if c.Request.ContentLength >= 0 {
+	if c.Request.ContentLength >= 0 || !first {
 		return
 	}
-	ctx, client, target, responded := s.ctx, c.client, *c.Request.Target, s.grpcResponse
+	client, target, responded := c.client, *c.Request.Target, c.grpcResponse
 	body.source = &grpcReader{from: body.raw, limit: body.limit, originSpeaksGRPC: sync.OnceValue(func() bool {
 		return responded.Load() || client.speaksGRPC(ctx, &target) || responded.Load()
 	})}
@@ -68,7 +96,7 @@ func (c *Call) beginGRPC() {
 func (c *Client) speaksGRPC(ctx context.Context, t *Target) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.timeouts(&t.key).header)
 	defer cancel()
-	cc, plain, _, err := c.http2.conn(ctx, c, t, true)
+	cc, plain, _, err := c.http2.conn(ctx, c, t, true, flow.Account{})
 	if plain != nil {
 		plain.Close()
 	}

@@ -1,10 +1,7 @@
-//lint:file-ignore SA1019 net/http's replacement pools connections by address, not by zone.
-
 package originclient
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -13,9 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/http2"
-
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -36,14 +32,25 @@ func (r *Request) usesHTTP2() bool {
 func (c *Call) doHTTP2() error {
 	ctx, release := c.canceller.Context()
 	c.releaseContext = release
+	grpc := IsGRPC(c.Request.Method, c.Request.Header)
+	if c.Request.Body != nil {
+		c.kept = newKeptBody(c.Request.Body, grpc)
+	}
+	// fallBack continues with HTTP/1.1, which cannot send a streamed body that an attempt has begun.
 	fallBack := func(plain *conn) error {
-		c.releaseContext = nil
+		if _, untouched := c.kept.restart(); !untouched {
+			if plain != nil {
+				plain.Close()
+			}
+			return errRefused
+		}
+		c.releaseContext, c.kept = nil, nil
 		release()
 		return c.doHTTP1(plain)
 	}
-	grpc := IsGRPC(c.Request.Method, c.Request.Header)
-	for retried := false; ; {
-		cc, plain, reused, err := c.client.http2.conn(ctx, c.client, c.Request.Target, grpc)
+	retried, retired := false, 0
+	for {
+		cc, plain, reused, err := c.client.http2.conn(ctx, c.client, c.Request.Target, grpc, c.Request.Windows)
 		if err != nil && (ctx.Err() != nil || !c.failover(err)) {
 			return err
 		}
@@ -58,12 +65,17 @@ func (c *Call) doHTTP2() error {
 			return c.acceptResponse()
 		}
 		s := &c.stream
-		unread := s.body == nil || !s.body.begun.Load() || c.Request.Body.stored != nil
+		s.closeBody()
+		resendable, _ := c.kept.restart()
 		switch cause := context.Cause(s.ctx); {
 		case cause == errHeaderTimeout || cause == ErrIdle:
 			return cause
-		case cause != nil || !unread:
+		case cause != nil || !resendable:
 			return err
+		case IsRefusedStream(err) && !cc.CanTakeNewRequest() && retired < maxRetired:
+			// The origin has retired the connection, which says nothing about the next one.
+			c.hooks.Retry(err)
+			retired++
 		case !retried && (IsRefusedStream(err) || c.Request.replayable()):
 			c.hooks.Retry(err)
 			retried = true
@@ -86,8 +98,9 @@ type http2Stream struct {
 	response    *http.Response
 	idle        *idleClock
 	stopIdle    func()
-	// grpcResponse is set when the origin responds in gRPC. It is nil for other requests.
-	grpcResponse *atomic.Bool
+	// account has been charged with that much of the stream's window.
+	account flow.Account
+	charged int
 
 	unread    int64 // bytes left in the response body; negative if its length is unknown
 	announced bool  // next has reported a pause since the last read
@@ -101,14 +114,19 @@ func (s *http2Stream) close() {
 	if s.response != nil {
 		s.response.Body.Close()
 	}
-	if s.body != nil {
-		s.body.end()
-	}
+	s.closeBody()
+	s.account.Release(s.charged)
 	if s.cancel != nil {
 		s.headerTimer.Stop()
 		s.cancel(nil)
 	}
 	*s = http2Stream{}
+}
+
+func (s *http2Stream) closeBody() {
+	if s.body != nil {
+		s.body.Close()
+	}
 }
 
 // startIdle cancels the stream when it has had no traffic for timeout.
@@ -119,20 +137,24 @@ func (s *http2Stream) startIdle(timeout time.Duration) {
 }
 
 // openStream sends the request on cc and waits for the response headers.
-func (c *Call) openStream(ctx context.Context, cc *http2.ClientConn, grpc bool) (err error) {
+func (c *Call) openStream(call context.Context, cc *http2Conn, grpc bool) (err error) {
 	// The callbacks below can outlive the pooled call, so they must not capture it.
 	s, from, hooks, timeout := &c.stream, &c.Request, c.hooks, c.timeouts().header
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(call)
 	timer := time.AfterFunc(timeout, func() { cancel(errHeaderTimeout) })
 	s.ctx, s.cancel, s.headerTimer = ctx, cancel, timer
+	s.account, s.charged = from.Windows, cc.charge
 	var interim interimGate
-	r := (&http.Request{
+	var opened atomic.Bool
+	r := &http.Request{
 		Method: from.Method, Host: from.hostHeader(), Header: from.http2Header(),
 		URL:   from.http2URL(),
 		Proto: "HTTP/2.0", ProtoMajor: 2,
-	}).WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+	}
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		WroteHeaders:   func() { opened.Store(true) },
 		Got1xxResponse: func(status int, h textproto.MIMEHeader) error { return interim.pass(hooks, status, http.Header(h)) },
-	}))
+	})
 	delete(r.Header, "Expect") // reading the client's body sends 100 Continue
 	if _, ok := r.Header["User-Agent"]; !ok {
 		r.Header["User-Agent"] = []string{""} // suppress the library's default User-Agent
@@ -140,17 +162,24 @@ func (c *Call) openStream(ctx context.Context, cc *http2.ClientConn, grpc bool) 
 	if from.Body != nil {
 		timer.Stop()
 		from.Body.rewind()
-		s.body = &http2Body{body: from.Body, ended: func() { timer.Reset(timeout) }}
+		s.body = &http2Body{keptBody: c.kept, ended: func() { timer.Reset(timeout) }}
 		r.Body, r.ContentLength = s.body, from.ContentLength
 		from.Body.enableFullDuplex()
 	}
 	if grpc {
-		c.beginGRPC()
+		c.beginGRPC(call)
 	}
 	c.Sent = time.Now()
-	s.response, err = cc.RoundTrip(r)
+	s.response, err = roundTrip(ctx, cc.ClientConn, r)
+	closedBefore := err != nil && ctx.Err() == nil && !opened.Load() && !cc.CanTakeNewRequest()
+	if closedBefore && cc.used.Load() {
+		// The origin had closed a working connection before the stream could be opened.
+		err = errRefused
+	} else if err == nil {
+		cc.used.Store(true)
+	}
 	interim.close()
-	if s.body != nil {
+	if s.body != nil && err == nil {
 		s.body.answered.Store(true)
 	}
 	timer.Stop()
@@ -161,15 +190,15 @@ func (c *Call) openStream(ctx context.Context, cc *http2.ClientConn, grpc bool) 
 func (c *Call) acceptResponse() error {
 	s := &c.stream
 	res := s.response
-	if s.grpcResponse == nil {
+	if c.grpcResponse == nil {
 		s.startIdle(c.timeouts().stream)
 	} else {
 		s.idle.touch(time.Now())
-		s.grpcResponse.Store(isGRPCResponse(res))
+		c.grpcResponse.Store(isGRPCResponse(res))
 	}
 	if b := c.Request.Body; b != nil && !b.Ended() {
 		b.stream(s.idle)
-		c.Early = s.grpcResponse == nil && b.Unread() // gRPC streams in both directions
+		c.Early = c.grpcResponse == nil && b.Unread() // gRPC streams in both directions
 	}
 	if c.Request.Method != http.MethodHead {
 		s.unread = res.ContentLength
@@ -196,9 +225,11 @@ func (c *Call) nextHTTP2() ([]byte, error) {
 			return nil, nil
 		}
 		s.idle.touch(time.Now())
+		s.idle.paused.Store(false)
 		var n int
 		if n, s.bodyErr = s.response.Body.Read(c.body.buf); n > 0 {
 			s.idle.touch(time.Now())
+			s.idle.paused.Store(true)
 			s.unread -= int64(n)
 			return c.body.buf[:n], nil
 		}
@@ -221,13 +252,6 @@ func (headerTimeoutError) Error() string {
 	return "timed out waiting for the origin's response headers"
 }
 func (headerTimeoutError) Timeout() bool { return true }
-
-// IsRefusedStream reports whether the origin sent REFUSED_STREAM, meaning that it did not process
-// the request (RFC 9113 §8.7).
-func IsRefusedStream(err error) bool {
-	var stream http2.StreamError
-	return errors.As(err, &stream) && stream.Code == http2.ErrCodeRefusedStream
-}
 
 func fieldsOf(h http.Header) []Field {
 	fields := make([]Field, 0, len(h))
@@ -262,50 +286,4 @@ func (g *interimGate) close() {
 	g.mu.Lock()
 	g.closed = true
 	g.mu.Unlock()
-}
-
-// http2Body wraps a request body that the HTTP/2 transport reads on its own goroutine.
-type http2Body struct {
-	body     *RequestBody
-	ended    func() // starts the response header timeout
-	grpc     bool
-	begun    atomic.Bool
-	answered atomic.Bool
-	closed   atomic.Bool
-	mu       sync.Mutex
-}
-
-// Read implements io.Reader.
-func (b *http2Body) Read(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.closed.Load() {
-		return 0, http.ErrBodyReadAfterClose
-	}
-	b.begun.Store(true)
-	n, err := b.body.Read(p)
-	if err == io.EOF && !b.grpc && !b.answered.Load() {
-		b.ended()
-	}
-	return n, err
-}
-
-// Close implements io.Closer. The transport reports the end of a stream only after Read returns,
-// so Close interrupts the wait for a gRPC client's next message.
-func (b *http2Body) Close() error {
-	if b.grpc && !b.body.Ended() {
-		b.closed.Store(true)
-		b.body.abandon()
-	}
-	return nil
-}
-
-// end interrupts and waits for any pending Read. Later reads fail.
-func (b *http2Body) end() {
-	b.closed.Store(true)
-	if !b.body.ended.Load() {
-		b.body.Interrupt()
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 }

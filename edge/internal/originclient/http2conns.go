@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
+	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 )
 
 // http2Conns pools HTTP/2 origin connections, each carrying as many streams as its origin allows.
@@ -19,8 +22,35 @@ type http2Conns struct {
 	mu      sync.Mutex
 	closed  bool
 	n       atomic.Int64 // atomic so that Stats never waits for mu
-	conns   map[http2Key][]*http2.ClientConn
+	conns   map[http2Key][]*http2Conn
 	opening map[http2Key]chan struct{} // closed when the pending dial completes
+}
+
+// http2Conn is a pooled connection.
+type http2Conn struct {
+	*http2.ClientConn
+	// charge is how far the window of each stream exceeds baseWindow.
+	charge int
+	// missing is how far that window is below what the distance to the origin calls for.
+	missing int
+	used    atomic.Bool // it has carried a response
+}
+
+// reserve reserves a stream, and charges its window to account. It declines if the window is too
+// small and account could pay for a wider one.
+func (c *http2Conn) reserve(account flow.Account) bool {
+	if account.Take(c.missing) {
+		account.Release(c.missing)
+		return false
+	}
+	if c.charge > 0 && !account.Take(c.charge) {
+		return false
+	}
+	if c.ReserveNewRequest() {
+		return true
+	}
+	account.Release(c.charge)
+	return false
 }
 
 // http2Key separates gRPC connections, which must not be pinged.
@@ -38,21 +68,22 @@ const (
 func newHTTP2Conns(c *Config) *http2Conns {
 	return &http2Conns{
 		max:   c.MaxIdleConns,
-		conns: make(map[http2Key][]*http2.ClientConn), opening: make(map[http2Key]chan struct{}),
+		conns: make(map[http2Key][]*http2Conn), opening: make(map[http2Key]chan struct{}),
 	}
 }
 
 // conn returns a connection to t with a stream reserved. If the origin negotiates HTTP/1.1, it
-// returns plain instead. reused reports whether the connection already existed.
-func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, grpc bool) (cc *http2.ClientConn, plain *conn, reused bool, err error) {
+// returns plain instead. reused reports whether the connection already existed. The caller must
+// release cc.charge to account.
+func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, grpc bool, account flow.Account) (cc *http2Conn, plain *conn, reused bool, err error) {
 	key := http2Key{t.key, grpc}
 	for {
-		cc, wait := p.reserve(key)
+		cc, wait := p.reserve(key, account)
 		if cc != nil {
 			return cc, nil, true, nil
 		}
 		if wait == nil {
-			cc, plain, err = p.open(ctx, o, t, key)
+			cc, plain, err = p.open(ctx, o, t, key, account)
 			return cc, plain, false, err
 		}
 		select {
@@ -65,12 +96,12 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, grpc bool) 
 
 // reserve reserves a stream on an existing connection, or returns a channel for a pending dial. If
 // both results are nil, the caller must call open.
-func (p *http2Conns) reserve(key http2Key) (*http2.ClientConn, <-chan struct{}) {
+func (p *http2Conns) reserve(key http2Key, account flow.Account) (*http2Conn, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := p.conns[key]
 	for i := 0; i < len(all); {
-		if all[i].ReserveNewRequest() {
+		if all[i].reserve(account) {
 			return all[i], nil
 		}
 		if s := all[i].State(); s.Closed || s.Closing {
@@ -89,7 +120,7 @@ func (p *http2Conns) reserve(key http2Key) (*http2.ClientConn, <-chan struct{}) 
 	return nil, nil
 }
 
-func (p *http2Conns) keep(key http2Key, all []*http2.ClientConn) {
+func (p *http2Conns) keep(key http2Key, all []*http2Conn) {
 	if len(all) == 0 {
 		delete(p.conns, key)
 		return
@@ -98,7 +129,7 @@ func (p *http2Conns) keep(key http2Key, all []*http2.ClientConn) {
 }
 
 // open dials t and then wakes the requests waiting for the connection.
-func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, key http2Key) (cc *http2.ClientConn, plain *conn, err error) {
+func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, key http2Key, account flow.Account) (cc *http2Conn, plain *conn, err error) {
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -124,22 +155,33 @@ func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, key http2Ke
 	if t.secure() && protocol != "h2" {
 		return nil, c, nil
 	}
-	limits := o.timeouts(&t.key)
-	transport := &http2.Transport{
-		AllowHTTP: true, DisableCompression: true, MaxHeaderListSize: maxHeaderBytes,
-		IdleConnTimeout: limits.idle, WriteByteTimeout: limits.write,
+	cc = &http2Conn{missing: windowFor(socket.RoundTrip(c.tcp)) - baseWindow}
+	if account.Take(cc.missing) {
+		cc.charge, cc.missing = cc.missing, 0
 	}
-	// gRPC servers close a connection that is pinged while its streams are quiet. TCP keep-alive
-	// still detects a dead peer.
-	if !key.grpc {
-		transport.ReadIdleTimeout, transport.PingTimeout = http2PingAfter, http2PingTimeout
-	}
-	if cc, err = transport.NewClientConn(c); err != nil {
+	if cc.ClientConn, err = o.startHTTP2(c, baseWindow+cc.charge, key.grpc); err != nil {
+		account.Release(cc.charge)
 		c.Close()
 		return nil, nil, err
 	}
 	cc.ReserveNewRequest()
 	return cc, nil, nil
+}
+
+func (c *Client) startHTTP2(conn *conn, window int, grpc bool) (*http2.ClientConn, error) {
+	transport, err := newTransport(window)
+	if err != nil {
+		return nil, err
+	}
+	limits := c.timeouts(&conn.key)
+	transport.AllowHTTP, transport.DisableCompression, transport.MaxHeaderListSize = true, true, maxHeaderBytes
+	transport.IdleConnTimeout, transport.WriteByteTimeout = limits.idle, limits.write
+	// gRPC servers close a connection that is pinged while its streams are quiet. TCP keep-alive
+	// still detects a dead peer.
+	if !grpc {
+		transport.ReadIdleTimeout, transport.PingTimeout = http2PingAfter, http2PingTimeout
+	}
+	return transport.NewClientConn(&smallFrames{Conn: conn})
 }
 
 // closeIdle closes one idle connection, if any. p.mu must be held.

@@ -12,6 +12,8 @@ import (
 type idleClock struct {
 	timeout atomic.Int64 // nanoseconds
 	last    atomic.Int64 // time of the last activity, in Unix nanoseconds
+	// paused stops guard while data waits for the client, which has its own timeout.
+	paused atomic.Bool
 }
 
 func newIdleClock(timeout time.Duration) *idleClock {
@@ -74,6 +76,9 @@ func (c *idleClock) guard(end func()) (release func()) {
 		defer mu.Unlock()
 		if over {
 			return
+		}
+		if c.paused.Load() {
+			c.touch(time.Now())
 		}
 		if left := time.Until(c.end()); left > 0 {
 			timer.Reset(left)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
 // Request is a request to forward. The client derives the forwarding headers from its fields.
@@ -23,6 +24,8 @@ type Request struct {
 	Body                      *RequestBody // nil without a body
 	// Spellings holds the client's spellings of header names.
 	Spellings http1.Spellings
+	// Windows pays for the wide window of a distant HTTP/2 origin.
+	Windows flow.Account
 }
 
 // replayable reports whether r may be sent again although the origin may have received it. That

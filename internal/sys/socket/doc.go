@@ -1,2 +1,3 @@
-// Package socket reduces the CPU cost of TCP reads and writes in the proxy and the bridge.
+// Package socket tunes the TCP connections of the proxy and the bridge, and reduces the CPU cost of
+// their reads and writes.
 package socket

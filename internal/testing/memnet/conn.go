@@ -20,6 +20,7 @@ type conn struct {
 	changed    *sync.Cond // shared by both ends
 
 	received                    bytes.Buffer
+	transit                     transit
 	closed, writeClosed         bool
 	writing                     bool // keeps concurrent writes from interleaving
 	readDeadline, writeDeadline time.Time
@@ -36,6 +37,7 @@ func newConns(path *link, bufferSize int, from, to netip.AddrPort) (client, serv
 // await blocks until ready returns true. It fails if c is closed or the deadline passes.
 func (c *conn) await(deadline *time.Time, ready func() bool) error {
 	for {
+		wakeAt := c.transit.next()
 		switch {
 		case c.closed:
 			return net.ErrClosed
@@ -49,11 +51,14 @@ func (c *conn) await(deadline *time.Time, ready func() bool) error {
 		if c.link.cut {
 			changed = &c.link.changed
 		}
-		if deadline.IsZero() {
+		if wakeAt.IsZero() || !deadline.IsZero() && deadline.Before(wakeAt) {
+			wakeAt = *deadline
+		}
+		if wakeAt.IsZero() {
 			changed.Wait()
 			continue
 		}
-		timer := time.AfterFunc(time.Until(*deadline), func() { wake(changed) })
+		timer := time.AfterFunc(time.Until(wakeAt), func() { wake(changed) })
 		changed.Wait()
 		timer.Stop()
 	}
@@ -67,11 +72,14 @@ func (c *conn) notify() {
 	}
 }
 
+func (c *conn) arrived() int { return c.received.Len() - c.transit.size }
+
 func (c *conn) Read(p []byte) (int, error) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
 	err := c.await(&c.readDeadline, func() bool {
-		return len(p) == 0 || !c.link.cut && (c.received.Len() > 0 || c.peer.writeClosed)
+		ended := c.peer.writeClosed && c.received.Len() == 0
+		return len(p) == 0 || !c.link.cut && (c.arrived() > 0 || ended)
 	})
 	if err != nil {
 		return 0, opError("read", c.peer.addr, err)
@@ -80,7 +88,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	c.notify()
-	return c.received.Read(p)
+	return c.received.Read(p[:min(len(p), c.arrived())])
 }
 
 func (c *conn) Write(p []byte) (n int, err error) {
@@ -100,11 +108,14 @@ func (c *conn) Write(p []byte) (n int, err error) {
 		err := c.await(&c.writeDeadline, func() bool { return broken() || space() > 0 })
 		if err == nil && broken() {
 			err = os.NewSyscallError("write", syscall.EPIPE)
+			c.received.Truncate(c.arrived())
+			c.transit = transit{}
 		}
 		if err != nil {
 			return n, opError("write", c.peer.addr, err)
 		}
 		written, _ := c.peer.received.Write(p[n:min(len(p), n+space())])
+		c.peer.transit.send(c.link, written)
 		n += written
 		c.notify()
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
@@ -52,6 +53,8 @@ func (n *Net) Host(ip string) *Host {
 // link is the path between two hosts.
 type link struct {
 	cut     bool
+	delay   time.Duration
+	rate    int
 	changed sync.Cond // wakes the dials and connections that use the link
 }
 

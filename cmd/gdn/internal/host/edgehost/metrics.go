@@ -68,6 +68,7 @@ var (
 // Buffering metrics.
 var (
 	descBufferBytes     = desc("buffer_bytes", "Space held by buffered request and response bodies.", "medium")
+	descWindowBytes     = desc("window_bytes", "Memory promised in flow control windows beyond their initial sizes.")
 	descBufferRefused   = desc("buffer_refused_total", "Requests rejected because their body could not be buffered.")
 	descBufferThrottled = desc("buffer_throttled_total", "Responses that fell back to the client's pace because they could not be buffered.")
 )
@@ -230,6 +231,7 @@ func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(descTunnels, float64(m.Tunnels))
 	gauge(descBufferBytes, float64(m.BufferMemory), "memory")
 	gauge(descBufferBytes, float64(m.BufferDisk), "disk")
+	gauge(descWindowBytes, float64(m.Windows))
 	count(descBufferRefused, m.BufferRefused)
 	count(descBufferThrottled, m.BufferThrottled)
 	count(descHTTP2Errors, m.HTTP2Errors, "protocol")

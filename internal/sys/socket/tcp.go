@@ -1,0 +1,32 @@
+package socket
+
+import (
+	"net"
+	"syscall"
+	"time"
+)
+
+// LimitUnsent makes the writes to a TCP connection keep pace with its peer, on Linux. By default the
+// kernel accepts megabytes, and then blocks until a third of them are gone. A write to a slow peer
+// could thus time out although the peer never stops reading.
+func LimitUnsent(c net.Conn) { control(c, limitUnsent) }
+
+// RoundTrip returns the shortest round trip that the kernel has measured for c, or 0 if that is unknown.
+func RoundTrip(c net.Conn) (d time.Duration) {
+	if simulated, ok := c.(interface{ RoundTrip() time.Duration }); ok {
+		return simulated.RoundTrip()
+	}
+	control(c, func(fd uintptr) { d = roundTrip(fd) })
+	return d
+}
+
+// control calls f if c is an open socket.
+func control(c net.Conn, f func(fd uintptr)) {
+	s, ok := c.(syscall.Conn)
+	if !ok {
+		return
+	}
+	if raw, err := s.SyscallConn(); err == nil {
+		_ = raw.Control(f)
+	}
+}
