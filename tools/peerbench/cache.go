@@ -72,8 +72,7 @@ func cachedOrigin(listen string) string {
         listen %s;
         server_name %s;
         keepalive_requests 1000000000;
-        default_type text/plain;
-        location / { add_header Cache-Control "max-age=3600"; add_header X-At "$msec $request_id"; return 200 "%s"; }
+        location / { add_header Cache-Control "public, max-age=3600"; add_header X-At "$msec $request_id"; return 200 "%s"; }
     }
 `, listen, cachedHost, body)
 }

@@ -40,6 +40,8 @@ type bench struct {
 	queries   string // file for dnsperf
 	zoneFile  string // for the peers
 	origin    string // host:port
+	h2c       string // the origin's address for HTTP/2
+	nodeEnv   []string
 	api       string
 	token     string
 	dns, http string // node listen addresses
@@ -172,11 +174,16 @@ func (b *bench) startFleet() (err error) {
 	if err != nil {
 		return err
 	}
-	b.node, err = b.launch("node", append(toOpen,
+	b.nodeEnv = append(toOpen,
 		"GUARDYN_API_URL=http://"+b.api, "GUARDYN_NODE_TOKEN="+token, keys, allowed, "GUARDYN_STATE_DIR="+filepath.Join(b.dir, "node"),
 		"GUARDYN_DNS_LISTEN="+b.dns, "GUARDYN_HTTP_LISTEN="+b.http, "GUARDYN_ADMIN_LISTEN="+b.admin,
 		"GUARDYN_EDGE_ADDRESSES=192.0.2.53", "GUARDYN_RATE_LIMIT_EXEMPT=127.0.0.0/8",
-	), b.options.gdn, "edge")
+	)
+	return b.launchNode()
+}
+
+func (b *bench) launchNode() (err error) {
+	b.node, err = b.launch("node", b.nodeEnv, b.options.gdn, "edge")
 	if err != nil {
 		return err
 	}
@@ -189,7 +196,7 @@ func (b *bench) publish() error {
 	for i := range 100_000 {
 		items = append(items, fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255))
 	}
-	module, err := wat.Answer("Content-Type: text/plain\n\n"+body, 0)
+	module, err := wat.Answer("Content-Type: "+contentType+"\n\n"+body, 0)
 	if err != nil {
 		return err
 	}
@@ -197,7 +204,6 @@ func (b *bench) publish() error {
 		"answer.wasm": string(module),
 		"called.yaml": "rules:\n  - {expression: 'true', action: function, parameters: {function: answer}}\n",
 		"import.zone": "$TTL 300\n" + zoneRecords(),
-		"pool.yaml":   fmt.Sprintf("origins:\n  - {name: origin, address: %q}\n", b.origin),
 		"list.yaml":   "kind: ip\nitems: [" + strings.Join(items, ", ") + "]\n",
 		"rules.yaml":  rulesYAML(),
 	} {
@@ -209,25 +215,19 @@ func (b *bench) publish() error {
 	commands := [][]string{
 		{"zone", "create", plainZone},
 		{"zone", "import", plainZone, file("import.zone")},
-		{"zone", "create", rulesZone},
-		{"pool", "set", plainZone, "default", file("pool.yaml")},
-		{"pool", "set", rulesZone, "default", file("pool.yaml")},
-		{"zone", "create", cachedZone},
-		{"pool", "set", cachedZone, "default", file("pool.yaml")},
-		{"record", "add", cachedZone, "www", "A", "192.0.2.1", "--proxied"},
-		{"settings", "set", cachedZone, "log_sampling=0%", "trace_sampling=0%"},
+		b.addSite(cachedHost, "--cache"),
 		{"zone", "create", calledZone},
 		{"function", "add", calledZone, "answer", file("answer.wasm")},
 		{"rules", "set", calledZone, "function", file("called.yaml")},
 		{"record", "add", calledZone, "www", "A", "192.0.2.1", "--proxied"},
-		{"record", "add", plainZone, "www", "A", "192.0.2.1", "--proxied"},
-		{"record", "add", rulesZone, "www", "A", "192.0.2.1", "--proxied"},
+		b.addSite(plainHost),
+		b.addSite(rulesHost),
 		{"list", "set", rulesZone, "blocked", file("list.yaml")},
 		{"rules", "set", rulesZone, "custom", file("rules.yaml")},
-		{"settings", "set", calledZone, "log_sampling=0%", "trace_sampling=0%"},
-		{"settings", "set", plainZone, "log_sampling=0%", "trace_sampling=0%"},
-		{"settings", "set", rulesZone, "log_sampling=0%", "trace_sampling=0%"},
-		{"record", "add", plainZone, "large", "A", "192.0.2.1", "--proxied"},
+		b.addSite(largeHost),
+		{"site", "add", h2cHost, "--origin", "h2c://" + b.h2c, "--no-tls", "--stream"},
+		// gdn site add turns this on only in a zone that it creates.
+		{"settings", "set", plainZone, "compression=on"},
 		{"tls", "add", plainZone, plainHost, "--cert", b.certFile(), "--key", b.keyFile()},
 		{"tls", "add", cachedZone, cachedHost, "--cert", b.certFile(), "--key", b.keyFile()},
 	}

@@ -2,10 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
-	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"time"
 
@@ -22,13 +18,11 @@ const (
 
 // http3Row is like http2Row over QUIC. Of the peers as Debian builds them, only Caddy has HTTP/3.
 func (b *bench) http3Row() (row, error) {
-	for _, args := range [][]string{{"settings", "set", plainZone, "http3=on"}, {"apply", "--wait"}} {
-		if _, err := b.gdn(args...); err != nil {
-			return row{}, err
-		}
+	if err := b.enableHTTP3(); err != nil {
+		return row{}, err
 	}
 	r := row{title: "proxied 1 KiB, HTTP/3", load: func(s server) (load, error) { return loadHTTP3(s, b.length) }}
-	r, err := b.httpRow(r, "https", plainHost, slices.DeleteFunc(b.proxies(true), func(p peer) bool { return p.program != "caddy" }))
+	r, err := b.httpRow(r, "https", plainHost, only("caddy", b.proxies(true)))
 	for _, s := range r.servers {
 		if err == nil {
 			err = s.Await(func() error {
@@ -40,6 +34,15 @@ func (b *bench) http3Row() (row, error) {
 	return r, err
 }
 
+func (b *bench) enableHTTP3() error {
+	for _, args := range [][]string{{"settings", "set", plainZone, "http3=on"}, {"apply", "--wait"}} {
+		if _, err := b.gdn(args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // loadHTTP3 sends requests as fast as s responds, for length but at least once on each stream.
 // Debian's h2load has no HTTP/3.
 func loadHTTP3(s server, length time.Duration) (l load, err error) {
@@ -47,9 +50,7 @@ func loadHTTP3(s server, length time.Duration) (l load, err error) {
 	defer cancel()
 	var clients []*http3.ClientConn
 	for range http3Conns {
-		// The certificate was made for this run.
-		config := &tls.Config{ServerName: s.host, InsecureSkipVerify: true, NextProtos: []string{http3.NextProtoH3}} //nolint:gosec // on loopback
-		conn, err := quic.DialAddr(ctx, s.addr, config, nil)
+		conn, err := quic.DialAddr(ctx, s.addr, clientTLS(s, http3.NextProtoH3), nil)
 		if err != nil {
 			return l, err
 		}
@@ -62,7 +63,7 @@ func loadHTTP3(s server, length time.Duration) (l load, err error) {
 		streams.Go(func() error {
 			for len(took[i]) == 0 || time.Since(start) < length {
 				sent := time.Now()
-				if err := getHTTP3(ctx, clients[i%http3Conns], s.host); err != nil {
+				if err := request(s, clients[i%http3Conns], nil); err != nil {
 					return err
 				}
 				took[i] = append(took[i], time.Since(sent))
@@ -77,22 +78,4 @@ func loadHTTP3(s server, length time.Duration) (l load, err error) {
 	l.answered, l.perSecond = float64(len(all)), float64(len(all))/time.Since(start).Seconds()
 	l.p99, err = percentile(all, 99)
 	return l, err
-}
-
-// getHTTP3 requests the origin's page and checks its status and length.
-func getHTTP3(ctx context.Context, c *http3.ClientConn, host string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+host+"/", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := c.RoundTrip(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	n, err := io.Copy(io.Discard, resp.Body)
-	if err == nil && (resp.StatusCode != http.StatusOK || n != int64(len(body))) {
-		err = fmt.Errorf("%s with %d bytes instead of the origin's page", resp.Status, n)
-	}
-	return err
 }

@@ -22,6 +22,7 @@ type load struct {
 	answered  float64
 	perSecond float64
 	p99       time.Duration
+	figure    float64 // in the row's unit, if it has one
 }
 
 // sample is one server's result in one round.
@@ -63,6 +64,7 @@ func (b *bench) runWrk(s server, args ...string) (load, error) {
 	if s.authorization != "" {
 		args = append(args, "-H", "Authorization: "+s.authorization)
 	}
+	args = append(browserFlags(), args...)
 	out, err := generate("wrk", append(args, "-t2", "-c64", "-d"+b.length.String(), "--latency", "-H", "Host: "+s.host, "http://"+s.addr+"/")...)
 	if err != nil {
 		return load{}, err
@@ -117,6 +119,7 @@ func (b *bench) h2load(scheme string, args ...string) func(server) (load, error)
 func (b *bench) runH2load(s server, scheme string, args []string) (load, error) {
 	log := filepath.Join(b.dir, "h2load.log")
 	defer os.Remove(log)
+	args = append(browserFlags(), args...)
 	out, err := generate("h2load", append(args, "--connect-to="+s.addr, "--log-file="+log, scheme+"://"+s.host+"/")...)
 	if err == nil && !slices.Contains(args, "--h1") && !strings.Contains(out, "Application protocol: h2") {
 		err = errors.New("HTTP/2 was not negotiated")

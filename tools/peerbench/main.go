@@ -33,6 +33,10 @@ type row struct {
 	servers []server
 	missing []string // peers that could not be measured, with the reason
 	load    func(server) (load, error)
+	// unit is set if the row measures something other than CPU time.
+	unit string
+	// once is set if a second round would reuse the memory of the first.
+	once bool
 }
 
 // server is a benchmark target and the processes whose CPU time is charged to it.
@@ -79,6 +83,10 @@ var rows = []struct {
 	name  string
 	setUp func(*bench) (row, error)
 }{
+	// These restart the node, so they precede the rows that keep a reference to it.
+	{"idle", (*bench).idleRow},
+	{"h2-idle", (*bench).http2IdleRow},
+	{"slow-readers", (*bench).slowReadersRow},
 	{"dns", (*bench).dnsRow},
 	{"dns-latency", (*bench).dnsLatencyRow},
 	{"dnssec", (*bench).signedRow},
@@ -96,7 +104,9 @@ var rows = []struct {
 	{"function", (*bench).functionRow},
 	{"cache", (*bench).cacheRow},
 	{"h2-cache", (*bench).http2CacheRow},
+	{"upload", (*bench).uploadRow},
 	{"h3", (*bench).http3Row}, // after the other HTTPS rows, whose responses would gain Alt-Svc
+	{"h3-upload", (*bench).http3UploadRow},
 	{"bridge", (*bench).bridgeRow},
 }
 
@@ -159,7 +169,11 @@ func run(o options) (err error) {
 // measure loads each server in turn for every round and prints the results.
 func (b *bench) measure(r row) error {
 	samples := make([][]sample, len(r.servers))
-	for range b.rounds {
+	rounds := b.rounds
+	if r.once {
+		rounds = 1
+	}
+	for range rounds {
 		for i, s := range r.servers {
 			sample, err := measure(s, r.load)
 			if err != nil {

@@ -38,32 +38,59 @@ func (b *bench) launch(name string, env []string, program string, args ...string
 
 func (p *process) stop() { p.Stop(5 * time.Second) }
 
-// cpu returns the user and system CPU time of the process group. It fails if the leader has exited.
-func (p *process) cpu() (time.Duration, error) {
+// cpu returns the user and system CPU time of the process group.
+func (p *process) cpu() (sum time.Duration, _ error) {
+	members, err := p.members()
+	for _, used := range members {
+		sum += used
+	}
+	return sum, err
+}
+
+// resident returns the resident memory of the process group in bytes.
+func (p *process) resident() (sum int64, _ error) {
+	members, err := p.members()
+	for dir := range members {
+		raw, err := os.ReadFile(filepath.Join(dir, "statm"))
+		if err != nil {
+			return 0, err
+		}
+		var size, pages int64
+		if _, err := fmt.Sscan(string(raw), &size, &pages); err != nil {
+			return 0, err
+		}
+		sum += pages * int64(os.Getpagesize())
+	}
+	return sum, err
+}
+
+// members returns the CPU time of each process in the group, by its directory in /proc. It fails if
+// the leader has exited.
+func (p *process) members() (map[string]time.Duration, error) {
 	if p.Exited() {
-		return 0, fmt.Errorf("%s has ended:\n%s", p.Name, p.Output)
+		return nil, fmt.Errorf("%s has ended:\n%s", p.Name, p.Output)
 	}
 	stats, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	var sum time.Duration
+	members := map[string]time.Duration{}
 	for _, name := range stats {
 		raw, err := os.ReadFile(name)
 		if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
 			continue // the process has exited
 		} else if err != nil {
-			return 0, err
+			return nil, err
 		}
 		group, used, err := parseStat(string(raw))
 		if err != nil {
-			return 0, fmt.Errorf("%s: %w", name, err)
+			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		if group == p.Cmd.Process.Pid {
-			sum += used
+			members[filepath.Dir(name)] = used
 		}
 	}
-	return sum, nil
+	return members, nil
 }
 
 // parseStat extracts the process group and CPU time (fields 5, 14 and 15) from a proc_pid_stat(5)

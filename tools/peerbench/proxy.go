@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,23 +36,27 @@ func (b *bench) startOrigin() error {
 	if b.origin, err = freeAddr(); err != nil {
 		return err
 	}
+	if b.h2c, err = freeAddr(); err != nil {
+		return err
+	}
+	if err := os.WriteFile(b.dir+"/huge", make([]byte, 16<<20), 0o644); err != nil {
+		return err
+	}
 	file := b.dir + "/origin.conf"
 	text := b.nginxMain("origin") + fmt.Sprintf(`    server {
         listen %s;
         keepalive_requests 1000000000;
-        default_type text/plain;
         location / { return 200 "%s"; }
     }
     server {
         listen %[1]s;
         server_name %[3]s;
         keepalive_requests 1000000000;
-        default_type text/plain;
         sendfile on;
         location / { root %s; add_header Cache-Control no-store; try_files /large =404; }
     }
 %s}
-`, b.origin, body, largeHost, b.dir, cachedOrigin(b.origin))
+`, b.origin, body, largeHost, b.dir, cachedOrigin(b.origin)+b.h2cOrigin())
 	if err := cmp.Or(os.WriteFile(file, []byte(text), 0o644), os.WriteFile(b.dir+"/large", []byte(page(largeHost)), 0o644)); err != nil {
 		return err
 	}
@@ -142,6 +147,11 @@ func (b *bench) proxies(inTLS bool) []peer {
 	}
 }
 
+// only returns the peers that run a program.
+func only(program string, peers []peer) []peer {
+	return slices.DeleteFunc(peers, func(p peer) bool { return p.program != program })
+}
+
 // nginxMain returns the start of an nginx configuration, leaving the http block open. name
 // distinguishes each instance's PID file.
 func (b *bench) nginxMain(name string) string {
@@ -152,15 +162,18 @@ func (b *bench) nginxMain(name string) string {
 	return user + fmt.Sprintf(`daemon off;
 pid %[1]s/%[3]s.pid;
 worker_processes %[2]s;
-events { worker_connections 4096; }
+worker_rlimit_nofile 16384;
+events { worker_connections 8192; }
 http {
+    default_type %[4]s;
+    client_max_body_size 0;
     access_log off;
     client_body_temp_path %[1]s/body;
     proxy_temp_path %[1]s/proxy;
     fastcgi_temp_path %[1]s/fastcgi;
     uwsgi_temp_path %[1]s/uwsgi;
     scgi_temp_path %[1]s/scgi;
-`, b.dir, workers, name)
+`, b.dir, workers, name, contentType)
 }
 
 func (b *bench) nginxConfig(host, port string, inTLS bool) string {
@@ -243,6 +256,7 @@ func fetch(scheme string, s server) (*http.Response, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	addBrowserHeaders(req.Header)
 	if s.authorization != "" {
 		req.Header.Set("Authorization", s.authorization)
 	}
@@ -265,7 +279,7 @@ func answersHTTP(scheme string, s server) error {
 		return errors.New(resp.Status)
 	case string(got) != page(s.host):
 		return fmt.Errorf("the %d-byte body differs from the origin's", len(got))
-	case resp.Header.Get("Content-Type") != "text/plain" || resp.ContentLength != int64(len(got)):
+	case resp.Header.Get("Content-Type") != contentType || resp.ContentLength != int64(len(got)):
 		return fmt.Errorf("the response headers differ from the origin's: %v", resp.Header)
 	}
 	return nil

@@ -10,9 +10,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 )
 
-// Sites that differ from bufferedHost, which has the default options, in one option each.
+// Sites that differ from plainHost, which has the default options, in one option each.
 const (
-	bufferedHost = "buffered." + plainZone
 	streamedHost = "streamed." + plainZone
 	guardedHost  = "password." + plainZone
 )
@@ -26,11 +25,13 @@ func (b *bench) siteCommands() ([][]string, error) {
 		return nil, err
 	}
 	users := filepath.Join(b.dir, "htpasswd")
-	add := func(host string, flags ...string) []string {
-		return append([]string{"site", "add", host, "--origin", "http://" + b.origin, "--no-tls"}, flags...)
-	}
-	return [][]string{add(bufferedHost), add(streamedHost, "--stream"), add(guardedHost, "--htpasswd", users)},
+	return [][]string{b.addSite(streamedHost, "--stream"), b.addSite(guardedHost, "--htpasswd", users)},
 		os.WriteFile(users, fmt.Appendf(nil, "%s:%s\n", siteUser, hash), 0o600)
+}
+
+// addSite returns the command that adds a site. Those with HTTPS get an uploaded certificate later.
+func (b *bench) addSite(host string, flags ...string) []string {
+	return append([]string{"site", "add", host, "--origin", "http://" + b.origin, "--no-tls"}, flags...)
 }
 
 func (b *bench) site(name, host string) server {
@@ -39,7 +40,7 @@ func (b *bench) site(name, host string) server {
 
 // bufferRow compares a site that buffers with one that streams.
 func (b *bench) bufferRow() (row, error) {
-	r := row{title: "proxied 1 KiB, GET", load: b.wrk, servers: []server{b.site("buffering", bufferedHost), b.site("streaming", streamedHost)}}
+	r := row{title: "proxied 1 KiB, GET", load: b.wrk, servers: []server{b.site("buffering", plainHost), b.site("streaming", streamedHost)}}
 	return r, sameHTTP("http", r.servers)
 }
 
@@ -65,6 +66,6 @@ func (b *bench) passwordRow() (row, error) {
 		return row{}, fmt.Errorf("a request without the password got %s", resp.Status)
 	}
 	guarded.authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(siteUser+":"+sitePassword))
-	r := row{title: "proxied 1 KiB, basic auth", load: b.wrk, servers: []server{guarded, b.site("without", bufferedHost)}}
+	r := row{title: "proxied 1 KiB, basic auth", load: b.wrk, servers: []server{guarded, b.site("without", plainHost)}}
 	return r, sameHTTP("http", r.servers)
 }
