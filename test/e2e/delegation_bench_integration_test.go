@@ -13,7 +13,9 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 const observedZones = 10_000
@@ -56,10 +58,14 @@ func BenchmarkDelegations(b *testing.B) {
 	for i := range observedZones {
 		registry.Set(name(i), 3600, dns.TypeNS, "ns1.platform.test.", "ns2.platform.test.")
 	}
+	awaitChecks := func(n int64) {
+		target := registry.Referrals.Load() + n
+		testwait.Until(b, "further checks", func() bool { return registry.Referrals.Load() >= target })
+	}
 	// measure returns the CPU seconds and the checks of each second.
 	measure := func(period time.Duration) (cpu, checks float64) {
 		cpuBefore, checksBefore := cpuMicroseconds(b, f.control), registry.Referrals.Load()
-		time.Sleep(period)
+		wait.Sleep(b.Context(), period)
 		cpu = (cpuMicroseconds(b, f.control) - cpuBefore) / 1e6
 		return cpu / period.Seconds(), float64(registry.Referrals.Load()-checksBefore) / period.Seconds()
 	}
@@ -76,7 +82,7 @@ func BenchmarkDelegations(b *testing.B) {
 	for i := range signed {
 		must(api.EnableDNSSEC(b.Context(), name(i), client.EnableDNSSEC{}))
 	}
-	time.Sleep(20 * time.Second)
+	awaitChecks(15 * signed)
 	b.ReportMetric(hourlyShare(measure(30*time.Second)), "%core-added-signed")
 
 	for i := range signed {
@@ -86,7 +92,7 @@ func BenchmarkDelegations(b *testing.B) {
 		must(api.CreateZone(b.Context(), client.NewZone{Name: name(i)}))
 	}
 	f.gdn("apply", "--direct", "--wait")
-	time.Sleep(35 * time.Second) // until a sweep has begun
+	awaitChecks(60) // a sweep has begun
 	cpu, checks := measure(time.Minute)
 	b.ReportMetric(100*cpu, "%core-total")
 	b.ReportMetric(checks, "checks/s")

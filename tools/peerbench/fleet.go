@@ -226,8 +226,6 @@ func (b *bench) publish() error {
 		{"rules", "set", rulesZone, "custom", file("rules.yaml")},
 		b.addSite(largeHost),
 		{"site", "add", h2cHost, "--origin", "h2c://" + b.h2c, "--no-tls", "--stream"},
-		// gdn site add turns this on only in a zone that it creates.
-		{"settings", "set", plainZone, "compression=on"},
 		{"tls", "add", plainZone, plainHost, "--cert", b.certFile(), "--key", b.keyFile()},
 		{"tls", "add", cachedZone, cachedHost, "--cert", b.certFile(), "--key", b.keyFile()},
 	}

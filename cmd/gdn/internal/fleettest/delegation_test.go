@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -67,6 +68,7 @@ func (f *signingFleet) wantDelegation(state zonedns.DelegationState, reason stri
 func (f *signingFleet) stays(phase zonedns.Phase, action, says string) *client.DNSSEC {
 	f.t.Helper()
 	time.Sleep(15 * time.Second)
+	synctest.Wait()
 	d, err := f.API.DNSSEC(f.t.Context(), rig.Zone)
 	f.Must(d, err)
 	if d.Phase != phase.String() || d.Action != action || !strings.Contains(d.Next, says) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"filippo.io/age"
@@ -64,6 +65,7 @@ func (f *signingFleet) serveDNS(address string, handler dns.Handler) {
 	l, err := f.Net.Host(address).Listen(":53")
 	f.Must(l, err)
 	testdns.Serve(f.t, l, handler)
+	synctest.Wait()
 }
 
 // delegate and setDS change the records of rig.Zone at the registrar.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -71,6 +72,7 @@ func (n *internet) delegate(servers ...string) {
 		n.add("example.com. NS " + server)
 	}
 	time.Sleep(5 * time.Second) // until the control plane no longer reuses its last check
+	synctest.Wait()
 }
 
 // useProvider moves example.com to another DNS provider that has the given records.
