@@ -56,10 +56,6 @@ func (s queue) Add(ctx context.Context, c *change.Change) error {
 }
 
 func (q querier) addChange(ctx context.Context, c *change.Change) error {
-	zoneID := ""
-	if len(c.Zones) == 1 {
-		zoneID = string(c.Zones[0].ID)
-	}
 	if c.Key != "" {
 		var created time.Time
 		err := q.row(ctx, `SELECT created_at FROM edge.change WHERE user_id = $1 AND key = $2`, c.Author.UserID, c.Key).Scan(timeColumn{&created})
@@ -80,6 +76,14 @@ func (q querier) addChange(ctx context.Context, c *change.Change) error {
 	}
 	if err := q.claimKeys(ctx, c); err != nil {
 		return err
+	}
+	return q.insertChange(ctx, c)
+}
+
+func (q querier) insertChange(ctx context.Context, c *change.Change) error {
+	zoneID := ""
+	if len(c.Zones) == 1 {
+		zoneID = string(c.Zones[0].ID)
 	}
 	_, err := q.exec(bulk(ctx), `
 		INSERT INTO edge.change (id, workspace, zone_id, user_id, token_id, operator, urgent, key, digest, created_at,

@@ -38,8 +38,16 @@ func (q querier) appendUpdates(ctx context.Context, in authority.Intake) error {
 	if newest.ID != in.After {
 		return control.ErrConflict
 	}
+	last := map[string]*change.Change{}
 	for _, c := range in.Changes {
-		if err := q.addChange(ctx, c); err != nil {
+		last[c.Author.TokenID] = c
+	}
+	for _, c := range in.Changes {
+		add := q.insertChange
+		if last[c.Author.TokenID] == c { // if a key's last change is within the limits, so are its others
+			add = q.addChange
+		}
+		if err := add(ctx, c); err != nil {
 			return err
 		}
 	}

@@ -153,13 +153,17 @@ func (s *Items) Get(i Item) (Value, error) {
 
 // between returns the zone's records from the set first to the set last.
 func (s *Items) between(first, last Item) []zone.Record {
-	records := s.zone.Records
-	start, _ := slices.BinarySearchFunc(records, first, func(r zone.Record, i Item) int { return SetOf(r).compare(i) })
-	end := start
+	start, end := span(s.zone.Records, first, last)
+	return s.zone.Records[start:end:end]
+}
+
+func span(records []zone.Record, first, last Item) (start, end int) {
+	start, _ = slices.BinarySearchFunc(records, first, func(r zone.Record, i Item) int { return SetOf(r).compare(i) })
+	end = start
 	for end < len(records) && SetOf(records[end]).compare(last) <= 0 {
 		end++
 	}
-	return records[start:end:end]
+	return start, end
 }
 
 // Project returns z with the records that it will have if the changes are published in order. It
@@ -198,12 +202,11 @@ func Project(z *zone.Zone, changes []*Change) (*zone.Zone, error) {
 
 // With returns a copy of the zone in which each edited item has its new value.
 func (s *Items) With(edits []Edit) (*zone.Zone, error) {
-	next, sets := new(*s.zone), map[Item]bool{}
-	var added []zone.Record
+	next, sets := new(*s.zone), map[Item][]zone.Record{}
 	var objects map[Item]Value
 	for _, e := range edits {
 		if e.IsRecords() {
-			sets[e.Item], added = true, append(added, e.After.Records...)
+			sets[e.Item] = append(sets[e.Item], e.After.Records...)
 			continue
 		}
 		if objects == nil {
@@ -223,11 +226,23 @@ func (s *Items) With(edits []Edit) (*zone.Zone, error) {
 		}
 	}
 	if len(sets) > 0 {
-		kept := slices.DeleteFunc(slices.Clone(next.Records), func(r zone.Record) bool { return sets[SetOf(r)] })
-		next.Records = append(kept, added...)
-		slices.SortFunc(next.Records, zone.Record.Compare)
+		next.Records = replaceSets(next.Records, sets)
 	}
 	return next, nil
+}
+
+// replaceSets returns a copy of sorted records in which some sets have other values. It does not sort
+// the others again, because a version can have hundreds of changes of one zone.
+func replaceSets(records []zone.Record, sets map[Item][]zone.Record) []zone.Record {
+	replaced := make([]zone.Record, 0, len(records)+len(sets))
+	for _, set := range slices.SortedFunc(maps.Keys(sets), Item.compare) {
+		start, end := span(records, set, set)
+		slices.SortFunc(sets[set], zone.Record.Compare)
+		replaced = append(replaced, records[:start]...)
+		replaced = append(replaced, sets[set]...)
+		records = records[end:]
+	}
+	return append(replaced, records...)
 }
 
 func addObject(z *zone.Zone, i Item, v Value) error {
