@@ -63,6 +63,8 @@ type simulation struct {
 	log            []string
 
 	promises map[item]promise
+	// spent holds the values of updates that have been published, also in a lost history.
+	spent    map[string]bool
 	held     map[string]heldState // by zone
 	reported uint64               // the sequence number in the nodes' last report
 }
@@ -74,7 +76,8 @@ const modelRefresh = 2500 * time.Millisecond
 func simulationOf(t *testing.T, w *world) *simulation {
 	s := &simulation{
 		fleet: newFleet(t, w, 1), dice: &dice{rand: rand.New(rand.NewPCG(0, 0))}, stop: func() {},
-		tenants: map[string]tenant{}, updated: map[item][]string{}, promises: map[item]promise{}, held: map[string]heldState{},
+		tenants: map[string]tenant{}, updated: map[item][]string{},
+		promises: map[item]promise{}, spent: map[string]bool{}, held: map[string]heldState{},
 	}
 	s.calm.Store(true)
 	s.recipient = got(age.GenerateX25519Identity())(t).Recipient().String()

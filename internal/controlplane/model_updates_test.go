@@ -31,6 +31,7 @@ func (s *simulation) sendUpdate(i item, value string) {
 	ctx, t := s.t.Context(), s.tenants[i.zone]
 	s.intent = request{writes: content{i: value}, saves: true, byKey: true}
 	s.intent.clears = value == "" && s.savedContent()[i] != ""
+	delete(s.spent, value)
 	m := new(dns.Msg).SetUpdate(i.zone + ".")
 	set := []dns.RR{&dns.TXT{Hdr: dns.RR_Header{Name: i.String() + ".", Rrtype: dns.TypeTXT, Ttl: zone.DefaultTTL}, Txt: []string{value}}}
 	m.RemoveRRset(set)
@@ -62,6 +63,9 @@ func (s *simulation) requeuedRequest(c *change.Change) *request {
 		value = op.Value.Records[0].Content
 	}
 	s.logf("  the update of %s to %q is queued again as %s", i, value, c.ID)
+	if sent := s.updated[i]; s.spent[value] && value != sent[len(sent)-1] {
+		s.failf("an older update of %s to %q returns", i, value)
+	}
 	if p, ok := s.promises[i]; ok && p.value == value {
 		s.promises[i] = promise{value, c.ID}
 	}
@@ -70,6 +74,9 @@ func (s *simulation) requeuedRequest(c *change.Change) *request {
 
 // release ends the promises that the publication of r keeps or replaces.
 func (s *simulation) release(r *request) {
+	for _, value := range r.writes {
+		s.spent[value] = s.spent[value] || (r.byKey && value != "")
+	}
 	for i, p := range s.promises {
 		_, writes := r.writes[i]
 		update := s.find(p.id)

@@ -194,7 +194,7 @@ func (a *app) freezeCommand() *cobra.Command {
 		func(ctx context.Context, c *api.Client, _ []string) error { return a.setFreeze(ctx, c, f) }))
 	cmd.Long = `Stop publishing until gdn change resume. Changes wait in the queue, and a rollout in progress
 continues. An operator's gdn undo and gdn rollback are still published, and so is
-gdn apply --safe --override REASON.`
+gdn apply --safe --override REASON. Nodes still serve dynamic updates; gdn tsig rm stops those.`
 	cmd.Flags().StringVarP(&f.Reason, "message", "m", "", "`REASON` to show to operators and record in the audit log")
 	return cmd
 }
