@@ -177,20 +177,28 @@ func TestKeySets(t *testing.T) {
 	saved := testKey(t, "saved")
 	h := host(t, zoneOf(t, 1, "example.com", "@ 60 DNSKEY "+saved.String(), "@ 60 CDNSKEY "+saved.String(), "@ 60 TXT x"))
 	ds := func(k zonedns.Key) []string { return []string{k.DS(zone.MustName("example.com")).String()} }
+	provider := []zonedns.DNSKEY{other.DNSKEY}
 	for _, tc := range []struct {
 		phase        zonedns.Phase
+		provider     []zonedns.DNSKEY
 		cds, cdnskey []string
 	}{
-		{zonedns.Publishing, nil, nil},
-		{zonedns.SwitchingDS, ds(next), []string{next.String()}},
-		{zonedns.RemovingDS, []string{"0 0 0 00"}, []string{"0 3 0 AA=="}},
+		{zonedns.Publishing, provider, nil, nil},
+		{zonedns.SwitchingDS, nil, ds(next), []string{next.String()}},
+		// A CDS set would ask the parent to drop the other provider's DS.
+		{zonedns.SwitchingDS, provider, nil, nil},
+		{zonedns.RemovingDS, provider, []string{"0 0 0 00"}, []string{"0 3 0 AA=="}},
 	} {
 		h.put("example.com", func(s *zonedns.State) {
-			s.DNSSEC = zonedns.DNSSEC{Phase: tc.phase, Keys: []zonedns.Key{old, next}, Active: next.Tag(), ProviderKeys: []zonedns.DNSKEY{other.DNSKEY}}
+			s.DNSSEC = zonedns.DNSSEC{Phase: tc.phase, Keys: []zonedns.Key{old, next}, Active: next.Tag(), ProviderKeys: tc.provider}
 		})
+		dnskeys := []string{old.String(), next.String()}
+		for _, key := range tc.provider {
+			dnskeys = append(dnskeys, key.String())
+		}
 		transfer := h.transferred("example.com")
 		for rrtype, want := range map[string][]string{
-			"DNSKEY": {old.String(), next.String(), other.String()}, "CDS": tc.cds, "CDNSKEY": tc.cdnskey, "TXT": {`"x"`},
+			"DNSKEY": dnskeys, "CDS": tc.cds, "CDNSKEY": tc.cdnskey, "TXT": {`"x"`},
 		} {
 			tags := []uint16{next.Tag(), old.Tag()}
 			if rrtype == "TXT" || want == nil {

@@ -48,10 +48,10 @@ func TestReports(t *testing.T) {
 		want    load
 		failure string // part of the error; empty: none
 	}{
-		{"wrk", parseWrk, wrkReport, load{190400, 63412.55, 2310 * time.Microsecond}, ""},
+		{"wrk", parseWrk, wrkReport, load{answered: 190400, perSecond: 63412.55, p99: 2310 * time.Microsecond}, ""},
 		{
 			"wrk tells microseconds", parseWrk, strings.Replace(wrkReport, "2.31ms", "812.00us", 1),
-			load{190400, 63412.55, 812 * time.Microsecond},
+			load{answered: 190400, perSecond: 63412.55, p99: 812 * time.Microsecond},
 			"",
 		},
 		{"wrk was answered with errors", parseWrk, wrkReport + "  Non-2xx or 3xx responses: 17\n", load{}, "17 requests failed"},
@@ -161,7 +161,9 @@ func TestProcessTime(t *testing.T) {
 
 func TestTable(t *testing.T) {
 	r := row{title: "a row", servers: []server{{name: "this node"}, {name: "peer"}}, missing: []string{"other: not installed"}}
-	at := func(cpu float64) sample { return sample{load{1, 1000, 2 * time.Millisecond}, cpu} }
+	at := func(cpu float64) sample {
+		return sample{load{answered: 1, perSecond: 1000, p99: 2 * time.Millisecond}, cpu}
+	}
 	got := table(r, [][]sample{{at(10), at(12), at(30)}, {at(20), at(20), at(20)}})
 	for _, want := range []string{"a row", "CPU µs", "this node", "12.0", "0.60", "20.0", "2.00", "other: not installed"} {
 		if !strings.Contains(got, want) {
