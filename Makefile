@@ -80,7 +80,7 @@ compat-fixtures: ## regenerate the compatibility fixtures with the released buil
 	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -tags integration,fixtures -run TestGenerate ./test/compat
 
 interop: ## compare a node's answers to 5,000 DNS queries with those of Knot and NSD, and run update clients
-	@hack/need.sh knot nsd kea-dhcp-ddns tofu tofu-dns
+	@hack/need.sh certbot knot nsd kea-dhcp-ddns tofu tofu-dns
 	go test -tags integration,interop -count=1 -run TestIntegrationInterop -v ./test/e2e
 
 check: analyse builds covered race ## run gofumpt, vet, staticcheck, and the build, coverage, race and vulnerability checks

@@ -16,6 +16,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
 )
 
@@ -90,19 +91,11 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	f.gdn("tsig", "rm", "example.com", "ddns")
 	f.wantOutput(nsupdate(false, "zone example.com\nupdate delete host.example.com"), "BADKEY")
 
-	key := f.addTSIGKey("acme", "--allow", "update", "--name", "_acme-challenge.*", "--type", "TXT")
-	f.gdn("tsig", "add", "example.net", "acme", "--allow", "update", "--secret-file", f.file("acme.secret", key.Secret))
+	key := f.addACMEKey()
 	f.gdn("change", "freeze", "-m", "certificates must not wait")
-	credentials := f.file("rfc2136.ini", fmt.Sprintf("dns_rfc2136_server = %s\ndns_rfc2136_port = %s\ndns_rfc2136_name = acme\n"+
-		"dns_rfc2136_secret = %s\ndns_rfc2136_algorithm = HMAC-SHA256\n", host, port, key.Secret))
 	dir := t.TempDir()
 	var certbot sync.WaitGroup
-	certbot.Go(func() {
-		f.runClient(true, []string{"REQUESTS_CA_BUNDLE=" + f.ca.CAFile}, "certbot", "certonly", "--non-interactive", "--agree-tos",
-			"--register-unsafely-without-email", "--server", f.ca.Directory, "--config-dir", dir, "--work-dir", dir, "--logs-dir", dir,
-			"--dns-rfc2136", "--dns-rfc2136-credentials", credentials, "--dns-rfc2136-propagation-seconds", "0", "-d", "example.com", "-d", "*.example.com",
-			"-d", "example.net")
-	})
+	certbot.Go(f.certbotFor(key, dir))
 	f.runClient(true, []string{
 		"LEGO_CA_CERTIFICATES=" + f.ca.CAFile, "RFC2136_NAMESERVER=" + server, "RFC2136_TSIG_KEY=acme", "RFC2136_TSIG_SECRET=" + key.Secret,
 		"RFC2136_TSIG_ALGORITHM=hmac-sha256.", "RFC2136_POLLING_INTERVAL=0", "RFC2136_SEQUENCE_INTERVAL=0",
@@ -117,6 +110,26 @@ func TestIntegrationUpdateClients(t *testing.T) {
 	}
 	f.gdn("change", "resume")
 	f.issueWithSecondary()
+}
+
+// addACMEKey gives example.com and example.net one key for challenges.
+func (f *acmeFleet) addACMEKey() client.TSIGKeyChange {
+	key := f.addTSIGKey("acme", "--allow", "update", "--name", "_acme-challenge.*", "--type", "TXT")
+	f.gdn("tsig", "add", "example.net", "acme", "--allow", "update", "--secret-file", f.file("acme.secret", key.Secret))
+	return key
+}
+
+// certbotFor returns a function that gets one certificate for both zones, and stores it below dir.
+func (f *acmeFleet) certbotFor(key client.TSIGKeyChange, dir string) func() {
+	host, port, _ := net.SplitHostPort(f.nodes[0].dns)
+	credentials := f.file("rfc2136.ini", fmt.Sprintf("dns_rfc2136_server = %s\ndns_rfc2136_port = %s\ndns_rfc2136_name = acme\n"+
+		"dns_rfc2136_secret = %s\ndns_rfc2136_algorithm = HMAC-SHA256\n", host, port, key.Secret))
+	return func() {
+		f.runClient(true, []string{"REQUESTS_CA_BUNDLE=" + f.ca.CAFile}, "certbot", "certonly", "--non-interactive", "--agree-tos",
+			"--register-unsafely-without-email", "--server", f.ca.Directory, "--config-dir", dir, "--work-dir", dir, "--logs-dir", dir,
+			"--dns-rfc2136", "--dns-rfc2136-credentials", credentials, "--dns-rfc2136-propagation-seconds", "0", "-d", "example.com", "-d", "*.example.com",
+			"-d", "example.net")
+	}
 }
 
 // issueWithSecondary checks that the built-in issuer waits for a slow secondary.

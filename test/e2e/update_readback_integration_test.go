@@ -43,6 +43,21 @@ func TestIntegrationInteropUpdatesWhilePublishingWaits(t *testing.T) {
 	}
 }
 
+// TestIntegrationUpdateClients runs certbot during a freeze.
+func TestIntegrationInteropCertbotDuringATrial(t *testing.T) {
+	f := newACMEFleet(t, "", 1, 0)
+	f.gdn("record", "add", "example.com", "@", "NS", "localhost.")
+	f.gdn("zone", "create", "example.net")
+	f.gdn("apply", "--wait")
+	key := f.addACMEKey()
+	f.startLongTrial()
+
+	dir := t.TempDir()
+	f.certbotFor(key, dir)()
+	f.wantOutput(string(must(os.ReadFile(filepath.Join(dir, "live/example.com/cert.pem")))), "BEGIN CERTIFICATE")
+	f.wantOutput(f.gdn("rollout", "status"), "trial")
+}
+
 // leaseWithKea sends Kea's DDNS server the requests that its DHCP server sends for ten leases.
 func (f *fleet) leaseWithKea(forward, reverse client.TSIGKeyChange) {
 	const leases = 10
