@@ -243,7 +243,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 	if now.State != state || now.OnTrial != trial {
 		switch now.State {
 		case "confirmed":
-			say(now.DecidedAt, "confirmed: the new version is healthy on every node")
+			say(now.DecidedAt, "confirmed: every node passed its own checks")
 		case "aborted", "reverted":
 			fail(now.DecidedAt, "", now.State+" by "+now.DecidedBy, describe.RolloutReason(now))
 		}

@@ -80,7 +80,7 @@ func TestRolloutChanges(t *testing.T) {
 			played(9, "reverted", with(one, func(m *api.RolloutMember) { works(m); m.Converged, m.Withdrawn = false, "502" }), a2),
 			[]string{"node1 failed the trial: 502", "reverted by coordinator 4: node2: answered 502"},
 		},
-		{"confirmed", played(3, "committed", a1, a2), played(20, "confirmed", a1, a2), []string{"confirmed: the new version is healthy on every node"}},
+		{"confirmed", played(3, "committed", a1, a2), played(20, "confirmed", a1, a2), []string{"confirmed: every node passed its own checks"}},
 		{"aborted", played(1, "staging", one, two), played(2, "aborted", one, two), []string{"aborted by coordinator 4: node2: answered 502"}},
 		{"nothing", played(1, "staging", a1, two), played(2, "staging", a1, two), nil},
 	}
