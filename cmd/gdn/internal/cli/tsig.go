@@ -64,10 +64,11 @@ func (a *app) tsigAddCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			k.Secret = secret
-			if !cmd.Flags().Changed("algorithm") {
-				k.Algorithm = cmp.Or(algorithm, k.Algorithm)
+			contradicted := algorithm != "" && cmd.Flags().Changed("algorithm") && !strings.EqualFold(algorithm, k.Algorithm)
+			if contradicted {
+				return fmt.Errorf("the key in %s uses %s; omit --algorithm, or use a file with only the secret", secretFile, algorithm)
 			}
+			k.Secret, k.Algorithm = secret, cmp.Or(algorithm, k.Algorithm)
 		}
 		return a.addTSIGKey(ctx, c, args[0], k)
 	}))

@@ -138,7 +138,8 @@ func TestKeyCoversSeveralZones(t *testing.T) {
 		f.prints(append(add("b.example", "ns2", "\ufeff"+key.Secret+"\r\n"), "--algorithm", key.Algorithm), "added TSIG key ns2 to b.example")
 		f.wantTransfer("b.example", key, "NOERROR")
 
-		f.rejects(add("a.example", "other", file), "has another name")
+		f.rejects(add("a.example", "other", file), "there is no key named other")
+		f.rejects(append(add("a.example", "ns2", file), "--algorithm", "hmac-sha256"), "uses hmac-sha512")
 		f.rejects(add("a.example", "ns2", ""), "expected a secret in base64")
 		f.rejects(add("a.example", "ns2", "hmac-md5:ns2:"+key.Secret), "must be hmac-sha256")
 		for _, size := range []int{15, 257} {

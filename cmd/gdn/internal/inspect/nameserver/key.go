@@ -8,6 +8,7 @@ import (
 	"crypto/sha512"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"hash"
 	"regexp"
 	"strings"
@@ -80,7 +81,7 @@ func ParseSecret(text, name string) (secret, algorithm string, err error) {
 	if !strings.ContainsAny(text, ":{") {
 		secret = strings.Join(strings.Fields(text), "")
 		if _, err := base64.StdEncoding.DecodeString(secret); err != nil || secret == "" {
-			return "", "", errors.New(`expected a secret in base64, or a key "NAME" { ... }; statement`)
+			return "", "", errors.New(`expected a secret in base64, or one key in the syntax of BIND, Knot or NSD`)
 		}
 		return secret, "", nil
 	}
@@ -89,7 +90,7 @@ func ParseSecret(text, name string) (secret, algorithm string, err error) {
 		return "", "", err
 	}
 	if k.name != dns.CanonicalName(name) {
-		return "", "", errors.New("the key has another name; use that name, or a file with only the secret")
+		return "", "", fmt.Errorf("there is no key named %s; use the name in the file, or a file with only the secret", name)
 	}
 	return base64.StdEncoding.EncodeToString(k.secret), strings.TrimSuffix(k.algorithm, "."), nil
 }
