@@ -34,6 +34,8 @@ const queuedWait = 1500 * time.Millisecond
 const (
 	// errKey is the result of an update whose node has yet to learn that the key no longer works.
 	errKey = dnsupdate.Error(dns.RcodeNotAuth)
+	// errLost is the result of an update that depends on records that a restore has lost.
+	errLost = dnsupdate.Error(dns.RcodeServerFailure)
 	// errFlood follows the first refusal for maxKeyUpdates. It is not recorded.
 	errFlood = dnsupdate.Error(dns.RcodeRefused)
 )

@@ -167,6 +167,14 @@ func (b *batch) evaluate(u *update) error {
 	if err != nil {
 		return err
 	}
+	nodeIsAhead := !b.row.Reached(u.in.Held)
+	if nodeIsAhead {
+		b.view.Outdated = true
+	}
+	if message.ReadsZone() && (nodeIsAhead || b.lostRecords()) {
+		u.evaluated = false // it leaves no receipt, so that the client can send it again
+		return errLost
+	}
 	effect, err := message.Evaluate(&b.view, u.by.Key.Grant)
 	if err != nil {
 		return err
@@ -179,6 +187,12 @@ func (b *batch) evaluate(u *update) error {
 		b.addChange(u)
 	}
 	return nil
+}
+
+// lostRecords reports whether nodes serve a version of the zone that the database lacks.
+func (b *batch) lostRecords() bool {
+	headIsLost := b.row.Head.After(b.outlook.Epoch, b.outlook.Generation)
+	return headIsLost && b.row.Head.Content != zonedns.ContentHash(b.outlook.Live)
 }
 
 func (b *batch) addChange(u *update) {

@@ -5,6 +5,7 @@ package dnsupdate
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/miekg/dns"
 
@@ -26,6 +27,13 @@ const (
 // Message is an UPDATE message for one zone.
 type Message struct {
 	prerequisites, updates []dns.RR
+}
+
+// ReadsZone reports whether the result of m depends on which records exist. It does if m has
+// prerequisites, or deletes all types of a name.
+func (m *Message) ReadsZone() bool {
+	deletesName := func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeANY }
+	return len(m.prerequisites) > 0 || slices.ContainsFunc(m.updates, deletesName)
 }
 
 // Parse decodes an UPDATE message and checks its zone section (RFC 2136 §3.1). Any error is an Error.

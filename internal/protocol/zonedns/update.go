@@ -16,4 +16,24 @@ type Update struct {
 	Message []byte     `json:"message" doc:"The UPDATE message without its TSIG record, in base64."`
 	From    netip.Addr `json:"from" doc:"The address of the client."`
 	MAC     []byte     `json:"mac,omitzero" doc:"The MAC of the TSIG record, in base64. It identifies copies of the message."`
+	// Held shows a control plane that its database was restored, before the node has sent its state back.
+	Held StatePosition `json:"held,omitzero" doc:"How far the node's DNS state of the zone has advanced."`
+}
+
+// StatePosition locates a state in the history of its zone.
+type StatePosition struct {
+	Epoch      uint64 `json:"epoch" doc:"The epoch of the state's head."`
+	Generation uint64 `json:"generation" doc:"The generation of the state's head."`
+	Log        Stamp  `json:"log,omitzero" doc:"The latest change of the state's log of updates."`
+}
+
+// Position returns how far s has advanced.
+func (s *State) Position() StatePosition {
+	return StatePosition{Epoch: s.Head.Epoch, Generation: s.Head.Generation, Log: s.Updates.Lineage.Last()}
+}
+
+// Reached reports whether s includes what a state at p has.
+func (s *State) Reached(p StatePosition) bool {
+	head := Head{Epoch: p.Epoch, Generation: p.Generation}
+	return !head.After(s.Head.Epoch, s.Head.Generation) && s.Updates.Lineage.Has(p.Log)
 }

@@ -262,3 +262,37 @@ func TestNodesReturnTheUpdatesThatAFailoverLost(t *testing.T) {
 		})
 	}
 }
+
+// The backup already has the values that these updates ask for, but the nodes do not.
+func TestUpdatesRightAfterARestoreAreNotLost(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var cfg controlhost.ControlConfig
+		f := startKeyedFleet(t, 2, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
+		u.want("NOERROR", "add host TXT first")
+		u.wantPublished("host", "first")
+		backup := filepath.Join(t.TempDir(), "backup.db")
+		f.Must(nil, store.Backup(t.Context(), cfg.DatabaseURL, backup))
+		u.want("NOERROR", "delete host TXT", "add host TXT second", "add gone TXT second", "add lock TXT second")
+		u.wantPublished("host", "second")
+
+		cfg.Listen, cfg.DatabaseURL = f.Control.Addr(), "sqlite:"+backup
+		f.Must(nil, f.Control.Close(t.Context()))
+		elapse(30 * time.Second) // nodes now retry slowly, so the updates arrive before their reports
+		plane, err := controlhost.StartControl(t.Context(), cfg)
+		f.Must(plane, err)
+		t.Cleanup(func() { f.Must(nil, plane.Close(context.Background())) })
+		u.want("SERVFAIL", "absent lock TXT", "add lock TXT mine")
+		u.want("NOERROR", "delete host TXT", "add host TXT first", "delete gone TXT")
+		u.serves("gone", dns.TypeTXT, 0)
+
+		elapse(time.Minute)
+		u.want("SERVFAIL", "absent lock TXT", "add lock TXT mine")
+		f.gdn(exitGood, "recover", "--adopt")
+		elapse(20 * time.Second)
+		u.want("YXDOMAIN", "absent lock TXT", "add lock TXT mine")
+		u.wantPublished("host", "first")
+		u.everyNodeHas("gone")
+		u.everyNodeHas("lock", "second")
+	})
+}

@@ -18,6 +18,9 @@ func (d *dnsState) forwardUpdate(ctx context.Context, u zonedns.Update) int {
 	defer patience.Stop()
 	ctx, cancel := context.WithTimeout(ctx, zonedns.UpdateTimeout)
 	defer cancel()
+	if held := d.table.Get(zonedns.Apex(u.Zone)); held != nil {
+		u.Held = held.Position()
+	}
 	res, err := d.e.source.ForwardUpdate(ctx, u)
 	if err != nil {
 		d.e.cfg.Logger.Warn("could not forward a dynamic update to the control plane", "zone", u.Zone, "key", u.Key, "error", err)
