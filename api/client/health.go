@@ -8,7 +8,7 @@ import (
 // Health says whether the published version of a zone or site works, whatever is saved for it. It is
 // zero if the control plane is of an earlier release.
 type Health struct {
-	State  string `json:"state" enum:"failing,healthy,unknown" doc:"It is healthy only if it was seen to work."`
+	State  string `json:"state" enum:"failing,serving,unknown" doc:"It is serving only if the nodes were seen to serve it."`
 	Reason string `json:"reason" doc:"What was observed."`
 }
 

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// checkInterval separates the scheduled checks of a zone. A zone that is partly delegated is
-	// usually changing, so it gets recheckInterval.
+	// checkInterval separates the scheduled checks of a zone. A zone that is partly delegated or has a
+	// stale DS record is usually about to change, so it gets recheckInterval.
 	checkInterval   = time.Hour
 	recheckInterval = 5 * time.Minute
 	// maxAge is how long a check counts as the state of a zone.
@@ -162,7 +162,7 @@ func (o *Observer) check(ctx context.Context, z model.ZoneRow, reuse time.Durati
 	d.At = began
 	d.Continue(before)
 	interval := checkInterval
-	if d.State() == zonedns.PartlyDelegated {
+	if d.State() == zonedns.PartlyDelegated || d.StaleDS {
 		interval = recheckInterval
 	}
 	return d, o.cfg.Store.Put(ctx, z.ID, d, o.cfg.Now().Add(interval))

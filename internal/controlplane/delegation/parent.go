@@ -23,6 +23,7 @@ type referral struct {
 	names []string
 	ttl   uint32
 	glue  []dns.RR
+	hasDS bool
 }
 
 // findReferral asks a server of the parent zone. A resolver would return the zone's own NS records.
@@ -41,7 +42,7 @@ func (s *survey) findReferral(ctx context.Context) (referral, error) {
 				failure = errors.New("the parent zone's name server " + privateAddress)
 				continue
 			}
-			m, err := s.exchange(ctx, address, question(s.apex(), dns.TypeNS, false))
+			m, err := s.exchange(ctx, address, question(s.apex(), dns.TypeNS, true))
 			if err != nil {
 				continue
 			}
@@ -77,6 +78,7 @@ func (s *survey) readReferral(m *dns.Msg, parent string) (r referral, ok bool) {
 	r.glue = m.Extra
 	if !m.Authoritative {
 		r.names, r.ttl = nameServersIn(m.Ns, s.apex())
+		r.hasDS = owned[*dns.DS](m.Ns, s.apex()) != nil
 		return r, r.names != nil
 	}
 	r.names, r.ttl = nameServersIn(m.Answer, s.apex())

@@ -37,6 +37,7 @@ type survey struct {
 	// run sets the remaining fields.
 	err     error
 	ttl     uint32
+	hasDS   bool
 	answers []answer
 }
 
@@ -69,7 +70,7 @@ func (s *survey) run(ctx context.Context) {
 		running.Go(func() { located[i] = s.locate(ctx, name, r.glue) })
 	}
 	running.Wait()
-	s.ttl, s.answers = r.ttl, slices.Concat(located...)
+	s.ttl, s.hasDS, s.answers = r.ttl, r.hasDS, slices.Concat(located...)
 	if len(s.answers) > maxAddresses {
 		s.err = fmt.Errorf("the name servers have %d addresses, and at most %d are checked", len(s.answers), maxAddresses)
 		return
@@ -127,6 +128,7 @@ func (s *survey) result(newest uint32) (d zonedns.Delegation) {
 		d.TTL = max(d.TTL, a.nsTTL)
 		d.Servers = append(d.Servers, a.Server)
 	}
+	d.StaleDS = s.hasDS && len(s.want.Keys) == 0 && slices.ContainsFunc(d.Servers, zonedns.Server.Own)
 	return d
 }
 

@@ -10,17 +10,18 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
-// The values of Health.State.
+// The values of Health.State. None is called healthy, because nodes see only the requests that reach
+// them, and not whether a browser can use a response.
 const (
 	Failing = "failing"
-	Healthy = "healthy"
+	Serving = "serving"
 	Unknown = "unknown"
 )
 
 const (
 	// healthMinutes is how long a request counts as evidence.
 	healthMinutes = 10
-	// successesPerError is how many successes a healthy host has at least for each 5xx response.
+	// successesPerError is how many successes a serving host has at least for each 5xx response.
 	successesPerError = 10
 )
 
@@ -35,6 +36,7 @@ type evidence struct {
 	nodes, unreported, silent int
 	problems                  int
 	regressed                 bool // requests have been failing since a change
+	staleDS                   bool
 	// doubt describes a fault that may or may not affect it.
 	doubt string
 	// dnsOnly is set for a zone without proxied hosts, and delegated if every name server has its data.
@@ -46,7 +48,7 @@ type evidence struct {
 type responses struct{ succeeded, serverErrors uint64 }
 
 // health is the only place that decides on health. The absence of a problem is not enough for
-// Healthy, because nodes know nothing about an origin that gets no request.
+// Serving, because nodes know nothing about an origin that gets no request.
 func (e evidence) health() Health {
 	var erratic []string
 	working := false
@@ -66,6 +68,8 @@ func (e evidence) health() Health {
 		return Health{Failing, "it has " + plural.Count(e.problems, "runtime problem")}
 	case e.regressed:
 		return Health{Failing, "requests have been failing since a change"}
+	case e.staleDS:
+		return Health{Failing, "its parent has a DS record, but it is not signed, so validating resolvers reject it"}
 	case e.nodes == 0:
 		return Health{Unknown, "no node is connected"}
 	case e.silent+e.unreported > 0:
@@ -76,13 +80,13 @@ func (e evidence) health() Health {
 		// Counts outlast a repair, so only the nodes' reports can show that it fails now.
 		return Health{Unknown, "recent requests for " + firstOf(erratic) + " got server errors"}
 	case e.dnsOnly && e.delegated:
-		return Health{Healthy, "every delegated name server has the current records"}
+		return Health{Serving, "every delegated name server has the current records"}
 	case e.dnsOnly:
 		return Health{Unknown, "it has no site, and is not known to be delegated to the nodes"}
 	case !working:
 		return Health{Unknown, "no recent success was observed"}
 	}
-	return Health{Healthy, "recent requests succeeded"}
+	return Health{Serving, "recent requests succeeded at the nodes"}
 }
 
 func firstOf(hosts []string) string {

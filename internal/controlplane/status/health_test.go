@@ -26,22 +26,23 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 		change func(*evidence)
 		want   string
 	}{
-		{"rare errors", minutes(statuses{200: 10, 500: 1}), Healthy},
+		{"rare errors", minutes(statuses{200: 10, 500: 1}), Serving},
 		{"frequent errors", minutes(statuses{200: 9, 500: 1}), Unknown},
 		{"no request", minutes(), Unknown},
 		{"only redirects", minutes(statuses{308: 9}), Unknown},
 		{"pages have gone missing", minutes(statuses{200: 9}, statuses{404: 9}), Unknown},
 		{"errors have begun", minutes(statuses{200: 999}, statuses{503: 5}), Unknown},
-		{"errors have ended", minutes(statuses{503: 999}, statuses{200: 1}, statuses{308: 1, 499: 1}), Healthy},
+		{"errors have ended", minutes(statuses{503: 999}, statuses{200: 1}, statuses{308: 1, 499: 1}), Serving},
 		{"another host is down", func(e *evidence) { e.requests["app"] = responses{serverErrors: 5} }, Unknown},
 		{"runtime problem", func(e *evidence) { e.problems = 1 }, Failing},
 		{"failures since a change", func(e *evidence) { e.regressed = true }, Failing},
+		{"stale DS record", func(e *evidence) { e.staleDS = true }, Failing},
 		{"unpublished", func(e *evidence) { e.published = false }, Unknown},
 		{"no node", func(e *evidence) { e.nodes = 0 }, Unknown},
 		{"silent node", func(e *evidence) { e.silent = 1 }, Unknown},
 		{"node of an earlier release", func(e *evidence) { e.unreported = 1 }, Unknown},
 		{"DNS elsewhere", func(e *evidence) { e.dnsOnly = true }, Unknown},
-		{"delegated DNS", func(e *evidence) { e.dnsOnly, e.delegated, e.requests = true, true, nil }, Healthy},
+		{"delegated DNS", func(e *evidence) { e.dnsOnly, e.delegated, e.requests = true, true, nil }, Serving},
 	} {
 		e := evidence{published: true, nodes: 1, requests: map[string]responses{"www": {succeeded: 1}}}
 		c.change(&e)
@@ -63,7 +64,7 @@ func TestSiteGetsOnlyItsOwnFaults(t *testing.T) {
 		}
 	}
 	want("www", Failing)
-	want("app", Healthy)
+	want("app", Serving)
 	ofZone.problems = 1 // one that names no host, such as a name server's
 	want("app", Unknown)
 }

@@ -29,8 +29,8 @@ func (q *Search) normalize() error {
 	if !slices.Contains([]string{"", model.ZoneLive, model.ZonePending, model.ZoneHeld, model.ZoneRejected, model.ZoneRolledBack}, q.State) {
 		return model.Malformed("", "state", "malformed", "state must be live, pending, held, rejected or rolled_back")
 	}
-	if !slices.Contains([]string{"", Failing, Healthy, Unknown}, q.Health) {
-		return model.Malformed("", "health", "malformed", "health must be failing, healthy or unknown")
+	if !slices.Contains([]string{"", Failing, Serving, Unknown}, q.Health) {
+		return model.Malformed("", "health", "malformed", "health must be failing, serving or unknown")
 	}
 	if name, err := zone.ParseName(q.Text); err == nil {
 		q.Text = name.String() // converts an internationalised name

@@ -20,6 +20,8 @@ type Delegation struct {
 	Servers []Server `json:"servers,omitempty"`
 	// Omitted says which addresses the check had to leave out.
 	Omitted string `json:"omitted,omitempty"`
+	// StaleDS is set if the parent has a DS record, and a node or secondary serves the zone unsigned.
+	StaleDS bool `json:"stale_ds,omitzero"`
 
 	// The remaining fields outlast a failed check. See Continue.
 

@@ -23,7 +23,7 @@ last published edits. Until then, the output gives the number of nodes that have
 
 Each zone has a publication state, a health and a delegation. It is failing if an origin, alias,
 certificate or function does not work, or if requests have been failing since a change. The cause
-and the fix are listed. It is healthy only if it was seen to work. The exit code is 0 in each case.
+and the fix are listed. It is serving only if the nodes were seen to serve it. The exit code is 0 in each case.
 
 An operator's status begins with the zones of all workspaces that are failing, waiting or unverified.`,
 		Args: args(0, 0),

@@ -107,7 +107,7 @@ const (
 // toneOf returns the tone of a state of a zone, change, rollout, certificate or rule test.
 func toneOf(state string) tone {
 	switch state {
-	case "live", "served", "confirmed", "committed", "healthy", "passed", "valid", "matched", "add", "delegated":
+	case "live", "served", "confirmed", "committed", "healthy", "serving", "passed", "valid", "matched", "add", "delegated":
 		return good
 	case "pending", "queued", "published", "voting", "on_trial", "watching", "issuing", "renewing", "change":
 		return active

@@ -53,15 +53,15 @@ func TestListsShowHealthApartFromPublication(t *testing.T) {
 		shop.matches("site set www.shop.example --body-limit 1MiB")
 		shop.matches("zone create new.example")
 
-		shop.matches("site list", "api.* live +failing", "idle.* live +unknown", "www.* pending +healthy", "!example.com",
-			"2 live, 1 pending; health: 1 failing, 1 healthy, 1 unknown")
-		shop.matches("site list --zone shop.example --health healthy --json", `"state": "pending"`, "!api.shop")
+		shop.matches("site list", "api.* live +failing", "idle.* live +unknown", "www.* pending +serving", "!example.com",
+			"2 live, 1 pending; health: 1 failing, 1 serving, 1 unknown")
+		shop.matches("site list --zone shop.example --health serving --json", `"state": "pending"`, "!api.shop")
 		shop.matches("zone list --health failing", "shop.example .* pending +failing +not checked", "!new.example", "1 failing, 1 unknown")
 		shop.matches("zone show shop.example", "health +failing: it has 1 runtime problem", "delegation +not checked: ")
 		shop.matches("status", "^workspace", "pending +shop.example +health: failing", "!example.com")
-		shop.rejects([]string{"site", "list", "--health", "good"}, "failing, healthy or unknown")
+		shop.rejects([]string{"site", "list", "--health", "good"}, "failing, serving or unknown")
 		f.matches("status", `^platform +1 zone failing, 1 waiting, 1 unverified\n  failing +shop.example \(Shop\)`, "unverified +new.example",
-			"live +example.com +health: healthy")
+			"live +example.com +health: serving")
 		f.matches("status --json", `"platform"`, `"workspace": "Acme"`)
 
 		time.Sleep(10 * time.Minute)

@@ -9,7 +9,7 @@ import (
 // The values by which lists are filtered and counted, in the order in which they are shown.
 var (
 	PublicationStates = []string{"live", "pending", "held", "rejected", "rolled_back"}
-	HealthStates      = []string{"failing", "healthy", "unknown"}
+	HealthStates      = []string{"failing", "serving", "unknown"}
 )
 
 // StartsWithPlatform reports whether an operator is shown the platform before their own workspace.
