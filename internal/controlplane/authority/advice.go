@@ -57,6 +57,9 @@ func (st *Status) Advice() Advice {
 	if bogus := st.Bogus(); bogus != nil {
 		advice.Text = fmt.Sprintf("Validating resolvers reject answers from %s. %s", strings.Join(bogus, ", "), advice.Text)
 	}
+	if st.Vouched() {
+		advice.Text += " An operator has vouched for the name servers that cannot be checked."
+	}
 	return advice
 }
 
@@ -140,6 +143,9 @@ func (st *Status) foreignAdvice(servers string) Advice {
 	case st.Mismatched():
 		return AddProviderKeys.saying("The zone is still delegated to %s, and the parent has another provider's DS record. "+
 			"Do not change the name servers yet. Add that provider's keys with gdn dnssec enable %s --provider-key, or remove its DS record.", servers, st.Name)
+	case st.DNSSEC.Classify(st.Name, parent.DS).Active:
+		return ChangeNameServers.saying("The parent has the zone's DS record, but the zone is still delegated to %s. "+
+			"At the registrar, set only the name servers that gdn doctor %s shows now, or remove the DS record.", servers, st.Name)
 	case len(parent.DS) == 0 && st.Now.Before(st.ParentSettledAt()):
 		return waitUntil(st.ParentSettledAt(), "resolvers to forget the removed DS record", "change the name servers")
 	}

@@ -93,7 +93,7 @@ var fixes = map[Code]string{
 
 	DSMismatch:      "if the domain is moving here, run gdn dnssec enable --provider-key; otherwise remove the DS records at the registrar, or enter the one that gdn dnssec status shows",
 	DSUnknown:       "check the zone's delegation, or have an operator check the control plane's resolver (GUARDYN_ALIAS_RESOLVERS)",
-	ServerBogus:     "make the server transfer the zone, or remove it from the delegation at the registrar; during a move, follow gdn dnssec status",
+	ServerBogus:     "make the server transfer the zone, or remove it from the delegation at the registrar; gdn dnssec status shows the next step",
 	KeysUnusable:    "have an operator check GUARDYN_SECRET_IDENTITIES on the nodes; after a restore, wait a minute",
 	KeysUndelivered: "have an operator reconnect, upgrade or remove the nodes",
 	SecondaryBehind: "read the secondary's log, and check its key and its list of primaries; gdn zone serial shows its state",

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -40,6 +41,22 @@ func (h *host) resolve(ctx context.Context) Step {
 	return Step{Status: OK}
 }
 
+// validate repeats the lookup of the A records with DNSSEC validation, as a visitor's resolver does.
+func (h *host) validate(ctx context.Context) Step {
+	validated, err := h.resolver.query(ctx, h.name.String(), dns.TypeA, true)
+	if errors.Is(err, errServerFailure) {
+		return Warning.saying("the resolver returns SERVFAIL unless validation is off").
+			fix("repair DNSSEC for this name and any target of its CNAME; after a repair, wait until the resolver's cached failure expires")
+	}
+	if err != nil {
+		return unchecked(err)
+	}
+	if aliases := records[*dns.CNAME](validated.Answer); aliases != nil {
+		h.target = plain(aliases[len(aliases)-1].Target)
+	}
+	return Step{Status: OK}
+}
+
 // checkAddresses checks that a site's name leads to the nodes. Its AAAA records are a step of their
 // own, because they are easily left behind and affect only some visitors.
 func (h *host) checkAddresses() (address, ipv6 Step) {
@@ -51,6 +68,8 @@ func (h *host) checkAddresses() (address, ipv6 Step) {
 	switch {
 	case len(v4) > 0:
 		return h.checkFamily(v4), ipv6
+	case len(v6) == 0 && h.target != "":
+		return h.point(Failed.saying("the name is a CNAME to %s, which has no A or AAAA record", h.target)), ipv6
 	case len(v6) == 0:
 		return h.point(Failed.saying("the name has no A or AAAA record")), ipv6
 	}
@@ -90,6 +109,12 @@ func (h *host) checkStranger(a netip.Addr) Step {
 		return Step{Status: OK}
 	case scopeOf(a) == unusable:
 		return h.point(Failed.saying("%s, which no visitor can connect to", record))
+	case tried && someReported && !h.servesOtherPage(e):
+		// Nothing shows whether the record is wrong, or the device at its address.
+		s := h.point(wrong.saying("%s, which is not a node", record))
+		s.Fix += fmt.Sprintf("; if %s is a router or proxy in front of the nodes, make it pass ports 80 and 443 to them instead, "+
+			"with the PROXY protocol on both sides or on neither", h.show([]netip.Addr{a}))
+		return s
 	case h.knowsAllAddresses(), tried && someReported:
 		return h.point(wrong.saying("%s, which is not a node", record))
 	case h.isOnlyNode([]netip.Addr{a}):
@@ -154,10 +179,16 @@ func (h *host) point(s Step) Step {
 		return s.fix("the zone is delegated to the nodes, so wait until the resolver's cached answer expires")
 	}
 	var wanted []string
-	for _, a := range h.nodes.Addresses {
+	for _, a := range h.widestAddresses() {
 		wanted = append(wanted, fmt.Sprint(RecordType(a), " ", a))
 	}
 	return s.fix("at the DNS provider, replace all A, AAAA and CNAME records of %s with: %s", h.owner, list(wanted, ", "))
+}
+
+// widestAddresses omits the nodes' private addresses if they also have public ones.
+func (z *zoneRun) widestAddresses() []netip.Addr {
+	widest := widestScope(z.nodes.Addresses)
+	return filter(z.nodes.Addresses, func(a netip.Addr) bool { return scopeOf(a) == widest })
 }
 
 func originFlags(origins []string) (flags string) {

@@ -57,6 +57,8 @@ func (h *host) checkCertificate(order *client.Certificate) Step {
 		return Skipped.saying("the host has no certificate here; a proxy in front of the nodes serves HTTPS").optional()
 	case h.tls == nil && (h.settings.AlwaysHTTPS || h.settings.HSTSIncludeSubdomains):
 		return h.manage(Failed.saying("the zone requires HTTPS, but the host has no certificate"))
+	case h.tls == nil && h.site != nil && h.site.Config.HTTPSOnly:
+		return h.manage(Warning.saying("the site has --https-only, but no certificate, so https://%s/ fails", h.name))
 	case h.tls == nil && h.redirectsToSecureSite():
 		return h.manage(Warning.saying("the name redirects to an HTTPS site, but has no certificate itself, so https://%s/ fails", h.name))
 	case h.tls == nil:

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 )
@@ -144,11 +145,14 @@ func (h *host) explainDetour(ctx context.Context, v visit) Step {
 	case s.Status == Skipped:
 		return s
 	case v.loop != nil && h.repeatsHTTPSRedirect(ctx, v.loop[0]):
-		return h.trustProxy(s)
+		return h.explainProxyLoop(s)
 	case v.loop != nil:
 		return s.fix("remove the redirect of the proxy at that address, or make it connect to the nodes over HTTPS, or add it to trusted_proxies")
 	case v.last().url.Host != v.start.Host:
 		return h.fixRedirect(s, v)
+	case v.last().nodeError && (v.last().status == http.StatusForbidden || v.last().status == http.StatusTooManyRequests):
+		s.Observed += "; the request reached a node, whose rules may see the proxy's address instead of the visitor's"
+		return h.trustProxies(s.fix("make the proxy send X-Forwarded-For, and trust the address ranges that it connects from"))
 	case v.last().err != nil:
 		return s.fix("%s", h.portFix(v.via, v.via.port(v.last().url.Scheme)))
 	}

@@ -31,8 +31,7 @@ func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 	state, foreign := zonedns.DelegationState(d.State), serversWith(d, zonedns.Foreign)
 	switch {
 	case broken:
-		return z.delegate(ctx, Failed.saying("the name servers of %s do not answer for it (SERVFAIL), although its parent's do; "+
-			"the control plane found that %s", apex, d.Reason))
+		return z.explainSilence(ctx, d)
 	case m.Rcode == dns.RcodeNameError:
 		return z.delegate(ctx, Failed.saying("%s does not exist in DNS (NXDOMAIN): it is not registered or not delegated", apex))
 	case owned[*dns.SOA](m.Ns, apex) != nil:
@@ -45,9 +44,21 @@ func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 	case state == zonedns.PartlyDelegated:
 		z.delegated = true
 		return Warning.saying("partly delegated: %s", d.Reason).
-			fix("wait for a secondary's next transfer; repair any other such server, or remove it at the registrar")
+			fix("repair each such server, or correct or remove its name at the registrar; a secondary that is behind catches up with its next transfer")
 	}
 	return z.checkUnconfirmed(ctx, owned[*dns.NS](m.Answer, apex), dnsOnly)
+}
+
+// explainSilence describes a zone for which the resolver gets no answer from any name server.
+func (z *zoneRun) explainSilence(ctx context.Context, d *client.Delegation) Step {
+	s := Failed.saying("the name servers of %s do not answer for it (SERVFAIL), although its parent's do; the control plane found that %s", z.zone, d.Reason)
+	delegated := serversWith(d, zonedns.Current, zonedns.Behind, zonedns.Lame, zonedns.Unreachable)
+	wanted := NameServers(z.nodes)
+	wrongServer := slices.ContainsFunc(delegated, func(name string) bool { return !slices.Contains(wanted, name) })
+	if delegated == nil || wrongServer || !z.nodes.ServesDNS {
+		return z.delegate(ctx, s)
+	}
+	return s.fix("the parent already names %s; check that their addresses and glue lead to nodes, and that port 53 is open for UDP and TCP", list(delegated, ", "))
 }
 
 // observeDelegation has the control plane check the zone, and stores the result in z.nodes.
@@ -124,10 +135,14 @@ func (z *zoneRun) isNode(a netip.Addr) bool { return slices.Contains(z.nodes.Add
 func (z *zoneRun) delegate(ctx context.Context, s Step) Step {
 	n, names := z.nodes, NameServers(z.nodes)
 	first := ""
-	if m, err := z.resolver.lookup(ctx, z.zone.String(), dns.TypeDS); err == nil && z.elsewhere && len(m.Answer) > 0 {
+	if z.elsewhere && z.hasProvidersDS(ctx) {
 		first = "the domain has a DS record, so follow the dnssec step first; then "
 	}
+	unusable := z.withoutAddress(ctx, names)
 	switch {
+	case n.ServesDNS && unusable != "":
+		s.Observed += "; the name server " + unusable + " has no address"
+		return s.fix("give %s the address of a node, or correct that name in the zone's NS records and the cluster setting name_servers", unusable)
 	case !n.ServesDNS:
 		return s.fix("the nodes do not serve DNS, so set up %s at a DNS provider, and set that provider's name servers at the registrar", z.zone)
 	case len(names) > 0 && slices.Equal(names, n.NameServers):
@@ -138,13 +153,38 @@ func (z *zoneRun) delegate(ctx context.Context, s Step) Step {
 	case len(n.Addresses) == 0:
 		return s.fix("%sset NS records that name the nodes at the zone's apex, and set the same name servers at the registrar", first)
 	}
-	s = s.fix("%sgive the zone a name server as below, then set ns1.%s (%s) as its name server at the registrar", first, z.zone, list(n.Addresses, ", "))
+	s = s.fix("%sgive the zone a name server as below, then set ns1.%s (%s) as its name server at the registrar", first, z.zone, list(z.widestAddresses(), ", "))
 	for _, rrtype := range []string{"A", "AAAA"} {
-		if addresses := filter(n.Addresses, func(a netip.Addr) bool { return RecordType(a) == rrtype }); len(addresses) > 0 {
+		if addresses := filter(z.widestAddresses(), func(a netip.Addr) bool { return RecordType(a) == rrtype }); len(addresses) > 0 {
 			s = s.run("gdn record set %s ns1 %s %s", z.zone, rrtype, list(addresses[:min(len(addresses), maxListed)], " "))
 		}
 	}
 	return z.setNS(s, []string{"ns1." + z.zone.String()})
+}
+
+// hasProvidersDS reports whether the parent has DS records, and none for a key of the nodes.
+func (z *zoneRun) hasProvidersDS(ctx context.Context) bool {
+	m, err := z.resolver.lookup(ctx, z.zone.String(), dns.TypeDS)
+	if err != nil || len(m.Answer) == 0 {
+		return false
+	}
+	signing, err := z.API.DNSSEC(ctx, z.zone.String())
+	return err != nil || !z.hasOwnDS(signing, records[*dns.DS](m.Answer))
+}
+
+// withoutAddress returns the first name server that is known not to resolve, or "".
+func (z *zoneRun) withoutAddress(ctx context.Context, servers []string) string {
+	for _, name := range servers[:min(len(servers), maxListed)] {
+		// A name in the zone itself resolves only once the zone is delegated.
+		if dns.IsSubDomain(z.zone.String(), name) {
+			continue
+		}
+		v4, v6, err := z.resolver.addresses(ctx, name)
+		if err == nil && len(v4)+len(v6) == 0 {
+			return name
+		}
+	}
+	return ""
 }
 
 // setNS adds the commands that replace the zone's NS records.

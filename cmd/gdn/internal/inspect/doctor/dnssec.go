@@ -48,12 +48,17 @@ func (z *zoneRun) checkDNSSEC(ctx context.Context) Step {
 	return OK.saying("another provider signs the zone; before you delegate it to the nodes, run gdn dnssec enable --provider-key or delete its DS records")
 }
 
-// checkSigned checks a zone that the nodes sign against the DS set of its parent.
-func (z *zoneRun) checkSigned(ctx context.Context, d *client.DNSSEC, set []*dns.DS) Step {
-	matches := slices.ContainsFunc(d.Keys, func(k client.DNSSECKey) bool {
+// hasOwnDS reports whether a DS set covers one of the nodes' keys.
+func (z *zoneRun) hasOwnDS(d *client.DNSSEC, set []*dns.DS) bool {
+	return slices.ContainsFunc(d.Keys, func(k client.DNSSECKey) bool {
 		key, err := zonedns.ParseDNSKEY(z.zone, k.DNSKEY)
 		return err == nil && slices.ContainsFunc(set, func(ds *dns.DS) bool { return key.Matches(z.zone, zonedns.DSOf(ds)) })
 	})
+}
+
+// checkSigned checks a zone that the nodes sign against the DS set of its parent.
+func (z *zoneRun) checkSigned(ctx context.Context, d *client.DNSSEC, set []*dns.DS) Step {
+	matches := z.hasOwnDS(d, set)
 	if missing, err := z.missingKey(ctx, d); err != nil {
 		return unchecked(err)
 	} else if missing != "" && set != nil {

@@ -106,7 +106,7 @@ func dnsFaults() []fault {
 	}, {
 		name:   "lame delegation",
 		breaks: func(s *site) { s.dns.change(func() { s.dns.rcodes["example.com."] = dns.RcodeServerFailure }) },
-		step:   "delegation", says: []string{"do not answer", "exactly ns1.example.com"},
+		step:   "delegation", says: []string{"do not answer", "already names ns1.example.com", "port 53"},
 		byHand: func(s *site, _ *doctor.Step) { s.dns.change(func() { clear(s.dns.rcodes) }) },
 	}, {
 		name:   "old name server left at the registrar",

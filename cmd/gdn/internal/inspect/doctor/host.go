@@ -30,6 +30,8 @@ type host struct {
 
 	// addresses are those in DNS. unvisited are those of them that have no entrance.
 	addresses, unvisited []netip.Addr
+	// target is the end of the name's CNAME chain, if it has one. validate sets it.
+	target string
 	// nearest are the open entrances with the fewest servers before a node: the nodes' own addresses,
 	// or else the published ones that lead to a node.
 	entrances, nearest []*entrance
@@ -68,7 +70,9 @@ func (h *host) checkSite(ctx context.Context, r *Report) {
 
 	v4, v6 := lookup, lookup
 	if lookup.Status == OK {
+		validation := h.validate(ctx)
 		v4, v6 = h.checkAddresses()
+		v4 = worse(v4, validation)
 	}
 	r.add("address", v4)
 	r.add("ipv6", v6)

@@ -26,6 +26,8 @@ type internet struct {
 	// rcodes makes the resolver fail for the names at and below a key.
 	rcodes map[string]int
 	bogus  bool // the provider's signatures are invalid
+	// rejects stands for a cached failure of validation, whose cause is gone.
+	rejects bool
 }
 
 func startInternet(t *testing.T, f *rig.Fleet) *internet {
@@ -103,7 +105,7 @@ func (n *internet) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 		inZone := dns.IsSubDomain("example.com.", q.Name) && q.Qtype != dns.TypeDS
 		invalid := n.find("example.com.", dns.TypeDS) != nil && (n.bogus || n.find("example.com.", dns.TypeDNSKEY) == nil)
 		for name, rcode := range n.rcodes {
-			if dns.IsSubDomain(name, q.Name) {
+			if query.RecursionDesired && dns.IsSubDomain(name, q.Name) {
 				reply.Rcode = rcode
 				return
 			}
@@ -113,7 +115,10 @@ func (n *internet) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 			glue, _ := dns.NewRR("ns1.example.com. A " + nodeAddress)
 			reply.Ns, reply.Extra = n.find(q.Name, dns.TypeNS), []dns.RR{glue}
 			reply.Authoritative = reply.Ns == nil
-		case inZone && invalid && !query.CheckingDisabled:
+			if query.IsEdns0().Do() {
+				reply.Ns = append(reply.Ns, n.find(q.Name, dns.TypeDS)...)
+			}
+		case inZone && (invalid || n.rejects) && !query.CheckingDisabled:
 			reply.Rcode = dns.RcodeServerFailure
 		case inZone && servers == nil:
 			reply.Rcode = dns.RcodeNameError

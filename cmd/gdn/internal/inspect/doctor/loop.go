@@ -26,7 +26,7 @@ func (h *host) explainLoop(ctx context.Context, loop []hop) Step {
 			return h.removeRule(Failed.saying("rule %d of %s causes a redirect loop: %s", rule.Rule, rule.Phase, path), result, rule)
 		}
 		if hop.cacheControl == nodeRedirectLifetime && h.repeatsHTTPSRedirect(ctx, hop) {
-			return h.trustProxy(Failed.saying("redirect loop: %s", path))
+			return h.explainProxyLoop(Failed.saying("redirect loop: %s", path))
 		}
 		if len(result.AuthPools) > 0 && len(loop) == 1 {
 			return h.exemptSignIn(ctx, hop.url)
@@ -59,14 +59,18 @@ func (h *host) repeatsHTTPSRedirect(ctx context.Context, response hop) bool {
 	return err == nil && fromConfiguration(route, response)
 }
 
-// trustProxy explains the loop of a proxy that accepts HTTPS and connects to the nodes over HTTP.
-func (h *host) trustProxy(s Step) Step {
+// explainProxyLoop explains the loop of a proxy that accepts HTTPS and connects to the nodes over HTTP.
+func (h *host) explainProxyLoop(s Step) Step {
 	s.Observed += "; a proxy in front forwards HTTPS requests over HTTP, and the nodes redirect those to HTTPS"
+	return h.trustProxies(s.fix("make the proxy connect over HTTPS; or make it send X-Forwarded-Proto, and trust the address ranges that it connects from"))
+}
+
+// trustProxies adds the commands that extend the zone's trusted proxies.
+func (h *host) trustProxies(s Step) Step {
 	var trusted string
 	for _, proxy := range h.settings.TrustedProxies {
 		trusted += fmt.Sprint(proxy, ",")
 	}
-	s = s.fix("make the proxy connect over HTTPS; or make it send X-Forwarded-Proto, and trust the address ranges that it connects from")
 	return h.publish(s.run("gdn settings set %s trusted_proxies=%sRANGES", h.zone, trusted))
 }
 

@@ -65,7 +65,7 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	case last.status == http.StatusLoopDetected:
 		return Failed.saying("%s: the origin leads back to a node", last).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner))
 	case last.err != nil, last.status >= http.StatusInternalServerError:
-		return h.explainFailure(ctx, s, last.url.Hostname(), route)
+		return h.explainFailure(ctx, s, last, route)
 	case last.status < http.StatusBadRequest:
 		return s.fix("correct the origin's redirect")
 	}
@@ -167,5 +167,5 @@ func (h *host) explainClientError(v visit, route *client.RuleTestResult) Step {
 	case prefixMissing:
 		return h.publish(s.fix("if this page should exist and the origin serves it at /, strip the prefix").run("%s --strip", set))
 	}
-	return s.fix("if this page should exist, check that the origin serves the host %s", last.url.Host)
+	return s.fix("if this page should exist, check that the origin serves the host %s, or set the origin's host_header in its pool", last.url.Host)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
@@ -29,7 +30,8 @@ func showProblem(p client.RuntimeProblem) string {
 }
 
 // explainFailure adds the cause of a failed request, as the nodes report it.
-func (h *host) explainFailure(ctx context.Context, s Step, requested string, route *client.RuleTestResult) Step {
+func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *client.RuleTestResult) Step {
+	requested := failed.url.Hostname()
 	for ; ; h.polls++ {
 		all, err := h.API.Problems(ctx, h.zone.String())
 		if err != nil {
@@ -48,7 +50,31 @@ func (h *host) explainFailure(ctx context.Context, s Step, requested string, rou
 			break
 		}
 	}
-	return s.fix("the nodes report no cause; read the origin's log, and check its pool").run("gdn pool status %s", h.zone)
+	// A few failures are not a runtime problem, but each has an event.
+	if e, found := h.eventOf(ctx, failed); found {
+		s.Observed += "; the origin is " + e.Origin
+		if e.Reason != "" {
+			s.Observed += ": " + e.Reason
+		}
+		return s.fix("read the log of the origin %s", e.Origin)
+	}
+	return s.fix("the nodes report no cause; read the origin's log, and list the failed requests").
+		run("gdn events %s --host %s", h.zone, quote(requested))
+}
+
+// eventOf returns the event that names the origin of a failed request, if one was stored during the run.
+func (h *host) eventOf(ctx context.Context, failed hop) (client.RequestEvent, bool) {
+	q := client.EventQuery{Host: failed.url.Hostname(), Kind: string(events.Failed), Since: h.began}
+	all, err := h.API.RequestEvents(ctx, h.zone.String(), q)
+	if err != nil {
+		return client.RequestEvent{}, false
+	}
+	for _, e := range all.Items {
+		if e.Origin != "" && e.Path == failed.url.EscapedPath() {
+			return e, true
+		}
+	}
+	return client.RequestEvent{}, false
 }
 
 // mayUsePool reports whether a request may depend on a pool, which could also be another prefix's.

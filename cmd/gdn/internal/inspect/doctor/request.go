@@ -58,6 +58,7 @@ type hop struct {
 	status       int
 	location     *url.URL // nil unless the response is a usable redirect
 	cached       bool
+	nodeError    bool // the response is an error that came from or through a node
 	hsts         bool
 	cacheControl string
 	text         string            // the start of the body, without markup
@@ -148,6 +149,7 @@ var (
 
 func (h *hop) readHeader(resp *http.Response) {
 	h.status = resp.StatusCode
+	h.nodeError = h.status >= http.StatusBadRequest && resp.Header.Get("X-Guardyn-Request-Id") != ""
 	h.cacheControl = resp.Header.Get("Cache-Control")
 	h.hsts = h.chain != nil && positiveMaxAge.MatchString(resp.Header.Get("Strict-Transport-Security"))
 	if h.status/100 == 3 {

@@ -90,6 +90,30 @@ func connectionFaults() []fault {
 		},
 		step: "connection", says: []string{`/api returned 502 "no upstream"`}, byHand: repairProxy,
 	}, {
+		name: "allow list sees the proxy's address",
+		breaks: func(s *site) {
+			s.dns.useProvider(pointsToOther)
+			s.serveOther(www, s.proxy())
+			s.rules("custom", `{expression: 'ip.src == ip("`+otherAddress+`")', action: block}`)
+		},
+		step: "connection", status: doctor.Warning, says: []string{"returned 403", "trusted_proxies=RANGES"},
+	}, {
+		name: "router forwards no port",
+		breaks: func(s *site) {
+			s.dns.useProvider(pointsToOther)
+			s.Net.Host(otherAddress)
+		},
+		step: "address", says: []string{"is not a node", "if " + otherAddress + " is a router or proxy", "PROXY protocol"},
+		byHand: doing(func(s *site) { s.route(otherAddress, s.Nodes[0]) }),
+	}, {
+		name: "CNAME to a name that does not exist", breaks: func(s *site) { s.dns.useProvider(www + ". CNAME old.test.example.com.") },
+		step: "address", says: []string{"CNAME to old.test.example.com", "no A or AAAA record"}, byHand: pointToNodes,
+	}, {
+		name:   "resolver still rejects the name",
+		breaks: func(s *site) { s.dns.change(func() { s.dns.rejects = true }) },
+		step:   "address", status: doctor.Warning, says: []string{"SERVFAIL unless validation is off"},
+		byHand: doing(func(s *site) { s.dns.change(func() { s.dns.rejects = false }) }),
+	}, {
 		name: "other name without a record",
 		breaks: func(s *site) {
 			s.dns.useProvider(pointsToNode)
@@ -157,7 +181,31 @@ func pageFaults() []fault {
 				_, _ = w.Write(make([]byte, 100000))
 			})
 		},
-		says: []string{"returned 200", "cut off"}, byHand: repair,
+		says: []string{"returned 200", "cut off", "read the log of the origin"}, byHand: repair,
+	}, {
+		name: "one of two origins fails",
+		breaks: func(s *site) {
+			failing := s.Serve(":0", func(w http.ResponseWriter, _ *http.Request) {
+				http.Error(w, "no database", http.StatusInternalServerError)
+			})
+			s.set("--origin " + s.origin + " --origin " + failing)
+		},
+		says: []string{`500 "no database"`, "origin-02"}, byHand: doing(func(s *site) { s.set("--origin " + s.origin) }),
+	}, {
+		name: "origin rejects the host",
+		breaks: func(s *site) {
+			s.respond(func(w http.ResponseWriter, _ *http.Request) {
+				http.Error(w, "invalid Host header", http.StatusForbidden)
+			})
+		},
+		status: doctor.Warning, says: []string{"invalid Host header", "host_header"}, byHand: repair,
+	}, {
+		name: "HTTPS only, without a certificate",
+		breaks: func(s *site) {
+			s.gdn("tls rm example.com " + www)
+			s.set("--https-only")
+		},
+		step: "certificate", status: doctor.Warning, says: []string{"--https-only", "no certificate"}, byHand: newCertificate,
 	}, {
 		name: "prefix not stripped",
 		breaks: func(s *site) {
@@ -195,6 +243,18 @@ func pageFaults() []fault {
 		name: "sign-in page requires a sign-in", breaks: func(s *site) { s.set("--forward-auth " + s.signInAt("https://"+www+"/login") + "/check") },
 		step: "rules", says: []string{"--path /login --public"}, byHand: acceptEffect,
 	}}
+}
+
+func TestAdviceNamesOnlyTheAddressesThatAllVisitorsReach(t *testing.T) {
+	private := netip.MustParseAddr("10.0.0.6")
+	withPrivate := rig.WithNodes(func(c *edgehost.EdgeConfig) { c.ServiceAddresses = append(c.ServiceAddresses, private) })
+	withSite(t, func(s *site) {
+		s.dns.useProvider(pointsToOther)
+		step := s.want(s.doctor(www), "address", doctor.Failed, "A "+nodeAddress)
+		if strings.Contains(step.Fix, private.String()) {
+			t.Errorf("the fix is: %s", step.Fix)
+		}
+	}, withPrivate)
 }
 
 func (s *site) wantVerdict(want doctor.Verdict) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -20,6 +21,7 @@ const maxScannedRecords = 5000
 // zoneRun is the state of one run for a zone or for a host in it.
 type zoneRun struct {
 	*Checker
+	began    time.Time
 	zone     zone.Name
 	zoneID   string
 	state    client.ZoneState // set by checkPublished
@@ -98,7 +100,7 @@ func (c *Checker) locate(ctx context.Context, name zone.Name) (*zoneRun, error) 
 	if err != nil {
 		return nil, err
 	}
-	z := &zoneRun{Checker: c, operator: me.Operator, simulated: map[string]*client.RuleTestResult{}}
+	z := &zoneRun{Checker: c, began: time.Now(), operator: me.Operator, simulated: map[string]*client.RuleTestResult{}}
 	for z.zone = name; ; z.zone = z.zone.Parent() {
 		if z.zone.IsZero() {
 			return nil, nil
