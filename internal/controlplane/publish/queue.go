@@ -166,7 +166,8 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	held := func(c *change.Change) bool {
 		waitsForVerdict := settling && !c.Urgent && !awaited(c)
 		mayBeFromBackup := c.CreatedAt.Before(started) && !c.Urgent
-		return blocked(c) || waitsForVerdict || mayBeFromBackup
+		mayMatchBackup := c.Logged && !started.IsZero() // it would end as needless, and leave the log
+		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup
 	}
 	choose := func(b *change.Backlog) *choice {
 		// A frozen change does not hold back the later ones of its zone that may pass the freeze.

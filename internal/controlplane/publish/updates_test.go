@@ -15,13 +15,20 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// update has the node forward a dynamic update that sets or deletes a record set of ownZone. DNS
-// cannot express that a record is proxied.
+// update has the node poll, and then forward a dynamic update.
 func (p *platform) update(key zonedns.AccessKey, op change.Op) error {
+	_, _ = p.service().Poll(p.t.Context(), p.node, nodeproto.Poll{}) // it fails if the live version is damaged
+	return p.forward(key, op)
+}
+
+// forward sends a dynamic update that sets or deletes a record set of ownZone. DNS cannot express that
+// a record is proxied.
+func (p *platform) forward(key zonedns.AccessKey, op change.Op) error {
 	m := new(dns.Msg).SetUpdate(ownZone + ".")
 	m.RemoveRRset([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: op.Item.Name + ".", Rrtype: uint16(op.Item.Type)}}})
 	for _, r := range op.Value.Records {
@@ -56,6 +63,22 @@ func TestOnlyUpdatesThatWaitForAnOlderNodeExpire(t *testing.T) {
 		p.runQueue(time.Second)
 		if changes := list(); changes[0].State != change.Failed || changes[1].State != change.Queued {
 			t.Errorf("the delayed update is %s, and the logged one %s", changes[0].State, changes[1].State)
+		}
+	})
+}
+
+// If the database is a backup, the update's change would end as needless, although nodes serve another value.
+func TestUpdateIsNotPublishedBeforeANodeConfirmsTheDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ctx, apex := newPlatform(t), t.Context(), zone.MustName(ownZone)
+		key := must(p.Authority().TSIG.Add(ctx, p.operator, ownZone, authority.KeyRequest{Name: "router", Allow: []string{"update"}}))(p).Key
+		ops := must(change.ParseOps(apex, []change.OpText{set("a", "A", "192.0.2.3")}))(p)
+		p.restart()
+		time.Sleep(time.Second)
+		p.check(p.forward(key, ops[0]))
+		p.runQueue(time.Second)
+		if c := must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, control.Page{Limit: 1}))(p).Items[0]; c.State != change.Queued {
+			t.Errorf("the update's change is %s", c.State)
 		}
 	})
 }

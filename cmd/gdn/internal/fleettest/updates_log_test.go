@@ -278,12 +278,13 @@ func TestUpdatesRightAfterARestoreAreNotLost(t *testing.T) {
 
 		cfg.Listen, cfg.DatabaseURL = f.Control.Addr(), "sqlite:"+backup
 		f.Must(nil, f.Control.Close(t.Context()))
-		elapse(30 * time.Second) // nodes now retry slowly, so the updates arrive before their reports
+		elapse(30 * time.Second)
 		plane, err := controlhost.StartControl(t.Context(), cfg)
 		f.Must(plane, err)
 		t.Cleanup(func() { f.Must(nil, plane.Close(context.Background())) })
+		u.want("NOERROR", "delete host TXT", "add host TXT first")
 		u.want("SERVFAIL", "absent lock TXT", "add lock TXT mine")
-		u.want("NOERROR", "delete host TXT", "add host TXT first", "delete gone TXT")
+		u.want("NOERROR", "delete gone TXT")
 		u.serves("gone", dns.TypeTXT, 0)
 
 		elapse(time.Minute)
