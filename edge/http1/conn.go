@@ -3,6 +3,7 @@ package http1
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -26,7 +27,7 @@ type tcpWriter interface {
 	SetNoDelay(bool) error
 }
 
-// Conn is a client connection, owned by the goroutine that serves it. After [Response.Hijack], the
+// Conn is a client connection, owned by one goroutine at a time. After [Response.Hijack], the
 // caller can use it as a [net.Conn].
 type Conn struct {
 	server *Server
@@ -43,6 +44,7 @@ type Conn struct {
 	// once the request has started to arrive.
 	wait      atomic.Int64
 	headUntil int64 // header deadline, encoded like wait; 0 before the first byte
+	idleUntil int64 // end of the idle timeout, encoded likewise
 
 	request  http.Request
 	header   http.Header
@@ -63,8 +65,9 @@ type Conn struct {
 }
 
 func newConn(s *Server, nc net.Conn) *Conn {
-	c := &Conn{server: s, nc: nc, in: make([]byte, readSize), header: make(http.Header, 8), fresh: true}
-	c.response.conn, c.response.header, c.body.conn = c, make(http.Header, 8), c
+	c := &Conn{server: s, nc: nc, fresh: true}
+	c.response.conn, c.body.conn = c, c
+	c.allocate()
 	if t, ok := nc.(*tls.Conn); ok {
 		state := t.ConnectionState()
 		c.tls = &state
@@ -94,24 +97,20 @@ func (c *Conn) NetConn() net.Conn { return c.nc }
 // prefers the host in an absolute-form target.
 func (c *Conn) HostField() string { return c.host }
 
-// serve handles requests in sequence until the connection ends.
-func (c *Conn) serve() {
-	defer func() {
-		if !c.taken {
-			c.nc.Close()
-		}
-	}()
+// serveRequests handles requests in sequence. It returns true if the client pauses, and false if the
+// connection has ended.
+func (c *Conn) serveRequests() (paused bool) {
 	for {
 		status, err := c.next()
 		if err != nil {
-			return
+			return err == errPaused
 		}
 		if status != 0 {
 			c.refuse(status)
-			return
+			return false
 		}
 		if !c.handle() {
-			return
+			return false
 		}
 	}
 }
@@ -144,17 +143,45 @@ func (c *Conn) next() (status int, err error) {
 			return http.StatusRequestHeaderFieldsTooLarge, nil
 		}
 		begun := c.end-c.start > scan.skip
-		if err := c.await(begun); err != nil {
-			if begun && errors.Is(err, os.ErrDeadlineExceeded) {
-				return http.StatusRequestTimeout, nil
-			}
+		betweenRequests := !c.fresh && c.start == c.end
+		if betweenRequests {
+			err = c.awaitBriefly()
+		} else {
+			err = c.await(c.headDeadline(begun))
+		}
+		if begun && errors.Is(err, os.ErrDeadlineExceeded) {
+			return http.StatusRequestTimeout, nil
+		}
+		if err != nil {
 			return 0, err
 		}
 	}
 }
 
-// await reads more header bytes, subject to the header or idle timeout.
-func (c *Conn) await(begun bool) error {
+// headDeadline returns the end of the header or idle timeout, encoded like wait.
+func (c *Conn) headDeadline(begun bool) int64 {
+	config := &c.server.config
+	switch {
+	case begun:
+		if c.headUntil == 0 {
+			c.headUntil = c.deadline(config.HeaderTimeout) | 1
+		}
+		return c.headUntil
+	case c.fresh:
+		return c.deadline(config.HeaderTimeout)
+	default:
+		return c.deadline(config.IdleTimeout)
+	}
+}
+
+// deadline returns the time after d, encoded like wait.
+func (c *Conn) deadline(d time.Duration) int64 { return (c.server.now.Load() + int64(d)) << 1 }
+
+// errExpired reports that the deadline of await has passed.
+var errExpired = fmt.Errorf("wait for a request: %w", os.ErrDeadlineExceeded)
+
+// await reads more header bytes before a deadline, which is encoded like wait.
+func (c *Conn) await(until int64) error {
 	if c.end == len(c.in) {
 		if c.start > 0 {
 			c.end = copy(c.in, c.in[c.start:c.end])
@@ -163,19 +190,8 @@ func (c *Conn) await(begun bool) error {
 			c.in = append(c.in, make([]byte, min(len(c.in), MaxHead-len(c.in)))...)
 		}
 	}
-	if begun && c.headUntil == 0 {
-		c.headUntil = (c.server.now.Load()+int64(c.server.config.HeaderTimeout))<<1 | 1
-	}
-	until := c.headUntil
-	switch {
-	case begun:
-	case c.fresh:
-		until = (c.server.now.Load() + int64(c.server.config.HeaderTimeout)) << 1
-	default:
-		until = (c.server.now.Load() + int64(c.server.config.IdleTimeout)) << 1
-	}
 	c.wait.Store(until)
-	if !begun && c.server.closing.Load() {
+	if c.server.closing.Load() {
 		c.dismiss()
 	}
 	n, err := c.nc.Read(c.in[c.end:])
@@ -187,7 +203,7 @@ func (c *Conn) await(begun bool) error {
 		c.nc.SetReadDeadline(time.Time{}) //nolint:errcheck // the next read reports a closed connection
 		c.attend.Unlock()
 		if expired {
-			return os.ErrDeadlineExceeded
+			return errExpired
 		}
 		// The server is shutting down, but a final request may have arrived.
 	}
@@ -307,7 +323,7 @@ func (c *Conn) linger() {
 	if c.gone.Load() || c.CloseWrite() != nil || c.nc.SetReadDeadline(time.Now().Add(c.server.config.Linger)) != nil {
 		return
 	}
-	c.wait.Store((c.server.now.Load() + int64(2*c.server.config.Linger)) << 1) // lets Shutdown interrupt the read
+	c.wait.Store(c.deadline(2 * c.server.config.Linger)) // lets Shutdown interrupt the read
 	if c.server.closing.Load() {
 		c.dismiss()
 	}

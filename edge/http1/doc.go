@@ -2,9 +2,10 @@
 // smuggling and sends each response in a single write where possible.
 //
 // It replaces the net/http server but uses its types: a handler receives an [http.Request] and a
-// [Response], which implements [http.ResponseWriter]. Each connection has one goroutine. There is
-// no background read unless the handler calls [Conn.Attend]. One shared goroutine enforces timeouts
-// for all connections.
+// [Response], which implements [http.ResponseWriter]. One goroutine serves a connection's requests.
+// It ends after a second without any, and the connection then waits without buffers. There is no
+// background read unless the handler calls [Conn.Attend]. One shared goroutine enforces timeouts for
+// all connections.
 //
 // # Rejected requests
 //
