@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
 )
 
 // headScan incrementally finds the end of a request's header section.
@@ -67,10 +69,6 @@ func (c *Conn) parse(head string) (status int) {
 	if status := c.parseFields(rest); status != 0 {
 		return status
 	}
-	if c.host == "" && len(r.Header["Host"]) == 0 && r.ProtoMinor > 0 {
-		return http.StatusBadRequest
-	}
-	delete(r.Header, "Host")
 	r.Host = c.host
 	if r.URL.Host != "" {
 		r.Host = r.URL.Host // RFC 9112 §3.2.2
@@ -118,41 +116,37 @@ func (c *Conn) parseRequestLine(line string) (status int) {
 // noURL is the shared, read-only URL of requests without an absolute-form target.
 var noURL = &url.URL{}
 
-// parseFields parses the header lines in s, which ends with an empty line (RFC 9112 §5).
+// parseFields parses the header lines in s, which headScan has accepted (RFC 9112 §5). It keeps Host
+// out of the header map.
 func (c *Conn) parseFields(s string) (status int) {
 	c.host = ""
+	hasHost := false
 	values := make([]string, strings.Count(s, "\n")-1)
 	for i := range values {
-		line, rest, _ := strings.Cut(s, "\r\n")
-		s = rest
-		colon := strings.IndexByte(line, ':')
-		if colon <= 0 || !IsToken(line[:colon]) {
+		end := strings.IndexByte(s, '\n')
+		field, err := fieldtext.Parse(s[:end-len("\r")])
+		if err != nil {
 			return http.StatusBadRequest
 		}
-		name, value := http.CanonicalHeaderKey(line[:colon]), Trim(line[colon+1:])
-		for j := range len(value) {
-			if b := value[j]; b < ' ' && b != '\t' || b == 0x7f {
+		s = s[end+1:]
+		if field.Name == "Host" {
+			if hasHost || !isHost(field.Value) {
 				return http.StatusBadRequest
 			}
-		}
-		if before, ok := c.header[name]; ok {
-			if name == "Host" {
-				return http.StatusBadRequest
-			}
-			c.header[name] = append(before, value)
+			c.host, hasHost = field.Value, true
+		} else if before, repeated := c.header[field.Name]; repeated {
+			c.header[field.Name] = append(before, field.Value)
 			continue
+		} else {
+			values[i] = field.Value
+			c.header[field.Name] = values[i : i+1 : i+1]
 		}
-		if name != line[:colon] {
-			c.spellings = append(c.spellings, line[:colon])
+		if field.Spelling != field.Name {
+			c.spellings = append(c.spellings, field.Spelling)
 		}
-		if name == "Host" {
-			if !isHost(value) {
-				return http.StatusBadRequest
-			}
-			c.host = value
-		}
-		values[i] = value
-		c.header[name] = values[i : i+1 : i+1]
+	}
+	if !hasHost && c.request.ProtoMinor > 0 {
+		return http.StatusBadRequest
 	}
 	return 0
 }

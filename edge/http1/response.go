@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
 )
 
 // writeSize is the size of the response buffer. Larger writes bypass it.
@@ -181,8 +183,8 @@ func (w *Response) statusLine(status int) {
 func (w *Response) fields(interim bool) {
 	keys := w.keys[:0]
 	for name, values := range w.header {
-		switch {
-		case len(values) == 0 || name == "Connection" || name == "Transfer-Encoding" || !IsToken(name) || interim && name == "Content-Length":
+		managed := name == "Connection" || name == "Transfer-Encoding" || (interim && name == "Content-Length")
+		if managed || len(values) == 0 || !fieldtext.ValidName(name) {
 			continue
 		}
 		at := len(keys)
@@ -205,6 +207,9 @@ func (w *Response) field(name string, values []string) {
 		w.out = append(append(w.out, name...), ": "...)
 		at := len(w.out)
 		w.out = append(append(w.out, v...), "\r\n"...)
+		if fieldtext.ValidValue(v) {
+			continue
+		}
 		for i := at; i < len(w.out)-2; i++ {
 			if b := w.out[i]; b == '\r' || b == '\n' || b == 0 {
 				w.out[i] = ' '

@@ -1,5 +1,7 @@
 package http1
 
+import "github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
+
 // Spellings lists header names as a peer wrote them, where that differs from the canonical form.
 // Names are case-insensitive, but some applications compare them exactly.
 type Spellings []string
@@ -7,7 +9,7 @@ type Spellings []string
 // Of returns the peer's spelling of a canonical header name.
 func (s Spellings) Of(name string) string {
 	for _, spelled := range s {
-		if EqualFold(spelled, name) {
+		if len(spelled) == len(name) && fieldtext.SameName(spelled, name) {
 			return spelled
 		}
 	}

@@ -1,6 +1,10 @@
 package http1
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
+)
 
 // ParseLength reads a Content-Length of at most 18 digits.
 func ParseLength(s string) (n int64, ok bool) {
@@ -36,15 +40,7 @@ func IsToken(s string) bool {
 }
 
 // Trim removes leading and trailing spaces and tabs.
-func Trim(s string) string {
-	for len(s) > 0 && (s[0] == ' ' || s[0] == '\t') {
-		s = s[1:]
-	}
-	for len(s) > 0 && (s[len(s)-1] == ' ' || s[len(s)-1] == '\t') {
-		s = s[:len(s)-1]
-	}
-	return s
-}
+func Trim(s string) string { return fieldtext.Trim(s) }
 
 // EqualFold reports whether s equals the ASCII string word, ignoring case. Unlike
 // strings.EqualFold, it does not match Unicode letters that fold to ASCII.

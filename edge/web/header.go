@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cookie"
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
@@ -81,10 +82,15 @@ func cleanRequestHeader(r *http.Request, trustedPeer bool) {
 	h := r.Header
 	upgrade := upgradeOffer(r)
 	trailers := http1.Lists(h["Te"], "trailers")
-	dropHopByHop(h)
+	dropConnectionOptions(h)
 	r.Trailer = nil
 	for name := range h {
-		if fieldname.Reserved(name) && !fieldname.API(name) || !trustedPeer && fieldname.AddressClaim(name) {
+		if fieldtext.Ordinary(name) {
+			continue // saves the checks below
+		}
+		reserved := fieldname.Reserved(name) && !fieldname.API(name)
+		untrusted := !trustedPeer && fieldname.AddressClaim(name)
+		if reserved || untrusted || fieldname.HopByHop(name) {
 			delete(h, name)
 		}
 	}
@@ -113,18 +119,13 @@ func Receive(r *http.Request, s *zone.Settings, peer netip.Addr, scheme string) 
 	return client, x.scheme, nil
 }
 
-// dropHopByHop removes hop-by-hop headers from h, including those listed in Connection.
-func dropHopByHop(h http.Header) {
+// dropConnectionOptions removes the headers that Connection lists.
+func dropConnectionOptions(h http.Header) {
 	for _, v := range h["Connection"] {
 		for name := range strings.SplitSeq(v, ",") {
 			if name = textproto.TrimString(name); name != "" {
 				h.Del(name)
 			}
-		}
-	}
-	for name := range h {
-		if fieldname.HopByHop(name) {
-			delete(h, name)
 		}
 	}
 }

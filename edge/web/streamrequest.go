@@ -10,8 +10,8 @@ import (
 
 // headersTooLarge reports whether an HTTP/2 or HTTP/3 request exceeds the header limits.
 func (x *exchange) headersTooLarge() bool {
-	if stream, ok := x.w.ResponseWriter.(*h2server.Stream); ok && stream.Oversized() {
-		return true
+	if stream, ok := x.w.ResponseWriter.(*h2server.Stream); ok {
+		return stream.Oversized() // it has counted them
 	}
 	n := 0
 	for _, values := range x.r.Header {

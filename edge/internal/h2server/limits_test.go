@@ -168,6 +168,7 @@ func TestHeadersCannotExpandWithoutBound(t *testing.T) {
 		"repeated cookies": {slices.Repeat([]string{"cookie", entry}, 10_000), true},
 		"empty cookies":    {slices.Repeat([]string{"cookie", ""}, 10_000), true},
 		"too many headers": {slices.Repeat([]string{"a", ""}, http1.MaxFields+1), true},
+		"and a cookie":     {append(slices.Repeat([]string{"a", ""}, http1.MaxFields), "cookie", "b=c"), true},
 		"one long value":   {[]string{"a", strings.Repeat(entry, 25)}, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,12 +4,13 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
-	"golang.org/x/net/http/httpguts"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
 )
 
 // fewFields is the size of the largest header map or list that is reused.
@@ -23,8 +24,10 @@ type pseudoHeaders struct {
 // headReader decodes header blocks on the connection's goroutine.
 type headReader struct {
 	decoder *hpack.Decoder
-	head
+	*head   // nil between blocks, so that an idle connection holds none
 }
+
+var heads = sync.Pool{New: func() any { return new(head) }}
 
 // head is one header block.
 type head struct {
@@ -52,6 +55,7 @@ func (h *headReader) take(f http2.Frame) error {
 	var last bool
 	switch f := f.(type) {
 	case *http2.HeadersFrame:
+		h.head = heads.Get().(*head)
 		fragment, last = f.HeaderBlockFragment(), f.HeadersEnded()
 		h.stream, h.endsStream, h.malformed = f.StreamID, f.StreamEnded(), f.Priority.StreamDep == f.StreamID
 	case *http2.ContinuationFrame:
@@ -83,7 +87,7 @@ func (h *headReader) add(f hpack.HeaderField) {
 	switch {
 	case h.size > maxHeaderList:
 		h.oversized = true
-	case !httpguts.ValidHeaderFieldValue(f.Value):
+	case !fieldtext.ValidValue(f.Value):
 		h.malformed = true
 	case f.IsPseudo():
 		h.malformed = h.malformed || len(h.fields)+len(h.cookies) > 0 || !h.pseudo.set(f)
@@ -92,9 +96,10 @@ func (h *headReader) add(f hpack.HeaderField) {
 	case len(h.fields) == http1.MaxFields:
 		h.oversized = true
 	default:
-		name, ok := canonicalName(f.Name)
+		name, ok := fieldtext.FromLower(f.Name)
 		h.fields = append(h.fields, hpack.HeaderField{Name: name, Value: f.Value})
-		h.malformed = h.malformed || !ok || connectionSpecific(name) || name == "Te" && f.Value != "" && !http1.EqualFold(f.Value, "trailers")
+		asksForCoding := name == "Te" && f.Value != "" && !http1.EqualFold(f.Value, "trailers")
+		h.malformed = h.malformed || !ok || connectionSpecific(f.Name) || asksForCoding
 	}
 	if h.malformed || h.oversized {
 		h.decoder.SetEmitEnabled(false)
@@ -129,7 +134,11 @@ func (p *pseudoHeaders) valid() bool {
 }
 
 // forget drops the references to the last block.
-func (h *headReader) forget() { h.head = head{fields: emptied(h.fields), cookies: emptied(h.cookies)} }
+func (h *headReader) forget() {
+	*h.head = head{fields: emptied(h.fields), cookies: emptied(h.cookies)}
+	heads.Put(h.head)
+	h.head = nil
+}
 
 // emptied returns s for reuse, unless it has grown large.
 func emptied[T any](s []T) []T {
@@ -150,7 +159,9 @@ func (c *conn) newRequest() *Stream {
 		return nil
 	}
 	s := c.newStream(h.stream)
-	s.oversized, s.headerSize, s.receiving = h.oversized, min(h.size, maxHeaderList), !h.endsStream
+	fields := len(h.fields) + min(len(h.cookies), 1) // cookies are joined below
+	s.oversized = h.oversized || fields > http1.MaxFields
+	s.headerSize, s.receiving = min(h.size, maxHeaderList), !h.endsStream
 	header := s.requestHeader
 	values := make([]string, len(h.fields)+1)
 	for i, f := range h.fields {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
 )
 
 // response is the state that only the handler uses.
@@ -122,7 +123,7 @@ func (s *Stream) declareTrailers(status int, values []string) {
 func (s *Stream) collect(name string, values []string) {
 	wire, ok := wireName(name)
 	for _, v := range values {
-		if ok && httpguts.ValidHeaderFieldValue(v) {
+		if ok && fieldtext.ValidValue(v) {
 			s.fields = append(s.fields, hpack.HeaderField{Name: wire, Value: http1.Trim(v)})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/fieldtext"
 )
 
 // Field is one header line.
@@ -194,35 +195,25 @@ func (h *Head) Get(name string) string {
 // parseFields appends the headers in s to h. s must end with an empty line (RFC 9112 §5).
 func (h *Head) parseFields(s string) error {
 	for {
-		line, rest, found := strings.Cut(s, "\r\n")
-		if !found {
-			return malformed("truncated header line")
+		end := strings.IndexByte(s, '\n')
+		if end < 1 || s[end-1] != '\r' {
+			return malformed("header line does not end with CRLF")
 		}
+		line := s[:end-1]
 		if line == "" {
 			return nil
 		}
-		s = rest
-		colon := strings.IndexByte(line, ':')
-		if colon <= 0 {
-			return malformed("header line has no name")
-		}
-		name := line[:colon]
-		if !http1.IsToken(name) {
-			return malformed("header name contains whitespace or an invalid character")
-		}
-		value := http1.Trim(line[colon+1:])
-		for i := range len(value) {
-			if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
-				return malformed("header value contains a control character")
-			}
+		s = s[end+1:]
+		field, err := fieldtext.Parse(line)
+		if err != nil {
+			return malformed(err.Error())
 		}
 		if len(h.Fields) == http1.MaxFields {
 			return malformed("more than 256 headers")
 		}
-		canonical := http.CanonicalHeaderKey(name)
-		if canonical != name {
-			h.Spellings = append(h.Spellings, name)
+		if field.Spelling != field.Name {
+			h.Spellings = append(h.Spellings, field.Spelling)
 		}
-		h.Fields = append(h.Fields, Field{canonical, value})
+		h.Fields = append(h.Fields, Field{field.Name, field.Value})
 	}
 }
