@@ -3,6 +3,7 @@ package h2server
 import (
 	"bytes"
 	"crypto/tls"
+	"encoding/binary"
 	"runtime"
 	"sync"
 	"time"
@@ -50,11 +51,15 @@ type buffer struct{ data []byte }
 
 // Write implements [io.Writer].
 func (b *buffer) Write(p []byte) (int, error) {
+	b.add(p)
+	return len(p), nil
+}
+
+func (b *buffer) add(p []byte) {
 	if b.data == nil {
 		b.data = buffers.Get().(*[outputSize]byte)[:0]
 	}
 	b.data = append(b.data, p...)
-	return len(p), nil
 }
 
 func (b *buffer) len() int { return len(b.data) }
@@ -74,6 +79,16 @@ func (c *conn) sendHeaders(stream uint32, fields []hpack.HeaderField, endStream 
 	if c.block.Reset(); c.block.Cap() > maxFrame {
 		c.block = bytes.Buffer{}
 	}
+}
+
+// queueData queues a DATA frame. The Framer would copy p through a buffer of its own, and keep that for
+// as long as the connection is open.
+func (c *conn) queueData(stream uint32, p []byte) {
+	var header [frameHeaderSize]byte
+	binary.BigEndian.PutUint32(header[:], uint32(len(p))<<8|uint32(http2.FrameData))
+	binary.BigEndian.PutUint32(header[flagsOffset+1:], stream)
+	c.out.add(header[:])
+	c.out.add(p)
 }
 
 // replied sends a frame that answers one from the client.

@@ -267,7 +267,7 @@ func (s *Stream) sendData(p []byte) (sent int, err error) {
 		}
 		n := min(len(p)-sent, c.room(), int(s.window()))
 		s.lastData, s.lastBatch = c.out.len(), c.batch
-		_ = c.framer.WriteData(s.id, false, p[sent:sent+n])
+		c.queueData(s.id, p[sent:sent+n])
 		s.credit -= int64(n)
 		c.sendWindow -= int64(n)
 		c.queued += int64(n)
