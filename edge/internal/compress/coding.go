@@ -28,6 +28,29 @@ func (c Coding) String() string { return codingNames[c] }
 // negotiate returns the coding with the highest weight in Accept-Encoding (RFC 9110 §12.5.3), or
 // Identity if none is acceptable.
 func negotiate(acceptEncoding []string) Coding {
+	for _, common := range commonOffers {
+		if len(acceptEncoding) == 1 && acceptEncoding[0] == common.header {
+			return common.coding
+		}
+	}
+	return weigh(acceptEncoding)
+}
+
+type commonOffer struct {
+	header string
+	coding Coding
+}
+
+// commonOffers holds the results for the headers that browsers and libraries send.
+var commonOffers = func() (offers []commonOffer) {
+	for _, header := range []string{"gzip, deflate, br, zstd", "gzip, deflate, br", "gzip, deflate", "gzip"} {
+		offers = append(offers, commonOffer{header, weigh([]string{header})})
+	}
+	return offers
+}()
+
+// weigh implements negotiate for any header.
+func weigh(acceptEncoding []string) Coding {
 	var (
 		weights  [codingCount]float64
 		listed   [codingCount]bool

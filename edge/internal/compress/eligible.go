@@ -14,8 +14,13 @@ const minLength = 512
 // size, or -1 if unknown.
 func Eligible(h http.Header, length int64) bool {
 	types := h["Content-Type"]
-	return (length < 0 || length >= minLength) && len(types) == 1 && compressible(types[0]) && transformable(h) &&
-		!(needsStrongETag(types[0]) && isStrong(h.Get("Etag")))
+	return Worthwhile(types, length) && transformable(h) && !(needsStrongETag(types[0]) && isStrong(h.Get("Etag")))
+}
+
+// Worthwhile is the part of Eligible that depends only on the values of Content-Type and the length.
+func Worthwhile(contentTypes []string, length int64) bool {
+	tooSmall := 0 <= length && length < minLength
+	return !tooSmall && len(contentTypes) == 1 && compressible(contentTypes[0])
 }
 
 // needsStrongETag reports whether a media type is a calendar or contact, whose entity tag must stay

@@ -19,6 +19,19 @@ func (tx *Transaction) EnableCompression(r *http.Request) {
 	tx.compresses, tx.offer = true, compress.Accept(r)
 }
 
+// mayCompress reports whether compression could change the headers or the body of a hit on o.
+func (tx *Transaction) mayCompress(o *cache.Object) bool {
+	if !tx.compresses {
+		return false
+	}
+	for i := range o.Fields {
+		if f := &o.Fields[i]; f.Name == "Content-Type" {
+			return compress.Worthwhile(f.Values, int64(len(o.Body)))
+		}
+	}
+	return false
+}
+
 // client returns the writer for the response body. It is valid once the headers are sent.
 func (tx *Transaction) client() bodyWriter {
 	if tx.encoder != nil {

@@ -21,7 +21,7 @@ func (tx *Transaction) hit(o *cache.Object, now time.Time, kind cache.Kind) {
 	}
 	c := &tx.conditions
 	unconditional := len(c.IfNoneMatch)+len(c.IfModifiedSince)+len(c.Range) == 0
-	if unconditional && !tx.compresses && tx.Proxy.WriteStoredHead(o, now) {
+	if unconditional && !tx.mayCompress(o) && tx.Proxy.WriteStoredHead(o, now) {
 		if tx.served = true; tx.Request.Method != http.MethodHead {
 			tx.Writer.Write(o.Body) //nolint:errcheck // fails only if the client disconnected
 		}
