@@ -11,12 +11,26 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-hack/need.sh mosquitto
-[ "${ONLY:-}" = bridge ] || hack/need.sh nginx dnsperf wrk h2load knot nsd named haproxy varnishd
+selected() { # selected LIST NAME; an empty list selects everything
+	[ -z "$1" ] || [[ ,$1, == *,$2,* ]]
+}
+peer() { # peer PROGRAM PACKAGE
+	[ "${ONLY:-}" = bridge ] || ! selected "${PEERS:-}" "$1" || programs+=("$2")
+}
+programs=()
+! selected "${ONLY:-}" bridge || programs+=(mosquitto)
+[ "${ONLY:-}" = bridge ] || programs+=(nginx wrk h2load)
+[[ ${ONLY:-dns} != *dns* ]] || programs+=(dnsperf)
+peer knotd knot
+peer nsd nsd
+peer named named
+peer haproxy haproxy
+peer varnishd varnishd
+hack/need.sh "${programs[@]}"
 # Peers that are written in Go are built once, into bin/.
 build() { # build PROGRAM PACKAGE
 	[ -x "bin/$1" ] && return
-	[ -z "${PEERS:-}" ] || [[ ,$PEERS, == *,$1,* ]] || return 0
+	selected "${PEERS:-}" "$1" || return 0
 	echo "building $1, which takes a minute or two" >&2
 	GOBIN="$PWD/bin" go install "$2"
 }
