@@ -14,6 +14,8 @@ const (
 	warmUpConns = 2000
 	idleConns   = 5000
 	slowReaders = 100
+	// idleTimeout is when both servers close an idle connection.
+	idleTimeout = 75 * time.Second
 	// h2cHost streams a large file from an HTTP/2 origin.
 	h2cHost = "h2c." + plainZone
 )
@@ -26,6 +28,7 @@ func (b *bench) idleConnsRow(name, protocol string) (row, error) {
 	r := row{title: "idle TLS connection, " + name, unit: "KiB", once: true}
 	r.load = func(s server) (load, error) {
 		var before int64
+		began := time.Now()
 		for i := range warmUpConns + idleConns {
 			transport := transportTo(s, protocol, net.Dial)
 			defer transport.CloseIdleConnections()
@@ -36,6 +39,9 @@ func (b *bench) idleConnsRow(name, protocol string) (row, error) {
 			if err != nil {
 				return load{}, err
 			}
+		}
+		if took := time.Since(began); took > idleTimeout {
+			return load{}, fmt.Errorf("opening the connections took %s, so some had timed out; use a quieter machine", took.Round(time.Second))
 		}
 		after, err := s.resident()
 		return load{answered: 1, figure: float64(after-before) / idleConns / 1024}, err
