@@ -20,7 +20,9 @@ func TestIdleConnectionReleasesItsBuffer(t *testing.T) {
 		})
 		io.WriteString(c, get+"\r\n")
 		time.Sleep(2 * pauseAfter)
-		if runtime.GC(); buffer.Value() != nil {
+		synctest.Wait()
+		runtime.GC()
+		if buffer.Value() != nil {
 			t.Error("the idle connection holds its read buffer")
 		}
 	})
