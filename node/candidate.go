@@ -36,7 +36,7 @@ func (a *Agent) downloadCandidate(ctx context.Context, from RolloutSource, diges
 }
 
 func (a *Agent) decodeCandidate(delta *seal.Coding, envelope seal.Sealed, base *installed) ([]byte, error) {
-	payload, err := seal.DecodeCandidate(*delta, envelope, base.sealed.Payload, a.cfg.Keys)
+	payload, err := seal.DecodeCandidateWithID(*delta, envelope, base.sealed.Payload, base.dictionary, a.cfg.Keys)
 	if err != nil {
 		a.update(func(s *Status) { s.CodingFailures++ })
 		return nil, err

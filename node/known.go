@@ -73,7 +73,7 @@ func (a *Agent) decode(answer *nodeproto.Answer, with seal.DictionaryID) error {
 		}
 		art := *answer.Artefact
 		var err error
-		if art.Payload, err = seal.Decode(*answer.Coding, art, i.sealed.Payload, a.cfg.Keys); err != nil {
+		if art.Payload, err = seal.DecodeWithID(*answer.Coding, art, i.sealed.Payload, i.dictionary, a.cfg.Keys); err != nil {
 			return err
 		}
 		answer.Artefact = &art

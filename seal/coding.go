@@ -13,7 +13,8 @@ import (
 
 const codingPrefix = "guardyn-dcz-v1\n"
 
-// MaxDictionary is the maximum size in bytes of a delta's base or target payload.
+// MaxDictionary is the size in bytes of the largest dictionary that earlier releases offer, and of the
+// largest payload that they decode. Only a delta against a larger dictionary may exceed it.
 const MaxDictionary = 64 << 20
 
 // dictionaryMagic starts a dcz body. Other zstd decoders see it as the header of a 32-byte
@@ -25,9 +26,9 @@ var dictionaryMagic = [8]byte{0x5e, 0x2a, 0x4d, 0x18, sha256.Size}
 type DictionaryID [sha256.Size]byte
 
 // DictionaryOf returns the ID of payload, or the zero value if payload is empty or larger than
-// MaxDictionary.
+// MaxPayload.
 func DictionaryOf(payload []byte) DictionaryID {
-	if len(payload) == 0 || len(payload) > MaxDictionary {
+	if len(payload) == 0 || len(payload) > MaxPayload {
 		return DictionaryID{}
 	}
 	return sha256.Sum256(payload)
@@ -71,9 +72,13 @@ func EncodeWithID(k SigningKey, payload, dictionary []byte, id DictionaryID) (Co
 }
 
 // codedWindow returns the window size that a dcz decoder must support: the larger of 8 MiB and 1.25
-// times the dictionary size (RFC 9842 §5). It is capped at MaxDictionary.
+// times the dictionary size (RFC 9842 §5).
 func codedWindow(dictionary int) int {
-	return min(max(maxWindow, dictionary+dictionary/4), MaxDictionary)
+	limit := MaxPayload
+	if dictionary <= MaxDictionary { // the node may be of an earlier release
+		limit = MaxDictionary
+	}
+	return min(max(maxWindow, dictionary+dictionary/4), limit)
 }
 
 func signedCoding(id DictionaryID, body []byte) []byte {
@@ -87,7 +92,12 @@ func signedCoding(id DictionaryID, body []byte) []byte {
 // The caller must still call Open with the payload. An error does not mean that a is invalid: a
 // full download may succeed.
 func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, error) {
-	frame, key, err := c.open(a.KeyID, dictionary, t)
+	return DecodeWithID(c, a, dictionary, DictionaryOf(dictionary), t)
+}
+
+// DecodeWithID is like Decode for a caller that already has id, the result of DictionaryOf(dictionary).
+func DecodeWithID(c Coding, a Artefact, dictionary []byte, id DictionaryID, t TrustedKeys) ([]byte, error) {
+	frame, key, err := c.open(a.KeyID, id, t)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +106,7 @@ func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, err
 	if err != nil {
 		return fail("%w", err)
 	}
-	payload, err := undo(frame, dictionary, act.PayloadBytes)
+	payload, err := undo(frame, dictionary, act.PayloadBytes, codedWindow(len(dictionary)))
 	if err != nil {
 		return fail("%w", err)
 	}
@@ -109,13 +119,19 @@ func Decode(c Coding, a Artefact, dictionary []byte, t TrustedKeys) ([]byte, err
 // DecodeCandidate is like Decode for a rollout candidate, which has no activation. The output is
 // limited to the delta's window and must match the signature of s.
 func DecodeCandidate(c Coding, s Sealed, dictionary []byte, t TrustedKeys) ([]byte, error) {
-	frame, _, err := c.open(s.KeyID, dictionary, t)
+	return DecodeCandidateWithID(c, s, dictionary, DictionaryOf(dictionary), t)
+}
+
+// DecodeCandidateWithID is to DecodeCandidate what DecodeWithID is to Decode.
+func DecodeCandidateWithID(c Coding, s Sealed, dictionary []byte, id DictionaryID, t TrustedKeys) ([]byte, error) {
+	frame, _, err := c.open(s.KeyID, id, t)
 	if err != nil {
 		return nil, err
 	}
 	var h zstd.Header
 	if err = h.Decode(frame); err == nil {
-		s.Payload, err = undo(frame, dictionary, int64(min(h.FrameContentSize, uint64(codedWindow(len(dictionary))))))
+		window := codedWindow(len(dictionary))
+		s.Payload, err = undo(frame, dictionary, int64(min(h.FrameContentSize, uint64(window))), window)
 	}
 	if err == nil {
 		_, err = newOpener().signature(s, t)
@@ -131,7 +147,7 @@ func deltaError(format string, args ...any) error {
 }
 
 // open verifies that the trusted key signer signed c for this dictionary, and returns c's frame.
-func (c Coding) open(signer KeyID, dictionary []byte, t TrustedKeys) ([]byte, PublicKey, error) {
+func (c Coding) open(signer KeyID, id DictionaryID, t TrustedKeys) ([]byte, PublicKey, error) {
 	fail := func(format string, args ...any) ([]byte, PublicKey, error) {
 		return nil, PublicKey{}, deltaError(format, args...)
 	}
@@ -143,7 +159,6 @@ func (c Coding) open(signer KeyID, dictionary []byte, t TrustedKeys) ([]byte, Pu
 	if err != nil {
 		return fail("its signature %w", err)
 	}
-	id := DictionaryOf(dictionary)
 	if id == (DictionaryID{}) {
 		return fail("no dictionary is available")
 	}
@@ -158,8 +173,7 @@ func (c Coding) open(signer KeyID, dictionary []byte, t TrustedKeys) ([]byte, Pu
 }
 
 // undo decompresses a delta frame and checks that the result is exactly size bytes.
-func undo(frame, dictionary []byte, size int64) ([]byte, error) {
-	window := codedWindow(len(dictionary))
+func undo(frame, dictionary []byte, size int64, window int) ([]byte, error) {
 	if err := checkFrame(frame, size, window); err != nil {
 		return nil, err
 	}

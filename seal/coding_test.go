@@ -100,8 +100,7 @@ func TestEncodeRefuses(t *testing.T) {
 		{"nothing in common", []byte(noise(1, 1000)), []byte(noise(2, 1000))},
 		{"no dictionary", []byte(noise(1, 1000)), nil},
 		{"no payload", nil, []byte(noise(1, 1000))},
-		{"a dictionary that is too large", []byte(noise(1, 1000)), large},
-		{"a payload that is too large", large, []byte(noise(1, 1000))},
+		{"more than a released node decodes", large, large[:MaxDictionary]},
 		{"more than a decoder's window", make([]byte, maxWindow+1), make([]byte, 1000)},
 	} {
 		if _, err := Encode(k, row.payload, row.dictionary); !errors.Is(err, ErrNoGain) {
@@ -110,6 +109,21 @@ func TestEncodeRefuses(t *testing.T) {
 	}
 	if _, err := Encode(SigningKey{}, large[:1000], large[:1000]); !errors.Is(err, errNoSigningKey) {
 		t.Error(err)
+	}
+}
+
+func TestLargePayloadHasADelta(t *testing.T) {
+	k := key(t, 1)
+	dictionary := bytes.Repeat([]byte(noise(1, 1<<20)), MaxDictionary>>20+1)
+	payload := slices.Concat(dictionary[:1000], []byte("a new record"), dictionary[1000:])
+	a := activated(t, k, Sealed{Payload: payload, Version: 2, ContentHash: strings.Repeat("a", 64), KeyID: k.ID()}, activation(7))
+	id := DictionaryOf(dictionary)
+	c, err := EncodeWithID(k, payload, dictionary, id)
+	if err != nil || len(c.Body) > 200_000 {
+		t.Fatalf("got a delta of %d bytes, %v", len(c.Body), err)
+	}
+	if got, err := DecodeWithID(c, a, dictionary, id, trust(t, k)); err != nil || !bytes.Equal(got, payload) {
+		t.Errorf("decoded %d of %d bytes: %v", len(got), len(payload), err)
 	}
 }
 
@@ -214,9 +228,13 @@ func TestDeltaProperty(t *testing.T) {
 			return
 		}
 		frame := appendDelta(nil, payload, dictionary)
-		got, err := undo(frame, dictionary, int64(len(payload)))
+		got, err := undo(frame, dictionary, int64(len(payload)), maxWindow)
 		if err != nil || !bytes.Equal(got, payload) {
 			t.Fatalf("%d bytes of %d: %v", len(got), len(payload), err)
+		}
+		repeating := appendFrame(nil, payload, slices.Concat(dictionary, payload), len(dictionary))
+		if got, err := undo(repeating, dictionary, int64(len(payload)), maxWindow); err != nil || !bytes.Equal(got, payload) {
+			t.Fatalf("with copies from the payload, %d bytes of %d: %v", len(got), len(payload), err)
 		}
 		if most := len(payload) + len(payload)/maxBlock*blockHeader + 100; len(frame) > most {
 			t.Fatalf("%d bytes for %d", len(frame), len(payload))

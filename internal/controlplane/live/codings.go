@@ -11,8 +11,9 @@ const (
 	// maxDictionaries is the number of recent payloads retained, including the live one. A node
 	// with an older payload receives the full snapshot.
 	maxDictionaries = 4
-	// maxDictionaryBytes limits the total size of retained payloads, excluding the live one.
-	maxDictionaryBytes = seal.MaxDictionary
+	// maxDictionaryBytes limits the total size of retained payloads, excluding the live one. The
+	// previous payload is retained whatever its size.
+	maxDictionaryBytes = 64 << 20
 )
 
 // Codings caches deltas of the live payload against the payloads that nodes may have. It holds at
@@ -52,8 +53,9 @@ func newCodings(k seal.SigningKey, target seal.Sealed, old *Codings) *Codings {
 		return c
 	}
 	left := maxDictionaryBytes
-	for _, d := range old.with {
-		if left -= len(d.payload); left < 0 || len(c.with) == maxDictionaries {
+	for i, d := range old.with {
+		left -= len(d.payload)
+		if overBudget := i > 0 && left < 0; overBudget || len(c.with) == maxDictionaries {
 			break
 		}
 		c.add(d.id, d.payload)
