@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -93,15 +94,29 @@ func (n *NodeClient) evidenceCall(ctx context.Context, wait time.Duration, r htt
 
 // Preview downloads a signed preview without verifying it. It reads at most [seal.MaxPreview] bytes.
 func (n *NodeClient) Preview(ctx context.Context, id string) (string, error) {
+	return n.downloadPreview(ctx, id, nil)
+}
+
+// With this header and value, a node accepts a preview as a delta. Earlier control planes ignore it.
+const headerPreview, previewDelta = "X-Guardyn-Preview", "delta"
+
+// PreviewDelta is like Preview, but the caller must pass the result to [seal.ExpandPreview].
+func (n *NodeClient) PreviewDelta(ctx context.Context, id string) (string, error) {
+	return n.downloadPreview(ctx, id, http.Header{headerPreview: {previewDelta}})
+}
+
+func (n *NodeClient) downloadPreview(ctx context.Context, id string, h http.Header) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
-	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: previewsPath + "/" + url.PathEscape(id)})
+	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: previewsPath + "/" + url.PathEscape(id), Header: h})
 	if err != nil {
 		return "", fmt.Errorf("download the preview: %w", err)
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, seal.MaxPreview))
-	return string(body), err
+	var body strings.Builder
+	body.Grow(int(min(max(resp.ContentLength, 0), seal.MaxPreview)))
+	_, err = io.Copy(&body, io.LimitReader(resp.Body, seal.MaxPreview))
+	return body.String(), err
 }
 
 // ReportTraffic sends the counts since this node's previous report.

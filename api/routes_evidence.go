@@ -97,7 +97,12 @@ func (h *Handler) pendingPreviews(c *call) (control.PendingPreviews, error) {
 }
 
 func (h *Handler) signedPreview(c *call) error {
-	signed, err := h.plane.Rollout().Previews.SignedPreview(c.r.Context(), c.principal, c.param("id"))
+	previews := h.plane.Rollout().Previews
+	read := previews.SignedPreview
+	if c.r.Header.Get(headerPreview) == previewDelta {
+		read = previews.PreviewDelta
+	}
+	signed, err := read(c.r.Context(), c.principal, c.param("id"))
 	if err == nil {
 		c.answer(http.StatusOK, "application/octet-stream", []byte(signed))
 	}

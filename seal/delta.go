@@ -27,6 +27,12 @@ const (
 // appendDelta appends a single-segment zstd frame that encodes payload using dictionary (RFC 8878
 // §5).
 func appendDelta(b, payload, dictionary []byte) []byte {
+	return appendFrame(b, payload, dictionary, len(dictionary))
+}
+
+// appendFrame is like appendDelta for the dictionary source[:start]. The rest of source is either
+// empty or the payload, whose repetitions are then encoded as copies too.
+func appendFrame(b, payload, source []byte, start int) []byte {
 	const magic, single, sizeIn4 = 0xfd2fb528, 1 << 5, 2 << 6
 	b = binary.LittleEndian.AppendUint32(b, magic)
 	b = append(b, sizeIn4|single)
@@ -41,12 +47,12 @@ func appendDelta(b, payload, dictionary []byte) []byte {
 		}
 	}
 	done := 0
-	eachCopy(payload, dictionary, func(at, from, size int) {
+	eachCopy(payload, source, start, func(at, from, size int) {
 		raw(payload[done:at])
 		for done = at; size >= leastCopy+3; {
 			n := min(size, maxBlock)
 			last = len(b)
-			b = appendCopy(b, n, done+len(dictionary)-from)
+			b = appendCopy(b, n, done+start-from)
 			done, from, size = done+n, from+n, size-n
 		}
 	})
@@ -74,18 +80,19 @@ func appendCopy(b []byte, size, back int) []byte {
 	return append(b, text[:used]...)
 }
 
-// eachCopy calls do, in order, for each range of payload that it finds in dictionary.
-func eachCopy(payload, dictionary []byte, do func(at, from, size int)) {
-	if len(payload) < grain || len(dictionary) < grain {
+// eachCopy calls do, in order, for each range of payload that it finds in source. See appendFrame
+// for start.
+func eachCopy(payload, source []byte, start int, do func(at, from, size int)) {
+	if len(payload) < grain || len(source) < grain {
 		return
 	}
-	// Index the dictionary's grains by hash. On a collision, the first grain wins.
-	stride := min(max(grain, len(dictionary)>>14), maxStride)
-	width := bits.Len(uint(len(dictionary)/stride)) + 1
+	// Index the grains by hash. On a collision, the first grain wins.
+	stride := min(max(grain, len(source)>>14), maxStride)
+	width := bits.Len(uint(len(source)/stride)) + 1
 	index := make([]uint32, 1<<width) // position plus one
 	slot := func(h uint64) *uint32 { return &index[h*rollBy>>(64-width)] }
-	for at := 0; at+grain <= len(dictionary); at += stride {
-		if s := slot(hashGrain(dictionary[at:])); *s == 0 {
+	for at := 0; at+grain <= len(source); at += stride {
+		if s := slot(hashGrain(source[at:])); *s == 0 {
 			*s = uint32(at) + 1
 		}
 	}
@@ -96,10 +103,10 @@ func eachCopy(payload, dictionary []byte, do func(at, from, size int)) {
 	done, at := 0, 0
 	h := hashGrain(payload)
 	for {
-		if s := *slot(h); s != 0 {
-			from := int(s) - 1
-			if n := same(payload[at:], dictionary[from:]); n >= grain {
-				back := sameBack(payload[done:at], dictionary[:from])
+		// A decoder can copy only what precedes its position.
+		if from := int(*slot(h)) - 1; from >= 0 && from < start+at {
+			if n := same(payload[at:], source[from:]); n >= grain {
+				back := sameBack(payload[done:at], source[:from])
 				if n+back >= leastCopy+3 {
 					do(at-back, from-back, n+back)
 					done = at + n

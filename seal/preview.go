@@ -1,10 +1,13 @@
 package seal
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -47,15 +50,22 @@ func SignPreview(k SigningKey, p Preview) (string, error) {
 	if p.Changed.Size() > MaxPreview {
 		return "", ErrPreviewTooLarge
 	}
-	document := p.Changed.JSON()
-	statement, err := signStatement(k, previewPrefix, &previewStatement{p.ID, p.IssuedAt.UTC().Round(0), payloadHash(document), p.Removed})
+	// The document is written twice, so that it is in memory only once.
+	hash := blake3.New()
+	_, _ = p.Changed.WriteTo(hash) // a hash does not fail
+	statement, err := signStatement(k, previewPrefix, &previewStatement{p.ID, p.IssuedAt.UTC().Round(0), hex.EncodeToString(hash.Sum(nil)), p.Removed})
 	if err != nil {
 		return "", fmt.Errorf("sign the preview: %w", err)
 	}
-	if len(statement)+1+len(document) > MaxPreview {
+	size := len(statement) + 1 + int(p.Changed.Size())
+	if size > MaxPreview {
 		return "", ErrPreviewTooLarge
 	}
-	return statement + "\n" + string(document), nil
+	var signed strings.Builder
+	signed.Grow(size)
+	signed.WriteString(statement + "\n")
+	_, _ = p.Changed.WriteTo(&signed) // nor does a Builder
+	return signed.String(), nil
 }
 
 // OpenPreview verifies that a trusted key recently signed the preview with the given ID, and then

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +37,8 @@ type Previews struct {
 	store    Store
 	clock    *model.Clock
 	keys     *live.Keys
+	state    *live.State
+	versions *live.Versions
 	waiters  *live.Waiters
 	nodes    *fleet.Nodes
 	presence *fleet.Presence
@@ -121,14 +122,6 @@ func (s *Previews) isReplayer(ctx context.Context, nodeID string) bool {
 		}
 	}
 	return r.ids[nodeID]
-}
-
-// SignedPreview returns a preview to a node that was asked to replay it, or ErrNotFound.
-func (s *Previews) SignedPreview(ctx context.Context, p model.Principal, id string) (string, error) {
-	if terms, err := s.evidence.Terms(ctx, p, id); err != nil || terms.Done {
-		return "", cmp.Or(err, fmt.Errorf("preview %.80q: %w", id, model.ErrNotFound))
-	}
-	return s.store.SignedPreview(ctx, id)
 }
 
 // CodeImpactUnknown is the code of the problem that a required replay was not possible.
@@ -217,13 +210,11 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 			}
 		}
 	}
-	preview := seal.Preview{ID: o.ID, IssuedAt: s.clock.Now()}
-	preview.Changed, preview.Removed = change.Next.Changes(change.Live)
-	signed, err := seal.SignPreview(s.keys.Signing, preview)
+	signed, size, err := s.sign(o.ID, change)
 	if err != nil {
 		return nil, err
 	}
-	reports, err := s.collect(ctx, o, signed, nodes)
+	reports, err := s.collect(ctx, o, signed, previewTimeout+time.Duration(size>>20)*time.Second, nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +227,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 }
 
 // collect stores a preview until its nodes have reported or time runs out. One with a bake stays.
-func (s *Previews) collect(ctx context.Context, o Observation, signed string, nodes []model.Node) (map[string]EvidenceReport, error) {
+func (s *Previews) collect(ctx context.Context, o Observation, signed string, limit time.Duration, nodes []model.Node) (map[string]EvidenceReport, error) {
 	if err := s.store.AddPreview(ctx, o, signed); err != nil {
 		return nil, err
 	}
@@ -250,7 +241,7 @@ func (s *Previews) collect(ctx context.Context, o Observation, signed string, no
 	if _, err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	began, limit := time.Now(), previewTimeout+time.Duration(len(signed)>>20)*time.Second
+	began := time.Now()
 	stopped, stoppedAt := stoppedNodes(nodes), began
 	for pause := previewPoll / 8; wait.Sleep(ctx, pause); pause = min(pause*3/2, previewPoll) {
 		_, reports, err := s.store.ObservedEvidence(ctx, o.ID)

@@ -45,7 +45,8 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
 	s.Evidence = &Evidence{store: c.Store, clock: c.Clock, nodes: f.Nodes, acceptances: acceptances{queue: c.Changes}}
 	s.Previews = &Previews{
-		store: c.Store, clock: c.Clock, keys: l.Keys, waiters: l.Waiters, nodes: f.Nodes, presence: f.Presence,
+		store: c.Store, clock: c.Clock, keys: l.Keys, state: l.State, versions: l.Versions, waiters: l.Waiters,
+		nodes: f.Nodes, presence: f.Presence,
 		evidence: s.Evidence, slots: make(chan struct{}, maxPreviews),
 	}
 	s.Previews.open.Store(new([]Observation))

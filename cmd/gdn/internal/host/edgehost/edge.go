@@ -207,7 +207,7 @@ func (e *Edge) run() {
 	part(&running, "agent", func() error { return e.agent.Run(work) })
 	part(&running, "rollouts", func() error { return e.takePart(work) })
 	running.Go(func() { e.monitor.Run(work) })
-	running.Go(func() { e.agent.RunPreviews(work, e.source, e.replayPreview) })
+	running.Go(func() { e.agent.RunPreviews(work, previewSource{e.source, e}, e.replayPreview) })
 	serving.Go(func() { e.checks.Run(traffic) })
 	running.Go(func() { e.managed.Run(work) })
 	running.Go(func() { e.dnsReports.run(work) })
