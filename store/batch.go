@@ -5,6 +5,9 @@ import (
 	"database/sql"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // eachIn runs a statement for batches of keys, which replace its "(?)", and calls f for every row.
@@ -46,4 +49,29 @@ func textArgs[S ~string](values []S) []any {
 		args[i] = string(v)
 	}
 	return args
+}
+
+// writeAndYield is like write for one step of a long task. It then waits for as long as the step took,
+// so that the task holds its locks for at most half of the time.
+func (db *DB) writeAndYield(ctx context.Context, f func(querier) error) error {
+	began := time.Now()
+	if err := db.write(ctx, f); err != nil {
+		return err
+	}
+	wait.Sleep(ctx, time.Since(began))
+	return nil
+}
+
+// deleteInBatches calls remove in one transaction after another, until it deletes fewer rows than size.
+func (db *DB) deleteInBatches(ctx context.Context, size int64, remove func(q querier, limit int64) (int64, error)) error {
+	for deleted := size; deleted >= size; {
+		err := db.writeAndYield(ctx, func(q querier) (err error) {
+			deleted, err = remove(q, size)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

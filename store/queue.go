@@ -85,12 +85,17 @@ func (q querier) insertChange(ctx context.Context, c *change.Change) error {
 	if len(c.Zones) == 1 {
 		zoneID = string(c.Zones[0].ID)
 	}
-	_, err := q.exec(bulk(ctx), `
+	content, err := q.putContent(ctx, c, c.State, c.CreatedAt)
+	if err != nil {
+		return err
+	}
+	_, err = q.exec(bulk(ctx), `
 		INSERT INTO edge.change (id, workspace, zone_id, user_id, token_id, operator, urgent, key, digest, created_at,
-		                         request, state, updated_at, content, by_admin, retry)
-		VALUES (`+places(16, 1)+`)`,
+		                         request, state, updated_at, by_admin, retry, content, modules, module_bytes)
+		VALUES (`+places(18, 1)+`)`,
 		c.ID, c.Workspace, zoneID, c.Author.UserID, c.Author.TokenID, c.Author.Operator, c.Urgent, textArg(c.Key), c.Digest[:],
-		timeArg(c.CreatedAt), jsonColumn{&c.Request}, string(c.State), timeArg(c.UpdatedAt), jsonColumn{c.Content}, c.Author.Admin, jsonColumn{&c.Retry})
+		timeArg(c.CreatedAt), jsonColumn{&c.Request}, string(c.State), timeArg(c.UpdatedAt), c.Author.Admin, jsonColumn{&c.Retry},
+		content.text, jsonColumn{content.modules}, content.moduleBytes)
 	q.noteEnded(&c.Progress, 1)
 	return q.identity(err)
 }
@@ -192,23 +197,6 @@ func (s queue) LoadContent(ctx context.Context, changes []*change.Change) error 
 	return during("read the content of changes", s.db.single().loadContent(ctx, changes))
 }
 
-func (q querier) loadContent(ctx context.Context, changes []*change.Change) error {
-	contents := map[string]*change.Content{}
-	for _, c := range changes {
-		c.Content = new(change.Content)
-		contents[c.ID] = c.Content
-	}
-	return q.eachIn(bulk(ctx), func(rows *sql.Rows) error {
-		var id string
-		var content change.Content
-		if err := rows.Scan(&id, jsonColumn{&content}); err != nil {
-			return err
-		}
-		*contents[id] = content
-		return nil
-	}, `SELECT id, content FROM edge.change WHERE id IN (?)`, changeIDs(changes))
-}
-
 func changeIDs(changes []*change.Change) []any {
 	ids := make([]any, len(changes))
 	for i, c := range changes {
@@ -238,7 +226,7 @@ func (s queue) Backlog(ctx context.Context) (*change.Backlog, error) {
 		c.Revoked, c.Size = revoked, size
 		b.Workspaces[c.Workspace], b.Changes = standing, append(b.Changes, c)
 		return err
-	}, `SELECT `+changeColumns+`, `+isRevoked+`, octet_length(content),
+	}, `SELECT `+changeColumns+`, `+isRevoked+`, `+contentSize+`,
 		coalesce(turn, 0), coalesce(failures, 0), failed_at, (SELECT frozen FROM edge.queue)
 		FROM edge.change c LEFT JOIN edge.queue_standing USING (workspace) WHERE `+isOpen+` ORDER BY position`)
 	if err == nil {
@@ -288,7 +276,9 @@ func (q querier) writeProgress(ctx context.Context, c *change.Change, condition 
 	}
 	forget := ""
 	if c.Kind == change.KindOps && c.State.Final() && c.State != change.Published {
-		forget = `, content = CASE WHEN octet_length(content) > 65536 THEN '{}' ELSE content END`
+		const ifLarge = `CASE WHEN ` + contentSize + ` > 65536 THEN `
+		forget = `, content = ` + ifLarge + `'{}' ELSE content END, modules = ` + ifLarge + `'[]' ELSE modules END,
+			module_bytes = ` + ifLarge + `0 ELSE module_bytes END`
 	}
 	return q.exec(ctx, `
 		UPDATE edge.change SET state = $1, updated_at = $2, version = $3, epoch = $4, generation = $5, interrupted = $6, retry = $7, key = $8`+forget+`
@@ -328,16 +318,28 @@ func (s queue) Settle(ctx context.Context, id barrier.RolloutID, changes []*chan
 	}))
 }
 
+// modulesPerBatch is the number of modules that one transaction deletes.
+const modulesPerBatch = 8
+
 func (s queue) Prune(ctx context.Context, before time.Time) error {
-	return during("prune changes", s.db.write(ctx, func(q querier) error {
-		_, err := q.exec(bulk(ctx), `
-			DELETE FROM edge.change WHERE position IN (SELECT position FROM edge.change ORDER BY position LIMIT 50000)
-			AND created_at < $1 AND NOT (`+isOpen+`)
-			AND version NOT IN (SELECT version FROM edge.snapshot WHERE activated_at IS NOT NULL)`, timeArg(before))
-		if err != nil {
+	err := s.db.deleteInBatches(ctx, chunkRows, func(q querier, limit int64) (int64, error) {
+		return q.exec(bulk(ctx), `
+			DELETE FROM edge.change WHERE position IN (
+				SELECT position FROM (SELECT position, created_at, state, version FROM edge.change ORDER BY position LIMIT $1) oldest
+				WHERE created_at < $2 AND NOT (`+isOpen+`)
+				AND version NOT IN (SELECT version FROM edge.snapshot WHERE activated_at IS NOT NULL) LIMIT $3)`,
+			change.MaxOpen+change.MaxBatch+limit, timeArg(before), limit)
+	})
+	if err == nil {
+		err = s.db.deleteInBatches(ctx, modulesPerBatch, func(q querier, limit int64) (int64, error) {
+			return q.deleteUnusedModules(ctx, before, limit)
+		})
+	}
+	if err == nil {
+		err = s.db.write(ctx, func(q querier) error {
+			_, err := q.exec(bulk(ctx), `DELETE FROM edge.record_writer WHERE deleted_at < $1`, timeArg(before))
 			return err
-		}
-		_, err = q.exec(bulk(ctx), `DELETE FROM edge.record_writer WHERE deleted_at < $1`, timeArg(before))
-		return err
-	}))
+		})
+	}
+	return during("prune changes", err)
 }

@@ -38,12 +38,18 @@ func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
 	for changes := range slices.Chunk(b.changes, chunkRows) {
 		var args []any
 		for _, c := range changes {
-			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures, Checks: c.Checks}}, jsonColumn{c.Content})
+			content, err := q.putContent(ctx, c, to.State, to.UpdatedAt)
+			if err != nil {
+				return err
+			}
+			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures, Checks: c.Checks}},
+				content.text, jsonColumn{content.modules}, fmt.Sprint(content.moduleBytes))
 		}
 		w := where{args: args}
 		n, err := q.exec(bulk(ctx), `
-			WITH moved (id, retry, content) AS (VALUES `+tuples(len(changes), 3)+`)
-			UPDATE edge.change SET retry = moved.retry, content = moved.content, state = `+w.arg(string(to.State))+`,
+			WITH moved (id, retry, content, modules, size) AS (VALUES `+tuples(len(changes), 5)+`)
+			UPDATE edge.change SET retry = moved.retry, content = moved.content, modules = moved.modules,
+				module_bytes = CAST(moved.size AS bigint), state = `+w.arg(string(to.State))+`,
 				updated_at = `+w.arg(timeArg(to.UpdatedAt))+`, version = `+w.arg(int64(to.Version))+`, epoch = `+w.arg(int64(to.Epoch))+`,
 				generation = `+w.arg(int64(to.Generation))+`, rollout = `+w.arg(string(to.Rollout))+`
 			FROM moved WHERE change.id = moved.id AND state = 'queued' AND NOT overtaken`, w.args...)

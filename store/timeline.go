@@ -80,7 +80,7 @@ func (s timelineStore) ContentSizes(ctx context.Context, changes []*change.Chang
 		err := r.Scan(&id, &size)
 		sizes[id] = size
 		return err
-	}, `SELECT id, octet_length(content) FROM edge.change WHERE id IN (?)`, changeIDs(changes)))
+	}, `SELECT id, `+contentSize+` FROM edge.change WHERE id IN (?)`, changeIDs(changes)))
 }
 
 // Rollbacks walks from both versions of each rollback to their common ancestor, as ZonesBetween does.
