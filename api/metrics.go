@@ -76,7 +76,7 @@ func newMetrics(reg *prometheus.Registry, plane *controlplane.Plane, now func() 
 	}
 	for _, c := range []prometheus.Collector{
 		m.requests, m.seconds, m.applies, m.rollbacks, m.refusals, m.updates, polls, &stats{plane: plane, now: now},
-		&queueStats{status: plane.Status(), now: now, log: log},
+		&queueStats{status: plane.Status(), now: now, log: log}, &databaseStats{retention: plane.History().Retention, now: now},
 	} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("metrics: %w", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
@@ -105,6 +106,11 @@ func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
 	status, err := configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, ""))
 	if err == nil {
 		status.Certificates, err = c.certificateSummary()
+	}
+	if retention := h.plane.History().Retention; err == nil && retention != nil && model.RequireOperator(c.principal) == nil {
+		var storage history.Storage
+		storage, err = retention.Storage(c.r.Context(), c.principal)
+		status.Database = new(client.DatabaseStatus(storage))
 	}
 	return status, err
 }

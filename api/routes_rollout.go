@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -140,11 +141,11 @@ func (h *Handler) clusterSettings(c *call) (ClusterSettings, error) {
 		return ClusterSettings{}, err
 	}
 	c.setRevision(s.Revision)
-	return h.withZoneSettings(c, clusterSettingsOf(s), ClusterSettingsEdit{})
+	return h.withOtherSettings(c, clusterSettingsOf(s), ClusterSettingsEdit{})
 }
 
-// withZoneSettings applies the parts of an edit that concern new zones, and adds their values to s.
-func (h *Handler) withZoneSettings(c *call, s ClusterSettings, in ClusterSettingsEdit) (ClusterSettings, error) {
+// withOtherSettings applies the parts of an edit that do not concern rollouts, and adds their values to s.
+func (h *Handler) withOtherSettings(c *call, s ClusterSettings, in ClusterSettingsEdit) (ClusterSettings, error) {
 	setting := h.plane.Edit().NameServers
 	if in.NameServers != nil {
 		if err := setting.Set(c.r.Context(), c.principal, *in.NameServers); err != nil {
@@ -156,7 +157,26 @@ func (h *Handler) withZoneSettings(c *call, s ClusterSettings, in ClusterSetting
 		return s, err
 	}
 	s.NameServers = strings.Join(names, ",")
+	if s.Retention, err = h.retentionSetting(c, in.Retention); err != nil {
+		return s, err
+	}
 	return h.withVerification(c, s, in.VerifyZones)
+}
+
+// retentionSetting changes the setting retention unless to is nil, and returns its value.
+func (h *Handler) retentionSetting(c *call, to *string) (string, error) {
+	retention := h.plane.History().Retention
+	switch {
+	case retention == nil && to == nil:
+		return "", nil
+	case retention == nil:
+		return "", model.ErrStoreUnsupported
+	case to != nil:
+		if err := retention.Set(c.r.Context(), c.principal, *to); err != nil {
+			return "", err
+		}
+	}
+	return retention.Setting(c.r.Context(), c.principal)
 }
 
 // settingsAttempts limits the attempts of an unconditional write that conflicts with another write.
@@ -171,9 +191,12 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 	if v := in.VerifyZones; v != nil && *v != "" && *v != "on" && *v != "off" {
 		return ClusterSettings{}, model.Malformed("", "verify_zones", "verify_zones_invalid", "invalid verify_zones %.140q: want on or off", *v)
 	}
-	// An invalid list must not leave the other settings changed.
+	// An invalid value must not leave the other settings changed.
 	if _, err := edit.ParseNameServers(model.Given(in.NameServers, "")); err != nil {
 		return ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
+	}
+	if _, err := history.ParseRetention(model.Given(in.Retention, "")); err != nil {
+		return ClusterSettings{}, err
 	}
 	for attempt := 1; ; attempt++ {
 		if !c.condition.given() {
@@ -187,7 +210,7 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 		switch {
 		case err == nil:
 			c.setRevision(out.Revision)
-			return h.withZoneSettings(c, clusterSettingsOf(out), in)
+			return h.withOtherSettings(c, clusterSettingsOf(out), in)
 		case c.condition.given(), !errors.Is(err, control.ErrConflict), attempt == settingsAttempts:
 			return ClusterSettings{}, err
 		}

@@ -86,6 +86,9 @@ func (s archiveStore) Repair(ctx context.Context, sealed seal.Sealed, intact uin
 		if err == nil {
 			_, err = q.putPayload(ctx, sealed.Payload)
 		}
+		if err == nil {
+			_, err = q.exec(ctx, `UPDATE edge.snapshot SET written = `+nextWritten+` WHERE version = $1`, int64(sealed.Version))
+		}
 		return err
 	})
 	return err == nil, during(fmt.Sprint("repair version ", sealed.Version), err)

@@ -17,13 +17,19 @@ import (
 
 // A payload is stored as a tree. Its root lists the hashes of indexes, and each index lists the
 // hashes of data chunks. Content decides all boundaries, so a local change adds only a few chunks.
-// Writers and Prune exclude each other.
+// A writer must hold the platform's lock, and set the version's column written to nextWritten.
 const (
 	hashSize      = 32
 	minChunk      = 2 << 10
 	maxChunk      = 32 << 10
 	boundaryBits  = 11 // a chunk ends on average 2^11 bytes after minChunk
 	meanIndexSize = 64 // hashes
+)
+
+// SQL expressions for the column edge.snapshot.written.
+const (
+	lastWritten = `(SELECT coalesce(max(written), 0) FROM edge.snapshot WHERE written IS NOT NULL)`
+	nextWritten = lastWritten + ` + 1`
 )
 
 // The kinds of chunk. The kind is part of the hash, so data cannot be mistaken for an index.
@@ -190,47 +196,4 @@ func (q querier) joinChunks(ctx context.Context, list []byte) ([]byte, error) {
 		parts = append(parts, data)
 	}
 	return bytes.Join(parts, nil), nil
-}
-
-// unusedChunks returns the chunks that no snapshot refers to, and their total size.
-func (q querier) unusedChunks(ctx context.Context) (hashes []any, size int64, err error) {
-	used := map[string]bool{}
-	mark := func(list []byte) (added []byte) {
-		for hash := range slices.Chunk(list, hashSize) {
-			if !used[string(hash)] {
-				used[string(hash)], added = true, append(added, hash...)
-			}
-		}
-		return added
-	}
-	var indexes []byte
-	err = q.each(ctx, func(r *sql.Rows) error {
-		var root sql.RawBytes
-		err := r.Scan(&root)
-		indexes = append(indexes, mark(root)...)
-		return err
-	}, `SELECT chunks FROM edge.snapshot WHERE chunks IS NOT NULL`)
-	if err != nil {
-		return nil, 0, err
-	}
-	for batch := range slices.Chunk(indexes, chunkRows*hashSize) {
-		// The chunks under a damaged index are unreachable. A repair stores them again.
-		lists, err := q.intactChunks(ctx, batch)
-		if err != nil {
-			return nil, 0, err
-		}
-		for _, list := range lists {
-			mark(list)
-		}
-	}
-	err = q.each(ctx, func(r *sql.Rows) error {
-		var hash []byte
-		var n int64
-		err := r.Scan(&hash, &n)
-		if !used[string(hash)] {
-			hashes, size = append(hashes, hash), size+n
-		}
-		return err
-	}, `SELECT hash, length(data) FROM edge.chunk`)
-	return hashes, size, err
 }

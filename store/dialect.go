@@ -47,6 +47,8 @@ type dialect interface {
 	// chunkCheck returns an expression that identifies the content of edge.chunk.data, and a function
 	// that computes its value for given data.
 	chunkCheck() (expression string, of func(data []byte) []byte)
+	// size returns the query for the bytes that the tables and their indexes take.
+	size() string
 	// kind returns the database's URL scheme.
 	kind() string
 	// clock returns the SQL expression for the server's time, or NULL if the database uses the
@@ -103,6 +105,11 @@ func (postgresDialect) chunkCheck() (string, func([]byte) []byte) {
 		sum := sha256.Sum256(data)
 		return sum[:]
 	}
+}
+
+func (postgresDialect) size() string {
+	return `SELECT CAST(sum(pg_total_relation_size(c.oid)) AS bigint) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE c.relkind = 'r' AND n.nspname IN ('edge', 'barrier')`
 }
 
 func (postgresDialect) kind() string { return "postgres" }
@@ -192,6 +199,10 @@ func (sqliteDialect) auditZone() string { return `substr(target, 1, instr(target
 
 func (sqliteDialect) chunkCheck() (string, func([]byte) []byte) {
 	return `data`, func(data []byte) []byte { return data }
+}
+
+func (sqliteDialect) size() string {
+	return `SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
 }
 
 func (sqliteDialect) kind() string { return "sqlite" }

@@ -11,6 +11,10 @@ import (
 
 const snapshotColumns = `version, parent_version, content_hash, created_by, message, created_at, zones, bytes, key_id, activated_at, pruned_at`
 
+// listedParent is the SQL expression for the parent of the version s. If retention has deleted that
+// row, it is the nearest ancestor that has one; see unlistable.
+const listedParent = `(SELECT coalesce(max(p.version), 0) FROM edge.snapshot p WHERE p.version <= s.parent_version)`
+
 // Live implements control.PublishStore.
 func (db *DB) Live(ctx context.Context) (control.SnapshotRow, error) {
 	rows, err := db.snapshots(ctx, ` WHERE activated_at IS NOT NULL`)

@@ -84,7 +84,8 @@ func (q querier) replaceWithChunks(ctx context.Context, s seal.Sealed) error {
 		return errors.New("the stored chunks differ from the payload")
 	}
 	_, err = q.exec(bulk(ctx), `
-		UPDATE edge.snapshot SET payload = $1, chunks = $2 WHERE version = $3 AND signature = $4 AND pruned_at IS NULL`,
+		UPDATE edge.snapshot SET payload = $1, chunks = $2, written = `+nextWritten+`
+		WHERE version = $3 AND signature = $4 AND pruned_at IS NULL`,
 		[]byte{}, root, int64(s.Version), s.Signature)
 	if err != nil {
 		return err

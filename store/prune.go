@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
@@ -13,142 +14,152 @@ import (
 
 var _ control.RetentionStore = (*DB)(nil)
 
-// errDryRun rolls back the transaction of a dry run.
-var errDryRun = errors.New("dry run")
+// Pruning chooses what to delete without holding a lock, and then deletes it in short transactions.
+// Each of them checks what has come into use since, so that publishing can continue between them.
+
+// pruneBatch is the number of versions or chunks that one transaction deletes.
+const pruneBatch = 200
 
 // Prune implements control.RetentionStore.
-func (db *DB) Prune(ctx context.Context, p control.Pruning) (res control.PruneResult, err error) {
-	err = db.write(ctx, func(q querier) (err error) {
-		if res, err = q.pruneVersions(ctx, p); err != nil {
-			return err
-		}
-		if err := failpoint.Hit(failpoint.PruneMarked); err != nil {
-			return err
-		}
-		var unused []any
-		if unused, res.Bytes, err = q.unusedChunks(bulk(ctx)); err != nil {
-			return err
-		}
-		if p.DryRun {
-			return errDryRun
-		}
-		if err := q.eachIn(bulk(ctx), nil, `DELETE FROM edge.chunk WHERE hash IN (?)`, unused); err != nil {
-			return err
-		}
-		_, err = q.exec(bulk(ctx), `
-			DELETE FROM edge.zone_source AS z WHERE EXISTS (SELECT 1 FROM edge.zone_source n
-				WHERE n.zone_id = z.zone_id AND n.served = z.served AND n.version > z.version
-				AND n.version <= (SELECT min(version) FROM edge.snapshot WHERE pruned_at IS NULL))`)
-		if err != nil {
-			return err
-		}
-		// Append first, because SQLite would reuse positions if the log became empty.
-		res.AuditEntries = p.Exported.Entries
-		if err := q.appendAudit(ctx, p.Audit(res)); err != nil {
-			return err
-		}
-		if err := q.deleteExported(bulk(ctx), p.Exported, res.AuditBefore); err != nil {
-			return err
-		}
-		return failpoint.Hit(failpoint.PruneSwept)
-	})
-	if err == nil {
-		err = failpoint.Hit(failpoint.PruneCommitted)
-	}
-	if err != nil && !errors.Is(err, errDryRun) {
+func (db *DB) Prune(ctx context.Context, p control.Pruning) (control.PruneResult, error) {
+	plan := newPrunePlan(p)
+	res, err := db.prune(ctx, plan)
+	if err != nil {
 		return control.PruneResult{}, fmt.Errorf("prune the history: %w", err)
 	}
 	return res, nil
 }
 
-// pruneVersions takes the publishers' locks and marks the versions that p does not retain.
-func (q querier) pruneVersions(ctx context.Context, p control.Pruning) (res control.PruneResult, err error) {
-	var candidate uint64
-	err = q.withCohort(ctx, func(c CohortTx) error {
-		row, err := c.Current(ctx)
-		if ro := row.Rollout; ro != nil && ro.Open() {
-			candidate = ro.Version
+func (db *DB) prune(ctx context.Context, p *prunePlan) (res control.PruneResult, err error) {
+	if err := db.write(ctx, func(q querier) error { return p.readInUse(ctx, q) }); err != nil {
+		return res, err
+	}
+	if err := p.choose(bulk(ctx), db.single()); err != nil {
+		return res, err
+	}
+	sweep, err := findUnusedChunks(bulk(ctx), db.single(), p.prunable)
+	if err != nil {
+		return res, err
+	}
+	res = control.PruneResult{Versions: p.prunable, Bytes: sweep.unusedBytes(), AuditBefore: p.auditBefore}
+	if p.DryRun {
+		return res, nil
+	}
+	through, err := db.single().lastExported(bulk(ctx), p.Exported, p.auditBefore)
+	if err != nil {
+		return res, err
+	}
+	res.AuditEntries = p.Exported.Entries
+	// The entry comes first, so that an interrupted run leaves a trace. SQLite would also reuse
+	// positions if the log became empty.
+	if idle := p.automatic && len(res.Versions) == 0; !idle {
+		if err := db.Append(ctx, p.Audit(res)); err != nil {
+			return res, err
 		}
-		return err
-	})
-	joined := !errors.Is(err, errNoCohort)
-	if err == nil || !joined {
-		err = q.lockPlatform(ctx)
 	}
-	if err == nil && !joined {
-		// Without the cohort, assume that the newest rollout is open.
-		err = q.row(ctx, `SELECT coalesce((SELECT version FROM edge.rollout ORDER BY epoch DESC, generation DESC LIMIT 1), 0)`).Scan(&candidate)
-	}
-	if err != nil {
+	if res.Versions, err = db.pruneVersions(ctx, p, sweep); err != nil {
 		return res, err
 	}
-	// A bake needs its version and the one that it would roll back to.
-	baking := map[uint64]bool{}
-	err = q.each(ctx, func(r *sql.Rows) error {
-		var (
-			o       control.Observation
-			version uint64
-		)
-		err := r.Scan(jsonColumn{&o}, &version)
-		baking[o.Base], baking[version] = true, true
-		return err
-	}, `SELECT o.terms, r.version FROM edge.observation o JOIN edge.rollout r ON r.id = o.id WHERE o.open`)
-	if err != nil {
+	if res.Bytes, err = sweep.run(ctx, db); err != nil {
 		return res, err
 	}
-	recent, err := q.recentZoneVersions(ctx, p.Keep)
-	if err != nil {
+	if err := db.deleteReplacedSources(ctx); err != nil {
 		return res, err
 	}
-	res.AuditBefore = p.Before
-	seen := 0
-	err = q.each(bulk(ctx), func(r *sql.Rows) error {
-		var (
-			version   uint64
-			created   time.Time
-			protected bool
-		)
-		err := r.Scan(&version, timeColumn{&created}, &protected)
-		if seen++; seen > p.Keep && created.Before(p.Before) && !protected && !baking[version] {
-			// The last versions of a quiet zone must not prevent archiving the audit log.
-			if !recent[version] {
-				res.Versions = append(res.Versions, version)
-			}
-		} else if created.Before(res.AuditBefore) {
-			res.AuditBefore = created
-		}
-		return err
-	}, `WITH active AS (SELECT version, parent_version FROM edge.snapshot WHERE activated_at IS NOT NULL OR version = $1)
-		SELECT version, created_at, version IN (SELECT version FROM active UNION SELECT parent_version FROM active)
-		FROM edge.snapshot WHERE pruned_at IS NULL ORDER BY version DESC`, int64(candidate))
-	for i := 0; err == nil && i < len(res.Versions); i++ {
-		_, err = q.exec(ctx, `UPDATE edge.snapshot SET pruned_at = $1, payload = $2, chunks = NULL WHERE version = $3`,
-			timeArg(p.At), []byte{}, int64(res.Versions[i]))
+	if err := db.deleteAuditThrough(ctx, through); err != nil {
+		return res, err
 	}
-	return res, err
+	return res, failpoint.Hit(failpoint.PruneCommitted)
 }
 
-// deleteExported deletes the oldest audit entries, if they are exactly those that were exported.
-func (q querier) deleteExported(ctx context.Context, e control.AuditExport, before time.Time) error {
-	if e == (control.AuditExport{}) {
-		return nil
+// pruneVersions deletes the payloads that p has chosen, and returns their versions. It tells sweep of
+// those that have come into use instead.
+func (db *DB) pruneVersions(ctx context.Context, p *prunePlan, sweep *chunkSweep) (pruned []uint64, _ error) {
+	for batch := range slices.Chunk(p.prunable, pruneBatch) {
+		var unused []uint64
+		err := db.writeAndYield(ctx, func(q querier) error {
+			if err := p.readInUse(ctx, q); err != nil {
+				return err
+			}
+			unused = slices.DeleteFunc(slices.Clone(batch), func(version uint64) bool { return p.inUse[version] })
+			if len(unused) == 0 {
+				return nil
+			}
+			var w where
+			set := `pruned_at = ` + w.arg(timeArg(p.At)) + `, payload = ` + w.arg([]byte{}) + `, chunks = NULL`
+			w.andIn(`version`, versionArgs(unused))
+			if _, err := q.exec(bulk(ctx), `UPDATE edge.snapshot SET `+set+w.String(), w.args...); err != nil {
+				return err
+			}
+			return failpoint.Hit(failpoint.PruneMarked)
+		})
+		if err != nil {
+			return nil, err
+		}
+		pruned = append(pruned, unused...)
+		spared := slices.DeleteFunc(slices.Clone(batch), func(version uint64) bool { return !p.inUse[version] })
+		if err := sweep.markVersions(bulk(ctx), db.single(), spared); err != nil {
+			return nil, err
+		}
 	}
-	var through int64
-	err := q.row(ctx, `SELECT position FROM edge.audit WHERE id = $1 AND at < $2`, e.Through, timeArg(before)).Scan(&through)
-	if errors.Is(err, sql.ErrNoRows) {
-		return control.ErrAuditExport
-	}
-	if err == nil {
-		_, err = q.exec(ctx, `INSERT INTO edge.audit_archive (through) VALUES ($1)`, through)
-	}
+	return pruned, nil
+}
+
+// deleteReplacedSources deletes the saved forms of zones that apply only to pruned versions.
+func (db *DB) deleteReplacedSources(ctx context.Context) error {
+	var replaced [][]any
+	err := db.single().each(bulk(ctx), func(r *sql.Rows) error {
+		var id, served, version string
+		err := r.Scan(&id, &served, &version)
+		replaced = append(replaced, []any{id, served, version})
+		return err
+	}, `SELECT zone_id, served, version FROM (
+			SELECT zone_id, served, version, lead(version) OVER (PARTITION BY zone_id, served ORDER BY version) AS next FROM edge.zone_source) z
+		WHERE next IS NOT NULL AND NOT EXISTS (SELECT 1 FROM edge.snapshot s WHERE s.version >= z.version AND s.version < z.next AND s.pruned_at IS NULL)`)
 	if err != nil {
 		return err
 	}
-	n, err := q.exec(ctx, `DELETE FROM edge.audit WHERE position <= $1`, through)
-	if err == nil && n != e.Entries {
-		return control.ErrAuditExport
+	return db.deleteRows(ctx, `gone (z, s, v)`, replaced,
+		`DELETE FROM edge.zone_source WHERE (zone_id, served, version) IN (SELECT z, s, CAST(v AS bigint) FROM gone)`)
+}
+
+// deleteRows is like querier.eachWith, with a transaction for each batch of rows.
+func (db *DB) deleteRows(ctx context.Context, table string, rows [][]any, statement string) error {
+	for batch := range slices.Chunk(rows, chunkRows) {
+		if err := db.writeAndYield(ctx, func(q querier) error { return q.eachWith(bulk(ctx), nil, table, batch, statement) }); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
+}
+
+// lastExported returns the position of the newest exported audit entry, or 0 without an export. The
+// export must hold exactly the oldest entries.
+func (q querier) lastExported(ctx context.Context, e control.AuditExport, before time.Time) (through int64, err error) {
+	if e == (control.AuditExport{}) {
+		return 0, nil
+	}
+	var entries int64
+	err = q.row(ctx, `SELECT position, (SELECT count(*) FROM edge.audit b WHERE b.position <= a.position) FROM edge.audit a WHERE id = $1 AND at < $2`,
+		e.Through, timeArg(before)).Scan(&through, &entries)
+	if countDiffers := err == nil && entries != e.Entries; countDiffers || errors.Is(err, sql.ErrNoRows) {
+		return 0, control.ErrAuditExport
+	}
+	return through, err
+}
+
+// deleteAuditThrough deletes the audit entries up to a position, oldest first.
+func (db *DB) deleteAuditThrough(ctx context.Context, through int64) error {
+	if through == 0 {
+		return nil
+	}
+	return db.deleteInBatches(ctx, chunkRows, func(q querier, limit int64) (int64, error) {
+		if err := q.insertAll(ctx, `edge.audit_archive (through)`, [][]any{{through}}); err != nil {
+			return 0, err
+		}
+		return q.exec(bulk(ctx), `DELETE FROM edge.audit WHERE position IN (
+			SELECT position FROM edge.audit WHERE position <= $1 ORDER BY position LIMIT $2)`, through, limit)
+	})
 }
 
 // lockPlatform takes the row lock that every publication holds.

@@ -263,7 +263,8 @@ func (q querier) reseal(ctx context.Context, s *seal.Sealed) error {
 		return err
 	}
 	n, err := q.exec(bulk(ctx), `
-		UPDATE edge.snapshot SET payload = $8, chunks = $1, payload_blake3 = $2, signature = $3, key_id = $4, bytes = $5
+		UPDATE edge.snapshot SET payload = $8, chunks = $1, payload_blake3 = $2, signature = $3, key_id = $4, bytes = $5,
+			written = `+nextWritten+`
 		WHERE version = $6 AND content_hash = $7`,
 		root, s.PayloadBLAKE3, s.Signature, string(s.KeyID), len(s.Payload), int64(s.Version), s.ContentHash, []byte{})
 	if err == nil && n == 0 {
@@ -280,8 +281,8 @@ func (q querier) insertSnapshot(ctx context.Context, s *control.NewSnapshot) err
 	}
 	_, err = q.exec(ctx, `
 		INSERT INTO edge.snapshot (version, parent_version, content_hash, created_by, message, created_at,
-		                           zones, bytes, key_id, payload_blake3, signature, payload, chunks)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)`,
+		                           zones, bytes, key_id, payload_blake3, signature, payload, chunks, written)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, `+nextWritten+`)`,
 		int64(row.Version), int64(row.ParentVersion), row.ContentHash, row.CreatedBy, row.Message, timeArg(row.CreatedAt),
 		row.Zones, len(sealed.Payload), string(sealed.KeyID), sealed.PayloadBLAKE3, sealed.Signature, []byte{}, root)
 	return q.identity(err)

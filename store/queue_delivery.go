@@ -22,8 +22,8 @@ func (s queue) ZonesBetween(ctx context.Context, workspace string, a, b uint64) 
 	}, `
 		WITH RECURSIVE walk (newer, older) AS (
 			SELECT CAST($1 AS bigint), CAST($2 AS bigint)
-			UNION SELECT CASE WHEN s.parent_version > w.older THEN s.parent_version ELSE w.older END,
-				CASE WHEN s.parent_version > w.older THEN w.older ELSE s.parent_version END
+			UNION SELECT CASE WHEN `+listedParent+` > w.older THEN `+listedParent+` ELSE w.older END,
+				CASE WHEN `+listedParent+` > w.older THEN w.older ELSE `+listedParent+` END
 			FROM walk w JOIN edge.snapshot s ON s.version = w.newer WHERE w.newer > w.older
 		)
 		SELECT z.id, z.name FROM (

@@ -91,7 +91,7 @@ func (s queue) SkipUpdates(ctx context.Context, ids []zone.ID, version uint64) (
 	query := `
 		WITH RECURSIVE walk (version) AS (
 			SELECT CAST(` + w.arg(int64(version)) + ` AS bigint)
-			UNION SELECT s.parent_version FROM walk w JOIN edge.snapshot s ON s.version = w.version WHERE ` + skipped + `
+			UNION SELECT ` + listedParent + ` FROM walk w JOIN edge.snapshot s ON s.version = w.version WHERE ` + skipped + `
 		) SELECT min(version) FROM walk`
 	err = s.db.single().row(bulk(ctx), query, w.args...).Scan(&found)
 	return found, during("look past dynamic updates", err)

@@ -115,8 +115,8 @@ func (s timelineStore) Rollbacks(ctx context.Context, ids []zone.ID, q timeline.
 			FROM back a
 			WHERE EXISTS (SELECT 1 FROM edge.activation b WHERE b.version = a.version AND (b.epoch, b.generation) < (a.epoch, a.generation))
 				OR EXISTS (SELECT 1 FROM edge.rollout b WHERE b.version = a.version AND (b.epoch, b.generation) < (a.epoch, a.generation))
-			UNION ALL SELECT w.epoch, w.generation, CASE WHEN s.parent_version > w.older THEN s.parent_version ELSE w.older END,
-				CASE WHEN s.parent_version > w.older THEN w.older ELSE s.parent_version END
+			UNION ALL SELECT w.epoch, w.generation, CASE WHEN %[5]s > w.older THEN %[5]s ELSE w.older END,
+				CASE WHEN %[5]s > w.older THEN w.older ELSE %[5]s END
 			FROM walk w JOIN edge.snapshot s ON s.version = w.newer
 			WHERE w.newer > w.older AND NOT EXISTS (SELECT 1 FROM edge.zone_version WHERE zone_id IN (%[4]s) AND version = w.newer)
 		), altering AS (
@@ -127,7 +127,7 @@ func (s timelineStore) Rollbacks(ctx context.Context, ids []zone.ID, q timeline.
 		FROM back a
 		LEFT JOIN edge.rollout r ON r.epoch = a.epoch AND r.generation = a.generation AND r.version = a.version
 		LEFT JOIN altering z ON z.epoch = a.epoch AND z.generation = a.generation
-		ORDER BY a.epoch DESC, a.generation DESC`, previous, selected, limit, zones)
+		ORDER BY a.epoch DESC, a.generation DESC`, previous, selected, limit, zones, listedParent)
 	err := s.single().each(ctx, func(r *sql.Rows) error {
 		var b timeline.Rollback
 		err := r.Scan(&b.Epoch, &b.Generation, &b.From, &b.To, &b.By, timeColumn{&b.At}, &b.Rollout, &b.Message, &b.Alters)

@@ -84,6 +84,14 @@ type ConfigStatus struct {
 	Delivery *Delivery `json:"delivery,omitzero" doc:"How many nodes serve the published zones."`
 	// Problems is absent if the control plane is of an earlier release.
 	Problems *RuntimeProblems `json:"problems,omitzero" doc:"The published objects that do not work."`
+	Database *DatabaseStatus  `json:"database,omitzero" doc:"The size and growth of the database. Only operators get it."`
+}
+
+// DatabaseStatus describes the control plane's database.
+type DatabaseStatus struct {
+	Bytes        int64  `json:"bytes" doc:"The size of its tables and indexes."`
+	GrowthPerDay *int64 `json:"growth_per_day,omitzero" doc:"The average growth in bytes over the last seven days. It is absent for the first hour."`
+	Retention    string `json:"retention" doc:"How long old versions are retained, such as 30d, or off."`
 }
 
 // NotServed explains why nodes do not serve all of the live configuration.

@@ -69,6 +69,7 @@ type ClusterSettings struct {
 	// VerifyZones is "off" if tenants' new zones need no proof of ownership, and otherwise empty.
 	VerifyZones string `json:"verify_zones,omitempty"`
 	NameServers string `json:"name_servers,omitempty" doc:"The name servers that new and imported zones get, separated by commas."`
+	Retention   string `json:"retention,omitempty" doc:"How long old versions are retained, such as 30d, or off."`
 }
 
 // ClusterSettingsEdit replaces the cluster settings. Nil fields are reset to their defaults. An
@@ -84,6 +85,7 @@ type ClusterSettingsEdit struct {
 	// VerifyZones is "on", "off" or, for the default, empty. If it is nil, the setting is unchanged.
 	VerifyZones *string `json:"verify_zones,omitzero"`
 	NameServers *string `json:"name_servers,omitzero" doc:"The platform's name servers, separated by commas. If it is absent, the setting is unchanged. Empty selects the default."`
+	Retention   *string `json:"retention,omitzero" doc:"Whole days, such as 30d, or off. If it is absent, the setting is unchanged. Empty selects 30d."`
 }
 
 // Edit returns an edit that sets every field but NameServers to its value in s.

@@ -132,6 +132,8 @@ type Tables struct {
 	Admins access.AdminStore
 	// Versions may be nil. The history then cannot name or select the zones of a workspace.
 	Versions history.VersionIndex
+	// Retention may be nil. Old versions are then deleted only on request.
+	Retention history.RetentionStore
 	// Activations may be nil. The status then does not say who made an earlier version live again.
 	Activations status.ActivationReader
 	// Finder may be nil. Every status then reads all zones.
@@ -304,7 +306,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
-		Store: store, Versions: cfg.Tables.Versions, Clock: clock,
+		Store: store, Versions: cfg.Tables.Versions, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,
 	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
 	p.publish = publish.New(publish.Config{
 		Store: store, Cohort: cfg.Cohort, Archive: p.archive, Queue: queue, Refusals: cfg.Tables.Undo, Admins: cfg.Tables.Admins,

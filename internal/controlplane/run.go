@@ -36,6 +36,9 @@ func (p *Plane) Run(ctx context.Context) error {
 	if p.fleet.Events != nil {
 		observing.Go(func() { p.fleet.Events.Run(ctx) })
 	}
+	if p.history.Retention != nil {
+		observing.Go(func() { p.history.Retention.Run(ctx) })
+	}
 	if p.authority != nil {
 		observing.Go(func() { p.authority.Keeper.Run(ctx) })
 		observing.Go(func() { p.observer.Run(ctx) })

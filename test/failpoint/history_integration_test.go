@@ -94,7 +94,7 @@ func migrateAndPrune(t *testing.T, newURL func(testing.TB) string, reached map[f
 		w.died()
 		reached[p] = true
 		want := []uint64{1, 2, 3, 4}
-		if p == failpoint.PruneCommitted {
+		if p != failpoint.PruneMarked { // the versions go before their chunks
 			want = want[2:]
 		}
 		if got := w.retained(); !slices.Equal(got, want) {

@@ -164,6 +164,9 @@ func (s *Delivery) wasIssued(ctx context.Context, p *model.Principal, a nodeprot
 		if was, err = s.state.IssuedAs(ctx, a.Epoch, a.Generation); err != nil {
 			return err
 		}
+		if was.Version == 0 {
+			was = s.state.ExpiredAs(a.Activation, a.Epoch, a.Generation)
+		}
 	}
 	switch {
 	case was == live.Content{Version: a.Version, Hash: a.ContentHash}:

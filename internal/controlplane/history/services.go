@@ -3,6 +3,8 @@
 package history
 
 import (
+	"log/slog"
+
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -13,9 +15,11 @@ import (
 
 // Config holds what this package needs.
 type Config struct {
-	Store    Store
-	Versions VersionIndex // may be nil
-	Clock    *model.Clock
+	Store     Store
+	Versions  VersionIndex   // may be nil
+	Retention RetentionStore // may be nil
+	Clock     *model.Clock
+	Log       *slog.Logger
 }
 
 // Services holds the parts of this package that others use.
@@ -24,6 +28,7 @@ type Services struct {
 	ZoneHistory *ZoneHistory
 	Reviewer    *Reviewer
 	Restorer    *Restorer
+	Retention   *Retention // nil without Config.Retention
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -35,5 +40,8 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, previe
 		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: s.Restorer,
 	}
 	s.Reviewer = &Reviewer{store: c.Store, versions: l.Versions, builder: builder, previews: previews, zoneHistory: s.ZoneHistory}
+	if c.Retention != nil {
+		s.Retention = &Retention{store: c.Retention, clock: c.Clock, log: c.Log, audit: a.Audit}
+	}
 	return s
 }

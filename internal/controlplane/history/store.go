@@ -20,7 +20,7 @@ type Store interface {
 	ZoneVersions(ctx context.Context, ids []zone.ID, p model.Page) ([]model.ZoneVersion, error)
 	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)
 	ZoneSource(ctx context.Context, id zone.ID, served string, version uint64) (string, error)
-	// Prune deletes the payloads of old versions, and the exported audit entries, in one transaction.
+	// Prune deletes the payloads of old versions, and the exported audit entries, and may be interrupted.
 	// It retains the live version, the version of an open rollout, and their parents.
 	Prune(ctx context.Context, p Pruning) (PruneResult, error)
 	ReadZone(ctx context.Context, ws string, id zone.ID) (model.ZoneContent, error)

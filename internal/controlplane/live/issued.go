@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/seal"
 )
 
 // maxIssued is the capacity of the cache used to validate acknowledgements of past activations.
@@ -52,4 +54,17 @@ func (s *State) IssuedAs(ctx context.Context, epoch, generation uint64) (Content
 	}
 	s.issues.of[at] = was
 	return was, nil
+}
+
+// MinRetention is the shortest time for which the history lists every activation.
+const MinRetention = 24 * time.Hour
+
+// ExpiredAs returns the snapshot of an activation that retention may have deleted, if proof shows that
+// this platform issued it. Otherwise it returns the zero value.
+func (s *State) ExpiredAs(proof seal.SignedActivation, epoch, generation uint64) Content {
+	act, _, err := seal.VerifyActivation(proof, s.keys.configured)
+	if err != nil || act.Epoch != epoch || act.Generation != generation || s.clock.Now().Sub(act.IssuedAt) < MinRetention {
+		return Content{}
+	}
+	return Content{act.Version, act.ContentHash}
 }

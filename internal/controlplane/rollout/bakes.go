@@ -199,7 +199,7 @@ func (b *Bakes) advance(ctx context.Context, open Observation, state *bake) (err
 	var seats []barrier.Seat
 	id := open.ID
 	switch {
-	case watchedVersion(id) != 0:
+	case WatchedVersion(id) != 0:
 		ro, seats, err = b.watchedRollout(ctx, open)
 	case b.cohort != nil:
 		ro, seats, err = b.cohort.Rollout(ctx, barrier.RolloutID(id))

@@ -21,8 +21,8 @@ const maxWatchers = 100
 
 func watchID(version uint64) string { return fmt.Sprintf("v%d", version) }
 
-// watchedVersion returns the version that an observation watches, or 0 if it is of a rollout.
-func watchedVersion(id string) uint64 {
+// WatchedVersion returns the version that an observation watches, or 0 if it is of a rollout.
+func WatchedVersion(id string) uint64 {
 	digits, ok := strings.CutPrefix(id, "v")
 	version, err := strconv.ParseUint(digits, 10, 64)
 	if !ok || err != nil {
@@ -52,7 +52,7 @@ func (s *Previews) AnnounceWatch(ctx context.Context, h *Method, change Sides, b
 // watchedRollout describes a watched publication as a confirmed rollout. It returns
 // barrier.ErrUnknown unless the version has been published.
 func (b *Bakes) watchedRollout(ctx context.Context, o Observation) (ro barrier.Rollout, seats []barrier.Seat, err error) {
-	row, err := b.store.SnapshotByVersion(ctx, watchedVersion(o.ID))
+	row, err := b.store.SnapshotByVersion(ctx, WatchedVersion(o.ID))
 	if errors.Is(err, model.ErrNotFound) || err == nil && len(row.Generations) == 0 {
 		err = barrier.ErrUnknown
 	}
@@ -70,7 +70,7 @@ func (b *Bakes) watchedRollout(ctx context.Context, o Observation) (ro barrier.R
 // followPreview turns the preview of a watched publication into its bake once it is live, and deletes
 // a preview whose control plane has died.
 func (b *Bakes) followPreview(ctx context.Context, o Observation) error {
-	if watchedVersion(o.ID) != 0 {
+	if WatchedVersion(o.ID) != 0 {
 		switch _, _, err := b.watchedRollout(ctx, o); {
 		case err == nil:
 			return b.store.UpdateObservation(ctx, o.ID, func(o *Observation, _ *RolloutEvidence) { o.Preview = false })
@@ -86,7 +86,7 @@ func (b *Bakes) followPreview(ctx context.Context, o Observation) error {
 
 // rolloutRow returns what a webhook event says about the rollout or watched publication.
 func (b *Bakes) rolloutRow(ctx context.Context, ro barrier.Rollout) ([]model.RolloutRow, error) {
-	if watchedVersion(string(ro.ID)) == 0 {
+	if WatchedVersion(string(ro.ID)) == 0 {
 		return b.store.RolloutRows(ctx, []barrier.RolloutID{ro.ID})
 	}
 	v, err := b.store.SnapshotByVersion(ctx, ro.Version)

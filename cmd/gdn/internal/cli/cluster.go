@@ -48,7 +48,8 @@ restores a key's default.
   soak            how long each member must stay healthy during a trial (default 10s)
   margin          allowed increase in the error rate during a trial, in percentage points (default 1.00%)` + policyHelp() + `
   verify_zones    off: tenants' new zones need no proof of ownership (default on)
-  name_servers    comma-separated name servers that new and imported zones get (default none)`,
+  name_servers    comma-separated name servers that new and imported zones get (default none)
+  retention       days for which old versions are retained, or off (default 30d; off after an upgrade)`,
 		Example: `  gdn cluster set rollout=coordinated confirm_window=90s
   gdn cluster set confirm_window= margin=2%`,
 		Args: args(1, -1),
@@ -91,6 +92,9 @@ func (a *app) printCluster(s *api.ClusterSettings) error {
 	if s.NameServers != "" {
 		a.printf("name_servers: %s\n", s.NameServers)
 	}
+	if s.Retention != "" {
+		a.printf("retention: %s\n", s.Retention)
+	}
 	return nil
 }
 
@@ -128,6 +132,10 @@ func clusterSetters() map[string]func(*api.ClusterSettingsEdit, string) error {
 	}
 	all["name_servers"] = func(e *api.ClusterSettingsEdit, v string) error {
 		e.NameServers = &v // the control plane validates it
+		return nil
+	}
+	all["retention"] = func(e *api.ClusterSettingsEdit, v string) error {
+		e.Retention = &v // the control plane validates it
 		return nil
 	}
 	return all

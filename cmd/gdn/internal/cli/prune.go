@@ -24,6 +24,7 @@ func (a *app) pruneCommand() *cobra.Command {
 		Use:   "prune",
 		Short: "Delete old versions, and archive the audit log",
 		Long: `Permanently delete the content of old versions. They stay listed in the history.
+The cluster setting retention deletes old versions without this command.
 
 A version is retained if --keep or --older-than retains it. The live version, the version of an open
 rollout and their parents are always retained. So are the last three versions of each live zone, or

@@ -25,7 +25,8 @@ Each zone has a publication state, a health and a delegation. It is failing if a
 certificate or function does not work, or if requests have been failing since a change. The cause
 and the fix are listed. It is serving only if the nodes were seen to serve it. The exit code is 0 in each case.
 
-An operator's status begins with the zones of all workspaces that are failing, waiting or unverified.`,
+An operator's status begins with the zones of all workspaces that are failing, waiting or unverified.
+It also shows the size and growth of the database.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.client()
@@ -65,6 +66,7 @@ An operator's status begins with the zones of all workspaces that are failing, w
 			} else {
 				a.printf("live       nothing was published yet\n")
 			}
+			a.printDatabase(s.Database)
 			a.printCertificateSummary(s.Certificates)
 			if !s.HasUnpublishedChanges && s.NotServed == nil && s.Zones != nil && s.Zones.Counts["held"] > 0 {
 				s.Message = "Your saved configuration is published, but the held zones are no longer valid and may not work."
@@ -117,6 +119,21 @@ func (a *app) printActivation(l *api.LiveVersion) {
 		a.printf("           activated %s by %s\n", moment(l.ActivatedAt), l.ReactivatedBy)
 	}
 	a.printf("           created %s by %s\n", moment(l.CreatedAt), author)
+}
+
+// printDatabase prints the size, growth and retention of the database, unless d is nil.
+func (a *app) printDatabase(d *client.DatabaseStatus) {
+	if d == nil {
+		return
+	}
+	growth := "growth not measured yet"
+	if d.GrowthPerDay != nil {
+		growth = fmt.Sprintf("%+.1f MB a day", float64(*d.GrowthPerDay)/1e6)
+	}
+	a.printf("database   %.1f MB, %s, retention %s\n", float64(d.Bytes)/1e6, growth, d.Retention)
+	if d.Retention == "off" {
+		a.printf("           old versions are never deleted; to limit them, run gdn cluster set retention=30d\n")
+	}
 }
 
 // printZoneState prints a zone's state with its problems and warnings. It pads the name to width.
