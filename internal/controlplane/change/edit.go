@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -259,6 +260,7 @@ func addObject(z *zone.Zone, i Item, v Value) error {
 // Between returns the edits that turn one zone into another. Either may be nil.
 func Between(before, after *zone.Zone) (edits []Edit, err error) {
 	from, to := ItemsOf(before), ItemsOf(after)
+	from.zone, to.zone = withoutCommonBulk(from.zone, to.zone)
 	bySet := func(a, b *zone.Record) int { return SetOf(*a).compare(SetOf(*b)) }
 	pair.Groups(from.zone.Records, to.zone.Records, bySet, func(old, next []zone.Record) {
 		if !slices.Equal(old, next) {
@@ -276,11 +278,35 @@ func Between(before, after *zone.Zone) (edits []Edit, err error) {
 	return edits, nil
 }
 
+// withoutCommonBulk returns two zones without the lists and functions that both have. Encoding those
+// only to compare them would copy megabytes several times.
+func withoutCommonBulk(a, b *zone.Zone) (_, _ *zone.Zone) {
+	a, b = new(*a), new(*b)
+	a.Lists, b.Lists = withoutCommon(a.Lists, b.Lists, func(x, y zone.List) bool { return x.Kind == y.Kind && slices.Equal(x.Items, y.Items) })
+	a.Functions, b.Functions = withoutCommon(a.Functions, b.Functions, func(x, y zone.Function) bool { return reflect.DeepEqual(x, y) })
+	return a, b
+}
+
+func withoutCommon[V any](a, b map[string]V, equal func(V, V) bool) (_, _ map[string]V) {
+	a, b = maps.Clone(a), maps.Clone(b)
+	for name, x := range a {
+		if y, ok := b[name]; ok && equal(x, y) {
+			delete(a, name)
+			delete(b, name)
+		}
+	}
+	return a, b
+}
+
 // ServesAs reports whether nodes cannot tell two values of an item apart. They may differ in
 // descriptions and disabled entries.
 func (i Item) ServesAs(a, b Value) bool {
 	if i.IsRecords() || a.Equal(b) {
 		return a.Equal(b)
+	}
+	// Nothing in a list or function can be disabled, so one that exists is served. Decoding it is costly.
+	if isBulk := i.Kind == kinds.List.ID || i.Kind == kinds.Function.ID; isBulk && a.Exists() != b.Exists() {
+		return false
 	}
 	a, errA := i.served(a)
 	b, errB := i.served(b)
