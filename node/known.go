@@ -123,8 +123,14 @@ func (a *Agent) verify(o offer) (*seal.Verified, seal.Sealed, error) {
 	if o.held {
 		return nil, seal.Sealed{}, refused
 	}
+	if err := a.checkPayloadFits(art.Payload); err != nil {
+		return nil, seal.Sealed{}, err
+	}
 	v, err := a.served.opener().Open(art, a.cfg.Keys, a.served.snapshot())
-	return v, art.Sealed, err
+	if err != nil {
+		return nil, seal.Sealed{}, err
+	}
+	return v, art.Sealed, a.checkSnapshotFits(v.Snapshot())
 }
 
 // reject records a refused offer so that it is not downloaded again. It does not record offers that

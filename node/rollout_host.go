@@ -139,6 +139,9 @@ func (c *cohort) open(raw []byte) (*candidate, error) {
 	art := e.artefact(payload)
 	c.a.work.Lock()
 	defer c.a.work.Unlock()
+	if err := c.a.checkPayloadFits(payload); err != nil {
+		return nil, err
+	}
 	opened, err := c.a.served.opener().OpenCandidate(art.Sealed, c.a.cfg.Keys, c.a.served.snapshot())
 	if err != nil {
 		return nil, err
@@ -189,6 +192,9 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 	}
 	if v := o.c.Snapshot().Meta().Version; v != p.Version {
 		return nil, fmt.Errorf("the downloaded snapshot is version %d, but the rollout is for version %d", v, p.Version)
+	}
+	if err := a.checkSnapshotFits(o.c.Snapshot()); err != nil {
+		return nil, err
 	}
 	epoch := a.epoch()
 	prepared, err := a.prepare(ctx, o.c, epoch, p.Generation)

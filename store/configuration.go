@@ -26,7 +26,7 @@ var strict = json.RejectUnknownMembers(true)
 // If many zones changed, it scans the zone, record and object tables and joins them in memory. This
 // is faster than having the database sort or join a million records.
 func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, error) {
-	var c configuration
+	c := db.newConfiguration()
 	if before := db.lastRead.Load(); before != nil {
 		c.before = *before
 	}
@@ -43,6 +43,7 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 		return nil, fmt.Errorf("read configuration: %w", err)
 	}
 	c.sortFresh()
+	c.forgetOmitted()
 	if !maps.Equal(c.ceilings, c.before.ceilings) {
 		for i := range c.zones {
 			c.applyCeilings(&c.zones[i])
@@ -54,6 +55,12 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 
 // readFresh loads the zones in c.fresh.
 func (c *configuration) readFresh(ctx context.Context, q querier) error {
+	if len(c.fresh) == 0 {
+		return nil
+	}
+	if err := c.omitOversized(ctx, q); err != nil {
+		return err
+	}
 	if len(c.fresh) > maxSingleReads {
 		return c.readParts(bulk(ctx), q, "")
 	}
@@ -91,6 +98,14 @@ type configuration struct {
 	zonesRead
 	before zonesRead
 	fresh  map[string]*snapshot.ZoneInput // zones that are new or changed since before, by ID
+
+	freshStamps map[zone.ID][]byte
+	omitted     map[zone.ID]bool // taken out of fresh by omitOversized
+	oversized   *sync.Map        // see DB
+}
+
+func (db *DB) newConfiguration() *configuration {
+	return &configuration{fresh: map[string]*snapshot.ZoneInput{}, freshStamps: map[zone.ID][]byte{}, oversized: &db.oversized}
 }
 
 // zonesRead caches zones in ID order. The zones are shared and must not be modified.
@@ -147,7 +162,7 @@ func (c *configuration) readStamps(ctx context.Context, q querier) error {
 		c.zones = c.before.zones
 		return nil
 	}
-	c.zones, c.fresh = make([]snapshot.ZoneInput, len(c.stamps)/stampSize), map[string]*snapshot.ZoneInput{}
+	c.zones = make([]snapshot.ZoneInput, len(c.stamps)/stampSize)
 	var changed []int
 	next := 0 // in c.before
 	for i := range c.zones {
@@ -201,24 +216,26 @@ func (c *configuration) markFresh(i int, id string) {
 		c.applyCeilings(&c.zones[i])
 		return
 	}
-	c.zones[i].Zone, c.fresh[id] = &zone.Zone{ID: zone.ID(id)}, &c.zones[i]
+	c.addFresh(zone.ID(id), c.stamp(i), &c.zones[i])
 }
 
 func (c *configuration) readZones(ctx context.Context, q querier, where string, args ...any) error {
-	return q.each(ctx, func(rows *sql.Rows) error {
-		var id, workspace, name string
-		var records int
-		var verified bool
-		err := rows.Scan(&id, &workspace, &name, &records, &verified)
-		r := c.fresh[id]
-		if err != nil || r == nil {
-			return err
-		}
-		r.Workspace, r.Unverified = unique.Make(workspace).Value(), !verified
-		r.Zone.Ceilings, r.Zone.Records = c.ceilings[workspace], make([]zone.Record, 0, records)
-		r.Zone.Name, err = zone.ParseName(name)
-		return during("stored zone "+id, err)
-	}, `SELECT * FROM (SELECT id AS zone_id, workspace_id, name, records, verified FROM edge.zone) z`+where, args...)
+	return q.each(ctx, c.scanZone, `SELECT * FROM (SELECT id AS zone_id, workspace_id, name, records, verified FROM edge.zone) z`+where, args...)
+}
+
+func (c *configuration) scanZone(rows *sql.Rows) error {
+	var id, workspace, name string
+	var records int
+	var verified bool
+	err := rows.Scan(&id, &workspace, &name, &records, &verified)
+	r := c.fresh[id]
+	if err != nil || r == nil {
+		return err
+	}
+	r.Workspace, r.Unverified = unique.Make(workspace).Value(), !verified
+	r.Zone.Ceilings, r.Zone.Records = c.ceilings[workspace], make([]zone.Record, 0, records)
+	r.Zone.Name, err = zone.ParseName(name)
+	return during("stored zone "+id, err)
 }
 
 // readParts loads the changed zones among those selected by where, which may be empty.

@@ -83,7 +83,7 @@ func conditions(sel build.ZoneQuery) (all []where) {
 
 // FindZones shares the cache of ReadConfiguration, so it loads only the zones that have changed.
 func (f zoneFinder) FindZones(ctx context.Context, sel build.ZoneQuery) (found build.QueriedZones, err error) {
-	c := configuration{fresh: map[string]*snapshot.ZoneInput{}}
+	c := f.db.newConfiguration()
 	f.db.lastRead.CompareAndSwap(nil, newZonesRead(zonesRead{}))
 	c.before = *f.db.lastRead.Load()
 	var (
@@ -100,7 +100,7 @@ func (f zoneFinder) FindZones(ctx context.Context, sel build.ZoneQuery) (found b
 		for id, z := range zones {
 			var ok bool
 			if z.ZoneInput, ok = c.before.cached(id, z.stamp); !ok {
-				z.Zone, c.fresh[string(id)] = &zone.Zone{ID: id}, &z.ZoneInput
+				c.addFresh(id, z.stamp, &z.ZoneInput)
 			}
 		}
 		return c.readFresh(ctx, q)

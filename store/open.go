@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,7 @@ type DB struct {
 	cohort  func(*sql.Tx) CohortTx // set by JoinCohort; may be nil
 	// lastRead caches the zones from the last ReadConfiguration call.
 	lastRead   atomic.Pointer[zonesRead]
+	oversized  sync.Map // the measuredZone of each zone.ID that the last read of it omitted
 	lastChunks chunkMemo
 	outcomes   outcomes
 	// lastAcks caches the status reports from the last ListNodes call, by node ID.

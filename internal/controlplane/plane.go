@@ -57,6 +57,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/zoneowners"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -187,6 +188,7 @@ type Config struct {
 	Refresh      time.Duration    // how often Run reads the database and writes node reports
 	MaxLongPolls int              // further polls return immediately
 	MaxBuilds    int              // further builds wait
+	Memory       *memory.Budget   // for publications; defaults to that of the process
 }
 
 // Plane is one control plane process. Its fields must stay unexported, because control.Service has
@@ -304,6 +306,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
+		Memory: cmp.Or(cfg.Memory, memory.Process()),
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
 		Store: store, Versions: cfg.Tables.Versions, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,

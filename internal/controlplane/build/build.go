@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
 
 // Config holds what a Builder needs.
@@ -28,13 +29,14 @@ type Config struct {
 	Counters       *model.Counters
 	AllowedOrigins []netip.Prefix
 	MaxBuilds      int
+	Memory         *memory.Budget
 }
 
 // New returns a Builder. It does not access the store.
 func New(c Config, a access.Services, l live.Services, f fleet.Services, rollouts *rollout.Rollouts) *Builder {
 	return &Builder{
 		store: c.Store, consents: c.Consents, names: c.Names, archive: c.Archive, finder: c.Finder, updates: c.Updates,
-		clock: c.Clock, count: c.Counters,
+		clock: c.Clock, count: c.Counters, budget: c.Memory,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
 		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, rollouts: rollouts,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),

@@ -3,6 +3,7 @@ package build
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -34,6 +36,7 @@ type Builder struct {
 	signed         SignedZones      // may be nil
 	clock          *model.Clock
 	count          *model.Counters
+	budget         *memory.Budget
 	resolver       *access.Resolver
 	workspaces     *access.Workspaces
 	keys           *live.Keys
@@ -105,7 +108,7 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 	if err != nil {
 		return Preview{}, err
 	}
-	saved, err := s.ReadSaved(ctx)
+	saved, err := s.readSaved(ctx, model.Given(sel, Selection{}).Ids)
 	switch {
 	case err != nil:
 		return Preview{}, err
@@ -145,8 +148,8 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 	if saved.unreadable && src.Saved != nil {
 		return Preview{}, saved.Unverified // the other zones would be removed
 	}
-	pre = Preview{Saved: saved, Built: s.Compose(saved, src, !saved.ForTenant)}
-	if pre.Snap, err = s.snapshotOf(ctx, saved, pre.Built); err != nil {
+	pre = Preview{Saved: saved}
+	if pre.Built, pre.Snap, err = s.composeWithinMemory(ctx, saved, src); err != nil {
 		return Preview{}, err
 	}
 	if pre.Undone, err = s.FindUndone(ctx, pre.Built, nil); err != nil {
@@ -170,6 +173,24 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 	err = s.markTakeovers(ctx, &pre)
 	pre.Plan.PlanHash = pre.planHash()
 	return pre, err
+}
+
+// composeWithinMemory composes a snapshot. The zones that make it too large are invalid.
+func (s *Builder) composeWithinMemory(ctx context.Context, r *Saved, src snapshot.Sources) (*snapshot.Composition, *snapshot.Snapshot, error) {
+	isRollbackOrRepair := r.ForRollback || src.Earlier != nil || r.unreadable
+	refused := map[zone.ID]snapshot.Problem{}
+	for {
+		built := s.compose(r, src, !r.ForTenant, refused)
+		snap, err := s.snapshotOf(ctx, r, built)
+		if err != nil || isRollbackOrRepair {
+			return built, snap, err
+		}
+		before := len(refused)
+		maps.Copy(refused, s.growingBeyondMemory(r, snap))
+		if len(refused) == before {
+			return built, snap, nil
+		}
+	}
 }
 
 // diff returns the plan from the live snapshot old to next. A new signing key counts as a change.

@@ -41,6 +41,8 @@ type Saved struct {
 	Grants      origingrant.Table
 	ForTenant   bool // see Scope
 	vouched     bool // see Scope
+	ForRollback bool // the build is admitted whatever its size
+	unloaded    map[zone.ID]unloadedZone
 
 	// Only, if not nil, holds the sorted IDs of the zones that readRelated found. Of the fields above,
 	// only old then contains other zones.
@@ -49,19 +51,35 @@ type Saved struct {
 }
 
 // ReadSaved loads the input to a build. The caller must hold a build slot.
-func (s *Builder) ReadSaved(ctx context.Context) (r *Saved, err error) {
+func (s *Builder) ReadSaved(ctx context.Context) (*Saved, error) { return s.readSaved(ctx, nil) }
+
+// readSaved is like ReadSaved. If memory is short, it prefers the zones in first.
+func (s *Builder) readSaved(ctx context.Context, first map[zone.ID]string) (r *Saved, err error) {
 	r = &Saved{}
 	if r.Platform, r.Live, err = s.state.ReadLive(ctx); err != nil {
 		return nil, err
 	}
-	if r.Zones, err = s.store.ReadConfiguration(ctx); err != nil {
+	published, err := s.versions.OpenLive(ctx, r.Live)
+	if err != nil {
+		return nil, err
+	}
+	read := func(ctx context.Context) (err error) {
+		r.Zones, err = s.store.ReadConfiguration(ctx)
+		return err
+	}
+	if published.Unreadable { // every zone would count as new, and a repair needs them all
+		err = read(ctx)
+	} else {
+		err = s.loadWithinMemory(ctx, r, published.Snap, first, read)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
 	if err := s.readFleet(ctx, r); err != nil {
 		return nil, err
 	}
 	if r.Live != nil {
-		if err := s.addLive(ctx, r); err != nil {
+		if err := s.addLive(ctx, r, published); err != nil {
 			return nil, err
 		}
 	}
@@ -102,9 +120,8 @@ func (s *Builder) checkNames(ctx context.Context, r *Saved, nested func() []zone
 }
 
 // addLive adds the content of the live version to r.
-func (s *Builder) addLive(ctx context.Context, r *Saved) error {
-	live, err := s.versions.OpenLive(ctx, r.Live)
-	if err == nil && live.Unreadable {
+func (s *Builder) addLive(ctx context.Context, r *Saved, live live.Version) (err error) {
+	if live.Unreadable {
 		live, err = s.rebuildLive(ctx, r, live)
 	}
 	if err == nil {
@@ -165,6 +182,12 @@ func (r *Saved) hasAny(zones map[zone.ID]string) bool {
 
 // Compose combines and validates the zones of r. Problems name nodes only if forOperator is set.
 func (s *Builder) Compose(r *Saved, src snapshot.Sources, forOperator bool) *snapshot.Composition {
+	return s.compose(r, src, forOperator, nil)
+}
+
+// compose is like Compose. refused holds problems to report for some zones.
+func (s *Builder) compose(r *Saved, src snapshot.Sources, forOperator bool, refused map[zone.ID]snapshot.Problem) *snapshot.Composition {
+	check := withProblems(s.nodes.ZoneCheck(r.Nodes, r.checks, forOperator), r.memoryProblems(src, refused))
 	began := time.Now()
 	if src.Owners == nil {
 		src.Owners = r.Deleted
@@ -172,7 +195,7 @@ func (s *Builder) Compose(r *Saved, src snapshot.Sources, forOperator bool) *sna
 	src.Only = r.Only
 	c := s.composer.Compose(snapshot.Input{
 		IsTopLevel: recordcheck.IsTopLevel,
-		Zones:      r.Zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.Old, Check: s.nodes.ZoneCheck(r.Nodes, r.checks, forOperator),
+		Zones:      r.Zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.Old, Check: check,
 	}, src)
 	s.count.Builds.Add(1)
 	s.count.BuildNanos.Add(uint64(time.Since(began)))

@@ -79,7 +79,8 @@ func (s *Builder) ReadRelated(ctx context.Context, ws string, ids map[zone.ID]st
 	if ids == nil || slices.ContainsFunc(r.Nodes, reportsOnWorkspace) {
 		q.Workspace = ws
 	}
-	if err := s.findRelated(ctx, r, ws, q); err != nil {
+	err = s.loadWithinMemory(ctx, r, r.Old, nil, func(ctx context.Context) error { return s.findRelated(ctx, r, ws, q) })
+	if err != nil {
 		return nil, err
 	}
 	var deleted bool

@@ -150,6 +150,9 @@ func (r *Reviewer) Pending(ctx context.Context, p model.Principal, ref string) (
 	}
 	defer done()
 	saved, err := r.builder.ReadSaved(ctx)
+	if err == nil {
+		err = saved.Unloaded(ids...)
+	}
 	if err != nil {
 		return c, err
 	}

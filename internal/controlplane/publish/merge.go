@@ -136,7 +136,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 		return dnsupdate.Run(&z.Zone, content, c)
 	case c.Kind == change.KindOps:
 		return z.RunOps(content)
-	case !isRevert && !awaited(c) && z.Discarded(content.Edits):
+	case !isRevert && !awaited(c) && mg.Unloaded(ref.ID) == nil && z.Discarded(content.Edits):
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
 	}
 	return z.ApplyEdits(content)
@@ -199,6 +199,7 @@ func (m *merger) open(ctx context.Context, version uint64) (*snapshot.Snapshot, 
 func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 	rows := *mg.Saved
 	rows.Zones = slices.Clone(rows.Zones)
+	rows.ForRollback = mg.changes[0].Kind == change.KindRollback // it shares its version with no other change
 	src := snapshot.Sources{Owners: map[zone.ID]string{}}
 	maps.Copy(src.Owners, rows.Deleted)
 	sel := &build.Selection{Ids: map[zone.ID]string{}}

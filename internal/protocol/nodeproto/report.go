@@ -19,7 +19,7 @@ type (
 // node sends its Ack again when the control plane starts to announce a newer format.
 const (
 	AckFormatBasic = 1 // without Build and FailedHosts
-	AckFormat      = 3 // format 2 lacks Build.ServesDNS and Build.Addresses
+	AckFormat      = 4 // format 3 lacks Build.Memory, and format 2 also Build.ServesDNS and Build.Addresses
 )
 
 // Build describes a node's software and the configuration that it can serve.
@@ -34,6 +34,8 @@ type Build struct {
 	// proxied names. Older nodes report neither.
 	ServesDNS bool         `json:"serves_dns,omitzero" doc:"Whether the node answers DNS queries. Older nodes omit it."`
 	Addresses []netip.Addr `json:"addresses,omitempty" doc:"The addresses that the node returns for proxied names."`
+	// Memory, if set, limits the estimated memory of the snapshots that the node accepts.
+	Memory int64 `json:"memory,omitzero" doc:"The bytes of memory that the node has for its configuration. Older nodes omit it."`
 }
 
 // CodeHostFailed is the AckError code of a node that serves the snapshot except for FailedHosts.

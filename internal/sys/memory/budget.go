@@ -1,5 +1,5 @@
-// Package memory admits large requests by the memory that they need, so that they cannot end the
-// process.
+// Package memory admits large requests and publications by the memory that they need, so that
+// they cannot end the process.
 package memory
 
 import (
@@ -33,6 +33,7 @@ func (e *TooLargeError) Error() string {
 type Budget struct {
 	total, perTenant int64
 	small            int64 // a request up to this size is admitted however full the heap is
+	limit            int64
 	heap             *heap // nil if the limit is unknown
 
 	mu       sync.Mutex
@@ -44,7 +45,7 @@ type Budget struct {
 // NewBudget returns the budget of a process that may use limit bytes. One tenant can reserve half
 // of them, and all together five eighths.
 func NewBudget(limit int64) *Budget {
-	return &Budget{total: limit / 8 * 5, perTenant: limit / 2, small: limit / 64, byTenant: map[string]int64{}}
+	return &Budget{total: limit / 8 * 5, perTenant: limit / 2, small: limit / 64, limit: limit, byTenant: map[string]int64{}}
 }
 
 // Process returns the budget of this process. It shrinks as the process holds more other data.
@@ -55,6 +56,34 @@ var Process = sync.OnceValue(func() *Budget {
 	}
 	return b
 })
+
+// Limit returns the size to which the heap may grow.
+func (b *Budget) Limit() int64 {
+	if b.heap != nil {
+		return b.heap.limit
+	}
+	return b.limit
+}
+
+// Slack returns how much a change that stays in memory may take however full the heap is. It is far
+// less than for a request, because such changes add up.
+func (b *Budget) Slack() int64 { return b.limit / 1024 }
+
+// Free returns how much one tenant can take now for a change that stays in memory. It reserves nothing.
+// want is what the caller needs, and spares it a garbage collection if that much is free.
+func (b *Budget) Free(want int64) int64 {
+	if want <= b.Slack() {
+		return b.Slack()
+	}
+	total := b.total
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.heap != nil {
+		b.measure(min(want, b.perTenant) + b.used)
+		total = min(total, b.heap.capacity(b.held))
+	}
+	return max(b.Slack(), min(b.perTenant, total-b.used))
+}
 
 // Reservation is the memory of one request. It grows as the input arrives, so a stalled upload
 // holds only what it has sent. It is safe for concurrent use.
@@ -96,7 +125,7 @@ func (r *Reservation) Grow(n int64) (err error) {
 	if size := r.size + n; b.heap != nil && size > b.small {
 		if size > 2*r.measuredAt { // measuring can cost a garbage collection
 			r.measuredAt = size
-			b.measure()
+			b.measure(b.total)
 		}
 		total = max(b.small, min(total, b.heap.capacity(b.held)))
 	}
@@ -112,9 +141,9 @@ func (r *Reservation) Grow(n int64) (err error) {
 }
 
 // measure updates b.held. b.mu is held, and is released during the measurement.
-func (b *Budget) measure() {
+func (b *Budget) measure(want int64) {
 	b.mu.Unlock()
-	size := b.heap.measure(b.total)
+	size := b.heap.measure(want)
 	b.mu.Lock()
 	if b.used <= b.small {
 		b.held = size

@@ -72,6 +72,9 @@ type EdgeConfig struct {
 	ProxyProtocolFrom []netip.Prefix
 	// DisableHTTP2 (GUARDYN_HTTP2=off) makes HTTPSAddr offer only HTTP/1.1.
 	DisableHTTP2 bool
+	// Memory is the number of bytes that the configuration may take. Zero selects the heap limit of the
+	// process.
+	Memory int64
 	// Limits holds the GUARDYN_MAX_ variables.
 	Limits HTTPLimits
 	// DNSRateLimit (GUARDYN_DNS_RATE_LIMIT) is the RateLimit of dns.Config.

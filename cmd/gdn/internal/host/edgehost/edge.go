@@ -1,6 +1,7 @@
 package edgehost
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
@@ -137,7 +139,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport, SendBack: e.source.SendBack, MaxPreviews: maxPreviews,
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
-			ServesDNS: e.cfg.DNSAddr != Off, Addresses: e.cfg.ServiceAddresses,
+			ServesDNS: e.cfg.DNSAddr != Off, Addresses: e.cfg.ServiceAddresses, Memory: cmp.Or(e.cfg.Memory, memory.HeapLimit()),
 		},
 	}
 	e.followPurges(&agent)

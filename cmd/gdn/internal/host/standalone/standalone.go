@@ -22,6 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -113,6 +114,9 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	}
 	cfg.Edge.APIURL, cfg.Edge.Token = endpoint.URL, secrets.Nodes[nodeName]
 	cfg.Edge.StateDir, cfg.Edge.Interval = filepath.Join(cfg.Dir, "node"), time.Second
+	if s.Control != nil { // the control plane holds the zones too
+		cfg.Edge.Memory = memory.HeapLimit() / 2
+	}
 	if s.Edge, err = edgehost.StartEdge(ctx, cfg.Edge); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,78 @@
+// Package footprint estimates the memory that zones take. Nodes and control planes share the estimate,
+// so that a control plane publishes only what its nodes accept.
+package footprint
+
+import (
+	"sort"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Code is the code of a refusal for lack of memory.
+const Code = "memory_exceeded"
+
+// Bytes of memory for each byte of JSON. Lists take more, because each short item is a string and an
+// entry of a set. BenchmarkCappedApply publishes about the most that these admit in 1 GiB.
+const (
+	servingCost        = 5
+	servingListCost    = 9
+	publishingCost     = 12
+	publishingListCost = 26
+)
+
+// Size is the size of zones as JSON, or the difference of two sizes.
+type Size struct {
+	Lists int64
+	Rest  int64
+}
+
+// Plus returns the sum of two sizes.
+func (s Size) Plus(o Size) Size { return Size{s.Lists + o.Lists, s.Rest + o.Rest} }
+
+// Minus returns the difference of two sizes.
+func (s Size) Minus(o Size) Size { return Size{s.Lists - o.Lists, s.Rest - o.Rest} }
+
+// Serving returns the memory that a process needs to hold the zones.
+func (s Size) Serving() int64 { return s.Lists*servingListCost + s.Rest*servingCost }
+
+// Publishing returns the memory that a control plane needs while it publishes the zones.
+func (s Size) Publishing() int64 { return s.Lists*publishingListCost + s.Rest*publishingCost }
+
+// OfZone returns the size of one zone of s. It is zero if s is nil or lacks the zone.
+func OfZone(s *snapshot.Snapshot, id zone.ID) Size {
+	if s == nil {
+		return Size{}
+	}
+	i, found := sort.Find(s.Len(), func(i int) int { return strings.Compare(string(id), string(s.Member(i).ID)) })
+	if !found {
+		return Size{}
+	}
+	lists := listBytes(s.Zone(id))
+	return Size{Lists: lists, Rest: int64(s.Member(i).Size) - lists}
+}
+
+// Of returns the size of s, which may be nil. It reads every zone; see SurelyFits.
+func Of(s *snapshot.Snapshot) Size {
+	if s == nil {
+		return Size{}
+	}
+	var lists int64
+	for z := range s.Zones() {
+		lists += listBytes(z)
+	}
+	return Size{Lists: lists, Rest: s.Size() - lists}
+}
+
+// SurelyFits reports whether any document of the given bytes can be served within limit.
+func SurelyFits(bytes, limit int64) bool { return Size{Lists: bytes}.Serving() <= limit }
+
+func listBytes(z *zone.Zone) (n int64) {
+	for _, list := range z.Lists {
+		for _, item := range list.Items {
+			n += int64(len(item) + len(`"",`))
+		}
+	}
+	return n
+}
