@@ -83,8 +83,12 @@ func (b batch) Publish(ctx context.Context, p control.Publication) error {
 	if err := checkPublication(p); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
+	contents, err := b.encode()
+	if err != nil {
+		return err
+	}
 	act := p.Activation
-	err := b.db.write(ctx, func(q querier) error {
+	err = b.db.write(ctx, func(q querier) error {
 		if err := failpoint.Hit(failpoint.PublishBegin); err != nil {
 			return err
 		}
@@ -99,7 +103,7 @@ func (b batch) Publish(ctx context.Context, p control.Publication) error {
 		if err := q.publish(ctx, p); err != nil {
 			return err
 		}
-		if err := b.move(ctx, q, change.Progress{State: change.Published, UpdatedAt: p.At, Version: act.Version, Epoch: act.Epoch, Generation: act.Generation}); err != nil {
+		if err := b.move(ctx, q, contents, change.Progress{State: change.Published, UpdatedAt: p.At, Version: act.Version, Epoch: act.Epoch, Generation: act.Generation}); err != nil {
 			return err
 		}
 		return q.takeEffect(ctx, b.changes, act.Version)

@@ -85,17 +85,20 @@ func (q querier) insertChange(ctx context.Context, c *change.Change) error {
 	if len(c.Zones) == 1 {
 		zoneID = string(c.Zones[0].ID)
 	}
-	content, err := q.putContent(ctx, c, c.State, c.CreatedAt)
+	content, err := storedContentOf(c, false)
+	if err == nil {
+		err = q.putParts(ctx, content, c.CreatedAt)
+	}
 	if err != nil {
 		return err
 	}
 	_, err = q.exec(bulk(ctx), `
 		INSERT INTO edge.change (id, workspace, zone_id, user_id, token_id, operator, urgent, key, digest, created_at,
-		                         request, state, updated_at, by_admin, retry, content, modules, module_bytes)
+		                         request, state, updated_at, by_admin, retry, content, parts, part_bytes)
 		VALUES (`+places(18, 1)+`)`,
 		c.ID, c.Workspace, zoneID, c.Author.UserID, c.Author.TokenID, c.Author.Operator, c.Urgent, textArg(c.Key), c.Digest[:],
 		timeArg(c.CreatedAt), jsonColumn{&c.Request}, string(c.State), timeArg(c.UpdatedAt), c.Author.Admin, jsonColumn{&c.Retry},
-		content.text, jsonColumn{content.modules}, content.moduleBytes)
+		content.text, jsonColumn{content.parts}, content.partBytes)
 	q.noteEnded(&c.Progress, 1)
 	return q.identity(err)
 }
@@ -277,8 +280,8 @@ func (q querier) writeProgress(ctx context.Context, c *change.Change, condition 
 	forget := ""
 	if c.Kind == change.KindOps && c.State.Final() && c.State != change.Published {
 		const ifLarge = `CASE WHEN ` + contentSize + ` > 65536 THEN `
-		forget = `, content = ` + ifLarge + `'{}' ELSE content END, modules = ` + ifLarge + `'[]' ELSE modules END,
-			module_bytes = ` + ifLarge + `0 ELSE module_bytes END`
+		forget = `, content = ` + ifLarge + `'{}' ELSE content END, parts = ` + ifLarge + `'[]' ELSE parts END,
+			part_bytes = ` + ifLarge + `0 ELSE part_bytes END`
 	}
 	return q.exec(ctx, `
 		UPDATE edge.change SET state = $1, updated_at = $2, version = $3, epoch = $4, generation = $5, interrupted = $6, retry = $7, key = $8`+forget+`
@@ -318,8 +321,8 @@ func (s queue) Settle(ctx context.Context, id barrier.RolloutID, changes []*chan
 	}))
 }
 
-// modulesPerBatch is the number of modules that one transaction deletes.
-const modulesPerBatch = 8
+// partsPerBatch is the number of parts of changes that one transaction deletes.
+const partsPerBatch = 8
 
 func (s queue) Prune(ctx context.Context, before time.Time) error {
 	err := s.db.deleteInBatches(ctx, chunkRows, func(q querier, limit int64) (int64, error) {
@@ -331,8 +334,8 @@ func (s queue) Prune(ctx context.Context, before time.Time) error {
 			change.MaxOpen+change.MaxBatch+limit, timeArg(before), limit)
 	})
 	if err == nil {
-		err = s.db.deleteInBatches(ctx, modulesPerBatch, func(q querier, limit int64) (int64, error) {
-			return q.deleteUnusedModules(ctx, before, limit)
+		err = s.db.deleteInBatches(ctx, partsPerBatch, func(q querier, limit int64) (int64, error) {
+			return q.deleteUnusedParts(ctx, before, limit)
 		})
 	}
 	if err == nil {

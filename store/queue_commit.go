@@ -33,23 +33,34 @@ func (s queue) Committer(changes []*change.Change) rollout.Committer {
 	return b
 }
 
+// encode returns the contents for move. It runs before the transaction, which must not be idle for long.
+func (b batch) encode() (contents map[*change.Change]storedContent, err error) {
+	contents = map[*change.Change]storedContent{}
+	for _, c := range b.changes {
+		if contents[c], err = storedContentOf(c, true); err != nil {
+			return nil, fmt.Errorf("encode change %s: %w", c.ID, err)
+		}
+	}
+	return contents, nil
+}
+
 // move takes the changes out of the queue and into a version.
-func (b batch) move(ctx context.Context, q querier, to change.Progress) error {
+func (b batch) move(ctx context.Context, q querier, contents map[*change.Change]storedContent, to change.Progress) error {
 	for changes := range slices.Chunk(b.changes, chunkRows) {
 		var args []any
 		for _, c := range changes {
-			content, err := q.putContent(ctx, c, to.State, to.UpdatedAt)
-			if err != nil {
+			content := contents[c]
+			if err := q.putParts(ctx, content, to.UpdatedAt); err != nil {
 				return err
 			}
 			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures, Checks: c.Checks}},
-				content.text, jsonColumn{content.modules}, fmt.Sprint(content.moduleBytes))
+				content.text, jsonColumn{content.parts}, fmt.Sprint(content.partBytes))
 		}
 		w := where{args: args}
 		n, err := q.exec(bulk(ctx), `
-			WITH moved (id, retry, content, modules, size) AS (VALUES `+tuples(len(changes), 5)+`)
-			UPDATE edge.change SET retry = moved.retry, content = moved.content, modules = moved.modules,
-				module_bytes = CAST(moved.size AS bigint), state = `+w.arg(string(to.State))+`,
+			WITH moved (id, retry, content, parts, size) AS (VALUES `+tuples(len(changes), 5)+`)
+			UPDATE edge.change SET retry = moved.retry, content = moved.content, parts = moved.parts,
+				part_bytes = CAST(moved.size AS bigint), state = `+w.arg(string(to.State))+`,
 				updated_at = `+w.arg(timeArg(to.UpdatedAt))+`, version = `+w.arg(int64(to.Version))+`, epoch = `+w.arg(int64(to.Epoch))+`,
 				generation = `+w.arg(int64(to.Generation))+`, rollout = `+w.arg(string(to.Rollout))+`
 			FROM moved WHERE change.id = moved.id AND state = 'queued' AND NOT overtaken`, w.args...)

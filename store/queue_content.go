@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/blake3"
@@ -17,50 +18,74 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// The content of a change is JSON. Its large function modules are cut out and stored once, because
-// one apply can repeat a module for many zones, and publishing writes the content again.
+// The content of a change is JSON. Its large parts are cut out and stored by hash, because one apply
+// can repeat a module for many zones, and publishing stores nearly the same content again. SQLite
+// would also make several copies of a large value, outside the memory that Go manages.
 const (
 	moduleStart = `\"module\":\"` // an object's JSON is a string in the content
-	leastModule = 16 << 10
-	// contentSize is the SQL expression for the size of a change's content with its modules.
-	contentSize = `octet_length(content) + module_bytes`
+	minPart     = 16 << 10
+	maxPart     = 1 << 20
+	// contentSize is the SQL expression for the size of a change's content with its parts.
+	contentSize = `octet_length(content) + part_bytes`
 )
 
-// storedContent holds the columns content, modules and module_bytes of edge.change.
+// storedContent holds the columns content, parts and part_bytes of edge.change.
 type storedContent struct {
-	text        string
-	modules     []modulePlace
-	moduleBytes int64
+	text      string
+	parts     []partPlace
+	partBytes int64
+	values    map[string]string // the parts by hash; only for writing
 }
 
-// modulePlace is the offset in storedContent.text at which a module belongs.
-type modulePlace struct {
+// partPlace is the offset in storedContent.text at which a part belongs.
+type partPlace struct {
 	Offset int    `json:"offset"`
 	Hash   string `json:"hash"`
 }
 
-// putContent stores the modules of c that the database lacks, and returns the rest of its content.
-func (q querier) putContent(ctx context.Context, c *change.Change, state change.State, now time.Time) (storedContent, error) {
+// storedContentOf returns the stored form of c's content. inVersion means that c is being published.
+func storedContentOf(c *change.Change, inVersion bool) (storedContent, error) {
 	text, err := encodeContent(c.Content)
-	if err != nil {
-		return storedContent{}, err
-	}
 	// No ceiling has limited these operations yet, so they must go when the change fails.
-	if inVersion := state == change.OnTrial || state == change.Published; c.Kind == change.KindOps && !inVersion {
-		return storedContent{text: text}, nil
+	if unchecked := c.Kind == change.KindOps && !inVersion; err != nil || unchecked {
+		return storedContent{text: text}, err
 	}
-	stored, modules := cutModules(text)
-	for _, hash := range slices.Sorted(maps.Keys(modules)) {
-		// The update also locks the row against deleteUnusedModules.
-		n, err := q.exec(ctx, `UPDATE edge.change_module SET used_at = $1 WHERE hash = $2`, timeArg(now), hash)
-		if err == nil && n == 0 {
-			err = q.insertAll(bulk(ctx), `edge.change_module (hash, used_at, module)`, [][]any{{hash, timeArg(now), modules[hash]}})
+	s := storedContent{values: map[string]string{}}
+	var rest strings.Builder
+	for text != "" {
+		size := nextPiece(text)
+		piece := text[:size]
+		text = text[size:]
+		if size < minPart {
+			rest.WriteString(piece)
+			continue
 		}
-		if err != nil {
-			return storedContent{}, err
-		}
+		hasher := blake3.New()
+		_, _ = hasher.WriteString(piece) // a hash does not fail
+		hash := fmt.Sprintf("%x", hasher.Sum(nil))
+		s.values[hash] = piece
+		s.parts = append(s.parts, partPlace{Offset: rest.Len(), Hash: hash})
+		s.partBytes += int64(size)
 	}
-	return stored, nil
+	s.text = rest.String()
+	return s, nil
+}
+
+// nextPiece returns the length of the first piece of text. A piece ends where a module starts or ends,
+// so that a module has the same pieces wherever it is.
+func nextPiece(text string) int {
+	size := min(len(text), maxPart)
+	for size < len(text) && !utf8.RuneStart(text[size]) {
+		size--
+	}
+	// A long run without a quote is a module, or the rest of one.
+	if run := strings.IndexAny(text[:size], `\"`); run >= minPart {
+		return run
+	}
+	if at := strings.Index(text[:size], moduleStart); at >= 0 {
+		return at + len(moduleStart)
+	}
+	return size
 }
 
 // encodeContent returns the JSON of c, which may be nil. It can take many megabytes, so the buffer is
@@ -82,60 +107,51 @@ func encodeContent(c *change.Content) (string, error) {
 	return text.String(), err
 }
 
-// cutModules returns text without its large modules, and those modules by hash.
-func cutModules(text string) (stored storedContent, modules map[string]string) {
-	modules = map[string]string{}
-	var parts []string
-	offset, searched := 0, 0
-	for {
-		_, after, found := strings.Cut(text[searched:], moduleStart)
-		size := strings.IndexAny(after, `\"`)
-		if !found || size < 0 {
-			stored.text = strings.Join(append(parts, text), "")
-			return stored, modules
+// putParts stores the parts of s that the database lacks.
+func (q querier) putParts(ctx context.Context, s storedContent, now time.Time) error {
+	for _, hash := range slices.Sorted(maps.Keys(s.values)) {
+		// The update also locks the row against deleteUnusedParts.
+		n, err := q.exec(ctx, `UPDATE edge.change_part SET used_at = $1 WHERE hash = $2`, timeArg(now), hash)
+		if err == nil && n == 0 {
+			err = q.insertAll(bulk(ctx), `edge.change_part (hash, used_at, data)`, [][]any{{hash, timeArg(now), s.values[hash]}})
 		}
-		if searched = len(text) - len(after); size < leastModule {
-			continue
+		if err != nil {
+			return err
 		}
-		hash := fmt.Sprintf("%x", blake3.Sum256([]byte(after[:size])))
-		modules[hash] = after[:size]
-		parts, offset = append(parts, text[:searched]), offset+searched
-		stored.modules = append(stored.modules, modulePlace{Offset: offset, Hash: hash})
-		stored.moduleBytes += int64(size)
-		text, searched = after[size:], 0
 	}
+	return nil
 }
 
 // loadContent sets the content of the changes. That of a deleted change is empty.
 func (q querier) loadContent(ctx context.Context, changes []*change.Change) error {
 	stored := map[string]storedContent{}
-	modules := map[string]string{}
+	values := map[string]string{}
 	err := q.eachIn(bulk(ctx), func(rows *sql.Rows) error {
 		var id string
 		var s storedContent
-		err := rows.Scan(&id, &s.text, jsonColumn{&s.modules})
+		err := rows.Scan(&id, &s.text, jsonColumn{&s.parts})
 		stored[id] = s
-		for _, m := range s.modules {
-			modules[m.Hash] = ""
+		for _, part := range s.parts {
+			values[part.Hash] = ""
 		}
 		return err
-	}, `SELECT id, content, modules FROM edge.change WHERE id IN (?)`, changeIDs(changes))
+	}, `SELECT id, content, parts FROM edge.change WHERE id IN (?)`, changeIDs(changes))
 	if err != nil {
 		return err
 	}
 	err = q.eachIn(bulk(ctx), func(rows *sql.Rows) error {
-		var hash, module string
-		err := rows.Scan(&hash, &module)
-		modules[hash] = module
+		var hash, data string
+		err := rows.Scan(&hash, &data)
+		values[hash] = data
 		return err
-	}, `SELECT hash, module FROM edge.change_module WHERE hash IN (?)`, textArgs(slices.Collect(maps.Keys(modules))))
+	}, `SELECT hash, data FROM edge.change_part WHERE hash IN (?)`, textArgs(slices.Collect(maps.Keys(values))))
 	if err != nil {
 		return err
 	}
 	for _, c := range changes {
 		c.Content = new(change.Content)
 		if s, ok := stored[c.ID]; ok {
-			if err := s.decode(modules, c.Content); err != nil {
+			if err := s.decode(values, c.Content); err != nil {
 				return fmt.Errorf("change %s: %w", c.ID, err)
 			}
 		}
@@ -143,26 +159,26 @@ func (q querier) loadContent(ctx context.Context, changes []*change.Change) erro
 	return nil
 }
 
-// decode puts the modules back in their places, and decodes the result.
-func (s storedContent) decode(modules map[string]string, to *change.Content) error {
-	var parts []io.Reader
+// decode puts the parts back in their places, and decodes the result.
+func (s storedContent) decode(values map[string]string, to *change.Content) error {
+	var pieces []io.Reader
 	done := 0
-	for _, m := range s.modules {
-		if modules[m.Hash] == "" || m.Offset < done || m.Offset > len(s.text) {
-			return fmt.Errorf("its module %.16s is missing or misplaced; cancel the change and send it again", m.Hash)
+	for _, part := range s.parts {
+		if values[part.Hash] == "" || part.Offset < done || part.Offset > len(s.text) {
+			return fmt.Errorf("part %.16s of its content is missing or misplaced; cancel the change and send it again", part.Hash)
 		}
-		parts = append(parts, strings.NewReader(s.text[done:m.Offset]), strings.NewReader(modules[m.Hash]))
-		done = m.Offset
+		pieces = append(pieces, strings.NewReader(s.text[done:part.Offset]), strings.NewReader(values[part.Hash]))
+		done = part.Offset
 	}
-	parts = append(parts, strings.NewReader(s.text[done:]))
-	return json.UnmarshalRead(io.MultiReader(parts...), to)
+	pieces = append(pieces, strings.NewReader(s.text[done:]))
+	return json.UnmarshalRead(io.MultiReader(pieces...), to)
 }
 
-// deleteUnusedModules deletes up to limit modules that no change has, and that none has had since before.
-func (q querier) deleteUnusedModules(ctx context.Context, before time.Time, limit int64) (int64, error) {
+// deleteUnusedParts deletes up to limit parts that no change has, and that none has had since before.
+func (q querier) deleteUnusedParts(ctx context.Context, before time.Time, limit int64) (int64, error) {
 	return q.exec(bulk(ctx), `
-		DELETE FROM edge.change_module WHERE used_at < $1 AND hash IN (
-			SELECT hash FROM edge.change_module m WHERE used_at < $1
-			AND NOT EXISTS (SELECT 1 FROM edge.change WHERE module_bytes > 0 AND modules LIKE '%' || m.hash || '%') LIMIT $2)`,
+		DELETE FROM edge.change_part WHERE used_at < $1 AND hash IN (
+			SELECT hash FROM edge.change_part p WHERE used_at < $1
+			AND NOT EXISTS (SELECT 1 FROM edge.change WHERE part_bytes > 0 AND parts LIKE '%' || p.hash || '%') LIMIT $2)`,
 		timeArg(before), limit)
 }

@@ -17,11 +17,11 @@ func TestChangesShareTheirModules(t *testing.T) {
 			queue, raw := open(t, url).Tables().Queue, d.raw(t, url)
 			stored := func() (bytes int) {
 				t.Helper()
-				query := `SELECT (SELECT coalesce(sum(length(content)), 0) FROM edge.change) + (SELECT coalesce(sum(length(module)), 0) FROM edge.change_module)`
+				query := `SELECT (SELECT coalesce(sum(length(content)), 0) FROM edge.change) + (SELECT coalesce(sum(length(data)), 0) FROM edge.change_part)`
 				succeeds(t, raw.QueryRowContext(ctx, inDialect(d.name, query)).Scan(&bytes))
 				return bytes
 			}
-			const moduleSize = 100_000
+			const moduleSize = 1_200_000 // two parts
 			add := func(at time.Time) *change.Change {
 				c := &change.Change{ID: at.String(), CreatedAt: at, Content: new(change.Content)}
 				c.Kind, c.State, c.UpdatedAt = change.KindApply, change.Queued, at
@@ -30,6 +30,7 @@ func TestChangesShareTheirModules(t *testing.T) {
 					edit := change.Edit{Item: change.Item{Kind: "function", Name: "f"}, After: change.Value{Body: body}}
 					c.Content.Zones = append(c.Content.Zones, change.ZoneContent{Edits: []change.Edit{edit}})
 				}
+				c.Content.Reviewed = []string{"a" + strings.Repeat("é", moduleSize/2)} // a part must not end inside a character
 				succeeds(t, queue.Add(ctx, c))
 				return c
 			}
@@ -39,8 +40,8 @@ func TestChangesShareTheirModules(t *testing.T) {
 				succeeds(t, err)
 			}
 			first, second := add(start), add(start.Add(time.Hour))
-			if got := stored(); got > moduleSize*11/10 {
-				t.Errorf("ten copies of a module take %d bytes", got)
+			if got := stored(); got > 2*moduleSize+50_000 {
+				t.Errorf("ten copies of a module and two of a text take %d bytes", got)
 			}
 			backlog, err := queue.Backlog(ctx)
 			if err != nil || backlog.Changes[0].Size < 5*moduleSize {

@@ -29,7 +29,11 @@ func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrie
 	if err := checkCandidate(n); err != nil {
 		return ro, fmt.Errorf("propose: %w", err)
 	}
-	err := b.db.write(ctx, func(q querier) error {
+	contents, err := b.encode()
+	if err != nil {
+		return barrier.Rollout{}, err
+	}
+	err = b.db.write(ctx, func(q querier) error {
 		err := q.withCohort(ctx, func(c CohortTx) error {
 			if err := q.proposable(ctx, n); err != nil {
 				return err
@@ -67,7 +71,7 @@ func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrie
 		if err := b.noteRequest(ctx, q, n.Row.By, request, n.Zones); err != nil {
 			return err
 		}
-		return b.move(ctx, q, change.Progress{
+		return b.move(ctx, q, contents, change.Progress{
 			State: change.OnTrial, UpdatedAt: n.Row.CreatedAt, Version: ro.Version, Epoch: n.Row.Epoch, Generation: ro.Generation, Rollout: ro.ID,
 		})
 	})
