@@ -30,9 +30,7 @@ var costZones = flag.Int("zones", 100_000, "number of zones in BenchmarkChangeCo
 // BenchmarkChangeCost measures one changed record, with the released build and then the current
 // one. Values are means, so that they include garbage collection. It ignores b.N.
 func BenchmarkChangeCost(b *testing.B) {
-	module := filepath.Join(b.TempDir(), "hello.wasm")
-	_, err := tool(moduleRoot, "env", "GOOS=wasip1", "GOARCH=wasm", "go", "build", "-ldflags=-s", "-o", module, "examples/functions/go/main.go")
-	check(b, err)
+	module := exampleModule(b)
 	var released, small costs
 	b.Run("released", func(b *testing.B) {
 		released = newCostFleet(b, lastRelease.binary(b), *costZones).measure(module)
@@ -50,6 +48,14 @@ func BenchmarkChangeCost(b *testing.B) {
 		ratios(released, "released", "apply-cpu-ms", "tenant-apply-cpu-ms", "node-cpu-ms")
 		ratios(small, "1000-zones", "tenant-status-cpu-ms", "tenant-status-median-ms")
 	})
+}
+
+// exampleModule builds the Go example function, and returns its path.
+func exampleModule(b *testing.B) string {
+	module := filepath.Join(b.TempDir(), "hello.wasm")
+	_, err := tool(moduleRoot, "env", "GOOS=wasip1", "GOARCH=wasm", "go", "build", "-ldflags=-s", "-o", module, "examples/functions/go/main.go")
+	check(b, err)
+	return module
 }
 
 // costs holds the results of one fleet by unit.
