@@ -195,7 +195,7 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 	if _, err := edit.ParseNameServers(model.Given(in.NameServers, "")); err != nil {
 		return ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
 	}
-	if _, err := history.ParseRetention(model.Given(in.Retention, "")); err != nil {
+	if _, err := history.ParseRetention(model.Given(in.Retention, "off")); err != nil {
 		return ClusterSettings{}, err
 	}
 	for attempt := 1; ; attempt++ {

@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// A node rejects a snapshot that needs more than Build.Memory, unless it already serves one that needs
-// as much. It checks the size of the document before it decompresses it, and the content before it
+// A node rejects a snapshot that does not fit in Build.Memory, unless it already serves one that needs
+// nearly as much. It checks the size of the document before it decompresses it, and the content before it
 // compiles it. The snapshots on its disk are exempt, because without them it would serve nothing.
 
 // checkPayloadFits refuses a payload that is too large to parse. a.work must be held.
@@ -33,8 +33,10 @@ func (a *Agent) checkFits(bytes int64, size func() footprint.Size) error {
 	if unlimited := a.cfg.Build == nil || a.cfg.Build.Memory == 0; unlimited || footprint.SurelyFits(bytes, a.cfg.Build.Memory) {
 		return nil
 	}
-	need, limit := size().Serving(), a.cfg.Build.Memory
-	if need <= limit || need <= footprint.Of(a.served.snapshot()).Serving() {
+	need, limit := size().Serving(), footprint.Usable(a.cfg.Build.Memory)
+	// Control planes admit small changes at any size, and the node may have missed many of them.
+	growsLittle := need-footprint.Of(a.served.snapshot()).Serving() <= limit/16
+	if need <= limit || growsLittle {
 		return nil
 	}
 	return &seal.Refusal{Code: footprint.Code, Message: fmt.Sprintf(

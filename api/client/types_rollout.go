@@ -85,7 +85,7 @@ type ClusterSettingsEdit struct {
 	// VerifyZones is "on", "off" or, for the default, empty. If it is nil, the setting is unchanged.
 	VerifyZones *string `json:"verify_zones,omitzero"`
 	NameServers *string `json:"name_servers,omitzero" doc:"The platform's name servers, separated by commas. If it is absent, the setting is unchanged. Empty selects the default."`
-	Retention   *string `json:"retention,omitzero" doc:"Whole days, such as 30d, or off. If it is absent, the setting is unchanged. Empty selects 30d."`
+	Retention   *string `json:"retention,omitzero" doc:"Whole days, such as 30d, or off. If it is absent, the setting is unchanged."`
 }
 
 // Edit returns an edit that sets every field but NameServers to its value in s.

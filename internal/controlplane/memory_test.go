@@ -112,3 +112,15 @@ func TestPublicationMustFitTheSmallestNode(t *testing.T) {
 		w.apply(t, control.ApplyRequest{Scope: only("example.com")})
 	})
 }
+
+func TestNodeThatWasTooSmallToJoinStopsNoChange(t *testing.T) {
+	databases(t, func(t *testing.T, w *world) {
+		w.published(t)
+		w.saveList(t, w.editor, "example.com", 300)
+		w.apply(t, control.ApplyRequest{})
+		ack := nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Memory: 2 << 20}}
+		succeeds(t, w.svc.Ack(t.Context(), w.node(t, "small"), ack))
+		w.saveList(t, w.editor, "example.com", 400)
+		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+	})
+}

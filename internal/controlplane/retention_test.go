@@ -137,7 +137,7 @@ func TestRetentionRunsInTheBackgroundUnlessItIsOff(t *testing.T) {
 		if s := got(w.retention().Storage(ctx, w.operator))(t); s.Retention != "30d" || s.Bytes == 0 || s.GrowthPerDay != nil {
 			t.Errorf("a new installation has %+v", s)
 		}
-		for _, invalid := range []string{"0", "0d", "-1d", "36h", "never"} {
+		for _, invalid := range []string{"", "0", "0d", "-1d", "36h", "never"} {
 			problems(t, "retention="+invalid, w.retention().Set(ctx, w.operator, invalid))
 		}
 		if errorOf(w.retention().Storage(ctx, w.stranger)) == nil || w.retention().Set(ctx, w.stranger, "off") == nil {

@@ -38,7 +38,7 @@ type memoryLimit struct {
 func (l memoryLimit) problem(need int64) snapshot.Problem {
 	return snapshot.Problem{Code: footprint.Code, Message: fmt.Sprintf(
 		"the zone does not fit in memory: the unpublished changes need %d MiB, but the limit is %d MiB %s; "+
-			"publish fewer zones at a time, remove records, list items or functions, or ask an operator for more memory",
+			"publish it in smaller parts, remove records, list items or functions, or ask an operator for more memory",
 		(need+1<<20-1)>>20, max(l.free, 0)>>20, l.of)}
 }
 
@@ -81,9 +81,9 @@ func (s *Builder) memoryLimits(r *Saved, next *snapshot.Snapshot, total footprin
 	remaining := func(size footprint.Size) int64 { return size.Publishing() - size.Serving() }
 	limits := []memoryLimit{{free: s.budget.Free(remaining(total)), cost: remaining, of: ofControlPlane}}
 
-	// Small changes always pass that limit. This one keeps them from adding up.
+	// That limit is on the work of publishing. This one is on what remains in memory.
 	smallest, of := s.budget.Limit(), ofControlPlane
-	if node, memory := smallestNode(r.Nodes); memory > 0 && memory < smallest {
+	if node, memory := smallestNode(r.Nodes, r.Old); memory > 0 && memory < smallest {
 		if r.ForTenant {
 			node = "the smallest node"
 		}
@@ -92,14 +92,22 @@ func (s *Builder) memoryLimits(r *Saved, next *snapshot.Snapshot, total footprin
 	if footprint.SurelyFits(next.Size(), smallest) {
 		return limits
 	}
-	return append(limits, memoryLimit{free: smallest - footprint.Of(r.Old).Serving(), cost: footprint.Size.Serving, of: of})
+	return append(limits, memoryLimit{free: footprint.Room(smallest, footprint.Of(r.Old).Serving()), cost: footprint.Size.Serving, of: of})
 }
 
 // smallestNode returns the node with the least memory. memory is 0 if none has reported its own.
-func smallestNode(nodes fleet.Active) (name string, memory int64) {
+func smallestNode(nodes fleet.Active, live *snapshot.Snapshot) (name string, memory int64) {
 	for _, n := range nodes {
 		b := model.BuildOf(&n)
-		if reported := b != nil && b.Memory > 0; reported && (memory == 0 || b.Memory < memory) {
+		if b == nil || b.Memory <= 0 {
+			continue
+		}
+		// A node that was too small to join serves nobody, and must not stop the others' changes.
+		servesNothing := n.Acked == nil || n.Acked.Version == 0
+		if servesNothing && footprint.Of(live).Serving() > footprint.Usable(b.Memory) {
+			continue
+		}
+		if memory == 0 || b.Memory < memory {
 			name, memory = "node "+n.Name, b.Memory
 		}
 	}

@@ -18,7 +18,6 @@ const day = 24 * time.Hour
 
 // Limits and intervals of retention.
 const (
-	defaultRetention = 30 * day
 	// ZoneVersionsRetained is the number of each zone's last versions that are retained at any age.
 	ZoneVersionsRetained = 10
 	// expiryInterval is the time between two runs in the cluster. Each reads the whole history.
@@ -64,10 +63,8 @@ type Retention struct {
 
 // ParseRetention returns the period that a value of the setting selects, or 0 for off.
 func ParseRetention(text string) (time.Duration, error) {
-	switch text {
-	case "":
-		return defaultRetention, nil
-	case "off":
+	// Unlike other settings, it has no default for an empty value, which could start deletions by accident.
+	if text == "off" {
 		return 0, nil
 	}
 	period, err := duration.Parse(text)

@@ -65,8 +65,25 @@ func Of(s *snapshot.Snapshot) Size {
 	return Size{Lists: lists, Rest: s.Size() - lists}
 }
 
-// SurelyFits reports whether any document of the given bytes can be served within limit.
-func SurelyFits(bytes, limit int64) bool { return Size{Lists: bytes}.Serving() <= limit }
+// reserve is the memory that a process needs without any zone.
+const reserve = 64 << 20
+
+// Usable returns the part of a process's memory that zones may grow into.
+func Usable(limit int64) int64 { return max(limit-reserve, limit/2) }
+
+// Room returns how much one publication may add to the served bytes of a process. New content counts
+// twice, because a node holds it for the replay and again for the switch.
+func Room(limit, served int64) int64 {
+	// A small change must remain possible, also on a platform that an upgrade finds beyond its limit.
+	small := limit / 1024
+	if served <= limit {
+		small = min(small, limit-served)
+	}
+	return max(small, (Usable(limit)-served)/2)
+}
+
+// SurelyFits reports whether any document of the given bytes can be published within limit.
+func SurelyFits(bytes, limit int64) bool { return Size{Lists: bytes}.Serving() <= Room(limit, 0) }
 
 func listBytes(z *zone.Zone) (n int64) {
 	for _, list := range z.Lists {

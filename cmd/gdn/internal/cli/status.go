@@ -69,7 +69,7 @@ It also shows the size and growth of the database.`,
 			a.printDatabase(s.Database)
 			a.printCertificateSummary(s.Certificates)
 			if !s.HasUnpublishedChanges && s.NotServed == nil && s.Zones != nil && s.Zones.Counts["held"] > 0 {
-				s.Message = "Your saved configuration is published, but the held zones are no longer valid and may not work."
+				s.Message = "The other zones are published, but the held zones have problems and may not work as they are saved."
 			}
 			a.printf("%s\n", s.Message)
 			if s.NotServed != nil {

@@ -158,7 +158,7 @@ func checkClocks(state *client.Installation, began, ended time.Time) Step {
 }
 
 func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) Step {
-	var faults, behind []string
+	var faults, behind, empty []string
 	var first string
 	total := 0
 	for n, err := range client.All(ctx, c.API.Nodes) {
@@ -175,7 +175,13 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 			behind = append(behind, n.Name+" has no addresses for proxied names")
 		} else if n.GenerationsBehind != nil && *n.GenerationsBehind > 0 {
 			behind = append(behind, n.Name+" does not serve the live version yet")
+		} else if n.Version == 0 {
+			empty = append(empty, n.Name+" has not installed any version")
 		}
+	}
+	// Before the first publication, every node is empty.
+	if len(empty) < total {
+		behind = append(behind, empty...)
 	}
 	switch {
 	case total == 0:
@@ -186,6 +192,8 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 	case behind != nil:
 		return Warning.saying("%s", list(behind, "; ")).
 			fix("set GUARDYN_EDGE_ADDRESSES (--addresses for gdn standalone) where it is missing, and wait for nodes that are behind").run("gdn node list")
+	case empty != nil:
+		return OK.saying("%s connected, without a configuration so far", plural.Count(total, "node"))
 	}
 	return OK.saying("%s connected and current", plural.Count(total, "node"))
 }
