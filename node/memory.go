@@ -3,8 +3,6 @@ package node
 import (
 	"fmt"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -16,11 +14,10 @@ import (
 
 // checkPayloadFits refuses a payload that is too large to parse. a.work must be held.
 func (a *Agent) checkPayloadFits(payload []byte) error {
-	var h zstd.Header
-	if h.Decode(payload) != nil || h.FrameContentSize > seal.MaxDocument {
+	bytes, ok := seal.DocumentSize(payload)
+	if !ok {
 		return nil // opening it reports the fault
 	}
-	bytes := int64(h.FrameContentSize)
 	return a.checkFits(bytes, func() footprint.Size { return footprint.Size{Rest: bytes} })
 }
 

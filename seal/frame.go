@@ -20,6 +20,16 @@ const (
 	maxBlock = 128 << 10
 )
 
+// DocumentSize returns the size that a payload declares for its document, without decompressing it.
+// It reports false if the header is malformed or the size exceeds MaxDocument.
+func DocumentSize(payload []byte) (int64, bool) {
+	var h zstd.Header
+	if h.Decode(payload) != nil || h.FrameContentSize > MaxDocument {
+		return 0, false
+	}
+	return int64(h.FrameContentSize), true
+}
+
 // checkFrame checks, without decompressing, that payload is exactly one zstd frame (RFC 8878
 // §3.1.1). The frame must declare a content size that is at most limit and that its blocks can
 // produce. It must not name a dictionary or need a window larger than window.

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
@@ -151,7 +152,7 @@ func TestRetentionRunsInTheBackgroundUnlessItIsOff(t *testing.T) {
 		succeeds(t, w.retention().Set(ctx, w.operator, "90d"))
 		w.clock.advance(time.Hour)
 		run(t, w.service(t, w.store, func(c *controlplane.Config) { c.Refresh = time.Minute }))
-		time.Sleep(10 * time.Minute)
+		wait.Sleep(ctx, 10*time.Minute)
 		testwait.Until(t, "old versions are deleted", func() bool { return errorOf(w.store.SnapshotByVersion(ctx, 1)) != nil })
 		w.wantStored(t, "[4 5 6 7 8 9 10 11 12 13] [3]")
 		if s := got(w.retention().Storage(ctx, w.operator))(t); s.GrowthPerDay == nil || len(w.audited(t, "history.prune")) != 1 {

@@ -68,6 +68,8 @@ var inOrder = []struct {
 	{"Values or lines per file in `gdn sync`", limit{"internal/config/gitops maxFileValues", "n", "internal/config/gitops TestMemoryLowersTheFileLimit"}},
 	{"Memory for one workspace's imports and syncs", limit{"", "", "test/e2e TestIntegrationLargeImportsAreRefusedWithinMemory TestIntegrationStalledUploadsLeaveMemoryForOtherWorkspaces"}},
 	{"Memory for all imports and syncs", limit{"", "", "internal/sys/memory TestOneTenantLeavesCapacityForOthers"}},
+	{"Memory to publish what zones have gained", limit{"", "", "internal/controlplane TestDraftsBeyondMemoryHoldUpNobodyElse"}},
+	{"Memory for all zones", limit{"", "", "internal/controlplane TestPublicationMustFitTheSmallestNode"}},
 	// Shares.
 	{"A workspace's share of requests, tunnels and other resources", limit{"", "", "edge/web TestWorkspacesShareRequests TestWorkspacesShareTunnels"}},
 	{"A workspace's cache space", limit{"", "", "edge/cache TestPopularObjectsDoNotDisplaceAnotherWorkspace"}},
@@ -308,6 +310,7 @@ var inOrder = []struct {
 	{"Explanations in a rule test result", limit{"edge/simulator maxExplanation", "b", "edge/simulator TestExplanationsAreLimited"}},
 	{"Purges per zone per minute", limit{"internal/controlplane/fleet MaxZonePurges", "n", "internal/controlplane TestPurgeRate"}},
 	{"Purges per workspace per minute", limit{"internal/controlplane/fleet MaxWorkspacePurges", "n", "store TestStore"}},
+	{"Versions of each zone that outlast the retention", limit{"internal/controlplane/history ZoneVersionsRetained", "n", "internal/controlplane TestRetentionKeepsTenVersionsOfEachZone"}},
 	// Dynamic updates.
 	{"Existing secret of a TSIG key", limit{"internal/controlplane/authority maxSecret", "n", "cmd/gdn/internal/fleettest TestKeyCoversSeveralZones"}},
 	{"TSIG keys per zone", limit{"internal/protocol/zonedns MaxAccessKeys", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
