@@ -112,7 +112,8 @@ func dnssecOf(st authority.Status, err error) (client.DNSSEC, error) {
 	out.BogusNameServers = st.Bogus()
 	for _, k := range d.Keys {
 		key := client.DNSSECKey{Tag: k.Tag(), Active: k.Tag() == d.Active, DNSKEY: k.DNSKEY.String(), DS: k.DS(st.Name).String()}
-		if out.Keys = append(out.Keys, key); key.Active && st.OffersDS() {
+		out.Keys = append(out.Keys, key)
+		if key.Active && st.OffersDS() {
 			out.DS = key.DS
 		}
 	}

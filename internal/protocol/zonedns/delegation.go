@@ -194,7 +194,7 @@ func (d Delegation) knownServers(before []KnownServer) (known []KnownServer) {
 	for _, s := range d.Servers {
 		own, other := KnownServer{s.Name, true}, KnownServer{s.Name, false}
 		onlyOwnBefore := slices.Contains(before, own) && !slices.Contains(before, other)
-		if s.Own() || !s.Answered() && onlyOwnBefore {
+		if s.Own() || (!s.Answered() && onlyOwnBefore) {
 			add(own)
 		} else {
 			add(other)

@@ -114,7 +114,7 @@ func (r *Row) Reach(confirmed bool, now time.Time) {
 // AwaitsRefresh reports whether the phase must allow for a secondary that polls and cannot be seen.
 func (r *Row) AwaitsRefresh() bool {
 	polls := slices.ContainsFunc(r.Access, func(k AccessKey) bool { return k.Transfer && len(k.Notify) == 0 })
-	unseen := r.Vouched() || r.DNSSEC.preparesMove() && r.Progress.Delegation.State() != Delegated
+	unseen := r.Vouched() || (r.DNSSEC.preparesMove() && r.Progress.Delegation.State() != Delegated)
 	return polls && unseen
 }
 

@@ -51,7 +51,7 @@ func (c *conn) await(deadline *time.Time, ready func() bool) error {
 		if c.link.cut {
 			changed = &c.link.changed
 		}
-		if wakeAt.IsZero() || !deadline.IsZero() && deadline.Before(wakeAt) {
+		if wakeAt.IsZero() || (!deadline.IsZero() && deadline.Before(wakeAt)) {
 			wakeAt = *deadline
 		}
 		if wakeAt.IsZero() {
@@ -79,7 +79,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	defer c.changed.L.Unlock()
 	err := c.await(&c.readDeadline, func() bool {
 		ended := c.peer.writeClosed && c.received.Len() == 0
-		return len(p) == 0 || !c.link.cut && (c.arrived() > 0 || ended)
+		return len(p) == 0 || (!c.link.cut && (c.arrived() > 0 || ended))
 	})
 	if err != nil {
 		return 0, opError("read", c.peer.addr, err)

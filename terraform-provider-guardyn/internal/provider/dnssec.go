@@ -54,7 +54,8 @@ func (r *dnssecResource) Create(ctx context.Context, req resource.CreateRequest,
 
 func (r *dnssecResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	var next dnssecModel
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &next)...); resp.Diagnostics.HasError() {
+	resp.Diagnostics.Append(req.Plan.Get(ctx, &next)...)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	var prior dnssecModel
