@@ -68,7 +68,7 @@ func TestIntegrationRestoreConvertsEveryTable(t *testing.T) {
 	if rows.Err() != nil || slices.Max(counts) == 0 {
 		t.Errorf("nothing was compared: %v", rows.Err())
 	}
-	if _, err := target.ExecContext(t.Context(), `DELETE FROM edge.activation`); err == nil {
+	if _, err := target.ExecContext(t.Context(), `UPDATE edge.activation SET version = version`); err == nil {
 		t.Error("the triggers are still disabled")
 	}
 }
