@@ -68,7 +68,7 @@ func TestEventsAreBoundedExpireAndGoWithTheirZone(t *testing.T) {
 	want("another zone's ID", quiet.ID, events.Filter{ID: rare[0].ID}, 0)
 	want("quiet zone", quiet.ID, events.Filter{}, 2)
 	wantMinutes("flooded zone", flooded.ID, 4)
-	if recent, err := s.Requests(ctx, []zone.ID{flooded.ID, quiet.ID}, 3); err != nil || len(recent) != 1 || len(recent[flooded.ID]) != 2 {
+	if recent, err := db.Tables().Requests.Requests(ctx, []zone.ID{flooded.ID, quiet.ID}, 3); err != nil || len(recent) != 1 || len(recent[flooded.ID]) != 2 {
 		t.Errorf("requests from minute 3: %v, %v", recent, err)
 	}
 

@@ -11,7 +11,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db},
 		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db}, DNS: zoneDNS{db}, Finder: zoneFinder{db},
 		Timeline: timelineStore{db}, Activations: activations{db}, Webhook: webhookQueue{db},
-		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db},
+		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db}, Updates: zoneDNS{db}, Requests: eventStore{db},
 	}
 }
 

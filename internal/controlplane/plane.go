@@ -40,6 +40,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -103,6 +104,9 @@ type QueueStore interface {
 	authority.ChangeStore
 	status.QueueReader
 	undo.QueueReader
+	// Append is like Add for a zone with a DNS state. It returns ErrConflict unless Newest has the ID
+	// after. It remains because a release exposed it.
+	Append(ctx context.Context, c *change.Change, after string) error
 }
 
 // Tables holds the stores that are not methods of *store.DB, and so are not public API. The store
@@ -117,6 +121,8 @@ type Tables struct {
 	Archive archive.Store
 	// Events may be nil. The nodes' events and request counts are then not accepted.
 	Events events.Store
+	// Requests is needed with Events.
+	Requests fleet.RequestCounts
 	// ZoneOwners is for zoneowners.Run, which the host starts.
 	ZoneOwners zoneowners.Store
 	// Queue may be nil. Each request then publishes its own version, and there are no change sets.
@@ -145,7 +151,8 @@ type Tables struct {
 	RequestKeys idempotency.Store
 	// DNS may be nil. Zones can then be neither signed, transferred nor updated over DNS.
 	DNS authority.Store
-	// Delegations is needed with DNS.
+	// Updates and Delegations are needed with DNS.
+	Updates     authority.UpdateStore
 	Delegations delegation.Store
 	// NameServers may be nil. Only Config.NameServers then applies.
 	NameServers edit.NameServerStore
@@ -259,7 +266,7 @@ func New(cfg Config) (*Plane, error) {
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants,
-		Events: cfg.Tables.Events, Clock: clock, Log: log, Counters: &p.count,
+		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
 	if cfg.Tables.DNS != nil {
@@ -273,7 +280,7 @@ func New(cfg Config) (*Plane, error) {
 	if cfg.Tables.DNS != nil {
 		p.authority = authority.New(authority.Config{
 			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
-			Queue: p.publish.Updates, Changes: cfg.Tables.Queue,
+			Updates: cfg.Tables.Updates, Queue: p.publish.Updates, Changes: cfg.Tables.Queue,
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
 		p.fleet.Problems.AddSource(p.authority.Keeper.Problems)

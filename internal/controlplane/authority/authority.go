@@ -29,6 +29,7 @@ type Outside interface {
 // Config holds what this package needs.
 type Config struct {
 	Store           Store
+	Updates         UpdateStore
 	Directory       Directory
 	Outside         Outside
 	Queue           *publish.UpdateQueue // may be nil
@@ -53,7 +54,8 @@ type Services struct {
 // New connects the parts of this package. It does not access the store.
 func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Services {
 	states := &States{
-		store: c.Store, directory: c.Directory, clock: c.Clock, state: l.State, versions: l.Versions, nodes: nodes, recipient: c.SecretRecipient,
+		store: c.Store, updates: c.Updates, directory: c.Directory, clock: c.Clock,
+		state: l.State, versions: l.Versions, nodes: nodes, recipient: c.SecretRecipient,
 	}
 	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}
 	var updates *Updates

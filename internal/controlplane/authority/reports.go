@@ -158,7 +158,7 @@ func (s *Reports) takeAliases(ctx context.Context, report zonedns.AliasReport) e
 	}
 	_, err := s.take(ctx, report.Zone, zonedns.UserSize, func(r *zonedns.Row, now time.Time) bool {
 		h := &r.Head
-		if !r.Transferred() || h.Serial != report.Serial || !h.TakesAliases(report.Targets, now) || maps.EqualFunc(h.Aliases, report.Targets, zonedns.Alias.Equal) {
+		if !r.Transferred() || h.Serial != report.Serial || !h.TakesTargets(report.Targets, now) || maps.EqualFunc(h.Aliases, report.Targets, zonedns.Alias.Equal) {
 			return false
 		}
 		h.Aliases, h.ResolvedAt = report.Targets, now.UTC()

@@ -24,6 +24,7 @@ import (
 // States reads and changes the DNS states of zones. Its callers must check permissions.
 type States struct {
 	store     Store
+	updates   UpdateStore
 	directory Directory
 	clock     *model.Clock
 	state     *live.State
@@ -74,7 +75,7 @@ func (s *States) change(ctx context.Context, z model.ZoneRow, limit int, f func(
 // accept is like Change, and stores in with the state.
 func (s *States) accept(ctx context.Context, z change.ZoneRef, in Intake, f edit) (zonedns.Row, error) {
 	return s.changeWith(ctx, rowOf(z), f, func(f edit) (zonedns.Row, error) {
-		return s.store.Accept(ctx, z.Name, in, revision(z.Name, zonedns.UserSize, f))
+		return s.updates.Accept(ctx, z.Name, in, revision(z.Name, zonedns.UserSize, f))
 	})
 }
 

@@ -18,13 +18,6 @@ type Store interface {
 	// row has only its name. If f asks for it, Update also writes the managed record and sets
 	// Sequence, and Progress.Sequence if that is 0. It may call f again after a conflict.
 	Update(ctx context.Context, name zone.Name, f func(r *zonedns.Row, now time.Time) (publish bool, err error), a ...model.AuditEntry) (zonedns.Row, error)
-	// Accept is like Update, and stores in with the row. It returns ErrConflict if the zone has had
-	// another change or a MAC already has a receipt, and a *change.LimitError if the queue is full.
-	Accept(ctx context.Context, name zone.Name, in Intake, f func(r *zonedns.Row, now time.Time) (publish bool, err error)) (zonedns.Row, error)
-	// Receipts returns the receipts that a zone has for any of the MACs, by MAC.
-	Receipts(ctx context.Context, id zone.ID, macs []string) (map[string]Receipt, error)
-	// Outcomes returns those of a zone's changes that have ended, by ID. One that is not stored is nil.
-	Outcomes(ctx context.Context, id zone.ID, changes []string) (map[string]*change.Change, error)
 	// After lists the rows with a greater sequence number, in that order.
 	After(ctx context.Context, sequence uint64) ([]zonedns.Row, error)
 	// OfWorkspace lists the rows of a workspace, or of all if it is empty, by name.
@@ -41,6 +34,17 @@ type Store interface {
 	SaveHolding(ctx context.Context, nodeID string, h Holding) error
 	// Holdings returns the latest report of each node that has sent one, by node ID.
 	Holdings(ctx context.Context) (map[string]Holding, error)
+}
+
+// UpdateStore holds what dynamic updates store beside the states.
+type UpdateStore interface {
+	// Accept is like Store.Update, and stores in with the row. It returns ErrConflict if the zone has had
+	// another change or a MAC already has a receipt, and a *change.LimitError if the queue is full.
+	Accept(ctx context.Context, name zone.Name, in Intake, f func(r *zonedns.Row, now time.Time) (publish bool, err error)) (zonedns.Row, error)
+	// Receipts returns the receipts that a zone has for any of the MACs, by MAC.
+	Receipts(ctx context.Context, id zone.ID, macs []string) (map[string]Receipt, error)
+	// Outcomes returns those of a zone's changes that have ended, by ID. One that is not stored is nil.
+	Outcomes(ctx context.Context, id zone.ID, changes []string) (map[string]*change.Change, error)
 }
 
 // Intake is what dynamic updates store beside the state of their zone.

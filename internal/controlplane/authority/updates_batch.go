@@ -121,7 +121,7 @@ func (b *batch) read(ctx context.Context, name zone.Name) (err error) {
 	for _, u := range b.updates {
 		macs = append(macs, u.mac)
 	}
-	b.receipts, err = b.states.store.Receipts(ctx, b.row.Zone, macs)
+	b.receipts, err = b.states.updates.Receipts(ctx, b.row.Zone, macs)
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (s *Updates) outcomesOf(ctx context.Context, state *zonedns.State) (dnsupda
 	if ids == nil {
 		return nil, nil
 	}
-	return s.states.store.Outcomes(ctx, state.Zone, ids)
+	return s.states.updates.Outcomes(ctx, state.Zone, ids)
 }
 
 // settleUpdates brings the logs of all zones up to date.
@@ -136,7 +136,7 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 		c := outcomes[e.Change()]
 		switch {
 		case c == nil || !outcomes.Orphaned(e):
-		case len(c.Superseded) > 0:
+		case c.Superseded != nil:
 			undecided := rollingOut && len(outcomes.Survivors(e, o.Live)) == len(e.Edits)
 			if undecided { // the later change may yet be confirmed
 				return nil

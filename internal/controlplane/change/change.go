@@ -294,7 +294,8 @@ type Retry struct {
 	NodeFailures int    `json:"node_failures,omitzero"`
 	Checks       Checks `json:"checks,omitzero"`
 	// Superseded is set if a logged update was overtaken. It holds the later edits of the same sets.
-	Superseded []Edit `json:"superseded,omitempty"`
+	// It is a pointer, so that Retry stays comparable.
+	Superseded *[]Edit `json:"superseded,omitzero"`
 }
 
 // Checks says how the last version that contained a change was checked.

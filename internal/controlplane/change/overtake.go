@@ -42,7 +42,7 @@ func (c *Change) NoteSuperseded(before, after *snapshot.Snapshot) {
 		e.Before, _ = was.Get(e.Item) // only objects can fail
 		e.After, _ = is.Get(e.Item)
 		if !e.Before.Equal(e.After) {
-			c.Superseded = append(c.Superseded, e)
+			c.Superseded = new(append(model.Given(c.Superseded, nil), e))
 		}
 	}
 }

@@ -63,17 +63,17 @@ func (o Outcomes) Orphaned(e zonedns.Entry) bool {
 	if !ended || !e.Pending() {
 		return false
 	}
-	return c == nil || len(c.Superseded) > 0 || (c.Reason != nil && c.Reason.Code == change.CodeHistoryLost)
+	return c == nil || c.Superseded != nil || (c.Reason != nil && c.Reason.Code == change.CodeHistoryLost)
 }
 
 // Survivors returns the edits of e, except those of the sets that a later change has replaced in live.
 func (o Outcomes) Survivors(e zonedns.Entry, live *zone.Zone) []zonedns.Edit {
 	c := o[e.Change()]
-	if c == nil {
+	if c == nil || c.Superseded == nil {
 		return e.Edits
 	}
 	replaced := map[change.Item]bool{}
-	for _, later := range c.Superseded {
+	for _, later := range *c.Superseded {
 		now, _ := change.ItemsOf(live).Get(later.Item) // only objects can fail
 		replaced[later.Item] = !now.Equal(later.Before)
 	}

@@ -21,10 +21,11 @@ type Config struct {
 	Store           Store
 	Index           PurgeIndex
 	Certificates    CertificateStore
-	Problems        ProblemStore // may be nil
-	Events          events.Store // may be nil
-	Grants          GrantStore   // may be nil
-	Cohort          model.Cohort // may be nil
+	Problems        ProblemStore  // may be nil
+	Events          events.Store  // may be nil
+	Requests        RequestCounts // needed with Events
+	Grants          GrantStore    // may be nil
+	Cohort          model.Cohort  // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
 	Log             *slog.Logger

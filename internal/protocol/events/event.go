@@ -142,8 +142,6 @@ type Store interface {
 	PutCounts(ctx context.Context, writer string, minute int64, zones map[zone.ID]Counts) error
 	// Counts returns the sum of a zone's counts from a minute on.
 	Counts(ctx context.Context, id zone.ID, from int64) (Counts, error)
-	// Requests returns the request counts of some zones from a minute on.
-	Requests(ctx context.Context, ids []zone.ID, from int64) (map[zone.ID]Minutes, error)
 	// Expire deletes the events stored before a time, the counts before a minute, and the events of
 	// zones that no longer exist.
 	Expire(ctx context.Context, before time.Time, minute int64) error

@@ -110,15 +110,18 @@ func (s *State) Maintain(addresses []netip.Addr, now time.Time) {
 // aliasInterval limits how often new addresses of alias targets raise the serial.
 const aliasInterval = time.Minute
 
-// TakesAliases reports whether the head would now accept these addresses for its alias targets. A
-// target that it lacks does not wait, because transfers fail without it.
-func (h *Head) TakesAliases(targets map[zone.Name]Alias, now time.Time) bool {
+// TakesAliases reports whether the head would now accept new addresses for its alias targets.
+func (h *Head) TakesAliases(now time.Time) bool { return now.Sub(h.ResolvedAt) >= aliasInterval }
+
+// TakesTargets is like TakesAliases, but a target that the head lacks does not wait, because transfers
+// fail without it.
+func (h *Head) TakesTargets(targets map[zone.Name]Alias, now time.Time) bool {
 	for target := range targets {
 		if _, known := h.Aliases[target]; !known {
 			return true
 		}
 	}
-	return now.Sub(h.ResolvedAt) >= aliasInterval
+	return h.TakesAliases(now)
 }
 
 // Equal reports whether a and b give the same answers.

@@ -49,12 +49,14 @@ func (l *Lineage) add(more ...Stamp) {
 }
 
 // Stamp returns the latest change of keys.
-func (s *State) Stamp() Stamp { return s.Lineage.Last() }
+func (s *State) Stamp() Stamp { return s.keyLineage().Last() }
+
+func (s *State) keyLineage() *Lineage { return (*Lineage)(&s.Lineage) }
 
 // Mark records a change of keys, and returns its stamp. Call it for every change of DNSSEC or Access.
-func (s *State) Mark(now time.Time) Stamp { return s.Lineage.mark(now) }
+func (s *State) Mark(now time.Time) Stamp { return s.keyLineage().mark(now) }
 
-func (s *State) knows(change Stamp) bool { return s.Lineage.Has(change) }
+func (s *State) knows(change Stamp) bool { return s.keyLineage().Has(change) }
 
 // Descends reports whether s includes every change of keys and of the log that old has.
 func (s *State) Descends(old *State) bool {
@@ -101,7 +103,7 @@ func (s *State) Adopt(held *State, now time.Time) bool {
 		}
 	}
 	s.Access = keys
-	s.Lineage.add(held.Lineage...)
+	s.keyLineage().add(held.Lineage...)
 	s.Mark(now)
 	return true
 }

@@ -33,7 +33,7 @@ type State struct {
 	Zone      zone.ID `json:"zone"`
 	Workspace string  `json:"workspace"`
 	// Lineage identifies the latest changes of DNSSEC and TSIG keys. See Descends.
-	Lineage    Lineage     `json:"lineage"`
+	Lineage    []Stamp     `json:"lineage"`
 	Head       Head        `json:"head"`
 	DNSSEC     DNSSEC      `json:"dnssec,omitzero"`
 	Access     []AccessKey `json:"access,omitempty"`
