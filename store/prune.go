@@ -82,16 +82,7 @@ func (db *DB) pruneVersions(ctx context.Context, p *prunePlan, sweep *chunkSweep
 				return err
 			}
 			unused = slices.DeleteFunc(slices.Clone(batch), func(version uint64) bool { return p.inUse[version] })
-			if len(unused) == 0 {
-				return nil
-			}
-			var w where
-			set := `pruned_at = ` + w.arg(timeArg(p.At)) + `, payload = ` + w.arg([]byte{}) + `, chunks = NULL`
-			w.andIn(`version`, versionArgs(unused))
-			if _, err := q.exec(bulk(ctx), `UPDATE edge.snapshot SET `+set+w.String(), w.args...); err != nil {
-				return err
-			}
-			return failpoint.Hit(failpoint.PruneMarked)
+			return q.markPruned(ctx, unused, p.At)
 		})
 		if err != nil {
 			return nil, err
@@ -103,6 +94,20 @@ func (db *DB) pruneVersions(ctx context.Context, p *prunePlan, sweep *chunkSweep
 		}
 	}
 	return pruned, nil
+}
+
+// markPruned drops the payloads of some versions, but not their chunks.
+func (q querier) markPruned(ctx context.Context, versions []uint64, at time.Time) error {
+	if len(versions) == 0 {
+		return nil
+	}
+	var w where
+	set := `pruned_at = ` + w.arg(timeArg(at)) + `, payload = ` + w.arg([]byte{}) + `, chunks = NULL`
+	w.andIn(`version`, versionArgs(versions))
+	if _, err := q.exec(bulk(ctx), `UPDATE edge.snapshot SET `+set+w.String(), w.args...); err != nil {
+		return err
+	}
+	return failpoint.Hit(failpoint.PruneMarked)
 }
 
 // deleteReplacedSources deletes the saved forms of zones that apply only to pruned versions.

@@ -152,10 +152,7 @@ func (s *chunkSweep) run(ctx context.Context, db *DB) (freed int64, _ error) {
 			}
 			var hashes []any
 			hashes, size = s.unusedAmong(batch)
-			if err := q.eachIn(bulk(ctx), nil, `DELETE FROM edge.chunk WHERE hash IN (?)`, hashes); err != nil {
-				return err
-			}
-			return failpoint.Hit(failpoint.PruneSwept)
+			return q.deleteChunks(ctx, hashes)
 		})
 		if err != nil {
 			return 0, err
@@ -163,4 +160,11 @@ func (s *chunkSweep) run(ctx context.Context, db *DB) (freed int64, _ error) {
 		freed += size
 	}
 	return freed, nil
+}
+
+func (q querier) deleteChunks(ctx context.Context, hashes []any) error {
+	if err := q.eachIn(bulk(ctx), nil, `DELETE FROM edge.chunk WHERE hash IN (?)`, hashes); err != nil {
+		return err
+	}
+	return failpoint.Hit(failpoint.PruneSwept)
 }
