@@ -15,8 +15,8 @@ type drillCase struct {
 	// turnsAway means that an ordinary change is meant to refuse a client whose requests succeeded,
 	// so that asking for consent is correct.
 	turnsAway bool
-	// invisible means that the harm changes no status, so that nodes can only warn of it in advance.
-	// The change is still counted as missed.
+	// invisible means that the harm changes no status, so that gdn status can only say that it cannot
+	// see it. Such a change is counted apart.
 	invisible bool
 	before    edit // optional; published with the site
 	change    edit

@@ -208,7 +208,8 @@ func (d *drill) watch(applied *api.ApplyResult) {
 			d.outcome = rolledBack
 			break
 		}
-		if warning := failingAfterChange(status); warning != "" {
+		d.blind = d.blind || zoneWarning(status, "bake_blind") != ""
+		if warning := zoneWarning(status, "failing_after_change"); warning != "" {
 			d.warning = warning
 			if warned.IsZero() {
 				warned = time.Now()
@@ -244,11 +245,11 @@ func (d *drill) watch(applied *api.ApplyResult) {
 	}
 }
 
-// failingAfterChange returns the message of the zone's warning with that code, or "".
-func failingAfterChange(status *api.ConfigStatus) string {
+// zoneWarning returns the message of the zone's warning with a code, or "".
+func zoneWarning(status *api.ConfigStatus, code string) string {
 	for _, zone := range status.Zones.Items {
 		for _, w := range zone.Warnings {
-			if zone.Name == zoneName && w.Code == "failing_after_change" {
+			if zone.Name == zoneName && w.Code == code {
 				return w.Message
 			}
 		}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
 type outcome string
@@ -39,6 +41,7 @@ type result struct {
 	// visit to the first such message, or nil if either is missing.
 	warning     string
 	warnedAfter *time.Duration
+	blind       bool // gdn status said that the bake cannot see harm of this kind
 	repaired    bool // visits succeeded after the warning's undo command
 }
 
@@ -47,12 +50,17 @@ func (r *result) is(outcomes ...outcome) bool { return slices.Contains(outcomes,
 // needlessConsent reports whether an ordinary change needed consent although it turns nobody away.
 func (r *result) needlessConsent() bool { return !r.harmful && !r.turnsAway && len(r.effects) > 0 }
 
+// namedAsUnchecked reports whether harm that no node can see was named as such, and never called healthy.
+func (r *result) namedAsUnchecked() bool {
+	calledHealthy := r.claims.trial == verdict.Healthy || r.claims.bake == verdict.Healthy
+	return r.is(published) && r.invisible && r.blind && !calledHealthy
+}
+
 // problems returns the requirements that the result violates.
 func (r *result) problems() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	if r.harmful {
-		warnedInAdvance := r.invisible && !r.claims.noEffect
-		if r.is(published) && !warnedInAdvance {
+		if r.is(published) && !r.namedAsUnchecked() {
 			add("the change was neither stopped nor named in time; %d of %d visits failed", len(r.failed), r.visits)
 		}
 		if r.claims.unqualified() {
@@ -87,7 +95,8 @@ func report(t *testing.T, results []*result, elapsed time.Duration) {
 	printCount(harmful, "refused", func(r *result) bool { return r.is(refused) })
 	printCount(harmful, "reverted or rolled back", func(r *result) bool { return r.is(reverted, rolledBack) })
 	printCount(harmful, "published, but named within 60 s of the third failed visit", func(r *result) bool { return r.is(named) })
-	printCount(harmful, "in none of these groups", func(r *result) bool { return r.is(published, unfinished) })
+	printCount(harmful, "published, but named as a change whose harm nodes cannot see", (*result).namedAsUnchecked)
+	printCount(harmful, "in none of these groups", func(r *result) bool { return r.is(published, unfinished) && !r.namedAsUnchecked() })
 	printCount(harmful, "reported as safe without a statement of what was not checked", func(r *result) bool { return r.claims.unqualified() })
 	printCount(harmful, "repaired by the printed undo command", func(r *result) bool { return r.repaired })
 

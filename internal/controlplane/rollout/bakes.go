@@ -278,7 +278,7 @@ func (b *Bakes) watch(ctx context.Context, o *observed, state *bake) error {
 	}
 	status, now := o.stored.Bake, b.clock.DatabaseNow()
 	late := !o.Terms.Done && slices.ContainsFunc(o.members, func(m evidence.Member) bool { return m.Late })
-	state.warn(o.rollout.Version, status, late)
+	state.warn(o.rollout.Version, &o.stored, late)
 	switch i := slices.IndexFunc(status.Rollbacks, func(r evidence.BakeRollback) bool { return !r.Done }); {
 	case i >= 0:
 		return b.rollBack(ctx, o, state, i)

@@ -74,15 +74,23 @@ func (s *bake) replaced() (whole []string, http map[string]bool) {
 	return whole, http
 }
 
-// warn notes the zones that the bake no longer protects. late means that a node has stopped
+// warn notes the zones that the bake does not fully protect. late means that a node has stopped
 // reporting. The messages are for a zone's workspace, so they name no node and no other zone.
-func (s *bake) warn(version uint64, status *evidence.BakeStatus, late bool) {
+func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
+	status := stored.Bake
 	s.warnings = map[zone.ID]model.Problem{}
 	add := func(names []string, code, text string) {
 		for _, name := range names {
 			for _, z := range s.zones[name] {
 				s.warnings[z.id] = model.Problem{Zone: name, Code: code, Message: fmt.Sprintf("the bake of version %d %s", version, text)}
 			}
+		}
+	}
+	for _, e := range evidence.Unobservable(stored.Impact) {
+		if status.Watches(e.Zone) {
+			const text = "cannot see whether users of %s stay signed in, now that their requests are split between origins; " +
+				"if they do not, turn on sticky sessions or run gdn undo v%d"
+			add([]string{e.Zone}, "bake_blind", fmt.Sprintf(text, e.Name, version))
 		}
 	}
 	if late {
@@ -96,7 +104,7 @@ func (s *bake) warn(version uint64, status *evidence.BakeStatus, late bool) {
 	}
 }
 
-// WarningsOf reports a bake of the zone that has stopped early, until its period ends.
+// WarningsOf reports a bake that does not fully protect the zone, until its period ends.
 func (b *Bakes) WarningsOf(id zone.ID) []model.Problem {
 	if all := b.warnings.Load(); all != nil {
 		if w, ok := (*all)[id]; ok {

@@ -71,6 +71,8 @@ type assessor struct {
 	followed map[[2]string]bool
 	// gaps describes missing evidence that rules out a healthy verdict.
 	gaps []string
+	// unobservable describes harm that more traffic would not reveal.
+	unobservable []string
 	// rises describes the failures that have become more frequent, whatever their cause. widespread
 	// means that neither one client nor an accepted effect explains them.
 	rises       []string
@@ -138,6 +140,7 @@ func (a *assessor) add(m *Member) {
 		return
 	}
 	a.expect(r)
+	a.noteUnobservable(r.Impact)
 	a.test.Subjects = max(a.test.Subjects, r.Omitted)
 	if !r.Switched {
 		a.staged = true
@@ -280,7 +283,7 @@ func (a *assessor) conclude() {
 	out.Verdict = verdict.Inconclusive
 	traffic := TrafficText(out.Requests, out.Queries)
 	tooLittle := out.Requests+out.Queries < minTraffic || (a.changesHTTP && out.Requests < minTraffic)
-	unexercised := a.unexercised()
+	unchecked := slices.Concat(a.unobservable, a.unexercised())
 	out.tolerable = !tooLittle && len(a.gaps) == 0 && !a.widespread
 	switch {
 	case len(messages) > 0 && out.Findings[0].Verdict == verdict.Harmful:
@@ -293,10 +296,10 @@ func (a *assessor) conclude() {
 		out.Summary = firstFew(a.gaps)
 	case tooLittle:
 		out.Summary = "too little traffic evidence (" + traffic + ")"
-	case len(unexercised) > 0:
-		out.Summary = firstFew(unexercised)
+	case len(unchecked) > 0:
+		out.Summary = firstFew(unchecked)
 	default:
-		out.Verdict, out.Summary = verdict.Healthy, "no harm found in "+traffic
+		out.Verdict, out.Summary = verdict.Healthy, a.healthySummary(traffic)
 	}
 	out.Waiting = out.Waiting && !a.Final && out.Verdict != verdict.Harmful
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // This file decides from the raw counts whether a change may be called healthy. It blames nothing on
@@ -132,6 +133,65 @@ func (a *assessor) unexercised() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// unseenGroups returns the path groups of the changed hosts that used to succeed, and have had no
+// request since the change.
+func (a *assessor) unseenGroups() (names []string) {
+	for _, s := range a.subjects {
+		if !s.HTTPChanged {
+			continue
+		}
+		for name, g := range s.groups {
+			was := g.before.failureRate()
+			usedToSucceed := was.Total > was.Failed
+			if usedToSucceed && g.after.Requests == 0 {
+				names = append(names, s.Host+" "+name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// healthySummary says what a healthy verdict rests on, and what it leaves out.
+func (a *assessor) healthySummary(traffic string) string {
+	summary := "no harm found in " + traffic
+	switch unseen := a.unseenGroups(); len(unseen) {
+	case 0:
+		return summary
+	case 1:
+		return summary + "; not yet requested: " + unseen[0]
+	default:
+		return fmt.Sprintf("%s; not yet requested: %s and %s", summary, unseen[0], plural.Count(len(unseen)-1, "other path group"))
+	}
+}
+
+// SplitSessionsID returns the ID of the effect that a host's sessions are split between origins.
+func SplitSessionsID(zone, host string) string { return EffectID("split sessions", zone, host, "") }
+
+// Unobservable returns the predicted effects whose harm would change no status, so that no trial or
+// bake can rule it out. i may be nil.
+func Unobservable(i *Impact) (effects []ImpactEffect) {
+	if i == nil {
+		return nil
+	}
+	for _, e := range i.Effects {
+		if e.ID == SplitSessionsID(e.Zone, e.Name) {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+// noteUnobservable records the effects in a node's replay that rule out a healthy verdict.
+func (a *assessor) noteUnobservable(i *Impact) {
+	for _, e := range Unobservable(i) {
+		line := e.Name + ": requests are split between origins, and nodes cannot see whether users stay signed in"
+		if a.watches(e.Zone, e.Name) && !slices.Contains(a.unobservable, line) {
+			a.unobservable = append(a.unobservable, line)
+		}
+	}
 }
 
 // Tolerable reports whether a trial may be confirmed although on_inconclusive is revert. Apart from

@@ -68,6 +68,9 @@ func TestInconclusiveVerdictGivesItsReason(t *testing.T) {
 	idleZone := func(r *NodeEvidence, _ *TrafficSubject) {
 		r.Subjects = append(r.Subjects, TrafficSubject{Zone: "idle.example", HTTPChanged: true})
 	}
+	secondOrigin := func(r *NodeEvidence, s *TrafficSubject) {
+		r.Impact = &Impact{Effects: []ImpactEffect{{ID: SplitSessionsID(s.Zone, s.Host), Zone: s.Zone, Name: s.Host}}}
+	}
 	for _, c := range []struct {
 		member    Member
 		want      string
@@ -79,11 +82,29 @@ func TestInconclusiveVerdictGivesItsReason(t *testing.T) {
 		{switched(good, counts{Requests: 267, Unaffected: 267}), "example.com: the change affected none of 267 requests", true},
 		{switched(good, counts{Requests: 267, Unaffected: 260}), "example.com: the change affected only 7 of 267 requests", true},
 		{switched(good, good, idleZone), "idle.example: no requests were seen", true},
+		{switched(good, good, secondOrigin), "www.example.com: requests are split between origins, and nodes cannot see whether users stay signed in", true},
 		{switched(good, counts{Requests: 3}), "too little traffic evidence (3 requests, 0 queries)", false},
 	} {
 		a := Assess(Criteria{Margin: 0.01, Final: true}, []Member{c.member})
 		if a.Verdict != verdict.Inconclusive || a.Summary != c.want || Tolerable(a) != c.tolerable {
 			t.Errorf("got %s, tolerable %t: %s\nwant %s", a.Verdict, Tolerable(a), a.Summary, c.want)
 		}
+	}
+}
+
+func TestHealthyVerdictNamesWhatItDidNotSee(t *testing.T) {
+	good := counts{Requests: 300}
+	groups := func(_ *NodeEvidence, s *TrafficSubject) {
+		s.Groups = []TrafficGroup{
+			{Name: "GET /", Before: good, After: good},
+			{Name: "GET /.env", Before: counts{Requests: 5, ClientErrors: 5, NotFound: 5}},
+			{Name: "POST /upload", Before: counts{Requests: 4}},
+			{Name: "PUT /api", Before: counts{Requests: 1}},
+		}
+	}
+	a := Assess(Criteria{Margin: 0.01, Final: true}, []Member{switched(good, good, groups)})
+	const want = "no harm found in 300 requests, 0 queries; not yet requested: www.example.com POST /upload and 1 other path group"
+	if a.Verdict != verdict.Healthy || a.Summary != want {
+		t.Errorf("got %s: %s\nwant %s", a.Verdict, a.Summary, want)
 	}
 }

@@ -25,7 +25,6 @@ const (
 	harmCheck   = "zone check " // followed by its name
 
 	differentHeaders = "backend headers"
-	splitSessions    = "split sessions"
 )
 
 // harm is a difference between the responses of the old and the new backend.

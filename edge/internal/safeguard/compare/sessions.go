@@ -2,6 +2,7 @@ package compare
 
 import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -30,7 +31,8 @@ func (p *plan) addSessions(all findings) {
 	const warning = "split between origins without sticky sessions; the site uses cookies, so users are signed out unless the origins share their sessions"
 	for _, g := range p.groups {
 		if g.splitsSessions {
-			e := p.effect(g.host, &harm{splitSessions, "forwarded", warning}, "")
+			e := p.effect(g.host, &harm{before: "forwarded", after: warning}, "")
+			e.ID = evidence.SplitSessionsID(e.Zone, e.Name)
 			e.Harmful = false
 			all.add(e, g)
 		}
