@@ -11,9 +11,20 @@ import (
 // Limit returns the bytes that the machine, ulimit -d and the container allow this process to use.
 func Limit() uint64 { return min(residentLimit(), dataLimit()) }
 
-// HeapLimit returns the part of Limit that the Go runtime can use. It is smaller under ulimit -d,
-// which also counts whole thread stacks and the pages that the runtime has returned to the system.
-func HeapLimit() int64 { return int64(min(residentLimit()/8*7, dataLimit()/2)) }
+// HeapLimit returns the part of Limit that the Go runtime can use.
+func HeapLimit() int64 { return int64(min(residentLimit()/8*7, heapWithin(dataLimit()))) }
+
+// dataOverhead is what ulimit -d counts beside the heap: static data, the runtime's tables, the
+// ballast and whole thread stacks.
+const dataOverhead = 192 << 20
+
+// heapWithin returns the heap that fits under ulimit -d, which also counts the pages that the runtime
+// has returned to the system.
+func heapWithin(data uint64) uint64 {
+	usable := data - min(data, dataOverhead)
+	least := data / 8
+	return max(least, min(data/2, usable/3*2))
+}
 
 func dataLimit() uint64 {
 	var data syscall.Rlimit
