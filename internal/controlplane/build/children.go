@@ -10,6 +10,8 @@ import (
 
 // SignedZones finds the zones that DNSSEC signs.
 type SignedZones interface {
+	// AnySigned reports whether there is a signed zone.
+	AnySigned() bool
 	// SignedAbove returns the closest signed zone of a workspace above name, or "".
 	SignedAbove(workspace string, name zone.Name) zone.ID
 }
@@ -20,7 +22,7 @@ func (s *Builder) UseSignedZones(signed SignedZones) { s.signed = signed }
 // childWarnings warns of the zones that a signed parent does not delegate. The build itself reports
 // a parent in another workspace, signed or not.
 func (s *Builder) childWarnings(built *snapshot.Composition, snap *snapshot.Snapshot) (warnings []snapshot.Problem) {
-	if s.signed == nil {
+	if s.signed == nil || !s.signed.AnySigned() {
 		return nil
 	}
 	for child := range built.Selected() {

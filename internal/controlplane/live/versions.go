@@ -62,13 +62,15 @@ func (s *Versions) Remember(sealed seal.Sealed, snap *snapshot.Snapshot) {
 
 // Published starts serving v, which this process has made live in place of the version replaces.
 func (s *Versions) Published(pub model.Publication, v Version, replaces uint64) {
-	s.opened.v.Store(&v)
 	l := viewOf(pub, v.Row, v.Sealed)
 	if have := s.state.Loaded(); have != nil {
 		l.Newest = max(l.Newest, have.Newest)
 	}
 	l.Newest = max(l.Newest, replaces)
 	s.state.advance(l)
+	// This comes last. Until now readers have asked for the replaced version, and would have had to read
+	// and verify it again. Remember has cached the new one.
+	s.opened.v.Store(&v)
 }
 
 // OpenLive returns the content of the live row, or the zero value if row is nil. The content may be
