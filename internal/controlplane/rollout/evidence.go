@@ -109,7 +109,7 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 	return o
 }
 
-// NoteReplay shows the replay that preceded a safe rollout among its evidence. No decision depends on
+// NoteReplay shows the replay that preceded a safe rollout among its evidence. No revert depends on
 // that, so a failure is ignored.
 func (e *Evidence) NoteReplay(ctx context.Context, id barrier.RolloutID, impact *Impact) {
 	_ = e.store.UpdateObservation(ctx, string(id), func(_ *Observation, results *RolloutEvidence) { results.Impact = impact })

@@ -107,7 +107,16 @@ func (o *observed) bakes() bool { return o.rollout.State == barrier.Confirmed &&
 func (o *observed) criteria() evidence.Criteria {
 	return evidence.Criteria{
 		Margin: float64(o.Margin) / maxMargin, Soak: o.rollout.Soak, AcceptImpact: o.Terms.AcceptImpact, Consents: o.consents, Rollback: o.Rollback,
+		Predicted: o.predicted(),
 	}
+}
+
+// predicted returns the result of the replay that preceded the rollout or was part of its vote, or nil.
+func (o *observed) predicted() *Impact {
+	if o.stored.Impact == nil && o.Terms.Replay {
+		return mergeImpact(o.members)
+	}
+	return o.stored.Impact
 }
 
 // assessTrial returns the pooled verdict, with a finding for each member that failed.
@@ -123,8 +132,8 @@ func (o *observed) assessTrial(final bool) *evidence.HealthAssessment {
 // complete derives the parts of out that are not final yet from the reports.
 func (o *observed) complete(out *RolloutEvidence) {
 	ro := o.rollout
-	if out.Impact == nil && o.Terms.Replay {
-		out.Impact = mergeImpact(o.members)
+	if out.Impact == nil {
+		out.Impact = o.predicted()
 	}
 	// Without consent to its effects, a safe change would not have been proposed.
 	out.ImpactAccepted = o.Terms.AcceptImpact || !o.Terms.Replay && out.Impact != nil && out.Impact.Harmful

@@ -30,6 +30,8 @@ type Criteria struct {
 	Consents map[string]Consent
 	// AcceptDecisions accepts all changed decisions, whether or not replay predicted them.
 	AcceptDecisions bool
+	// Predicted is the result of the replay. It may be nil.
+	Predicted *Impact
 	// Rollback means that the change restores earlier behaviour, so only outright failures count.
 	Rollback bool
 	// Assessors is the number of nodes that assess their own counts separately. They share the
@@ -71,8 +73,6 @@ type assessor struct {
 	followed map[[2]string]bool
 	// gaps describes missing evidence that rules out a healthy verdict.
 	gaps []string
-	// unobservable describes harm that more traffic would not reveal.
-	unobservable []string
 	// rises describes the failures that have become more frequent, whatever their cause. widespread
 	// means that neither one client nor an accepted effect explains them.
 	rises       []string
@@ -140,7 +140,6 @@ func (a *assessor) add(m *Member) {
 		return
 	}
 	a.expect(r)
-	a.noteUnobservable(r.Impact)
 	a.test.Subjects = max(a.test.Subjects, r.Omitted)
 	if !r.Switched {
 		a.staged = true
@@ -283,7 +282,7 @@ func (a *assessor) conclude() {
 	out.Verdict = verdict.Inconclusive
 	traffic := TrafficText(out.Requests, out.Queries)
 	tooLittle := out.Requests+out.Queries < minTraffic || (a.changesHTTP && out.Requests < minTraffic)
-	unchecked := slices.Concat(a.unobservable, a.unexercised())
+	unchecked := slices.Concat(a.unobservable(), a.unexercised())
 	out.tolerable = !tooLittle && len(a.gaps) == 0 && !a.widespread
 	switch {
 	case len(messages) > 0 && out.Findings[0].Verdict == verdict.Harmful:

@@ -184,14 +184,14 @@ func Unobservable(i *Impact) (effects []ImpactEffect) {
 	return effects
 }
 
-// noteUnobservable records the effects in a node's replay that rule out a healthy verdict.
-func (a *assessor) noteUnobservable(i *Impact) {
-	for _, e := range Unobservable(i) {
-		line := e.Name + ": requests are split between origins, and nodes cannot see whether users stay signed in"
-		if a.watches(e.Zone, e.Name) && !slices.Contains(a.unobservable, line) {
-			a.unobservable = append(a.unobservable, line)
+// unobservable describes the predicted effects that rule out a healthy verdict.
+func (a *assessor) unobservable() (lines []string) {
+	for _, e := range Unobservable(a.Predicted) {
+		if a.watches(e.Zone, e.Name) {
+			lines = append(lines, e.Name+": requests are split between origins, and nodes cannot see whether users stay signed in")
 		}
 	}
+	return lines
 }
 
 // Tolerable reports whether a trial may be confirmed although on_inconclusive is revert. Apart from

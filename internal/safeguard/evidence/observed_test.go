@@ -68,9 +68,6 @@ func TestInconclusiveVerdictGivesItsReason(t *testing.T) {
 	idleZone := func(r *NodeEvidence, _ *TrafficSubject) {
 		r.Subjects = append(r.Subjects, TrafficSubject{Zone: "idle.example", HTTPChanged: true})
 	}
-	secondOrigin := func(r *NodeEvidence, s *TrafficSubject) {
-		r.Impact = &Impact{Effects: []ImpactEffect{{ID: SplitSessionsID(s.Zone, s.Host), Zone: s.Zone, Name: s.Host}}}
-	}
 	for _, c := range []struct {
 		member    Member
 		want      string
@@ -82,7 +79,6 @@ func TestInconclusiveVerdictGivesItsReason(t *testing.T) {
 		{switched(good, counts{Requests: 267, Unaffected: 267}), "example.com: the change affected none of 267 requests", true},
 		{switched(good, counts{Requests: 267, Unaffected: 260}), "example.com: the change affected only 7 of 267 requests", true},
 		{switched(good, good, idleZone), "idle.example: no requests were seen", true},
-		{switched(good, good, secondOrigin), "www.example.com: requests are split between origins, and nodes cannot see whether users stay signed in", true},
 		{switched(good, counts{Requests: 3}), "too little traffic evidence (3 requests, 0 queries)", false},
 	} {
 		a := Assess(Criteria{Margin: 0.01, Final: true}, []Member{c.member})

@@ -330,28 +330,36 @@ func TestBakeUndoesBlockThatMatchedNoSample(t *testing.T) {
 }
 
 func TestSplitSessionsAreNeverCalledHealthy(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		f := startFleet(t, 1)
-		pipelines := f.pipelines(2)
-		p, neighbour := pipelines[0], pipelines[1]
-		first, _ := f.withSites(p)
-		for range 5 {
-			_, _, err := f.Nodes[0].Request("http://www."+p.zone+"/", "Cookie", "session=0123456789abcdef")
-			f.Must(nil, err)
-		}
-		f.reports(map[string]any{"cohort": true, "stale": false})
-		f.gdn(exitGood, "cluster", "set", "rollout=coordinated", "confirm_window=10m", "soak=1s", "bake=3m")
-		origins := fmt.Appendf(nil, `{"origins":[{"name":"a","address":%q},{"name":"b","address":%q}]}`, first, f.Origin("page"))
-		p.publish(disruptive(client.Operation{Op: "set", Kind: "pool", Name: "default", Value: origins}))
-		b := baking{pipeline: p, rollout: f.Rollout(api.CurrentRollout).ID}
-		b.wantNoRollback("/")
+	for name, safe := range map[string]bool{"replay before the rollout": true, "replay in the vote": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) { splitSessions(t, safe) })
+		})
+	}
+}
 
-		if health := b.bake().Health; health.Verdict != "inconclusive" || !strings.Contains(health.Summary, "stay signed in") {
-			t.Errorf("the bake is %s: %s", health.Verdict, health.Summary)
-		}
-		p.wantWarning("bake_blind")
-		neighbour.wantWarning()
-		elapse(3 * time.Minute)
-		p.wantWarning()
-	})
+func splitSessions(t *testing.T, safe bool) {
+	f := startFleet(t, 1)
+	pipelines := f.pipelines(2)
+	p, neighbour := pipelines[0], pipelines[1]
+	first, _ := f.withSites(p)
+	for range 5 {
+		_, _, err := f.Nodes[0].Request("http://www."+p.zone+"/", "Cookie", "session=0123456789abcdef")
+		f.Must(nil, err)
+	}
+	f.reports(map[string]any{"cohort": true, "stale": false})
+	f.gdn(exitGood, "cluster", "set", "rollout=coordinated", "confirm_window=10m", "soak=1s", "bake=3m")
+	origins := fmt.Appendf(nil, `{"origins":[{"name":"a","address":%q},{"name":"b","address":%q}]}`, first, f.Origin("page"))
+	set := changeSet(client.Operation{Op: "set", Kind: "pool", Name: "default", Value: origins})
+	set.AcceptDisruption = !safe
+	p.publish(set)
+	b := baking{pipeline: p, rollout: f.Rollout(api.CurrentRollout).ID}
+	b.wantNoRollback("/")
+
+	if health := b.bake().Health; health.Verdict != "inconclusive" || !strings.Contains(health.Summary, "stay signed in") {
+		t.Errorf("the bake is %s: %s", health.Verdict, health.Summary)
+	}
+	p.wantWarning("bake_blind")
+	neighbour.wantWarning()
+	elapse(3 * time.Minute)
+	p.wantWarning()
 }
