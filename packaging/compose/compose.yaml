@@ -6,12 +6,13 @@ services:
     image: ${IMAGE:-guardyn}
     restart: unless-stopped
     environment:
-      # Setting an address enables automatic certificates, and accepts the CA's terms.
-      GUARDYN_ACME_EMAIL: ${ACME_EMAIL:-}
+      # Setting ACME_EMAIL enables automatic certificates, and accepts the CA's terms. Without it, no
+      # value is passed, because an empty one would clear the address that the server has saved.
+      - GUARDYN_ACME_EMAIL${ACME_EMAIL+=${ACME_EMAIL}}
       # Origins may be containers on the network below.
-      GUARDYN_ALLOWED_ORIGINS: 172.30.80.0/24
-      GUARDYN_LISTEN: ":7080"
-      GUARDYN_CONSOLE_URL: http://127.0.0.1:7080
+      - GUARDYN_ALLOWED_ORIGINS=172.30.80.0/24
+      - GUARDYN_LISTEN=:7080
+      - GUARDYN_CONSOLE_URL=http://127.0.0.1:7080
     ports:
       - "80:80"
       - "443:443"

@@ -134,11 +134,48 @@ func (k *kubelet) probe(p *pod, pr probe) func() error {
 	}
 }
 
+type object = map[string]any
+
+// helm runs a command on the packaged chart.
+func (s *apiServer) helm(args ...string) []byte {
+	return output(s.t, containerTool(s.t, "helm"), append(args, "edge", distFile(s.t, "guardyn-*.tgz"), "--kubeconfig", s.kubeconfig,
+		"-n", "guardyn", "--set", "image.repository=registry.example.com/guardyn")...)
+}
+
+const jobs = "/apis/batch/v1/namespaces/guardyn/jobs"
+
+// jobNames returns the names of the migrations.
+func (s *apiServer) jobNames() (names []string) {
+	var list struct {
+		Items []struct{ Metadata struct{ Name string } }
+	}
+	decodeInto(s.t, s.send("GET", jobs, nil), &list)
+	for _, job := range list.Items {
+		names = append(names, job.Metadata.Name)
+	}
+	return names
+}
+
+// podSettings has the same settings for both kinds of pods.
+const podSettings = `
+control: &pod
+  podAnnotations: {example.com/note: "1"}
+  podLabels: {team: edge, app.kubernetes.io/component: other}
+  priorityClassName: system-cluster-critical
+  serviceAccountName: guardyn
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms: [{matchExpressions: [{key: edge-pool, operator: Exists}]}]
+  topologySpreadConstraints: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway}]
+  extraVolumes: [{name: private-ca, secret: {secretName: api}}]
+  extraVolumeMounts: [{name: private-ca, mountPath: /run/private-ca}]
+node: *pod
+`
+
 // installChart installs the packaged chart under the restricted Pod Security level, and returns its
 // pods by the kind of their owner.
-func installChart(t *testing.T) map[string]podSpec {
-	type object = map[string]any
-	s := startAPIServer(t)
+func installChart(t *testing.T, s *apiServer) map[string]podSpec {
 	s.send("POST", "/api/v1/namespaces", object{"metadata": object{"name": "guardyn", "labels": object{
 		"pod-security.kubernetes.io/enforce": "restricted", "pod-security.kubernetes.io/warn": "restricted",
 	}}})
@@ -157,22 +194,33 @@ func installChart(t *testing.T) map[string]podSpec {
 		t.Fatalf("an unrestricted pod: %v", err)
 	}
 
-	helm := func(args ...string) {
-		output(t, containerTool(t, "helm"), append(args, "edge", distFile(t, "guardyn-*.tgz"), "--kubeconfig", s.kubeconfig, "-n", "guardyn",
-			"--set", "image.repository=registry.example.com/guardyn")...)
+	values := filepath.Join(t.TempDir(), "values.yaml")
+	writeText(t, values, podSettings)
+	s.helm("install")
+	s.helm("upgrade", "-f", values,
+		"--set", "allowedOrigins={127.0.0.0/8},node.addresses={192.0.2.53},control.tlsSecret=api,serviceMonitor.enabled=true,serviceMonitor.labels.team=edge")
+	migrations := s.jobNames()
+	if len(migrations) != 1 || !strings.HasPrefix(migrations[0], "edge-migrate-2") {
+		t.Fatalf("after the upgrade, the Jobs are %v", migrations)
 	}
-	helm("install")
-	helm("upgrade", "--set", "allowedOrigins={127.0.0.0/8},node.addresses={192.0.2.53},control.tlsSecret=api,serviceMonitor.enabled=true,serviceMonitor.labels.team=edge")
-	s.send("GET", "/apis/monitoring.coreos.com/v1/namespaces/guardyn/servicemonitors/edge-metrics", nil)
 	specs := map[string]podSpec{}
 	for kind, path := range map[string]string{
 		"Deployment": "apps/v1/namespaces/guardyn/deployments/edge-control", "StatefulSet": "apps/v1/namespaces/guardyn/statefulsets/edge-node",
-		"Job": "batch/v1/namespaces/guardyn/jobs/edge-migrate-2",
+		"Job": "batch/v1/namespaces/guardyn/jobs/" + migrations[0],
 	} {
 		var workload struct {
-			Spec struct{ Template struct{ Spec object } }
+			Spec struct{ Template struct{ Metadata, Spec object } }
 		}
 		decodeInto(t, s.send("GET", "/apis/"+path, nil), &workload)
+		template := fmt.Sprint(workload.Spec.Template)
+		for _, setting := range []string{
+			"example.com/note:1", "team:edge", "priorityClassName:system-cluster-critical", "serviceAccountName:guardyn",
+			"key:edge-pool", "topologyKey:rack", "mountPath:/run/private-ca",
+		} {
+			if !strings.Contains(template, setting) {
+				t.Errorf("the pods of the %s lack %s: %s", kind, setting, template)
+			}
+		}
 		spec := workload.Spec.Template.Spec
 		if kind == "StatefulSet" { // its controller adds this volume
 			spec["volumes"] = append(spec["volumes"].([]any), object{"name": "state", "persistentVolumeClaim": object{"claimName": "state"}})
@@ -184,8 +232,32 @@ func installChart(t *testing.T) map[string]podSpec {
 	return specs
 }
 
+// TestDistChartUpgradesWhenRendered applies the output of helm template, as Argo CD does.
+func TestDistChartUpgradesWhenRendered(t *testing.T) {
+	s := startAPIServer(t)
+	s.send("POST", "/api/v1/namespaces", object{"metadata": object{"name": "guardyn"}})
+	for _, step := range []struct {
+		values string
+		jobs   int
+	}{
+		{"image.tag=1.0.0", 1},
+		{"image.tag=1.0.0", 1},
+		{"image.tag=1.0.0,node.replicas=5", 1},
+		{"image.tag=1.1.0", 2},
+		{"image.tag=1.1.0,control.podAnnotations.note=a", 3},
+	} {
+		for manifest := range strings.SplitSeq(string(s.helm("template", "--set", step.values)), "\n---\n") {
+			s.apply(manifest)
+		}
+		if names := s.jobNames(); len(names) != step.jobs {
+			t.Errorf("with %s, the Jobs are %v, want %d", step.values, names, step.jobs)
+		}
+	}
+}
+
 func TestDistChart(t *testing.T) {
-	specs, m := installChart(t), newMachine(t, gdn)
+	cluster := startAPIServer(t)
+	specs, m := installChart(t, cluster), newMachine(t, gdn)
 	key, err := seal.GenerateSigningKey()
 	m.must(err)
 	identityFile := filepath.Join(m.home, "identity")
@@ -214,6 +286,7 @@ func TestDistChart(t *testing.T) {
 		t.Fatalf("the migration failed:\n%s", job.Output)
 	}
 	var planes []string
+	metrics := map[string][]string{} // the endpoints of each Service
 	for _, name := range []string{"edge-control-a", "edge-control-b"} {
 		p := k.start(name, specs["Deployment"])
 		m.await("a live control plane", k.probe(p, p.spec.Containers[0].LivenessProbe))
@@ -221,6 +294,7 @@ func TestDistChart(t *testing.T) {
 		m.must(httpOK("http://" + p.address("metrics") + "/metrics"))
 		m.gdn("health", p.address("api"))
 		planes = append(planes, p.address("api"))
+		metrics["edge-control"] = append(metrics["edge-control"], p.address("metrics"))
 	}
 	k.service = startBalancer(t, planes, 0)
 	token, err := m.try([]string{"GUARDYN_DATABASE_URL=" + database}, "migrate", "--bootstrap-operator", "op@example.com", "--workspace", "Example", "--token-only")
@@ -260,5 +334,11 @@ func TestDistChart(t *testing.T) {
 				t.Errorf("%s: %v\n%s", p.Name, err, reply)
 			}
 		}
+		metrics["edge-node-admin"] = append(metrics["edge-node-admin"], p.address("metrics"))
 	}
+
+	monitor := startPrometheus(t, cluster, metrics)
+	monitor.awaitHealthyFleet(len(planes) + len(nodes))
+	nodes[2].Kill()
+	monitor.awaitFiring("GuardynNodeDown", nodes[2].address("metrics"))
 }

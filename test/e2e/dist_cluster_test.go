@@ -11,6 +11,8 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
@@ -65,11 +67,31 @@ func writeText(t *testing.T, path, text string) {
 // try sends a request. A warning, such as one from Pod Security, is an error.
 func (s *apiServer) try(method, path string, body any) ([]byte, error) {
 	text, _ := json.Marshal(body)
+	return s.exchange(method, path, "application/json", text)
+}
+
+// apply creates or updates the object that a rendered manifest describes.
+func (s *apiServer) apply(manifest string) {
+	s.t.Helper()
+	field := func(name string) string {
+		return regexp.MustCompile(`(?m)^` + name + `: (\S+)`).FindStringSubmatch(manifest)[1]
+	}
+	group := "/apis/" + field("apiVersion")
+	if field("apiVersion") == "v1" {
+		group = "/api/v1"
+	}
+	path := fmt.Sprintf("%s/namespaces/guardyn/%ss/%s?fieldManager=test", group, strings.ToLower(field("kind")), field("  name"))
+	if _, err := s.exchange(http.MethodPatch, path, "application/apply-patch+yaml", []byte(manifest)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *apiServer) exchange(method, path, contentType string, text []byte) ([]byte, error) {
 	req, err := http.NewRequestWithContext(s.t.Context(), method, s.url+path, bytes.NewReader(text))
 	if err != nil {
 		return nil, err
 	}
-	req.Header = http.Header{"Authorization": {"Bearer " + clusterToken}, "Content-Type": {"application/json"}}
+	req.Header = http.Header{"Authorization": {"Bearer " + clusterToken}, "Content-Type": {contentType}}
 	resp, err := s.client.Do(req)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
 )
@@ -55,6 +56,60 @@ func distFile(t *testing.T, pattern string) string {
 	return path
 }
 
+// composeVariables returns the variables that the Compose file gives the server, if Docker Compose has
+// only the given ones.
+func composeVariables(t *testing.T, environ ...string) map[string]string {
+	var compose struct {
+		Services map[string]struct{ Environment map[string]*string }
+	}
+	command := []string{containerTool(t, "docker-compose"), "-f", "packaging/compose/compose.yaml", "config", "--format", "json"}
+	decodeInto(t, output(t, "env", slices.Concat([]string{"-i", "HOME=" + t.TempDir()}, environ, command)...), &compose)
+	variables := map[string]string{}
+	for name, value := range compose.Services["guardyn"].Environment {
+		if value != nil { // Docker leaves a variable without a value unset
+			variables[name] = *value
+		}
+	}
+	return variables
+}
+
+func TestDistComposeKeepsRenewals(t *testing.T) {
+	m := newMachine(t, gdn)
+	data := filepath.Join(m.home, "data")
+	for _, run := range []struct {
+		environ []string
+		renews  bool
+	}{
+		{[]string{"ACME_EMAIL=ops@example.com"}, true},
+		{nil, true},
+		{[]string{"ACME_EMAIL="}, false},
+	} {
+		variables := composeVariables(t, run.environ...)
+		maps.Copy(variables, m.loopbackVariables())
+		// No site needs a certificate, and the CA is the discard port.
+		environ := []string{"GUARDYN_ACME_DIRECTORY=https://127.0.0.1:9/directory"}
+		for name, value := range variables {
+			environ = append(environ, name+"="+value)
+		}
+		m.server = testproc.Start(t, "container", testproc.Command(gdn, environ, "standalone", "--data", data))
+		m.awaitLog("Ready.")
+		m.server.Stop(time.Minute)
+		saved, err := os.ReadFile(filepath.Join(data, "settings.env"))
+		m.must(err)
+		if strings.Contains(string(saved), "ops@example.com") != run.renews {
+			t.Errorf("after a start with %v, the saved settings are:\n%s", run.environ, saved)
+		}
+	}
+}
+
+// loopbackVariables replaces the addresses of the Compose file with those of the machine.
+func (m *machine) loopbackVariables() map[string]string {
+	return map[string]string{
+		"GUARDYN_LISTEN": m.api, "GUARDYN_CONSOLE_URL": "http://" + m.api, "GUARDYN_ALLOWED_ORIGINS": "127.0.0.1",
+		"GUARDYN_HTTP_LISTEN": m.http, "GUARDYN_HTTPS_LISTEN": m.https, "GUARDYN_ADMIN_LISTEN": m.admin,
+	}
+}
+
 // TestDistImage unpacks the image with skopeo, and runs it in a chroot with the Compose file's variables.
 func TestDistImage(t *testing.T) {
 	root, image := t.TempDir(), "oci-archive:"+distFile(t, "guardyn_*_oci.tar")
@@ -76,21 +131,14 @@ func TestDistImage(t *testing.T) {
 	if _, err := fmt.Sscanf(config.User, "%d:", &id); err != nil || id == 0 {
 		t.Fatalf("the image runs as %q", config.User)
 	}
-	var compose struct {
-		Services map[string]struct{ Environment map[string]string }
-	}
-	decodeInto(t, output(t, containerTool(t, "docker-compose"), "-f", "packaging/compose/compose.yaml", "config", "--format", "json"), &compose)
 
 	m := newMachine(t, gdn)
-	variables := compose.Services["guardyn"].Environment
+	variables := composeVariables(t)
 	console := variables["GUARDYN_CONSOLE_URL"]
 	if !strings.HasSuffix(console, variables["GUARDYN_LISTEN"]) {
 		t.Errorf("the console's URL does not name the API's port: %v", variables)
 	}
-	maps.Copy(variables, map[string]string{
-		"GUARDYN_LISTEN": m.api, "GUARDYN_CONSOLE_URL": "http://" + m.api, "GUARDYN_ALLOWED_ORIGINS": "127.0.0.1",
-		"GUARDYN_HTTP_LISTEN": m.http, "GUARDYN_HTTPS_LISTEN": m.https, "GUARDYN_ADMIN_LISTEN": m.admin,
-	})
+	maps.Copy(variables, m.loopbackVariables())
 	inside := func(command []string, args ...string) *exec.Cmd {
 		cmd := &exec.Cmd{Path: command[0], Args: slices.Concat(command, args), Dir: config.WorkingDir, Env: slices.Clone(config.Env)}
 		for name, value := range variables {

@@ -32,8 +32,20 @@ control:
   resources:
     requests: {cpu: 100m, memory: 256Mi}
   maxUnavailable: 1
+  # The rest are as in a pod. Like env and resources, they also apply to the migration.
   nodeSelector: {}
   tolerations: []
+  affinity: {}
+  # These replace the default, which prefers to put the pods on different machines.
+  topologySpreadConstraints: []
+  priorityClassName: ""
+  # An existing account. Its token is not mounted.
+  serviceAccountName: ""
+  podAnnotations: {}
+  podLabels: {}
+  # Further volumes, such as one with the database's private CA, and where to mount them.
+  extraVolumes: []
+  extraVolumeMounts: []
 
 node:
   replicas: 3
@@ -48,8 +60,17 @@ node:
   resources:
     requests: {cpu: 250m, memory: 512Mi}
   maxUnavailable: 1
+  # These are described under control.
   nodeSelector: {}
   tolerations: []
+  affinity: {}
+  topologySpreadConstraints: []
+  priorityClassName: ""
+  serviceAccountName: ""
+  podAnnotations: {}
+  podLabels: {}
+  extraVolumes: []
+  extraVolumeMounts: []
   storage:
     size: 10Gi
     # The default is the cluster's default class.

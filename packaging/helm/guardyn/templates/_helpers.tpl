@@ -18,9 +18,28 @@ labels:
   app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{- end }}
 
+{{/* The migration runs with the pod settings of the control planes. */}}
+{{- define "guardyn.section" -}}
+{{ eq (last .) "node" | ternary "node" "control" }}
+{{- end }}
+
+{{- define "guardyn.podMetadata" -}}
+{{- $values := get (first .).Values (include "guardyn.section" .) }}
+{{- $selector := include "guardyn.selector" . | fromYaml -}}
+labels: {{ merge $selector (default dict $values.podLabels) | toJson }}
+{{- with $values.podAnnotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{- define "guardyn.pod" -}}
 {{- $root := first . }}
-{{- $values := get $root.Values (eq (last .) "node" | ternary "node" "control") -}}
+{{- $values := get $root.Values (include "guardyn.section" .) }}
+{{- $affinity := default dict $values.affinity }}
+{{- if eq (last .) "migrate" }}
+{{- /* A rule that keeps control planes apart could leave no machine for the migration. */}}
+{{- $affinity = pick $affinity "nodeAffinity" }}
+{{- end -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
@@ -40,12 +59,25 @@ imagePullSecrets:
   {{- end }}
 nodeSelector: {{ toJson $values.nodeSelector }}
 tolerations: {{ toJson $values.tolerations }}
+{{- with $affinity }}
+affinity: {{ toJson . }}
+{{- end }}
+{{- with $values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- with $values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- if $values.topologySpreadConstraints }}
+topologySpreadConstraints: {{ toJson $values.topologySpreadConstraints }}
+{{- else }}
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
     labelSelector:
       matchLabels: {{- include "guardyn.selector" . | nindent 8 }}
+{{- end }}
 {{- end }}
 
 {{- define "guardyn.budget" -}}

@@ -9,8 +9,7 @@ spec:
   selector:
     matchLabels: {{- include "guardyn.selector" $this | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "guardyn.selector" $this | nindent 8 }}
+    metadata: {{- include "guardyn.podMetadata" $this | nindent 6 }}
     spec:
       {{- include "guardyn.pod" $this | nindent 6 }}
       containers:
@@ -51,12 +50,14 @@ spec:
             {{- if .Values.control.tlsSecret }}
             - {name: tls, mountPath: /run/guardyn/tls, readOnly: true}
             {{- end }}
+            {{- with .Values.control.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: tmp, emptyDir: {}}
         {{- with .Values.control.tlsSecret }}
         - name: tls
           secret: {secretName: {{ quote . }}}
         {{- end }}
+        {{- with .Values.control.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 ---
 apiVersion: v1
 kind: Service

@@ -13,8 +13,7 @@ spec:
   selector:
     matchLabels: {{- include "guardyn.selector" $this | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "guardyn.selector" $this | nindent 8 }}
+    metadata: {{- include "guardyn.podMetadata" $this | nindent 6 }}
     spec:
       {{- include "guardyn.pod" $this | nindent 6 }}
       terminationGracePeriodSeconds: 45
@@ -79,6 +78,7 @@ spec:
             {{- if .Values.control.tlsSecret }}
             - {name: ca, mountPath: /run/guardyn/ca, readOnly: true}
             {{- end }}
+            {{- with .Values.node.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: tmp, emptyDir: {}}
         - name: keys
@@ -93,6 +93,7 @@ spec:
             secretName: {{ quote . }}
             items: [{key: ca.crt, path: ca.crt}]
         {{- end }}
+        {{- with .Values.node.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata: {name: state}
       spec:
