@@ -170,12 +170,17 @@ func (m *module) with(env ...string) *module {
 	return &module{m.t, m.dir, slices.Concat(m.env, env)}
 }
 
+func (m *module) command(arguments string) *exec.Cmd {
+	cmd := testproc.Command(tofu, m.env, strings.Fields(arguments)...)
+	cmd.Dir = m.dir
+	return cmd
+}
+
 // run checks the exit code of a command, and that its output has each phrase. It returns the output
 // with single spaces, because OpenTofu wraps and aligns text.
 func (m *module) run(code int, command string, phrases ...string) string {
 	m.t.Helper()
-	cmd := testproc.Command(tofu, m.env, strings.Fields(command)...)
-	cmd.Dir = m.dir
+	cmd := m.command(command)
 	start := time.Now()
 	raw, _ := cmd.CombinedOutput() // the exit code is checked
 	m.t.Logf("tofu %.60s: %s", command, time.Since(start).Round(time.Millisecond))

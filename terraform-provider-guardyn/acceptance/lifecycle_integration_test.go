@@ -111,7 +111,7 @@ func drift(t *testing.T, f *fleet) {
 		set("ruleset", "custom", `[{"expression": "false", "action": "block"}]`),
 		set("pool", "app", fmt.Sprintf(`{"origins": [{"name": "b", "address": %q}]}`, f.env["GUARDYN_DEMO_ORIGIN"])),
 		set("load_balancer", "app", `{"pools": ["app"], "buffer": true}`),
-		set("settings", "", `{"compression": true}`),
+		set("settings", "", `{"log_sampling": "7%"}`),
 		{Op: "delete", Kind: "cache_policy"},
 		{Op: "delete", Kind: "tls_host", Name: "app"},
 		{Op: "delete", Kind: "function", Name: "hello"},

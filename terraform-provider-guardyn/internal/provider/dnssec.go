@@ -75,7 +75,9 @@ func (r *dnssecResource) enable(ctx context.Context, plan tfsdk.Plan, state *tfs
 	if diags.Append(plan.Get(ctx, &m)...); diags.HasError() {
 		return
 	}
-	d, err := r.session.API.EnableDNSSEC(ctx, m.Zone.ValueString(), client.EnableDNSSEC{ProviderKeys: m.ProviderKeys})
+	steady, cancel := r.session.Uninterrupted(ctx)
+	defer cancel()
+	d, err := r.session.API.EnableDNSSEC(steady, m.Zone.ValueString(), client.EnableDNSSEC{ProviderKeys: m.ProviderKeys})
 	if failed(diags, "Cannot enable DNSSEC for "+m.Zone.ValueString(), err) {
 		return
 	}

@@ -1,8 +1,10 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,7 +20,7 @@ import (
 )
 
 // item is a kind of zone content that change sets publish. Its methods make no requests, except
-// through the function that returns the live zone.
+// through a draft.
 type item interface {
 	describe() itemType
 	// parseKey returns the normal form of the values that identify an item in its zone.
@@ -30,14 +32,20 @@ type item interface {
 	// expect returns what read would return after value was published, and whether publishing it would
 	// leave what nodes serve as it is.
 	expect(live *session.Live, at address, value fields) (normal fields, served bool, err error)
-	// operations sets the item, or deletes it if value is nil. With isNew, the item must not exist.
-	operations(live func() (*session.Live, error), at address, value fields, isNew bool) ([]client.Operation, error)
+	// names returns what the item occupies in its zone. An item that replaces it has one of the same.
+	names(at address, value fields) []string
+	// operations turns one value into another. If before is nil, the item must not exist. If next is
+	// nil, it is deleted.
+	operations(d *session.Draft, at address, before, next fields) ([]client.Operation, error)
 }
 
 type itemType struct {
 	name, description string
 	keys              []string // the attributes that identify an item in its zone
-	attributes        map[string]schema.Attribute
+	// movesInPlace means that other keys are an update, which removes and adds the item in one change.
+	// That does not suit an item that others refer to.
+	movesInPlace bool
+	attributes   map[string]schema.Attribute
 }
 
 // address identifies an item. It is in normal form.
@@ -87,31 +95,52 @@ func (r *itemResource) split(v tftypes.Value) (at address, value fields, err err
 	return at, value, err
 }
 
-// change returns the operations that turn the prior state into the configuration. Either can be null.
-// If both are set, they must have the same address.
-func (r *itemResource) change(ctx context.Context, prior, config tftypes.Value) (at address, ops []client.Operation, err error) {
+// edit returns what turns the prior state into the configuration. Either can be null. After an error,
+// the result has only its names.
+func (r *itemResource) edit(ctx context.Context, prior, config tftypes.Value) (at address, e session.Edit, err error) {
+	var from address
 	var before, next fields
+	var held, wanted []string
 	if !prior.IsNull() {
-		at, before, err = r.split(prior)
-	}
-	if err == nil && !config.IsNull() {
-		if at, next, err = r.split(config); err == nil {
-			err = sealKeys(ctx, r.session.API, r.typ.attributes, before, next)
+		from, before, err = r.split(prior)
+		if err != nil {
+			return from, e, err
 		}
+		at, held = from, r.item.names(from, before)
+	}
+	if !config.IsNull() {
+		at, next, err = r.split(config)
+		if err != nil {
+			return at, e, err
+		}
+		wanted = r.item.names(at, next)
+	}
+	e = session.Edit{Title: strings.ReplaceAll(r.name, "_", " ") + " " + at.String(), Frees: without(held, wanted), Claims: without(wanted, held)}
+	if next != nil {
+		err = sealKeys(ctx, r.session.API, r.typ.attributes, before, next)
 		if err == nil {
 			err = r.item.check(at, next)
 		}
 	}
-	if err != nil {
-		return at, nil, invalidError{err}
+	step := func(at address, before, next fields) session.Step {
+		return func(d *session.Draft) ([]client.Operation, error) { return r.item.operations(d, at, before, next) }
 	}
-	live := func() (*session.Live, error) { return r.session.Zone(at.zone).Live(ctx) }
-	ops, err = r.item.operations(live, at, next, prior.IsNull())
-	return at, ops, err
+	switch {
+	case err != nil:
+	case next == nil:
+		e.Remove = step(from, before, nil)
+	case before != nil && from.String() != at.String(): // it moves in place
+		e.Frees, e.Claims = held, wanted
+		e.Remove, e.Write = step(from, before, nil), step(at, nil, next)
+	default:
+		e.Write = step(at, before, next)
+	}
+	return at, e, err
 }
 
-// invalidError is a problem that no other part of a plan can fix.
-type invalidError struct{ error }
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+}
 
 func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	prior, none := req.State.Raw, tftypes.NewValue(req.State.Raw.Type(), nil)
@@ -121,7 +150,7 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	}
 	config, state := attributeValues(req.Config.Raw), attributeValues(prior)
 	id := tftypes.NewValue(tftypes.String, tftypes.UnknownValue)
-	if !slices.ContainsFunc(r.keys, func(name string) bool { return !config[name].IsKnown() }) {
+	if r.knowsKeys(config) {
 		at, _, err := r.split(req.Config.Raw)
 		if failed(&resp.Diagnostics, "Invalid "+typeName+"_"+r.name, err) {
 			return
@@ -133,7 +162,7 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	if resp.Plan.Raw = tftypes.NewValue(prior.Type(), planned); resp.Plan.Raw.Equal(prior) {
 		return
 	}
-	if !prior.IsNull() && !id.Equal(state["id"]) {
+	if !prior.IsNull() && !r.staysInPlace(prior, config) {
 		for _, name := range r.keys {
 			if !config[name].Equal(state[name]) {
 				resp.RequiresReplace.Append(path.Root(name))
@@ -147,30 +176,51 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	}
 }
 
-func (r *itemResource) preview(ctx context.Context, prior, config tftypes.Value, diags *diag.Diagnostics) {
-	at, ops, err := r.change(ctx, prior, config)
-	switch _, invalid := err.(invalidError); {
-	case invalid:
-		failed(diags, "Invalid "+typeName+"_"+r.name, err)
-	case err != nil:
-		diags.AddWarning("Impact on traffic is unknown", "The change does not fit the live zone: "+err.Error())
-	default:
-		warn(diags, r.session.Zone(at.zone).Preview(ctx, ops))
+func (r *itemResource) knowsKeys(config map[string]tftypes.Value) bool {
+	return !slices.ContainsFunc(r.keys, func(name string) bool { return !config[name].IsKnown() })
+}
+
+// staysInPlace reports whether an update can turn the prior state into the configuration.
+func (r *itemResource) staysInPlace(prior tftypes.Value, config map[string]tftypes.Value) bool {
+	state := attributeValues(prior)
+	config = maps.Clone(config)
+	if r.typ.movesInPlace { // only the zone must be the same
+		for _, key := range r.typ.keys {
+			config[key] = state[key]
+		}
 	}
+	if !r.knowsKeys(config) {
+		return false
+	}
+	at, _, err := r.split(tftypes.NewValue(prior.Type(), config))
+	return err == nil && state["id"].Equal(tftypes.NewValue(tftypes.String, at.String()))
+}
+
+func (r *itemResource) preview(ctx context.Context, prior, config tftypes.Value, diags *diag.Diagnostics) {
+	at, e, err := r.edit(ctx, prior, config)
+	z := r.session.Zone(at.zone)
+	if failed(diags, "Invalid "+typeName+"_"+r.name, err) {
+		z.NoteFailure(e) // a value that was unknown in the plan is first checked during the apply
+		return
+	}
+	warn(diags, z.Preview(ctx, e))
 }
 
 // publish reports whether the change is live.
 func (r *itemResource) publish(ctx context.Context, prior, config tftypes.Value, diags *diag.Diagnostics) bool {
-	at, ops, err := r.change(ctx, prior, config)
+	at, e, err := r.edit(ctx, prior, config)
+	z := r.session.Zone(at.zone)
 	if err == nil {
 		var warnings []session.Warning
-		warnings, err = r.session.Zone(at.zone).Publish(ctx, ops)
+		warnings, err = z.Publish(ctx, e)
 		warn(diags, warnings)
+	} else {
+		z.NoteFailure(e)
 	}
 	if session.IsNotFound(err) {
 		err = fmt.Errorf("%w; check that zone %s exists, and that the token may edit it", err, at.zone)
 	}
-	return !failed(diags, "Cannot publish "+strings.ReplaceAll(r.name, "_", " ")+" "+at.String(), err)
+	return !failed(diags, "Cannot publish "+cmp.Or(e.Title, r.name), err)
 }
 
 func (r *itemResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {

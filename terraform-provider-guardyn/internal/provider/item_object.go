@@ -135,12 +135,19 @@ func sameJSON(a, b any) bool {
 	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
 }
 
-func (o object) operations(_ func() (*session.Live, error), at address, value fields, isNew bool) (_ []client.Operation, err error) {
-	var body []byte
-	if value != nil {
-		body, err = o.encode(at, value)
+func (o object) names(at address, _ fields) []string {
+	if o.kind.Naming == kinds.ByHost {
+		return at.key
 	}
-	return []client.Operation{objectOperation(o.key(at), body, isNew)}, err
+	return []string{o.kind.Title(o.key(at).Name)}
+}
+
+func (o object) operations(_ *session.Draft, at address, before, next fields) (_ []client.Operation, err error) {
+	var body []byte
+	if next != nil {
+		body, err = o.encode(at, next)
+	}
+	return []client.Operation{objectOperation(o.key(at), body, before == nil)}, err
 }
 
 // objectOperation replaces an object, or deletes it if body is nil.

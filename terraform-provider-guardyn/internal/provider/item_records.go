@@ -24,7 +24,8 @@ type recordSetValue struct {
 
 func (recordSet) describe() itemType {
 	return itemType{
-		name: "record_set", description: "All DNS records with one name and type.", keys: []string{"name", "type"},
+		name: "record_set", description: "All DNS records with one name and type. Changing either is an update in place.",
+		keys: []string{"name", "type"}, movesInPlace: true,
 		attributes: map[string]schema.Attribute{
 			"name":     schema.StringAttribute{Required: true, Description: "The name, relative to the zone or absolute. `@` is the apex."},
 			"type":     schema.StringAttribute{Required: true, Description: "The record type, such as `A`."},
@@ -126,14 +127,16 @@ func (s recordSet) expect(live *session.Live, at address, value fields) (fields,
 	return normal, slices.Equal(records, s.records(live, at)), err
 }
 
-func (s recordSet) operations(_ func() (*session.Live, error), at address, value fields, isNew bool) (_ []client.Operation, err error) {
+func (recordSet) names(at address, _ fields) []string { return at.key[:1] }
+
+func (s recordSet) operations(_ *session.Draft, at address, before, next fields) (_ []client.Operation, err error) {
 	var records []zone.Record
-	if value != nil {
-		records, err = s.parse(at, value)
+	if next != nil {
+		records, err = s.parse(at, next)
 	}
 	// A new zone can have the platform's name servers, which a configuration must be able to replace.
 	apexNS := at.key[0] == at.zone.String() && at.key[1] == zone.TypeNS.String()
-	return []client.Operation{recordOperation(at.key[0], at.key[1], records, isNew && !apexNS)}, err
+	return []client.Operation{recordOperation(at.key[0], at.key[1], records, before == nil && !apexNS)}, err
 }
 
 // recordOperation replaces a record set, or deletes it if there are no records.

@@ -31,8 +31,9 @@ func (siteItem) describe() itemType {
 	a["cache"] = schema.BoolAttribute{Optional: true, Description: "Whether the zone's cache policy and cache rules apply. The default is false."}
 	a["buffer"] = schema.BoolAttribute{Optional: true, Description: "Whether nodes hold request and response bodies. The default is true."}
 	return itemType{
-		name: "site", keys: []string{"host"}, attributes: a,
-		description: "A proxied host, with its record, pools, load balancer and TLS host. Do not manage those with other resources too.",
+		name: "site", keys: []string{"host"}, movesInPlace: true, attributes: a,
+		description: "A proxied host, with its record, pools, load balancer and TLS host. Do not manage those with other resources too. " +
+			"A zone's first proxied host turns on its compression, unless a `guardyn_settings` resource sets `compression`.",
 	}
 }
 
@@ -109,11 +110,23 @@ func (s siteItem) expect(live *session.Live, at address, value fields) (fields, 
 	return normal, false, err // comparing the attributes is enough
 }
 
-func (s siteItem) operations(read func() (*session.Live, error), at address, value fields, isNew bool) ([]client.Operation, error) {
-	live, err := read()
+func (siteItem) names(at address, value fields) []string {
+	names := slices.Clone(at.key)
+	redirects, _ := convert[[]string](value["redirect_from"])
+	for _, text := range redirects {
+		if name, err := site.ParseHostIn(at.zone, text); err == nil { // check reports the others
+			names = append(names, name.String())
+		}
+	}
+	return names
+}
+
+func (s siteItem) operations(d *session.Draft, at address, before, value fields) ([]client.Operation, error) {
+	live, err := d.Live()
 	if err != nil {
 		return nil, err
 	}
+	isNew := before == nil
 	if existing, _ := s.read(live, at); isNew && existing != nil {
 		return nil, fmt.Errorf("site %s already exists; import it with the ID %s", at.key[0], at)
 	}
@@ -128,10 +141,16 @@ func (s siteItem) operations(read func() (*session.Live, error), at address, val
 	if err != nil {
 		return nil, err
 	}
-	return append(recordDifferences(live.Zone, next), objectDifferences(live.Zone, next)...), nil
+	if !isNew {
+		return append(recordDifferences(live.Zone, next, nil), objectDifferences(live.Zone, next)...), nil
+	}
+	defaults, err := settingsItem.defaultCompression(d, at)
+	return slices.Concat(recordDifferences(live.Zone, next, s.names(at, value)), objectDifferences(live.Zone, next), defaults), err
 }
 
-func recordDifferences(have, want *gitops.Zone) (ops []client.Operation) {
+// recordDifferences also writes the unchanged proxied records of the claimed names. The session then
+// spares them when it removes the resource that had them.
+func recordDifferences(have, want *gitops.Zone, claimed []string) (ops []client.Operation) {
 	type setKey struct{ name, rrtype string }
 	sets := map[setKey][2][]zone.Record{}
 	var keys []setKey
@@ -147,7 +166,9 @@ func recordDifferences(have, want *gitops.Zone) (ops []client.Operation) {
 		}
 	}
 	for _, key := range keys {
-		if both := sets[key]; !slices.Equal(both[0], both[1]) {
+		both := sets[key]
+		adopted := slices.Contains(claimed, key.name) && len(both[1]) > 0 && both[1][0].Proxied
+		if adopted || !slices.Equal(both[0], both[1]) {
 			ops = append(ops, recordOperation(key.name, key.rrtype, both[1], both[0] == nil))
 		}
 	}

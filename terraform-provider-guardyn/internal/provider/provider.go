@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
+	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/source"
 )
 
 // Address is the provider's source address. Its host is never contacted: the provider is installed
@@ -64,7 +65,7 @@ func (guardyn) Schema(_ context.Context, _ provider.SchemaRequest, resp *provide
 	}
 }
 
-func (guardyn) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
+func (p guardyn) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
 	if !req.Config.Raw.IsFullyKnown() {
 		resp.Diagnostics.AddError("Unknown provider configuration", "The provider's arguments must be known during the plan. Apply what they depend on first.")
 		return
@@ -73,17 +74,23 @@ func (guardyn) Configure(ctx context.Context, req provider.ConfigureRequest, res
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &c)...); resp.Diagnostics.HasError() {
 		return
 	}
-	s, err := c.open(ctx)
+	files := source.Read(".")
+	p.checkKeys(ctx, files, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	s, err := c.open(ctx, files)
 	if !failed(&resp.Diagnostics, "Cannot use the Guardyn control plane", err) {
 		resp.ResourceData, resp.DataSourceData = s, s
 	}
 }
 
-func (c providerConfig) open(ctx context.Context) (s *session.Session, err error) {
+func (c providerConfig) open(ctx context.Context, files *source.Config) (s *session.Session, err error) {
 	o := session.Options{
 		Message:          cmp.Or(c.Message.ValueString(), "terraform"),
 		Accept:           append(c.Accept, strings.Fields(strings.ReplaceAll(os.Getenv("GUARDYN_ACCEPT"), ",", " "))...),
 		AcceptRolledBack: c.AcceptRolledBack.ValueBool(),
+		SetsCompression:  setsCompression(files),
 	}
 	if text := os.Getenv("GUARDYN_ACCEPT_ROLLED_BACK"); text != "" && c.AcceptRolledBack.IsNull() {
 		if o.AcceptRolledBack, err = strconv.ParseBool(text); err != nil {
@@ -115,9 +122,12 @@ func (guardyn) Resources(context.Context) []func() resource.Resource {
 		func() resource.Resource { return &tsigResource{base: base{name: "tsig_key"}} },
 		newItemResource(recordSet{}),
 		newItemResource(siteItem{}),
+		newItemResource(settingsItem),
 	}
 	for _, k := range kinds.All() {
-		all = append(all, newItemResource(object{k}))
+		if k != settingsItem.kind {
+			all = append(all, newItemResource(object{k}))
+		}
 	}
 	return all
 }

@@ -83,7 +83,9 @@ func (r *tsigResource) Create(ctx context.Context, req resource.CreateRequest, r
 		resp.Diagnostics.AddError("Invalid expires_at", fmt.Sprintf("Write a time such as 2030-01-31T12:00:00Z, got %s.", m.ExpiresAt))
 		return
 	}
-	added, err := r.session.API.AddTSIGKey(ctx, m.Zone.ValueString(), key)
+	steady, cancel := r.session.Uninterrupted(ctx)
+	defer cancel()
+	added, err := r.session.API.AddTSIGKey(steady, m.Zone.ValueString(), key)
 	if failed(&resp.Diagnostics, "Cannot add TSIG key "+key.Name, err) {
 		return
 	}

@@ -2,49 +2,103 @@ package session
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
-
-	"github.com/guardyn-edge/guardyn/api/client"
 )
 
-// A batch is sent once no call has joined it for quietTime, or after gatherTime.
 const (
+	// A batch is sent once no call has joined it for quietTime, or after gatherTime.
 	quietTime  = 25 * time.Millisecond
 	gatherTime = 2 * time.Second
+	// removalTime replaces quietTime while the batch removes a name that none of its calls claims.
+	removalTime = time.Second
+	// partnerTime is how long a postponed call waits while nothing else happens in its zone.
+	partnerTime = 10 * time.Second
+	// parallelism is Terraform's default. It starts no further call while that many are waiting.
+	parallelism = 10
 )
 
 // Warning is something to tell the user that does not fail the command.
 type Warning struct{ Summary, Detail string }
 
+// outcome is the result of sending a batch.
 type outcome struct {
 	warnings []Warning
 	err      error
+	// split means that the result may be due to only some of the groups. The halves are sent separately.
+	split bool
+	// postpone means that an edit which Terraform has yet to start may remove the cause of a refusal.
+	postpone bool
+}
+
+// attempt holds the edits of a batch, and says what may follow a refusal.
+type attempt struct {
+	edits                 []Edit
+	maySplit, mayPostpone bool
 }
 
 type call struct {
-	ctx  context.Context
-	ops  []client.Operation
-	done chan outcome
+	ctx       context.Context
+	edit      Edit
+	done      chan outcome
+	postponed bool
 }
 
-// batcher combines the operations of concurrent calls, and sends one batch at a time.
+// A group holds the calls that hand over names to each other. It is never split.
+type group []*call
+
+func (g group) edits() (edits []Edit) {
+	for _, c := range g {
+		edits = append(edits, c.edit)
+	}
+	return edits
+}
+
+func (g group) abandonsName() bool { return len(abandoned(g.edits()...)) > 0 }
+
+// active returns the calls that are not postponed.
+func (g group) active() group {
+	return slices.DeleteFunc(slices.Clone(g), func(c *call) bool { return c.postponed })
+}
+
+// groupsOf puts the calls that free a name in one group with those that claim it.
+func groupsOf(calls []*call) (groups []group) {
+	for _, c := range calls {
+		joined := group{c}
+		groups = slices.DeleteFunc(groups, func(g group) bool {
+			linked := slices.ContainsFunc(g, func(other *call) bool { return handsOver(c.edit, other.edit) || handsOver(other.edit, c.edit) })
+			if linked {
+				joined = slices.Concat(g, joined)
+			}
+			return linked
+		})
+		groups = append(groups, joined)
+	}
+	return groups
+}
+
+func handsOver(from, to Edit) bool {
+	return slices.ContainsFunc(from.Frees, func(name string) bool { return slices.Contains(to.Claims, name) })
+}
+
+// batcher combines the edits of concurrent calls, and sends one batch at a time.
 type batcher struct {
-	// send returns nil if the batch is shared and its outcome may be due to only some of the calls.
-	// The halves are then sent separately.
-	send func(ctx context.Context, ops []client.Operation, shared bool) *outcome
+	send func(context.Context, attempt) outcome
 	// upstream, if set, holds calls that are about to come here. A batch waits for them.
 	upstream *batcher
+	// waitedInVain ends all postponing, so that many conflicts cost one wait. Only run uses it.
+	waitedInVain bool
 
 	mu      sync.Mutex
-	waiting []call
+	waiting group
 	running bool
 }
 
-// do returns the outcome of the batch that contained ops. Terraform cancels all calls together, so a
+// do returns the outcome of the batch that contained e. Terraform cancels all calls together, so a
 // batch uses the context of its first call.
-func (b *batcher) do(ctx context.Context, ops []client.Operation) ([]Warning, error) {
-	c := call{ctx, ops, make(chan outcome, 1)}
+func (b *batcher) do(ctx context.Context, e Edit) ([]Warning, error) {
+	c := &call{ctx: ctx, edit: e, done: make(chan outcome, 1)}
 	b.mu.Lock()
 	b.waiting = append(b.waiting, c)
 	if !b.running {
@@ -57,24 +111,84 @@ func (b *batcher) do(ctx context.Context, ops []client.Operation) ([]Warning, er
 }
 
 func (b *batcher) run() {
-	for batch := b.gather(); len(batch) > 0; batch = b.gather() {
+	for batch := b.next(); len(batch) > 0; batch = b.next() {
 		b.settle(batch)
 	}
 }
 
-// gather returns the next batch. If that is empty, the caller must stop.
-func (b *batcher) gather() (batch []call) {
+// next returns the next batch. If that is empty, the caller must stop.
+func (b *batcher) next() []group {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for start, seen, expected := time.Now(), 0, false; (len(b.waiting) > seen || expected) && time.Since(start) < gatherTime; {
-		seen = len(b.waiting)
-		b.mu.Unlock()
-		expected = b.upstream != nil && b.upstream.busy()
-		time.Sleep(quietTime)
-		b.mu.Lock()
-	}
-	batch, b.waiting = b.waiting, nil
+	b.awaitPartner()
+	b.gather()
+	batch := b.take()
 	b.running = len(batch) > 0
+	return batch
+}
+
+// pause lets more calls join. Like the three methods below, it is called with the lock held.
+func (b *batcher) pause() {
+	b.mu.Unlock()
+	defer b.mu.Lock()
+	time.Sleep(quietTime)
+}
+
+// awaitPartner waits while all calls are postponed. If no other call comes, they get a last attempt.
+func (b *batcher) awaitPartner() {
+	start := time.Now()
+	for len(b.waiting) > 0 && len(b.waiting.active()) == 0 {
+		if time.Since(start) < partnerTime && b.waiting[0].ctx.Err() == nil {
+			b.pause()
+			continue
+		}
+		b.waitedInVain = true
+		for _, c := range b.waiting {
+			c.postponed = false
+		}
+	}
+}
+
+// gather waits until no more calls are expected.
+func (b *batcher) gather() {
+	start := time.Now()
+	lastActivity, seen := start, 0
+	for len(b.waiting) > 0 && time.Since(start) < gatherTime {
+		if len(b.waiting) > seen || b.upstream != nil && b.upstream.busy() {
+			lastActivity, seen = time.Now(), len(b.waiting)
+		}
+		quiet := quietTime
+		if len(b.waiting) < parallelism && b.waiting.abandonsName() {
+			quiet = removalTime
+		}
+		if time.Since(lastActivity) >= quiet {
+			return
+		}
+		b.pause()
+	}
+}
+
+// take removes the groups of the next batch from the waiting calls.
+func (b *batcher) take() (batch []group) {
+	var removals []group
+	saturated := len(b.waiting) >= parallelism
+	groups := groupsOf(b.waiting)
+	b.waiting = nil
+	for _, g := range groups {
+		switch {
+		case len(g.active()) == 0:
+			b.waiting = append(b.waiting, g...)
+		case saturated && g.abandonsName():
+			removals = append(removals, g)
+		default:
+			batch = append(batch, g)
+		}
+	}
+	if len(batch) == 0 {
+		return removals
+	}
+	// Terraform may start what replaces these once the others have finished.
+	b.waiting = append(b.waiting, slices.Concat(removals...)...)
 	return batch
 }
 
@@ -84,19 +198,24 @@ func (b *batcher) busy() bool {
 	return b.running
 }
 
-func (b *batcher) settle(batch []call) {
-	var ops []client.Operation
-	for _, c := range batch {
-		ops = append(ops, c.ops...)
-	}
-	o := b.send(batch[0].ctx, ops, len(batch) > 1)
-	if o == nil {
+func (b *batcher) settle(batch []group) {
+	calls := slices.Concat(batch...)
+	o := b.send(calls[0].ctx, attempt{edits: calls.edits(), maySplit: len(batch) > 1, mayPostpone: !b.waitedInVain})
+	switch {
+	case o.split:
 		b.settle(batch[:len(batch)/2])
 		b.settle(batch[len(batch)/2:])
-		return
-	}
-	for _, c := range batch {
-		c.done <- *o
-		o.warnings = nil // one copy is enough
+	case o.postpone:
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		for _, c := range calls {
+			c.postponed = true
+		}
+		b.waiting = append(b.waiting, calls...)
+	default:
+		for _, c := range calls {
+			c.done <- o
+			o.warnings = nil // one copy is enough
+		}
 	}
 }

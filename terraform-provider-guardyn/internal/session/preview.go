@@ -14,24 +14,19 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
-// Preview replays recent traffic against operations, and describes the impact. A preview that fails
-// is a warning too, because the apply may still succeed.
-func (z *Zone) Preview(ctx context.Context, ops []client.Operation) []Warning {
-	if len(ops) == 0 {
+// Preview replays recent traffic against an edit, and describes the impact. A preview that fails is a
+// warning too, because the apply may still succeed.
+func (z *Zone) Preview(ctx context.Context, e Edit) []Warning {
+	// An apply plans each creation again. Without the removal that it has started, that would mislead.
+	if z.replacesRemoval(e) {
 		return nil
 	}
-	ops = slices.Clone(ops)
-	for i := range ops {
-		ops[i].If = nil // another resource of the same plan may remove what is in the way
+	warnings, _ := z.previews.do(ctx, e) // preview returns no error
+	if z.replacesRemoval(e) {
+		return nil
 	}
-	warnings, _ := z.previews.do(ctx, ops) // preview returns no error
-	z.planning.Lock()
-	defer z.planning.Unlock()
-	for _, op := range ops {
-		if op.Kind != "" && op.Op == "set" {
-			z.planned = append(z.planned, op)
-		}
-	}
+	z.reporting.Lock()
+	defer z.reporting.Unlock()
 	return slices.DeleteFunc(warnings, func(w Warning) bool {
 		repeated := z.reported[w.Detail]
 		z.reported[w.Detail] = true
@@ -39,33 +34,68 @@ func (z *Zone) Preview(ctx context.Context, ops []client.Operation) []Warning {
 	})
 }
 
-func (z *Zone) preview(ctx context.Context, ops []client.Operation, shared bool) *outcome {
+func (z *Zone) preview(ctx context.Context, a attempt) outcome {
 	ctx, cancel := context.WithTimeout(ctx, z.session.Timeout)
 	defer cancel()
-	impact, err := z.dryRun(ctx, ops)
-	if statusOf(err) == http.StatusUnprocessableEntity {
+	var impact *client.Impact
+	ops, err := z.operations(ctx, z.withSuccessors(a.edits))
+	for i := range ops {
+		ops[i].If = nil // another resource of the same plan may remove what is in the way
+	}
+	if len(ops) > 0 {
+		impact, err = z.dryRun(ctx, ops)
+	}
+	if statusOf(err) == http.StatusUnprocessableEntity && len(z.planned) > 0 {
 		// The operations may refer to objects that the same plan creates first.
-		z.planning.Lock()
-		earlier := slices.Clone(z.planned)
-		z.planning.Unlock()
-		if len(earlier) > 0 {
-			impact, err = z.dryRun(ctx, append(earlier, ops...))
-		}
+		impact, err = z.dryRun(ctx, slices.Concat(z.planned, ops))
 	}
 	invalid := statusOf(err) == http.StatusUnprocessableEntity
+	refused := invalid || isConflict(err) || codeOf(err) == "draft_conflict"
+	hasEffects := impact != nil && len(impact.Effects) > 0
+	if a.maySplit && (refused || hasEffects) {
+		return outcome{split: true}
+	}
+	z.notePlanned(a.edits, ops)
+	onlyDeletes := !slices.ContainsFunc(ops, func(op client.Operation) bool { return op.Op != "delete" })
 	switch {
 	case IsNotFound(err):
-		return &outcome{} // the plan creates the zone
-	case shared && (invalid || codeOf(err) == "draft_conflict" || impact != nil && len(impact.Effects) > 0):
-		return nil
-	case invalid && !slices.ContainsFunc(ops, func(op client.Operation) bool { return op.Op != "delete" }):
-		return &outcome{} // the plan probably removes what refers to it first
-	case invalid || codeOf(err) == "draft_conflict":
-		return &outcome{warnings: []Warning{{"The apply may be refused", "A dry run against the live zone failed. " + err.Error()}}}
+		return outcome{} // the plan creates the zone
+	case invalid && onlyDeletes:
+		return outcome{} // the plan probably removes what refers to it first
+	case isConflict(err):
+		return outcome{warnings: []Warning{{"The apply may be refused", "Unless this plan removes what is in the way, the apply fails: " + err.Error()}}}
+	case refused:
+		return outcome{warnings: []Warning{{"The apply may be refused", "A dry run against the live zone failed. " + err.Error()}}}
 	case err != nil:
-		return &outcome{warnings: []Warning{{"Impact on traffic is unknown", fmt.Sprintf("The dry run in zone %s failed: %v", z.Name, err)}}}
+		return outcome{warnings: []Warning{{"Impact on traffic is unknown", fmt.Sprintf("The dry run in zone %s failed: %v", z.Name, err)}}}
 	}
-	return &outcome{warnings: describeImpact(impact, z.session.Accept)}
+	return outcome{warnings: describeImpact(impact, z.session.Accept)}
+}
+
+// withSuccessors adds the edits of earlier previews that claim the names which these free.
+func (z *Zone) withSuccessors(edits []Edit) []Edit {
+	edits = slices.Clone(edits)
+	for _, name := range abandoned(edits...) {
+		successor, planned := z.claims[name]
+		added := slices.ContainsFunc(edits, func(e Edit) bool { return e.Title == successor.Title && e.Write != nil })
+		if planned && !added {
+			edits = append(edits, successor)
+		}
+	}
+	return edits
+}
+
+func (z *Zone) notePlanned(edits []Edit, ops []client.Operation) {
+	for _, e := range edits {
+		for _, name := range e.Claims {
+			z.claims[name] = e
+		}
+	}
+	for _, op := range ops {
+		if op.Kind != "" && op.Op == "set" {
+			z.planned = append(z.planned, op)
+		}
+	}
 }
 
 // dryRun returns the effects of operations, which include repeating an edit that was rolled back.

@@ -9,10 +9,12 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -23,6 +25,8 @@ type Options struct {
 	Accept           []string
 	AcceptRolledBack bool
 	Timeout          time.Duration // for one change
+	// SetsCompression reports whether the configuration may decide a zone's compression itself.
+	SetsCompression func(zone.Name) bool
 }
 
 // Session is safe for concurrent use.
@@ -54,13 +58,18 @@ type Zone struct {
 	session   *Session
 	publishes batcher
 	previews  batcher
+	*handovers
 
-	reading sync.Mutex
-	live    *Live // nil until it is read, and after a change
+	reading        sync.Mutex
+	live           *Live       // nil until it is read, and after a change
+	hadProxiedHost atomic.Bool // in any read of this command
 
-	planning sync.Mutex
-	planned  []client.Operation // the objects that earlier previews set
-	reported map[string]bool    // the warnings that earlier previews returned
+	// Only the batcher of previews uses these two.
+	planned []client.Operation // the objects that earlier previews set
+	claims  map[string]Edit    // the earlier previews, by the names that they claim
+
+	reporting sync.Mutex
+	reported  map[string]bool // the warnings that earlier previews returned
 }
 
 // Zone returns the same value for each call with a name.
@@ -69,7 +78,7 @@ func (s *Session) Zone(name zone.Name) *Zone {
 	defer s.mu.Unlock()
 	z := s.zones[name]
 	if z == nil {
-		z = &Zone{Name: name, session: s, reported: map[string]bool{}}
+		z = &Zone{Name: name, session: s, handovers: newHandovers(), claims: map[string]Edit{}, reported: map[string]bool{}}
 		z.publishes.send, z.previews.send = z.publish, z.preview
 		z.publishes.upstream = &z.previews // an apply plans each resource again just before it changes it
 		s.zones[name] = z
@@ -107,6 +116,9 @@ func (z *Zone) Live(ctx context.Context) (*Live, error) {
 		return nil, fmt.Errorf("reading zone %s: %w", z.Name, err)
 	}
 	z.live = live
+	if !site.IsFirst(live.Records) {
+		z.hadProxiedHost.Store(true)
+	}
 	return live, nil
 }
 
@@ -155,11 +167,27 @@ func codeOf(err error) string {
 	return ""
 }
 
+// hasProblem reports whether the control plane found a problem with one of the codes.
+func hasProblem(err error, codes ...string) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && slices.ContainsFunc(e.Errors, func(p client.Problem) bool { return slices.Contains(codes, p.Code) })
+}
+
 func statusOf(err error) int {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.Status
 	}
 	return 0
+}
+
+// Uninterrupted returns the context for a request whose result must reach the state. Only the
+// provider's timeout ends it.
+func (s *Session) Uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, limited := ctx.Deadline()
+	if !limited {
+		deadline = time.Now().Add(s.Timeout)
+	}
+	return context.WithDeadline(context.WithoutCancel(ctx), deadline)
 }
 
 // whenAdmitted repeats a request for as long as the control plane asks the client to slow down.

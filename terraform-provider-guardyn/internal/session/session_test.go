@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -57,12 +59,18 @@ func result(state string) client.ChangeSetResult {
 	return client.ChangeSetResult{Change: &client.Change{ID: "c1", State: state}}
 }
 
+func step(op client.Operation) Step {
+	return func(*Draft) ([]client.Operation, error) { return []client.Operation{op}, nil }
+}
+
+func update(name string) Edit { return Edit{Write: step(client.Operation{Op: "set", Name: name})} }
+
 // publishTen publishes the operations named 0 to 9 concurrently, and returns those that failed.
 func publishTen(t *testing.T, z *Zone) (failed []int) {
 	var calls sync.WaitGroup
 	errs := make([]error, 10)
 	for i := range errs {
-		calls.Go(func() { _, errs[i] = z.Publish(t.Context(), []client.Operation{{Name: fmt.Sprint(i)}}) })
+		calls.Go(func() { _, errs[i] = z.Publish(t.Context(), update(fmt.Sprint(i))) })
 	}
 	calls.Wait()
 	for i, err := range errs {
@@ -130,12 +138,54 @@ func TestPublishReportsTheOutcome(t *testing.T) {
 					time.Sleep(time.Second)
 					n++
 					return tt.responses[min(n, len(tt.responses)-1)]
-				}).zone(t).Publish(t.Context(), make([]client.Operation, 1))
+				}).zone(t).Publish(t.Context(), update("www"))
 				if (err == nil) != (tt.err == "") || !strings.Contains(fmt.Sprint(err), tt.err) {
 					t.Errorf("got error %v, want %q", err, tt.err)
 				}
 				if (warnings == nil) != (tt.warning == "") || !strings.Contains(fmt.Sprint(warnings), tt.warning) {
 					t.Errorf("got warnings %v, want %q", warnings, tt.warning)
+				}
+			})
+		})
+	}
+}
+
+func TestInterruptionWaitsForTheOutcome(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		states []string // from the response to the change set on; each lasts five seconds
+		after  time.Duration
+		err    string
+	}{
+		{"during the request", []string{client.ChangeServed}, time.Second, ""},
+		{"during a trial", []string{client.ChangeOnTrial, client.ChangeOnTrial, client.ChangeServed}, 7 * time.Second, ""},
+		{"a trial that fails", []string{client.ChangeOnTrial, client.ChangeOnTrial, client.ChangeReverted}, 7 * time.Second, "ended as reverted"},
+		{"back in the queue", []string{client.ChangeOnTrial, client.ChangeOnTrial, client.ChangeQueued}, 7 * time.Second, "ended as cancelled"},
+		{"before it is sent", nil, time.Millisecond, "before the change was sent"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, interrupt := context.WithCancel(t.Context())
+				time.AfterFunc(tt.after, interrupt)
+				states, current := tt.states, ""
+				_, err := controlPlane(func(r *http.Request, set client.ChangeSet) any {
+					if strings.HasSuffix(r.URL.Path, "/cancel") {
+						if current != client.ChangeQueued {
+							return &client.Error{Status: 409, Code: "change_state"}
+						}
+						return client.Change{ID: "c1", State: client.ChangeCancelled}
+					}
+					if !wait.Sleep(r.Context(), 5*time.Second) {
+						return r.Context().Err()
+					}
+					current, states = states[0], states[1:]
+					if set.Operations != nil {
+						return result(current)
+					}
+					return client.Change{ID: "c1", State: current}
+				}).zone(t).Publish(ctx, update("www"))
+				if (err == nil) != (tt.err == "") || !strings.Contains(fmt.Sprint(err), tt.err) {
+					t.Errorf("got error %v, want %q", err, tt.err)
 				}
 			})
 		})

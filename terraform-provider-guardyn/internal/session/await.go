@@ -1,0 +1,113 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+)
+
+const (
+	// ServeTime limits the wait for nodes to report something that is already published.
+	ServeTime = time.Minute
+	// cleanupTime limits the requests that follow a timeout or an interruption.
+	cleanupTime = 10 * time.Second
+	longPoll    = 30 * time.Second
+)
+
+// await follows a change until it is served or has ended. It survives a restart of the control plane.
+func (s *Session) await(ctx context.Context, c *client.Change) ([]Warning, error) {
+	c, err := s.follow(ctx, c, isDecided)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		c, err = s.windDown(ctx, c)
+	}
+	if err != nil {
+		if c, err = s.abandon(ctx, c, err); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, ServeTime)
+	defer cancel()
+	c, _ = s.follow(ctx, c, (*client.Change).Done) // the state of c says how far it got
+	switch {
+	case c.Undone:
+		return nil, fmt.Errorf("change %s was published and then undone; see gdn status", c.ID)
+	case c.State == client.ChangeServed:
+		return nil, nil
+	case c.State == client.ChangePublished:
+		// An error would taint a resource that exists, and the next apply would delete it.
+		return []Warning{{"Not every node serves the change", fmt.Sprintf(
+			"Change %s is published, but only %d of %d nodes have reported it. Follow it with: gdn change wait %[1]s", c.ID, c.Serving, c.Nodes)}}, nil
+	}
+	e := &client.Error{Detail: fmt.Sprintf("change %s ended as %s", c.ID, c.State)}
+	if r := c.Reason; r != nil {
+		e.Detail, e.Code, e.Errors, e.Effects = e.Detail+": "+r.Message, r.Code, r.Errors, r.Effects
+	}
+	return nil, e
+}
+
+func isDecided(c *client.Change) bool { return c.Done() || c.State == client.ChangePublished }
+
+// windDown decides a change after an interruption. It cancels one that is queued, and waits for the
+// outcome of a trial, because the state must have whatever is published.
+func (s *Session) windDown(ctx context.Context, c *client.Change) (*client.Change, error) {
+	ctx, cancel := s.Uninterrupted(ctx)
+	defer cancel()
+	for !isDecided(c) {
+		if c.State == client.ChangeQueued {
+			cancelled, err := s.API.CancelChange(ctx, c.ID)
+			if err == nil {
+				return cancelled, nil
+			}
+			if codeOf(err) != "change_state" { // which means that it has left the queue
+				return c, err
+			}
+		}
+		known := c
+		var err error
+		c, err = s.follow(ctx, c, func(now *client.Change) bool { return now != known })
+		if err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+// follow returns the last known state of c, with an error if that is not done.
+func (s *Session) follow(ctx context.Context, c *client.Change, done func(*client.Change) bool) (*client.Change, error) {
+	for !done(c) {
+		next, err := s.API.AwaitChange(ctx, c.ID, c.Seen, longPoll)
+		switch status := statusOf(err); {
+		case err == nil:
+			c = next
+		case status/100 == 4 && status != http.StatusTooManyRequests, !wait.Sleep(ctx, time.Second):
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+// abandon cancels a change that the session stops waiting for, so that it is not published unnoticed.
+// It returns the change if that was published in the meantime.
+func (s *Session) abandon(ctx context.Context, c *client.Change, cause error) (*client.Change, error) {
+	why := cause.Error()
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		why = fmt.Sprintf("the provider's timeout of %s passed", s.Timeout)
+	}
+	if c.Reason != nil {
+		why += "; " + c.Reason.Message
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	defer cancel()
+	if now, err := s.API.CancelChange(ctx, c.ID); err == nil && now.State == client.ChangeCancelled {
+		return nil, fmt.Errorf("change %s was cancelled while it was queued: %s", c.ID, why)
+	}
+	if now, err := s.API.Change(ctx, c.ID); err == nil && isDecided(now) {
+		return now, nil
+	}
+	return nil, fmt.Errorf("stopped waiting for change %s (%s), and %w; follow it with gdn change wait %[1]s", c.ID, why, errUnknown)
+}
