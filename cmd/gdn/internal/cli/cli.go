@@ -50,8 +50,8 @@ func (e Env) lookup(name string) (value string, ok bool) {
 // General exit codes. Commands that wait for a rollout define more.
 const (
 	exitError = 1
-	// exitUsage indicates an invalid command line, or pending changes for gdn plan
-	// --detailed-exitcode.
+	// exitUsage indicates an invalid command line. With --detailed-exitcode, it indicates only
+	// differences.
 	exitUsage = 2
 )
 

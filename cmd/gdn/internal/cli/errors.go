@@ -95,7 +95,7 @@ func (a *app) report(err error) int {
 	}
 	exit := exitError
 	var usage *usageError
-	if errors.As(err, &usage) {
+	if errors.As(err, &usage) && !a.wantsDetailedExitCode() {
 		exit = exitUsage
 	}
 	var ended *endedError
@@ -123,6 +123,14 @@ func (a *app) report(err error) int {
 		fmt.Fprintln(a.Stderr, "hint: "+safetext.TerminalLines(next))
 	}
 	return exit
+}
+
+// wantsDetailedExitCode reports whether the caller would take exit code 2 for "there are differences".
+// The arguments may not parse, and the flag itself may be the one that is mistyped.
+func (a *app) wantsDetailedExitCode() bool {
+	return slices.ContainsFunc(a.args, func(arg string) bool {
+		return strings.HasPrefix(arg, "--detailed") && !strings.HasSuffix(arg, "=false")
+	})
 }
 
 // explain returns a hint for err and, if its text is not useful to users, a replacement message.
