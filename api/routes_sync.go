@@ -14,7 +14,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/filesync"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/review"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
@@ -30,16 +35,19 @@ const (
 	maxSyncProblems = 1000
 	// maxSyncExpansion keeps YAML aliases from making a small request as costly as a large one.
 	maxSyncExpansion = 4 << 20
+	// maxSyncObjects limits the bytes of objects for which a dry run shows the values.
+	maxSyncObjects = 16 << 20
 )
 
 type syncHandler struct {
-	syncer *edit.Syncer
-	status *status.Status
-	onSync func(size int) (done func())
+	syncer    *edit.Syncer
+	publisher *filesync.Publisher // may be nil
+	status    *status.Status
+	onSync    func(size int) (done func())
 }
 
 func (h *Handler) syncRoutes() []*route {
-	s := &syncHandler{syncer: h.plane.Edit().Syncer, status: h.plane.Status(), onSync: h.onSync}
+	s := &syncHandler{syncer: h.plane.Edit().Syncer, publisher: h.plane.FileSync(), status: h.plane.Status(), onSync: h.onSync}
 	build := func(pattern, role, summary string, scope tokenScope, dryRun bool) *route {
 		return &route{
 			method: http.MethodPost, pattern: pattern, access: forUsers, role: role, scope: scope, summary: summary,
@@ -76,21 +84,9 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 		return err
 	}
 	o := gitops.Options{DryRun: dryRun, Prune: in.Prune, YesDelete: in.YesDelete, Expected: in.Expected, KeepZones: in.KeepZones}
-	plan, err := s.syncer.Sync(reserved.Attach(c.r.Context()), c.principal, wanted, o)
+	out, err := s.sync(reserved.Attach(c.r.Context()), c.principal, wanted, o, in)
 	if err != nil {
 		return err
-	}
-	var after *ZoneStates
-	if dryRun {
-		states, err := s.status.StatesAfterSync(c.r.Context(), c.principal, wanted, plan)
-		if err != nil {
-			return err
-		}
-		after = zoneStatesOf(states, nil, status.Observations{})
-	}
-	out := syncResultOf(plan, o)
-	if out.States = after; !dryRun {
-		out.Warnings = syncWarnings(wanted, plan)
 	}
 	body, err := encodeJSON(out)
 	if err != nil {
@@ -101,6 +97,59 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(slowTimeout + transferTime(limit)))
 	c.answer(http.StatusOK, "application/json", body)
 	return nil
+}
+
+func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*gitops.Zone, o gitops.Options, in SyncRequest) (out SyncResult, err error) {
+	var res filesync.Result
+	switch {
+	case !in.Publish && (in.Message != "" || len(in.Accept) > 0):
+		err = model.Malformed("", "publish", "malformed", "message and accept apply only to a sync with publish")
+	case !in.Publish:
+		res.Edits, err = s.syncer.Sync(ctx, p, wanted, o)
+	case s.publisher == nil:
+		err = model.ErrStoreUnsupported
+	default:
+		res, err = s.publisher.Sync(ctx, p, wanted, o, publish.ChangeOptions{Message: in.Message, Accept: in.Accept})
+	}
+	if err != nil {
+		return out, err
+	}
+	out = syncResultOf(res.Edits, o)
+	out.Plan, out.Refusal, out.Change = dryRunOf(res.ChangeResult), reasonOf(res.Refusal), changeOf(res.Change)
+	if res.Change != nil {
+		out.Synced = res.Change.State == change.Published
+	}
+	for _, row := range res.Created {
+		out.Created = append(out.Created, zoneOf(row))
+	}
+	if !o.DryRun {
+		out.Warnings = syncWarnings(wanted, res.Edits)
+		return out, nil
+	}
+	addSyncObjects(out.Zones, res.Edits)
+	if out.Plan != nil || out.Refusal != nil { // the zones have been validated
+		return out, nil
+	}
+	states, err := s.status.StatesAfterSync(ctx, p, wanted, res.Edits)
+	if err != nil {
+		return out, err
+	}
+	out.States = zoneStatesOf(states, nil, status.Observations{})
+	return out, nil
+}
+
+// addSyncObjects adds the values of the edited objects, as far as the limit allows.
+func addSyncObjects(zones []SyncZone, plan *gitops.Plan) {
+	size := 0
+	for i, d := range plan.Zones {
+		if size > maxSyncObjects {
+			return
+		}
+		zones[i].Objects = review.Edits(d)
+		for _, o := range zones[i].Objects {
+			size += len(o.Before) + len(o.After)
+		}
+	}
 }
 
 // begin calls Options.OnSync. The result may be called more than once.

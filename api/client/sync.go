@@ -30,6 +30,10 @@ type SyncRequest struct {
 	Expected map[string]string `json:"expected,omitzero"`
 	// KeepZones stops Prune from deleting the zones that have no file.
 	KeepZones bool `json:"keep_zones,omitzero"`
+
+	Publish bool     `json:"publish,omitzero" doc:"Compare the files with the live zones, and send the differences as one change on the safe path. They are saved when they go live."`
+	Message string   `json:"message,omitempty" doc:"With publish, the reason to record in the history."`
+	Accept  []string `json:"accept,omitempty" doc:"With publish, the accept values of the effects that are intended."`
 }
 
 // SyncResult describes the changes of a sync or its dry run.
@@ -46,6 +50,11 @@ type SyncResult struct {
 	// States gives the state that each zone with a file would have. Only a dry run sets it.
 	States   *ZoneStates `json:"states,omitempty"`
 	Warnings []Problem   `json:"warnings,omitempty" doc:"Up to 1,000 warnings about the rules of the changed zones. A dry run has them in states instead."`
+
+	Plan    *Plan         `json:"plan,omitzero" doc:"What the dry run of a sync with publish would publish, and its impact. It replaces states if the caller may publish."`
+	Refusal *ChangeReason `json:"refusal,omitzero" doc:"Why a sync with publish would be refused before replay. Only its dry run sets it."`
+	Change  *Change       `json:"change,omitzero" doc:"The change of a sync with publish. It may still be queued or on trial."`
+	Created []Zone        `json:"created,omitempty" doc:"The zones that were saved without content for that change. Delete them if it ends unpublished."`
 }
 
 // SyncZone lists the changes to one zone.
@@ -56,7 +65,7 @@ type SyncZone struct {
 	Records int        `json:"records"`         // before the sync
 	Removed int        `json:"records_removed"` // deleted without a replacement
 
-	Objects []plan.ObjectChange `json:"objects,omitempty" doc:"The content of the edited objects other than records, without secrets. Only the dry run of a restore or discard has it."`
+	Objects []plan.ObjectChange `json:"objects,omitempty" doc:"The content of the edited objects other than records, without secrets. Only a dry run has it, and a large sync only for its first zones."`
 }
 
 // SyncEdit describes one difference between a saved zone and its file.

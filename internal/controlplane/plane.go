@@ -44,6 +44,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/filesync"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
@@ -210,7 +211,8 @@ type Plane struct {
 	publish   publish.Services
 	status    *status.Status
 	auto      autopublish.Config
-	undo      *undo.Undo // may be nil
+	undo      *undo.Undo          // may be nil
+	fileSync  *filesync.Publisher // may be nil
 	timeline  *timeline.Timeline
 	authority *authority.Services
 	observer  *delegation.Observer
@@ -345,6 +347,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 			Store: store, Queue: queue, Past: cfg.Tables.Undo, Clock: clock,
 			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status, Warnings: warnings,
 		}, p.live, p.rollout.Rollouts)
+		p.fileSync = &filesync.Publisher{Queue: queue, Clock: clock, Syncer: p.edit.Syncer, Builder: builder, Changes: p.publish.Changes}
 	}
 	return builder
 }
@@ -380,6 +383,9 @@ func (p *Plane) NewAutoPublisher() *autopublish.Publisher {
 
 // Undo returns the service that undoes changes, or nil if the database has no queue.
 func (p *Plane) Undo() *undo.Undo { return p.undo }
+
+// FileSync returns the service that publishes GitOps files, or nil if the database has no queue.
+func (p *Plane) FileSync() *filesync.Publisher { return p.fileSync }
 
 // Authority returns the services for serials, DNSSEC and TSIG keys, or nil if the database has none.
 func (p *Plane) Authority() *authority.Services { return p.authority }

@@ -35,7 +35,7 @@ type Kind string
 
 // The kinds of changes.
 const (
-	KindOps       Kind = "operations" // a list of operations on one zone
+	KindOps       Kind = "operations" // a list of operations on one zone, or on those of a sync
 	KindApply     Kind = "apply"      // the saved content of some zones
 	KindAutomatic Kind = "automatic"  // the same, chosen by automatic publishing
 	KindRollback  Kind = "rollback"   // the content that some zones had in an earlier version
@@ -257,6 +257,9 @@ func (r *Request) Confidential() bool {
 
 // IsUndo reports whether the change is a rollback or a revert.
 func (r *Request) IsUndo() bool { return r.Kind == KindRollback || r.Kind == KindRevert }
+
+// EditsSavedZones reports whether the saved zones follow the change when it goes live.
+func (r *Request) EditsSavedZones() bool { return r.Kind == KindOps || r.Kind == KindRevert }
 
 // Unattended reports whether a program is likely to have made the change.
 func (r *Request) Unattended() bool { return r.Kind != KindRollback && !r.Author.Operator }

@@ -275,6 +275,10 @@ func (op Op) records(have []zone.Record) []zone.Record {
 	if op.Action == Delete || op.Action == Remove {
 		return out
 	}
+	// A file can give each record its own TTL, and its sync must arrive at exactly those.
+	if op.Action == Set && !op.KeepTTL && !op.KeepProxied {
+		return slices.SortedFunc(slices.Values(op.Value.Records), zone.Record.Compare)
+	}
 	timing := op.Value.Records[0]
 	if op.KeepTTL && len(have) > 0 {
 		timing = have[0]

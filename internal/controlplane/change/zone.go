@@ -126,8 +126,8 @@ func (z *Zone) Revert(content *ZoneContent, savedForm func(*zone.Zone) (*zone.Zo
 	return z.advance(live, content)
 }
 
-// RevertAddition removes a zone that an earlier change added. content holds the inverse of that
-// change's edits, which must leave nothing of the zone.
+// RevertAddition removes a zone that an earlier change added, or that a sync prunes. content holds the
+// edits that delete its items, which must leave nothing of the zone.
 func (z *Zone) RevertAddition(content *ZoneContent) error {
 	if z.Live == nil {
 		content.Edits = nil

@@ -29,24 +29,14 @@ func (y *Syncer) Authorize(p model.Principal, dryRun bool) error {
 // Sync compares the wanted zones with the saved ones and, unless o.DryRun is set, saves the
 // difference. It saves either everything or nothing.
 func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Zone, o gitops.Options) (*gitops.Plan, error) {
-	if err := y.Authorize(p, o.DryRun); err != nil {
-		return nil, err
-	}
-	nameServers, err := y.zones.nameServers.Get(ctx)
+	run, err := y.begin(ctx, p, o)
 	if err != nil {
 		return nil, err
 	}
-	run := &syncRun{Syncer: y, p: p, nameServers: nameServers, dryRun: o.DryRun, changes: map[string][]model.ZoneChange{}}
-	if err := run.compareAll(ctx, wanted, o.Prune && !o.KeepZones); err != nil {
+	if err := run.compareAll(ctx, wanted, run.compareSaved); err != nil {
 		return nil, err
 	}
 	plan := &run.plan
-	if name, changed := plan.ChangedSince(o.Expected); changed {
-		return nil, &model.ZoneChangedError{Zone: name}
-	}
-	if len(run.problems) > 0 {
-		return nil, &model.ProblemsError{Problems: run.problems}
-	}
 	if o.DryRun || len(plan.Zones) == 0 {
 		return plan, nil
 	}
@@ -54,65 +44,87 @@ func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Z
 		return nil, err
 	}
 	// Deletions come last, because owning a parent zone is what permits creating its child.
-	err = y.store.ChangeZones(ctx, p.Workspace,
-		slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove]))
-	if _, ok := errors.AsType[*model.ZoneClashError](err); ok {
-		return nil, model.ClashToProblem(err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("saving the sync: %w", err)
+	if err := y.save(ctx, p, slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove])); err != nil {
+		return nil, err
 	}
 	return plan, nil
+}
+
+func (y *Syncer) save(ctx context.Context, p model.Principal, changes []model.ZoneChange) error {
+	err := y.store.ChangeZones(ctx, p.Workspace, changes)
+	if _, ok := errors.AsType[*model.ZoneClashError](err); ok {
+		return model.ClashToProblem(err)
+	}
+	if err != nil {
+		return fmt.Errorf("saving the sync: %w", err)
+	}
+	return nil
 }
 
 // syncRun accumulates the result of one sync's comparison.
 type syncRun struct {
 	*Syncer
-	p        model.Principal
+	p           model.Principal
+	options     gitops.Options
+	nameServers []string
+	rows        map[string]model.ZoneRow // the zones that have yet to be compared, by name
+
 	plan     gitops.Plan
 	changes  map[string][]model.ZoneChange // by sign
 	problems []model.Problem
-	dryRun   bool
-
-	nameServers []string
 }
 
-func (r *syncRun) compareAll(ctx context.Context, wanted []*gitops.Zone, prune bool) error {
-	saved := map[string]model.ZoneRow{}
+// begin authorises a sync, and lists the zones that it covers.
+func (y *Syncer) begin(ctx context.Context, p model.Principal, o gitops.Options) (*syncRun, error) {
+	if err := y.Authorize(p, o.DryRun); err != nil {
+		return nil, err
+	}
+	nameServers, err := y.zones.nameServers.Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &syncRun{Syncer: y, p: p, options: o, nameServers: nameServers, rows: map[string]model.ZoneRow{}, changes: map[string][]model.ZoneChange{}}
 	for page := (model.Page{Limit: model.MaxPage}); ; {
-		l, err := r.zones.ListZones(ctx, r.p, page)
+		l, err := y.zones.ListZones(ctx, p, page)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, z := range l.Items {
-			saved[z.Name.String()] = z
+			r.rows[z.Name.String()] = z
 		}
 		if page.After = l.Next; l.Next == "" {
-			break
+			return r, nil
 		}
 	}
+}
+
+// compareAll calls compare for each file and each zone to prune, and checks the resulting plan.
+func (r *syncRun) compareAll(ctx context.Context, wanted []*gitops.Zone, compare func(context.Context, model.ZoneRow, *gitops.Zone) error) error {
 	byName := func(a, b *gitops.Zone) int { return a.Name.Compare(b.Name) }
 	for _, want := range slices.SortedFunc(slices.Values(wanted), byName) {
-		if err := r.compare(ctx, saved[want.Name.String()], want); err != nil {
+		if err := compare(ctx, r.rows[want.Name.String()], want); err != nil {
 			return err
 		}
-		delete(saved, want.Name.String())
+		delete(r.rows, want.Name.String())
 	}
-	withoutFile := slices.Sorted(maps.Keys(saved))
-	if !prune {
-		r.plan.Ignored = withoutFile
-		return nil
-	}
-	for _, name := range withoutFile {
-		if err := r.compare(ctx, saved[name], nil); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(r.rows)) {
+		if !r.options.Prune || r.options.KeepZones {
+			r.plan.Ignored = append(r.plan.Ignored, name)
+		} else if err := compare(ctx, r.rows[name], nil); err != nil {
 			return err
 		}
+	}
+	if name, changed := r.plan.ChangedSince(r.options.Expected); changed {
+		return &model.ZoneChangedError{Zone: name}
+	}
+	if len(r.problems) > 0 {
+		return &model.ProblemsError{Problems: r.problems}
 	}
 	return nil
 }
 
-// compare adds one zone to the plan. row is zero for a new zone, and want is nil for a deleted one.
-func (r *syncRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Zone) error {
+// compareSaved adds one zone to the plan. row is zero for a new zone, and want is nil for a deleted one.
+func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *gitops.Zone) error {
 	var (
 		have    *gitops.Zone
 		content model.ZoneContent
@@ -135,34 +147,51 @@ func (r *syncRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 			return err
 		}
 	}
-	if have != nil && want != nil {
-		spared, err := r.zones.spared(ctx, row.ID, want.Records)
-		if err != nil {
-			return err
-		}
-		want.Spared = spared.Has
-		// Files contain neither secrets nor ignored records.
-		if err := want.KeepUnmanaged(have); err != nil {
-			return err
-		}
-		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
+	if err := r.completeFile(ctx, row, have, want); err != nil {
+		return err
 	}
 	if want != nil {
-		completeNameServers(want, have, r.nameServers)
+		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
 	}
 	diff := gitops.Compare(have, want)
 	if diff == nil {
 		return memory.Grow(ctx, -cost) // nothing of the zone is retained
 	}
+	change, err := r.add(ctx, row, content.Records, have, want, diff)
+	r.changes[diff.Sign] = append(r.changes[diff.Sign], change)
+	return err
+}
+
+// completeFile adds to a file what files do not contain, and removes the ignored records from its zone.
+// Either may be nil.
+func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, want *gitops.Zone) error {
+	if want == nil {
+		return nil
+	}
+	if have != nil {
+		spared, err := r.zones.spared(ctx, row.ID, want.Records)
+		if err != nil {
+			return err
+		}
+		want.Spared = spared.Has
+		if err := want.KeepUnmanaged(have); err != nil {
+			return err
+		}
+	}
+	completeNameServers(want, have, r.nameServers)
+	return nil
+}
+
+// add adds a difference to the plan, and returns its rows. It collects the problems of all zones.
+func (r *syncRun) add(ctx context.Context, row model.ZoneRow, records []model.RecordRow, have, want *gitops.Zone, diff *gitops.Diff) (model.ZoneChange, error) {
 	r.plan.Zones = append(r.plan.Zones, diff)
-	change, err := r.zones.change(r.p, row, content.Records, want, diff, r.dryRun)
+	change, err := r.zones.change(r.p, row, records, want, diff, r.options.DryRun)
 	if err == nil {
 		err = r.zones.guard.diff(ctx, r.p, row, have, want, diff)
 	}
 	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
 		r.problems = append(r.problems, invalid.Problems...)
-		return nil
+		return change, nil
 	}
-	r.changes[diff.Sign] = append(r.changes[diff.Sign], change)
-	return err
+	return change, err
 }

@@ -16,17 +16,29 @@ type changeFlags struct {
 	limit                              waitLimit
 }
 
+const messageHelp = "`TEXT` to record in the history as the reason for this change"
+
 const acceptRolledBackHelp = "publish edits that were rolled back before; a scoped token needs the action republish"
 
 func (f *changeFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVarP(&f.message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
+	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
 	acceptFlag(cmd, &f.accept, acceptHelp)
 	flags.BoolVar(&f.acceptDisruption, "accept-disruption", false, "publish with the cluster's settings, whatever replay predicts")
 	flags.BoolVar(&f.acceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the change")
 	f.limit.add(cmd)
 	markAdvanced(cmd, "accept-disruption", "accept-rolled-back")
+}
+
+// needPublish returns a usage error if one of the named flags was given without --publish.
+func needPublish(cmd *cobra.Command, publish bool, names ...string) error {
+	for _, name := range names {
+		if !publish && cmd.Flags().Changed(name) {
+			return usagef(cmd, "--%s needs --publish", name)
+		}
+	}
+	return nil
 }
 
 // waitLimit is the value of --timeout for a change. Zero means that it was not given.

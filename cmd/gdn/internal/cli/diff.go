@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 func (a *app) diffCommand() (cmd *cobra.Command) {
@@ -69,20 +70,29 @@ func (a *app) printDetails(p *api.Plan) error {
 		if len(z.EditedBy) > 0 {
 			a.printf(", edited by %s", join(z.EditedBy))
 		}
-		for _, o := range z.Objects {
-			a.printf("\n  %s", strings.TrimSpace(o.Kind+" "+o.Name))
-			text, err := yamlDiff(o.Before, o.After)
-			if err != nil {
-				return err
-			}
-			for line := range strings.Lines(text) {
-				a.write("\n    " + a.diffLine(strings.TrimSuffix(line, "\n")))
-			}
+		a.write("\n")
+		if err := a.printObjects(z.Objects, "  "); err != nil {
+			return err
 		}
-		a.write("\n\n")
+		a.write("\n")
 	}
 	if omitted > 0 {
 		a.printf("The details of %s do not fit; select them with --zone.\n\n", count(omitted, "zone"))
+	}
+	return nil
+}
+
+// printObjects prints the old and new content of objects.
+func (a *app) printObjects(objects []plan.ObjectChange, indent string) error {
+	for _, o := range objects {
+		a.printf("%s%s\n", indent, strings.TrimSpace(o.Kind+" "+o.Name))
+		text, err := yamlDiff(o.Before, o.After)
+		if err != nil {
+			return err
+		}
+		for line := range strings.Lines(text) {
+			a.write(indent + "  " + a.diffLine(strings.TrimSuffix(line, "\n")) + "\n")
+		}
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -25,6 +26,12 @@ type syncFlags struct {
 	dryRun    bool
 	recursive bool
 	detailed  bool
+	markdown  bool
+
+	publish bool
+	message string
+	accept  []string
+	limit   waitLimit
 }
 
 func (a *app) syncCommand() *cobra.Command {
@@ -41,29 +48,30 @@ an object, or a record that has no replacement, requires --prune. Removing more 
 records also requires --yes-delete. A zone without a file is deleted with --prune and otherwise
 left alone.
 
-With --dry-run, the command prints the changes without saving them. It still fails if a required
---prune or --yes-delete is missing. It also fails if a zone in the files could not be published.
+With --dry-run, the command prints the changes with their values, and saves nothing. If the token may
+publish, it also prints their impact on recent traffic. It still fails if a required --prune or
+--yes-delete is missing. It also fails if a zone in the files could not be published.
 
 All zones are saved in one transaction, so a sync saves everything or nothing. It fails if someone
-else edits a zone after the changes were printed.
+else edits a zone after the changes were printed. Saved changes are not live until you publish them
+with gdn apply --safe.
 
-Saved changes are not live until you publish them with gdn apply --safe. Review them with gdn plan.`,
-		Example: `  gdn sync -f zones --dry-run
-  gdn sync -f zones --prune`,
+With --publish, the command compares the files with the live zones instead. It publishes the
+differences of all zones as one change on the safe path, and waits until the nodes serve it. They are
+saved when they go live, so a refused or reverted sync leaves no draft. The exit codes are those of
+gdn change wait.`,
+		Example: `  gdn sync -f zones --publish --dry-run --markdown > comment.md
+  gdn sync -f zones --publish --prune -m "$COMMIT"`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if f.dir == "" {
-				return usagef(cmd, "%s needs -f DIR", cmd.CommandPath())
-			}
-			wanted, err := readZones(f.dir, f.recursive, func(file string) { a.notef("note: skipped %s, which has no zone field\n", file) })
-			if err != nil {
+			if err := f.check(cmd, a.json); err != nil {
 				return err
 			}
-			c, err := a.client()
-			if err != nil {
-				return err
+			if f.markdown {
+				return a.syncAsMarkdown(func(a *app) (*syncResult, error) { return a.sync(cmd.Context(), f) })
 			}
-			return a.sync(cmd.Context(), c, wanted, f)
+			_, err := a.sync(cmd.Context(), f)
+			return err
 		},
 	})
 	flags := cmd.Flags()
@@ -72,8 +80,33 @@ Saved changes are not live until you publish them with gdn apply --safe. Review 
 	flags.BoolVar(&f.detailed, "detailed-exitcode", false, "exit 2 when there are edits")
 	flags.BoolVar(&f.prune, "prune", false, "delete records, objects and zones that are not in the files")
 	flags.BoolVar(&f.yesDelete, "yes-delete", false, "allow --prune to delete more than 30% of a zone's records")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "print the changes without saving them")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "print the changes and their impact without saving them")
+	flags.BoolVar(&f.markdown, "markdown", false, "print the dry run as a comment for a pull request")
+	flags.BoolVar(&f.publish, "publish", false, "publish the changes on the safe path, and save them only if that succeeds")
+	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
+	acceptFlag(cmd, &f.accept, acceptHelp)
+	f.limit.add(cmd)
 	return cmd
+}
+
+func (f syncFlags) check(cmd *cobra.Command, json bool) error {
+	switch {
+	case f.dir == "":
+		return usagef(cmd, "%s needs -f DIR", cmd.CommandPath())
+	case f.markdown && !f.dryRun:
+		return usagef(cmd, "--markdown needs --dry-run")
+	case f.markdown && json:
+		return usagef(cmd, "pass either --markdown or --json")
+	}
+	return needPublish(cmd, f.publish, "message", "accept", "timeout")
+}
+
+// exitCodeFor implements --detailed-exitcode.
+func (f syncFlags) exitCodeFor(result *syncResult) error {
+	if f.detailed && len(result.Zones) > 0 {
+		return exitCode(exitUsage)
+	}
+	return nil
 }
 
 // syncResult is the output of gdn sync --json.
@@ -81,68 +114,117 @@ type syncResult struct {
 	Zones  []api.SyncZone  `json:"zones"`
 	Synced bool            `json:"synced"`
 	States *api.ZoneStates `json:"states,omitempty"`
+	Plan   *api.Plan       `json:"plan,omitempty"`
+	Change *client.Change  `json:"change,omitempty"`
 }
 
-func (a *app) sync(ctx context.Context, c *api.Client, wanted []*gitops.Zone, f syncFlags) error {
-	request := api.SyncRequest{Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir)}
+// syncRequest reads the files.
+func (a *app) syncRequest(f syncFlags) (request api.SyncRequest, _ error) {
+	wanted, err := readZones(f.dir, f.recursive, func(file string) { a.notef("note: skipped %s, which has no zone field\n", file) })
+	if err != nil {
+		return request, err
+	}
+	request = api.SyncRequest{
+		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Accept: f.accept,
+	}
 	for _, z := range wanted {
 		document, err := z.Document(nil)
 		if err != nil {
-			return err
+			return request, err
 		}
 		request.Files = append(request.Files, api.SyncFile{Name: z.Name.String(), JSON: document})
 	}
+	return request, nil
+}
+
+// sync runs the command. The result is nil if it fails before the comparison.
+func (a *app) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
+	request, err := a.syncRequest(f)
+	if err != nil {
+		return nil, err
+	}
+	c, err := a.client()
+	if err != nil {
+		return nil, err
+	}
 	diff, err := c.SyncDiff(ctx, request)
 	if err != nil {
-		return explainSync(ctx, c, err)
+		return nil, explainSync(ctx, c, err)
 	}
-	edits := diff.Zones
-	if !a.json {
-		for _, z := range edits {
-			a.write(a.paintPlan(safetext.TerminalLines(formatEdits(z))))
+	err = a.reviewSync(ctx, c, request, diff, f)
+	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan}
+	request.Expected = diff.Fingerprints
+	switch {
+	case err != nil:
+		return result, a.withSyncResult(result, err)
+	case len(diff.Zones) == 0 || f.dryRun:
+		return result, a.finishSync(result, f)
+	case f.publish:
+		return result, a.publishSync(ctx, c, request, result, f)
+	}
+	saved, err := c.Sync(ctx, request)
+	if err != nil {
+		return result, explainSync(ctx, c, err)
+	}
+	for _, w := range saved.Warnings {
+		if !a.json && diff.States == nil { // States has them
+			a.notef("warning: %s\n", w.String())
 		}
 	}
-	if request.KeepZones {
-		diff.Ignored = nil
-	}
-	for _, name := range diff.Ignored {
-		a.notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
-	}
-	result := syncResult{Zones: edits, States: diff.States}
-	// A dry run must fail here like a real sync, because pre-merge checks rely on its exit code.
-	if err := cmp.Or(refuseSync(diff), a.reportSyncStates(diff.States, edits, f.dryRun)); err != nil {
+	result.Synced = true
+	return result, a.finishSync(result, f)
+}
+
+// reviewSync prints a comparison, and returns an error if the sync must not go on. A dry run fails like
+// a real sync, because pre-merge checks rely on its exit code.
+func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncRequest, diff *api.SyncResult, f syncFlags) error {
+	mustBeValid := f.dryRun || f.publish
+	for _, z := range diff.Zones {
 		if a.json {
-			return errors.Join(err, a.printJSON(result))
+			break
 		}
+		a.write(a.paintPlan(safetext.TerminalLines(formatEdits(z))))
+		if !mustBeValid { // the edits are reviewed with gdn plan
+			continue
+		}
+		if err := a.printObjects(z.Objects, "     "); err != nil {
+			return err
+		}
+	}
+	if !request.KeepZones {
+		for _, name := range diff.Ignored {
+			a.notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
+		}
+	}
+	if err := cmp.Or(refuseSync(diff), a.reportSyncStates(diff.States, diff.Zones, mustBeValid), explainSync(ctx, c, refusalError(diff.Refusal))); err != nil {
 		return err
 	}
-	if len(edits) > 0 && !f.dryRun {
-		request.Expected = diff.Fingerprints
-		saved, err := c.Sync(ctx, request)
-		if err != nil {
-			return explainSync(ctx, c, err)
-		}
-		for _, w := range saved.Warnings {
-			if !a.json && diff.States == nil { // States has them
-				a.notef("warning: %s\n", w.String())
-			}
-		}
-		result.Synced = true
+	switch {
+	case !f.dryRun || len(diff.Zones) == 0:
+	case !f.publish:
+		a.addImpact(ctx, c, request, diff)
+	case diff.Plan == nil:
+		a.noteUnknownImpact(mayNotReplay)
 	}
+	a.printImpact(diff, f.dryRun)
+	return nil
+}
+
+// finishSync prints the result of a sync that made no change in the queue.
+func (a *app) finishSync(result *syncResult, f syncFlags) error {
 	switch {
 	case a.json:
-		err = a.printJSON(result)
-	case len(edits) == 0:
+		if err := a.printJSON(result); err != nil {
+			return err
+		}
+	case len(result.Zones) == 0:
 		a.printf("No edits. The zones match their files.\n")
 	case f.dryRun:
 		a.notef("dry run: nothing was changed\n")
 	default:
-		a.printf("\n✓ synced %s; %s\n", count(len(edits), "zone"), nextApply)
+		a.printf("\n✓ synced %s; %s\n", count(len(result.Zones), "zone"), nextApply)
 	}
-	if err == nil && f.detailed && len(edits) > 0 {
-		return exitCode(exitUsage)
-	}
-	return err
+	return f.exitCodeFor(result)
 }
 
 func (a *app) write(text string) { _, _ = io.WriteString(a.Stdout, text) }
@@ -195,6 +277,8 @@ func explainSync(ctx context.Context, c *api.Client, err error) error {
 	case !ok:
 	case problem.Status == http.StatusPreconditionFailed, problem.Code == "conflict":
 		return hint(err, "run gdn sync again to recompute the changes")
+	case problem.Code == "rolled_back":
+		return hint(err, "correct the files; to publish the same edit again, use a token with the action republish")
 	case problem.Status == http.StatusRequestEntityTooLarge:
 		return hint(err, "sync fewer zones at a time without --prune, or raise the body limit of any proxy in front of the API")
 	case problem.NothingHere():

@@ -25,12 +25,7 @@ instead, is checked in the same way, and is saved when it goes live. That needs 
 who may publish, or a token with the actions edit and publish. With --wait, the exit codes are those
 of gdn change wait.`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, name := range []string{"message", "accept", "accept-disruption", "accept-rolled-back", "wait", "timeout"} {
-			if !f.publish && cmd.Flags().Changed(name) {
-				return usagef(cmd, "--%s needs --publish", name)
-			}
-		}
-		return nil
+		return needPublish(cmd, f.publish, "message", "accept", "accept-disruption", "accept-rolled-back", "wait", "timeout")
 	}
 }
 

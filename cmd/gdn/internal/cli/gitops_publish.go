@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+)
+
+// addImpact asks what publishing the files would do, for a dry run that compared them with the saved
+// zones. That dry run does not depend on the answer, so a failure is only a note.
+func (a *app) addImpact(ctx context.Context, c *api.Client, request api.SyncRequest, diff *api.SyncResult) {
+	request.Publish = true
+	live, err := c.SyncDiff(ctx, request)
+	switch {
+	case err != nil:
+		a.noteUnknownImpact(err.Error())
+	case live.Refusal != nil:
+		a.noteUnknownImpact(live.Refusal.Message)
+	case live.Plan == nil && len(live.Zones) > 0:
+		a.noteUnknownImpact(mayNotReplay)
+	default:
+		diff.Plan = live.Plan
+	}
+}
+
+const mayNotReplay = "only a token that may edit and publish can replay traffic"
+
+func (a *app) noteUnknownImpact(why string) {
+	if !a.json {
+		a.notef("note: the impact on traffic is unknown: %s\n", why)
+	}
+}
+
+// refusalError returns the error with which a sync would be refused, or nil.
+func refusalError(why *client.ChangeReason) error {
+	if why == nil {
+		return nil
+	}
+	return &api.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Errors: why.Errors, Effects: why.Effects}
+}
+
+// printImpact prints what the plan of a sync adds to its edits.
+func (a *app) printImpact(diff *api.SyncResult, dryRun bool) {
+	plan := diff.Plan
+	if plan == nil || a.json {
+		return
+	}
+	for _, w := range plan.Warnings {
+		if diff.States == nil { // States has them
+			a.notef("warning: %s\n", w.String())
+		}
+	}
+	if plan.Impact != nil && len(plan.Zones) > 0 && plan.LiveVersion != 0 {
+		a.write(a.paintPlan(impactText(plan.Impact)))
+	}
+	if !dryRun {
+		return
+	}
+	needed := neededConsent(plan, false)
+	for _, e := range needed {
+		if isRepetition(e) { // the impact has the others
+			a.write(a.paintPlan(effectLines([]client.ImpactEffect{e})))
+		}
+	}
+	if len(needed) > 0 {
+		a.write("Publishing this needs " + safetext.Terminal(strings.Join(acceptFlags(needed), " ")) + "\n")
+	}
+}
+
+// publishSync sends the edits of a dry run as one change, and waits until the nodes serve it.
+func (a *app) publishSync(ctx context.Context, c *api.Client, request api.SyncRequest, result *syncResult, f syncFlags) (err error) {
+	if result.Plan != nil {
+		request.Accept, err = a.consentTo(ctx, "sync", neededConsent(result.Plan, false), f.accept)
+		if err != nil {
+			return a.withSyncResult(result, err)
+		}
+	}
+	w := a.newChangeWait(c, f.limit)
+	var sent *api.SyncResult
+	err = w.submit(ctx, true, func() (err error) {
+		sent, err = c.Sync(ctx, request)
+		return err
+	})
+	if err != nil {
+		return a.withSyncResult(result, explainSync(ctx, c, err))
+	}
+	if sent.Change == nil { // another run has published the same files
+		result.Zones = nil
+		return a.finishSync(result, f)
+	}
+	w.change, a.undoID = sent.Change, sent.Change.ID
+	a.announce(w.change)
+	err = w.untilServed(ctx, w.change.ID)
+	result.Change = w.change
+	result.Synced = w.change.State == client.ChangePublished || w.change.State == client.ChangeServed
+	if w.change.Done() && !result.Synced {
+		a.dropEmptyZones(ctx, c, sent.Created)
+	}
+	if err := w.finish(ctx, result, err); err != nil {
+		return err
+	}
+	return f.exitCodeFor(result)
+}
+
+// dropEmptyZones deletes the zones that were created for a change that has failed, unless someone has
+// edited them.
+func (a *app) dropEmptyZones(ctx context.Context, c *api.Client, created []api.Zone) {
+	for _, z := range created {
+		now, err := c.Zone(ctx, z.Name)
+		if err == nil && now.ID == z.ID && now.Revision == z.Revision {
+			err = c.DeleteZone(ctx, z.Name)
+		}
+		if err != nil {
+			a.notef("warning: the empty zone %s may still be saved; delete it with gdn zone delete %[1]s: %s\n", z.Name, err.Error())
+		}
+	}
+}
+
+// withSyncResult returns err, after it has printed the result for --json.
+func (a *app) withSyncResult(result *syncResult, err error) error {
+	if a.json {
+		return errors.Join(err, a.printJSON(result))
+	}
+	return err
+}
