@@ -209,7 +209,9 @@ func installChart(t *testing.T, s *apiServer) map[string]podSpec {
 		"Job": "batch/v1/namespaces/guardyn/jobs/" + migrations[0],
 	} {
 		var workload struct {
-			Spec struct{ Template struct{ Metadata, Spec object } }
+			Spec struct {
+				Template struct{ Metadata, Spec object }
+			}
 		}
 		decodeInto(t, s.send("GET", "/apis/"+path, nil), &workload)
 		template := fmt.Sprint(workload.Spec.Template)
