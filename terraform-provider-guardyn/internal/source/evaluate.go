@@ -2,50 +2,105 @@ package source
 
 import (
 	"maps"
-	"os"
+	"sync"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/ext/tryfunc"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-	yaml "github.com/zclconf/go-cty-yaml"
+	"github.com/hashicorp/hcl/v2/ext/typeexpr"
 	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/function"
-	"github.com/zclconf/go-cty/cty/function/stdlib"
+	"github.com/zclconf/go-cty/cty/convert"
 )
 
 // bindings holds named values that are computed when they are needed.
 type bindings map[string]func() cty.Value
-
-func unknown() cty.Value { return cty.DynamicVal }
 
 // module is one instance of a module.
 type module struct {
 	config   *Config
 	key, dir string
 	values   map[string]bindings // by the first part of a reference, such as "local"
+	// withoutInputs returns the module with unknown variables. What is known there holds for any input.
+	withoutInputs func() *module
 }
 
 // instantiate returns an instance of the module with a path of calls.
 func (c *Config) instantiate(key string, arguments bindings) *module {
-	m := &module{config: c, key: key, dir: c.dirs[key]}
-	top := scope{module: m}
-	locals, variables, zones := bindings{}, bindings{}, bindings{}
-	for _, block := range c.blocks(m.dir) {
-		bound := top.bind(attributes(block.Body))
-		switch {
-		case block.Type == "locals":
-			maps.Copy(locals, bound)
-		case block.Type == "variable" && bound["default"] != nil:
-			variables[block.Labels[0]] = bound["default"]
-		case block.Type == "resource" && block.Labels[0] == "guardyn_zone" && bound["name"] != nil:
-			zones[block.Labels[1]] = func() cty.Value { return cty.ObjectVal(map[string]cty.Value{"name": bound["name"]()}) }
+	variables := bindings{}
+	for _, b := range c.blocks(c.dirs[key]) {
+		if b.kind == "variable" {
+			variables[b.labels[0]] = variable(b.arguments, arguments[b.labels[0]])
 		}
 	}
-	maps.Copy(variables, arguments)
+	return c.newModule(key, variables)
+}
+
+func (c *Config) newModule(key string, variables bindings) *module {
+	m := &module{config: c, key: key, dir: c.dirs[key]}
+	m.withoutInputs = sync.OnceValue(func() *module { return c.newModule(key, nil) })
+	top := scope{module: m}
+	var locals bindings
+	zones := bindings{}
+	for _, b := range c.blocks(m.dir) {
+		switch {
+		case b.kind == "locals":
+			locals = top.bind(b.arguments)
+		case b.kind == "resource" && b.labels[0] == "guardyn_zone" && b.arguments["name"] != nil:
+			name := top.bind(b.arguments)["name"]
+			zones[b.labels[1]] = func() cty.Value { return cty.ObjectVal(map[string]cty.Value{"name": name()}) }
+		}
+	}
 	root := func() cty.Value { return cty.StringVal(".") }
 	paths := bindings{"root": root, "module": func() cty.Value { return cty.StringVal(m.dir) }}
 	m.values = map[string]bindings{"local": locals, "var": variables, "guardyn_zone": zones, "path": paths}
 	return m
+}
+
+// variable returns the value of a declared variable. given is nil if it has no argument.
+func variable(declaration hcl.Attributes, given func() cty.Value) func() cty.Value {
+	if given == nil {
+		given = literal(declaration["default"])
+	}
+	if declaration["type"] == nil {
+		return given
+	}
+	// A type can drop keys on purpose, and those never reach a resource.
+	return once(func() cty.Value {
+		t, defaults, problems := typeexpr.TypeConstraintWithDefaults(declaration["type"].Expr)
+		if problems.HasErrors() {
+			return cty.DynamicVal
+		}
+		v := given()
+		if defaults != nil {
+			v = defaults.Apply(v)
+		}
+		v, err := convert.Convert(v, t)
+		if err != nil {
+			return cty.DynamicVal
+		}
+		return v
+	})
+}
+
+// literal returns the value of an attribute that cannot have references. It is unknown if a is nil.
+func literal(a *hcl.Attribute) func() cty.Value {
+	return once(func() cty.Value {
+		if a == nil {
+			return cty.DynamicVal
+		}
+		v, _ := a.Expr.Value(nil)
+		return v
+	})
+}
+
+// once computes a value at most once. One that depends on itself is unknown.
+func once(compute func() cty.Value) func() cty.Value {
+	value, started := cty.DynamicVal, false
+	return func() cty.Value {
+		if !started {
+			started = true
+			value = compute()
+		}
+		return value
+	}
 }
 
 // scope is where an expression is evaluated. Whatever does not follow from the files is unknown.
@@ -55,25 +110,38 @@ type scope struct {
 	names map[string]cty.Value
 }
 
+// constants returns the scope for an expression that may be unused. An input can have another shape
+// in that case, so only what no input affects is known.
+func (s scope) constants() scope { return scope{module: s.withoutInputs()} }
+
 // instances returns a scope for each element of a block's for_each. There is always at least one.
 func (m *module) instances(arguments hcl.Attributes) (all []scope) {
 	top := scope{module: m}
-	if forEach := arguments["for_each"]; forEach != nil {
+	switch count, forEach := arguments["count"], arguments["for_each"]; {
+	case forEach != nil:
 		for key, value := range elements(top.evaluate(forEach.Expr)) {
 			each := cty.ObjectVal(map[string]cty.Value{"key": key, "value": value})
 			all = append(all, top.with("each", each))
 		}
+	case count == nil || isPositive(top.evaluate(count.Expr)):
+		all = []scope{top}
 	}
 	if all == nil {
-		return []scope{top}
+		return []scope{top.constants()}
 	}
 	return all
 }
 
+func isPositive(v cty.Value) bool {
+	return isPresent(v) && v.Type() == cty.Number && v.AsBigFloat().Sign() > 0
+}
+
+func isPresent(v cty.Value) bool { return v.IsKnown() && !v.IsNull() }
+
 // elements yields nothing unless v is a known collection, tuple or object.
 func elements(v cty.Value) func(yield func(key, value cty.Value) bool) {
 	return func(yield func(key, value cty.Value) bool) {
-		if v.IsKnown() && !v.IsNull() && v.CanIterateElements() {
+		if isPresent(v) && v.CanIterateElements() {
 			v.ForEachElement(func(key, value cty.Value) (stop bool) { return !yield(key, value) })
 		}
 	}
@@ -86,28 +154,16 @@ func (s scope) with(name string, value cty.Value) scope {
 	return scope{s.module, names}
 }
 
-// bind evaluates each attribute at most once. A value that depends on itself is unknown.
 func (s scope) bind(attributes hcl.Attributes) bindings {
 	bound := bindings{}
 	for name, a := range attributes {
-		value, started := cty.DynamicVal, false
-		bound[name] = func() cty.Value {
-			if !started {
-				started = true
-				value = s.evaluate(a.Expr)
-			}
-			return value
-		}
+		bound[name] = once(func() cty.Value { return s.evaluate(a.Expr) })
 	}
 	return bound
 }
 
-func (s scope) text(expr hcl.Expression) (text string, known bool) {
-	return textOf(s.evaluate(expr))
-}
-
 func textOf(v cty.Value) (text string, known bool) {
-	if !v.IsKnown() || v.IsNull() || v.Type() != cty.String {
+	if !isPresent(v) || v.Type() != cty.String {
 		return "", false
 	}
 	return v.AsString(), true
@@ -115,8 +171,13 @@ func textOf(v cty.Value) (text string, known bool) {
 
 // evaluate returns the value of an expression. The parts that fail are unknown.
 func (s scope) evaluate(expr hcl.Expression) cty.Value {
-	v, _ := expr.Value(&hcl.EvalContext{Variables: s.variables(expr), Functions: s.functions(expr)})
+	v, _ := s.try(expr)
 	return v
+}
+
+func (s scope) try(expr hcl.Expression) (v cty.Value, ok bool) {
+	v, problems := expr.Value(&hcl.EvalContext{Variables: s.variables(expr), Functions: s.config.functions(expr)})
+	return v, !problems.HasErrors()
 }
 
 // variables returns the values that an expression refers to.
@@ -143,58 +204,4 @@ func (s scope) variables(expr hcl.Expression) map[string]cty.Value {
 	}
 	maps.Copy(variables, s.names)
 	return variables
-}
-
-// functions returns those that can produce keys, and an opaque one for each other call in expr. An
-// undefined function would also hide the keys around it.
-func (s scope) functions(expr hcl.Expression) map[string]function.Function {
-	all := map[string]function.Function{
-		"concat": stdlib.ConcatFunc, "flatten": stdlib.FlattenFunc, "lookup": stdlib.LookupFunc, "merge": stdlib.MergeFunc,
-		"values": stdlib.ValuesFunc, "zipmap": stdlib.ZipmapFunc, "try": tryfunc.TryFunc,
-		"jsondecode": stdlib.JSONDecodeFunc, "yamldecode": yaml.YAMLDecodeFunc,
-		"toset": stdlib.MakeToFunc(cty.Set(cty.DynamicPseudoType)), "tolist": identity, "tomap": identity, "sensitive": identity,
-		"file": functionOf(s.config.readFile),
-	}
-	node, isNative := expr.(hclsyntax.Expression)
-	if !isNative {
-		return all
-	}
-	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
-		if call, isCall := n.(*hclsyntax.FunctionCallExpr); isCall && all[call.Name] == (function.Function{}) {
-			all[call.Name] = opaque
-		}
-		return nil
-	})
-	return all
-}
-
-var (
-	identity = functionOf(func(v cty.Value) cty.Value { return v })
-	opaque   = functionOf(func(cty.Value) cty.Value { return cty.DynamicVal })
-)
-
-// functionOf returns a function that depends only on its first argument.
-func functionOf(f func(cty.Value) cty.Value) function.Function {
-	return function.New(&function.Spec{
-		VarParam: &function.Parameter{Type: cty.DynamicPseudoType, AllowUnknown: true, AllowNull: true, AllowDynamicType: true},
-		Type:     function.StaticReturnType(cty.DynamicPseudoType),
-		Impl: func(arguments []cty.Value, _ cty.Type) (cty.Value, error) {
-			if len(arguments) == 0 {
-				return cty.DynamicVal, nil
-			}
-			return f(arguments[0]), nil
-		},
-	})
-}
-
-func (c *Config) readFile(name cty.Value) cty.Value {
-	path, known := textOf(name)
-	if !known {
-		return cty.DynamicVal
-	}
-	text, err := os.ReadFile(c.path(path))
-	if err != nil {
-		return cty.DynamicVal
-	}
-	return cty.StringVal(string(text))
 }

@@ -28,30 +28,42 @@ func (k UnknownKey) String() string {
 }
 
 // UnknownKeys checks the resources that have one of the types. It finds the keys that are written in
-// the files, or in files that they decode, but not those that only Terraform can compute.
+// a resource, and those of the values that are certain to reach it if the command line sets no variable.
 func (c *Config) UnknownKeys(types map[string]tftypes.Object) []UnknownKey {
 	variables := bindings{}
-	literals := scope{module: &module{config: c}}
 	// Later files take precedence.
-	for _, body := range slices.Concat(c.parse(".", "terraform.tfvars"), c.parse(".", "*.auto.tfvars")) {
-		maps.Copy(variables, literals.bind(attributes(body)))
+	for _, file := range slices.Concat(c.files(".", "terraform.tfvars"), c.files(".", "*.auto.tfvars")) {
+		for name, a := range attributes(c.parse(file)) {
+			variables[name] = literal(a)
+		}
 	}
-	found := map[UnknownKey]bool{}
-	c.resources(c.instantiate("", variables), func(m *module, block *hcl.Block) {
-		arguments := attributes(block.Body)
-		for name, t := range types[block.Labels[0]].AttributeTypes {
-			if arguments[name] == nil || !hasObjects(t) {
+	found := findings{}
+	c.resources(c.instantiate("", variables), func(m *module, b block) {
+		for name, a := range b.arguments {
+			t := types[b.labels[0]].AttributeTypes[name]
+			if !hasObjects(t) {
 				continue
 			}
-			at := place{found: found, resource: strings.Join(block.Labels, "."), path: name, typ: t}
-			for _, s := range m.instances(arguments) {
-				at.checkExpression(s, arguments[name].Expr)
+			at := place{found: found, resource: strings.Join(b.labels, "."), path: name, typ: t}
+			for _, s := range m.instances(b.arguments) {
+				at.checkExpression(s, a.Expr)
 			}
 		}
 	})
-	return slices.SortedFunc(maps.Keys(found), func(a, b UnknownKey) int {
+	return slices.SortedFunc(maps.Values(found), func(a, b UnknownKey) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.String(), b.String()))
 	})
+}
+
+// findings holds the first occurrence of each mistake, by the same value without its line.
+type findings map[UnknownKey]UnknownKey
+
+func (f findings) add(k UnknownKey) {
+	mistake := k
+	mistake.Line = 0
+	if _, seen := f[mistake]; !seen {
+		f[mistake] = k
+	}
 }
 
 func hasObjects(t tftypes.Type) bool {
@@ -72,28 +84,34 @@ func elementType(t tftypes.Type) tftypes.Type {
 
 // place is a part of a resource.
 type place struct {
-	found          map[UnknownKey]bool
+	found          findings
 	resource, path string
 	typ            tftypes.Type
+	unused         bool // the expression's value may not get here, so only the keys written in it count
 }
 
-// enter returns the place of an element or attribute, and records a key that the type lacks. The
-// result has no type if there is nothing to check.
-func (p place) enter(key cty.Value, written hcl.Range) place {
+func (p place) asUnused() place {
+	p.unused = true
+	return p
+}
+
+// enter returns the place of an element or attribute, and records a key that the type lacks. A null
+// value is exempt, because dropping it loses nothing. The result has no type if there is nothing to check.
+func (p place) enter(key cty.Value, isNull bool, written hcl.Range) place {
+	inner := p
 	object, isObject := p.typ.(tftypes.Object)
 	if !isObject {
-		return place{p.found, p.resource, p.path + "[*]", elementType(p.typ)}
+		inner.path, inner.typ = p.path+"[*]", elementType(p.typ)
+		return inner
 	}
 	name, known := textOf(key)
-	if known && object.AttributeTypes[name] == nil {
+	inner.path, inner.typ = p.path+"."+name, object.AttributeTypes[name]
+	if known && inner.typ == nil && !isNull {
 		allowed := strings.Join(slices.Sorted(maps.Keys(object.AttributeTypes)), ", ")
-		p.found[UnknownKey{written.Filename, written.Start.Line, p.resource, p.path, name, allowed}] = true
+		p.found.add(UnknownKey{written.Filename, written.Start.Line, p.resource, p.path, name, allowed})
 	}
-	return place{p.found, p.resource, p.path + "." + name, object.AttributeTypes[name]}
+	return inner
 }
-
-// combiners lists the functions whose result has the type of their arguments.
-var combiners = []string{"merge", "concat", "coalesce", "try"}
 
 // checkExpression follows the syntax where it can. That finds the line of a key, and does not depend on
 // values that are unknown.
@@ -104,36 +122,75 @@ func (p place) checkExpression(s scope, expr hcl.Expression) {
 	switch e := expr.(type) {
 	case *hclsyntax.ParenthesesExpr:
 		p.checkExpression(s, e.Expression)
-		return
-	case *hclsyntax.ConditionalExpr:
-		p.checkExpression(s, e.TrueResult)
-		p.checkExpression(s, e.FalseResult)
-		return
 	case *hclsyntax.ObjectConsExpr:
 		for _, item := range e.Items {
-			p.enter(s.evaluate(item.KeyExpr), item.KeyExpr.Range()).checkExpression(s, item.ValueExpr)
+			constant, isConstant := item.ValueExpr.(*hclsyntax.LiteralValueExpr)
+			isNull := isConstant && constant.Val.IsNull()
+			p.enter(s.evaluate(item.KeyExpr), isNull, item.KeyExpr.Range()).checkExpression(s, item.ValueExpr)
 		}
-		return
 	case *hclsyntax.TupleConsExpr:
 		for _, element := range e.Exprs {
-			p.enter(cty.DynamicVal, e.Range()).checkExpression(s, element)
+			p.enter(cty.DynamicVal, false, e.Range()).checkExpression(s, element)
 		}
-		return
+	case *hclsyntax.ConditionalExpr:
+		condition := s.evaluate(e.Condition)
+		p.checkBranch(s, condition, cty.True, e.TrueResult)
+		p.checkBranch(s, condition, cty.False, e.FalseResult)
+	case *hclsyntax.ForExpr:
+		if !e.Group {
+			p.enter(cty.DynamicVal, false, e.Range()).checkExpression(s.constants(), e.ValExpr)
+		}
+		p.checkResult(s, e)
 	case *hclsyntax.FunctionCallExpr:
-		if slices.Contains(combiners, e.Name) && !e.ExpandFinal {
-			for _, argument := range e.Args {
+		if !e.ExpandFinal {
+			p.checkArguments(s, e)
+		}
+		p.checkResult(s, e)
+	default:
+		p.checkResult(s, e)
+	}
+}
+
+// checkBranch checks the result that a conditional has if its condition is selector.
+func (p place) checkBranch(s scope, condition, selector cty.Value, result hcl.Expression) {
+	switch {
+	case !condition.IsKnown():
+		p.checkExpression(s.constants(), result)
+	case condition.RawEquals(selector):
+		p.checkExpression(s, result)
+	default:
+		p.asUnused().checkExpression(s, result)
+	}
+}
+
+// checkArguments checks the arguments of the functions whose result has the same type.
+func (p place) checkArguments(s scope, call *hclsyntax.FunctionCallExpr) {
+	for i, argument := range call.Args {
+		switch call.Name {
+		case "concat":
+			p.checkExpression(s, argument)
+		case "merge":
+			if i < len(call.Args)-1 { // a later argument may replace its parts
+				p.asUnused().checkExpression(s, argument)
+			} else {
 				p.checkExpression(s, argument)
 			}
-			return
-		}
-	case *hclsyntax.ForExpr:
-		if !s.evaluate(e).IsKnown() && !e.Group {
-			body := s.with(e.KeyVar, cty.DynamicVal).with(e.ValVar, cty.DynamicVal)
-			p.enter(cty.DynamicVal, e.Range()).checkExpression(body, e.ValExpr)
-			return
+		case "try", "coalesce":
+			v, ok := s.try(argument)
+			if skipped := !ok || call.Name == "coalesce" && v.IsNull(); skipped {
+				p.asUnused().checkExpression(s, argument)
+				continue
+			}
+			p.checkExpression(s, argument)
+			p = p.asUnused() // the rest are fallbacks
 		}
 	}
-	p.checkValue(s.evaluate(expr), expr.Range())
+}
+
+func (p place) checkResult(s scope, expr hcl.Expression) {
+	if !p.unused {
+		p.checkValue(s.evaluate(expr), expr.Range())
+	}
 }
 
 func (p place) checkValue(v cty.Value, written hcl.Range) {
@@ -141,6 +198,6 @@ func (p place) checkValue(v cty.Value, written hcl.Range) {
 		return
 	}
 	for key, element := range elements(v) {
-		p.enter(key, written).checkValue(element, written)
+		p.enter(key, element.IsNull(), written).checkValue(element, written)
 	}
 }

@@ -9,6 +9,7 @@ package source
 
 import (
 	"cmp"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,13 +24,13 @@ import (
 // Config is a root module with the modules that it calls.
 type Config struct {
 	dir     string
-	modules map[string]hcl.Blocks // by directory, relative to dir
-	dirs    map[string]string     // by the path of calls, such as "edge.sites"
+	modules map[string][]block // by directory, relative to dir
+	dirs    map[string]string  // by the path of calls, such as "edge.sites"
 }
 
 // Read reads the configuration in dir. Terraform starts providers in the root module's directory.
 func Read(dir string) *Config {
-	c := &Config{dir: dir, modules: map[string]hcl.Blocks{}, dirs: map[string]string{"": "."}}
+	c := &Config{dir: dir, modules: map[string][]block{}, dirs: map[string]string{"": "."}}
 	var installed struct{ Modules []struct{ Key, Dir string } }
 	data := cmp.Or(os.Getenv("TF_DATA_DIR"), ".terraform")
 	text, _ := os.ReadFile(c.path(data, "modules", "modules.json"))
@@ -56,43 +57,78 @@ var moduleSchema = &hcl.BodySchema{Blocks: []hcl.BlockHeaderSchema{
 	{Type: "locals"},
 }}
 
+// block is a top-level block, after override files have been applied. A module has one for all its locals.
+type block struct {
+	kind      string
+	labels    []string
+	arguments hcl.Attributes
+}
+
 // blocks returns the blocks of the module in dir.
-func (c *Config) blocks(dir string) hcl.Blocks {
+func (c *Config) blocks(dir string) []block {
 	blocks, cached := c.modules[dir]
 	if cached {
 		return blocks
 	}
-	for _, body := range c.parse(dir, "*.tf", "*.tofu") {
-		content, _, _ := body.PartialContent(moduleSchema)
-		blocks = append(blocks, content.Blocks...)
+	declared := map[string]hcl.Attributes{}
+	for _, name := range c.moduleFiles(dir) {
+		content, _, _ := c.parse(name).PartialContent(moduleSchema)
+		for _, b := range content.Blocks {
+			address := b.Type + "." + strings.Join(b.Labels, ".")
+			if declared[address] == nil {
+				declared[address] = hcl.Attributes{}
+				blocks = append(blocks, block{b.Type, b.Labels, declared[address]})
+			}
+			maps.Copy(declared[address], attributes(b.Body))
+		}
 	}
 	c.modules[dir] = blocks
 	return blocks
 }
 
-// parse returns the files in dir that match a pattern, with or without the suffix ".json".
-func (c *Config) parse(dir string, patterns ...string) (bodies []hcl.Body) {
+// moduleFiles returns the files of a module, with the override files last.
+func (c *Config) moduleFiles(dir string) []string {
+	var ordinary, overrides []string
+	names := c.files(dir, "*.tf", "*.tofu")
+	for _, name := range names {
+		plain := strings.TrimSuffix(name, ".json")
+		stem := strings.TrimSuffix(plain, filepath.Ext(plain))
+		replacement := stem + ".tofu" + name[len(plain):]
+		switch {
+		case name != replacement && slices.Contains(names, replacement): // OpenTofu reads only that
+		case filepath.Base(stem) == "override" || strings.HasSuffix(stem, "_override"):
+			overrides = append(overrides, name)
+		default:
+			ordinary = append(ordinary, name)
+		}
+	}
+	return append(ordinary, overrides...)
+}
+
+// files returns the files in dir that match a pattern, with or without the suffix ".json".
+func (c *Config) files(dir string, patterns ...string) (names []string) {
 	entries, _ := os.ReadDir(c.path(dir))
 	for _, entry := range entries {
-		stem, isJSON := strings.CutSuffix(entry.Name(), ".json")
+		plain := strings.TrimSuffix(entry.Name(), ".json")
 		selected := slices.ContainsFunc(patterns, func(pattern string) bool {
-			matches, _ := filepath.Match(pattern, stem)
+			matches, _ := filepath.Match(pattern, plain)
 			return matches
 		})
-		if !selected || strings.HasPrefix(stem, ".") {
-			continue
+		if selected && !strings.HasPrefix(plain, ".") {
+			names = append(names, filepath.Join(dir, entry.Name()))
 		}
-		name := filepath.Join(dir, entry.Name())
-		text, _ := os.ReadFile(c.path(name))
-		var file *hcl.File
-		if isJSON {
-			file, _ = hcljson.Parse(text, name)
-		} else {
-			file, _ = hclsyntax.ParseConfig(text, name, hcl.InitialPos)
-		}
-		bodies = append(bodies, file.Body)
 	}
-	return bodies
+	return names
+}
+
+func (c *Config) parse(name string) hcl.Body {
+	text, _ := os.ReadFile(c.path(name))
+	if strings.HasSuffix(name, ".json") {
+		file, _ := hcljson.Parse(text, name)
+		return file.Body
+	}
+	file, _ := hclsyntax.ParseConfig(text, name, hcl.InitialPos)
+	return file.Body
 }
 
 // attributes ignores nested blocks, such as lifecycle.
@@ -102,19 +138,18 @@ func attributes(body hcl.Body) hcl.Attributes {
 }
 
 // resources calls visit for each resource block of each instance of a module.
-func (c *Config) resources(m *module, visit func(*module, *hcl.Block)) {
-	for _, block := range c.blocks(m.dir) {
-		switch block.Type {
+func (c *Config) resources(m *module, visit func(*module, block)) {
+	for _, b := range c.blocks(m.dir) {
+		switch b.kind {
 		case "resource":
-			visit(m, block)
+			visit(m, b)
 		case "module":
-			key := strings.TrimPrefix(m.key+"."+block.Labels[0], ".")
+			key := strings.TrimPrefix(m.key+"."+b.labels[0], ".")
 			if _, installed := c.dirs[key]; !installed {
 				continue
 			}
-			arguments := attributes(block.Body)
-			for _, caller := range m.instances(arguments) {
-				c.resources(c.instantiate(key, caller.bind(arguments)), visit)
+			for _, caller := range m.instances(b.arguments) {
+				c.resources(c.instantiate(key, caller.bind(b.arguments)), visit)
 			}
 		}
 	}
@@ -125,17 +160,13 @@ func (c *Config) resources(m *module, visit func(*module, *hcl.Block)) {
 func (c *Config) ZonesSetting(resourceType, attribute string) (zones []string, complete bool) {
 	complete = true
 	// The command line can override any variable of the root module, so its default proves nothing.
-	variables := bindings{}
-	for _, block := range c.blocks(".").OfType("variable") {
-		variables[block.Labels[0]] = unknown
-	}
-	c.resources(c.instantiate("", variables), func(m *module, block *hcl.Block) {
-		arguments := attributes(block.Body)
-		if block.Labels[0] != resourceType || arguments[attribute] == nil || arguments["zone"] == nil {
+	root := c.instantiate("", nil).withoutInputs()
+	c.resources(root, func(m *module, b block) {
+		if b.labels[0] != resourceType || b.arguments[attribute] == nil || b.arguments["zone"] == nil {
 			return
 		}
-		for _, s := range m.instances(arguments) {
-			name, known := s.text(arguments["zone"].Expr)
+		for _, s := range m.instances(b.arguments) {
+			name, known := textOf(s.evaluate(b.arguments["zone"].Expr))
 			if known {
 				zones = append(zones, name)
 			}

@@ -83,7 +83,7 @@ func TestUnknownKeys(t *testing.T) {
 		{
 			"in the argument of a module",
 			files{
-				"main.tf": "module \"a\" {\nsource = \"./m\"\nr = [{ typo = 1 }]\n}", "m/site.tf": site("rules = var.r"),
+				"main.tf": "module \"a\" {\nsource = \"./m\"\nr = [{ typo = 1 }]\n}", "m/site.tf": site("rules = var.r") + `variable "r" {}`,
 				".terraform/modules/modules.json": manifest,
 			},
 			"m/site.tf:2 rules[*] typo",
@@ -92,6 +92,19 @@ func TestUnknownKeys(t *testing.T) {
 		{"in JSON", files{"a.tf.json": `{"resource": {"guardyn_site": {"it": {"rules": [{"typo": "${other.x.y}"}]}}}}`}, "a.tf.json:1 rules[*] typo"},
 		{"with a BOM and CRLF", files{"a.tofu": "\ufeff" + strings.ReplaceAll(site("rules = [{ typo = 1 }]"), "\n", "\r\n")}, "a.tofu:2 rules[*] typo"},
 		{"in files that Terraform ignores", files{".a.tf": site("rules = [{ typo = 1 }]"), "a.tf~": site("rules = [{ typo = 1 }]")}, ""},
+		{"behind lookup", only(site(`rules = lookup({ r = [{ typo = 1 }] }, "r", null)`)), "main.tf:2 rules[*] typo"},
+		{"once for a merge", only(site("paths = merge({\n\"/a\" = { typo = 1 }\n}, {})")), "main.tf:3 paths[*] typo"},
+		{
+			"in a constant, for unknown instances",
+			only(site("for_each = other.x.y\nrules = other.x.z ? local.r : []") + "locals {\nr = [{ typo = 1 }]\n}"),
+			"main.tf:3 rules[*] typo",
+		},
+		{
+			"in a variable of any type",
+			only(site("count = length(var.r)\nrules = var.r") + "variable \"r\" {\ntype = list(any)\ndefault = [{ typo = 1 }]\n}"),
+			"main.tf:3 rules[*] typo",
+		},
+		{"in an override", files{"main.tf": site("rules = []"), "a_override.tf": site("rules = [{ typo = 1 }]")}, "a_override.tf:2 rules[*] typo"},
 		{"broken files", files{"a.tf": "resource {{", "b.tf.json": "[", "c.tf": "\x00"}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -103,6 +116,46 @@ func TestUnknownKeys(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+// TestValidConfigurations has values with other keys, none of which reaches a resource.
+func TestValidConfigurations(t *testing.T) {
+	const inputs = `
+variable "other" { default = [{ note = "a" }] }
+variable "kind" { default = "pool" }
+variable "typed" {
+  type    = list(object({ action = string, unset = optional(string) }))
+  default = [{ action = "a", note = "a" }]
+}
+locals {
+  wrapped = { rules = [{ action = "a" }], note = { a = 1 } }
+  old     = { "/a" = { upstream = "a" } }
+  single  = { action = { note = 1 } }
+}
+`
+	for name, files := range map[string]map[string]string{
+		"dropped by a type":         {"main.tf": site("rules = var.typed")},
+		"no instance":               {"main.tf": site("count = var.kind == \"site\" ? 1 : 0\nrules = var.other")},
+		"an unknown count":          {"main.tf": site("count = other.x.y\nrules = var.other")},
+		"an empty for_each":         {"main.tf": site("for_each = {}\nrules = var.other")},
+		"the other branch":          {"main.tf": site("rules = can(local.wrapped.rules) ? local.wrapped.rules : local.wrapped")},
+		"an unknown condition":      {"main.tf": site(`rules = upper(var.kind) == "SITE" ? var.other : []`)},
+		"a filtered loop":           {"main.tf": site(`rules = [for r in var.other : r if upper(r.note) == "B"]`)},
+		"a fallback":                {"main.tf": site("rules = try(local.wrapped.rules, local.wrapped)")},
+		"a second choice":           {"main.tf": site("rules = coalesce(local.wrapped.rules, var.other)")},
+		"a failed conversion":       {"main.tf": site("rules = try(tolist(local.single), [local.single])")},
+		"replaced in a merge":       {"main.tf": site(`paths = merge(local.old, { for k, v in local.old : k => { strip = true } })`)},
+		"perhaps replaced":          {"main.tf": site("paths = merge(local.old, other.x.y)")},
+		"set to null":               {"main.tf": site("rules = [for r in var.other : merge(r, { note = null })]")},
+		"replaced by a tfvars file": {"main.tf": site("rules = var.other"), "terraform.tfvars.json": `{"other": []}`},
+		"replaced by an override":   {"main.tf": site("rules = var.other"), "a_override.tf": site("rules = []")},
+		"replaced for OpenTofu":     {"main.tf": site("rules = var.other"), "main.tofu": site("")},
+	} {
+		files["inputs.tf"] = inputs
+		if found := read(t, files).UnknownKeys(siteTypes); len(found) > 0 {
+			t.Errorf("%s: %v", name, found)
+		}
 	}
 }
 
