@@ -116,7 +116,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 	switch {
 	case owner != "" && owner != ref.Workspace:
 		return change.Because(change.CodeConflict, "zone %s was transferred to another workspace", ref.Name)
-	case content.Remove && isRevert:
+	case content.Remove && c.EditsSavedZones():
 		return z.RevertAddition(content)
 	case content.Remove && z.Saved != nil:
 		return change.Because(change.CodeConflict, "zone %s was restored while its removal was waiting", ref.Name)
@@ -130,7 +130,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 			saved, _, err := build.SavedForm(ctx, m.store, served, mg.Live.Version)
 			return saved, err
 		})
-	case z.Saved == nil && !(isRevert && c.DryRun): // the revert of a removal first saves the zone again
+	case z.Saved == nil && !c.DryRun: // a sync, or the revert of a removal, first saves the zone
 		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Author.Key != nil:
 		return dnsupdate.Run(&z.Zone, content, c)
@@ -216,7 +216,7 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 				continue
 			case z.Live == nil && c.Kind == change.KindRollback:
 				continue
-			case z.Live == nil && isSaved: // a revert removes it, and only then deletes the rows
+			case z.Live == nil && isSaved: // a revert or sync removes it, and only then deletes the rows
 				rows.Zones = slices.Delete(rows.Zones, at, at+1)
 			case z.Live == nil:
 			case !isSaved:

@@ -67,12 +67,12 @@ func (m *merger) describe(ctx context.Context, mg *merged) error {
 	return mg.recordReverts()
 }
 
-// planDeletions makes the revert of a zone's addition delete the saved zone too, unless it has drafts.
+// planDeletions makes a revert or sync that removes a zone delete the saved zone too, unless it has drafts.
 func (m *merger) planDeletions(ctx context.Context, mg *merged) (err error) {
 	for _, c := range mg.changes {
 		for i, ref := range c.Zones {
 			content, live := &c.Content.Zones[i], model.ZoneIn(mg.Old, ref.ID)
-			if c.Kind != change.KindRevert || !content.Remove || live == nil {
+			if !c.EditsSavedZones() || !content.Remove || live == nil {
 				continue
 			}
 			content.Deletes, err = m.restorer.Deletion(ctx, c.Author.Principal(), ref.Workspace, live)
