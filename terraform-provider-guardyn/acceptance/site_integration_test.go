@@ -15,8 +15,9 @@ import (
 func TestIntegrationUnknownKeyIsAnError(t *testing.T) {
 	t.Parallel()
 	f := startFleet(t)
-	m := f.module(zoneConfig + site("it", "www", `paths = { "/admin" = { authentication = { users = { ann = var.hash } } } }`) +
-		resource("pool", "it", `name = "app"`, `tls = { server_nme = "a.example" }`) +
+	m := f.module("")
+	m.write("main.tf", zoneConfig+site("it", "www", `paths = { "/admin" = { authentication = { users = { ann = var.hash } } } }`)+
+		resource("pool", "it", `name = "app"`, `origins = [{ name = "a", address = var.origin }]`, `tls = { server_nme = "a.example" }`)+
 		"module \"rules\" {\nsource = \"./rules\"\nrules = [{ expression = \"false\", action = \"block\", parameters = { stats = 403 } }]\n}\n")
 	check(t, os.Mkdir(m.dir+"/rules", 0o755))
 	m.write("rules/main.tf", strings.Split(preamble, "variable")[0]+"variable \"rules\" {}\n"+

@@ -89,6 +89,8 @@ type batcher struct {
 	upstream *batcher
 	// waitedInVain ends all postponing, so that many conflicts cost one wait. Only run uses it.
 	waitedInVain bool
+	// mostCalls is the largest number of calls that a batch has found waiting. Only run uses it.
+	mostCalls int
 
 	mu      sync.Mutex
 	waiting group
@@ -122,17 +124,22 @@ func (b *batcher) next() []group {
 	defer b.mu.Unlock()
 	b.awaitPartner()
 	b.gather()
+	b.mostCalls = max(b.mostCalls, len(b.waiting))
 	batch := b.take()
 	b.running = len(batch) > 0
 	return batch
 }
 
-// pause lets more calls join. Like the three methods below, it is called with the lock held.
+// pause lets more calls join. Like the four methods below, it is called with the lock held.
 func (b *batcher) pause() {
 	b.mu.Unlock()
 	defer b.mu.Lock()
 	time.Sleep(quietTime)
 }
+
+// saturated reports whether Terraform seems to have started as many calls as it can. More calls than
+// ever before show that its parallelism is higher, and still unknown.
+func (b *batcher) saturated() bool { return len(b.waiting) == max(parallelism, b.mostCalls) }
 
 // awaitPartner waits while all calls are postponed. If no other call comes, they get a last attempt.
 func (b *batcher) awaitPartner() {
@@ -158,7 +165,7 @@ func (b *batcher) gather() {
 			lastActivity, seen = time.Now(), len(b.waiting)
 		}
 		quiet := quietTime
-		if len(b.waiting) < parallelism && b.waiting.abandonsName() {
+		if !b.saturated() && b.waiting.abandonsName() {
 			quiet = removalTime
 		}
 		if time.Since(lastActivity) >= quiet {
@@ -171,7 +178,7 @@ func (b *batcher) gather() {
 // take removes the groups of the next batch from the waiting calls.
 func (b *batcher) take() (batch []group) {
 	var removals []group
-	saturated := len(b.waiting) >= parallelism
+	saturated := b.saturated()
 	groups := groupsOf(b.waiting)
 	b.waiting = nil
 	for _, g := range groups {

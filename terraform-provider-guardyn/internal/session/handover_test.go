@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -19,6 +20,7 @@ type names struct {
 	values map[string]string
 	inUse  bool     // removing a name needs consent
 	gaps   []string // the names that a change has removed
+	slots  int      // Terraform's -parallelism, if it is given
 }
 
 // invalid is a value that the control plane refuses.
@@ -68,7 +70,7 @@ type start struct {
 // apply runs edits with Terraform's parallelism, and returns the titles of those that failed.
 func (n *names) apply(t *testing.T, starts ...start) (failed []string) {
 	z := controlPlane(n.respond).zone(t)
-	slots := make(chan struct{}, parallelism)
+	slots := make(chan struct{}, cmp.Or(n.slots, parallelism))
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, s := range starts {
@@ -134,6 +136,38 @@ func TestMoreHandoversThanTerraformRunsAtOnce(t *testing.T) {
 			t.Errorf("the zone is %v, %v failed, and %v had a gap", n.values, failed, n.gaps)
 		}
 	})
+}
+
+func TestHigherParallelismClosesTheGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &names{values: map[string]string{}, slots: 60}
+		var starts []start
+		for i := range 30 {
+			name := fmt.Sprint("host", i)
+			n.values[name] = "old"
+			starts = append(starts, start{0, removal(name)}, start{300 * time.Millisecond, creation(name, "new")})
+		}
+		if failed := n.apply(t, starts...); failed != nil || n.gaps != nil {
+			t.Errorf("%v failed, and %v had a gap", failed, n.gaps)
+		}
+	})
+}
+
+func TestManyRemovalsCostOneWait(t *testing.T) {
+	for _, slots := range []int{parallelism, 25} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &names{values: map[string]string{}, slots: slots}
+			var starts []start
+			for i := range 10 * slots {
+				n.values[fmt.Sprint(i)] = "old"
+				starts = append(starts, start{0, removal(fmt.Sprint(i))})
+			}
+			began := time.Now()
+			if failed := n.apply(t, starts...); failed != nil || time.Since(began) >= 2*removalTime {
+				t.Errorf("with a parallelism of %d, %d failed after %s", slots, len(failed), time.Since(began))
+			}
+		})
+	}
 }
 
 func TestLateRemovalSparesItsSuccessor(t *testing.T) {
