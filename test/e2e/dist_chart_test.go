@@ -167,7 +167,8 @@ control: &pod
     nodeAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
         nodeSelectorTerms: [{matchExpressions: [{key: edge-pool, operator: Exists}]}]
-  topologySpreadConstraints: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway}]
+  topologySpreadConstraints:
+    - {maxSkew: 1, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app.kubernetes.io/instance: edge}}}
   extraVolumes: [{name: private-ca, secret: {secretName: api}}]
   extraVolumeMounts: [{name: private-ca, mountPath: /run/private-ca}]
 node: *pod

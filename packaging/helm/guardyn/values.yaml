@@ -36,7 +36,7 @@ control:
   nodeSelector: {}
   tolerations: []
   affinity: {}
-  # These replace the default, which prefers to put the pods on different machines.
+  # These replace the default, which prefers to put the pods on different machines. Each needs a labelSelector.
   topologySpreadConstraints: []
   priorityClassName: ""
   # An existing account. Its token is not mounted.

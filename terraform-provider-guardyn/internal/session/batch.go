@@ -161,7 +161,8 @@ func (b *batcher) gather() {
 	start := time.Now()
 	lastActivity, seen := start, 0
 	for len(b.waiting) > 0 && time.Since(start) < gatherTime {
-		if len(b.waiting) > seen || b.upstream != nil && b.upstream.busy() {
+		approaching := b.upstream != nil && b.upstream.busy()
+		if len(b.waiting) > seen || approaching {
 			lastActivity, seen = time.Now(), len(b.waiting)
 		}
 		quiet := quietTime

@@ -67,8 +67,11 @@ func (f findings) add(k UnknownKey) {
 }
 
 func hasObjects(t tftypes.Type) bool {
+	if element := elementType(t); element != nil {
+		return hasObjects(element)
+	}
 	_, isObject := t.(tftypes.Object)
-	return isObject || elementType(t) != nil && hasObjects(elementType(t))
+	return isObject
 }
 
 // elementType returns nil unless t is a list or a map.
@@ -177,7 +180,8 @@ func (p place) checkArguments(s scope, call *hclsyntax.FunctionCallExpr) {
 			}
 		case "try", "coalesce":
 			v, ok := s.try(argument)
-			if skipped := !ok || call.Name == "coalesce" && v.IsNull(); skipped {
+			skipsNull := call.Name == "coalesce" && v.IsNull()
+			if !ok || skipsNull {
 				p.asUnused().checkExpression(s, argument)
 				continue
 			}
