@@ -173,6 +173,9 @@ func (b *batcher) gather() {
 			return
 		}
 		b.pause()
+		if approaching { // those calls may have left only now, and still pass through Terraform
+			lastActivity = time.Now()
+		}
 	}
 }
 
