@@ -37,7 +37,7 @@ dist: ## build release archives and packages in dist/ (TARGETS="linux/amd64 ..."
 	NFPM='$(NFPM)' VERSION='$(VERSION)' hack/dist.sh $(TARGETS)
 
 test-dist: ## serve a site from the deb, go install, the container image and the Helm chart
-	@hack/need.sh git kubernetes postgresql skopeo systemd-analyze
+	@hack/need.sh git kubernetes postgresql prometheus skopeo systemd-analyze
 	$(MAKE) dist TARGETS=linux/$$(go env GOARCH)
 	$(WITH_POSTGRES) $(GOTEST) -tags dist,integration -run TestDist ./test/e2e
 	GUARDYN_TEST_MIRROR="$(CURDIR)/dist/terraform-mirror" $(MAKE) test-provider

@@ -122,7 +122,7 @@ for program; do
 		[ -d "$php_apps" ] || servers+=" $program"
 		continue
 		;;
-	docker-registry | php-fpm)
+	docker-registry | php-fpm | prometheus)
 		[ -x "$unpacked/$program" ] && continue
 		servers+=" $program"
 		[ "$program" = php-fpm ] || continue
