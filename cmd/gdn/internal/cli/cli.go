@@ -107,19 +107,23 @@ Edits are saved first. Three commands publish them and take them back:
 		}
 		root.AddCommand(commands...)
 	}
-	section("Run Guardyn", a.standaloneCommand(), a.devCommand(), a.serveCommand(), a.edgeCommand(), a.restartCommand(), a.healthCommand(), a.bridgeCommand())
-	section("Edit zones and DNS", a.zoneCommand(), a.recordCommand(), a.settingsCommand(), a.dnssecCommand(), a.tsigCommand(), a.exportAllCommand(), a.syncCommand())
-	section("Configure the proxy", a.siteCommand(), a.rulesCommand(), a.listCommand(), a.poolCommand(), a.balancerCommand(),
+	section("Everyday commands", a.standaloneCommand(), a.siteCommand(), a.zoneCommand(), a.recordCommand(), a.rulesCommand(), a.planCommand(),
+		a.applyCommand(), a.undoCommand(), a.statusCommand(), a.doctorCommand(), a.historyCommand(), a.consoleCommand())
+	section("More for zones and DNS", a.settingsCommand(), a.dnssecCommand(), a.tsigCommand(), a.exportAllCommand(), a.syncCommand(), a.diffCommand())
+	section("More for the proxy", a.listCommand(), a.poolCommand(), a.balancerCommand(),
 		a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand(), a.eventsCommand())
-	section("Review and publish", a.consoleCommand(), a.statusCommand(), a.doctorCommand(), a.planCommand(), a.diffCommand(), a.applyCommand(),
-		a.undoCommand(), a.historyCommand())
+	section("Run other servers", a.devCommand(), a.serveCommand(), a.edgeCommand(), a.restartCommand(), a.healthCommand(), a.bridgeCommand())
 	section("Manage the fleet", a.nodeCommand(), a.clusterCommand(), a.keysCommand())
 	section("Choose a control plane", a.loginCommand(), a.logoutCommand(), a.contextCommand())
 	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.originGrantCommand(), a.auditCommand())
 	section("Maintain the database", a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.recoverCommand())
 	section("Advanced publishing and other ways to undo", a.changeCommand(), a.rolloutCommand(), a.rollbackCommand(), a.discardCommand())
 	root.AddCommand(a.versionCommand())
+	root.Version = versionLine()
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.Flags().Bool("version", false, "print the version of this build")
 	addSynonyms(root)
+	addArgumentForms(root)
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.SetFlagErrorFunc(flagError)
@@ -168,7 +172,9 @@ func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 
 func unknownCommand(cmd *cobra.Command, name string) error {
 	err := usagef(cmd, "unknown command %q for %s", name, cmd.CommandPath())
-	if near := cmd.SuggestionsFor(name); len(near) > 0 {
+	if name == "ls" && !cmd.HasParent() { // the closest name is gdn list, which manages the lists of rules
+		err.hint = "did you mean gdn zone ls or gdn site ls?"
+	} else if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		err.hint = "did you mean " + cmd.CommandPath() + " " + near[0] + "?"
 	} else if cmd.HasParent() && cmd.HasAvailableSubCommands() {
 		var names []string

@@ -23,12 +23,19 @@ const eventPollInterval = time.Second
 func (a *app) eventsCommand() *cobra.Command {
 	var q client.EventQuery
 	var follow bool
-	cmd := a.jsonFlag(a.apiCommand("events ZONE", "List a zone's recent blocked, limited, logged and failed requests", 1,
+	cmd := a.jsonFlag(a.apiCommand("events {ZONE | HOST}", "List a zone's recent blocked, limited, logged and failed requests", 1,
 		func(ctx context.Context, c *client.Client, args []string) error {
+			show := a.listEvents
 			if follow {
-				return a.followEvents(ctx, c, args[0], q)
+				show = a.followEvents
 			}
-			return a.listEvents(ctx, c, args[0], q)
+			err := show(ctx, c, args[0], q)
+			host, enclosing := zoneOfMistakenHost(ctx, c, err, args[0])
+			if enclosing.IsZero() {
+				return err
+			}
+			q.Host = cmp.Or(q.Host, host.String())
+			return show(ctx, c, enclosing.String(), q)
 		}))
 	cmd.Long = `List a zone's recent blocked, limited, logged and failed requests, newest first, with the deciding
 rule or the error. Events appear within about 3 seconds and expire after 24 hours.
@@ -52,7 +59,7 @@ out. With --follow, events are printed oldest first, and --json prints one on ea
 	cmd.Flags().StringVar(&q.Kind, "kind", "", "only events of this `KIND`: blocked, limited, rejected, logged or failed")
 	cmd.Flags().IntVar(&q.Limit, "limit", 50, "list at most `N` earlier events")
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "print new events until interrupted")
-	return a.withZoneHint(cmd)
+	return cmd
 }
 
 func searchEvents(ctx context.Context, c *client.Client, zone string, q client.EventQuery) (*client.RequestEvents, error) {

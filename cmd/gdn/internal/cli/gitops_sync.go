@@ -76,6 +76,7 @@ gdn change wait.`,
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&f.dir, "file", "f", "", "`DIR` that contains the zone files, or one file")
+	acceptArgumentFor(cmd, "file", 0, func(string) bool { return true })
 	flags.BoolVar(&f.recursive, "recursive", true, "read subdirectories")
 	flags.BoolVar(&f.detailed, "detailed-exitcode", false, "exit 2 when there are edits")
 	flags.BoolVar(&f.prune, "prune", false, "delete records, objects and zones that are not in the files")

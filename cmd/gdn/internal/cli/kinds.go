@@ -22,12 +22,14 @@ func (a *app) rulesCommand() *cobra.Command {
 }
 
 func (a *app) listCommand() *cobra.Command {
-	return objectCommand(a, objects[zone.List, api.ListSummary]{
+	cmd := objectCommand(a, objects[zone.List, api.ListSummary]{
 		verb: "list", short: "Manage lists used by in_list in rules", kind: kinds.List.Kind,
 		read: a.readList, formats: "YAML or a plain file of IP addresses",
 		size:    kinds.List.Describe,
 		summary: func(l api.ListSummary) string { return count(l.Items, string(l.Kind)+" item") },
 	})
+	cmd.Aliases = []string{"lists"}
+	return cmd
 }
 
 func (a *app) poolCommand() *cobra.Command {
@@ -97,7 +99,7 @@ func (a *app) cacheCommand() *cobra.Command {
 			return a.printObject(p)
 		},
 	})
-	return group("cache", "Manage a zone's cache policy", set, show)
+	return group("cache", "Manage a zone's cache policy, and purge its cache", set, show, a.purgeCommand())
 }
 
 // requireRules rejects a file without a rules field, which would otherwise delete every rule.

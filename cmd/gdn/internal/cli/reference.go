@@ -12,8 +12,12 @@ import (
 // WriteReference writes the reference of every command as Markdown.
 func WriteReference(w io.Writer) error {
 	var b strings.Builder
-	b.WriteString("# Commands\n\nGenerated from the command help by `make docs`. In every command, `add` and `create`\n" +
-		"are interchangeable, as are `rm` and `delete`. These flags apply to every command:\n")
+	b.WriteString("# Commands\n\nGenerated from the command help by `make docs`. Commands accept these forms beside those shown:\n\n" +
+		"* `add` and `create` are interchangeable. So are `rm`, `delete` and `remove`, `list` and `ls`, and `show` and `get`.\n" +
+		"* A first argument `ZONE` can be given as `--zone ZONE`. A command without arguments takes its `--zone` as one.\n" +
+		"* An argument `FILE` can be given as `-f FILE` or `--file FILE`. `gdn sync` and `gdn settings set` take their `--file` as a last argument.\n" +
+		"* `gdn cache purge` is `gdn purge`, `gdn lists` is `gdn list`, and `gdn --version` is `gdn version`.\n\n" +
+		"These flags apply to every command:\n")
 	root := (&app{}).root()
 	writeFlags(&b, root.PersistentFlags())
 	writeCommands(&b, root)
@@ -23,7 +27,8 @@ func WriteReference(w io.Writer) error {
 
 func writeCommands(b *strings.Builder, parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
-		if cmd.Name() == "help" || cmd.Name() == "completion" {
+		isSecondName := cmd.CommandPath() == "gdn cache purge"
+		if cmd.Name() == "help" || cmd.Name() == "completion" || isSecondName {
 			continue
 		}
 		if cmd.HasSubCommands() && cmd.Long == "" {

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,7 +47,12 @@ func (a *app) settingsCommand() *cobra.Command {
 			return nil
 		},
 	})
-	set.Flags().StringVar(&file, "file", "", "replace all settings from a YAML `FILE` in the format printed by show")
+	set.Flags().StringVarP(&file, "file", "f", "", "replace all settings from a YAML `FILE` in the format printed by show")
+	// A key without its value must not be taken for a file.
+	acceptArgumentFor(set, "file", 1, func(word string) bool {
+		named := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(word))
+		return word == "-" || named && !strings.Contains(word, "=")
+	})
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show ZONE",
 		Short: "Print the settings that differ from the default, as YAML",

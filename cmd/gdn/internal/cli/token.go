@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,27 +50,39 @@ func (a *app) tokenCommand() *cobra.Command {
   gdn token create acme --zone example.com --allow edit,publish --record-name '_acme-challenge.*' --record-type TXT`
 	create.Flags().StringVar(&user, "user", "", "`EMAIL` of the user who owns the token (operators)")
 	create.Flags().StringVar(&workspace, "workspace", "", "`WORKSPACE` that the token can access (operators)")
-	remove := &cobra.Command{
-		Use:   "rm ID",
-		Short: "Revoke a token",
-		Args:  args(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.client()
-			if err != nil {
-				return err
+	remove := a.apiCommand("rm {ID | NAME}", "Revoke a token", 1, func(ctx context.Context, c *api.Client, args []string) error {
+		id := args[0]
+		err := c.RevokeToken(ctx, id)
+		if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound {
+			if id, err = tokenNamed(ctx, c, args[0], err); err == nil {
+				err = c.RevokeToken(ctx, id)
 			}
-			err = c.RevokeToken(cmd.Context(), args[0])
-			if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound {
-				return hint(err, "pass the token's ID, which gdn token list shows")
-			}
-			if err != nil {
-				return err
-			}
-			a.printf("revoked token %s\n", args[0])
-			return nil
-		},
-	}
+		}
+		return a.confirm(err, "revoked token %s", id)
+	})
 	return group("token", "Manage your API tokens or, as an admin, the workspace's", list, create, a.tokenShowCommand(), remove)
+}
+
+// tokenNamed returns the ID of the only token with a name that is not revoked, or else notFound.
+func tokenNamed(ctx context.Context, c *api.Client, name string, notFound error) (string, error) {
+	all, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Token], error) {
+		return c.Tokens(ctx, api.TokenOptions{PageOptions: o})
+	})
+	if err != nil {
+		return "", err
+	}
+	all = slices.DeleteFunc(all, func(k api.Token) bool { return k.Name != name || !k.RevokedAt.IsZero() })
+	switch len(all) {
+	case 0:
+		return "", hint(notFound, "pass the ID or name of a token that gdn token list shows")
+	case 1:
+		return all[0].ID, nil
+	}
+	choices := make([]string, len(all))
+	for i, k := range all {
+		choices[i] = fmt.Sprintf("%s (%s, created %s)", k.ID, k.Email, moment(k.CreatedAt))
+	}
+	return "", hint(fmt.Errorf("%d tokens are named %q", len(all), name), "pass one of these IDs: %s", join(choices))
 }
 
 type tokenIssuer func(context.Context, *api.Client, []string, client.NewMemberToken) (*api.CreatedToken, error)

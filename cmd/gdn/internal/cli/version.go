@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"runtime"
 	"runtime/debug"
 
@@ -9,6 +10,10 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
+
+func versionLine() string {
+	return fmt.Sprintf("gdn %s (%s, %s/%s, snapshot format %d)", host.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH, snapshot.Format)
+}
 
 func (a *app) versionCommand() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
@@ -33,7 +38,7 @@ func (a *app) versionCommand() *cobra.Command {
 			if a.json {
 				return a.printJSON(v)
 			}
-			a.printf("gdn %s (%s, %s, snapshot format %d)\n", v.Version, v.Go, v.Platform, v.SnapshotFormat)
+			a.printf("%s\n", versionLine())
 			return nil
 		},
 	})

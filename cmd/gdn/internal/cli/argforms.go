@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// Some commands take a zone or a file as an argument, and others as a flag. This file makes each of
+// them accept the other form too. The help shows only one.
+
+// addArgumentForms adds the other forms to every command below parent. It reads their usage lines.
+func addArgumentForms(parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		addArgumentForms(cmd)
+		if cmd.Annotations[onlyGroups] != "" {
+			continue
+		}
+		words := strings.Fields(cmd.Use)[1:]
+		addZoneForm(cmd, words)
+		addFileForm(cmd, words)
+	}
+}
+
+func addZoneForm(cmd *cobra.Command, words []string) {
+	hasFlag := cmd.Flags().Lookup("zone") != nil
+	switch {
+	case hasFlag && len(words) == 0:
+		// Without a dot, the word is more likely a mistyped subcommand or a stray value.
+		acceptArgumentFor(cmd, "zone", 0, func(word string) bool { return strings.Contains(word, ".") })
+	case !hasFlag && len(words) > 0 && strings.Trim(words[0], "[{.}]") == "ZONE":
+		zone := cmd.Flags().String("zone", "", "")
+		cmd.Flag("zone").Hidden = true
+		rewriteArguments(cmd, func(given []string) ([]string, error) {
+			if !cmd.Flags().Changed("zone") {
+				return given, nil
+			}
+			return slices.Concat([]string{*zone}, given), nil
+		})
+	}
+}
+
+func addFileForm(cmd *cobra.Command, words []string) {
+	isFile := func(word string) bool { return word == "FILE" || word == "{FILE" || word == "FILE.wasm" }
+	isFlag := func(word string) bool { return strings.Contains(word, "--") }
+	at := slices.IndexFunc(words, isFile)
+	isArgument := at >= 0 && !slices.ContainsFunc(words[:at], isFlag)
+	if !isArgument || cmd.Flags().Lookup("file") != nil {
+		return
+	}
+	file := cmd.Flags().StringP("file", "f", "", "")
+	cmd.Flag("file").Hidden = true
+	rewriteArguments(cmd, func(given []string) ([]string, error) {
+		if !cmd.Flags().Changed("file") {
+			return given, nil
+		}
+		return append(slices.Clone(given), *file), nil
+	})
+}
+
+// acceptArgumentFor lets a last argument, at the given index, stand for a flag that is not set.
+func acceptArgumentFor(cmd *cobra.Command, flag string, index int, plausible func(string) bool) {
+	taken := false
+	rewriteArguments(cmd, func(given []string) ([]string, error) {
+		if taken { // the arguments are rewritten once for each stage of the command
+			return given[:index], nil
+		}
+		if len(given) != index+1 || cmd.Flags().Changed(flag) || !plausible(given[index]) {
+			return given, nil
+		}
+		taken = true
+		if err := cmd.Flags().Set(flag, given[index]); err != nil {
+			return nil, flagError(cmd, err)
+		}
+		return given[:index], nil
+	})
+}
+
+// rewriteArguments passes the arguments through rewrite before each stage of cmd sees them.
+func rewriteArguments(cmd *cobra.Command, rewrite func([]string) ([]string, error)) {
+	wrap := func(stage func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+		if stage == nil {
+			return nil
+		}
+		return func(cmd *cobra.Command, given []string) error {
+			given, err := rewrite(given)
+			if err != nil {
+				return err
+			}
+			return stage(cmd, given)
+		}
+	}
+	cmd.Args = wrap(cmd.Args)
+	cmd.PreRunE = wrap(cmd.PreRunE)
+	cmd.RunE = wrap(cmd.RunE)
+}
