@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // PublishScope authorises a plan or apply, and returns its scope. A tenant selects all of its
@@ -121,12 +122,17 @@ func ConcealLive(live *model.SnapshotRow) *model.SnapshotRow {
 	return &row
 }
 
-// HideRepeats removes from a plan the IDs of the repetitions, unless p may accept them.
-func HideRepeats(plan *snapshot.Plan, p model.Principal) {
+// HideRepeats removes from a plan the IDs of the repetitions, unless p may accept them. It returns the
+// first zone whose ID it has removed, or the zero name.
+func HideRepeats(plan *snapshot.Plan, p model.Principal) (first zone.Name) {
 	if model.Republishes(p) {
-		return
+		return first
 	}
-	for i := range plan.Zones {
+	for i, z := range plan.Zones {
+		if z.Repeat != "" && first.IsZero() {
+			first = z.Name
+		}
 		plan.Zones[i].Repeat = ""
 	}
+	return first
 }

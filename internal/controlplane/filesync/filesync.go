@@ -60,6 +60,10 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 		co.DryRun = o.DryRun
 		res.ChangeResult, res.Created, err = s.send(ctx, p, sync, o, co)
 	}
+	if !res.Repeats.IsZero() {
+		err = change.Because(change.CodeRolledBack, "the file of %s repeats an edit that was rolled back or undone; revert the commit, "+
+			"ask an operator, or use a token with the action republish; gdn history --zone %[1]s lists the edit", res.Repeats)
+	}
 	if why, refused := errors.AsType[*change.Reason](err); refused && o.DryRun {
 		res.Refusal = why
 		return res, nil

@@ -40,6 +40,7 @@ type ChangeResult struct {
 	Ops      []change.Op     // in normal form
 	Plan     *snapshot.Plan  // set for a dry run
 	Impact   *rollout.Impact // set for a dry run, if the store supports previews
+	Repeats  zone.Name       // set by a dry run, if the caller may not repeat an edit of this zone
 	Replayed bool            // an earlier request with the same idempotency key made the change
 }
 
@@ -145,7 +146,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	res.Plan = mg.Plan
 	if !p.Operator {
 		build.ConcealPlan(res.Plan)
-		build.HideRepeats(res.Plan, p)
+		res.Repeats = build.HideRepeats(res.Plan, p)
 	}
 	if c.Priority() >= change.PriorityOperator { // it will not wait for older changes
 		if err := s.queue.overtake(ctx, &mg.draft); err != nil {

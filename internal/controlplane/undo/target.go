@@ -33,7 +33,14 @@ type target struct {
 // isLive reports whether the live version has something of the target.
 func (t *target) isLive() bool {
 	changedNothing := len(t.Zones) == 0 || (t.Reason != nil && t.Reason.Code == change.CodeNoChanges)
-	return t.State == change.Published && !t.Undone && !changedNothing
+	return t.State == change.Published && !t.Undone && !changedNothing && !wasRedundant(t.Change)
+}
+
+// wasRedundant reports whether published operations altered nothing, because an earlier change of the same
+// version had done the same. c must have its content.
+func wasRedundant(c *change.Change) bool {
+	alters := func(z change.ZoneContent) bool { return z.Add || z.Remove || len(z.Edits) > 0 }
+	return c.State == change.Published && c.Kind == change.KindOps && !slices.ContainsFunc(c.Content.Zones, alters)
 }
 
 // choose returns the ID of what a request undoes.
@@ -126,7 +133,13 @@ func (s *Undo) lastChange(ctx context.Context, p model.Principal) (*change.Chang
 		for _, c := range changes {
 			refused := c.Refused || (c.Immediate && c.State.Final() && c.Version == 0)
 			changedNothing := c.State == change.Published && !c.HadEffect()
-			if !refused && !changedNothing && c.VisibleTo(p) {
+			if refused || changedNothing || !c.VisibleTo(p) {
+				continue
+			}
+			if err := s.queue.LoadContent(ctx, []*change.Change{c}); err != nil {
+				return nil, err
+			}
+			if !wasRedundant(c) {
 				return c, nil
 			}
 		}

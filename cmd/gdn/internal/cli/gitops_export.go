@@ -121,19 +121,25 @@ func formatZone(z *gitops.Zone) (text string, modules map[string][]byte, err err
 
 // noteStrangers warns about other zone files in dir, because a sync could recreate their zones.
 func (a *app) noteStrangers(dir string, files map[string][]byte) error {
-	entries, err := os.ReadDir(dir)
+	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
-	for _, entry := range entries {
-		name := entry.Name()
-		if ext := filepath.Ext(name); ext != ".yaml" && ext != ".yml" || entry.IsDir() {
-			continue
+	defer root.Close()
+	// The files are written, so a subdirectory that cannot be read is no reason to fail.
+	_ = zoneFiles(root, ".", true, func(name string) error {
+		if _, mine := files[name]; mine {
+			return nil
 		}
-		if _, mine := files[name]; !mine {
-			a.notef("note: %s is not part of this export, but gdn sync will read it too\n", filepath.Join(dir, name))
+		path, base := filepath.Join(dir, name), filepath.Base(name)
+		if _, sameZone := files[base]; sameZone {
+			a.notef("warning: gdn sync will read both %s and %s; move the exported file in its place, and keep its ignore patterns\n",
+				path, filepath.Join(dir, base))
+		} else if base == name {
+			a.notef("note: %s is not part of this export, but gdn sync will read it too\n", path)
 		}
-	}
+		return nil
+	})
 	return nil
 }
 

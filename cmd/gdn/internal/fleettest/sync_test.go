@@ -195,6 +195,25 @@ func TestSyncDuringAFreeze(t *testing.T) {
 	})
 }
 
+func TestUndoSkipsASyncThatWasSentTwice(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const exitQueued = 5
+		r := startRepository(t)
+		r.gdn(exitGood, "change", "freeze", "-m", "incident")
+		r.writeSite("2", r.origin, "")
+		r.sync(exitQueued, "--publish", "--timeout", "5s")
+		r.sync(exitQueued, "--publish", "--timeout", "5s")
+		retry := r.lastChange().ID
+		r.Must(r.API.SetFreeze(t.Context(), client.Freeze{}))
+		r.serves("2", "page")
+
+		out, _ := r.gdn(exitGood, "undo", retry)
+		wantText(t, out, "Nothing to undo: it changed nothing")
+		r.gdn(exitGood, "undo")
+		r.serves("1", "page")
+	})
+}
+
 func TestSyncOfATenant(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 1)
@@ -217,6 +236,8 @@ func TestSyncOfATenant(t *testing.T) {
 		r := as("edit", "publish")
 		r.sync(exitGood, "--publish", "--prune", "--yes-delete")
 		f.answers("www.t0.example", dns.TypeA, "192.0.2.2")
+		f.gdn(exitGood, "undo", f.lastChange().ID)
+		wantText(t, r.sync(exitError, "--publish", "--dry-run", "--prune", "--yes-delete"), "the file of t0.example repeats an edit")
 		r.write("t1.example", "records: {www: {A: [192.0.2.66]}}")
 		r.sync(exitError, "--publish")
 		f.answers("www.t1.example", dns.TypeA, "192.0.2.1")
