@@ -108,6 +108,13 @@ func routeTable() map[string]routeRow {
 		"PUT /v1/zones/{zone}/functions/{name}/secrets/{variable}":    {who: "editor", body: `{"value":""}`},
 		"DELETE /v1/zones/{zone}/functions/{name}/secrets/{variable}": {who: "editor"},
 
+		"POST /v1/users/{email}/sign-in-link":    {who: "operator"},
+		"POST /v1/members/{email}/sign-in-link":  {who: "admin"},
+		"POST /v1/sent-invitations/{email}/code": {who: "admin"},
+		"GET /v1/quota/usage":                    {who: "viewer"},
+		"GET /v1/traffic-history":                {who: "viewer"},
+		"GET /v1/zones/{zone}/traffic-history":   {who: "viewer"},
+
 		"POST /v1/console/links":               {who: "user"},
 		"GET /v1/zone-states":                  {who: "viewer"},
 		"GET /v1/zones/{zone}/pending":         {who: "viewer"},

@@ -63,6 +63,7 @@ func queryParameters() map[string]parameter {
 		"search":       {"Only items with this text in their name or, for records, their content. ASCII case is ignored. Records also match by the Unicode form of their names.", text},
 		"health":       {"Only zones or sites with this health: failing, serving or unknown.", text},
 		"state":        {"Only zones or sites in this state: live, pending, held, rejected or rolled_back.", text},
+		"period":       {"The length of history: hour, day or week; default day.", text},
 		"actor":        {"Only the entries of this actor, such as an email address.", text},
 		"id":           {"Only the events of the request with this ID.", text},
 		"host":         {"Only the events of this host.", text},

@@ -47,6 +47,17 @@ func (h *Handler) accountRoutes() []*route {
 			plan, zones, err := accounts.Quota(c.r.Context(), c.principal)
 			return client.Quota{Plan: plan, ZonesUsed: zones}, err
 		}),
+		read(route{
+			pattern: "/v1/quota/usage", access: forUsers, role: "viewer", slow: true,
+			summary: "Return the saved zone that uses most of each ceiling",
+		}, func(c *call) (client.QuotaUsage, error) {
+			highest, err := h.plane.Status().Usage(c.r.Context(), c.principal)
+			out := client.QuotaUsage{Ceilings: map[string]client.CeilingUsage{}}
+			for ceiling, u := range highest {
+				out.Ceilings[ceiling] = client.CeilingUsage{Zone: u.Zone.String(), Used: u.Used}
+			}
+			return out, err
+		}),
 	}
 }
 

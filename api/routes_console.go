@@ -59,10 +59,7 @@ func (h *Handler) consoleRoutes() []*route {
 
 func (h *Handler) consoleLink(c *call) (client.ConsoleLink, error) {
 	if h.signInURL == "" {
-		return client.ConsoleLink{}, &Error{
-			Type: "about:blank", Status: http.StatusConflict, Code: "console_disabled",
-			Detail: "The web console is turned off; unset GUARDYN_CONSOLE on the control plane.",
-		}
+		return client.ConsoleLink{}, consoleDisabled()
 	}
 	code, expires, err := h.plane.Access().Sessions.CreateLink(c.r.Context(), c.principal)
 	return client.ConsoleLink{URL: h.signInURL + "?code=" + code, ExpiresAt: expires}, err

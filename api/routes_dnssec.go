@@ -96,7 +96,8 @@ func dnssecOf(st authority.Status, err error) (client.DNSSEC, error) {
 	d, parent := &st.DNSSEC, &st.Progress.Parent
 	advice := st.Advice()
 	out := client.DNSSEC{
-		Zone: st.Name.String(), Phase: d.Shown().String(), Next: advice.Text, Action: string(advice.Action), Mismatch: st.Mismatched(),
+		Zone: st.Name.String(), Phase: d.Shown().String(), Next: advice.Text, NextPlain: advice.Plain,
+		Action: string(advice.Action), Mismatch: st.Mismatched(),
 		WaitsUntil: advice.Until.UTC(), LaggingNodes: len(st.Lag.Nodes),
 	}
 	if d.Since != 0 {

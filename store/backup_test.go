@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -26,7 +28,28 @@ func fillDatabase(t *testing.T, db *store.DB) control.Bootstrapped {
 	for i := range 20 {
 		addWorkspace(t, t.Context(), db, fmt.Sprintf("w%02d", i))
 	}
+	addPasskey(t, db, made.User.ID)
 	return made
+}
+
+// addPasskey gives an operator a personal session and the passkey "laptop".
+func addPasskey(t *testing.T, db *store.DB, user string) {
+	t.Helper()
+	persons, now := db.Tables().Persons, time.Now().UTC()
+	entry := func() control.AuditEntry {
+		return control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+	}
+	session := control.Session{Hash: [32]byte{1}, UserID: user, CreatedAt: now, ExpiresAt: now.Add(time.Hour)}
+	link := access.SignInLink{Session: session, IssuerID: user}
+	link.Hash, link.Link = [32]byte{2}, true
+	_, err := persons.ChallengeKey(t.Context(), []byte("first"))
+	err = errors.Join(err,
+		persons.CreateLink(t.Context(), link, entry()),
+		persons.RedeemLink(t.Context(), link.Hash, session, entry()),
+		persons.AddPasskey(t.Context(), session.Hash, access.Passkey{ID: "laptop", UserID: user, Credential: "{}", CreatedAt: now}, entry()))
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func addWorkspace(t *testing.T, ctx context.Context, db *store.DB, name string) {
@@ -107,6 +130,9 @@ func TestBackupAndRestore(t *testing.T) {
 			}
 			if _, err := restored.UserByEmail(t.Context(), made.User.Email); err != nil {
 				t.Error(err)
+			}
+			if k, err := restored.Tables().Persons.Passkey(t.Context(), "laptop"); err != nil || k.UserID != made.User.ID {
+				t.Errorf("got the passkey %+v: %v", k, err)
 			}
 			// Its triggers came with it: the audit log stays append-only.
 			raw := d.raw(t, fresh)

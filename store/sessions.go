@@ -16,18 +16,22 @@ var _ control.SessionStore = (*DB)(nil)
 
 // CreateSession implements control.SessionStore.
 func (db *DB) CreateSession(ctx context.Context, s control.Session, a control.AuditEntry) error {
-	return db.write(ctx, func(q querier) error {
-		const siblings = `user_id = $2 AND coalesce(token_id, '') = $3 AND link = $4`
-		_, err := q.exec(ctx, `DELETE FROM edge.session WHERE expires_at <= $1 OR `+siblings+`
-			AND hash NOT IN (SELECT hash FROM edge.session WHERE `+siblings+` ORDER BY expires_at DESC LIMIT $5)`,
-			timeArg(s.CreatedAt), s.UserID, s.TokenID, s.Link, control.MaxSessions-1)
-		if err != nil {
-			return err
-		}
-		_, err = q.exec(ctx, `INSERT INTO edge.session (hash, link, user_id, token_id, workspace_id, expires_at) VALUES ($1, $2, $3, $4, $5, $6)`,
-			s.Hash[:], s.Link, s.UserID, textArg(s.TokenID), textArg(s.Workspace), timeArg(s.ExpiresAt))
-		return q.identity(err)
-	}, a)
+	return db.write(ctx, func(q querier) error { return q.insertSession(ctx, s, false, "") }, a)
+}
+
+// insertSession also deletes expired sessions and those beyond MaxSessions.
+func (q querier) insertSession(ctx context.Context, s control.Session, personal bool, issuerID string) error {
+	const siblings = `user_id = $2 AND coalesce(token_id, '') = $3 AND link = $4 AND personal = $5`
+	_, err := q.exec(ctx, `DELETE FROM edge.session WHERE expires_at <= $1 OR `+siblings+`
+		AND hash NOT IN (SELECT hash FROM edge.session WHERE `+siblings+` ORDER BY expires_at DESC LIMIT $6)`,
+		timeArg(s.CreatedAt), s.UserID, s.TokenID, s.Link, personal, control.MaxSessions-1)
+	if err != nil {
+		return err
+	}
+	_, err = q.exec(ctx, `INSERT INTO edge.session (hash, link, user_id, token_id, workspace_id, expires_at, personal, issuer_id)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
+		s.Hash[:], s.Link, s.UserID, textArg(s.TokenID), textArg(s.Workspace), timeArg(s.ExpiresAt), personal, textArg(issuerID))
+	return q.identity(err)
 }
 
 // SessionOwner implements control.SessionStore.
@@ -41,7 +45,7 @@ func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now ti
 		LEFT JOIN edge.token t ON t.id = s.token_id
 		LEFT JOIN edge.workspace w ON w.id = s.workspace_id
 		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = s.workspace_id
-		WHERE s.hash = $1 AND s.link = $2 AND s.expires_at > $3 AND (s.token_id IS NULL OR t.id IS NOT NULL)`, hash[:], link, timeArg(now)).
+		WHERE s.hash = $1 AND s.link = $2 AND NOT s.personal AND s.expires_at > $3 AND (s.token_id IS NULL OR t.id IS NOT NULL)`, hash[:], link, timeArg(now)).
 		Scan(&token, &p.UserID, &p.Email, &p.Operator, textColumn{&p.Workspace}, textColumn{&p.WorkspaceName}, &p.Role, &adminPublish)
 	if err == nil && token != nil {
 		return db.TokenByHash(ctx, [32]byte(token))
@@ -171,13 +175,15 @@ func (q querier) applyGrants(ctx context.Context, u *control.User, before, after
 }
 
 // endSessionsWithoutAccess deletes the sessions and links of a user that no longer have any rights.
-// They would otherwise work again if the user regained access.
+// They would otherwise work again if the user regained access. An operator's sign-in link names no
+// workspace, and lasts while the user has any.
 func (q querier) endSessionsWithoutAccess(ctx context.Context, userID string) error {
 	_, err := q.exec(ctx, `DELETE FROM edge.session WHERE hash IN (
 		SELECT s.hash FROM edge.session s
 		JOIN edge.app_user u ON u.id = s.user_id
 		LEFT JOIN edge.token t ON t.id = s.token_id
 		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = coalesce(s.workspace_id, t.workspace_id)
-		WHERE s.user_id = $1 AND (NOT u.operator OR t.delegated) AND m.role IS NULL)`, userID)
+		WHERE s.user_id = $1 AND (NOT u.operator OR t.delegated OR s.personal AND NOT s.link AND u.confined) AND m.role IS NULL
+			AND NOT (s.personal AND s.link AND s.workspace_id IS NULL AND EXISTS (SELECT 1 FROM edge.membership WHERE user_id = $1)))`, userID)
 	return err
 }

@@ -12,6 +12,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db}, DNS: zoneDNS{db}, Finder: zoneFinder{db},
 		Timeline: timelineStore{db}, Activations: activations{db}, Webhook: webhookQueue{db},
 		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db}, Updates: zoneDNS{db}, Requests: eventStore{db},
+		Persons: persons{db}, TrafficHistory: trafficHistory{db},
 	}
 }
 

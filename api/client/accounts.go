@@ -32,6 +32,17 @@ type Quota struct {
 	ZonesUsed int       `json:"zones_used"`
 }
 
+// QuotaUsage is how much of its ceilings a workspace uses.
+type QuotaUsage struct {
+	Ceilings map[string]CeilingUsage `json:"ceilings" doc:"The ceilings that count objects and that some zone uses, by name, such as pools."`
+}
+
+// CeilingUsage is the saved zone that uses most of a ceiling.
+type CeilingUsage struct {
+	Zone string `json:"zone" doc:"The zone's name."`
+	Used int    `json:"used" doc:"The number of objects in that zone."`
+}
+
 // Member is a user's role in the token's workspace.
 type Member struct {
 	Email string `json:"email"`
@@ -78,6 +89,11 @@ func (c *Client) DeletePlan(ctx context.Context, name string) error {
 // Quota returns the ceilings of the token's workspace.
 func (c *Client) Quota(ctx context.Context) (*Quota, error) {
 	return get[Quota](ctx, c, "/v1/quota", nil)
+}
+
+// QuotaUsage returns how much of its ceilings the token's workspace uses.
+func (c *Client) QuotaUsage(ctx context.Context) (*QuotaUsage, error) {
+	return get[QuotaUsage](ctx, c, "/v1/quota/usage", nil)
 }
 
 // Members lists the workspace's members by email. Admins only.

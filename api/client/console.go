@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -22,6 +23,24 @@ func (c *Client) Traffic(ctx context.Context, zone string) (*ZoneTraffic, error)
 	return get[ZoneTraffic](ctx, c, path("v1", "zones", zone, "traffic"), nil)
 }
 
+// TrafficHistory is the traffic of the last hour, day or week on all nodes.
+type TrafficHistory struct {
+	Start       time.Time                `json:"start" doc:"The start of the first step."`
+	StepSeconds int                      `json:"step_seconds" doc:"The length of each step."`
+	Steps       []TrafficSummary         `json:"steps" doc:"The consecutive steps of the period. The last one is incomplete."`
+	Rollbacks   []evidence.TrafficMarker `json:"rollbacks,omitempty" doc:"Those of the last ten rollbacks of all zones that changed this zone in the period, newest first."`
+}
+
+// TrafficHistory returns the traffic of a zone, or of the whole workspace if zone is empty. period is
+// hour, day or week.
+func (c *Client) TrafficHistory(ctx context.Context, zone, period string) (*TrafficHistory, error) {
+	route := "/v1/traffic-history"
+	if zone != "" {
+		route = path("v1", "zones", zone, "traffic-history")
+	}
+	return get[TrafficHistory](ctx, c, route, url.Values{"period": {period}})
+}
+
 // ConsoleLink signs in to the web console once.
 type ConsoleLink struct {
 	URL       string    `json:"url" doc:"The link. It is only a path unless the console's URL is configured."`
@@ -30,7 +49,23 @@ type ConsoleLink struct {
 
 // ConsoleLink returns an absolute link that signs in with the rights of the client's token.
 func (c *Client) ConsoleLink(ctx context.Context) (*ConsoleLink, error) {
-	link, err := exchange[ConsoleLink](ctx, c, http.MethodPost, "/v1/console/links", nil)
+	return c.createLink(ctx, "/v1/console/links")
+}
+
+// CreateUserLink returns an absolute link that signs a user in with all of their rights. It replaces
+// their previous link, and using it removes their passkeys. Operators only.
+func (c *Client) CreateUserLink(ctx context.Context, email string) (*ConsoleLink, error) {
+	return c.createLink(ctx, path("v1", "users", email, "sign-in-link"))
+}
+
+// CreateMemberLink is like CreateUserLink for a member of the workspace. Admins only. Unless the caller
+// is an operator, the link opens only this workspace, and is refused for a member with access elsewhere.
+func (c *Client) CreateMemberLink(ctx context.Context, email string) (*ConsoleLink, error) {
+	return c.createLink(ctx, path("v1", "members", email, "sign-in-link"))
+}
+
+func (c *Client) createLink(ctx context.Context, route string) (*ConsoleLink, error) {
+	link, err := exchange[ConsoleLink](ctx, c, http.MethodPost, route, nil)
 	if err == nil && strings.HasPrefix(link.URL, "/") {
 		link.URL = c.conn.Base + link.URL
 	}

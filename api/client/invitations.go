@@ -42,3 +42,14 @@ func (c *Client) SentInvitations(ctx context.Context, o PageOptions) (*Page[Invi
 func (c *Client) WithdrawInvitation(ctx context.Context, email string) error {
 	return c.delete(ctx, path("v1", "sent-invitations", email), WriteOptions{})
 }
+
+// InvitationCode lets an invited user accept in the web console if an admin of another workspace gave
+// them their sign-in link. It signs nobody in.
+type InvitationCode struct {
+	Code string `json:"code" doc:"The code to send to the user. It replaces the invitation's previous one."`
+}
+
+// CreateInvitationCode returns a new code for a pending invitation of the workspace. Admins only.
+func (c *Client) CreateInvitationCode(ctx context.Context, email string) (*InvitationCode, error) {
+	return exchange[InvitationCode](ctx, c, http.MethodPost, path("v1", "sent-invitations", email, "code"), nil)
+}

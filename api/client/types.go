@@ -37,6 +37,8 @@ type Whoami struct {
 	WorkspaceName string      `json:"workspace_name,omitempty"`
 	Role          string      `json:"role,omitempty"` // viewer, editor or admin, in Workspace
 	Scope         *TokenScope `json:"scope,omitzero"` // nil if unscoped
+
+	AdminPublish bool `json:"admin_publish,omitzero" doc:"Whether the workspace's admins may publish."`
 }
 
 // LiveVersion describes the live snapshot.

@@ -136,6 +136,10 @@ type Tables struct {
 	OriginGrants fleet.GrantStore
 	// People may be nil. Admins then add any user without an invitation.
 	People access.People
+	// Persons may be nil, and needs People. There are then no sign-in links for people, and no passkeys.
+	Persons access.PersonStore
+	// TrafficHistory may be nil. Only the last hour of traffic is then stored.
+	TrafficHistory fleet.TrafficHistoryStore
 	// Admins may be nil. Only operators and their tokens can then publish.
 	Admins access.AdminStore
 	// Versions may be nil. The history then cannot name or select the zones of a workspace.
@@ -258,7 +262,7 @@ func New(cfg Config) (*Plane, error) {
 	}
 
 	reports := fleet.NewReports(cfg.Stores.Fleet, clock)
-	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, cfg.Tables.People, clock, log)
+	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, cfg.Tables.People, cfg.Tables.Persons, clock, log)
 	p.live = live.New(live.Config{
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck,
@@ -267,7 +271,7 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants,
+		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, TrafficHistory: cfg.Tables.TrafficHistory,
 		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)

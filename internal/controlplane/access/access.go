@@ -21,10 +21,13 @@ type Services struct {
 	Sessions   *Sessions
 	// Invitations is nil if the database stores none.
 	Invitations *Invitations
+	// Links is nil if the database stores no personal sessions.
+	Links *Links
 }
 
-// New connects the parts of this package. It does not access the store. people may be nil.
-func New(store Store, index Index, people People, clock *model.Clock, log *slog.Logger) Services {
+// New connects the parts of this package. It does not access the store. people and persons may
+// be nil, but persons needs people.
+func New(store Store, index Index, people People, persons PersonStore, clock *model.Clock, log *slog.Logger) Services {
 	audit := &AuditLog{store: store, index: index, clock: clock, log: log}
 	uses := &TokenUses{index: index, clock: clock, log: log, unsaved: map[string]time.Time{}}
 	auth := &Authenticator{store: store, clock: clock, uses: uses, lookups: make(chan struct{}, maxLookups)}
@@ -35,10 +38,14 @@ func New(store Store, index Index, people People, clock *model.Clock, log *slog.
 	if people != nil {
 		invitations = &Invitations{people: people, audit: audit, auth: auth}
 	}
+	accounts := &Accounts{store: store, people: people, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces}
+	var links *Links
+	if persons != nil {
+		links = &Links{persons: persons, audit: audit, users: users, accounts: accounts, invitations: invitations}
+	}
 	return Services{
 		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens, TokenUses: uses,
-		Accounts:    &Accounts{store: store, people: people, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},
-		Sessions:    &Sessions{store: store, people: people, clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces},
-		Invitations: invitations,
+		Sessions: &Sessions{store: store, people: people, persons: persons, clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces},
+		Accounts: accounts, Invitations: invitations, Links: links,
 	}
 }

@@ -103,19 +103,27 @@ func (s *Authenticator) Authenticate(ctx context.Context, bearer string) (model.
 	return c.principal, nil
 }
 
-func (s *Authenticator) lookUp(ctx context.Context, hash [32]byte) (credential, error) {
+// lookupSlot waits until the store may be queried for a caller who is not authenticated yet.
+func (s *Authenticator) lookupSlot(ctx context.Context) (release func(), _ error) {
 	select {
 	case s.lookups <- struct{}{}:
-		defer func() { <-s.lookups }()
+		return func() { <-s.lookups }, nil
 	case <-ctx.Done():
-		return credential{}, fmt.Errorf("authenticating: %w", ctx.Err())
+		return nil, fmt.Errorf("authenticating: %w", ctx.Err())
 	}
+}
+
+func (s *Authenticator) lookUp(ctx context.Context, hash [32]byte) (credential, error) {
+	release, err := s.lookupSlot(ctx)
+	if err != nil {
+		return credential{}, err
+	}
+	defer release()
 	// Query in a separate goroutine so that the stack grown by the database driver is freed. The
 	// calling goroutine may then long-poll for minutes.
 	var (
 		t    model.Token
 		p    model.Principal
-		err  error
 		read sync.WaitGroup
 	)
 	read.Go(func() { t, p, err = s.store.TokenByHash(ctx, hash) })

@@ -29,7 +29,7 @@ type Invitations struct {
 }
 
 var errIssuedToken = fmt.Errorf(
-	"access to invitations is %w with a token that an admin issued; use single sign-on, or ask an operator to run gdn user grant", model.ErrForbidden)
+	"access to invitations is %w with a token that an admin issued; sign in to the web console as yourself, or ask an operator to run gdn user grant", model.ErrForbidden)
 
 // Received lists the caller's invitations. A token that an admin issued cannot see or answer them,
 // because that admin could then answer for the user.
@@ -75,18 +75,27 @@ func (s *Invitations) Sent(ctx context.Context, p model.Principal) ([]Invitation
 
 // Withdraw deletes a pending invitation of the caller's workspace. It requires the admin role.
 func (s *Invitations) Withdraw(ctx context.Context, p model.Principal, email string) error {
-	all, err := s.Sent(ctx, p)
+	v, err := s.sentTo(ctx, p, email)
 	if err != nil {
 		return err
 	}
+	return s.end(ctx, p, v, "invitation.withdraw", false)
+}
+
+// sentTo returns the one of Sent that has this address.
+func (s *Invitations) sentTo(ctx context.Context, p model.Principal, email string) (Invitation, error) {
+	all, err := s.Sent(ctx, p)
+	if err != nil {
+		return Invitation{}, err
+	}
 	if email, err = parseEmail(email); err != nil {
-		return err
+		return Invitation{}, err
 	}
 	i := slices.IndexFunc(all, func(v Invitation) bool { return v.Email == email })
 	if i < 0 {
-		return fmt.Errorf("invitation of %s: %w", email, model.ErrNotFound)
+		return Invitation{}, fmt.Errorf("invitation of %s: %w", email, model.ErrNotFound)
 	}
-	return s.end(ctx, p, all[i], "invitation.withdraw", false)
+	return all[i], nil
 }
 
 func (s *Invitations) end(ctx context.Context, p model.Principal, v Invitation, action string, accepted bool) error {

@@ -17,10 +17,14 @@ import (
 const (
 	SessionLifetime = 12 * time.Hour
 	linkLifetime    = 10 * time.Minute
-	// MaxSessions limits the sessions, and separately the links, of one token or external identity.
-	// A new one replaces the oldest.
+	// MaxSessions limits the sessions, and separately the links, of one token, person or external
+	// identity. A new one replaces the oldest.
 	MaxSessions = 50
 )
+
+const sessionSecretLen = secretLen - len(secretPrefix)
+
+func newSessionSecret() string { return strings.TrimPrefix(NewSecret(), secretPrefix) }
 
 // Session is a sign-in to the web console, or a one-time link that starts one. It stores no rights:
 // they are read from its token or user on every request.
@@ -28,8 +32,8 @@ type Session struct {
 	Hash   [32]byte
 	Link   bool
 	UserID string
-	// TokenID is empty after a sign-in with an identity provider. Only such a session has a
-	// Workspace.
+	// TokenID is empty in a personal session, and after a sign-in with an identity provider. Only
+	// those have a Workspace.
 	TokenID, Workspace   string
 	CreatedAt, ExpiresAt time.Time
 }
@@ -41,7 +45,8 @@ type SessionWorkspace struct{ ID, Name string }
 // that is unknown, expired or revoked.
 type Sessions struct {
 	store      Store
-	people     People // may be nil
+	people     People      // may be nil
+	persons    PersonStore // may be nil
 	clock      *model.Clock
 	log        *slog.Logger
 	audit      *AuditLog
@@ -72,6 +77,9 @@ func (c *Sessions) CreateLink(ctx context.Context, p model.Principal) (code stri
 
 // LinkOwner returns the user that a link signs in, without using it up.
 func (c *Sessions) LinkOwner(ctx context.Context, code string) (model.Principal, error) {
+	if c.isPersonal(code) {
+		return c.signInLinkOwner(ctx, code)
+	}
 	return c.owner(ctx, code, true)
 }
 
@@ -81,15 +89,18 @@ func (c *Sessions) RedeemLink(ctx context.Context, code, from string) (string, e
 	if err != nil {
 		return "", err
 	}
+	p.From = from
+	if c.isPersonal(code) {
+		return c.redeemSignInLink(ctx, p, code)
+	}
 	if err := c.store.DeleteSession(ctx, HashSecret(code)); err != nil {
 		return "", unauthenticatedIfMissing(err)
 	}
-	p.From = from
 	return c.create(ctx, p, "link", false)
 }
 
 func (c *Sessions) create(ctx context.Context, p model.Principal, method string, link bool) (string, error) {
-	secret := strings.TrimPrefix(NewSecret(), secretPrefix)
+	secret := newSessionSecret()
 	a := c.audit.Entry(p, p.Workspace, "session.create", p.Email)
 	a.Detail = model.AuditDetail(map[string]any{"method": method, "token": p.TokenID})
 	s := Session{Hash: HashSecret(secret), Link: link, UserID: p.UserID, TokenID: p.TokenID, CreatedAt: a.At, ExpiresAt: a.At.Add(SessionLifetime)}
@@ -112,25 +123,37 @@ func (c *Sessions) Authenticate(ctx context.Context, secret string) (model.Princ
 }
 
 func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.Principal, error) {
-	if len(secret) != secretLen-len(secretPrefix) {
+	if len(secret) != sessionSecretLen && !c.isPersonal(secret) {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
-	select {
-	case c.auth.lookups <- struct{}{}:
-		defer func() { <-c.auth.lookups }()
-	case <-ctx.Done():
-		return model.Principal{}, ctx.Err()
+	release, err := c.auth.lookupSlot(ctx)
+	if err != nil {
+		return model.Principal{}, err
 	}
-	now := c.clock.Now()
-	t, p, err := c.store.SessionOwner(ctx, HashSecret(secret), link, now)
+	defer release()
+	p, err := c.storedOwner(ctx, secret, link)
 	if err != nil {
 		return model.Principal{}, unauthenticatedIfMissing(err)
 	}
-	if p = limitedBy(p, t); p.Role == "" && !p.Operator || !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt) {
+	if p.Role == "" && !p.Operator {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
 	c.auth.uses.note(p)
 	return p, nil
+}
+
+func (c *Sessions) isPersonal(secret string) bool { return c.persons != nil && IsPersonal(secret) }
+
+func (c *Sessions) storedOwner(ctx context.Context, secret string, link bool) (model.Principal, error) {
+	now := c.clock.Now()
+	if c.isPersonal(secret) {
+		return c.persons.SessionOwner(ctx, HashSecret(secret), now)
+	}
+	t, p, err := c.store.SessionOwner(ctx, HashSecret(secret), link, now)
+	if err == nil && !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt) {
+		return model.Principal{}, model.ErrUnauthenticated
+	}
+	return limitedBy(p, t), err
 }
 
 func unauthenticatedIfMissing(err error) error {
@@ -155,6 +178,10 @@ func (c *Sessions) SignOut(ctx context.Context, secret, from string) error {
 func (c *Sessions) Workspaces(ctx context.Context, p model.Principal) ([]SessionWorkspace, error) {
 	if p.TokenID != "" {
 		return nil, nil
+	}
+	if p.Delegated && c.persons != nil { // the user is confined
+		person, err := c.persons.Person(ctx, p.UserID)
+		return person.Workspaces, err
 	}
 	return c.store.UserWorkspaces(ctx, p.UserID)
 }

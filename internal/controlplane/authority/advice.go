@@ -3,6 +3,7 @@ package authority
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,13 +36,45 @@ const (
 // Advice is the next step in the signing of a zone. It is safe to take at once.
 type Advice struct {
 	Action Action
-	Text   string
+	// Text may name commands. Plain is the same without them.
+	Text, Plain string
 	// Until is the end of a wait, if it is known.
 	Until time.Time
 }
 
 func (a Action) saying(format string, args ...any) Advice {
-	return Advice{Action: a, Text: fmt.Sprintf(format, args...)}
+	plain := slices.Clone(args)
+	for i, arg := range args {
+		if c, ok := arg.(command); ok {
+			plain[i] = c.plain
+		}
+	}
+	return Advice{Action: a, Text: fmt.Sprintf(format, args...), Plain: fmt.Sprintf(format, plain...)}
+}
+
+// command is an argument of saying that names a command, and its replacement in Advice.Plain.
+type command struct{ text, plain string }
+
+func (c command) String() string { return c.text }
+
+// between adds sentences before and after the advice.
+func (a Advice) between(before, after string) Advice {
+	a.Text, a.Plain = before+a.Text+after, before+a.Plain+after
+	return a
+}
+
+// dnssecCommand names a subcommand of gdn dnssec, after the words that lead to it.
+func (st *Status) dnssecCommand(lead, name, plain string) command {
+	return command{fmt.Sprintf("%s gdn dnssec %s %s", lead, name, st.Name), plain}
+}
+
+func (st *Status) withProviderKey() command {
+	return command{fmt.Sprintf(" with gdn dnssec enable %s --provider-key", st.Name), ""}
+}
+
+// nameServerList names the place that lists the name servers to set.
+func (st *Status) nameServerList() command {
+	return command{"gdn doctor " + st.Name.String(), "the zone's overview"}
 }
 
 func waitUntil(until time.Time, why, then string) Advice {
@@ -55,10 +88,10 @@ func waitUntil(until time.Time, why, then string) Advice {
 func (st *Status) Advice() Advice {
 	advice := st.phaseAdvice()
 	if bogus := st.Bogus(); bogus != nil {
-		advice.Text = fmt.Sprintf("Validating resolvers reject answers from %s. %s", strings.Join(bogus, ", "), advice.Text)
+		advice = advice.between("Validating resolvers reject answers from "+strings.Join(bogus, ", ")+". ", "")
 	}
 	if st.Vouched() {
-		advice.Text += " An operator has vouched for the name servers that cannot be checked."
+		advice = advice.between("", " An operator has vouched for the name servers that cannot be checked.")
 	}
 	return advice
 }
@@ -91,7 +124,7 @@ func (st *Status) phaseAdvice() Advice {
 	case zonedns.RemovingDS:
 		if d.Leaving() {
 			advice := st.moveAdvice()
-			advice.Text += " The zone stays signed until it has moved out, or the parent has no DS record."
+			advice = advice.between("", " The zone stays signed until it has moved out, or the parent has no DS record.")
 			return advice
 		}
 		return RemoveDS.saying("Remove the DS record at the registrar, or from the parent zone. The zone stays signed until then.")
@@ -105,8 +138,8 @@ func (st *Status) secureAdvice() Advice {
 	case st.Bogus() != nil:
 		return RepairNameServers.saying("Make each such server transfer the zone, or remove it from the delegation.")
 	case len(st.DNSSEC.ProviderKeys) > 0:
-		return RemoveProviderKeys.saying("The move is complete. Remove the old provider's keys with gdn dnssec remove-provider-keys %s. "+
-			"The zone publishes no CDS record until then.", st.Name)
+		return RemoveProviderKeys.saying("The move is complete. Remove the old provider's keys%s. "+
+			"The zone publishes no CDS record until then.", st.dnssecCommand(" with", "remove-provider-keys", ""))
 	case gap != "":
 		return NoAction.saying("The parent has the DS record, but not every name server was checked: %s.", gap)
 	}
@@ -129,7 +162,7 @@ func (st *Status) waitAdvice(then string) Advice {
 	case st.Unchecked() != "":
 		return Vouch.saying("The phase waits until every delegated name server is seen with the zone's keys, but %s. "+
 			"Correct the delegation or the servers. If they are only out of the control plane's reach, "+
-			"an operator can check them and run gdn dnssec vouch %s.", st.Unchecked(), st.Name)
+			"an operator can check them and %s.", st.Unchecked(), st.dnssecCommand("run", "vouch", "vouch for them"))
 	}
 	return st.cacheAdvice(then)
 }
@@ -142,17 +175,17 @@ func (st *Status) foreignAdvice(servers string) Advice {
 		return Wait.saying("The zone is still delegated to %s. Do not change that until the parent's DS records can be looked up.", servers)
 	case st.Mismatched():
 		return AddProviderKeys.saying("The zone is still delegated to %s, and the parent has another provider's DS record. "+
-			"Do not change the name servers yet. Add that provider's keys with gdn dnssec enable %s --provider-key, or remove its DS record.", servers, st.Name)
+			"Do not change the name servers yet. Add that provider's keys%s, or remove its DS record.", servers, st.withProviderKey())
 	case st.DNSSEC.Classify(st.Name, parent.DS).Active:
 		return ChangeNameServers.saying("The parent has the zone's DS record, but the zone is still delegated to %s. "+
-			"At the registrar, set only the name servers that gdn doctor %s shows now, or remove the DS record.", servers, st.Name)
+			"At the registrar, set only the name servers that %s shows now, or remove the DS record.", servers, st.nameServerList())
 	case len(parent.DS) == 0 && st.Now.Before(st.ParentSettledAt()):
 		return waitUntil(st.ParentSettledAt(), "resolvers to forget the removed DS record", "change the name servers")
 	}
 	advice := ChangeNameServers.saying("The zone is still delegated to %s, whose answers lack its keys. "+
-		"At the registrar, set only the name servers that gdn doctor %s shows. Do not enter a DS record yet.", servers, st.Name)
+		"At the registrar, set only the name servers that %s shows. Do not enter a DS record yet.", servers, st.nameServerList())
 	if st.Transferred() {
-		advice.Text += " For a secondary of the nodes, wait for its next transfer instead."
+		advice = advice.between("", " For a secondary of the nodes, wait for its next transfer instead.")
 	}
 	return advice
 }
@@ -205,7 +238,7 @@ func (st *Status) moveAdvice() Advice {
 			"After the TTL of the old NS records, remove the old DS record.", gap)
 	case step == zonedns.AddProviderKey:
 		return AddProviderKeys.saying("The other provider signs with a key that the nodes do not publish. "+
-			"Add every key of that provider with gdn dnssec enable %s --provider-key.", st.Name)
+			"Add every key of that provider%s.", st.withProviderKey())
 	case step == zonedns.ShareKey:
 		return ShareKey.saying("Add the DNSKEY record to the zone at the other provider.")
 	case step == zonedns.AddDS && leaving:
@@ -219,7 +252,7 @@ func (st *Status) moveAdvice() Advice {
 		return ChangeNameServers.saying("Check that the new provider's servers return the DNSKEY record, " +
 			"because they are only queried once they are delegated. Then set only those name servers at the registrar.")
 	case step == zonedns.ChangeNameServers:
-		return ChangeNameServers.saying("At the registrar, set only the name servers that gdn doctor %s shows.", st.Name)
+		return ChangeNameServers.saying("At the registrar, set only the name servers that %s shows.", st.nameServerList())
 	case step == zonedns.AwaitDelegation:
 		return waitUntil(until, "resolvers to forget the old name servers and their answers", "remove the old DS record")
 	case step == zonedns.RemoveDS && leaving:
@@ -231,5 +264,5 @@ func (st *Status) moveAdvice() Advice {
 	case st.DNSSEC.Phase == zonedns.RemovingDS:
 		return Wait.saying("The zone has moved out.")
 	}
-	return Disable.saying("The zone has moved out. Remove this zone's DNSKEY record at the new provider, and run gdn dnssec disable %s.", st.Name)
+	return Disable.saying("The zone has moved out. Remove this zone's DNSKEY record at the new provider, and %s.", st.dnssecCommand("run", "disable", "disable DNSSEC"))
 }

@@ -83,6 +83,17 @@ func rowOf(z change.ZoneRef) model.ZoneRow {
 	return model.ZoneRow{ID: z.ID, Name: z.Name, Workspace: z.Workspace}
 }
 
+// follow moves r to a served zone of a workspace, which may be unknown. If another workspace's zone of
+// that name was signed, the new owner has not asked for that. Signing then ends as soon as it is safe.
+func follow(r *zonedns.Row, served zonedns.Activation, workspace string, now time.Time) {
+	previous := r.Zone
+	r.Follow(served, now)
+	otherOwner := workspace != "" && r.Workspace != "" && r.Workspace != workspace
+	if r.Zone != previous && otherOwner {
+		r.Disable(now)
+	}
+}
+
 // An edit changes a locked row at the database's time.
 type edit = func(*zonedns.Row, time.Time) error
 
@@ -106,7 +117,7 @@ func (s *States) changeWith(ctx context.Context, z model.ZoneRow, f edit, write 
 	}
 	r, err := write(func(r *zonedns.Row, now time.Time) error {
 		if served.Zone != nil {
-			r.Follow(served, now)
+			follow(r, served, z.Workspace, now)
 		}
 		if r.Zone != z.ID {
 			return model.Malformed(z.Name.String(), "", "zone_unpublished", "the zone is not published yet; run gdn apply --safe first")

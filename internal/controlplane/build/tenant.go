@@ -79,7 +79,9 @@ func ConcealMessage(code, message string) string {
 		return "replay of recent traffic predicts harm; gdn apply --safe shows the effects and how to accept them"
 	case rollout.CodeImpactUnknown, "cohort_unreachable", "canary_unmatched":
 		return "the nodes are not ready for this change; retry later or ask an operator"
-	case "host_duplicate", "zone_not_delegated", model.CodeConsentMissing:
+	case "host_duplicate":
+		return "another published zone serves this name; if that zone was deleted, ask an operator to publish its removal"
+	case "zone_not_delegated", model.CodeConsentMissing:
 		return "the zone conflicts with a parent or child zone; a workspace member can see the details with gdn status"
 	}
 	return message

@@ -21,11 +21,12 @@ type Config struct {
 	Store           Store
 	Index           PurgeIndex
 	Certificates    CertificateStore
-	Problems        ProblemStore  // may be nil
-	Events          events.Store  // may be nil
-	Requests        RequestCounts // needed with Events
-	Grants          GrantStore    // may be nil
-	Cohort          model.Cohort  // may be nil
+	Problems        ProblemStore        // may be nil
+	Events          events.Store        // may be nil
+	Requests        RequestCounts       // needed with Events
+	Grants          GrantStore          // may be nil
+	TrafficHistory  TrafficHistoryStore // may be nil
+	Cohort          model.Cohort        // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -85,7 +86,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	}
 	s.Traffic = &Traffic{
 		store: c.Store, clock: c.Clock, log: c.Log, resolver: a.Resolver,
-		writer: model.NewID(),
+		history: c.TrafficHistory, writer: model.NewID(),
 	}
 	if c.Grants != nil {
 		s.Grants = &Grants{store: c.Grants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}

@@ -37,6 +37,8 @@ type Reactivation struct {
 // Each process writes its own rows, which makes a repeated write harmless.
 type Traffic struct {
 	store    Store
+	history  TrafficHistoryStore // may be nil
+	folded   int64               // the end of the last fold; only Run uses it
 	clock    *model.Clock
 	log      *slog.Logger
 	resolver *access.Resolver
@@ -65,10 +67,13 @@ func (t *Traffic) Report(p model.Principal, r TrafficReport) error {
 
 // Run stores the reports until ctx is done, and once more before it returns.
 func (t *Traffic) Run(ctx context.Context) {
-	flushEvery(ctx, trafficFlushInterval, func(ctx context.Context, last bool) {
+	flushEvery(ctx, trafficFlushInterval, func(limited context.Context, last bool) {
+		if !last {
+			t.fold(ctx, t.minute())
+		}
 		now := t.minute()
 		err := t.minutes.flush(now, last, func(minute int64, zones map[string]TrafficSummary) error {
-			return t.store.PutTraffic(ctx, t.writer, minute, now-trafficMinutes, zones)
+			return t.store.PutTraffic(limited, t.writer, minute, now-trafficMinutes, zones)
 		})
 		if err != nil {
 			t.log.Warn("could not store traffic summaries", "error", err)

@@ -54,6 +54,9 @@ func WithAdminPublish(p Principal, on bool) Principal {
 	return p
 }
 
+// AdminsPublish reports whether the admins of p's workspace may publish, whatever p's own role is.
+func AdminsPublish(p Principal) bool { return p.adminsPublish }
+
 // PublishesAsAdmin reports whether p may publish its workspace's zones because it is an admin there.
 // That right covers only the safe path. Operators and scoped tokens have their own rights instead.
 func PublishesAsAdmin(p Principal) bool {

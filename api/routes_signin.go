@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/control"
+	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+)
+
+func (h *Handler) signInRoutes() []*route {
+	links := h.plane.Access().Links
+	if links == nil {
+		return nil
+	}
+	return []*route{
+		act(route{
+			pattern: "/v1/users/{email}/sign-in-link", access: forOperators,
+			summary: "Create a one-time link that signs a user in to the web console and replaces their passkeys",
+		}, h.signInLink(links.ForUser)),
+		act(route{
+			pattern: "/v1/members/{email}/sign-in-link", access: forUsers, role: "admin",
+			summary: "Create a one-time sign-in link for a member who has no access outside the workspace",
+		}, h.signInLink(links.ForMember)),
+		act(route{
+			pattern: "/v1/sent-invitations/{email}/code", access: forUsers, role: "admin",
+			summary: "Create the code with which a user who signs in through another workspace accepts an invitation",
+		}, func(c *call) (client.InvitationCode, error) {
+			code, err := links.InvitationCode(c.r.Context(), c.principal, c.param("email"))
+			return client.InvitationCode{Code: code}, err
+		}),
+	}
+}
+
+func (h *Handler) signInLink(issue func(context.Context, control.Principal, string) (accounts.NewLink, error)) func(*call) (client.ConsoleLink, error) {
+	return func(c *call) (none client.ConsoleLink, _ error) {
+		if h.signInURL == "" {
+			return none, consoleDisabled()
+		}
+		link, err := issue(c.r.Context(), c.principal, c.param("email"))
+		if errors.Is(err, accounts.ErrAccessElsewhere) {
+			return none, &Error{
+				Type: "about:blank", Status: http.StatusForbidden, Code: "access_elsewhere",
+				Detail: "The user has access outside this workspace, so only an operator can create a sign-in link for them.",
+			}
+		}
+		return client.ConsoleLink{URL: h.signInURL + "?code=" + link.Code, ExpiresAt: link.ExpiresAt}, err
+	}
+}
+
+func consoleDisabled() error {
+	return &Error{
+		Type: "about:blank", Status: http.StatusConflict, Code: "console_disabled",
+		Detail: "The web console is turned off; unset GUARDYN_CONSOLE on the control plane.",
+	}
+}

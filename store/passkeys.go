@@ -1,0 +1,91 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+)
+
+const selectPasskeys = `SELECT id, user_id, name, host, credential, created_at, used_at FROM edge.passkey `
+
+func scanPasskey(scan func(...any) error) (k access.Passkey, err error) {
+	err = scan(&k.ID, &k.UserID, &k.Name, &k.Host, &k.Credential, timeColumn{&k.CreatedAt}, timeColumn{&k.UsedAt})
+	return k, err
+}
+
+func (s persons) ChallengeKey(ctx context.Context, fresh []byte) (key []byte, err error) {
+	err = s.db.single().row(ctx, `SELECT secret FROM edge.challenge_key`).Scan(&key)
+	if errors.Is(err, sql.ErrNoRows) {
+		err = s.db.write(ctx, func(q querier) error {
+			return q.row(ctx, `INSERT INTO edge.challenge_key (one, secret) VALUES (1, $1)
+				ON CONFLICT (one) DO UPDATE SET one = excluded.one RETURNING secret`, fresh).Scan(&key)
+		})
+	}
+	return key, during("read the key of passkey challenges", err)
+}
+
+func (s persons) Passkeys(ctx context.Context, userID string) (all []access.Passkey, err error) {
+	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
+		k, err := scanPasskey(rows.Scan)
+		all = append(all, k)
+		return err
+	}, selectPasskeys+`WHERE user_id = $1 ORDER BY created_at, id`, userID)
+	return all, during("list passkeys", err)
+}
+
+func (s persons) Passkey(ctx context.Context, id string) (access.Passkey, error) {
+	k, err := scanPasskey(s.db.single().row(ctx, selectPasskeys+`WHERE id = $1`, id).Scan)
+	return k, during("read a passkey", missing(err))
+}
+
+func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Passkey, a control.AuditEntry) error {
+	return s.db.write(ctx, func(q querier) error {
+		if err := q.lockSession(ctx, session, k.UserID); err != nil {
+			return err
+		}
+		n, err := q.countRows(ctx, `edge.passkey WHERE user_id = $1`, k.UserID)
+		if err != nil {
+			return err
+		}
+		if n >= access.MaxPasskeys {
+			return access.ErrPasskeyLimit
+		}
+		_, err = q.exec(ctx, `INSERT INTO edge.passkey (id, user_id, name, host, credential, created_at) VALUES ($1, $2, $3, $4, $5, $6)`,
+			k.ID, k.UserID, k.Name, k.Host, k.Credential, timeArg(k.CreatedAt))
+		return q.identity(err)
+	}, a)
+}
+
+func (s persons) DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a control.AuditEntry) error {
+	return s.db.write(ctx, func(q querier) error {
+		if err := q.lockSession(ctx, session, userID); err != nil {
+			return err
+		}
+		if err := q.execFound(ctx, `DELETE FROM edge.passkey WHERE id = $1 AND user_id = $2`, id, userID); err != nil {
+			return err
+		}
+		_, err := q.exec(ctx, `DELETE FROM edge.session WHERE user_id = $1 AND personal AND NOT link AND hash <> $2`, userID, session[:])
+		return err
+	}, a)
+}
+
+func (s persons) UsePasskey(ctx context.Context, k access.Passkey, session control.Session, a control.AuditEntry) error {
+	return s.db.write(ctx, func(q querier) error {
+		if err := q.lockUser(ctx, k.UserID); err != nil {
+			return err
+		}
+		n, err := q.exec(ctx, `UPDATE edge.passkey SET credential = $1, used_at = $2
+			WHERE id = $3 AND user_id = $4 AND created_at = $5 AND (used_at IS NULL OR used_at < $2)`,
+			k.Credential, timeArg(k.UsedAt), k.ID, k.UserID, timeArg(k.CreatedAt))
+		if err != nil {
+			return err
+		}
+		if n == 0 {
+			return access.ErrChallenge
+		}
+		return q.insertSession(ctx, session, true, "")
+	}, a)
+}
