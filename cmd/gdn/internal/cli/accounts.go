@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"net/http"
 	"os"
 	"os/user"
 	"slices"
@@ -33,11 +34,21 @@ func (a *app) memberCommand() *cobra.Command {
 		}))
 	set := a.apiCommand("set EMAIL {viewer|editor|admin}", "Add or invite a member, or change their role", 2,
 		func(ctx context.Context, c *api.Client, args []string) error {
+			_, lookupErr := c.Member(ctx, args[0])
 			m, err := c.SetMember(ctx, args[0], args[1])
-			if err == nil && m.Invited {
-				return a.confirm(err, "invited %s as %s; they can accept in the web console or with gdn invitation accept", args[0], args[1])
+			if err != nil {
+				return err
 			}
-			return a.confirm(err, "%s is now %s", args[0], args[1])
+			if m.Invited {
+				a.printf("invited %s as %s; they can accept in the web console or with gdn invitation accept\n", args[0], args[1])
+				a.notef("if the console asks them for a code, run gdn invitation code %s\n", m.Email)
+				return nil
+			}
+			a.printf("%s is now %s\n", args[0], args[1])
+			if refusalOf(lookupErr).Status == http.StatusNotFound {
+				a.offerLink(ctx, c, (*api.Client).CreateMemberLink, "member", m.Email)
+			}
+			return nil
 		})
 	set.Aliases = []string{"add"}
 	token := a.newTokenCommand("token EMAIL NAME", "Create a token for a member and print it once", 2,
@@ -48,7 +59,7 @@ func (a *app) memberCommand() *cobra.Command {
 		func(ctx context.Context, c *api.Client, args []string) error {
 			return a.confirm(c.RemoveMember(ctx, args[0]), "removed member %s", args[0])
 		})
-	return group("member", "Manage the workspace's members (admins)", list, set, token, remove)
+	return group("member", "Manage the workspace's members (admins)", list, set, a.memberLinkCommand(), token, remove)
 }
 
 func (a *app) userShowCommand() *cobra.Command {

@@ -167,6 +167,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 			a.notef("warning: the plan was not replayed: %s\n", skipped)
 		}
 	}
+	a.warnOfUnprovedNames(plan)
 	if f.dryRun {
 		if a.json {
 			return errors.Join(a.printJSON(plan), refusal)
@@ -185,6 +186,16 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
 	return a.publish(ctx, c, f, plan)
+}
+
+// warnOfUnprovedNames follows the plan, in which one line about each such zone is easy to miss.
+func (a *app) warnOfUnprovedNames(plan *api.Plan) {
+	for _, z := range plan.Zones {
+		if z.Unverified {
+			a.notef("warning: publishing gives the name %s to workspace %s without a proof; to leave it out, select zones with --zone\n",
+				z.Name.String(), z.Workspace)
+		}
+	}
 }
 
 // hasHash reports whether hash is one of those that identify a plan.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -35,12 +34,7 @@ func (a *app) consoleCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		// A standalone server's temporary port suits neither a browser nor an SSH tunnel.
-		if t, err := a.target(); err == nil && t.endpoint.ListenerURL != "" {
-			if path, ok := strings.CutPrefix(link.URL, t.URL+"/"); ok {
-				link.URL = t.endpoint.ListenerURL + "/" + path
-			}
-		}
+		link.URL = a.browserURL(link.URL)
 		if a.json {
 			return a.printJSON(link)
 		}

@@ -122,6 +122,7 @@ func (a *app) userCommand() *cobra.Command {
 				return a.printJSON(u)
 			}
 			a.printf("created user %s (%s)\n", u.Email, u.ID)
+			a.offerLink(cmd.Context(), c, (*api.Client).CreateUserLink, "user", u.Email)
 			return nil
 		},
 	})
@@ -150,5 +151,6 @@ func (a *app) userCommand() *cobra.Command {
 			return nil
 		},
 	}
-	return group("user", "Manage users and their roles (requires an operator token)", list, create, grant, a.userShowCommand(), a.userSetCommand(), a.userRemoveCommand(), a.userRecoverCommand())
+	return group("user", "Manage users and their roles (requires an operator token)", list, create, grant, a.userLinkCommand(),
+		a.userShowCommand(), a.userSetCommand(), a.userRemoveCommand(), a.userRecoverCommand())
 }

@@ -47,5 +47,13 @@ func (a *app) invitationCommand() *cobra.Command {
 		func(ctx context.Context, c *api.Client, args []string) error {
 			return a.confirm(c.WithdrawInvitation(ctx, args[0]), "withdrew the invitation of %s", args[0])
 		})
-	return group("invitation", "Answer or withdraw invitations to workspaces", list, accept, decline, withdraw)
+	code := a.apiCommand("code EMAIL", "Print the code that an invited user may need to accept in the web console (admins)", 1,
+		func(ctx context.Context, c *api.Client, args []string) error {
+			v, err := c.CreateInvitationCode(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.confirm(nil, "%s", v.Code)
+		})
+	return group("invitation", "Answer or withdraw invitations to workspaces", list, accept, decline, code, withdraw)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 )
 
@@ -112,7 +113,7 @@ func (h *host) checkStranger(a netip.Addr) Step {
 	case tried && someReported && !h.servesOtherPage(e):
 		// Nothing shows whether the record is wrong, or the device at its address.
 		s := h.point(wrong.saying("%s, which is not a node", record))
-		s.Fix += fmt.Sprintf("; if %s is a router or proxy in front of the nodes, make it pass ports 80 and 443 to them instead, "+
+		s = s.otherwise("if %s is a router or proxy in front of the nodes, make it pass ports 80 and 443 to them instead, "+
 			"with the PROXY protocol on both sides or on neither", h.show([]netip.Addr{a}))
 		return s
 	case h.knowsAllAddresses(), tried && someReported:
@@ -174,7 +175,7 @@ func (h *host) point(s Step) Step {
 	case len(h.nodes.Addresses) == 0:
 		return s.fix("at the DNS provider, add an A record for %s with the public address of a node", h.owner)
 	case h.delegated && !h.hasProxiedRecord() && len(h.site.Config.Origins) > 0:
-		return h.publish(s.fix("give the site a proxied record").run("gdn site set %s%s --replace", quote(h.owner), originFlags(h.site.Config.Origins)))
+		return h.publish(s.fix("give the site a proxied record").by(advice.EditSite).run("gdn site set %s%s --replace", quote(h.owner), originFlags(h.site.Config.Origins)))
 	case h.delegated:
 		return s.fix("the zone is delegated to the nodes, so wait until the resolver's cached answer expires")
 	}

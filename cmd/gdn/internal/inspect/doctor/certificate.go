@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 )
 
@@ -74,7 +75,7 @@ func (h *host) checkCertificate(order *client.Certificate) Step {
 	for i, e := range h.nearest {
 		s := h.judgeHandshake(e, order)
 		if !e.listed && s.Fix != "" {
-			s.Fix += fmt.Sprintf("; if %s is a proxy with its own certificate, repair it there instead", h.label(e))
+			s = s.otherwise("if %s is a proxy with its own certificate, repair it there instead", h.label(e))
 		}
 		if i == 0 || s.Status.WorseThan(worst.Status) {
 			worst = s
@@ -156,17 +157,18 @@ func (h *host) judgeOrder(c *client.Certificate, observed string, status Status)
 			status = Warning // the site works over HTTP, as in gdn dev
 		}
 		return status.saying("%s; ACME is not enabled", observed).
-			fix("an operator sets GUARDYN_ACME_EMAIL on the control plane; or upload a certificate with gdn tls add")
+			fix("an operator sets GUARDYN_ACME_EMAIL on the control plane; or upload a certificate with gdn tls add").
+			plainly("upload a certificate, or ask an operator to enable ACME").by(advice.EditTLS)
 	case c.Warning != "":
 		return status.saying("%s", observed).fix("%s", c.Warning)
 	case c.LastError != "" && c.ErrorCode != certstate.CodeWaiting:
 		return status.saying("%s; the order failed: %s", observed, c.LastError).
-			fix("remove that cause, then order again").run("gdn tls renew %s %s", h.zone, quote(c.Host))
+			fix("remove that cause, then order again").by(advice.EditTLS).run("gdn tls renew %s %s", h.zone, quote(c.Host))
 	case c.State == certstate.Pending:
 		status = Warning
 	}
 	return status.saying("%s; the order is waiting for %s", observed, cmp.Or(c.WaitingFor, "the next attempt")).
-		fix("follow the order").run("gdn tls status")
+		fix("follow the order").by(advice.ShowTLS).run("gdn tls status")
 }
 
 // manage sets the fix that replaces a missing or unusable certificate.
@@ -175,8 +177,10 @@ func (h *host) manage(s Step) Step {
 	if h.tls != nil {
 		name = h.tlsName
 	}
+	s = s.by(advice.EditTLS)
 	if !h.nodes.ManagedCertificates {
 		return h.publish(s.fix("upload a valid certificate with its chain").run("gdn tls add %s %s --cert fullchain.pem --key privkey.pem", h.zone, quote(name)))
 	}
-	return h.publish(s.fix("use an automatic certificate, or upload a valid one with gdn tls add").run("gdn tls add %s %s --managed", h.zone, quote(name)))
+	s = s.fix("use an automatic certificate, or upload a valid one with gdn tls add").plainly("use a managed certificate, or upload a valid one")
+	return h.publish(s.run("gdn tls add %s %s --managed", h.zone, quote(name)))
 }

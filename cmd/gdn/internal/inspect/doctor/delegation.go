@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -149,11 +150,13 @@ func (z *zoneRun) delegate(ctx context.Context, s Step) Step {
 		return s.fix("%sat the registrar, set the name servers of %s to exactly %s", first, z.zone, strings.Join(names, ", "))
 	case len(names) > 0:
 		s = s.fix("%scorrect the NS records as below, and set the name servers at the registrar to exactly %s", first, strings.Join(names, ", "))
+		s = s.plainly("%sset the zone's NS records, and the name servers at the registrar, to exactly %s", first, strings.Join(names, ", "))
 		return z.setNS(s, names)
 	case len(n.Addresses) == 0:
 		return s.fix("%sset NS records that name the nodes at the zone's apex, and set the same name servers at the registrar", first)
 	}
 	s = s.fix("%sgive the zone a name server as below, then set ns1.%s (%s) as its name server at the registrar", first, z.zone, list(z.widestAddresses(), ", "))
+	s = s.plainly("%sadd address records for ns1.%s (%s), and set it as the zone's NS record and as its name server at the registrar", first, z.zone, list(z.widestAddresses(), ", "))
 	for _, rrtype := range []string{"A", "AAAA"} {
 		if addresses := filter(z.widestAddresses(), func(a netip.Addr) bool { return RecordType(a) == rrtype }); len(addresses) > 0 {
 			s = s.run("gdn record set %s ns1 %s %s", z.zone, rrtype, list(addresses[:min(len(addresses), maxListed)], " "))
@@ -193,7 +196,7 @@ func (z *zoneRun) setNS(s Step, names []string) Step {
 	for _, name := range names {
 		targets = append(targets, quote(name+"."))
 	}
-	return z.publish(s.run("gdn record set %s @ NS %s", z.zone, strings.Join(targets, " ")))
+	return z.publish(s.by(advice.EditRecords).run("gdn record set %s @ NS %s", z.zone, strings.Join(targets, " ")))
 }
 
 // RecordType returns A or AAAA.

@@ -8,6 +8,7 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
@@ -55,6 +57,16 @@ type Step struct {
 	// Fix says what to do. Commands, if any, do it when run in order.
 	Fix      string   `json:"fix,omitempty"`
 	Commands []string `json:"commands,omitempty"`
+
+	// Actions names what the fix and its commands do, for a front end that has no commands.
+	Actions []advice.Action `json:"-"`
+	// These replace Observed and Fix in such a front end, unless they are empty.
+	plainObserved, plainFix string
+}
+
+// Plain returns Observed and Fix without the commands that Actions stands for.
+func (s Step) Plain() (observed, fix string) {
+	return cmp.Or(s.plainObserved, s.Observed), cmp.Or(s.plainFix, s.Fix)
 }
 
 // Report lists steps in the order of a visitor's path.
@@ -85,8 +97,36 @@ func (s Status) saying(format string, args ...any) Step {
 func unchecked(err error) Step { return Skipped.saying("could not check: %v", err) }
 
 func (s Step) fix(format string, args ...any) Step {
-	s.Fix = fmt.Sprintf(format, args...)
+	s.Fix, s.plainFix = fmt.Sprintf(format, args...), ""
 	return s
+}
+
+// plainly gives the fix in words that need no command. It must follow fix.
+func (s Step) plainly(format string, args ...any) Step {
+	s.plainFix = fmt.Sprintf(format, args...)
+	return s
+}
+
+// otherwise adds a clause to the fix.
+func (s Step) otherwise(format string, args ...any) Step {
+	clause := "; " + fmt.Sprintf(format, args...)
+	_, plain := s.Plain()
+	s.Fix, s.plainFix = s.Fix+clause, plain+clause
+	return s
+}
+
+// by names an action of the fix.
+func (s Step) by(a advice.Action) Step {
+	if a != advice.None && !slices.Contains(s.Actions, a) {
+		s.Actions = append(slices.Clip(s.Actions), a)
+	}
+	return s
+}
+
+// fixProblem sets the fix of a runtime problem.
+func (s Step) fixProblem(p client.RuntimeProblem) Step {
+	a := advice.ForRuntimeProblem(p.Code, p.Fix)
+	return s.fix("%s", p.Fix).plainly("%s", a.Text).by(a.Action)
 }
 
 func (s Step) run(format string, args ...any) Step {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
@@ -59,11 +60,13 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	switch {
 	case fromConfiguration(route, last) && route.Fixed:
 		return Warning.saying("%s, which is a fixed response of the site", last).
-			fix("unless that is intended, remove it with gdn site set %s --path %s --unset respond", quote(last.url.Hostname()), quote(last.url.Path))
+			fix("unless that is intended, remove it with gdn site set %s --path %s --unset respond", quote(last.url.Hostname()), quote(last.url.Path)).
+			plainly("unless that is intended, remove it").by(advice.EditSite)
 	case fromConfiguration(route, last):
 		return Skipped.saying("%s from a rule, so the origin was not contacted", last)
 	case last.status == http.StatusLoopDetected:
-		return Failed.saying("%s: the origin leads back to a node", last).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner))
+		return Failed.saying("%s: the origin leads back to a node", last).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner)).
+			plainly("give the origin's own address").by(advice.EditSite)
 	case last.err != nil, last.status >= http.StatusInternalServerError:
 		return h.explainFailure(ctx, s, last, route)
 	case last.status < http.StatusBadRequest:
@@ -157,15 +160,17 @@ func (h *host) explainClientError(v visit, route *client.RuleTestResult) Step {
 		return Warning.saying("%s, from the authentication service or the origin", last).
 			fix("check the path of the authentication service; it must return 2xx to admit a visitor, and 401 or a redirect to ask for a sign-in")
 	case wantsTLS && secureOrigins != plainOrigins:
-		return h.publish(s.fix("the origin expects TLS, so use its https URL; add --origin-ca FILE if its CA is private").run("%s%s", set, secureOrigins))
+		s = s.fix("the origin expects TLS, so use its https URL; add --origin-ca FILE if its CA is private").
+			plainly("the origin expects TLS, so use its https URL, and add its CA if that is private")
+		return h.publish(s.by(advice.EditSite).run("%s%s", set, secureOrigins))
 	case last.status == http.StatusTooManyRequests:
 		return s.fix("check the rate limits of the zone and the origin; this check opened %s", plural.Count(len(h.visits), "page"))
 	case prefixMissing && last.url.Path != path && !strings.HasPrefix(last.url.Path, path+"/"):
 		return s.fix("the origin redirects out of %s, so set the application's base URL to %s", path, show(v.start))
 	case prefixMissing && h.site.Config.Paths[path].Strip:
-		return h.publish(s.fix("if this page should exist and the origin expects %s in its paths, keep the prefix", path).run("%s --unset strip", set))
+		return h.publish(s.fix("if this page should exist and the origin expects %s in its paths, keep the prefix", path).by(advice.EditSite).run("%s --unset strip", set))
 	case prefixMissing:
-		return h.publish(s.fix("if this page should exist and the origin serves it at /, strip the prefix").run("%s --strip", set))
+		return h.publish(s.fix("if this page should exist and the origin serves it at /, strip the prefix").by(advice.EditSite).run("%s --strip", set))
 	}
 	return s.fix("if this page should exist, check that the origin serves the host %s, or set the origin's host_header in its pool", last.url.Host)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -43,7 +44,7 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 			if backend && ofHost && (requested != h.name.String() || h.mayUsePool(route, p.Pool)) {
 				h.explained.Store(showProblem(p), true)
 				s.Observed += "; " + showProblem(p)
-				return s.fix("%s", p.Fix)
+				return s.fixProblem(p)
 			}
 		}
 		if h.polls == reportPolls || !wait.Sleep(ctx, reportInterval) {
@@ -59,7 +60,7 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 		return s.fix("read the log of the origin %s", e.Origin)
 	}
 	return s.fix("the nodes report no cause; read the origin's log, and list the failed requests").
-		run("gdn events %s --host %s", h.zone, quote(requested))
+		by(advice.ShowEvents).run("gdn events %s --host %s", h.zone, quote(requested))
 }
 
 // eventOf returns the event that names the origin of a failed request, if one was stored during the run.
@@ -124,7 +125,7 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 			more++
 		default:
 			listed++
-			r.add("problems", Failed.saying("%s", showProblem(p)).fix("%s", p.Fix))
+			r.add("problems", Failed.saying("%s", showProblem(p)).fixProblem(p))
 		}
 	}
 	switch {
@@ -142,7 +143,9 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 // it added a step. They do not fail the check, because the change may not be the cause.
 func (z *zoneRun) addRegressions(r *Report) (added bool) {
 	for _, w := range filter(z.state.Warnings, describe.IsRegression) {
-		r.add("problems", Warning.saying("%s", w.Message).fix("if the change is the cause, undo it"))
+		s := Warning.saying("%s", w.Message).fix("if the change is the cause, undo it").by(advice.Undo)
+		s.plainObserved = advice.ForProblem(w.Code).For(w.Message)
+		r.add("problems", s)
 		added = true
 	}
 	return added

@@ -1,0 +1,17 @@
+package describe
+
+import (
+	"net/url"
+	"strings"
+)
+
+// PasskeyURL replaces a loopback address in a URL of the console with localhost. Browsers use passkeys
+// only with a host name.
+func PasskeyURL(link string) string {
+	u, err := url.Parse(link)
+	if err != nil || u.Scheme != "http" || u.Hostname() != "127.0.0.1" && u.Hostname() != "::1" {
+		return link
+	}
+	u.Host = strings.TrimSuffix("localhost:"+u.Port(), ":")
+	return u.String()
+}
