@@ -16,7 +16,7 @@ func expectedAccess(method, pattern string) string {
 		return "anonymous"
 	case "members", "audit":
 		return "admin"
-	case "session", "{$}", "quotas", "sites", "tokens", "invitations":
+	case "session", "{$}", "quotas", "sites", "tokens", "invitations", "account", "traffic":
 		return "viewer"
 	case "changes", "claims":
 		if method == "POST" && pattern == "/changes" {
@@ -24,7 +24,7 @@ func expectedAccess(method, pattern string) string {
 		}
 		return "viewer"
 	case "zones", "new":
-		if section == "new" || strings.HasSuffix(pattern, "/restore") || method == "POST" && !strings.HasSuffix(pattern, "/test") && !strings.HasSuffix(pattern, "/overview") {
+		if section == "new" || strings.HasSuffix(pattern, "/restore") || strings.HasSuffix(pattern, "/copy") || method == "POST" && !strings.HasSuffix(pattern, "/test") && !strings.HasSuffix(pattern, "/overview") {
 			return "editor"
 		}
 		return "viewer"
@@ -47,12 +47,19 @@ func TestAuthorizationMatrix(t *testing.T) {
 	change := must(p.client.ChangeZone(t.Context(), "example.com", addText("note", "text"))).Change
 	fill := strings.NewReplacer("{change}", change.ID, "{$}", "", "{zone}", "example.com", "{node}", "fra-1", "{workspace}", "Northwind", "{email}", "viewer@example.com",
 		"{id}", "current", "rules/edit", "rules/edit?phase=custom", "secrets", "secrets?name=none",
-		"sites/edit", "sites/edit?host=app.example.com")
-	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4}
+		"sites/edit", "sites/edit?host=app.example.com", "sites/copy", "sites/copy?host=app.example.com")
+	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4, "person": 3}
 	for role := range rank {
 		v, body := p.visitor(), ""
-		if role != "anonymous" {
+		switch role {
+		case "anonymous":
+		case "person": // an admin whose sign-in came from another, and who then became an operator
+			v = p.redeem(p.addAnn("admin"))
+			must(p.client.UpdateUser(t.Context(), ann, client.UserPatch{Operator: new(true)}))
+		default:
 			v = p.signIn(role)
+		}
+		if role != "anonymous" {
 			body = "csrf=" + v.get("/zones").values("sign-out").Get("csrf")
 		}
 		for route, offered := range console.Routes() {
@@ -66,11 +73,11 @@ func TestAuthorizationMatrix(t *testing.T) {
 				ok = got.StatusCode == 200 || got.StatusCode == 404 // OIDC is not configured
 			case role == "anonymous":
 				ok = strings.HasPrefix(got.Header.Get("Location"), "/console/sign-in")
-			case offered != "" && role == "admin" && strings.HasPrefix(pattern, "/review"):
+			case offered != "" && rank[role] == rank["admin"] && strings.HasPrefix(pattern, "/review"):
 				ok = got.StatusCode == 403 && strings.Contains(got.body, "An operator can turn that on")
 			case offered == "", need == "operator" && role != need:
 				ok = hidden
-			case rank[role] < rank[need], role == "scoped" && (pattern == "/quotas" || pattern == "/tokens"):
+			case rank[role] < rank[need], role == "scoped" && (pattern == "/quotas" || pattern == "/tokens" || pattern == "/traffic"):
 				ok = got.StatusCode == 403
 			default:
 				ok = got.StatusCode < 400 || got.StatusCode == 404 && !strings.Contains(got.body, "This page does not exist")

@@ -5,10 +5,14 @@ package console_test
 import (
 	"context"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +20,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 	"github.com/go-json-experiment/json"
+	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
@@ -25,25 +30,70 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// TestIntegrationBrowser runs the tests in ./browser against a control plane and six nodes. If
+// TestIntegrationBrowser runs the tests in ./browser against control planes with real nodes. If
 // GUARDYN_TEST_SCREENSHOTS names a directory, they also save every page there.
 func TestIntegrationBrowser(t *testing.T) {
 	dir := t.TempDir()
-	run := func(command string, environ ...string) {
-		t.Helper()
-		words := strings.Fields(command)
-		cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
-		cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = filepath.Join(dir, "browser"), append(os.Environ(), environ...), t.Output(), t.Output()
-		if err := cmd.Run(); err != nil {
-			t.Fatalf("%s: %v", command, err)
-		}
-	}
 	for _, name := range []string{"browser", "static"} {
 		check(os.CopyFS(filepath.Join(dir, name), os.DirFS(name)))
 	}
-	run("npm ci --prefer-offline --ignore-scripts --no-audit --no-fund --no-update-notifier")
-	run("node_modules/.bin/tsc")
+	b := browserTests(filepath.Join(dir, "browser"))
+	b.run(t, "npm ci --prefer-offline --ignore-scripts --no-audit --no-fund --no-update-notifier")
+	b.run(t, "node_modules/.bin/tsc")
+	t.Run("people", b.people)
+	t.Run("pages", b.pages)
+}
 
+// browserTests is the directory of the compiled tests.
+type browserTests string
+
+func (b browserTests) run(t *testing.T, command string, environ ...string) {
+	t.Helper()
+	words := strings.Fields(command)
+	cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = string(b), append(os.Environ(), environ...), t.Output(), t.Output()
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%s: %v", command, err)
+	}
+}
+
+func (b browserTests) runFile(t *testing.T, name string, fleet map[string]any) {
+	t.Helper()
+	chromium, err := exec.LookPath("chromium-headless-shell") // needs less CPU than the full browser
+	if err != nil {
+		chromium = must(exec.LookPath("chromium"))
+	}
+	fleet["chromium"] = chromium
+	b.run(t, "node --test-reporter=spec out/browser/"+name+".test.js", "FLEET="+string(must(json.Marshal(fleet))))
+}
+
+// startNodes returns the addresses of new nodes.
+func (p *plane) startNodes(names ...string) (nodes []map[string]string) {
+	for _, name := range names {
+		const free = "127.0.0.1:0"
+		node := must(edgehost.StartEdge(p.t.Context(), edgehost.EdgeConfig{
+			APIURL: p.url, Token: must(p.client.CreateNode(p.t.Context(), client.NewNode{Name: name, Cohort: true})).Secret,
+			PublicKeys: must(seal.Trust(p.config.SigningKey.Public())), StateDir: p.t.TempDir(), Interval: time.Second,
+			DNSAddr: free, HTTPAddr: free, AdminAddr: free, AllowedOrigins: loopback, ServiceAddresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
+		}))
+		p.t.Cleanup(func() { check(node.Close(context.Background())) })
+		nodes = append(nodes, map[string]string{"dns": node.DNSAddr(), "http": node.HTTPAddr()})
+	}
+	return nodes
+}
+
+func (b browserTests) people(t *testing.T) {
+	p := newPlane(t)
+	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		p.outside.Set(path.Base(r.URL.Path), 1, dns.TypeTXT, strconv.Quote(string(must(io.ReadAll(r.Body)))))
+	}))
+	defer provider.Close()
+	b.runFile(t, "people", map[string]any{
+		"url": strings.Replace(p.url, "127.0.0.1", "localhost", 1), "provider": provider.URL, "tokens": p.tokens, "nodes": p.startNodes("fra-1"),
+	})
+}
+
+func (b browserTests) pages(t *testing.T) {
 	issuer := "http://" + reserveAddress(t)
 	identity := must(age.GenerateX25519Identity())
 	chain, key := selfSigned("shop.example.org", 60)
@@ -56,24 +106,10 @@ func TestIntegrationBrowser(t *testing.T) {
 	})
 	p.addZone("example.org", "$TTL 300\n@ NS ns1.example.net.\n@ A 192.0.2.40\n@ MX 10 mail.example.net.")
 	p.addTraffic("example.org")
-	var nodes []map[string]string
-	for _, name := range []string{"ams-1", "fra-1", "iad-1", "lhr-1", "sfo-1", "sin-1"} {
-		const free = "127.0.0.1:0"
-		node := must(edgehost.StartEdge(t.Context(), edgehost.EdgeConfig{
-			APIURL: p.url, Token: must(p.client.CreateNode(t.Context(), client.NewNode{Name: name, Cohort: true})).Secret,
-			PublicKeys: must(seal.Trust(p.config.SigningKey.Public())), StateDir: t.TempDir(), Interval: time.Second,
-			DNSAddr: free, HTTPAddr: free, AdminAddr: free, AllowedOrigins: loopback, ServiceAddresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
-		}))
-		t.Cleanup(func() { check(node.Close(context.Background())) })
-		nodes = append(nodes, map[string]string{"dns": node.DNSAddr(), "http": node.HTTPAddr()})
-	}
-	chromium, err := exec.LookPath("chromium-headless-shell") // needs less CPU than the full browser
-	if err != nil {
-		chromium = must(exec.LookPath("chromium"))
-	}
-	run("node --test-reporter=spec out/browser/console.test.js", "FLEET="+string(must(json.Marshal(map[string]any{
-		"url": p.url, "issuer": issuer, "tokens": p.tokens, "nodes": nodes, "routes": console.Routes(), "chromium": chromium, "chain": chain, "key": key,
-	}))))
+	nodes := p.startNodes("ams-1", "fra-1", "iad-1", "lhr-1", "sfo-1", "sin-1")
+	b.runFile(t, "console", map[string]any{
+		"url": p.url, "issuer": issuer, "tokens": p.tokens, "nodes": nodes, "routes": console.Routes(), "chain": chain, "key": key,
+	})
 	uploaded, _, err := p.client.TLSHost(t.Context(), "example.org", "shop")
 	check(err)
 	if got := must(io.ReadAll(must(age.Decrypt(armor.NewReader(strings.NewReader(uploaded.SealedKey)), identity)))); string(got) != key {

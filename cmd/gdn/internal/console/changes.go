@@ -84,7 +84,7 @@ func retryURL(r *request, c *client.Change) string {
 func methodText(c *client.Change) string {
 	text := map[string]string{
 		client.MethodDirect: "direct", client.MethodCoordinated: "coordinated rollout", client.MethodTrial: "trial",
-		client.MethodWatched: "direct, with a bake that rolls it back on harm",
+		client.MethodWatched: "direct, then watched and rolled back on harm",
 	}[c.Method]
 	return pick(c.Safe, strings.TrimSuffix("Safe: "+text, ": "), capitalize(text))
 }

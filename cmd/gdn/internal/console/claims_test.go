@@ -26,7 +26,7 @@ func TestZoneOwnershipPages(t *testing.T) {
 		tenant.get("/new/zone").submit("zone", "name", "example.com").want(303)
 		overview := tenant.get(example+"/overview").want(200, "<code>_guardyn-challenge.example.com</code>", "<code>guardyn-zone=")
 		overview.submit("check").want(200, "has not shown that it owns example.com")
-		overview.submit("prove").want(200, "could not look up") // the fleet has no resolver
+		overview.submit("prove").want(200, "Could not look up", "!gdn ") // the fleet has no resolver
 		tenant.get("/claims").want(200, "Unverified", "!Approve", "!Transfer")
 
 		operator.get("/claims").submit("approve").want(303)

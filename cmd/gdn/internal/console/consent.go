@@ -20,9 +20,10 @@ const (
 	fieldAsked      = "asked"  // the names of the boxes that a refusal has added
 	fieldDisruption = "accept_disruption"
 	fieldUnlisted   = "accept_unlisted"
+	fieldGive       = "give" // the ID of each unverified zone whose name the user gives away
 )
 
-var consentFields = []string{fieldAccept, fieldShown, fieldAsked, fieldDisruption, fieldUnlisted}
+var consentFields = []string{fieldAccept, fieldShown, fieldAsked, fieldDisruption, fieldUnlisted, fieldGive}
 
 var boxLabels = map[string]string{
 	fieldDisruption: "I accept that this can interrupt traffic",

@@ -59,7 +59,7 @@ func editDNS(r *request) error {
 			return r.redirect(r.self("edit", ""), r.recordNotice(z.Name))
 		}
 	}
-	records, err := listRecords(r, z.Name)
+	records, err := listRecords(r, z)
 	if isStatus(err, http.StatusNotFound) && r.param("after") != "" { // the cursor's record was deleted
 		return r.redirect(r.self("after", ""), "")
 	}
@@ -129,7 +129,7 @@ func editRecord(r *request, apex, id string) (f *form.Form, done bool, err error
 		if refused := checkRecord(r, id, &e); refused != nil {
 			for _, p := range refused.Errors {
 				if p.Object == "" {
-					f.Reject(pick(p.Code == "record_conflict", "name", "content"), errors.New(withFix(p.Message, fixes[p.Code])))
+					f.Reject(pick(p.Code == "record_conflict", "name", "content"), errors.New(plainMessage(p)))
 				}
 			}
 			return refused

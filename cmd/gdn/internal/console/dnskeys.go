@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -34,6 +35,13 @@ func showDNSSEC(r *request) error {
 		return r.redirect(r.self(), "Signing stops once the DS record is gone.")
 	}
 	return r.page("DNSSEC", dnssecPage(r, f, d))
+}
+
+// signs reports whether the user can change DNSSEC, which takes effect without a review.
+func (r *request) signs() bool {
+	_, err := r.user.For(control.TokenPublish)
+	hasPublishingToken := r.user.Scope != nil && err == nil
+	return r.can(editor) && (r.can(publisher) || hasPublishingToken)
 }
 
 // isSigning reports whether the zone is signed, and is meant to stay so.

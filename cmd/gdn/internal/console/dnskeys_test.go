@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"net/netip"
 	"testing"
 
 	"filippo.io/age"
@@ -12,7 +11,7 @@ import (
 
 func TestDNSKeyPages(t *testing.T) {
 	p := newPlane(t, func(c *controlhost.ControlConfig) {
-		c.SecretRecipient, c.Console.Resolvers = must(age.GenerateX25519Identity()).Recipient().String(), []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:1")}
+		c.SecretRecipient = must(age.GenerateX25519Identity()).Recipient().String()
 	})
 	must(p.client.CreateZone(t.Context(), client.NewZone{Name: "example.com"}))
 	v, editor := p.signIn("operator"), p.signIn("editor")
@@ -20,7 +19,7 @@ func TestDNSKeyPages(t *testing.T) {
 	v.get(dnssec).submit("enable").want(200, "not published yet")
 	must(p.client.Apply(t.Context(), client.ApplyRequest{}))
 
-	editor.get(dnssec).submit("enable").want(200, "publishing needs")
+	editor.get(dnssec).want(200, "Ask an operator", "!Enable DNSSEC")
 	v.get(dnssec).submit("enable", "provider_keys", "2371 13 2 1F98").want(200, "may be a DS record")
 	v.get(dnssec).submit("enable").want(303)
 	v.get(dnssec).want(200, "publishing", "!<dt>DS</dt>", "!Replace key").submit("delete").want(303)

@@ -166,7 +166,7 @@ func eventsPage(r *request, rules []client.EventRule, found *client.RequestEvent
 						}()
 					}
 					ctx = templ.InitializeContext(ctx)
-					templ_7745c5c3_Err = problems(invalid.Errors).Render(ctx, templ_7745c5c3_Buffer)
+					templ_7745c5c3_Err = findingList(r, r.findings(invalid.Errors)).Render(ctx, templ_7745c5c3_Buffer)
 					if templ_7745c5c3_Err != nil {
 						return templ_7745c5c3_Err
 					}
@@ -319,7 +319,7 @@ func eventResults(r *request, found *client.RequestEvents) templ.Component {
 				}
 				return nil
 			})
-			templ_7745c5c3_Err = table("Time (UTC)", "Result", "Request", "Cause").Render(templ.WithChildren(ctx, templ_7745c5c3_Var11), templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = table("Time ("+r.timeZone().String()+")", "Result", "Request", "Cause").Render(templ.WithChildren(ctx, templ_7745c5c3_Var11), templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
@@ -435,9 +435,9 @@ func eventRow(r *request, e client.RequestEvent) templ.Component {
 			return templ_7745c5c3_Err
 		}
 		var templ_7745c5c3_Var17 string
-		templ_7745c5c3_Var17, templ_7745c5c3_Err = templ.JoinStringErrs(e.Time.UTC().Format(time.DateTime))
+		templ_7745c5c3_Var17, templ_7745c5c3_Err = templ.JoinStringErrs(localTime(ctx, e.Time).Format(time.DateTime))
 		if templ_7745c5c3_Err != nil {
-			return templ.Error{Err: templ_7745c5c3_Err, FileName: `events.templ`, Line: 77, Col: 95}
+			return templ.Error{Err: templ_7745c5c3_Err, FileName: `events.templ`, Line: 77, Col: 105}
 		}
 		_, templ_7745c5c3_Err = templ_7745c5c3_Buffer.WriteString(templ.EscapeString(templ_7745c5c3_Var17))
 		if templ_7745c5c3_Err != nil {

@@ -80,8 +80,7 @@ func addNode(r *request) error {
 	if err != nil {
 		return err
 	}
-	address := cmp.Or(r.server.config.origin(), pick(r.newCookie("").Secure, "https://", "http://")+r.Host)
-	settings, err := describe.NodeEnvironment(address, fleet, "", nil)
+	settings, err := describe.NodeEnvironment(r.origin(), fleet, "", nil)
 	if err != nil {
 		return err
 	}
@@ -94,7 +93,8 @@ func addNode(r *request) error {
 		created, err = r.api.CreateNode(r.ctx, in)
 		return placeError(f, err, map[string]string{"name_invalid": "name", "exists": "name"})
 	}) {
-		const missing = "Set " + describe.EnvIdentities + " so that the node can decrypt TLS keys. If it serves DNS, set " +
+		const missing = "Set " + describe.EnvIdentities + " so that the node can decrypt TLS keys. The control plane does not have it: " +
+			"copy it from another node, or from secret_identity in a standalone server's secrets.json. If the node serves DNS, set " +
 			describe.EnvEdgeAddresses + " to the public addresses for proxied names."
 		return r.page("Add a node", heading("Added "+created.Name, missing),
 			secretOnce("Run gdn edge with these variables", settings+describe.EnvNodeToken+"="+created.Secret))

@@ -92,7 +92,7 @@ func (in *zoneImport) edits() (shown []client.SyncEdit, more string) {
 
 func importFindings(problems []client.Problem) (all []string) {
 	for _, p := range problems {
-		all = append(all, pick(p.Line > 0, "Line "+number(p.Line)+": ", "")+pick(p.Object != "", p.Object+": ", "")+p.Message)
+		all = append(all, pick(p.Line > 0, "Line "+number(p.Line)+": ", "")+pick(p.Object != "", p.Object+": ", "")+plainMessage(p))
 	}
 	return all
 }

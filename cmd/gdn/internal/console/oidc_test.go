@@ -248,11 +248,11 @@ func TestInvitationsDoNotAffectSignIn(t *testing.T) {
 	p.tokens["beta"] = must(p.client.CreateToken(t.Context(), client.NewToken{Name: "beta", User: "admin@example.com", Workspace: "Beta"})).Secret
 	beta := p.signIn("beta")
 	add := func(email string) *page {
-		beta.get("/members").submit("member", "email", email, "role", "editor").want(303)
+		beta.get("/members").submit("member", "email", email, "role", "editor").want(200, `class="secret"`)
 		return beta.get("/members")
 	}
 
-	add("editor@example.com").want(200, "is invited", "Pending invitations").submit("withdraw").want(303)
+	add("editor@example.com").want(200, "Pending invitations").submit("withdraw").want(303)
 	beta.get("/members").want(200, "!editor@example.com")
 	add("editor@example.com")
 	p.signIn("editor").get("/invitations").want(200, "Not available with this token", "!Beta")

@@ -139,7 +139,7 @@ func originGrantsPage(r *request, f *form.Form, all *client.OriginGrants) templ.
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		templ_7745c5c3_Err = formCard(r, "Grant a range", "Nodes enforce it without an apply, also for zones that use the range now.", f).Render(ctx, templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = formCard(r, "Grant a range", "Nodes enforce it at once, also for zones that use the range now.", f).Render(ctx, templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -76,7 +78,47 @@ func showOverview(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page("Overview", overviewPage(r, claim, endpoints, result))
+	activity, err := readActivity(r)
+	if err != nil {
+		return err
+	}
+	return r.page("Overview", overviewPage(r, claim, endpoints, activity, result))
+}
+
+const (
+	// overviewSites limits the sites on a zone's overview.
+	overviewSites = 5
+	// settledRequests is more than the page's own checks send in a day of setting a zone up.
+	settledRequests = 1000
+)
+
+// zoneActivity is what a zone serves.
+type zoneActivity struct {
+	sites     *client.SiteStatePage
+	day       client.TrafficSummary
+	published bool // some version of the zone went live
+}
+
+func readActivity(r *request) (a zoneActivity, err error) {
+	if a.sites, err = r.api.FindSites(r.ctx, r.zone, client.StateFilter{}, client.PageOptions{Limit: overviewSites}); err != nil {
+		return a, err
+	}
+	traffic, err := r.api.TrafficHistory(r.ctx, r.zone, "day")
+	if err != nil {
+		return a, err
+	}
+	a.day = totalOf(traffic)
+	versions, err := r.api.ZoneHistory(r.ctx, r.zone, false, client.PageOptions{Limit: pageSize})
+	if err != nil {
+		return a, err
+	}
+	a.published = versions.Next != "" || slices.ContainsFunc(versions.Items, func(v client.ZoneVersion) bool { return v.Activated })
+	return a, nil
+}
+
+// isSetUp reports whether visitors reach the zone, so that its instructions can be folded.
+func (a zoneActivity) isSetUp(z zoneStatus) bool {
+	return a.published && (z.Delegation.State == "delegated" || a.day.Requests() >= settledRequests)
 }
 
 func (r *request) runChecks(zoneName string) checkResult {

@@ -35,7 +35,7 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 		if to := added.Header.Get("Location"); to != "/console"+example+"/overview" {
 			t.Errorf("a new site leads to %s", to)
 		}
-		v.get(example+"/overview").want(200, "Point the name at the nodes", "<pre>ns1 3600 A 127.0.0.9\n@ 3600 NS ns1.example.com.\n</pre>", "Checking DNS", "!<td class=\"name\">").
+		v.get(example+"/overview").want(200, "Do not point the domain at the nodes yet", "<pre>ns1 3600 A 127.0.0.9\n@ 3600 NS ns1.example.com.\n</pre>", "Checking DNS", "!<td class=\"name\">").
 			submit("check").want(200, "www.example.com is saved, but not published")
 		must(f.API.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "@", Type: "NS", Content: "ns.edge.test."}))
 		must(f.API.Apply(t.Context(), client.ApplyRequest{AcceptDisruption: true}))

@@ -3,52 +3,21 @@ package console
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 )
 
-// fixes replaces advice that names a command or a flag, by problem code.
-var fixes = map[string]string{
-	"origin_refused":     "use a public address, or ask an operator to allow this one",
-	"change_rolled_back": "fix it, or discard the changes",
-	"change_reverted":    "fix it, or discard the changes",
-}
-
-// withFix replaces the advice in a message of the form "cause; advice".
-func withFix(message, fix string) string {
-	cause, _, _ := strings.Cut(message, "; ")
-	return pick(fix == "", message, strings.TrimSuffix(cause, ".")+"; "+fix)
-}
+// plainMessage returns a problem's message with a fix that names no command.
+func plainMessage(p client.Problem) string { return advice.ForProblem(p.Code).For(p.Message) }
 
 // withinZone formats problems for a page that already names their zone.
 func withinZone(all []client.Problem) (lines []string) {
 	for _, p := range all {
-		p.Zone, p.Message = "", withFix(p.Message, fixes[p.Code])
-		if p.Code == "acme_disabled" {
-			p.Message = "managed certificates are turned off; upload one on the TLS page, or ask an operator to enable ACME"
-		}
+		p.Zone, p.Message = "", plainMessage(p)
 		lines = append(lines, capitalize(p.String()))
-	}
-	return lines
-}
-
-// maxListedProblems limits the runtime problems above a page.
-const maxListedProblems = 10
-
-func describeRuntimeProblems(list *client.RuntimeProblems) (lines []string) {
-	for _, p := range list.Items[:min(len(list.Items), maxListedProblems)] {
-		seen := fmt.Sprintf("%d of %s", p.Nodes, count(list.Nodes, "node"))
-		if !p.Since.IsZero() {
-			seen += ", since " + p.Since.UTC().Format("2006-01-02 15:04 MST")
-		}
-		lines = append(lines, fmt.Sprintf("%s: %s (%s). Fix: %s.", capitalize(p.Object), p.Cause, seen, p.Fix))
-	}
-	if more := len(list.Items) + list.Omitted - len(lines); more > 0 {
-		lines = append(lines, "And "+number(more)+" more.")
 	}
 	return lines
 }
@@ -56,7 +25,7 @@ func describeRuntimeProblems(list *client.RuntimeProblems) (lines []string) {
 // rejectExisting shows err beside a field if it reports that the object already exists.
 func rejectExisting(f *form.Form, name string, err error, fix string) {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "exists" {
-		f.Reject(name, errors.New(withFix(e.Detail, fix)))
+		f.Reject(name, errors.New(advice.Advice{Text: fix}.For(e.Detail)))
 	}
 }
 
@@ -70,7 +39,7 @@ func rejectProblems(f *form.Form, fallback string, err error) {
 	byField := map[string][]error{}
 	for _, p := range e.Errors {
 		name := pick(f.Field(p.Object) != nil, p.Object, fallback)
-		byField[name] = append(byField[name], errors.New(withFix(p.Message, fixes[p.Code])))
+		byField[name] = append(byField[name], errors.New(plainMessage(p)))
 	}
 	for name, all := range byField {
 		f.Reject(name, errors.Join(all...))
@@ -84,7 +53,7 @@ func problemsOf(err error, object string) error {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		for _, p := range e.Errors {
 			if object == "" || p.Object == object {
-				all = append(all, errors.New(withFix(p.Message, fixes[p.Code])))
+				all = append(all, errors.New(plainMessage(p)))
 			}
 		}
 	}
@@ -105,7 +74,7 @@ func placeError(f *form.Form, err error, fields map[string]string) error {
 		if field == nil || !f.Applies(field) {
 			return err
 		}
-		byField[field.Name] = append(byField[field.Name], errors.New(p.Message))
+		byField[field.Name] = append(byField[field.Name], errors.New(plainMessage(p)))
 	}
 	for name, all := range byField {
 		f.Reject(name, errors.Join(all...))

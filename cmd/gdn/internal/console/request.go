@@ -55,6 +55,8 @@ type request struct {
 	invited bool           // the user has an invitation to answer
 	// choices holds the workspaces that a filter offers; see loadWorkspaceChoices.
 	choices *client.Page[client.Workspace]
+	// preselected is nil unless the review leaves zones out by default.
+	preselected *preselection
 }
 
 // problem returns an error for the user in the form that the API uses.
@@ -153,6 +155,7 @@ func (r *request) readForm(limit int64) error {
 // explain converts err for display. It logs an unexpected error instead of showing it.
 func (r *request) explain(err error) *client.Error {
 	e, ok := errors.AsType[*client.Error](err)
+	invalid, isInvalid := errors.AsType[*control.ProblemsError](err)
 	switch {
 	case ok && e.Status == http.StatusPreconditionFailed:
 		return errConflict
@@ -160,6 +163,8 @@ func (r *request) explain(err error) *client.Error {
 		return errNoPage
 	case ok:
 		return e
+	case isInvalid:
+		return problem(http.StatusUnprocessableEntity, capitalize(invalid.Problems[0].Message)+".")
 	case errors.Is(err, control.ErrUnauthenticated):
 		return problem(http.StatusUnauthorized, "Your session has ended. Sign in again.")
 	case errors.Is(err, control.ErrForbidden):
@@ -196,7 +201,7 @@ func (r *request) fail(err error) {
 // render buffers the page, so that a failure never sends half of it.
 func (r *request) render(status int, c templ.Component) error {
 	var page bytes.Buffer
-	if err := c.Render(r.ctx, &page); err != nil {
+	if err := c.Render(context.WithValue(r.ctx, timeZoneKey{}, r.timeZone()), &page); err != nil {
 		return err
 	}
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -24,19 +24,35 @@ const (
 	maxChoices = 100
 )
 
-// planOptions selects the zones in the URL, or all of them. Invalid zones are held back and listed.
+// planOptions selects the chosen zones, or all of them. Invalid zones are held back and listed.
 func (r *request) planOptions() client.PlanOptions {
-	zones := slices.DeleteFunc(slices.Clone(r.query["zone"]), func(name string) bool { return name == "" })
-	return reviewOptions(r.param("workspace"), zones)
+	return reviewOptions(r.param("workspace"), r.chosenZones())
 }
 
 func reviewOptions(workspace string, zones []string) client.PlanOptions {
 	return client.PlanOptions{HoldBroken: true, Scope: pick(len(zones) > 0 || workspace != "", &client.Scope{Zones: zones, Workspace: workspace}, nil)}
 }
 
-// chosenZones returns the zones that the URL selects by name.
+// namedZones returns the zones that the URL selects by name.
+func (r *request) namedZones() []string {
+	return slices.DeleteFunc(slices.Clone(r.query["zone"]), func(name string) bool { return name == "" })
+}
+
+// chosenZones returns the names or IDs of the selected zones, unless all are selected.
 func (r *request) chosenZones() []string {
-	return cmp.Or(r.planOptions().Scope, new(client.Scope)).Zones
+	if r.preselected != nil {
+		return r.preselected.zones
+	}
+	return r.namedZones()
+}
+
+// pendingPlan returns the plan of all zones that the review offers, and makes the default selection.
+func (r *request) pendingPlan() (*client.Plan, error) {
+	all, err := r.api.Plan(r.ctx, reviewOptions(r.param("workspace"), nil))
+	if r.preselected = nil; err == nil && r.wantsPreselection() {
+		err = r.preselect(all)
+	}
+	return all, err
 }
 
 // reviewURL returns the review of the page's zone. Other workspaces may have a draft of the same name.
@@ -53,8 +69,8 @@ func reviewedPlan(r *request, all *client.Plan) (p *client.Plan, err error) {
 	o, chosen, size := r.planOptions(), r.chosenZones(), len(all.Zones)
 	if len(chosen) > 0 {
 		size = len(chosen)
-	} else if r.param("choose") != "" {
-		return new(client.Plan), nil // every box was cleared
+	} else if !r.selectsEverything() {
+		return new(client.Plan), nil // no box is ticked
 	}
 	if p, o.Verbose = all, size <= planZones; size > 0 && (o.Verbose || len(chosen) > 0) {
 		p, err = r.api.Plan(r.ctx, o)
@@ -95,7 +111,7 @@ func (r *request) clusterState() (*client.ClusterSettings, *client.Page[client.R
 }
 
 func review(r *request) error {
-	all, planErr := r.api.Plan(r.ctx, reviewOptions(r.param("workspace"), nil))
+	all, planErr := r.pendingPlan()
 	if isStatus(planErr, http.StatusNotFound) && r.param("workspace") != "" {
 		return errNoWorkspace
 	}
@@ -114,12 +130,16 @@ func review(r *request) error {
 	}
 	in := client.ApplyRequest{HoldBroken: true, Scope: r.planOptions().Scope, ExpectedContentHash: p.PlanHash}
 	f := form.New("publish", "Publish "+count(len(p.Zones), "zone"), form.Bind("message", "Message", &in.Message).Stretch().Example("Why this change is needed"))
+	givesNames := askToGiveNames(f, p)
 	method := func() *client.RolloutOptions { return nil }
 	if r.can(operator) {
 		method = bindMethod(f, cluster)
 	}
 	var result *client.ApplyResult
 	if r.submitPlan(f, p.PlanHash, func() error {
+		if !givesNames() {
+			return nil
+		}
 		in.Rollout = method()
 		in.Safe, in.Queue = in.Rollout == nil, len(latest.Items) > 0 && latest.Items[0].Open || r.frozen()
 		if in.Queue {
@@ -236,6 +256,11 @@ func (c *consent) replaySelected(hash string) (*client.Impact, error) {
 
 // replay responds with the impact of the reviewed plan, and with the boxes for the page's form.
 func replay(r *request) error {
+	if r.wantsPreselection() {
+		if _, err := r.pendingPlan(); err != nil {
+			return err
+		}
+	}
 	c := &consent{r: r}
 	c.run = func() (*client.Impact, error) { return c.replaySelected(r.PostForm.Get("hash")) }
 	c.replay()

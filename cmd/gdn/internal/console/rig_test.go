@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/netip"
@@ -15,12 +16,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
 	"golang.org/x/net/html"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
+	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
@@ -52,6 +55,8 @@ type plane struct {
 	tokens map[string]string
 	client *client.Client // as the operator
 	ahead  *atomic.Int64  // added to the clock
+	// outside is all that the control plane's resolver knows.
+	outside *testdns.Registry
 }
 
 func newPlane(t testing.TB, configure ...func(*controlhost.ControlConfig)) *plane {
@@ -64,7 +69,11 @@ func newPlane(t testing.TB, configure ...func(*controlhost.ControlConfig)) *plan
 	for _, f := range configure {
 		f(&config)
 	}
-	p := plane{t: t, config: config, ahead: ahead, tokens: map[string]string{}}.another()
+	outside, resolver := new(testdns.Registry), must(net.ListenPacket("udp", "127.0.0.1:0"))
+	go func() { _ = dns.ActivateAndServe(nil, resolver, outside) }()
+	t.Cleanup(func() { check(resolver.Close()) })
+	config.Console.Resolvers = []netip.AddrPort{netip.MustParseAddrPort(resolver.LocalAddr().String())}
+	p := plane{t: t, config: config, ahead: ahead, outside: outside, tokens: map[string]string{}}.another()
 	p.tokens["operator"] = must(control.Bootstrap(t.Context(), p.Store(), time.Now(), "operator@example.com", "Northwind")).Token.Secret
 	p.client = must(client.New(p.url, p.tokens["operator"], nil))
 	for _, role := range []string{"viewer", "editor", "admin"} {

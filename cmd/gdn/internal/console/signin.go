@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/control"
+	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 const (
@@ -49,6 +50,16 @@ func signIn(r *request) error {
 	if code := r.param("code"); code != "" {
 		return signInByLink(r, code)
 	}
+	if r.posted("passkey-options") {
+		return r.sendPasskeyOptions(r.login)
+	}
+	if r.posted("passkey") {
+		secret, err := r.passkeySession()
+		if err != nil {
+			return r.signInFailed(err)
+		}
+		return r.startSession(secret, r.param("next"))
+	}
 	var token, secret string
 	f := tokenForm(&token)
 	if r.submit(f, func() (err error) {
@@ -74,17 +85,25 @@ func tokenForm(token *string) *form.Form {
 func signInByLink(r *request, code string) error {
 	owner, err := r.server.sessions.LinkOwner(r.ctx, code)
 	if err == nil && !r.posted("link") {
-		return r.render(http.StatusOK, linkPage(r, owner.Email, owner.WorkspaceName))
+		passkeys, err := r.passkeysOfLink(code, owner)
+		if err != nil {
+			return err
+		}
+		return r.render(http.StatusOK, linkPage(r, owner.Email, owner.WorkspaceName, passkeys))
 	}
 	var secret string
 	if err == nil {
 		secret, err = r.server.sessions.RedeemLink(r.ctx, code, r.remoteHost())
 	}
 	if errors.Is(err, control.ErrUnauthenticated) {
-		err = problem(http.StatusGone, "This link has expired or was already used. Run gdn console for a new one.")
+		remedy := pick(accounts.IsPersonal(code), "Sign in with your passkey, or ask for a new link.", "Run gdn console for a new one.")
+		err = problem(http.StatusGone, "This link has expired or was already used. "+remedy)
 	}
 	if err != nil {
 		return r.signInFailed(err)
+	}
+	if accounts.IsPersonal(code) { // the person has no passkey now
+		return r.startSession(secret, link("/account"))
 	}
 	return r.startSession(secret, r.param("next"))
 }
@@ -113,7 +132,7 @@ func changeSession(r *request) error {
 			return err
 		}
 		r.setCookie(sessionCookie, "", -time.Second)
-		if r.server.sso != nil && r.user.TokenID == "" {
+		if r.server.sso != nil && r.user.TokenID == "" && !r.personal() {
 			return r.signOutOfProvider()
 		}
 		return r.redirect(link("/sign-in"), "")

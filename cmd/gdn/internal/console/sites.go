@@ -85,7 +85,7 @@ func addSite(r *request) error {
 			return nil
 		}
 		c.TLS, c.Cache = pick(noTLS, site.TLSNone, ""), pick(cache, &cache, nil)
-		result, err = r.api.PutSite(r.ctx, host, c, o)
+		result, err = r.putNewSite(host, c, o)
 		if isStatus(err, http.StatusPreconditionFailed) {
 			f.Reject("host", errors.New("this site already exists; change it on the Sites page"))
 		}
@@ -108,7 +108,7 @@ func (r *request) siteSaved(title string, s *client.Site) error {
 		return r.page(title, siteNotes(r, title, s.Zone, "The site may not work yet.", withinZone(s.Warnings)))
 	}
 	if r.zone == "" { // a new site
-		return r.redirect(zoneURL(s.Zone, "/overview"), saved+" Point the name at the nodes as shown below.")
+		return r.redirect(zoneURL(s.Zone, "/overview"), saved+" This page shows the next steps.")
 	}
 	return r.redirect(zoneURL(s.Zone, "/sites"), saved)
 }

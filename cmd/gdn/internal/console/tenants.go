@@ -40,7 +40,7 @@ func listWorkspaces(r *request) error {
 		created, err = r.api.CreateWorkspace(r.ctx, in)
 		return placeError(f, err, workspaceFields)
 	}) {
-		return r.redirect(workspaceURL(created.ID), "The workspace is created. Give a user a role in it.")
+		return r.redirect(workspaceURL(created.ID), "The workspace is created. Add its first admin.")
 	}
 	page, err := r.api.Workspaces(r.ctx, r.pageOptions())
 	if err != nil {
@@ -98,7 +98,35 @@ func editWorkspace(r *request) error {
 	if r.submit(removal, remove) {
 		return r.redirect(link("/workspaces"), "The workspace is deleted.")
 	}
-	return r.page(w.Name, workspacePage(r, w, f, removal))
+	person := newcomer{role: client.Membership{Workspace: w.ID, Role: "admin"}}
+	add := person.form()
+	if r.submit(add, func() error { return placeError(add, person.save(r), map[string]string{"email_invalid": "email"}) }) {
+		if !person.created {
+			return r.redirect(userURL(person.email), knownUserAdded)
+		}
+		return r.showSignInLink(r.api.CreateUserLink, person.email, onward{workspaceURL(w.ID), "Back to " + w.Name})
+	}
+	return r.page(w.Name, workspacePage(r, w, f, add, removal))
+}
+
+// newcomer is a person whom an operator adds to a workspace.
+type newcomer struct {
+	email   string
+	role    client.Membership
+	created bool // the user did not exist
+}
+
+func (n *newcomer) form() *form.Form {
+	return form.New("person", "Add person", form.Bind("email", "Email address", &n.email).Require().Stretch(),
+		form.Bind("role", "Role", &n.role.Role).Choose("viewer", "Viewer", "editor", "Editor", "admin", "Admin").Stretch())
+}
+
+func (n *newcomer) save(r *request) error {
+	_, err := r.api.CreateUser(r.ctx, client.NewUser{Email: n.email})
+	if n.created = err == nil; !n.created && !hasCode(err, "exists") {
+		return err
+	}
+	return r.api.SetMembership(r.ctx, n.email, n.role)
 }
 
 // workspaceRemoval returns the form that deletes w, and its action.
@@ -136,7 +164,7 @@ func listUsers(r *request) error {
 		created, err = r.api.CreateUser(r.ctx, in)
 		return placeError(f, err, map[string]string{"email_invalid": "email", "exists": "email"})
 	}) {
-		return r.redirect(userURL(created.Email), "The user is created.")
+		return r.showSignInLink(r.api.CreateUserLink, created.Email, onward{userURL(created.Email), "Give them a role"})
 	}
 	page, err := r.api.Users(r.ctx, r.pageOptions())
 	if err != nil {
@@ -176,7 +204,11 @@ func editUser(r *request) error {
 	}), r.act("delete", func() error {
 		return r.api.SetMembership(r.ctx, u.Email, client.Membership{Workspace: r.PostForm.Get("workspace")})
 	}):
-		return r.redirect(r.self(), "The roles are updated.")
+		return r.redirect(r.self(), "The roles are updated."+pick(self && r.user.TokenID != "", " To switch workspaces, open Your account.", ""))
+	case r.act("link", func() error {
+		return r.showSignInLink(r.api.CreateUserLink, u.Email, onward{r.self(), "Back to the user"})
+	}):
+		return nil
 	case r.act("remove", func() error { return r.api.DeleteUser(r.ctx, u.Email) }):
 		return r.redirect(link(pick(self, "/sign-in", "/users")), "The user is deleted.")
 	}

@@ -50,7 +50,8 @@ func TestOperatorManagesTenants(t *testing.T) {
 	v.get("/plans").submit("delete", "name", "large").want(200, `role="alert" tabindex`, ">large<")
 
 	v.get("/users").submit("user", "email", "viewer@example.com").want(200, `id="user-email-note"`)
-	user := v.get("/users").submit("user", "email", "a/b+c@example.com").follow().want(200, "No roles")
+	v.get("/users").submit("user", "email", "a/b+c@example.com").want(200, "Send this link", `href="/console/users/a%2Fb+c@example.com"`)
+	user := v.get("/users/a%2Fb+c@example.com").want(200, "No roles")
 	user = user.submit("role", "workspace", w.ID, "role", "editor").follow().want(200, ">Riverside</a>", "<td>Editor</td>")
 	user.submit("rights", "operator", "on").want(303)
 	if !must(p.client.User(ctx, "a/b+c@example.com")).Operator {
@@ -119,6 +120,11 @@ func TestOperatorReadsZonesWithoutARole(t *testing.T) {
 	}
 }
 
+// giveAndPublish publishes a review with one unverified zone.
+func (p *page) giveAndPublish() *page {
+	return p.submit("publish", "give", regexp.MustCompile(`name="give" value="([^"]+)"`).FindStringSubmatch(p.body)[1])
+}
+
 func TestReviewAndHistoryByWorkspace(t *testing.T) {
 	p := newPlane(t)
 	p.addZone("example.com", "www 300 A 192.0.2.1")
@@ -126,9 +132,9 @@ func TestReviewAndHistoryByWorkspace(t *testing.T) {
 	p.addTenant("Riverside", "river.example")
 	p.addTenant("Hillside", "hill.example")
 	v := p.signIn("operator")
-	v.get("/review").want(200, "in Riverside", "in Hillside", ">Unverified<", "Hillside has not proved")
+	v.get("/review?all=on").want(200, "in Riverside", "in Hillside", ">Unverified<", "Hillside has not proved")
 	v.get("/review?workspace=none").want(404, "No workspace has this name")
-	p.decided(v.get("/review?workspace=Riverside").want(200, "river.example", "!hill.example").submit("publish")).want(200, "Change of river.example")
+	p.decided(v.get("/review?workspace=Riverside&all=on").want(200, "river.example", "!hill.example").giveAndPublish()).want(200, "Change of river.example")
 	v.get("/review").want(200, "!river.example", "hill.example")
 	v.get("/history").want(200, "Northwind: example.com", "Riverside: river.example")
 	v.get("/history?workspace=Riverside").want(200, "!Northwind: example.com", "Riverside: river.example", "!Version 1")
@@ -149,7 +155,7 @@ func TestZonesWithTheSameNameStayApart(t *testing.T) {
 	v := p.signIn("operator")
 	v.get("/all-zones?q=example.com").want(200, ">Riverside</a>", ">Hillside</a>", ">Unverified<")
 	v.get("/review").want(200, "2 pending zones cannot be published yet")
-	p.decided(v.get("/review?zone=example.com&workspace=Riverside").want(200, "of-Riverside", "!of-Hillside").submit("publish")).want(200, ">Published<")
+	p.decided(v.get("/review?zone=example.com&workspace=Riverside").want(200, "of-Riverside", "!of-Hillside").giveAndPublish()).want(200, ">Published<")
 	v.get("/all-zones?q=example.com&workspace=Riverside").want(200, "!>Unverified<")
 	v.get("/all-zones?q=example.com&workspace=Hillside").want(200, ">Unverified<", "has verified this zone")
 	v.get("/workspaces/Riverside"+example+"/dns").want(200, "of-Riverside", "!of-Hillside", ">Live<")
@@ -200,7 +206,7 @@ func TestSharedOriginIsLeftToAnOperator(t *testing.T) {
 	must(p.client.PutAdminPublish(ctx, "Riverside", client.AdminPublish{Enabled: true}))
 	must(tenant.PutSite(ctx, "www.river.example", client.SiteConfig{Origins: []string{"127.0.0.1:1"}, TLS: "none"}, client.SiteWriteOptions{}))
 	p.signIn("Riverside").get("/review").want(200, "only an operator can publish the zone", "Nothing to publish", "!Northwind")
-	p.signIn("operator").get("/review").want(200, "Another workspace uses the private origin 127.0.0.1:1")
+	p.signIn("operator").get("/review?all=on").want(200, "Another workspace uses the private origin 127.0.0.1:1")
 }
 
 // A session from single sign-on has no token.

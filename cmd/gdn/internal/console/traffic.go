@@ -14,11 +14,11 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 )
 
-// timeChart is a chart of stacked bars, one for each minute.
+// timeChart is a chart of stacked bars, one for each step of a period.
 type timeChart struct {
 	title, unit string
 	series      []series
-	// values returns the height of each series in a minute.
+	// values returns the height of each series in a step.
 	values func(client.TrafficSummary) []float64
 	// overlaid draws each series from zero, in front of the previous one.
 	overlaid bool
@@ -40,10 +40,11 @@ func milliseconds(s client.TrafficSummary, quantile float64) float64 {
 	return math.Round(s.Quantile(quantile).Seconds()*1e4) / 10
 }
 
-func trafficCharts() []timeChart {
+// trafficCharts returns the charts for steps of a length, such as "minute".
+func trafficCharts(step string) []timeChart {
 	return []timeChart{
 		{
-			title: "Requests by status", unit: "Per minute",
+			title: "Requests by status", unit: "Per " + step,
 			series: []series{{"2xx", good}, {"3xx", active}, {"4xx", warning}, {"5xx", bad}, {"Other", neutral}},
 			values: func(s client.TrafficSummary) []float64 {
 				return floats(append(s.Status[2:], s.Status[0]+s.Status[1])...)
@@ -54,19 +55,19 @@ func trafficCharts() []timeChart {
 			values: func(s client.TrafficSummary) []float64 { return []float64{milliseconds(s, 0.95), milliseconds(s, 0.5)} },
 		},
 		{
-			title: "Cache", unit: "Requests per minute", series: []series{{"Hits", good}, {"Other", neutral}},
+			title: "Cache", unit: "Requests per " + step, series: []series{{"Hits", good}, {"Other", neutral}},
 			values: func(s client.TrafficSummary) []float64 {
 				return floats(s.CacheHits, s.Requests()-min(s.CacheHits, s.Requests()))
 			},
 		},
 		{
-			title: "DNS queries", unit: "Per minute", series: []series{{"Queries", active}},
+			title: "DNS queries", unit: "Per " + step, series: []series{{"Queries", active}},
 			values: func(s client.TrafficSummary) []float64 { return floats(s.Queries) },
 		},
 	}
 }
 
-// chartBar is one minute of a chart.
+// chartBar is one step of a chart.
 type chartBar struct {
 	caption  string
 	segments []chartSegment
@@ -78,11 +79,11 @@ type chartSegment struct {
 }
 
 // layout returns the bars and a round, even value for the top of the axis.
-func (c timeChart) layout(t *client.ZoneTraffic) (bars []chartBar, limit float64) {
+func (c timeChart) layout(t *client.TrafficHistory, in *time.Location) (bars []chartBar, limit float64) {
 	limit = 2
-	for i, minute := range t.Minutes {
-		bar, top := chartBar{caption: clock(t, i) + " UTC"}, 0.0
-		for j, v := range c.values(minute) {
+	for i, step := range t.Steps {
+		bar, top := chartBar{caption: stepStart(t, i).In(in).Format("Mon 2 Jan 15:04 MST")}, 0.0
+		for j, v := range c.values(step) {
 			if top = pick(c.overlaid, v, top+v); v > 0 {
 				bar.segments = append(bar.segments, chartSegment{c.series[j].tone, top, v})
 				bar.caption += "\n" + c.series[j].name + ": " + strconv.FormatFloat(v, 'f', -1, 64)
@@ -95,8 +96,46 @@ func (c timeChart) layout(t *client.ZoneTraffic) (bars []chartBar, limit float64
 	return bars, math.Ceil(limit/step) * step
 }
 
-func clock(t *client.ZoneTraffic, minute int) string {
-	return t.Start.Add(time.Duration(minute) * time.Minute).Format("15:04")
+func stepStart(t *client.TrafficHistory, i int) time.Time {
+	return t.Start.Add(time.Duration(i*t.StepSeconds) * time.Second)
+}
+
+// position returns how far into the period a moment is, between 0 and 1.
+func position(t *client.TrafficHistory, at time.Time) float64 {
+	return min(at.Sub(t.Start).Seconds()/float64(len(t.Steps)*t.StepSeconds), 1)
+}
+
+// trafficPeriod is a choice of the Traffic page.
+type trafficPeriod struct {
+	name, step string
+	// The time axis has a label in this format at each multiple of tick.
+	tick   time.Duration
+	format string
+}
+
+var trafficPeriods = []trafficPeriod{
+	{"hour", "minute", 15 * time.Minute, "15:04"},
+	{"day", "15 minutes", 6 * time.Hour, "15:04"},
+	{"week", "2 hours", 24 * time.Hour, "Mon"},
+}
+
+// ticks returns the labelled moments of the time axis, which are round in the given time zone.
+func (p trafficPeriod) ticks(t *client.TrafficHistory, in *time.Location) (all []time.Time) {
+	year, month, day := t.Start.In(in).Date()
+	end := stepStart(t, len(t.Steps))
+	for at := time.Date(year, month, day, 0, 0, 0, 0, in); at.Before(end); at = at.Add(p.tick) {
+		if !at.Before(t.Start) {
+			all = append(all, at)
+		}
+	}
+	return all
+}
+
+func totalOf(t *client.TrafficHistory) (total client.TrafficSummary) {
+	for _, step := range t.Steps {
+		total.Add(step)
+	}
+	return total
 }
 
 // length formats a fraction as an SVG length. The content policy forbids style attributes.
@@ -107,18 +146,24 @@ func axisLabel(v float64) string {
 	return fmt.Sprintf("%.3g%s", v/math.Pow10(3*i), []string{"", "k", "M", "G"}[i])
 }
 
+// showTraffic shows the traffic of the page's zone, or else of the workspace.
 func showTraffic(r *request) error {
-	t, trafficErr := r.api.Traffic(r.ctx, r.zone)
-	counts, countsErr := requestCounts(r)
-	versions, err := r.api.ZoneHistory(r.ctx, r.zone, false, client.PageOptions{})
-	if err := cmp.Or(trafficErr, countsErr, err); err != nil {
+	chosen := slices.IndexFunc(trafficPeriods, func(p trafficPeriod) bool { return p.name == r.param("period") })
+	period := trafficPeriods[max(chosen, 0)]
+	t, err := r.api.TrafficHistory(r.ctx, r.zone, period.name)
+	if err != nil {
 		return err
 	}
-	var total client.TrafficSummary
-	for _, minute := range t.Minutes {
-		total.Add(minute)
+	if r.zone == "" {
+		return r.page("Traffic", heading("Traffic", "All zones of "+r.user.WorkspaceName+"."), trafficPage(r, period, t, nil, nil))
 	}
-	return r.page("Traffic", trafficPage(r, t, total, counts, markers(t, versions.Items)))
+	counts, countsErr := requestCounts(r)
+	versions, err := r.api.ZoneHistory(r.ctx, r.zone, false, client.PageOptions{})
+	if err := cmp.Or(countsErr, err); err != nil {
+		return err
+	}
+	// The counts by host and status are stored for an hour.
+	return r.page("Traffic", trafficPage(r, period, t, pick(period.name == "hour", counts.Requests, nil), markers(t, versions.Items)))
 }
 
 // marker is a change of the zone on a chart.
@@ -127,9 +172,9 @@ type marker struct {
 	label, caption string
 }
 
-// markers returns the changes within the hour, newest first. It includes unconfirmed versions,
+// markers returns the changes within the period, newest first. It includes unconfirmed versions,
 // because a reverted trial explains a spike of errors.
-func markers(t *client.ZoneTraffic, versions []client.ZoneVersion) (all []marker) {
+func markers(t *client.TrafficHistory, versions []client.ZoneVersion) (all []marker) {
 	for _, v := range versions {
 		if !v.CreatedAt.Before(t.Start) {
 			all = append(all, marker{v.CreatedAt, fmt.Sprint("v", v.Version), fmt.Sprint("Version ", v.Version, pick(v.Activated, "", " (not confirmed)"))})

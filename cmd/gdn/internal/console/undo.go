@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 )
 
 var errUndoNeedsRollback = problem(http.StatusConflict, "Nothing was published. Replay cannot evaluate this undo, so roll back from the History page instead.")
@@ -19,7 +20,9 @@ func undoEntry(r *request) error {
 	const title = "Undo a change"
 	preview, err := r.undo(e, client.UndoRequest{DryRun: true})
 	if err != nil {
-		return r.page(title, undoPage(r, e, nil, nil, nil, r.explain(err)))
+		refused := *r.explain(err)
+		refused.Detail = advice.ForChange(refused.Code).For(refused.Detail)
+		return r.page(title, undoPage(r, e, nil, nil, nil, &refused))
 	}
 	if preview.Action == client.UndoNothing {
 		return r.page(title, undoPage(r, e, preview, nil, nil, nil))
@@ -112,5 +115,9 @@ func undoNotice(result *client.UndoResult) string {
 	notice := cmp.Or(map[string]string{
 		client.UndoCancel: "The change is cancelled.", client.UndoEndTrial: "The rollout of the change has ended.",
 	}[result.Action], "There was nothing to undo.")
-	return notice + pick(result.Detail != "", " "+capitalize(result.Detail)+".", "")
+	detail := result.Detail
+	if detail != "" && result.Action != client.UndoNothing { // the change's edits are still saved
+		detail = advice.Advice{Text: "correct them, or discard them"}.For(detail)
+	}
+	return notice + pick(detail != "", " "+capitalize(detail)+".", "")
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
+// knownUserAdded confirms a role for an existing user, whose passkeys a new link would remove.
+const knownUserAdded = "The user now has the role. If they cannot open the workspace, create a sign-in link for them."
+
 func listMembers(r *request) error {
 	email, role := r.param("email"), ""
 	if email != "" {
@@ -31,7 +34,8 @@ func listMembers(r *request) error {
 		form.Bind("role", "Role", &role).Choose("viewer", "Viewer", "editor", "Editor", "admin", "Admin").Stretch().
 			Hint("Viewers read. Editors also change zones. Admins also manage members and tokens."))
 	f.Revision, f.Field("role").Focus = role, email != ""
-	notice := "The members are updated."
+	var added *client.Member
+	var knownUser bool // only an operator can tell
 	save := func() error {
 		// SetMember also changes a role, which must not happen to a member that the form did not show.
 		m, err := r.api.Member(r.ctx, email)
@@ -39,17 +43,29 @@ func listMembers(r *request) error {
 			f.Reject("email", errors.New("this is already a member, with the role "+m.Role+"; select Change role in the list"))
 			return nil
 		}
-		if err == nil || isStatus(err, http.StatusNotFound) {
-			if m, err = r.api.SetMember(r.ctx, email, role); err == nil && m.Invited {
-				notice = "The user is invited, and becomes a member once they accept."
-			}
+		if err == nil {
+			_, err = r.api.SetMember(r.ctx, email, role)
+		} else if isStatus(err, http.StatusNotFound) {
+			knownUser = r.can(operator) && errorOf(r.api.User(r.ctx, email)) == nil
+			added, err = r.api.SetMember(r.ctx, email, role)
 		}
 		return placeError(f, err, map[string]string{"email_invalid": "email", "in_use": "role"})
 	}
-	if r.submit(f, save) ||
-		r.act("withdraw", func() error { return r.api.WithdrawInvitation(r.ctx, r.PostForm.Get("email")) }) ||
-		r.act("delete", func() error { return r.api.RemoveMember(r.ctx, r.PostForm.Get("email")) }) {
-		return r.redirect(r.self("email", ""), notice)
+	submitted, named, back := r.submit(f, save), r.PostForm.Get("email"), onward{link("/members"), "Back to members"}
+	switch {
+	case submitted && added != nil && added.Invited:
+		return r.showInvitationCode(added.Email)
+	case submitted && added != nil && !knownUser:
+		return r.showSignInLink(r.api.CreateMemberLink, added.Email, back)
+	case submitted && added != nil:
+		return r.redirect(link("/members"), knownUserAdded)
+	case r.act("link", func() error { return r.showSignInLink(r.api.CreateMemberLink, named, back) }),
+		r.act("code", func() error { return r.showInvitationCode(named) }):
+		return nil
+	case submitted,
+		r.act("withdraw", func() error { return r.api.WithdrawInvitation(r.ctx, named) }),
+		r.act("delete", func() error { return r.api.RemoveMember(r.ctx, named) }):
+		return r.redirect(r.self("email", ""), "The members are updated.")
 	}
 	members, err := r.api.Members(r.ctx, r.pageOptions())
 	if err != nil {
@@ -163,11 +179,20 @@ func showQuotas(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page("Quotas", quotasPage(q, q.Plan.Ceilings))
+	usage, err := r.api.QuotaUsage(r.ctx)
+	if err != nil {
+		return err
+	}
+	return r.page("Quotas", quotasPage(q, q.Plan.Ceilings, usage.Ceilings))
+}
+
+// usageText compares a ceiling with the zone that uses most of it.
+func usageText(u client.CeilingUsage, limit int) string {
+	return number(u.Used) + " of " + number(limit) + pick(u.Zone == "", "", ", in "+u.Zone)
 }
 
 func listAudit(r *request) error {
-	since, _ := time.Parse(time.DateOnly, r.param("since")) // the zero time selects everything
+	since, _ := time.ParseInLocation(time.DateOnly, r.param("since"), r.timeZone()) // the zero time selects everything
 	entries, err := r.api.Audit(r.ctx, client.AuditOptions{
 		PageOptions: r.pageOptions(), Zone: r.param("zone"), Actor: r.param("actor"), Since: since, All: r.param("all") != "",
 	})

@@ -28,7 +28,7 @@ func TestAddingAMemberAgainKeepsTheirRole(t *testing.T) {
 	if m := must(p.client.Member(t.Context(), "editor@example.com")); m.Role != "editor" {
 		t.Errorf("the role is now %s", m.Role)
 	}
-	v.get("/members").submit("member", "email", "new@example.com").want(303)
+	v.get("/members").submit("member", "email", "new@example.com").want(200, "Send this link to new@example.com")
 }
 
 func TestReloadCreatesNoSecondToken(t *testing.T) {

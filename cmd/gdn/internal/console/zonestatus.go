@@ -114,7 +114,7 @@ func (z zoneStatus) reason() string {
 		control.ZoneLive:       "Everything saved is published.",
 		control.ZonePending:    "Saved changes are waiting to be published.",
 		control.ZoneHeld:       "Saved changes cannot be published until they are fixed.",
-		control.ZoneRejected:   "Nodes or traffic replay rejected this zone.",
+		control.ZoneRejected:   "Nodes or the check against recent traffic rejected this zone.",
 		control.ZoneRolledBack: "Saved changes were published and then undone.",
 		"deleted":              "The zone is deleted. You can restore an earlier version.",
 	}[z.State]

@@ -1,7 +1,7 @@
 // The tests run in order, and each continues from the state that the previous one left.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { api, fleet, identityProvider, origin, requestTarget, resolves, visit, visitUntil } from "./fleet.js";
+import { api, fleet, identityProvider, origin, requestTarget, resolves, step, visit, visitUntil } from "./fleet.js";
 import { browser, faults, inspected, User } from "./user.js";
 
 const zone = "/zones/example.com";
@@ -9,16 +9,6 @@ const markup = "<b id=injected>text</b>";
 const consent = "I accept that this can interrupt traffic";
 const [tenant, operator] = [await User.create(), await User.create()];
 after(() => browser.close());
-
-let passing = true;
-function step(name: string, run: () => Promise<void>) {
-  test(name, async () => {
-    assert.ok(passing, "an earlier step failed");
-    passing = false;
-    await run();
-    passing = true;
-  });
-}
 
 async function prepareTrial(message: string) {
   await operator.open("/review");
@@ -105,12 +95,15 @@ api A 192.0.2.1 ; not proxied yet\ndocs CNAME xn--bcher-kva.example.\nnote TXT "
 
 step("an operator reviews and publishes, and DNS returns the record", async () => {
   await operator.open("/review");
+  await operator.sees("Northwind, unverified");
+  await operator.click("Select all");
   await operator.sees("Edited by editor@example.com (token issued by operator@example.com)");
   await operator.sees(markup);
   await operator.page.getByRole("checkbox", { name: "example.org Northwind" }).uncheck();
   await operator.sees("Publish 1 zone");
   await operator.click("Select all");
   await operator.fill({ Message: "Move both domains to Guardyn" });
+  await operator.field("example.com to workspace Northwind").check();
   await operator.click("Publish 2 zones");
   await operator.notified("Version 1 is live");
   await resolves("api.example.com", "192.0.2.7");
@@ -366,6 +359,7 @@ step("an operator manages tokens, members and nodes", async () => {
   await operator.open("/members");
   await operator.fill({ "Email address": "support@example.com" });
   await operator.click("Save member");
+  await operator.click("Back to members");
   await operator.sees("support@example.com", "table");
   await operator.inspect("members");
 
@@ -460,7 +454,7 @@ step("an invitation is accepted, and signing out ends the provider's session", a
   await tenant.click("Invitations");
   await tenant.inspect("invitations");
   await tenant.click("Accept");
-  await tenant.sees("No invitations");
+  await tenant.sees("Contoso", "nav summary");
 
   const providerCookies = async () => (await tenant.page.context().cookies()).filter(({ name }) => name === "_session").length;
   assert.equal(await providerCookies(), 1);
@@ -511,7 +505,8 @@ step("an operator sets up a tenant and reads its zone", async () => {
 step("every page is inspected", async () => {
   const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy /origin-grants
     ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
-    ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore ${zone}/dns/dnssec ${zone}/dns/keys /claims /no-such-page`;
+    ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore ${zone}/dns/dnssec ${zone}/dns/keys /claims /account
+    /traffic?period=week ${zone}/sites/copy?host=www.example.com /no-such-page`;
   for (const path of remaining.split(/\s+/)) {
     assert.equal((await operator.open(path))?.status(), path === "/no-such-page" ? 404 : 200, path);
     await operator.inspect(path.slice(1).replace(/s\/example\.\w+|\?.*/g, "").replaceAll("/", "-"));

@@ -4,12 +4,15 @@ import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import Provider from "oidc-provider";
 
 export const fleet: {
   url: string;
   issuer: string;
+  /** Takes a PUT of a TXT record at /NAME, as the DNS provider of a domain. */
+  provider: string;
   chromium: string;
   chain: string;
   key: string;
@@ -20,6 +23,17 @@ export const fleet: {
 
 /** The deadline of every wait, in milliseconds. */
 export const patience = 90_000;
+
+let passing = true;
+/** Defines a test that is not run after an earlier one has failed. */
+export function step(name: string, run: () => Promise<void>) {
+  test(name, async () => {
+    assert.ok(passing, "an earlier step failed");
+    passing = false;
+    await run();
+    passing = true;
+  });
+}
 
 export async function api<T>(method: string, path: string, body?: object, token = fleet.tokens.operator): Promise<T> {
   const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };

@@ -25,6 +25,9 @@ on("change", "#theme", HTMLSelectElement, ({ value }) => {
   document.cookie = `gdn_theme=${value}; path=/console; max-age=31536000; samesite=lax`;
 });
 
+// The server shows times at this offset from UTC.
+document.cookie = `gdn_offset=${-new Date().getTimezoneOffset()}; path=/console; max-age=31536000; samesite=lax`;
+
 on("click", "[data-confirm]", HTMLElement, (button, event) => {
   if (!confirm(button.dataset.confirm)) event.preventDefault();
 });
@@ -112,6 +115,44 @@ async function encryptKey(text, { encryptTo, age }) {
   const encrypter = new Encrypter();
   encrypter.addRecipient(encryptTo);
   return armor.encode(await encrypter.encrypt(key[0].replace(/\s*\n\s*/g, "\n") + "\n"));
+}
+
+// A passkey form gets a challenge, has the authenticator sign it, and is then sent with the response.
+on("submit", "[data-passkey]", HTMLFormElement, async (form, event) => {
+  event.preventDefault();
+  if (form.ariaBusy) return;
+  form.ariaBusy = "true";
+  const alert = form.querySelector("[role=alert]") ?? {};
+  Object.assign(alert, { hidden: true });
+  try {
+    Object.assign(form.elements.namedItem("credential") ?? {}, { value: JSON.stringify(await usePasskey(form)) });
+    form.submit();
+  } catch (error) {
+    Object.assign(alert, { textContent: passkeyFailure(error), hidden: false });
+    form.ariaBusy = null;
+  }
+});
+
+/** @param {HTMLFormElement} form */
+async function usePasskey(form) {
+  if (!window.PublicKeyCredential?.parseRequestOptionsFromJSON) throw new Error("This browser does not support passkeys. Use a current one.");
+  const body = new URLSearchParams({ do: "passkey-options", csrf: String(new FormData(form).get("csrf")) });
+  const response = await fetch(form.action, { method: "POST", body, headers: { "HX-Request": "true" } });
+  if (response.headers.has("HX-Refresh")) throw new Error("Your session has ended. Sign in again.");
+  if (!response.ok) throw new Error(await response.text());
+  const { publicKey } = await response.json();
+  return form.dataset.passkey === "create"
+    ? navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(publicKey) })
+    : navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(publicKey) });
+}
+
+/** @param {unknown} error */
+function passkeyFailure(error) {
+  if (!(error instanceof Error)) return String(error);
+  if (error.name === "NotAllowedError") return "No passkey was used. The request was cancelled, took too long, or found no passkey for this address.";
+  if (error.name === "InvalidStateError") return "This device already has a passkey for your account.";
+  if (error.name === "SecurityError") return "Your passkeys are for another address. Open the console at its usual one.";
+  return error.message;
 }
 
 // A form is sent once, and not while the plan on the page is being replaced.

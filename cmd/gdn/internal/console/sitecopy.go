@@ -1,0 +1,78 @@
+package console
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
+)
+
+// siteURL returns the address at which visitors open a site, or "" for a wildcard.
+func siteURL(s client.SavedSite) string {
+	if strings.HasPrefix(s.Host, "*") {
+		return ""
+	}
+	return pick(s.Config.TLS == site.TLSNone && s.TLSHost == "", "http://", "https://") + s.Host + "/"
+}
+
+// putNewSite is like PutSite, but refuses a site that would take its zone beyond a ceiling. The API
+// saves such a site, and then holds the whole zone.
+func (r *request) putNewSite(host string, c client.SiteConfig, o client.SiteWriteOptions) (*client.Site, error) {
+	trial := o
+	trial.DryRun = true
+	predicted, err := r.api.PutSite(r.ctx, host, c, trial)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range predicted.Warnings {
+		if w.Code == "ceiling_exceeded" {
+			return nil, problem(http.StatusConflict, "The site was not added. With it, "+w.Message+".")
+		}
+	}
+	return r.api.PutSite(r.ctx, host, c, o)
+}
+
+// copySite gives a site's options to another host, and renames it if the user also removes the original.
+func copySite(r *request) error {
+	original, err := r.api.Site(r.ctx, r.param("host"))
+	if err != nil || !strings.EqualFold(original.Zone, r.zone) {
+		return pick(err != nil, err, error(errNoPage))
+	}
+	var (
+		host   string
+		rename bool
+		result *client.Site
+	)
+	f := form.New("copy", "Save",
+		form.Bind("host", "New host name", &host).Require().Stretch(),
+		form.Bind("rename", "Remove "+original.Host+" afterwards", &rename).Hint("Its redirecting names are removed with it."))
+	f.Revision, f.Cancel = fingerprint(original.Revision), r.zoneURL("/sites")
+	if r.submit(f, func() error {
+		if f.Reject("host", errorOf(site.ParseHost(host))); !f.Valid() {
+			return nil
+		}
+		c := original.Config
+		// A name redirects to one site, and an uploaded certificate is for one host.
+		c.RedirectFrom, c.TLS = nil, pick(c.TLS == site.TLSNone, site.TLSNone, "")
+		result, err = r.putNewSite(host, c, client.SiteWriteOptions{WriteOptions: client.WriteOptions{IfAbsent: true}})
+		if isStatus(err, http.StatusPreconditionFailed) {
+			f.Reject("host", errors.New("this site already exists"))
+		}
+		rejectExisting(f, "host", err, "remove that first")
+		rejectProblems(f, "host", err)
+		return err
+	}) {
+		if rename {
+			unchanged := client.SiteWriteOptions{WriteOptions: client.WriteOptions{IfRevision: original.Revision}}
+			if _, err := r.api.DeleteSite(r.ctx, original.Host, unchanged); err != nil {
+				result.Warnings = append(result.Warnings, client.Problem{Message: original.Host + " was not removed: " + r.explain(err).Detail})
+			}
+		}
+		return r.siteSaved("Site saved", result)
+	}
+	const help = "The new site gets the same options, and a managed certificate if this one has any. Pool settings and rules are not copied."
+	return r.page("Copy or rename", formCard(r, "Copy or rename "+original.Host, help, f))
+}
