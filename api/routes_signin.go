@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (h *Handler) signInRoutes() []*route {
@@ -36,6 +37,9 @@ func (h *Handler) signInRoutes() []*route {
 
 func (h *Handler) signInLink(issue func(context.Context, control.Principal, string) (accounts.NewLink, error)) func(*call) (client.ConsoleLink, error) {
 	return func(c *call) (none client.ConsoleLink, _ error) {
+		if err := model.Require(c.principal, control.RoleAdmin); err != nil && !c.principal.Operator {
+			return none, err
+		}
 		if h.signInURL == "" {
 			return none, consoleDisabled()
 		}

@@ -44,7 +44,7 @@ func (c *Client) WithdrawInvitation(ctx context.Context, email string) error {
 }
 
 // InvitationCode lets an invited user accept in the web console if an admin of another workspace gave
-// them their sign-in link. It signs nobody in.
+// them their sign-in link. It starts no session.
 type InvitationCode struct {
 	Code string `json:"code" doc:"The code to send to the user. It replaces the invitation's previous one."`
 }

@@ -29,7 +29,7 @@ type Invitations struct {
 }
 
 var errIssuedToken = fmt.Errorf(
-	"access to invitations is %w with a token that an admin issued; sign in to the web console as yourself, or ask an operator to run gdn user grant", model.ErrForbidden)
+	"access to invitations is %w with a token that an admin issued; use single sign-on or a sign-in link, or ask an operator to run gdn user grant", model.ErrForbidden)
 
 // Received lists the caller's invitations. A token that an admin issued cannot see or answer them,
 // because that admin could then answer for the user.

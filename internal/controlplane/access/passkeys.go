@@ -42,7 +42,7 @@ type Passkey struct {
 
 // PasskeyStore is the part of PersonStore that holds passkeys.
 type PasskeyStore interface {
-	// ChallengeKey returns the key of challenges. If there is none, it stores fresh.
+	// ChallengeKey returns the key of challenges. The first call stores fresh as that key.
 	ChallengeKey(ctx context.Context, fresh []byte) ([]byte, error)
 	// Passkeys lists a user's passkeys, oldest first.
 	Passkeys(ctx context.Context, userID string) ([]Passkey, error)

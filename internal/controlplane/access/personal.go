@@ -135,7 +135,7 @@ func (s *Links) issue(ctx context.Context, p model.Principal, u model.User, ws s
 }
 
 // InvitationCode issues the code with which a confined user accepts an invitation of the caller's
-// workspace. The code signs nobody in. It requires the admin role.
+// workspace. The code starts no session. It requires the admin role.
 func (s *Links) InvitationCode(ctx context.Context, p model.Principal, email string) (string, error) {
 	v, err := s.invitations.sentTo(ctx, p, email)
 	if err != nil {

@@ -192,7 +192,8 @@ func (k *Keeper) moveHead(ctx context.Context, name zone.Name) error {
 		if r.Sequence == 0 {
 			return model.ErrNotFound // the database has lost it, and nodes will send it back
 		}
-		if follow(r, served, owners[z.ID], now); r.Zone == z.ID && owners[z.ID] != "" {
+		follow(r, served, owners[z.ID], now)
+		if r.Zone == z.ID && owners[z.ID] != "" {
 			r.SetOwner(owners[z.ID], now)
 		}
 		r.Maintain(k.addresses, now)

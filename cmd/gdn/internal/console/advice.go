@@ -113,7 +113,7 @@ func (r *request) runtimeFindings(list *client.RuntimeProblems) (found []finding
 	return found
 }
 
-// reasonText says why a change waits or has failed.
+// reasonText formats the reason of a waiting or failed change.
 func reasonText(code, message string) string {
 	return excerpt(capitalize(advice.ForChange(code).For(message)))
 }

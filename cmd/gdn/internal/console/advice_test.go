@@ -51,6 +51,7 @@ func TestAdviceFollowsTheUsersRights(t *testing.T) {
 	admin, editor, viewer := p.signIn("admin"), p.signIn("editor"), p.signIn("viewer")
 	admin.get("/new/site").submit("site", "host", "www.example.com", "origins", "192.0.2.1").want(200, "upload one", "!gdn ")
 
+	admin.get(example+"/pending").want(200, "host www.example.com", "!load balancer", "!no_cache")
 	admin.get(example+"/overview").want(200, "Prove ownership…", "!Publish…", "Do not point the domain", "!gdn ")
 	admin.get("/review?zone=example.com").want(422, "This cannot be done yet", `href="/console/zones/example.com/overview">Check the proof`, "!gdn ")
 	viewer.get(example+"/dns").want(200, "Ask an editor to check the proof", "!gdn ")

@@ -107,7 +107,6 @@ var icons = map[string]string{
 	"origin-grants": "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4",
 	"invitations":   "M3 6h18v12H3zM3 7l9 6 9-6",
 	"members":       "M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M4 21c1-7 15-7 16 0",
-	"account":       "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18m0 4a3 3 0 1 0 0 6 3 3 0 0 0 0-6M6 18c3-3 9-3 12 0",
 	"traffic":       "M3 12h4l3-7 4 14 3-7h4",
 	"tokens":        "M7 8a4 4 0 1 0 0 8 4 4 0 0 0 0-8m4 4h10v4m-4-4v3",
 	"claims":        "M5 21V4h13l-3 4 3 4H5",

@@ -37,8 +37,9 @@ func (r *request) relyingParty() (*webauthn.WebAuthn, error) {
 		return nil, errNoPasskeys
 	}
 	host := strings.ToLower(u.Hostname())
-	_, notAnAddress := netip.ParseAddr(host)
-	if notAnAddress == nil || u.Scheme != "https" && host != "localhost" {
+	isAddress := errorOf(netip.ParseAddr(host)) == nil
+	isSecure := u.Scheme == "https" || host == "localhost"
+	if isAddress || !isSecure {
 		return nil, errNoPasskeys
 	}
 	rp, err := webauthn.New(&webauthn.Config{

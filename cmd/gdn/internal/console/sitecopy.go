@@ -51,7 +51,8 @@ func copySite(r *request) error {
 		form.Bind("rename", "Remove "+original.Host+" afterwards", &rename).Hint("Its redirecting names are removed with it."))
 	f.Revision, f.Cancel = fingerprint(original.Revision), r.zoneURL("/sites")
 	if r.submit(f, func() error {
-		if f.Reject("host", errorOf(site.ParseHost(host))); !f.Valid() {
+		f.Reject("host", errorOf(site.ParseHost(host)))
+		if !f.Valid() {
 			return nil
 		}
 		c := original.Config

@@ -55,10 +55,22 @@ func Objects(objects []plan.ObjectChange, limit int) (lines []Line) {
 		if o.Kind == "records" {
 			heading, text = "DNS records", func(v jsontext.Value) []string { return records(o.Name, v) }
 		}
+		if o.Kind == "load_balancer" { // every site has one, although most have a single origin
+			heading, text = "host "+o.Name, hostOptions
+		}
 		if heading != previous {
 			lines, previous = append(lines, Line{Heading, heading}), heading
 		}
 		lines = append(lines, Compare(text(o.Before), text(o.After))...)
+	}
+	return lines
+}
+
+// hostOptions is like Outline, but names the cache option as a site does.
+func hostOptions(v jsontext.Value) []string {
+	lines := Outline(v)
+	if i := slices.Index(lines, "no_cache: true"); i >= 0 {
+		lines[i] = "cache: false"
 	}
 	return lines
 }

@@ -16,7 +16,7 @@ func TestObjects(t *testing.T) {
 	want := []Line{
 		{Heading, "DNS records"},
 		{Added, `a.example                 60  TXT   x\n\u202ey`},
-		{Heading, "load balancer a"},
+		{Heading, "host a"},
 		{Context, "pools:"},
 		{Context, "  • a"},
 		{Removed, "  • b"},

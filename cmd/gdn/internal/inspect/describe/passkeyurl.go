@@ -9,7 +9,10 @@ import (
 // only with a host name.
 func PasskeyURL(link string) string {
 	u, err := url.Parse(link)
-	if err != nil || u.Scheme != "http" || u.Hostname() != "127.0.0.1" && u.Hostname() != "::1" {
+	if err != nil || u.Scheme != "http" {
+		return link
+	}
+	if host := u.Hostname(); host != "127.0.0.1" && host != "::1" {
 		return link
 	}
 	u.Host = strings.TrimSuffix("localhost:"+u.Port(), ":")
