@@ -15,11 +15,16 @@ func TestTrafficHistoryCountsEachMinuteOnceWithinAFixedSize(t *testing.T) {
 			url, ctx := d.made(t), t.Context()
 			db := open(t, url)
 			history := db.Tables().TrafficHistory
-			const start, quarters = 30_000_000, 8 * 96
+			const start, quarters = 30_000_000, 7*96 + 16
 			var now int64
-			// Two control planes count one query in each quarter of an hour, and both fold.
+			var minutes []int64
+			// Two control planes count one query in each step of both periods, and both fold.
 			for i := range int64(quarters) {
+				if inLastDay := i >= quarters-100; !inLastDay && i%8 != 0 {
+					continue
+				}
 				now = start + 15*i + i%15
+				minutes = append(minutes, now)
 				var planes sync.WaitGroup
 				for _, writer := range []string{"a", "b"} {
 					planes.Go(func() {
@@ -37,9 +42,13 @@ func TestTrafficHistoryCountsEachMinuteOnceWithinAFixedSize(t *testing.T) {
 				if err != nil || int64(len(steps)) != period.Steps {
 					t.Fatalf("%+v: got %d steps: %v", period, len(steps), err)
 				}
+				want := map[int64]uint64{}
+				for _, minute := range minutes {
+					want[period.StepOf(minute)] += 2
+				}
 				for minute, sum := range steps {
-					if want := uint64(2 * period.StepMinutes / 15); sum.Queries != want {
-						t.Errorf("%+v: minute %d has %d queries, want %d", period, minute-start, sum.Queries, want)
+					if sum.Queries != want[minute] {
+						t.Errorf("%+v: minute %d has %d queries, want %d", period, minute-start, sum.Queries, want[minute])
 					}
 				}
 			}
