@@ -369,7 +369,11 @@ var inOrder = []struct {
 	{"Body read of each page", limit{"cmd/gdn/internal/inspect/doctor maxBody", "b", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
 	// Web console.
 	{"Session lifetime", limit{"internal/controlplane/access SessionLifetime", "t", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
-	{"Sessions, and links, per token or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
+	{"Sessions, and links, per token, person or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
+	{"Lifetime of a person's sign-in link", limit{"internal/controlplane/access signInLinkLifetime", "t", "cmd/gdn/internal/console TestLinkLeadsToAPasskeyAndRecoversTheAccount"}},
+	{"Passkeys per person", limit{"internal/controlplane/access MaxPasskeys", "n", "cmd/gdn/internal/console TestPasskeysAreLimited"}},
+	{"Time to use a passkey", limit{"internal/controlplane/access ChallengeLifetime", "t", "cmd/gdn/internal/console TestInvalidPasskeyResponsesAreRefused"}},
+	{"Records that the DNS page sorts by value", limit{"cmd/gdn/internal/console maxSortedRecords", "n", "cmd/gdn/internal/console TestRecordsSortByValue"}},
 	{"Concurrent checks on Overview pages", limit{"cmd/gdn/internal/console maxChecks", "n", "cmd/gdn/internal/console TestOverviewShowsWhatToSetAndRunsTheChecks"}},
 	{"Console form", limit{"cmd/gdn/internal/console maxForm", "b", "cmd/gdn/internal/console TestUploadsAreLimited TestForgedAndOversizedForms"}},
 	{"Concurrent forms above 1 MiB", limit{"cmd/gdn/internal/console maxUploads", "n", "cmd/gdn/internal/console TestUploadsAreLimited"}},
@@ -378,6 +382,7 @@ var inOrder = []struct {
 	{"Zones in a node's traffic report", limit{"internal/safeguard/evidence MaxSummaryZones", "n", "edge/internal/safeguard/traffic TestSummaryIsBoundedAndLosesNothing"}},
 	{"Zones with unreported requests on a node", limit{"edge/internal/safeguard/traffic maxUnreportedHTTP", "n", "edge/internal/safeguard/traffic TestSummaryCountersAreBounded"}},
 	{"Zones with traffic per control plane and minute", limit{"internal/controlplane/fleet maxTrafficZones", "n", "cmd/gdn/internal/console TestTrafficZonesAreLimited"}},
+	{"Stored steps of traffic per zone", limit{"internal/controlplane/fleet daySteps", "n", "store TestTrafficHistoryCountsEachMinuteOnceWithinAFixedSize"}},
 }
 
 const ceilings = "edge TestCeilingsAreJudgedAgain"
