@@ -73,10 +73,14 @@ func (f *functionFlags) apply(to *zone.Function) error {
 	return errors.Join(problems...)
 }
 
-// readModule reads a WebAssembly module and validates it as a node would.
-func (a *app) readModule(path string, f *zone.Function) error {
+// readModule reads a WebAssembly module and validates it as a node would. A module to upload must
+// also fit in a request.
+func (a *app) readModule(path string, f *zone.Function, upload bool) error {
 	code, name, err := a.readFile(path, int64(zone.MaxModule))
 	if err != nil {
+		return err
+	}
+	if err := checkModuleSize(name, len(code)); err != nil && upload {
 		return err
 	}
 	f.Module = code
@@ -88,6 +92,28 @@ func (a *app) readModule(path string, f *zone.Function) error {
 			"GOOS=wasip1 GOARCH=wasm go build")
 	}
 	return nil
+}
+
+const smallerModule = "write it in Rust, C or TinyGo, or avoid large Go packages such as net/http"
+
+// maxUploadedModule is the largest module whose base64 text fits in a request.
+const maxUploadedModule = zone.Size(kinds.LargeBytes / 4 * 3)
+
+// checkModuleSize refuses a module that no plan would let the control plane accept.
+func checkModuleSize(path string, size int) error {
+	if zone.Size(size) < maxUploadedModule {
+		return nil
+	}
+	return hint(fmt.Errorf("%s has %.1f MiB, but a module must be under %s; by default, the plan's function_size allows %s",
+		path, float64(size)/(1<<20), maxUploadedModule, zone.Ceilings{}.Effective().FunctionSize), "%s", smallerModule)
+}
+
+// warnOfLargeModule warns of a module that needs more than the default plan.
+func (a *app) warnOfLargeModule(size int) {
+	if limit := (zone.Ceilings{}).Effective().FunctionSize; zone.Size(size) > limit {
+		a.notef("warning: the module has %.1f MiB, and cannot be published unless the plan's function_size is above its default of %s; %s\n",
+			float64(size)/(1<<20), limit, smallerModule)
+	}
 }
 
 func (a *app) functionAddCommand() *cobra.Command {
@@ -118,13 +144,14 @@ To call the function, add a rule to the function phase.`,
 			if err := flags.apply(&f); err != nil {
 				return err
 			}
-			if err := a.readModule(args[2], &f); err != nil {
+			if err := a.readModule(args[2], &f, true); err != nil {
 				return err
 			}
 			now, _, err := c.PutFunction(cmd.Context(), args[0], args[1], f, api.WriteOptions{})
 			if err != nil {
 				return err
 			}
+			a.warnOfLargeModule(len(now.Module))
 			if a.json {
 				return a.printJSON(now)
 			}
@@ -199,7 +226,7 @@ FILE has the same format as for gdn rules test, plus a request body:
 				return err
 			}
 			if module != "" {
-				if err := a.readModule(module, &f); err != nil {
+				if err := a.readModule(module, &f, false); err != nil {
 					return err
 				}
 			}
